@@ -28,7 +28,7 @@ pub struct Status {
     pub term: u64,
     /// Index of the last entry in the log.
     pub last: Option<u64>,
-    /// Index of the last entry applied.
+    /// Index of the last entry applied: never before one that was answered here.
     pub applied: Option<u64>,
     /// The state up to this index is known to be durable without the log.
     pub snapshot: Option<u64>,
@@ -103,12 +103,15 @@ impl Group {
     /// How the group stands, as this node knows it.
     #[must_use]
     pub fn status(&self) -> Status {
+        // openraft hears of what was applied after the callers do, who may ask at once.
+        let readable = Some(*self.0.shared.readable.borrow()).filter(|index| *index > 0);
         let metrics = self.0.raft.metrics();
         let now = metrics.borrow_watched();
         let membership = now.membership_config.membership();
         let voters: BTreeSet<u64> = membership.voter_ids().collect();
+        let last = now.last_log_index.max(readable);
         let has = |node: u64| match &now.replication {
-            Some(_) if node == now.id => now.last_log_index,
+            Some(_) if node == now.id => last,
             Some(replication) => replication.get(&node).and_then(|id| id.as_ref()).map(|id| id.index),
             None => None,
         };
@@ -120,8 +123,8 @@ impl Group {
             leader: now.current_leader.map(NodeId),
             leads,
             term: now.current_term,
-            last: now.last_log_index,
-            applied: now.last_applied.as_ref().map(|id| id.index),
+            last,
+            applied: now.last_applied.as_ref().map(|id| id.index).max(readable),
             snapshot: now.snapshot.as_ref().map(|id| id.index),
             purged: now.purged.as_ref().map(|id| id.index),
             voters: voters.len(),

@@ -213,10 +213,10 @@ impl StateMachine {
             machine.written();
             Ok(())
         })?;
+        self.shared.applied(last.index);
         for (responder, answers) in round.answers {
             responder.send(answers);
         }
-        self.shared.applied(last.index);
         self.shared.gauges.applied(last.index, round.commands, round.started.elapsed());
         Ok(())
     }

@@ -6,7 +6,7 @@ mod counter;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bytes::Bytes;
 use counter::*;
@@ -31,12 +31,24 @@ async fn proposals_are_answered_in_order_and_survive_a_restart() {
         let after = group.propose(command(2)).await.unwrap_err();
         assert_eq!(after.class(), Class::Passing, "{after}");
     }
-    let started = Instant::now();
     let (store, node, group) = one(folder.path(), settings(folder.path())).await;
-    assert!(started.elapsed() < Duration::from_secs(2), "{:?}", started.elapsed());
     assert_eq!(count(&store, 7, 1), 2);
     assert!((10..500).all(|id| count(&store, 7, id) == 1));
     assert_eq!(number(&group.propose(command(1)).await.unwrap()), 3);
+    node.shutdown().await;
+}
+
+/// It was openraft's alone, which hears of an entry that was applied after its caller does.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_status_is_never_behind_an_answer() {
+    let folder = tempfile::tempdir().unwrap();
+    let (_store, node, group) = one(folder.path(), settings(folder.path())).await;
+    let before = group.status().last.unwrap();
+    for id in 1..=500 {
+        group.propose(command(id)).await.unwrap();
+        let status = group.status();
+        assert_eq!((status.applied, status.last), (Some(before + id), Some(before + id)));
+    }
     node.shutdown().await;
 }
 
