@@ -41,3 +41,11 @@ def network(server, login, method, path, body=None, headers=None):
     answer = connection.getresponse()
     text = answer.read()
     return answer.status, json.loads(text) if path.startswith("/api") else text
+
+
+def metrics(node):
+    """The series of one node, each by its name and labels as they are written."""
+    connection = UnixConnection(node.data / "control.sock")
+    connection.request("GET", "/metrics")
+    lines = connection.getresponse().read().decode().splitlines()
+    return {name: float(value) for name, value in (line.rsplit(" ", 1) for line in lines if line and line[0] != "#")}

@@ -9,7 +9,7 @@ import time
 WAIT_SECONDS_MAX = 20
 # Fields that delivery and the filter put before a message.
 ADDED = (rb"Return-Path|Received|Delivered-To|Authentication-Results|X-Spam-Status|X-Spam-Flag|X-Envelope-From|X-Envelope-To"
-         rb"|X-Client-Address|X-Client-Hello|X-Allowed-Because|X-Trace")
+         rb"|X-Client-Address|X-Client-Hello|X-Client-Domain|X-Allowed-Because|X-Trace")
 
 
 def lmtp(server):

@@ -2,6 +2,7 @@
 
 import smtplib
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -12,7 +13,7 @@ from test_filter import CONFIG, PITCH, count, send, until
 
 @pytest.fixture(scope="module")
 def three(tmp_path_factory):
-    made = Cluster(tmp_path_factory.mktemp("three"), nodes=3, accounts=12, config=CONFIG.replace("recipients = 5", "recipients = 6")).start()
+    made = Cluster(tmp_path_factory.mktemp("three"), nodes=3, accounts=45, config=CONFIG.replace("recipients = 5", "recipients = 6")).start()
     yield made
     made.stop()
 
@@ -28,6 +29,17 @@ def test_copies_at_all_nodes_are_counted_and_taken_back(three):
     send(three.nodes[1], people[5]["address"], "the last", PITCH)
     assert until(lambda: all(count(three.nodes[0], person, "Junk") >= 1 for person in people[:5]), 30)
     assert all(count(node, people[0], "INBOX") == 0 for node in three.nodes)
+
+
+def test_a_burst_is_taken_back_to_its_last_copy(three):
+    """Copies that were judged before the nodes knew the count, and told of after it, stayed."""
+    people = three.accounts[9:45]
+    text = "Splendid watches from mountain workshops arrive tomorrow: golden cases, leather straps, lifelong warranty, " \
+           "engraved initials. Collectors order early, because quantities remain limited throughout winter."
+    with ThreadPoolExecutor(len(people)) as pool:
+        list(pool.map(lambda person: send(three, person["address"], "watches", text), people))
+    for person in people:
+        assert until(lambda: count(three, person, "Junk") == 1, 30), person["address"]
 
 
 def test_a_triplet_that_one_node_knows_is_known_to_all(three, tmp_path):

@@ -17,7 +17,7 @@ import zlib
 import pytest
 
 import mail
-from api import local
+from api import local, metrics
 from nodes import PROGRAM
 
 # Everything that comes from loopback counts as from elsewhere, and little is enough to be many.
@@ -245,13 +245,7 @@ def test_moves_into_junk_teach_and_out_of_it_too(filtering, person):
         spam = client.search(None, "SUBJECT", "pills")[1][0].replace(b" ", b",").decode()
         assert client._command_complete("MOVE", client._command("MOVE", spam, "Junk"))[0] == "OK"
         client.select("Junk")
-    learned = "estafette_filter_learned"
-    def gauges():
-        from api import UnixConnection
-        connection = UnixConnection(filtering.data / "control.sock")
-        connection.request("GET", "/metrics")
-        return re.findall(learned + r'\{kind="spam"\} (\d+)', connection.getresponse().read().decode())
-    assert until(lambda: gauges() and int(gauges()[0]) >= 25, 20), gauges()
+    assert until(lambda: metrics(filtering).get('estafette_filter_learned{kind="spam"}', 0) >= 25, 20)
 
 
 def test_lists_modes_and_release(filtering, person):
@@ -346,3 +340,42 @@ def test_messages_in_files(tmp_path):
     assert [sketch["match"] for sketch in sketches] == [str(pitch), None]
     assert run("filter", "sketch", "--json", stdin=f"{pitch}\n{copy}\n").count("\n") == 2
     run("filter", "classify", "--state", tmp_path / "nowhere", pitch, status=1)
+
+
+def test_every_stage_tells_its_runs_its_time_and_its_verdicts(new_server):
+    node = new_server(config=CONFIG.replace("greylist = false", "greylist_delay_seconds = 1"))
+    person = node.accounts[1]
+    ask(node, "PATCH", f"/accounts/{person['username']}/filter", {"mode": "quarantine", "threshold": 0.1, "deny": ["bad.test"]})
+
+    def taken(sender):
+        try:
+            send(node, person["address"], "prize", "You have won the lottery. Claim your prize now.", sender)
+        except smtplib.SMTPRecipientsRefused:
+            return False
+        return True
+
+    assert until(lambda: taken("a@sender.test")) and until(lambda: taken("a@bad.test"))
+    series = metrics(node)
+    stages = [stage["name"] for stage in json.loads(run("filter", "stages", "--json"))]
+    assert len(stages) > 20
+    for stage in stages:
+        assert series[f'estafette_filter_stage_seconds_count{{stage="{stage}"}}'] >= 1
+        assert f'estafette_filter_stage_seconds_sum{{stage="{stage}"}}' in series
+    for name, value in [('stage_seconds_count{stage="bayes"}', 2), ('wait_seconds_count{stage="authentication"}', 2),
+                        ('findings_total{stage="authentication",effect="failed"}', 2),
+                        ('verdicts_total{stage="points",verdict="spam"}', 1), ('verdicts_total{stage="deny_list",verdict="spam"}', 1)]:
+        assert series["estafette_filter_" + name] == value, name
+
+
+def test_a_search_of_traces_goes_on_where_it_ended(filtering, person):
+    """One that had looked at as many as it may said that there were no more."""
+    for number in range(5):
+        send(filtering, person["address"], f"in-pages {number}", f"Page {number}")
+    assert until(lambda: len(ask(filtering, "GET", "/traces?search=in-pages")["items"]) == 5)
+    subjects, place = [], ""
+    for _ in range(3):
+        page = ask(filtering, "GET", f"/traces?search=in-pages&limit=2{place}")
+        subjects += [trace["subject"] for trace in page["items"]]
+        place = f"&from={page['next']}"
+    assert sorted(subjects) == [f"in-pages {number}" for number in range(5)] and not page["more"]
+    assert local(filtering, "GET", "/api/v1/traces?from=nowhere")[0] == 422

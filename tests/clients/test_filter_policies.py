@@ -211,3 +211,10 @@ def test_all_copies_that_rules_made_are_taken_back(node):
     for number, person in enumerate(people):
         send(node, person["address"], f"hammocks {number}", f"Dear {person['username']}, {pitch}", sender="shop@hammock.test")
     assert until(lambda: count(node, filing, "Junk") == 7)
+
+
+def test_an_allow_list_that_is_off_hides_no_deny_list(node):
+    person = node.accounts[43]
+    policy(node, person, allow=["*@both.test"], deny=["a@both.test"], stages={"allow_list": False})
+    send(node, person["address"], "on both lists", "hello", "a@both.test")
+    assert count(node, person, "Junk") == 1

@@ -11,6 +11,7 @@ import time
 import pytest
 
 import mail
+from api import metrics
 from test_filter import count, until, ask
 
 ZONE = """
@@ -87,7 +88,7 @@ def test_a_sender_that_is_proved(asking, key):
     field = text[text.index("Authentication-Results:"):].split("\r\nX-")[0]
     for result in ("spf=pass", "dkim=pass", "dmarc=pass"):
         assert result in field, field
-    assert "X-Spam-Status: No" in text
+    assert "X-Spam-Status: No" in text and "X-Client-Domain: good.test" in text
 
 
 def test_a_sender_that_is_not_who_it_says(asking):
@@ -217,3 +218,18 @@ def test_viruses_are_kept_away_and_a_silent_scanner_holds_nothing_up(new_server)
     assert count(node, account, "INBOX") == 2
     trace = until(lambda: ask(node, "GET", "/traces?search=three")["items"])[0]
     assert any(finding["effect"] == "failed" for finding in trace["findings"]), trace
+
+
+@pytest.mark.parametrize("defer", ["true", "false"])
+def test_what_is_too_large_for_the_scanner_is_not_taken_for_clean(new_server, defer):
+    with socketserver.ThreadingTCPServer(("127.0.0.1", 0), Scanner) as scanner:
+        threading.Thread(target=scanner.serve_forever, daemon=True).start()
+        node = new_server(config=f'[filter]\nantivirus = "127.0.0.1:{scanner.server_address[1]}"\n'
+                                 f'antivirus_max_bytes = 2000000\nantivirus_defer = {defer}\n')
+        with mail.smtp(node) as client:
+            client.ehlo(), client.mail("a@x.test"), client.rcpt(node.accounts[1]["address"])
+            code, _ = client.data("Subject: padded\r\n\r\n" + "padding\r\n" * 300_000 + "this is a virus\r\n")
+        scanner.shutdown()
+    assert code == (552 if defer == "true" else 250)
+    assert metrics(node)['estafette_filter_findings_total{stage="antivirus",effect="failed"}'] == 1
+    assert defer == "true" or until(lambda: "only the first 2000000" in node.command("trace", "padded").stdout)

@@ -2,23 +2,29 @@
 
 import threading
 
-from dnslib import QTYPE, RR
+from dnslib import QTYPE, RR, DNSError
 from dnslib.server import BaseResolver, DNSLogger, DNSServer
 
 
 class Zones(BaseResolver):
-    """Answers from lines of a zone file; what is not there does not exist."""
+    """Answers from lines of a zone file; what is not there does not exist. Of names that end in one of `silent` it says nothing."""
 
     def __init__(self, text):
         self.records = RR.fromZone(text)
+        self.silent = set()
         self.asked = []
         self.lock = threading.Lock()
+
+    def add(self, text):
+        self.records += RR.fromZone(text)
 
     def resolve(self, request, handler):
         reply = request.reply()
         name, kind = request.q.qname, QTYPE[request.q.qtype]
         with self.lock:
             self.asked.append((str(name), kind))
+        if str(name).endswith(tuple(self.silent)):
+            raise DNSError("no answer")
         of_name = [record for record in self.records if record.rname == name]
         for record in of_name:
             if QTYPE[record.rtype] == kind:

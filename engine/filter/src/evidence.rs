@@ -133,6 +133,8 @@ pub struct Remembered {
     pub bayes: Option<Judgement>,
     /// Messages of the proved domain that were good, and complaints.
     pub standing: Option<Standing>,
+    /// The domain of the envelope's sender was proved with earlier mail, and few complained.
+    pub was_proved: bool,
     /// The client wrote to an address that nobody has (F-18).
     pub fell_for_honeypot: bool,
     /// Attachments that were marked as spam or virus by hand.

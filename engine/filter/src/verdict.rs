@@ -67,6 +67,13 @@ pub const THRESHOLD: f64 = 7.0;
 /// The default of [`Terms::level`].
 pub const LEVEL: u8 = 4;
 
+impl Terms {
+    /// Whether a stage is switched on.
+    pub fn counts(&self, stage: &str) -> bool {
+        !self.off.iter().any(|off| off == stage)
+    }
+}
+
 impl Default for Terms {
     fn default() -> Terms {
         Terms { threshold: THRESHOLD, level: LEVEL, off: Vec::new(), listed: None }
@@ -111,7 +118,7 @@ pub fn decide<'a>(
     findings: impl IntoIterator<Item = &'a Finding, IntoIter: Clone>,
     terms: &Terms,
 ) -> Verdict {
-    let findings = findings.into_iter().filter(|finding| counts_stage(&finding.stage, terms));
+    let findings = findings.into_iter().filter(|finding| terms.counts(&finding.stage));
     let points: f64 = findings.clone().map(|finding| points_of(finding, terms)).sum();
     let points = (points * 100.0).round() / 100.0;
     let threshold = terms.threshold;
@@ -126,7 +133,7 @@ pub fn decide<'a>(
         return verdict(Class::Virus, &virus.stage, &virus.says);
     }
     match &terms.listed {
-        Some(Listed::Allowed(entry)) if counts_stage("allow_list", terms) => {
+        Some(Listed::Allowed(entry)) if terms.counts("allow_list") => {
             return verdict(
                 Class::Good,
                 "allow_list",
@@ -136,7 +143,7 @@ pub fn decide<'a>(
         Some(Listed::Denied(entry)) => {
             return verdict(Class::Spam, DENY_LIST, &format!("the deny list for the recipient has {entry}"));
         }
-        Some(Listed::Correspondent) if counts_stage("correspondents", terms) => {
+        Some(Listed::Correspondent) if terms.counts("correspondents") => {
             return verdict(Class::Good, "correspondents", "the recipient has written to the sender before");
         }
         _ => {}
@@ -161,10 +168,6 @@ pub fn decide<'a>(
     }
 }
 
-fn counts_stage(stage: &str, terms: &Terms) -> bool {
-    !terms.off.iter().any(|off| off == stage)
-}
-
 /// The points of a finding on these terms: those of the statistical judge are on its own scale, on which the level of the
 /// recipient is worth the whole threshold.
 pub fn points_of(finding: &Finding, terms: &Terms) -> f64 {
@@ -182,7 +185,7 @@ pub fn status_field(findings: &[Finding], terms: &Terms, verdict: &Verdict) -> S
     let answer = if verdict.class == Class::Good { "No" } else { "Yes" };
     let mut field = format!("{answer}, hits={} required={} tests=", verdict.points, verdict.threshold);
     let mut is_first = true;
-    for finding in findings.iter().filter(|finding| counts_stage(&finding.stage, terms)) {
+    for finding in findings.iter().filter(|finding| terms.counts(&finding.stage)) {
         let points = points_of(finding, terms);
         let what: &dyn Display = match finding.effect {
             Effect::Points(_) if points != 0.0 => &points,

@@ -8,7 +8,7 @@ use super::rows::{Kind, Rows, Scan, decode, encode};
 use super::{Limits, MemoryError};
 use crate::evidence::Bulk;
 use crate::sketch::{ALIKE, Campaigns, Checksums, Found, Frequencies};
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 /// Campaigns that began within this time of the log may be the same, begun at several nodes.
@@ -19,6 +19,8 @@ const TWINS_MAX: usize = 128;
 const SWEPT_MAX: usize = 2000;
 /// Recipients of a campaign that are told apart; more are only known to be many.
 const RECIPIENTS_MAX: usize = 1000;
+/// Copies of a campaign that wait to be moved: many may come before all nodes know that it is mass mail.
+const COPIES_MAX: usize = 10_000;
 /// People who have to take a mail out of Junk for it to be wanted.
 const WANTED_MIN: usize = 2;
 
@@ -43,7 +45,7 @@ pub struct Copy {
     pub is_suspect: bool,
     /// Accounts that have it too, although nobody wrote to them: they do not count, but their copies are moved.
     pub also: Vec<u64>,
-    /// Accounts among all these that would take it even then: their copies are not moved.
+    /// Accounts among all these that would take it even then, or got it as spam: their copies are not moved.
     pub stays_with: Vec<u64>,
 }
 
@@ -57,7 +59,7 @@ pub enum First {
 }
 
 /// A campaign that turned out to be spam, and where its earlier copies are.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Condemned {
     /// Its number.
     pub campaign: u64,
@@ -80,6 +82,14 @@ struct Count {
     is_condemned: bool,
     /// Accounts that marked a copy as spam.
     marked_by: BTreeSet<u64>,
+    /// Copies that somebody answers for. Complaints alone have them moved: that others send the same text must not.
+    #[serde(deserialize_with = "or_none")]
+    answered: Vec<(u64, [u8; 16])>,
+}
+
+/// Older rows end before it.
+fn or_none<'a, D: Deserializer<'a>, T: Deserialize<'a>>(deserializer: D) -> Result<Vec<T>, D::Error> {
+    Ok(Vec::deserialize(deserializer).unwrap_or_default())
 }
 
 impl Count {
@@ -102,11 +112,14 @@ impl Count {
         self.wanted_by.len() >= WANTED_MIN && self.complaints() == 0
     }
 
-    /// Nobody answers for most copies; or for the last one, and people complain of it more than they do of any mail.
-    fn is_unanswered(&self, is_suspect: bool) -> bool {
-        let are_many = self.complaints() >= COMPLAINTS_MIN
-            && self.complaints() * RECIPIENTS_FOR_COMPLAINT >= self.recipients.len();
-        self.suspects.saturating_mul(2) >= self.messages || (is_suspect && are_many)
+    /// People complain of it more than they do of any mail.
+    fn is_complained_of(&self) -> bool {
+        self.complaints() >= COMPLAINTS_MIN
+            && self.complaints() * RECIPIENTS_FOR_COMPLAINT >= self.recipients.len()
+    }
+
+    fn is_unsettled(&self) -> bool {
+        self.is_condemned && !self.copies.is_empty()
     }
 }
 
@@ -194,12 +207,11 @@ impl CampaignTable {
                 count.recipients.insert(*account, time_ms);
             }
         }
-        for account in copy.accounts.into_iter().chain(copy.also) {
-            let may_be_moved = !count.is_condemned && !copy.stays_with.contains(&account);
-            if may_be_moved && count.copies.len() < RECIPIENTS_MAX {
-                count.copies.push((account, copy.message));
-            }
-        }
+        let most = if count.is_condemned && copy.is_suspect { COPIES_MAX } else { RECIPIENTS_MAX };
+        let kept = if copy.is_suspect { &mut count.copies } else { &mut count.answered };
+        let movable =
+            copy.accounts.into_iter().chain(copy.also).filter(|account| !copy.stays_with.contains(account));
+        kept.extend(movable.take(most.saturating_sub(kept.len())).map(|account| (account, copy.message)));
         self.condemn_if_spam(time_ms, campaign, copy.is_suspect, limits);
     }
 
@@ -218,9 +230,20 @@ impl CampaignTable {
         let Some((_, count)) = self.counts.get_mut(&campaign) else { return };
         let since_ms = time_ms.saturating_sub(limits.bulk_window_ms);
         let is_bulk = count.recipients_since(since_ms) >= count.threshold(limits);
-        if is_bulk && count.is_unanswered(is_suspect) && !count.is_wanted() && !count.is_condemned {
-            count.is_condemned = true;
+        let has_lost_credit = is_suspect && count.is_complained_of();
+        let is_unanswered = has_lost_credit || count.suspects.saturating_mul(2) >= count.messages;
+        count.is_condemned = is_bulk && !count.is_wanted() && (is_unanswered || count.is_condemned);
+        if count.is_condemned && has_lost_credit && count.copies.len() < COPIES_MAX {
+            count.copies.splice(..0, count.answered.drain(..));
+        }
+        self.note_change(campaign);
+    }
+
+    fn note_change(&mut self, campaign: u64) {
+        if self.counts.get(&campaign).is_some_and(|(_, count)| count.is_unsettled()) {
             self.unsettled.insert(campaign);
+        } else {
+            self.unsettled.remove(&campaign);
         }
         self.changed.insert(campaign);
     }
@@ -272,7 +295,7 @@ impl CampaignTable {
         self.places.insert(self.next_place, campaign);
         self.index.add(self.next_place, checksums);
         self.by_age.insert((count.last_ms, campaign));
-        if count.is_condemned && !count.copies.is_empty() {
+        if count.is_unsettled() {
             self.unsettled.insert(campaign);
         }
         self.counts.insert(campaign, (self.next_place, count));
@@ -288,11 +311,11 @@ impl CampaignTable {
         rows.delete(count_key(campaign));
     }
 
-    pub(super) fn settled(&mut self, campaign: u64) {
-        self.unsettled.remove(&campaign);
+    /// Forgets the copies that were looked at.
+    pub(super) fn settled(&mut self, campaign: u64, is_done: impl Fn(&(u64, [u8; 16])) -> bool) {
         if let Some((_, count)) = self.counts.get_mut(&campaign) {
-            count.copies.clear();
-            self.changed.insert(campaign);
+            count.copies.retain(|copy| !is_done(copy));
+            self.note_change(campaign);
         }
     }
 

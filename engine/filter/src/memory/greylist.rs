@@ -70,9 +70,14 @@ impl GreyTable {
         }
     }
 
-    pub(super) fn tried(&mut self, time_ms: u64, triplet: Triplet, rows: &mut dyn Rows) {
-        if self.0.contains_key(&triplet) {
-            return;
+    pub(super) fn tried(&mut self, time_ms: u64, triplet: Triplet, limits: &Limits, rows: &mut dyn Rows) {
+        match self.0.get(&triplet) {
+            None => {}
+            // Its trust has ended, and it is not swept yet.
+            Some(Known::Trusted { last_ms }) if time_ms.saturating_sub(*last_ms) > limits.grey_trusted_ms => {
+                rows.delete(trusted_key(*last_ms, triplet));
+            }
+            Some(_) => return,
         }
         self.0.insert(triplet, Known::Tried { first_ms: time_ms });
         rows.put(tried_key(time_ms, triplet), encode(&time_ms));

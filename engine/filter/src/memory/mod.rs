@@ -28,6 +28,7 @@ use greylist::GreyTable;
 use lessons::LessonTable;
 use people::PeopleTable;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 use std::net::IpAddr;
 use thiserror::Error;
 
@@ -51,7 +52,7 @@ pub enum Note {
     Domain(DomainNote),
     /// Copies of a message were delivered.
     Came(Copy),
-    /// All copies of a condemned campaign were looked at.
+    /// All copies of a condemned campaign were looked at. Only in older logs: see [`Note::Recalled`].
     Settled(u64),
     /// Somebody marked a message.
     Marked(Box<Mark>),
@@ -74,6 +75,8 @@ pub enum Note {
     /// Copies were moved after their delivery: those of a condemned campaign by account and the name of the delivery, those that
     /// were released from quarantine by account and [`TraceKey::released`].
     Moved(Vec<(u64, [u8; 16])>),
+    /// These copies of a condemned campaign were looked at; others may have come since.
+    Recalled(Condemned),
 }
 
 /// Settings that the state depends on: in each batch, so that all nodes have the same.
@@ -170,14 +173,18 @@ impl Memory {
         self.campaigns.sweep(time_ms, &limits, rows);
         for note in notes {
             match note {
-                Note::Tried(triplet) => self.grey.tried(time_ms, triplet, rows),
+                Note::Tried(triplet) => self.grey.tried(time_ms, triplet, &limits, rows),
                 Note::Passed(triplet) => self.grey.passed(time_ms, triplet, rows),
                 Note::Fell(client) => self.people.fell(time_ms, client, rows),
                 Note::Wrote(correspondence) => self.people.wrote(time_ms, correspondence, rows),
                 Note::Domain(note) => self.people.domain(time_ms, note, rows),
                 Note::Came(copy) => self.campaigns.came(time_ms, copy, &limits, rows),
                 Note::Moved(copies) => traces::moved(time_ms, copies, rows),
-                Note::Settled(campaign) => self.campaigns.settled(campaign),
+                Note::Settled(campaign) => self.campaigns.settled(campaign, |_| true),
+                Note::Recalled(Condemned { campaign, copies }) => {
+                    let copies = BTreeSet::from_iter(copies);
+                    self.campaigns.settled(campaign, |copy| copies.contains(copy));
+                }
                 Note::Marked(mark) => {
                     let by = mark.by.number();
                     for campaign in &mark.campaigns {

@@ -121,7 +121,6 @@ fn copies_are_counted_by_recipient_and_condemned_once() {
     }
     let condemned = bench.memory.campaigns().condemned();
     bench.note(condemned.iter().map(|one| Note::Settled(one.campaign)).collect());
-    bench.note(vec![copy(PITCH, 6, 7)]);
     assert!(
         bench.memory.campaigns().condemned().is_empty() && bench.again().campaigns().condemned().is_empty()
     );
@@ -383,4 +382,54 @@ fn complaints_condemn_what_its_sender_answers_for() {
     let condemned = bench.memory.campaigns().condemned();
     let moved: Vec<u64> = condemned.iter().flat_map(|one| &one.copies).map(|(account, _)| *account).collect();
     assert_eq!(moved, [1, 2, 4, 5, 6, 7, 8], "all but that of who would take it");
+}
+
+fn accounts_to_move(bench: &Bench) -> Vec<u64> {
+    let condemned = bench.memory.campaigns().condemned();
+    assert_eq!(bench.again().campaigns().condemned(), condemned);
+    condemned.iter().flat_map(|one| &one.copies).map(|(account, _)| *account).collect()
+}
+
+/// Those that nodes had let pass before they knew the count stayed in the inboxes: nearly all of a burst.
+#[test]
+fn copies_that_were_under_way_at_the_threshold_are_moved_too() {
+    let mut bench = Bench::default();
+    bench.note((1..=7).map(|number| copy(PITCH, number.into(), number)).collect());
+    assert_eq!(accounts_to_move(&bench), [1, 2, 3, 4, 5, 6, 7]);
+    let recalled = Note::Recalled(bench.memory.campaigns().condemned().remove(0));
+    bench.note(vec![copy(PITCH, 8, 8), recalled.clone(), recalled]);
+    assert_eq!(accounts_to_move(&bench), [8]);
+}
+
+/// Whoever sent the text of a signed notice to some more people had the real ones moved into Junk.
+#[test]
+fn imitations_do_not_condemn_what_is_proved() {
+    let mut bench = Bench::default();
+    let came = |account: u8| match copy(PITCH, account.into(), account) {
+        Note::Came(copy) => Note::Came(Copy { is_suspect: account.is_multiple_of(2), ..copy }),
+        other => other,
+    };
+    bench.note((1..=7).map(came).collect());
+    assert_eq!(accounts_to_move(&bench), [2, 4, 6]);
+}
+
+#[test]
+fn counts_that_end_before_the_answered_copies_are_read() {
+    let mut bench = Bench::default();
+    bench.note((1..=5).map(|number| copy(PITCH, number.into(), number)).collect());
+    let (_, row) = bench.rows.0.range_mut(rows::Kind::Count.range()).next().unwrap();
+    assert_eq!(row.pop(), Some(0));
+    assert_eq!(accounts_to_move(&bench), [1, 2, 3, 4, 5]);
+}
+
+/// It was new with each attempt until its row was swept, for up to two days.
+#[test]
+fn a_triplet_whose_trust_has_ended_waits_like_a_new_one() {
+    let (mut bench, triplet) = (Bench::default(), Triplet([1; 16]));
+    bench.note(vec![Note::Passed(triplet)]);
+    bench.time_ms = 36 * DAY_MS + 1;
+    bench.note(vec![Note::Tried(triplet)]);
+    for memory in [&bench.memory, &bench.again()] {
+        assert_eq!(memory.grey(&triplet, NOW + bench.time_ms + 900_000, 900_000, 36 * DAY_MS), Grey::Ready);
+    }
 }

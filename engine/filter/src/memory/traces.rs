@@ -73,6 +73,19 @@ impl TraceKey {
             ..Kind::Trace.key(&[&day(to_ms).saturating_add(1).to_be_bytes()])
     }
 
+    /// A row of [`TraceKey::days`] as a word, from which a search can go on.
+    pub fn place(key: &[u8]) -> Option<String> {
+        let after_day = key.get(Kind::Trace.key(&[]).len() + size_of::<u32>()..)?;
+        let (time, id) = after_day.split_first_chunk()?;
+        Some(format!("{}-{}", u64::from_be_bytes(*time), String::from_utf8_lossy(id)))
+    }
+
+    /// The key of a [`TraceKey::place`].
+    pub fn at(place: &str) -> Option<Vec<u8>> {
+        let (time_ms, id) = place.split_once('-')?;
+        Some(key(time_ms.parse().ok()?, id))
+    }
+
     /// Copies of a message that were moved later, on a day as many days after it came. `name`: that of its delivery, or
     /// [`TraceKey::released`].
     pub fn moved(trace: &Trace, name: [u8; 16], days_after: u32) -> Range<Vec<u8>> {
@@ -105,8 +118,11 @@ impl TraceKey {
 }
 
 pub(super) fn keep(time_ms: u64, id: &str, trace: Vec<u8>, rows: &mut dyn Rows) {
-    let time = time_ms.to_be_bytes();
-    rows.put(Kind::Trace.key(&[&period(time_ms, DAY_MS).to_be_bytes(), &time, id.as_bytes()]), trace);
+    rows.put(key(time_ms, id), trace);
+}
+
+fn key(time_ms: u64, id: &str) -> Vec<u8> {
+    Kind::Trace.key(&[&period(time_ms, DAY_MS).to_be_bytes(), &time_ms.to_be_bytes(), id.as_bytes()])
 }
 
 fn moved_key(day: u32, (account, message): (u64, [u8; 16])) -> Vec<u8> {

@@ -234,6 +234,15 @@ impl<'a> Message<'a> {
         self.fields.iter().filter(move |field| field.name.len() == name.len() && field.is(name))
     }
 
+    /// The addresses of its authors in lower case, read as DMARC reads them: lists must not believe another one than was checked.
+    pub fn authors(&self) -> impl Iterator<Item = String> {
+        let of_field = |field: &Field<'a>| {
+            let alone = [b"From:", field.value(), b"\r\n\r\n"].concat();
+            mail_auth::AuthenticatedMessage::parse(&alone).map(|read| read.from).unwrap_or_default()
+        };
+        self.raw_fields("from").flat_map(of_field).filter(|author| author.contains('@'))
+    }
+
     /// It has a field of this name.
     pub fn has(&self, name: &str) -> bool {
         self.raw_fields(name).next().is_some()

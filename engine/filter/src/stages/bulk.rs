@@ -49,8 +49,15 @@ fn answerable(evidence: &Evidence<'_>) -> (f64, &'static str) {
                 _ => (OF_PROVED, "its sender is known"),
             }
         }
-        Answer::Got(found) if found.spf == Check::Unknown || found.dkim == Check::Unknown => {
+        Answer::Got(found) if found.dmarc == Check::Fail => {
+            (OF_UNPROVED, "its author's domain has not sent it")
+        }
+        Answer::Got(found) if found.dkim == Check::Unknown => {
             (OF_UNKNOWN, "its sender could not be looked up")
+        }
+        // Anybody can name a domain whose name servers are silent: that excuses only one that is known.
+        Answer::Got(found) if found.spf == Check::Unknown && evidence.remembered.was_proved => {
+            (OF_UNKNOWN, "its sender, who was proved before, could not be looked up")
         }
         Answer::Failed(_) if signed => (OF_UNKNOWN, "its signature could not be looked up"),
         _ => (OF_UNPROVED, "nobody answers for it"),

@@ -2,6 +2,9 @@
 
 use super::{Needs, Stage, points};
 
+/// As much as for a forged author: only the first is checked, and mail programs may show another (RFC 7489 §6.6.1).
+const OF_SEVERAL_AUTHORS: f64 = 8.0;
+
 /// See the module.
 pub(super) static STAGE: Stage = Stage {
     name: "malformed",
@@ -10,6 +13,10 @@ pub(super) static STAGE: Stage = Stage {
     is_on: true,
     judge: |evidence| {
         let message = evidence.message;
+        let mut domains = message.authors().filter_map(|author| Some(author.rsplit_once('@')?.1.to_owned()));
+        if domains.next().is_some_and(|first| domains.any(|other| other != first)) {
+            return points(OF_SEVERAL_AUTHORS, "it names authors of several domains, as forgers do");
+        }
         let says_nothing = message.shown().all(|text| text.trim().is_empty())
             && message.files().is_empty()
             && message.links().is_empty()

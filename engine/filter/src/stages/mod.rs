@@ -56,7 +56,8 @@ pub struct Stage {
 }
 
 impl Stage {
-    fn finding(&self, evidence: &Evidence<'_>) -> Option<Finding> {
+    /// What it has to say of a message, if anything.
+    pub fn finding(&self, evidence: &Evidence<'_>) -> Option<Finding> {
         let (effect, says) = (self.judge)(evidence)?;
         Some(Finding { stage: self.name.to_owned(), effect, says })
     }
@@ -107,9 +108,14 @@ pub fn off_by_default() -> Vec<String> {
     STAGES.iter().filter(|stage| !stage.is_on).map(|stage| stage.name.to_owned()).collect()
 }
 
+/// The names of [`STAGES`], then those of [`ELSEWHERE`].
+pub fn names() -> impl Iterator<Item = &'static str> {
+    STAGES.iter().map(|stage| stage.name).chain(ELSEWHERE.iter().map(|(name, _)| *name))
+}
+
 /// There is a stage of this name.
 pub fn is_stage(name: &str) -> bool {
-    STAGES.iter().any(|stage| stage.name == name) || ELSEWHERE.iter().any(|(stage, _)| *stage == name)
+    names().any(|stage| stage == name)
 }
 
 /// What all stages have to say of a message.

@@ -6,7 +6,7 @@ use axum::extract::State;
 use axum::http::{StatusCode, header};
 use axum::response::IntoResponse;
 use estafette_storage::Health;
-use metrics_exporter_prometheus::{PrometheusBuilder, PrometheusHandle};
+use metrics_exporter_prometheus::{Matcher, PrometheusBuilder, PrometheusHandle};
 use serde_json::{Value, json};
 use std::sync::OnceLock;
 use std::time::Duration;
@@ -16,6 +16,8 @@ const UPKEEP_PAUSE: Duration = Duration::from_secs(5);
 /// Upper bounds of latencies, in seconds.
 const SECONDS: [f64; 14] =
     [0.0005, 0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1.0, 2.0, 5.0, 10.0];
+/// The same for stages of the filter, most of which take microseconds.
+const STAGE_SECONDS: [f64; 7] = [1e-6, 1e-5, 1e-4, 0.001, 0.01, 0.1, 1.0];
 
 /// The program's metrics. The first call begins to gather them; there is one recorder in a process.
 pub(crate) fn recorder() -> PrometheusHandle {
@@ -24,12 +26,11 @@ pub(crate) fn recorder() -> PrometheusHandle {
 }
 
 fn install() -> PrometheusHandle {
-    let builder = PrometheusBuilder::new();
-    let suffix = metrics_exporter_prometheus::Matcher::Suffix("_seconds".to_owned());
-    let builder = match builder.set_buckets_for_metric(suffix, &SECONDS) {
-        Ok(builder) => builder,
-        Err(_) => PrometheusBuilder::new(),
-    };
+    let stages = Matcher::Full("estafette_filter_stage_seconds".to_owned());
+    let builder = PrometheusBuilder::new()
+        .set_buckets_for_metric(Matcher::Suffix("_seconds".to_owned()), &SECONDS)
+        .and_then(|builder| builder.set_buckets_for_metric(stages, &STAGE_SECONDS))
+        .unwrap_or_default();
     let recorder = builder.build_recorder();
     let handle = recorder.handle();
     if metrics::set_global_recorder(recorder).is_err() {

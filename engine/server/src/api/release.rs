@@ -173,7 +173,8 @@ async fn deliver(api: &Api, came_ms: u64, notice: &Notice) -> Result<(), Failure
     api.engine.filters.note(Note::Released(notice.id));
     metrics::counter!("estafette_filter_notices_total", "what" => "released").increment(1);
     tracing::info!(message = notice.trace, sender = notice.sender, "released by its sender");
-    if api.engine.config.filter.release_allows {
+    // In a list, a star would stand for other senders too.
+    if api.engine.config.filter.release_allows && !notice.sender.contains('*') {
         let change = FilterChange { allow: vec![notice.sender.clone()], ..FilterChange::default() };
         let change = Change::ChangeFilter { scope: FilterScope::Account(account), change };
         // The message is there all the same.

@@ -12,11 +12,12 @@ use estafette_filter::verdict::DENY_LIST;
 use estafette_storage::{Direction, Family, Read};
 use serde::Deserialize;
 use serde_json::{Value, json};
+use std::ops::Range;
 
 /// Messages of one answer.
 const LIMIT_MAX: usize = 1000;
-/// Messages that are looked at for one answer.
-const SCANNED_MAX: usize = 1_000_000;
+/// Messages that are looked at for one answer; it says where the search goes on.
+const SCANNED_MAX: usize = 50_000;
 const TAKEN_BACK: &str = ", and taken back from there later: it turned out to be mass spam";
 const RELEASED: &str = "; it was released into the inbox later";
 
@@ -27,6 +28,8 @@ pub(super) struct TraceParams {
     search: String,
     /// Only those before this time.
     before_ms: Option<u64>,
+    /// What the answer before gave as `next`.
+    from: Option<String>,
     limit: Option<usize>,
     /// Stages, parted by commas: says what it would be without them.
     without: String,
@@ -80,53 +83,73 @@ fn otherwise(engine: &Engine, trace: &Trace, without: &[String]) -> Vec<Value> {
     trace.recipients.iter().map(shown).collect()
 }
 
+/// The newest traces of these rows that the caller may see and looks for, and where the search goes on if it has not ended.
+fn search(
+    api: &Api,
+    caller: Caller,
+    params: &TraceParams,
+    rows: Range<Vec<u8>>,
+) -> Result<(Vec<Trace>, Option<String>), estafette_storage::Error> {
+    let limit = params.limit.unwrap_or(100).clamp(1, LIMIT_MAX);
+    let search = params.search.trim_matches(['<', '>', ' ']).to_lowercase();
+    let view = api.engine.store.view();
+    let (mut found, mut last) = (Vec::new(), Vec::new());
+    for (scanned, row) in view.scan(Family::Traffic, rows, Direction::Backward)?.enumerate() {
+        if scanned == SCANNED_MAX || found.len() == limit {
+            return Ok((found, TraceKey::place(&last)));
+        }
+        let row = row?;
+        last = row.key.to_vec();
+        // What cannot be read was written by a newer program.
+        let Ok(mut trace) = TraceKey::read(&row.key, &row.value) else { continue };
+        if params.before_ms.is_some_and(|before_ms| trace.time_ms >= before_ms) || !fits(&trace, &search) {
+            continue;
+        }
+        let directory = api.directory();
+        if !caller.is_operator(&directory) {
+            trace.recipients.retain(|recipient| caller.account(&directory, &recipient.address).is_ok());
+        }
+        drop(directory);
+        if trace.recipients.is_empty() {
+            continue;
+        }
+        note_moves(&view, &mut trace, now_ms())?;
+        let is_the_one = trace.id == search;
+        found.push(trace);
+        if is_the_one {
+            break;
+        }
+    }
+    Ok((found, None))
+}
+
+/// The rows that a search has still to look at.
+fn rows_of(engine: &Engine, params: &TraceParams) -> Result<Range<Vec<u8>>, Failure> {
+    let newest_ms = now_ms().min(params.before_ms.unwrap_or(u64::MAX));
+    let kept_ms = engine.config.filter.traces_days * DAY_MS;
+    let mut rows = TraceKey::days(newest_ms.saturating_sub(kept_ms), newest_ms + DAY_MS);
+    if let Some(place) = &params.from {
+        let key =
+            TraceKey::at(place).ok_or_else(|| Failure::field("from", "no answer gave this as `next`"))?;
+        rows.end = key.clamp(rows.start.clone(), rows.end);
+    }
+    Ok(rows)
+}
+
 pub(super) async fn list(
     State(api): State<Api>,
     caller: Caller,
     Params(params): Params<TraceParams>,
 ) -> Result<Json<Value>, Failure> {
-    let limit = params.limit.unwrap_or(100).clamp(1, LIMIT_MAX);
-    let search = params.search.trim_matches(['<', '>', ' ']).to_lowercase();
-    let before_ms = params.before_ms.unwrap_or(u64::MAX);
-    let now_ms = now_ms().min(before_ms);
-    let kept_ms = api.engine.config.filter.traces_days * DAY_MS;
-    let (days, reader) = (TraceKey::days(now_ms.saturating_sub(kept_ms), now_ms + DAY_MS), api.clone());
-    let found = tokio::task::spawn_blocking(move || {
-        let view = reader.engine.store.view();
-        let mut found: Vec<Trace> = Vec::new();
-        for row in view.scan(Family::Traffic, days, Direction::Backward)?.take(SCANNED_MAX) {
-            let row = row?;
-            // What cannot be read was written by a newer program.
-            let Ok(mut trace) = TraceKey::read(&row.key, &row.value) else { continue };
-            if trace.time_ms >= before_ms || !fits(&trace, &search) {
-                continue;
-            }
-            let directory = reader.directory();
-            if !caller.is_operator(&directory) {
-                trace.recipients.retain(|recipient| caller.account(&directory, &recipient.address).is_ok());
-            }
-            drop(directory);
-            if !trace.recipients.is_empty() {
-                found.push(trace);
-            }
-            if found.len() > limit {
-                break;
-            }
-        }
-        for trace in &mut found {
-            note_moves(&view, trace, crate::engine::now_ms())?;
-        }
-        Ok::<_, estafette_storage::Error>(found)
-    });
-    let mut found =
-        found.await.map_err(|_| Failure::Unexpected)?.map_err(crate::engine::EngineError::from)?;
-    let more = found.len() > limit;
-    found.truncate(limit);
     let without: Vec<String> =
         params.without.split(',').filter(|stage| !stage.is_empty()).map(str::to_owned).collect();
     if let Some(unknown) = without.iter().find(|stage| !is_stage(stage)) {
         return Err(Failure::field("without", format!("there is no stage {unknown}")));
     }
+    let (rows, reader) = (rows_of(&api.engine, &params)?, api.clone());
+    let searched = tokio::task::spawn_blocking(move || search(&reader, caller, &params, rows)).await;
+    let (found, next) =
+        searched.map_err(|_| Failure::Unexpected)?.map_err(crate::engine::EngineError::from)?;
     let shown = |trace: &Trace| {
         let mut shown = json!(trace);
         if let Some(fields) = shown.as_object_mut().filter(|_| !without.is_empty()) {
@@ -134,5 +157,7 @@ pub(super) async fn list(
         }
         shown
     };
-    Ok(Json(json!({ "items": found.iter().map(shown).collect::<Vec<_>>(), "more": more })))
+    Ok(Json(
+        json!({ "items": found.iter().map(shown).collect::<Vec<_>>(), "more": next.is_some(), "next": next }),
+    ))
 }

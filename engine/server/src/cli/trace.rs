@@ -5,7 +5,10 @@ use super::filter::print_finding;
 use super::output::{list_of, moment, text};
 use super::{CliError, Context};
 use clap::Args;
-use serde_json::Value;
+use serde_json::{Value, json};
+
+const NONE: &str = "no message that the filter judged in the last weeks has this in its name, addresses or subject \
+                    (mail that was sent with a login is not judged: the log tells of it)";
 
 #[derive(Args, Debug)]
 pub(super) struct TraceArguments {
@@ -21,20 +24,32 @@ pub(super) struct TraceArguments {
 
 impl TraceArguments {
     pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
-        let mut client = context.client().await?;
-        let (search, without) = (escape(&self.message), escape(&self.without.join(",")));
-        let path = format!("/traces?search={search}&limit={}&without={without}", self.limit);
-        let all = client.get(&path).await?;
+        let all = self.search(context).await?;
         if context.output.is_json() {
             return context.output.done(&all, "");
         }
         let traces = list_of(&all, "items");
         if traces.is_empty() {
-            return context
-                .output
-                .line("no message of the last weeks has this in its name, addresses or subject");
+            return context.output.line(NONE);
         }
         traces.iter().try_for_each(|trace| print(context, trace, &self.without.join(", ")))
+    }
+
+    /// Asks until there are enough, or all traces were looked at: each answer is of older ones than the one before.
+    async fn search(&self, context: &Context) -> Result<Value, CliError> {
+        let mut client = context.client().await?;
+        let (search, without) = (escape(&self.message), escape(&self.without.join(",")));
+        let (mut items, mut from) = (Vec::new(), String::new());
+        loop {
+            let left = self.limit.saturating_sub(items.len());
+            let page =
+                client.get(&format!("/traces?search={search}&limit={left}&without={without}{from}")).await?;
+            items.extend(list_of(&page, "items"));
+            match page.get("next").and_then(Value::as_str) {
+                Some(next) if items.len() < self.limit => from = format!("&from={}", escape(next)),
+                next => return Ok(json!({ "items": items, "more": next.is_some() })),
+            }
+        }
     }
 }
 

@@ -123,9 +123,7 @@ impl Engine {
                 is_told: true,
             });
         }
-        let is_off = |stage: &str| {
-            accounts.iter().any(|account| self.terms_of(*account).off.iter().any(|off| off == stage))
-        };
+        let is_off = |stage: &str| accounts.iter().any(|account| !self.terms_of(*account).counts(stage));
         let has_fallen =
             self.filters.memory.read().fell_for_honeypot(network(caller.client), now_ms(), FALLEN_MS);
         // Put off, not refused: a large server has many senders, and the good ones among them lose nothing.
@@ -149,8 +147,7 @@ impl Engine {
         if sender.is_empty() {
             return Opinion::None;
         }
-        let off = self.terms_of(account).off;
-        let is_on = |stage: &str| !off.iter().any(|off| off == stage);
+        let terms = self.terms_of(account);
         let entry_of =
             |list: &BTreeSet<String>| list.iter().find(|entry| matches_entry(entry, sender)).cloned();
         let directory = self.directory.read();
@@ -159,7 +156,7 @@ impl Engine {
             return Opinion::None;
         }
         for policy in directory.filter_policies(account) {
-            if is_on("allow_list") && entry_of(&policy.allow).is_some() {
+            if terms.counts("allow_list") && entry_of(&policy.allow).is_some() {
                 return Opinion::Wanted;
             }
             if let Some(entry) = entry_of(&policy.deny) {
@@ -168,7 +165,7 @@ impl Engine {
         }
         drop(directory);
         let has_written = self.filters.memory.read().has_written(&Correspondence::new(account.0, sender));
-        if has_written && is_on("correspondents") { Opinion::Wanted } else { Opinion::None }
+        if has_written && terms.counts("correspondents") { Opinion::Wanted } else { Opinion::None }
     }
 
     fn tell_refusal(&self, caller: &Caller<'_>, sender: &str, recipient: &str, refused: &Refused) {

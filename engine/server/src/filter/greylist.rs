@@ -2,9 +2,13 @@
 
 use super::Filters;
 use super::door::{Caller, Refused};
+use super::meters::{Run, waited};
 use crate::engine::{Engine, now_ms};
 use estafette_filter::evidence::Check;
 use estafette_filter::memory::{Grey, Note, Standing, Triplet};
+use std::time::Instant;
+
+const STAGE: &str = "greylist";
 
 impl Engine {
     /// Whether a sender may write to a recipient now.
@@ -16,7 +20,8 @@ impl Engine {
     ) -> Result<(), Refused> {
         let filters = &self.filters;
         let plain = Triplet::new(caller.client, None, sender, recipient);
-        let known = filters.grey(&plain);
+        let mut run = Run::default();
+        let known = run.timed(STAGE, || filters.grey(&plain));
         if matches!(known, Grey::Ready | Grey::Trusted) {
             return filters.pass(known, plain);
         }
@@ -28,7 +33,7 @@ impl Engine {
                     return filters.pass(Grey::Ready, plain);
                 }
                 let triplet = Triplet::new(caller.client, Some(&domain), sender, recipient);
-                (triplet, filters.grey(&triplet))
+                (triplet, run.timed(STAGE, || filters.grey(&triplet)))
             }
             None => (plain, known),
         };
@@ -49,7 +54,9 @@ impl Engine {
     /// The sender's domain, if the client may send for it.
     async fn pool(&self, caller: &Caller<'_>, sender: &str) -> Option<String> {
         let domain = sender.rsplit_once('@')?.1.to_ascii_lowercase();
+        let began = Instant::now();
         let check = self.filters.network()?.spf(caller.client, caller.hello, sender).await;
+        waited(STAGE, began.elapsed());
         (check == Check::Pass).then_some(domain)
     }
 }
@@ -77,7 +84,7 @@ fn put_off(seconds: u64, is_new: bool) -> Refused {
     let wait =
         if seconds > 90 { format!("{} minutes", seconds.div_ceil(60)) } else { format!("{seconds} seconds") };
     Refused {
-        stage: "greylist",
+        stage: STAGE,
         says: format!("its sender was not known yet, and may come again in {wait}"),
         reply: format!("greylisted: we do not know you yet, please try again in {wait}"),
         is_for_good: false,

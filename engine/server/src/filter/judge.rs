@@ -1,7 +1,8 @@
 //! From a message that came to what the stages found. Asked once for a message, whatever its recipients want.
 
 use super::Filters;
-use super::meters::{self, timed};
+use super::meters::Run;
+use super::scan::Unscanned;
 use crate::engine::{Engine, now_ms};
 use bytes::Bytes;
 use estafette_directory::{FILE_ENTRY, FilterScope};
@@ -56,8 +57,8 @@ pub(crate) struct Judged {
     pub(crate) author: String,
     pub(crate) subject: String,
     pub(crate) message_id: String,
-    /// The scanner did not answer.
-    pub(crate) is_unscanned: bool,
+    /// Why the scanner has not seen all of it.
+    pub(crate) unscanned: Option<Unscanned>,
     /// The sender is proved and a person, and may be told what became of it.
     pub(crate) may_be_told: bool,
     /// Of a message whose rest is still to come.
@@ -71,6 +72,17 @@ pub(crate) struct Beginning {
     pub(super) remembered: Remembered,
 }
 
+/// By what a message is looked for in the nodes' memory.
+#[derive(Clone, Copy)]
+struct Known<'a> {
+    arrival: &'a Arrival<'a>,
+    message: &'a Message<'a>,
+    author: &'a str,
+    checksums: &'a Checksums,
+    sample: &'a Sample,
+    proved: Option<&'a str>,
+}
+
 impl Engine {
     /// Has all stages judge a message. Takes no longer than the slowest of the time limits of DNS and scanner.
     pub(crate) async fn judge_message(&self, arrival: &Arrival<'_>) -> Judged {
@@ -78,14 +90,21 @@ impl Engine {
         let bytes = joined(&arrival.pieces);
         let message = Message::read(&bytes, arrival.is_whole);
         let rules = self.filters.rules.load_full();
-        let hits = timed("rules", || rules.hits(&message, &facts(&message)));
-        let checksums = timed("bulk", || Checksums::of(&message));
-        let sample = timed("bayes", || Sample::of(&message));
+        let mut run = Run::default();
+        let hits = run.timed("rules", || rules.hits(&message, &facts(&message)));
+        let checksums = run.timed(stages::BULK, || Checksums::of(&message));
+        let sample = run.timed("bayes", || Sample::of(&message));
         let filters = &self.filters;
         // One whose rest is still to come is scanned when it is there, as `whole` has it.
         let pieces = stream::iter(arrival.pieces.iter().map(Ok));
-        let scan = async { if arrival.is_whole { filters.scan(pieces).await } else { Answer::NotAsked } };
-        let (looked, virus, pictures) = tokio::join!(
+        let scan = async {
+            if arrival.is_whole {
+                filters.scan(pieces, bytes.len() as u64).await
+            } else {
+                (Answer::NotAsked, None)
+            }
+        };
+        let (looked, (virus, unscanned), pictures) = tokio::join!(
             filters.look(arrival, &message, &bytes),
             scan,
             filters.read_picture(&message, &rules)
@@ -94,9 +113,21 @@ impl Engine {
         let proved = looked.authentication.got().and_then(|found| found.domain()).map(str::to_owned);
         let author = author_of(&message);
         let (mut remembered, firsts) =
-            filters.remember(arrival, &message, &author, &checksums, &sample, proved.as_deref());
+            run.timed(stages::BULK, || filters.copies(arrival, &message, &checksums));
+        filters.remember(
+            &mut remembered,
+            &mut run,
+            Known {
+                arrival,
+                message: &message,
+                author: &author,
+                checksums: &checksums,
+                sample: &sample,
+                proved: proved.as_deref(),
+            },
+        );
         if arrival.is_whole {
-            remembered.denied_files = Answer::Got(self.denied_files(&bytes));
+            remembered.denied_files = Answer::Got(run.timed("fingerprints", || self.denied_files(&bytes)));
         }
         let evidence = Evidence {
             client: arrival.client,
@@ -109,10 +140,10 @@ impl Engine {
             remembered: &remembered,
             sealers: &filters.config.arc_sealers,
         };
-        let findings = stages::judge(&evidence);
+        let judge = |stage: &&stages::Stage| run.timed(stage.name, || stage.finding(&evidence));
+        let findings: Vec<Finding> = stages::STAGES.iter().filter_map(judge).collect();
         let is_suspect = is_suspect(&evidence, &findings, filters);
         metrics::histogram!("estafette_filter_seconds").record(began.elapsed().as_secs_f64());
-        findings.iter().for_each(meters::count);
         let authentication = looked.authentication.got();
         let mut judged = Judged {
             findings,
@@ -130,7 +161,7 @@ impl Engine {
                 .take(SUBJECT_MAX_CHARS)
                 .collect(),
             may_be_told: false,
-            is_unscanned: matches!(looked.virus, Answer::Failed(_)),
+            unscanned,
             proved,
             beginning: None,
         };
@@ -180,15 +211,12 @@ impl Filters {
         if is_inside && self.config.dns.is_empty() { None } else { self.network() }
     }
 
-    /// What the nodes remember of such a message, and what it and its attachments are copies of.
-    fn remember(
+    /// How many got such a message, and what it and its attachments are copies of.
+    fn copies(
         &self,
         arrival: &Arrival<'_>,
         message: &Message<'_>,
-        author: &str,
         checksums: &Checksums,
-        sample: &Sample,
-        proved: Option<&str>,
     ) -> (Remembered, Vec<First>) {
         let counted: Vec<_> = counted_files(message).collect();
         let now_ms = now_ms();
@@ -218,22 +246,22 @@ impl Filters {
             None => metrics::counter!("estafette_filter_campaign_lookups_total", "mail" => "new"),
         }
         .increment(1);
+        (Remembered { bulk: found.map(|(_, bulk)| bulk), bulk_file, ..Remembered::default() }, firsts)
+    }
+
+    /// Adds what else the nodes remember of a message and of who sent it.
+    fn remember(&self, remembered: &mut Remembered, run: &mut Run, known: Known<'_>) {
+        let Known { arrival, message, author, checksums, sample, proved } = known;
+        let (memory, client) = (self.memory.read(), crate::machines::network(arrival.client));
+        let claimed = arrival.sender.rsplit('@').next().unwrap_or_default().to_ascii_lowercase();
+        remembered.was_proved = memory.standing(&claimed).is_some_and(|standing| !standing.is_doubtful());
         let bad = message.files().iter().filter(|file| memory.is_bad_file(&file.checksum()));
-        let remembered = Remembered {
-            bulk: found.map(|(_, bulk)| bulk),
-            bulk_file,
-            bayes: memory.lessons().judge(sample),
-            is_marked: memory.is_bad_file(&checksums.of_author(author)),
-            standing: proved.and_then(|domain| memory.standing(domain)),
-            fell_for_honeypot: memory.fell_for_honeypot(
-                crate::machines::network(arrival.client),
-                now_ms,
-                FALLEN_MS,
-            ),
-            bad_files: bad.map(name_of).collect(),
-            denied_files: Answer::NotAsked,
-        };
-        (remembered, firsts)
+        remembered.bad_files = run.timed("marked", || bad.map(name_of).collect());
+        remembered.bayes = run.timed("bayes", || memory.lessons().judge(sample));
+        remembered.is_marked = run.timed("marked", || memory.is_bad_file(&checksums.of_author(author)));
+        remembered.standing = run.timed("standing", || memory.standing(proved?));
+        remembered.fell_for_honeypot =
+            run.timed("honeypot", || memory.fell_for_honeypot(client, now_ms(), FALLEN_MS));
     }
 }
 
@@ -281,10 +309,5 @@ fn joined(pieces: &[Bytes]) -> Bytes {
 
 /// The address of a message's author, in lower case.
 pub(super) fn author_of(message: &Message<'_>) -> String {
-    let field = message.field("from").unwrap_or_default();
-    let inner = field
-        .rsplit_once('<')
-        .and_then(|(_, rest)| rest.split_once('>'))
-        .map_or(field.as_str(), |(address, _)| address);
-    inner.trim().to_lowercase()
+    message.authors().next().unwrap_or_default()
 }

@@ -13,6 +13,9 @@ use estafette_storage::BodyHash;
 use estafette_types::{AccountId, UidSet};
 use std::sync::Arc;
 
+/// Our field with the domain that was proved to have sent a message: complaints go to who had the credit for it.
+pub(crate) const PROVED_FIELD: &str = "X-Client-Domain";
+
 /// Messages of one move that are learned: more at once are no judgement of each.
 const MARKED_MAX: usize = 50;
 /// Smaller attachments, as they are encoded, say nothing of who sends them.
@@ -145,7 +148,7 @@ impl Engine {
             |file: &&File<'_>| !file.is_image() && file.encoded_bytes() >= TELLING_FILE_MIN_BYTES;
         let files = message.files().iter().filter(is_telling).map(File::checksum);
         let marked_whole = checksums.of_author(&author_of(&message));
-        if let Some(domain) = proved(&message, &self.hostname).filter(|_| is_spam && is_learned) {
+        if let Some(domain) = message.field(PROVED_FIELD).filter(|_| is_spam && is_learned) {
             self.filters.note(Note::Domain(DomainNote { domain, good: 0, complained: Some(account.0) }));
         }
         let mark = Mark {
@@ -171,36 +174,9 @@ impl Engine {
     }
 }
 
-/// The domain that was proved to have sent a message when it came, by our own field.
-fn proved(message: &Message<'_>, hostname: &str) -> Option<String> {
-    let results = message.field("authentication-results")?;
-    let ours = results.strip_prefix(hostname)?;
-    let after = |check: &str, property: &str| {
-        let rest = ours.split_once(check)?.1.split(';').next()?;
-        let value = rest.split_once(property)?.1.split_whitespace().next()?;
-        let domain = value.trim_matches('"').rsplit('@').next()?;
-        Some(domain.to_ascii_lowercase()).filter(|domain| domain.contains('.'))
-    };
-    let signer = after("dkim=pass", "header.i=").or_else(|| after("dkim=pass", "header.d="));
-    signer.or_else(|| after("spf=pass", "smtp.mailfrom="))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn who_was_proved_is_read_from_our_own_field() {
-        let letter = |results: &str| format!("Authentication-Results: {results}\r\n\r\n");
-        let of = |results: &str| proved(&Message::read(letter(results).as_bytes(), true), "mx.example");
-        let signed = "mx.example;\r\n\tspf=pass smtp.mailfrom=a@x.example;\r\n\tdkim=pass header.i=@Y.example header.s=k";
-        assert_eq!(of(signed).as_deref(), Some("y.example"));
-        assert_eq!(
-            of("mx.example; dkim=fail header.d=y.example; spf=pass smtp.mailfrom=a@x.example").as_deref(),
-            Some("x.example")
-        );
-        assert_eq!(of("other.example; dkim=pass header.d=y.example"), None);
-    }
 
     #[test]
     fn keywords_that_people_set_say_what_it_is() {

@@ -1,69 +1,108 @@
-//! What the filter counts, and how long its work takes. Each of these is looked up in the registry once, not with every message.
+//! What the filter counts, and how long its work takes: `docs/filter.md` has the names.
+//!
+//! Each series is looked up in the registry once, not with every message, and only when it has something to tell.
 
-use estafette_filter::stages::STAGES;
-use estafette_filter::verdict::{Effect, Finding};
+use estafette_filter::stages::{ELSEWHERE, STAGES, names};
+use estafette_filter::verdict::{Class, Effect, Finding, Verdict};
 use metrics::{Counter, Histogram};
-use std::sync::{LazyLock, OnceLock};
+use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
+/// Stages, wherever they act.
+const ALL: usize = STAGES.len() + ELSEWHERE.len();
 /// What a finding can mean for a message.
 const EFFECTS: usize = 7;
-/// What takes time.
-const WORK: [&str; 10] = [
-    "rules",
-    "bulk",
-    "bayes",
-    "authentication",
-    "client_name",
-    "address_lists",
-    "link_lists",
-    "no_mail",
-    "antivirus",
-    "pictures",
-];
+/// What a message can be for a recipient.
+const CLASSES: usize = 3;
+/// In the place of a stage, where the sum of all decided.
+const BY_POINTS: &str = "points";
 
-/// For each of [`STAGES`] by what it found; there is a counter only for what has occurred.
-static FINDINGS: LazyLock<Vec<[OnceLock<Counter>; EFFECTS]>> =
-    LazyLock::new(|| STAGES.iter().map(|_| Default::default()).collect());
-/// For each of [`WORK`].
-static SECONDS: [OnceLock<Histogram>; WORK.len()] = [const { OnceLock::new() }; WORK.len()];
+/// The series of one stage.
+struct Series {
+    work: OnceLock<Histogram>,
+    waits: OnceLock<Histogram>,
+    findings: [OnceLock<Counter>; EFFECTS],
+    verdicts: [OnceLock<Counter>; CLASSES],
+}
 
-/// Counts what a stage found.
-pub(super) fn count(finding: &Finding) {
+/// In the order of [`names`]; the last is of [`BY_POINTS`].
+static SERIES: [Series; ALL + 1] = [const {
+    Series {
+        work: OnceLock::new(),
+        waits: OnceLock::new(),
+        findings: [const { OnceLock::new() }; EFFECTS],
+        verdicts: [const { OnceLock::new() }; CLASSES],
+    }
+}; ALL + 1];
+
+fn series_of(stage: &str) -> Option<(&'static str, &'static Series)> {
+    names().chain([BY_POINTS]).zip(&SERIES).find(|(name, _)| *name == stage)
+}
+
+/// One run of stages. A stage may work in several steps: their sum is noted when this is dropped.
+#[derive(Default)]
+pub(super) struct Run([Option<Duration>; ALL]);
+
+impl Run {
+    /// Does a step of a stage.
+    pub(super) fn timed<T>(&mut self, stage: &str, step: impl FnOnce() -> T) -> T {
+        let began = Instant::now();
+        let done = step();
+        if let Some((_, sum)) = names().zip(&mut self.0).find(|(name, _)| *name == stage) {
+            *sum.get_or_insert_default() += began.elapsed();
+        }
+        done
+    }
+}
+
+impl Drop for Run {
+    fn drop(&mut self) {
+        for ((stage, series), time) in names().zip(&SERIES).zip(self.0) {
+            let Some(time) = time else { continue };
+            let new = || metrics::histogram!("estafette_filter_stage_seconds", "stage" => stage);
+            series.work.get_or_init(new).record(time);
+        }
+    }
+}
+
+/// Notes how long a stage waited for name servers or for a program.
+pub(super) fn waited(stage: &'static str, time: Duration) {
+    if let Some((_, series)) = series_of(stage) {
+        let new = || metrics::histogram!("estafette_filter_wait_seconds", "stage" => stage);
+        series.waits.get_or_init(new).record(time);
+    }
+}
+
+/// Counts what a stage found in a message that came, once all of it was judged.
+pub(crate) fn count_finding(finding: &Finding) {
     let (place, effect) = match finding.effect {
-        Effect::Nothing => (0, "nothing"),
-        Effect::Points(points) if points > 0.0 => (1, "against"),
-        Effect::Points(_) => (2, "for"),
+        Effect::Points(points) if points > 0.0 => (0, "against"),
+        Effect::Points(points) if points < 0.0 => (1, "for"),
+        Effect::Nothing | Effect::Points(_) => (2, "nothing"),
         Effect::Allow => (3, "allowed"),
         Effect::Deny => (4, "denied"),
         Effect::Virus => (5, "virus"),
         Effect::Failed => (6, "failed"),
     };
-    let mut stages = STAGES.iter().zip(FINDINGS.iter());
-    let Some((stage, counters)) = stages.find(|(stage, _)| stage.name == finding.stage) else { return };
-    if let Some(counter) = counters.get(place) {
-        let new = || metrics::counter!("estafette_filter_findings_total", "stage" => stage.name, "effect" => effect);
+    let Some((stage, series)) = series_of(&finding.stage) else { return };
+    if let Some(counter) = series.findings.get(place) {
+        let new =
+            || metrics::counter!("estafette_filter_findings_total", "stage" => stage, "effect" => effect);
         counter.get_or_init(new).increment(1);
     }
 }
 
-/// Notes how long something of [`WORK`] took.
-pub(super) fn record(work: &'static str, began: Instant) {
-    waited(work, began.elapsed());
-}
-
-/// The same.
-pub(super) fn waited(work: &'static str, time: Duration) {
-    if let Some((_, seconds)) = WORK.iter().zip(&SECONDS).find(|(name, _)| **name == work) {
-        let new = || metrics::histogram!("estafette_filter_stage_seconds", "stage" => work);
-        seconds.get_or_init(new).record(time.as_secs_f64());
+/// Counts what was decided for a recipient.
+pub(crate) fn count_verdict(verdict: &Verdict) {
+    let (place, class) = match verdict.class {
+        Class::Good => (0, "good"),
+        Class::Spam => (1, "spam"),
+        Class::Virus => (2, "virus"),
+    };
+    let Some((stage, series)) = series_of(verdict.decided_by.as_deref().unwrap_or(BY_POINTS)) else { return };
+    if let Some(counter) = series.verdicts.get(place) {
+        let new =
+            || metrics::counter!("estafette_filter_verdicts_total", "stage" => stage, "verdict" => class);
+        counter.get_or_init(new).increment(1);
     }
-}
-
-/// Does it, and notes how long it took.
-pub(super) fn timed<T>(work: &'static str, does: impl FnOnce() -> T) -> T {
-    let began = Instant::now();
-    let done = does();
-    record(work, began);
-    done
 }

@@ -30,9 +30,11 @@ mod whole;
 pub(crate) use clean::clean;
 pub(crate) use door::Caller;
 pub(crate) use judge::{Arrival, Judged};
-pub(crate) use learn::Marked;
+pub(crate) use learn::{Marked, PROVED_FIELD};
+pub(crate) use meters::{count_finding, count_verdict};
 pub(crate) use notices::{link_name, tell_senders};
 pub(crate) use recall::move_condemned;
+pub(crate) use scan::Unscanned;
 pub(crate) use treat::{Group, Leads, Treatment, Whose, terms_for};
 
 use crate::config::FilterConfig;

@@ -4,12 +4,14 @@
 //! them sends none twice. They have a null sender, and count for nothing: neither quota nor correspondence.
 
 use super::Judged;
+use super::meters::Run;
 use crate::engine::{Engine, now_ms};
 use bytes::Bytes;
 use estafette_delivery::compose;
 use estafette_delivery::queue::ItemId;
 use estafette_delivery::{Acceptor, Incoming, Outcome};
 use estafette_filter::memory::{Note, Notice};
+use estafette_filter::stages::NOTICES;
 use estafette_raft::NewBody;
 use estafette_types::{AccountId, Address, BodyType, Envelope, ForwardPath, Recipient, ReversePath};
 use std::collections::HashSet;
@@ -58,8 +60,9 @@ impl Engine {
         trace: &str,
     ) {
         let is_ours = |address: &Address| self.directory.read().domain_named(&address.domain).is_some();
-        let is_elsewhere = Address::parse(sender).is_ok_and(|sender| !is_ours(&sender));
-        if !judged.may_be_told || !is_elsewhere || self.config.filter.release_url.is_empty() {
+        let is_elsewhere = || Address::parse(sender).is_ok_and(|sender| !is_ours(&sender));
+        let is_due = || judged.may_be_told && !self.config.filter.release_url.is_empty() && is_elsewhere();
+        if !Run::default().timed(NOTICES, is_due) {
             return;
         }
         let (mut id, mut secret) = ([0; 16], [0; 32]);

@@ -20,8 +20,10 @@ const PAUSE: Duration = Duration::from_millis(200);
 /// Copies that rules may have made for one account.
 #[allow(clippy::cast_possible_truncation)] // Some dozens.
 const COPIES_MAX: u32 = estafette_sieve::MAILBOXES_MAX as u32 + 1;
-/// Copies that are moved at the same time.
-const AT_ONCE: usize = 16;
+/// Copies of a campaign that are moved at the same time.
+const AT_ONCE: usize = 32;
+/// Campaigns likewise.
+const CAMPAIGNS_AT_ONCE: usize = 8;
 
 /// Does so until the node stops.
 pub(crate) async fn move_condemned(engine: Arc<Engine>) {
@@ -31,15 +33,20 @@ pub(crate) async fn move_condemned(engine: Arc<Engine>) {
             continue;
         }
         let condemned = engine.filters.memory().read().campaigns().condemned();
-        for campaign in condemned {
-            engine.move_copies(campaign).await;
+        if condemned.is_empty() {
+            continue;
         }
+        stream::iter(condemned)
+            .for_each_concurrent(CAMPAIGNS_AT_ONCE, |campaign| engine.move_copies(campaign))
+            .await;
+        // They are settled here once the others know.
+        tokio::time::sleep(PAUSE).await;
     }
 }
 
 impl Engine {
     async fn move_copies(&self, condemned: Condemned) {
-        let Condemned { campaign, copies } = condemned;
+        let Condemned { campaign, copies } = condemned.clone();
         let count = copies.len();
         let moves = stream::iter(copies).map(|(account, message)| async move {
             let is_moved = self.move_copy(AccountId(account), message).await?;
@@ -63,9 +70,7 @@ impl Engine {
             moved = moved_count,
             "mass spam: earlier copies were moved"
         );
-        self.filters.note(Note::Settled(campaign));
-        // It is settled here once the others know.
-        tokio::time::sleep(PAUSE).await;
+        self.filters.note(Note::Recalled(condemned));
     }
 
     async fn move_copy(&self, account: AccountId, message: [u8; 16]) -> Result<bool, EngineError> {

@@ -1,7 +1,7 @@
 //! Asks the programs beside: the scanner for viruses (F-23), and who reads what stands in pictures (F-12).
 
 use super::Filters;
-use super::meters::record;
+use super::meters::waited;
 use estafette_filter::Message;
 use estafette_filter::antivirus::ScanError;
 use estafette_filter::evidence::Answer;
@@ -11,28 +11,43 @@ use futures_util::Stream;
 use std::io;
 use std::time::{Duration, Instant};
 
+/// Why it is not known whether a message has a virus.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Unscanned {
+    /// The scanner did not say; it may the next time.
+    NoAnswer,
+    /// It found none in as much as it is given.
+    TooLarge,
+}
+
 impl Filters {
-    /// The name of a virus in a message, if it has one.
+    /// The name of a virus in a message of so many bytes, if it has one.
     pub(super) async fn scan<P: AsRef<[u8]>>(
         &self,
         pieces: impl Stream<Item = io::Result<P>>,
-    ) -> Answer<Option<String>> {
-        let Some(scanner) = &self.scanner else { return Answer::NotAsked };
+        size: u64,
+    ) -> (Answer<Option<String>>, Option<Unscanned>) {
+        let Some(scanner) = &self.scanner else { return (Answer::NotAsked, None) };
         let within = Duration::from_secs(self.config.antivirus_timeout_seconds);
+        let limit = self.config.antivirus_max_bytes;
         let began = Instant::now();
-        let scanned = Box::pin(scanner.scan(pieces, self.config.antivirus_max_bytes, within)).await;
-        record("antivirus", began);
-        scanned.map_or_else(
-            |error| {
+        let scanned = Box::pin(scanner.scan(pieces, limit, within)).await;
+        waited("antivirus", began.elapsed());
+        match scanned {
+            Ok(None) if size > limit as u64 => (
+                Answer::Failed(format!("only the first {limit} of its {size} bytes were scanned")),
+                Some(Unscanned::TooLarge),
+            ),
+            Ok(virus) => (Answer::Got(virus), None),
+            Err(error) => {
                 tracing::warn!(%error, "a message was not scanned");
                 let why = match error {
                     ScanError::Late(_) => "the scanner did not answer in time".to_owned(),
                     other => other.to_string(),
                 };
-                Answer::Failed(why)
-            },
-            Answer::Got,
-        )
+                (Answer::Failed(why), Some(Unscanned::NoAnswer))
+            }
+        }
     }
 
     /// Rules that hold for what stands in the picture of a message that says little else.
@@ -42,7 +57,7 @@ impl Filters {
         let within = Duration::from_secs(self.config.pictures_timeout_seconds);
         let began = Instant::now();
         let read = Box::pin(reader.read(&picture, within)).await;
-        record("pictures", began);
+        waited("pictures", began.elapsed());
         match read {
             Ok(text) => Answer::Got(rules.hits_in(&text)),
             Err(error) => Answer::Failed(error.to_string()),

@@ -1,6 +1,7 @@
 //! What is done with a message for each recipient: by the recipient's policy, lists and marks.
 
 use super::judge::Judged;
+use super::meters::Run;
 use crate::engine::Engine;
 use estafette_delivery::Place;
 use estafette_directory::{
@@ -93,7 +94,7 @@ impl Group {
     /// not want.
     pub(crate) fn may_be_released(&self) -> bool {
         let is_unwanted = matches!(self.terms.listed, Some(Listed::Denied(_)));
-        let is_told = !self.terms.off.iter().any(|off| off == stages::NOTICES);
+        let is_told = self.terms.counts(stages::NOTICES);
         self.treatment == Treatment::Quarantine
             && self.verdict.class == Class::Spam
             && !is_unwanted
@@ -199,8 +200,7 @@ impl Engine {
     fn treat_one(&self, judged: &Judged, sender: &str, leads: &Leads) -> Group {
         let whose = leads.whose;
         let mut findings = judged.findings.clone();
-        let mut terms = whose.terms(&self.directory.read());
-        terms.listed = self.listed(judged, sender, whose);
+        let terms = self.terms_with_lists(judged, sender, whose);
         if let Some(account) = whose.account() {
             self.let_judge(&mut findings, judged, account);
         }
@@ -233,9 +233,7 @@ impl Engine {
             }
             directory.account(account).and_then(|account| account.domain)
         };
-        let above = Whose::Domain(domain);
-        let mut terms = above.terms(&self.directory.read());
-        terms.listed = self.listed(judged, sender, above);
+        let terms = self.terms_with_lists(judged, sender, Whose::Domain(domain));
         decide(&judged.findings, &terms).class == Class::Good
     }
 
@@ -257,8 +255,7 @@ impl Engine {
     /// Whether an account would keep a copy if many turned out to have got it and nobody answered for it.
     pub(crate) fn would_keep(&self, judged: &Judged, sender: &str, account: AccountId) -> bool {
         let whose = Whose::Account(account);
-        let mut terms = whose.terms(&self.directory.read());
-        terms.listed = self.listed(judged, sender, whose);
+        let terms = self.terms_with_lists(judged, sender, whose);
         // What speaks for it now may not once people complain.
         let speaks_for_it =
             |finding: &Finding| matches!(finding.effect, Effect::Points(points) if points < 0.0);
@@ -281,9 +278,14 @@ impl Engine {
         }
     }
 
+    fn terms_with_lists(&self, judged: &Judged, sender: &str, whose: Whose) -> Terms {
+        let terms = whose.terms(&self.directory.read());
+        Terms { listed: self.listed(judged, sender, whose, &terms), ..terms }
+    }
+
     /// The entry of the lists that is for the sender or the author (F-25): the account's own first. Nobody who is not
     /// who it says is let pass.
-    fn listed(&self, judged: &Judged, sender: &str, whose: Whose) -> Option<Listed> {
+    fn listed(&self, judged: &Judged, sender: &str, whose: Whose, terms: &Terms) -> Option<Listed> {
         let addresses = [sender.to_lowercase(), judged.author.clone()];
         let entry_of = |list: &std::collections::BTreeSet<String>| {
             let is_for = |entry: &&String| {
@@ -292,11 +294,14 @@ impl Engine {
             list.iter().find(is_for).cloned()
         };
         let directory = self.directory.read();
+        let mut run = Run::default();
+        // An entry that does not count must not hide the deny lists behind it.
+        let may_allow = !judged.is_forged && terms.counts("allow_list");
         for policy in whose.policies(&directory) {
-            if let Some(entry) = entry_of(&policy.allow).filter(|_| !judged.is_forged) {
+            if may_allow && let Some(entry) = run.timed("allow_list", || entry_of(&policy.allow)) {
                 return Some(Listed::Allowed(entry));
             }
-            if let Some(entry) = entry_of(&policy.deny) {
+            if let Some(entry) = run.timed(DENY_LIST, || entry_of(&policy.deny)) {
                 return Some(Listed::Denied(entry));
             }
         }
@@ -305,9 +310,10 @@ impl Engine {
         let memory = self.filters.memory();
         let has_written =
             |address: &String| memory.read().has_written(&Correspondence::new(account.0, address));
-        let knows =
-            !judged.is_forged && addresses.iter().any(|address| !address.is_empty() && has_written(address));
-        knows.then_some(Listed::Correspondent)
+        let knows = || {
+            !judged.is_forged && addresses.iter().any(|address| !address.is_empty() && has_written(address))
+        };
+        run.timed("correspondents", knows).then_some(Listed::Correspondent)
     }
 
     /// Recipients by what is done for them.

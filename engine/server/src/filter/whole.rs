@@ -26,9 +26,9 @@ impl Engine {
     pub(crate) async fn judge_whole(&self, judged: &mut Judged, by: Question<'_>, body: &NewBody) -> bool {
         let Some(Beginning { header, remembered }) = judged.beginning.take() else { return false };
         let filters = &self.filters;
-        let (authentication, virus, denied_files) = tokio::join!(
+        let (authentication, (virus, unscanned), denied_files) = tokio::join!(
             filters.who_sent(by, &header, body),
-            filters.scan(pieces_of(body)),
+            filters.scan(pieces_of(body), body.len()),
             denied_files_of(body, self.denied_hashes())
         );
         let looked = Looked { authentication, virus, ..Looked::default() };
@@ -36,7 +36,7 @@ impl Engine {
         if let Some(found) = looked.authentication.got() {
             judged.note_sender(by.sender, &message, found);
         }
-        judged.is_unscanned = matches!(looked.virus, Answer::Failed(_));
+        judged.unscanned = unscanned;
         let standing = judged.proved.as_deref().and_then(|domain| filters.memory.read().standing(domain));
         let remembered = Remembered { standing, denied_files, ..remembered };
         let evidence = Evidence {

@@ -42,8 +42,14 @@ pub(super) struct Head<'a> {
 impl SmtpService {
     pub(super) fn next_trace(&mut self) -> String {
         self.messages += 1;
-        // The second tells runs of the program apart.
-        format!("{:x}.{}.{}", now_ms() / 1000, self.peer.session, self.messages)
+        // The second tells runs of the program apart; each node counts its sessions by itself.
+        format!(
+            "{:x}.{}.{}.{}",
+            now_ms() / 1000,
+            self.engine.cluster.id().0,
+            self.peer.session,
+            self.messages
+        )
     }
 
     pub(super) async fn part(&mut self, part: Part) -> Answer {

@@ -3,22 +3,26 @@
 use super::SmtpService;
 use super::message::Head;
 use crate::engine::now_ms;
-use crate::filter::{Arrival, Group, Judged, Leads, Treatment, Whose};
+use crate::filter::{
+    Arrival, Group, Judged, Leads, PROVED_FIELD, Treatment, Unscanned, Whose, count_finding, count_verdict,
+};
 use bytes::Bytes;
 use estafette_delivery::compose::{self, Text};
 use estafette_delivery::queue::ItemId;
 use estafette_delivery::{Accepted, Incoming, Outcome, Place, Problem};
 use estafette_filter::memory::{self, Copy, DomainNote, Note, Trace};
-use estafette_filter::network::{Question, Seen};
+use estafette_filter::network::{Question, Seen, is_said_by};
 use estafette_filter::verdict::{Class, status_field};
 use estafette_raft::NewBody;
 use estafette_smtp::Reply;
 use estafette_smtp::server::Peer as Client;
 use estafette_types::{AccountId, Envelope, ForwardPath};
+use std::collections::HashSet;
 use std::sync::Arc;
 
 /// Fields that only this server adds to a message.
-const OWN_FIELDS: [&str; 10] = [
+const OWN_FIELDS: [&str; 11] = [
+    PROVED_FIELD,
     "X-Spam-Status",
     "X-Spam-Flag",
     "X-Virus-Status",
@@ -87,7 +91,7 @@ impl Head<'_> {
         }
         text.remove_fields(|field| {
             OWN_FIELDS.iter().any(|own| field.is(own))
-                || (field.is("Authentication-Results") && self.is_ours(field.value()))
+                || (field.is("Authentication-Results") && is_said_by(field.value(), &self.engine.hostname))
         });
         sorted.leads =
             self.envelope.recipients.iter().map(|recipient| self.leads_of(&recipient.path)).collect();
@@ -150,17 +154,18 @@ impl Head<'_> {
 
     /// Whether a message is taken that could not be scanned.
     fn may_pass(&self, judged: &Judged) -> Result<(), Reply> {
-        if judged.is_unscanned && self.engine.config.filter.antivirus_defer {
-            let why = "temporary failure: the message cannot be scanned for viruses now";
-            return Err(Reply::new(451, (4, 7, 1), why));
-        }
-        Ok(())
-    }
-
-    /// A field that says that it is of this server, which nobody else may (RFC 8601 §5).
-    fn is_ours(&self, value: &[u8]) -> bool {
-        let name = value.split(|byte| *byte == b';').next().unwrap_or_default().trim_ascii();
-        name.eq_ignore_ascii_case(self.engine.hostname.as_bytes())
+        let Some(why) = judged.unscanned.filter(|_| self.engine.config.filter.antivirus_defer) else {
+            return Ok(());
+        };
+        judged.findings.iter().for_each(count_finding);
+        Err(match why {
+            Unscanned::NoAnswer => {
+                Reply::new(451, (4, 7, 1), "temporary failure: the message cannot be scanned for viruses now")
+            }
+            Unscanned::TooLarge => {
+                Reply::new(552, (5, 3, 4), "the message is too large to be scanned for viruses")
+            }
+        })
     }
 
     fn leads_of(&self, path: &ForwardPath) -> Leads {
@@ -187,8 +192,13 @@ impl Head<'_> {
         if group.verdict.class != Class::Good {
             add("X-Spam-Flag", "YES");
         }
-        if judged.is_unscanned {
-            add("X-Virus-Status", "not scanned: the scanner did not answer");
+        match judged.unscanned {
+            Some(Unscanned::NoAnswer) => add("X-Virus-Status", "not scanned: the scanner did not answer"),
+            Some(Unscanned::TooLarge) => add("X-Virus-Status", "not scanned to its end: it is too large"),
+            None => {}
+        }
+        if let Some(domain) = &judged.proved {
+            add(PROVED_FIELD, domain);
         }
         if group.verdict.class == Class::Good && group.verdict.decided_by.is_some() {
             add("X-Allowed-Because", &group.verdict.because);
@@ -317,14 +327,22 @@ impl SmtpService {
         (id, size, client): Facts<'_>,
     ) {
         let filters = &self.engine.filters;
+        judged.findings.iter().for_each(count_finding);
+        recipients.iter().for_each(|recipient| count_verdict(&recipient.verdict));
         let is_good = recipients.iter().all(|recipient| recipient.verdict.class == Class::Good);
         if let Some(domain) = judged.proved.clone().filter(|_| is_good && !accounts.is_empty()) {
             filters.note(Note::Domain(DomainNote { domain, good: 1, complained: None }));
         }
         if !accounts.is_empty() {
             let is_suspect = judged.is_suspect;
-            let would_keep = |account: &u64| self.engine.would_keep(&judged, &sender, AccountId(*account));
-            let stays_with: Vec<u64> = accounts.iter().chain(&also).copied().filter(would_keep).collect();
+            let as_good = recipients.iter().filter(|recipient| recipient.verdict.class == Class::Good);
+            let as_good: HashSet<u64> =
+                as_good.flat_map(|recipient| &recipient.accounts).chain(&also).copied().collect();
+            // What was treated as spam at once lies where it belongs.
+            let stays = |account: &u64| {
+                !as_good.contains(account) || self.engine.would_keep(&judged, &sender, AccountId(*account))
+            };
+            let stays_with: Vec<u64> = accounts.iter().chain(&also).copied().filter(stays).collect();
             for of in std::mem::take(&mut judged.firsts) {
                 let (accounts, also, stays_with) = (accounts.clone(), also.clone(), stays_with.clone());
                 filters.note(Note::Came(Copy { of, accounts, message, is_suspect, also, stays_with }));

@@ -1,0 +1,93 @@
+"""What forgers try: silent name servers, authors that programs read differently, fields in our name. Each of these once worked."""
+
+import re
+
+import dkim
+import pytest
+
+import mail
+from nodes import Server
+from test_filter import PITCH, ask, count, send, until
+from test_filter_senders import LETTER, key, names  # noqa: F401 (fixtures)
+
+
+@pytest.fixture(scope="module")
+def node(tmp_path_factory, names):  # noqa: F811
+    names.silent.add("mute.test.")
+    config = f"""
+[filter]
+allow_clients = []
+greylist = false
+dns = ["127.0.0.1:{names.port}"]
+address_lists = []
+link_lists = []
+bulk_recipients = 3
+"""
+    made = Server(tmp_path_factory.mktemp("forgers"), accounts=10, config=config).start()
+    yield made
+    made.stop()
+
+
+def letter(subject, author="<a@strict.test>"):
+    return LETTER.format(domain="x.test", subject=subject, number=1, text=subject).replace("<a@x.test>", author).encode()
+
+
+def judged(node, account, sender, text):
+    with mail.smtp(node) as client:
+        client.ehlo("mail.good.test"), client.mail(sender), client.rcpt(account["address"])
+        assert client.data(text)[0] == 250
+    subject = re.search(rb"Subject: (\S+)", text).group(1).decode()
+    return until(lambda: ask(node, "GET", f"/traces?search={subject}")["items"])[0]["recipients"][0]["verdict"]
+
+
+def test_silent_name_servers_of_a_forger_do_not_hide_the_authors_policy(node, key):  # noqa: F811
+    text = letter("stalled")
+    signers = [b"a.mute.test", b"b.mute.test", b"c.mute.test", b"strict.test"]
+    signatures = b"".join(dkim.sign(text, b"key", signer, key[0]) for signer in signers)
+    assert "wants it refused" in judged(node, node.accounts[1], "a@mute.test", signatures + text)["because"]
+
+
+def test_a_signature_holds_beside_one_that_cannot_be_looked_up(node, key):  # noqa: F811
+    text = letter("twice-signed", "<a@good.test>")
+    signatures = b"".join(dkim.sign(text, b"key", signer, key[0]) for signer in (b"mute.test", b"good.test"))
+    assert judged(node, node.accounts[2], "a@plain.test", signatures + text)["class"] == "good"
+    with mail.imap(node, node.accounts[2]) as client:
+        assert b"dmarc=pass" in mail.bodies(client)[0]
+
+
+def test_lists_see_the_author_that_was_checked(node):
+    account = node.accounts[3]
+    ask(node, "PATCH", f"/accounts/{account['username']}/filter", {"allow": ["friend@strict.test"], "deny": ["foe@plain.test"]})
+
+    def of(subject, author):
+        verdict = judged(node, account, "a@good.test", letter(subject, author))
+        return verdict["class"], verdict["decided_by"]
+
+    assert of("in-a-comment", "x@plain.test (<friend@strict.test>)")[1] is None
+    assert of("with-a-comment", "foe@plain.test (Somebody)") == ("spam", "deny_list")
+    assert of("friend-first", "friend@strict.test\r\nFrom: x@good.test") == ("spam", None)
+    assert of("friend-last", "x@good.test\r\nFrom: friend@strict.test") == ("spam", None)
+
+
+def test_fields_in_our_name_are_taken_off(node):
+    with mail.smtp(node) as client:
+        host = client.ehlo()[1].split()[0]
+    forged = b"Authentication-Results: (really) " + host + b" 1; dmarc=pass header.from=bank.test\r\nX-Client-Domain: bank.test\r\n"
+    judged(node, node.accounts[4], "a@good.test", forged + letter("in-our-name", "<a@good.test>"))
+    with mail.imap(node, node.accounts[4]) as client:
+        assert b"bank.test" not in mail.bodies(client)[0]
+
+
+def test_a_known_newsletter_passes_while_its_name_servers_are_silent(node, names):  # noqa: F811
+    names.add('news.test. 0 IN TXT "v=spf1 ip4:127.0.0.0/8 -all"\nnews.test. 60 IN MX 10 mx.news.test.')
+    judged(node, node.accounts[5], "a@news.test", letter("welcome", "<a@news.test>"))
+    names.silent.add("news.test.")
+    readers = node.accounts[5:9]
+    with mail.smtp(node) as client:
+        client.ehlo("mail.good.test")
+        text = LETTER.format(domain="news.test", subject="first-issue", number=2, text=PITCH)
+        client.sendmail("a@news.test", [reader["address"] for reader in readers[:3]], text)
+    assert until(lambda: ask(node, "GET", "/traces?search=first-issue")["items"])
+    send(node, readers[3]["address"], "last-issue", PITCH, "a@news.test")
+    assert until(lambda: "who was proved before" in node.command("trace", "last-issue").stdout)
+    assert [count(node, reader, "Junk") for reader in readers] == [0] * 4
