@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use estafette_storage::Health;
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::{Instant as _, ServerState};
 use serde::{Deserialize, Deserializer, Serialize};
@@ -46,6 +47,9 @@ pub struct Status {
     /// told by nodes of the first builds.
     #[serde(deserialize_with = "or_false")]
     pub joint: bool,
+    /// True if the disk of this node is too full for mail: it should not lead. Likewise not told by all.
+    #[serde(deserialize_with = "or_false")]
+    pub full: bool,
 }
 
 /// What was added at the end of a value may not be there.
@@ -134,13 +138,14 @@ impl Group {
                 .filter(|_| leads && voters.len() > 1)
                 .map(|acked| u64::try_from(acked.elapsed().as_millis()).unwrap_or(u64::MAX)),
             joint: membership.get_joint_config().len() > 1,
+            full: self.0.hub.store.health() == Health::Full,
             running: now.running_state.is_ok() && self.0.shared.fault.seen().is_none() && self.writes(),
         }
     }
 
     /// A group that has nothing to write has not noticed yet that it cannot.
     fn writes(&self) -> bool {
-        self.0.hub.store.health() != estafette_storage::Health::Failed
+        self.0.hub.store.health() != Health::Failed
     }
 
     /// Who could lead in this node's stead: the voters who lack little, those with most of the log first.

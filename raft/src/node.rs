@@ -345,7 +345,7 @@ impl Node {
     }
 
     /// Has others lead what this node leads, as far as there are any who have all, so that nobody waits for an election
-    /// when it stops. Waits no longer than `within`.
+    /// when it stops, or is refused since its disk is full. Waits no longer than `within`.
     pub async fn hand_over(&self, within: Duration) {
         let led = self.groups().into_iter().filter(|group| group.status().leads);
         let all = join_all(led.map(async |group| {
@@ -362,11 +362,12 @@ impl Node {
         let _ = tokio::time::timeout(within, all).await;
     }
 
-    /// The first of a group's heirs that answers.
+    /// The first of a group's heirs that answers and has room.
     async fn heir(&self, group: &Group) -> Option<NodeId> {
         for heir in group.heirs() {
             let answer = self.status_at(heir, group.id());
-            if tokio::time::timeout(HEIR_WAIT, answer).await.ok().flatten().is_some() {
+            if tokio::time::timeout(HEIR_WAIT, answer).await.ok().flatten().is_some_and(|status| !status.full)
+            {
                 return Some(heir);
             }
         }

@@ -44,7 +44,7 @@ pub(crate) fn open(dir: &Path, settings: &Settings) -> Result<Opened, Error> {
     let lock = lock(dir)?;
     let db_dir = dir.join("db");
     let watermark_path = dir.join("watermark");
-    let exists = db_dir.join("CURRENT").exists();
+    let exists = has_database(dir);
     prepare(dir, &watermark_path, exists)?;
     // Before the database: it needs room to open, and gets what was kept back.
     let space = Space::of(dir, settings.min_free_bytes)?;
@@ -68,6 +68,10 @@ pub(crate) fn open(dir: &Path, settings: &Settings) -> Result<Opened, Error> {
         tracing::info!(bodies = left.len(), "messages that were coming in when the node stopped are removed");
     }
     Ok(Opened { database, file, watermark, behind, space, left })
+}
+
+pub(crate) fn has_database(dir: &Path) -> bool {
+    dir.join("db/CURRENT").exists()
 }
 
 fn lock(dir: &Path) -> Result<FolderLock, Error> {

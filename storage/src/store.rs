@@ -113,6 +113,12 @@ struct Inner {
 }
 
 impl Store {
+    /// True if a folder holds a store; in any other, [`Store::open`] would begin a new one.
+    #[must_use]
+    pub fn is_in(dir: &Path) -> bool {
+        crate::open::has_database(dir)
+    }
+
     /// Opens the data folder, or makes it.
     ///
     /// # Errors

@@ -498,3 +498,17 @@ def test_settings_and_completions(tmp_path):
     reader = subprocess.Popen([PROGRAM, "completions", "bash"], stdout=subprocess.PIPE, stderr=subprocess.PIPE)
     reader.stdout.close()
     assert reader.wait(60) == 0 and reader.stderr.read() == b""
+
+
+def test_the_commands_of_the_readme_work(new_server, tmp_path):
+    """Two of them had options that the program does not know."""
+    server = new_server()
+    for folder in ("cur", "new", "tmp"):
+        (tmp_path / "Maildir" / folder).mkdir(parents=True)
+    (tmp_path / "Maildir/new/1").write_text("Subject: old\n\nA line\n")
+    readme = (pathlib.Path(__file__).parents[2] / "README.md").read_text()
+    commands = re.findall(r"^    estafette (?!serve)(.*)", readme, re.M)
+    assert len(commands) >= 4
+    for command in commands:
+        done = server.command(*command.replace("~", str(tmp_path)).split(), check=False)
+        assert done.returncode == 0, (command, done.stderr)

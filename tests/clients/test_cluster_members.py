@@ -157,7 +157,8 @@ def test_a_fourth_node_joins_takes_its_share_and_leaves(cluster, stranger):
     late = Node(again, accounts=1, config=CONFIG, number=5)
     refused(late, token, "works once")
     done = cluster.command("cluster", "leave", "4")
-    assert "has left" in done.stdout, done.stdout
+    assert "has left" in done.stdout and "Fewer" not in done.stdout, done.stdout
+    assert "has left" in cluster.command("cluster", "leave", "4").stdout, "who was cut off may ask again"
     stranger.stop()
     cluster.settle()
     assert member_ids(cluster) == [1, 2, 3]

@@ -109,13 +109,23 @@ impl Engine {
         Ok(reply)
     }
 
+    /// Fails as waiting would, where that is known to be in vain.
+    fn need_majority(&self) -> Result<(), estafette_raft::Error> {
+        match self.cluster.is_cut_off() {
+            true => Err(estafette_raft::Error::Unavailable { group: self.control.group().id() }),
+            false => Ok(()),
+        }
+    }
+
     /// Waits until the directory here knows all that was told to anybody, on whatever node.
     pub(crate) async fn fresh_directory(&self) -> Result<(), EngineError> {
+        self.need_majority()?;
         Ok(self.control.fresh().await?)
     }
 
     /// Waits until the mailboxes of an account here hold all that was told to anybody; says where they are.
     pub(crate) async fn fresh(&self, at: AccountRef) -> Result<AccountRef, EngineError> {
+        self.need_majority()?;
         let homes = self.homes();
         Ok(Box::pin(homes.fresh(at)).await?)
     }
@@ -132,6 +142,7 @@ impl Engine {
         action: Action,
         bodies: Vec<NewBody>,
     ) -> Result<(AccountRef, Response), EngineError> {
+        self.need_majority()?;
         let homes = self.homes();
         Ok(Box::pin(homes.mailbox(at, action, bodies)).await?)
     }

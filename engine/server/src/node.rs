@@ -130,6 +130,7 @@ impl StartError {
         matches!(
             self,
             StartError::Damaged(_)
+                | StartError::Cluster(ClusterError::StoreLost(_))
                 | StartError::Storage(Damaged { .. } | Behind { .. })
                 | StartError::Raft(LogBehind { .. } | VoteBehind { .. } | Hole { .. })
         )
@@ -151,9 +152,7 @@ impl Node {
         let mut config = config;
         let descriptors = Descriptors::of_system();
         let joined = Kept::read(&options.data)?.is_some();
-        if cluster::was_removed(&options.data) {
-            return Err(ClusterError::Removed(options.data.clone()).into());
-        }
+        cluster::may_start(&options.data)?;
         let places = |io| descriptors.places(io, config.node.threads(), config.sessions.max, joined);
         let runtime = tokio::runtime::Handle::current();
         let connections = |io| places(io).connections;
@@ -327,6 +326,8 @@ async fn engine(config: &Arc<Config>, store: Store, cluster: Arc<Cluster>) -> Re
     let traffic = Box::new(TrafficMachine::new(failures.clone(), filters.memory()));
     let control = open(raft, GroupId::CONTROL, Box::new(directory), joined).await?;
     let traffic = open(raft, GroupId::TRAFFIC, traffic, joined).await?;
+    // It may have run out while the node was off.
+    cluster.keep_certified(&view);
     cluster.connect().await?;
     // The rows that are here already name all nodes.
     cluster.follow_directory(&view);

@@ -43,6 +43,15 @@ pub(crate) fn not_fresh(error: &EngineError) -> Reply {
     )
 }
 
+/// This node is in a minority (4.4.1: no answer from others).
+pub(crate) fn cut_off() -> Reply {
+    Reply::new(
+        451,
+        (4, 4, 1),
+        "temporary failure: this server is cut off from the others, please try another",
+    )
+}
+
 /// A login cannot be judged now (RFC 4954 §6).
 pub(crate) fn login_put_off() -> Reply {
     Reply::new(454, (4, 7, 0), "temporary failure: logins cannot be checked now, please try again later")

@@ -312,11 +312,13 @@ mod tests {
             quorum_ms: None,
             running: true,
             joint: true,
+            full: true,
         };
-        let bytes = [1, 0, 16, 1, 1, 1, 2, 1, 9, 1, 9, 0, 0, 1, 1, 1, 1, 1, 9, 0, 1, 1];
+        let bytes = [1, 0, 16, 1, 1, 1, 2, 1, 9, 1, 9, 0, 0, 1, 1, 1, 1, 1, 9, 0, 1, 1, 1];
         assert_eq!(answer(&Told::Value(status.clone())), &bytes[..]);
-        let earlier = read_answer::<Told<Status>>(&bytes[..bytes.len() - 1]).unwrap();
-        assert_eq!(earlier, Told::Value(Status { joint: false, ..status }));
+        let earlier = |lacking: usize| read_answer::<Told<Status>>(&bytes[..bytes.len() - lacking]).unwrap();
+        assert_eq!(earlier(1), Told::Value(Status { full: false, ..status.clone() }));
+        assert_eq!(earlier(2), Told::Value(Status { joint: false, full: false, ..status }));
     }
 
     #[test]

@@ -202,8 +202,13 @@ impl Draft<'_> {
     }
 
     pub(super) fn change_node(&mut self, id: NodeId, change: &NodeChange) -> Result<Reply, Refusal> {
-        let mut node = self.directory.need_node(id)?.clone();
         self.notes.object = node_name(id);
+        // Who was cut off while the node left may ask again.
+        if matches!(change, NodeChange::State(NodeState::Leaving)) && self.directory.former_node(id).is_some()
+        {
+            return Ok(Reply::Done);
+        }
+        let mut node = self.directory.need_node(id)?.clone();
         match change {
             NodeChange::Address(address) => {
                 check_address(address)?;

@@ -30,7 +30,9 @@ impl Shared {
 impl Shared {
     /// True if every group works and has a leader.
     pub(super) fn is_led(&self) -> bool {
-        self.groups().iter().all(|(_, status)| status.running && status.leader.is_some())
+        // Who is cut off still knows the leaders of before.
+        !self.engine.cluster.is_cut_off()
+            && self.groups().iter().all(|(_, status)| status.running && status.leader.is_some())
     }
 }
 

@@ -215,15 +215,23 @@ fn of_leaving(report: Result<Value, CliError>, was_removed: impl Fn() -> bool) -
     }
 }
 
+/// With fewer nodes, a majority is all of them.
+const NODES_SAFE_MIN: usize = 3;
+const TOO_FEW: &str =
+    ". Fewer than three nodes stay: until another joins, no mail is taken while one of them is away";
+
 async fn leave(context: &Context, node: Option<u64>, no_wait: bool) -> Result<(), CliError> {
     let mut client = context.client().await?;
     let report = client.get("/cluster").await?;
     let own = report.get("node").and_then(Value::as_u64).ok_or(CliError::Answer)?;
     let node = node.unwrap_or(own);
+    let is_other = |other: &&Value| other.get("id").and_then(Value::as_u64) != Some(node);
+    let warning =
+        if list_of(&report, "nodes").iter().filter(is_other).count() < NODES_SAFE_MIN { TOO_FEW } else { "" };
     let body = json!({ "state": "leaving" });
     client.call(Method::PATCH, &format!("/cluster/nodes/{node}"), Some(&body)).await?;
     if no_wait {
-        return context.output.done(&json!({ "node": node }), &format!("node {node} is leaving"));
+        return context.output.done(&json!({ "node": node }), &format!("node {node} is leaving{warning}"));
     }
     let mut told = usize::MAX;
     loop {
@@ -235,7 +243,8 @@ async fn leave(context: &Context, node: Option<u64>, no_wait: bool) -> Result<()
         let report = report?;
         let list = |key: &str| list_of(&report, key);
         if !list("nodes").iter().any(|other| other.get("id").and_then(Value::as_u64) == Some(node)) {
-            let sentence = format!("node {node} has left; it can be stopped and its data folder removed");
+            let sentence =
+                format!("node {node} has left; it can be stopped and its data folder removed{warning}");
             return context.output.done(&json!({ "node": node }), &sentence);
         }
         let has = |group: &&Value| {

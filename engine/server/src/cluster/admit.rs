@@ -4,7 +4,7 @@
 //! cluster. What was cut short can be repeated with the same folder: the same key gets the same number.
 
 use super::found::{authority_of, key_hash};
-use super::identity::{CERTIFICATE_LIFE, ClusterError, JoinToken, Kept, was_removed};
+use super::identity::{CERTIFICATE_LIFE, ClusterError, JoinToken, Kept, may_start};
 use crate::config::ClusterConfig;
 use crate::engine::{Engine, EngineError};
 use bytes::Bytes;
@@ -59,7 +59,7 @@ pub(super) async fn admit(engine: &Arc<Engine>, from: SocketAddr, request: Bytes
 }
 
 async fn admit_known(engine: &Arc<Engine>, from: SocketAddr, asked: Asked) -> Result<Admitted, EngineError> {
-    let (_, authority) = authority_of(engine)?;
+    let (_, authority) = authority_of(&engine.directory)?;
     let change = Change::AdmitNode {
         secret_hash: JoinToken::secret_hash(&asked.secret),
         key_hash: key_hash(&asked.public_key),
@@ -103,9 +103,7 @@ pub(crate) async fn join(
     token: &JoinToken,
 ) -> Result<Joined, ClusterError> {
     let (cluster, has_store) = (ClusterId(token.cluster), data.join("store").exists());
-    if was_removed(data) {
-        return Err(ClusterError::Removed(data.to_owned()));
-    }
+    may_start(data)?;
     match Kept::read(data)? {
         Some(kept) if kept.cluster() == Some(cluster) && !has_store => {
             let _ = std::fs::remove_file(data.join(KEY_FILE));

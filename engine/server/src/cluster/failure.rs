@@ -3,12 +3,20 @@
 //! It has to end when others can serve: what it cannot read or write it can only refuse, and its clients, its leads and its
 //! votes are better with the others. Where they cannot go on without it, or there are none, it stays: what is whole can
 //! still be read.
+//!
+//! One whose disk is only full stays, but has others lead: a leader without room would refuse the mail of all nodes.
 
 use crate::engine::Engine;
 use estafette_raft::{Group, NodeId};
 use estafette_storage::{Health, Store};
 use futures_util::future::join_all;
 use std::sync::Arc;
+use std::time::Duration;
+
+/// Between two looks whether the disk is full.
+const ROOM_PAUSE: Duration = Duration::from_millis(250);
+/// The time that others get to take the lead, and the pause until they are asked again.
+const HAND_OVER: Duration = Duration::from_secs(1);
 
 /// What is wrong with a store.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -53,6 +61,16 @@ impl Failure {
                 "Its database is damaged: remove it, empty its data folder, and join it anew."
             }
             Failure::Disk => "Its disk failed: look at the disk, and start it again.",
+        }
+    }
+}
+
+/// Gives the lead of groups away whenever the disk is full, as long as the node runs.
+pub(super) async fn lead_only_with_room(engine: Arc<Engine>) {
+    loop {
+        tokio::time::sleep(ROOM_PAUSE).await;
+        if engine.cluster.is_joined() && engine.store.health() == Health::Full {
+            tokio::join!(engine.cluster.raft().hand_over(HAND_OVER), tokio::time::sleep(HAND_OVER));
         }
     }
 }

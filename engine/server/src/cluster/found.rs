@@ -3,7 +3,7 @@
 use super::identity::{CERTIFICATE_LIFE, ClusterError, JoinToken, Kept};
 use super::{Cluster, SOLE_NODE};
 use crate::engine::{Engine, EngineError};
-use estafette_directory::{Actor, AuthorityKey, Change, NewCluster, NodeChange, Origin};
+use estafette_directory::{Actor, AuthorityKey, Change, NewCluster, NodeChange, Origin, View};
 use estafette_mesh::{Authority, ClusterId, NodeKey, NodeName};
 use estafette_raft::NodeId;
 use std::sync::Arc;
@@ -17,8 +17,8 @@ pub(super) fn key_hash(key: &[u8]) -> [u8; 32] {
     blake3::hash(key).into()
 }
 
-fn authority(engine: &Engine) -> Option<(ClusterId, Result<Authority, estafette_mesh::Error>)> {
-    let directory = engine.directory.read();
+fn authority(directory: &View) -> Option<(ClusterId, Result<Authority, estafette_mesh::Error>)> {
+    let directory = directory.read();
     let cluster = directory.cluster()?;
     let id = ClusterId(cluster.id);
     let certificate = cluster.authority_certificate.clone();
@@ -26,8 +26,9 @@ fn authority(engine: &Engine) -> Option<(ClusterId, Result<Authority, estafette_
 }
 
 /// The authority of the cluster of this node.
-pub(super) fn authority_of(engine: &Engine) -> Result<(ClusterId, Authority), ClusterError> {
-    let (id, made) = authority(engine).ok_or(ClusterError::NotAdmitted("there is no cluster".to_owned()))?;
+pub(super) fn authority_of(directory: &View) -> Result<(ClusterId, Authority), ClusterError> {
+    let (id, made) =
+        authority(directory).ok_or(ClusterError::NotAdmitted("there is no cluster".to_owned()))?;
     Ok((id, made?))
 }
 
@@ -48,7 +49,7 @@ impl Cluster {
             return self.found_again(engine, actor, origin).await;
         }
         let address = self.settings.advertised().map_err(ClusterError::Advertised)?;
-        let (id, authority) = match authority(engine) {
+        let (id, authority) = match authority(&engine.directory) {
             Some((id, authority)) => (id, authority.map_err(ClusterError::from)?),
             None => {
                 let id = ClusterId::random().map_err(ClusterError::from)?;
@@ -105,7 +106,7 @@ impl Cluster {
         valid: Duration,
         label: Option<String>,
     ) -> Result<JoinToken, EngineError> {
-        let (id, authority) = authority_of(engine)?;
+        let (id, authority) = authority_of(&engine.directory)?;
         let mut secret = [0; 32];
         getrandom::fill(&mut secret).map_err(|_| ClusterError::Random)?;
         let change = Change::CreateJoinToken {
@@ -118,16 +119,25 @@ impl Cluster {
         Ok(JoinToken { cluster: id.0, fingerprint: authority.fingerprint(), secret, addresses })
     }
 
-    /// Makes a new certificate when the old one has not long to go; true if it did.
-    pub(super) fn renew(&self, engine: &Engine) -> Result<bool, ClusterError> {
+    /// Makes a new certificate when the old one has not long to go, or is not good now.
+    pub(crate) fn keep_certified(&self, directory: &View) {
+        match self.renew(directory) {
+            Ok(true) => tracing::info!("this node has a new certificate for the mesh"),
+            Ok(false) => {}
+            Err(error) => tracing::error!(%error, "the certificate for the mesh cannot be renewed"),
+        }
+    }
+
+    fn renew(&self, directory: &View) -> Result<bool, ClusterError> {
         let Some(kept) = self.kept.read().clone().filter(|kept| kept.is_to_be_renewed()) else {
             return Ok(false);
         };
-        let (_, authority) = authority_of(engine)?;
+        let (_, authority) = authority_of(directory)?;
         let renewed = kept.renewed(&authority)?;
+        let identity = renewed.identity()?;
         renewed.write(&self.data)?;
         if let Some(mesh) = self.mesh() {
-            mesh.renew(renewed.identity()?)?;
+            mesh.renew(identity)?;
         }
         *self.kept.write() = Some(Arc::new(renewed));
         Ok(true)

@@ -7,6 +7,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use estafette_mesh::{Authority, ClusterId, Identity, NodeKey, NodeName};
 use estafette_raft::NodeId;
+use estafette_storage::Store;
 use serde::{Deserialize, Serialize};
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -18,6 +19,8 @@ const FOLDER: &str = "cluster";
 const FILE: &str = "identity.json";
 /// Says that the node ended because it was removed from the cluster.
 const REMOVED_FILE: &str = "removed";
+/// Says that the node has spoken to others: from then on they rely on its store.
+const STARTED_FILE: &str = "started";
 /// The form of the file.
 const VERSION: u8 = 1;
 /// What a token begins with.
@@ -75,6 +78,12 @@ pub(crate) enum ClusterError {
     /// It is no node any more.
     #[error("the node in {} was removed from its cluster: it can join with an empty folder", .0.display())]
     Removed(PathBuf),
+    /// It would vote as one who has all that it once acknowledged.
+    #[error(
+        "the store of node {0} is gone, and it must not come back without what it had: if a disk is not mounted, mount it; \
+         else remove the node (`estafette cluster leave {0} --no-wait` on another one), empty its data folder, and join it anew"
+    )]
+    StoreLost(NodeId),
     /// Nobody can be told to connect there.
     #[error(
         "other nodes cannot connect to {0}: set `cluster.advertise` to the host and port at which they reach this node"
@@ -192,7 +201,7 @@ impl Kept {
     /// True when the certificate is to be made anew.
     pub(super) fn is_to_be_renewed(&self) -> bool {
         let age = now_s().saturating_sub(self.certified_s);
-        age + CERTIFICATE_LEFT_MIN.as_secs() >= CERTIFICATE_LIFE.as_secs()
+        age + CERTIFICATE_LEFT_MIN.as_secs() >= CERTIFICATE_LIFE.as_secs() || self.identity().is_err()
     }
 
     /// The same with a new certificate.
@@ -229,6 +238,31 @@ pub(super) fn mark_removed(data: &Path) -> Result<(), ClusterError> {
 /// True if the node of this folder ended because it was removed from its cluster.
 pub(crate) fn was_removed(data: &Path) -> bool {
     data.join(FOLDER).join(REMOVED_FILE).exists()
+}
+
+/// Leaves a mark that the node has a store, before it speaks to others.
+pub(super) fn mark_started(data: &Path) -> Result<(), ClusterError> {
+    if has_started(data) {
+        return Ok(());
+    }
+    write(data, STARTED_FILE, b"Other nodes rely on the store of this one; it does not start without it.\n")
+}
+
+fn has_started(data: &Path) -> bool {
+    data.join(FOLDER).join(STARTED_FILE).exists()
+}
+
+/// Refuses the folder of a node that was removed, or that has its name and no longer its store.
+pub(crate) fn may_start(data: &Path) -> Result<(), ClusterError> {
+    if was_removed(data) {
+        return Err(ClusterError::Removed(data.to_owned()));
+    }
+    match Kept::read(data)? {
+        Some(kept) if has_started(data) && !Store::is_in(&data.join("store")) => {
+            Err(ClusterError::StoreLost(kept.node))
+        }
+        _ => Ok(()),
+    }
 }
 
 /// What lets one node join: which cluster, whom to believe, where to ask, and a secret that works once.

@@ -144,7 +144,7 @@ async fn look_who_is_away(engine: &Engine, nodes: &[ClusterNode], memory: &mut M
         let Some(cluster) = directory.cluster() else { return };
         (usize::from(cluster.replicas), Duration::from_millis(cluster.replace_after_ms))
     };
-    let active = nodes.iter().filter(|node| node.state == NodeState::Active).count();
+    let active = || engine.directory.read().nodes().filter(|node| node.state == NodeState::Active).count();
     for node in nodes {
         if engine.cluster.reaches(node.id) {
             memory.away.remove(&node.id);
@@ -155,7 +155,7 @@ async fn look_who_is_away(engine: &Engine, nodes: &[ClusterNode], memory: &mut M
             continue;
         }
         let since = *memory.away.entry(node.id).or_insert_with(Instant::now);
-        let replaceable = node.state == NodeState::Active && active > replicas;
+        let replaceable = node.state == NodeState::Active && active() > replicas;
         if replaceable && since.elapsed() > patience {
             tracing::warn!(node = %node.id, "the node has been away too long: others take its place");
             set_state(engine, node.id, NodeState::Dead, memory).await;
@@ -270,7 +270,10 @@ async fn balance(engine: &Engine, placements: &BTreeMap<ShardId, Vec<NodeId>>) {
         voting.sort_unstable();
         let turn = usize::try_from(shard.0).unwrap_or(0).checked_rem(voting.len()).unwrap_or(0);
         let (Some(leader), Some(wanted)) = (status.leader, voting.get(turn).copied()) else { continue };
-        if wanted != leader && status.is_close(wanted) && engine.cluster.reaches(wanted) {
+        if wanted == leader || !status.is_close(wanted) || !engine.cluster.reaches(wanted) {
+            continue;
+        }
+        if engine.cluster.raft().status_at(wanted, group).await.is_some_and(|there| !there.full) {
             let order =
                 engine.cluster.raft().order(leader, group, estafette_raft::Order::LeadBy(wanted)).await;
             tracing::debug!(%group, %wanted, done = order.is_ok(), "leadership is to move");

@@ -119,6 +119,7 @@ mod tests {
             purged: None,
             voters: voters.len(),
             joint,
+            full: false,
             members: nodes(voters).map(|node| MemberStatus { node, votes: true, has: None }).collect(),
             quorum_ms: None,
             running: true,

@@ -200,7 +200,9 @@ pub(super) async fn scrub(engine: Arc<Engine>) {
     if rate == 0 {
         return;
     }
-    let mut scrub = Some(engine.store.scrub(None));
+    // Anywhere: a node that is restarted before a round ends would else never come to its last bodies.
+    let mut start = [0; 32];
+    let mut scrub = Some(engine.store.scrub(getrandom::fill(&mut start).ok().map(|()| BodyHash(start))));
     loop {
         tokio::time::sleep(SCRUB_PAUSE).await;
         let Some(mut now) = scrub.take() else { return };

@@ -12,7 +12,8 @@
 //! - `mender`: fetches bodies that are missing or damaged here, likewise at a rate.
 //! - `crowds`: what the others know of the sessions here, for the limit of one address.
 //! - `farewell`: nodes that stop together wait for each other.
-//! - `failure`: what is said of a store that failed, and whether the node ends.
+//! - `failure`: what is said of a store that failed, and whether the node ends; one that is full does not lead.
+//! - `minority`: a node that reaches no majority lets nobody wait for one.
 //! - `questions`: what is read of shards, wherever they are.
 //! - `report`: how the cluster stands, and who may be stopped.
 //!
@@ -29,6 +30,7 @@ mod keeper;
 mod link;
 mod members;
 mod mender;
+mod minority;
 mod mover;
 mod moving;
 mod pace;
@@ -43,7 +45,7 @@ pub(crate) use admit::join;
 pub(crate) use failure::{Failure, is_dispensable};
 pub(crate) use found::TOKEN_VALID_MS;
 pub(crate) use groups::{look_at_learned, open_present};
-pub(crate) use identity::{ClusterError, JoinToken, Kept, was_removed};
+pub(crate) use identity::{ClusterError, JoinToken, Kept, may_start, was_removed};
 pub(crate) use link::{Doorway, Link};
 pub(crate) use mender::bring;
 #[cfg(test)]
@@ -80,6 +82,8 @@ pub(crate) struct Cluster {
     kept: RwLock<Option<Arc<Kept>>>,
     /// All others say that this node was removed.
     removed: AtomicBool,
+    /// It has reached no majority for a while.
+    cut_off: AtomicBool,
     /// Why accounts do not move, in words; only where the mover is.
     move_troubles: Mutex<BTreeMap<AccountId, String>>,
     /// What the mover needs here; only where the mover is.
@@ -109,6 +113,7 @@ impl Cluster {
             link,
             kept,
             removed,
+            cut_off: AtomicBool::new(false),
             move_troubles: Mutex::default(),
             shards_of_moves: Mutex::default(),
             crowds: crowds::Crowds::default(),
@@ -138,6 +143,7 @@ impl Cluster {
     /// Begins to speak to the others, with those that the node knew when it joined.
     pub(crate) async fn connect(&self) -> Result<(), ClusterError> {
         let Some(kept) = self.kept.read().clone() else { return Ok(()) };
+        identity::mark_started(&self.data)?;
         let listener = self.listener().await?;
         self.link.start(kept.identity()?, listener, Arc::clone(&self.raft)).await?;
         self.set_peers(kept.peers.iter().cloned());
@@ -220,6 +226,7 @@ impl Cluster {
         self.link.open_door(Arc::downgrade(engine));
         tasks.spawn(groups::follow(Arc::clone(engine)));
         tasks.spawn(greet(Arc::clone(self)));
+        tasks.spawn(minority::watch(Arc::clone(self)));
         tasks.spawn(crowds::tell(Arc::clone(engine)));
         tasks.spawn(keeper::keep(Arc::clone(engine)));
         tasks.spawn(mover::run(Arc::clone(engine)));
@@ -227,6 +234,7 @@ impl Cluster {
         tasks.spawn(mender::mend(Arc::clone(engine)));
         tasks.spawn(mender::repair(Arc::clone(engine)));
         tasks.spawn(mender::scrub(Arc::clone(engine)));
+        tasks.spawn(failure::lead_only_with_room(Arc::clone(engine)));
         tasks.spawn(renew(Arc::downgrade(engine)));
     }
 
@@ -305,17 +313,13 @@ async fn greet(cluster: Arc<Cluster>) {
 }
 
 /// Between two looks at how long the certificate is still good.
-const RENEW_PAUSE: std::time::Duration = std::time::Duration::from_secs(6 * 3600);
+const RENEW_PAUSE: std::time::Duration = std::time::Duration::from_secs(60);
 
 /// Makes a new certificate in good time: the authority's key is a record that every node has.
 async fn renew(engine: Weak<Engine>) {
     loop {
         tokio::time::sleep(RENEW_PAUSE).await;
         let Some(engine) = engine.upgrade() else { return };
-        match engine.cluster.renew(&engine) {
-            Ok(true) => tracing::info!("this node has a new certificate for the mesh"),
-            Ok(false) => {}
-            Err(error) => tracing::error!(%error, "the certificate for the mesh cannot be renewed"),
-        }
+        engine.cluster.keep_certified(&engine.directory);
     }
 }

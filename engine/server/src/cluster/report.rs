@@ -7,7 +7,7 @@ use estafette_mailbox::{AccountRef, AccountState, read};
 use estafette_raft::{GroupId, NodeId, Status};
 use estafette_types::ShardId;
 use serde::Serialize;
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// A voter that lacks more entries than this, or of which it is not known, does not count as one that could go on.
@@ -53,7 +53,7 @@ pub(crate) struct NodeReport {
     pub(crate) id: NodeId,
     pub(crate) address: String,
     pub(crate) label: String,
-    /// As the directory has it, or `failed`.
+    /// As the directory has it, or `failed`, or `full`.
     pub(crate) state: String,
     /// Whether the node that tells reaches it.
     pub(crate) reachable: bool,
@@ -99,18 +99,22 @@ impl Report {
         for group in ids.chain(shards.iter().map(|shard| GroupId::shard(shard.0))) {
             groups.push((group, engine.cluster.status(&engine.directory, group).await));
         }
-        let failed = failed(engine, nodes.iter().map(|node| node.id)).await;
+        let unfit = unfit(engine, nodes.iter().map(|node| node.id)).await;
         let peers = engine.cluster.peers();
         let reports = nodes.iter().map(|node| {
             let peer = peers.get(&node.id);
             let links = peer.map(|peer| peer.links.as_slice()).unwrap_or_default();
-            let (safe_to_stop, advice) = advice(engine, node.id, &failed, &groups);
-            let has_failed = failed.contains(&node.id);
+            let (safe_to_stop, advice) = advice(engine, node.id, &unfit, &groups);
+            let (state, advice) = match unfit.get(&node.id) {
+                Some(Unfit::Failed) => ("failed".to_owned(), of_failed(engine, node.id, safe_to_stop)),
+                Some(Unfit::Full) => ("full".to_owned(), format!("{advice} Its disk is full: make room.")),
+                None => (node.state.to_string(), advice),
+            };
             NodeReport {
                 id: node.id,
                 address: node.address.clone(),
                 label: node.label.clone(),
-                state: if has_failed { "failed".to_owned() } else { node.state.to_string() },
+                state,
                 reachable: engine.cluster.reaches(node.id),
                 problem: links.iter().find_map(|link| link.last_error.as_ref()).map(|text| text.to_string()),
                 round_trip_us: links
@@ -120,7 +124,7 @@ impl Report {
                     .map(|time| u64::try_from(time.as_micros()).unwrap_or(u64::MAX)),
                 protocol: links.iter().filter_map(|link| link.version).min(),
                 safe_to_stop,
-                advice: if has_failed { of_failed(engine, node.id, safe_to_stop) } else { advice },
+                advice,
             }
         });
         let nodes = reports.collect();
@@ -262,20 +266,28 @@ fn move_reports(engine: &Engine) -> Vec<MoveReport> {
     moves
 }
 
-/// Nodes whose store has failed: this one knows it of itself, others say that they cannot write.
-async fn failed(engine: &Engine, nodes: impl Iterator<Item = NodeId>) -> BTreeSet<NodeId> {
-    let own = engine.cluster.id();
-    let has_failed = async |node: NodeId| match node == own {
-        true => Failure::of(&engine.store).is_some(),
-        false if !engine.cluster.reaches(node) => false,
-        false => {
-            let status = engine.cluster.raft().status_at(node, GroupId::CONTROL).await;
-            status.is_some_and(|status| !status.running)
-        }
+/// Why a node that answers cannot be counted on.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Unfit {
+    /// Its store has failed: this node knows it of itself, others say that they cannot write.
+    Failed,
+    /// Its disk is full.
+    Full,
+}
+
+async fn unfit(engine: &Engine, nodes: impl Iterator<Item = NodeId>) -> BTreeMap<NodeId, Unfit> {
+    let of = async |node: NodeId| {
+        let status = engine.cluster.raft().status_at(node, GroupId::CONTROL).await?;
+        let has_failed =
+            if node == engine.cluster.id() { Failure::of(&engine.store).is_some() } else { !status.running };
+        if has_failed { Some((node, Unfit::Failed)) } else { status.full.then_some((node, Unfit::Full)) }
     };
-    let answers = nodes.map(async |node| (node, has_failed(node).await));
-    let answers = futures_util::future::join_all(answers).await;
-    answers.into_iter().filter(|(_, failed)| *failed).map(|(node, _)| node).collect()
+    let reached: Vec<NodeId> = nodes.filter(|node| engine.cluster.reaches(*node)).collect();
+    futures_util::future::join_all(reached.into_iter().map(async |node| of(node).await))
+        .await
+        .into_iter()
+        .flatten()
+        .collect()
 }
 
 /// What is said of a node that has failed.
@@ -291,7 +303,7 @@ fn of_failed(engine: &Engine, node: NodeId, safe_to_stop: bool) -> String {
 fn advice(
     engine: &Engine,
     node: NodeId,
-    failed: &BTreeSet<NodeId>,
+    unfit: &BTreeMap<NodeId, Unfit>,
     groups: &[(GroupId, Option<Status>)],
 ) -> (bool, String) {
     for (group, status) in groups {
@@ -303,7 +315,7 @@ fn advice(
             continue;
         }
         let good = |other: &&NodeId| {
-            !failed.contains(*other)
+            !unfit.contains_key(*other)
                 && engine.cluster.reaches(**other)
                 && status.lag(**other).is_some_and(|lag| lag <= GOES_ON_LAG_MAX)
         };

@@ -84,6 +84,9 @@ impl Service<Session> for SmtpService {
             Ask::Authenticate { authzid, authcid, password, .. } => {
                 self.login(&authzid, &authcid, &password.0).await
             }
+            Ask::Mail { .. } | Ask::Data { .. } if self.engine.cluster.is_cut_off() => {
+                Answer::Refused(replies::cut_off())
+            }
             Ask::Mail { envelope, peer } => self.mail(&envelope, peer.identity.as_ref()).await,
             Ask::Rcpt { recipient, envelope, peer } => self.rcpt(&recipient, &envelope, &peer).await,
             Ask::Data { .. } if !self.engine.takes_mail() => Answer::Refused(replies::disk_full()),

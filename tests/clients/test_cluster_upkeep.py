@@ -1,0 +1,193 @@
+"""What a cluster sees to over months: disks that fill or are lost, certificates that run out, nodes that stay away."""
+
+import json
+import os
+import pathlib
+import signal
+import socket
+import struct
+import subprocess
+import time
+
+import pytest
+
+import mail
+from api import local
+from clustered import CONFIG, KEEPER_SECONDS_MAX, deliver, equal, found, group_of, leader, text
+from conftest import needs
+from imap_talk import Talk
+from mail import wait_for
+from nodes import PROGRAM, Cluster
+from test_relay import CLOCK, Relay, queued, send, settings
+
+# The keeper has looked at who leads what by then.
+BALANCE_SECONDS = 7
+# Until an item is free that a dead node may have been sending.
+CLAIM_SECONDS_MAX = 120
+
+
+@pytest.fixture
+def new_cluster(tmp_path):
+    made = []
+
+    def make(nodes=3, config="", **options):
+        made.append(Cluster(tmp_path, nodes=nodes, accounts=6, config=CONFIG + config, **options))
+        return made[0].start()
+
+    yield make
+    made[0].stop()
+
+
+def leaders(cluster):
+    return [group["leader"] for group in cluster.status()["groups"]]
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="mounting needs root")
+def test_a_full_disk_does_not_stop_the_others(tmp_path):
+    """The node went on leading, and refused the mail of its shards at whichever node that came in."""
+    cluster = Cluster(tmp_path, nodes=3, accounts=3, config=CONFIG)
+    full, *others = cluster.nodes
+    full.data.mkdir()
+    if subprocess.run(["mount", "-t", "tmpfs", "-o", "size=768m,mode=700", "tmpfs", full.data]).returncode != 0:
+        pytest.skip("no file system can be mounted here")
+    try:
+        account = cluster.start().accounts[1]
+        wait_for(lambda: leader(cluster, group_of(cluster, account)) is full, "the lead", KEEPER_SECONDS_MAX)
+        room = os.statvfs(full.data)
+        with open(full.data / "filler", "wb") as filler:
+            os.posix_fallocate(filler.fileno(), 0, room.f_bavail * room.f_frsize - (1 << 20))
+        wait_for(lambda: not {None, full.number} & set(leaders(cluster)), "other leaders")
+        messages, end = [], time.monotonic() + BALANCE_SECONDS
+        while time.monotonic() < end:
+            messages.append(text(len(messages)))
+            deliver(others[len(messages) % 2], account, messages[-1])
+            assert full.number not in leaders(cluster)
+        assert found(others[0], account) == messages
+        told = [(node["state"], node["safe_to_stop"]) for node in cluster.status()["nodes"]]
+        assert told == [("full", True), ("active", False), ("active", False)]
+        (full.data / "filler").unlink()
+        wait_for(lambda: full.number in leaders(cluster), "the lead again", KEEPER_SECONDS_MAX)
+        equal(cluster)
+    finally:
+        subprocess.run(["umount", "--lazy", full.data], check=True)
+        for node in cluster.nodes:
+            if node.runs:
+                node.kill()
+
+
+def test_a_minority_lets_nobody_wait(new_cluster):
+    """Each message and each change waited for a leader for eight seconds or more, however long the others had been silent."""
+    cluster = new_cluster()
+    (last, *others), account = cluster.nodes, cluster.accounts[1]
+    with Talk(last, account, timeout=60) as talk:
+        try:
+            for node in others:
+                node.process.send_signal(signal.SIGSTOP)
+            wait_for(lambda: "reaches no majority" in last.log(), "that it is noticed")
+            assert local(last, "GET", "/health/ready")[0] == 503
+            with mail.smtp(last) as client:
+                client.ehlo()
+                assert client.mail("a@elsewhere.test")[0] == 451
+            talk.no("CREATE box", b"[UNAVAILABLE]")
+        finally:
+            for node in others:
+                node.process.send_signal(signal.SIGCONT)
+        cluster.settle()
+        talk.ok("CREATE box")
+    deliver(last, account, text("after"))
+
+
+def test_a_node_does_not_come_back_without_its_store(new_cluster):
+    """It voted with an empty log, for a replica that may lack what was acknowledged."""
+    cluster = new_cluster()
+    for node in cluster.nodes[:2]:
+        node.stop()
+        store = node.data / "store"
+        aside = store.rename(node.folder / "aside")
+        store.mkdir()
+        node.launch()
+        assert node.process.wait(60) == 3 and f"the store of node {node.number} is gone" in node.log()
+        store.rmdir()
+        assert "is gone" in node.join(cluster.command("cluster", "token").stdout.strip()).stderr
+        aside.rename(store)
+        node.start()
+    equal(cluster)
+
+
+@needs("gcc")
+def test_a_cluster_that_was_off_until_its_certificates_ran_out_starts(new_cluster, tmp_path):
+    library, clock = tmp_path / "clock.so", tmp_path / "clock"
+    subprocess.run(["gcc", "-shared", "-fPIC", "-O1", "-o", library, CLOCK, "-ldl", "-pthread"], check=True)
+    clock.write_bytes(struct.pack("=q", 0))
+    cluster = new_cluster(environment={"LD_PRELOAD": str(library), "CHAOS_CLOCK": str(clock)})
+    cluster.stop()
+    clock.write_bytes(struct.pack("=q", 100 * 24 * 3600 * 10**9))
+    for node in cluster.start().nodes:
+        assert "a new certificate for the mesh" in node.whole_log()
+        deliver(node, cluster.accounts[1], text(node.number))
+    equal(cluster)
+
+
+def test_a_node_that_stays_away_is_replaced_and_used_again_when_it_is_back(new_cluster):
+    cluster = new_cluster(nodes=4)
+    account, messages = cluster.accounts[1], [text(number) for number in range(10)]
+    deliver(cluster.any(), account, *messages)
+    assert local(cluster, "PATCH", "/api/v1/cluster", {"replace_after_ms": 3000})[0] == 200
+    (dead := leader(cluster, group_of(cluster, account))).kill()
+    living = {node.number for node in cluster.nodes if node.runs}
+
+    def replaced():
+        return all({member["node"] for member in group["members"] if member["votes"]} == living for group in cluster.status()["groups"])
+
+    wait_for(replaced, "three living voters of each group", KEEPER_SECONDS_MAX)
+    assert all(found(node, account) == messages for node in cluster.nodes if node.runs)
+    dead.start()
+    equal(cluster)
+    assert found(dead, account) == messages
+
+
+def test_another_node_sends_the_queue_of_one_that_stays_dead(new_cluster):
+    with socket.create_server(("127.0.0.1", 0)) as quiet:
+        port = quiet.getsockname()[1]
+    cluster = new_cluster(config=settings(port))
+    far = [f"far{number}@elsewhere.test" for number in range(6)]
+    account = [send(cluster, [address]) for address in far][0]
+    leader(cluster, group_of(cluster, account)).kill()
+    relay = Relay(port=port)
+    wait_for(lambda: len(relay.messages) >= len(far) and not queued(cluster), "an empty queue", CLAIM_SECONDS_MAX)
+    assert sorted(to for _, (to,), _ in relay.messages) == far
+
+
+def test_rebalance_empties_a_shard(new_cluster):
+    cluster = new_cluster()
+    for account in cluster.accounts:
+        deliver(cluster.any(), account, text(account["username"]))
+    shard = group_of(cluster, cluster.accounts[1])
+    cluster.command("cluster", "rebalance", "--without", shard.removeprefix("shard-"))
+    wait_for(lambda: not cluster.status()["moves"], "the end of all moves", KEEPER_SECONDS_MAX)
+    for account in cluster.accounts:
+        assert group_of(cluster, account) != shard
+        assert text(account["username"]) in found(cluster.any(), account)
+    equal(cluster)
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="namespaces need root")
+@needs("unshare", "ip")
+def test_one_command_brings_up_three_nodes_and_again(tmp_path):
+    """In a network of its own, as its ports are fixed."""
+    script, said = pathlib.Path(__file__).parents[2] / "deploy/cluster", tmp_path / "said"
+    environment = os.environ | {"ESTAFETTE_PROGRAM": PROGRAM, "ESTAFETTE_CLUSTER": str(tmp_path)}
+
+    def voters():
+        status = subprocess.run([PROGRAM, "cluster", "status", "--json", "--data", tmp_path / "node3"], capture_output=True, timeout=60)
+        return {sum(member["votes"] for member in group["members"]) for group in json.loads(status.stdout)["groups"]}
+
+    for _ in range(2):
+        with open(said, "w") as out:
+            running = subprocess.Popen(["unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$0"', script], env=environment, stdout=out)
+        try:
+            wait_for(lambda: "Three nodes serve" in said.read_text(), "three nodes", KEEPER_SECONDS_MAX)
+            wait_for(lambda: voters() == {3}, "three voters", KEEPER_SECONDS_MAX)
+        finally:
+            running.terminate()
+        assert running.wait(60) == 0
