@@ -4,6 +4,7 @@ import base64
 import json
 import mailbox
 import os
+import pathlib
 import re
 import signal
 import subprocess

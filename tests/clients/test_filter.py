@@ -345,7 +345,7 @@ def test_messages_in_files(tmp_path):
 def test_every_stage_tells_its_runs_its_time_and_its_verdicts(new_server):
     node = new_server(config=CONFIG.replace("greylist = false", "greylist_delay_seconds = 1"))
     person = node.accounts[1]
-    ask(node, "PATCH", f"/accounts/{person['username']}/filter", {"mode": "quarantine", "threshold": 0.1, "deny": ["bad.test"]})
+    ask(node, "PATCH", f"/accounts/{person['username']}/filter", {"mode": "quarantine", "threshold": 1, "deny": ["bad.test"]})
 
     def taken(sender):
         try:

@@ -163,7 +163,7 @@ def test_a_large_mass_mail_is_answered_for_by_its_signature(new_server, names, k
         traces = until(lambda: (found := ask(node, "GET", "/traces?search=many")["items"])[number - 1:] and found)
     trace = max(traces, key=lambda trace: trace["time_ms"])
     says = " ".join(finding["says"] for finding in trace["findings"] if finding["stage"] == "bulk")
-    assert ("its sender is known" if kind == "signed" else "nobody answers for it") in says, trace
+    assert ("its sender is known" if kind == "signed" else "its author's domain has not sent it") in says, trace
     assert count(node, node.accounts[5], "INBOX" if kind == "signed" else "Junk") == 1
 
 

@@ -29,7 +29,10 @@ impl Draft<'_> {
             policy.mode = mode;
         }
         if let Some(tenths) = change.threshold_tenths {
-            check_range("threshold", u64::from(tenths.unwrap_or(10)), 10, 1000)?;
+            // Told in points, as people give it.
+            let given = u64::from(tenths.unwrap_or(10));
+            check_range("threshold", given / 10, 1, 100)?;
+            check_range("threshold", given.div_ceil(10), 1, 100)?;
             policy.threshold_tenths = tenths;
         }
         if let Some(level) = change.level {

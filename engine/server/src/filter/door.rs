@@ -150,13 +150,14 @@ impl Engine {
         let terms = self.terms_of(account);
         let entry_of =
             |list: &BTreeSet<String>| list.iter().find(|entry| matches_entry(entry, sender)).cloned();
+        let allows = |list: &BTreeSet<String>| terms.counts("allow_list") && entry_of(list).is_some();
         let directory = self.directory.read();
         let own = directory.filter_policy(FilterScope::Account(account));
-        if own.is_some_and(|own| entry_of(&own.allow).is_none() && entry_of(&own.deny).is_some()) {
+        if own.is_some_and(|own| !allows(&own.allow) && entry_of(&own.deny).is_some()) {
             return Opinion::None;
         }
         for policy in directory.filter_policies(account) {
-            if terms.counts("allow_list") && entry_of(&policy.allow).is_some() {
+            if allows(&policy.allow) {
                 return Opinion::Wanted;
             }
             if let Some(entry) = entry_of(&policy.deny) {
