@@ -340,6 +340,12 @@ def test_messages_in_files(tmp_path):
     assert [sketch["match"] for sketch in sketches] == [str(pitch), None]
     assert run("filter", "sketch", "--json", stdin=f"{pitch}\n{copy}\n").count("\n") == 2
     run("filter", "classify", "--state", tmp_path / "nowhere", pitch, status=1)
+    # A list that began late was taken for none, and the first line of an mbox for a broken field.
+    late = subprocess.run(["sh", "-c", '(sleep 1; echo "$2") | "$0" filter learn --json --state "$1" --spam', PROGRAM, state, pitch],
+                          capture_output=True, timeout=60)
+    assert json.loads(late.stdout) == {"spam": 31, "good": 30}
+    other.write_text("From a@x.test Thu Aug 22 12:36:23 2002\n" + other.read_text())
+    assert "malformed" not in run("filter", "classify", "--state", state, "--json", other)
 
 
 def test_every_stage_tells_its_runs_its_time_and_its_verdicts(new_server):

@@ -214,6 +214,7 @@ impl Nodes {
         let data = self.member(number)?.plan.data();
         std::fs::remove_dir_all(&data)?;
         if let Some(elsewhere) = &returning.data {
+            std::fs::create_dir_all(elsewhere)?;
             std::os::unix::fs::symlink(elsewhere, &data)?;
         }
         Ok(())

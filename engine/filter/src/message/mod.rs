@@ -142,14 +142,15 @@ impl<'a> Message<'a> {
         let structure = Structure::without_envelopes([seen]);
         let header =
             structure.root().and_then(|root| slice(seen, root.part())).map_or(seen, |(header, _)| header);
+        let mut fields = fields(header);
         let mut message = Message {
             bytes: seen,
             header,
-            fields: fields(header).take(FIELDS_MAX).collect(),
+            fields: fields.by_ref().take(FIELDS_MAX).collect(),
             texts: Vec::new(),
             files: Vec::new(),
             links: Vec::new(),
-            is_cut: !whole || seen.len() < bytes.len() || structure.is_full(),
+            is_cut: !whole || seen.len() < bytes.len() || structure.is_full() || fields.next().is_some(),
         };
         let passed_over = passed_over(&structure);
         let mut text_room = TEXT_MAX_BYTES;
@@ -236,11 +237,15 @@ impl<'a> Message<'a> {
 
     /// The addresses of its authors in lower case, read as DMARC reads them: lists must not believe another one than was checked.
     pub fn authors(&self) -> impl Iterator<Item = String> {
-        let of_field = |field: &Field<'a>| {
+        let of_field = |field: Field<'a>| {
             let alone = [b"From:", field.value(), b"\r\n\r\n"].concat();
             mail_auth::AuthenticatedMessage::parse(&alone).map(|read| read.from).unwrap_or_default()
         };
-        self.raw_fields("from").flat_map(of_field).filter(|author| author.contains('@'))
+        // Of all fields: one more author must not hide behind those that are looked at.
+        fields(self.header)
+            .filter(|field| field.is("from"))
+            .flat_map(of_field)
+            .filter(|author| author.contains('@'))
     }
 
     /// It has a field of this name.
@@ -351,6 +356,15 @@ fn passed_over(structure: &Structure) -> Vec<std::ops::Range<usize>> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn no_author_hides_behind_many_fields() {
+        let text =
+            format!("From: a@a.example\r\n{}From: B <B@b.example>\r\n\r\n", "X: y\r\n".repeat(FIELDS_MAX));
+        let message = Message::read(text.as_bytes(), true);
+        assert_eq!(message.authors().collect::<Vec<_>>(), ["a@a.example", "b@b.example"]);
+        assert!(message.is_cut());
+    }
 
     const BOTH: &str = "Subject: =?utf-8?q?h=C3=A9?=\r\nContent-Type: multipart/mixed; boundary=m\r\n\r\n--m\r\n\
         Content-Type: multipart/alternative; boundary=a\r\n\r\n--a\r\n\r\nplain\r\n--a\r\nContent-Type: text/html\r\n\r\n\

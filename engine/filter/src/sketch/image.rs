@@ -4,7 +4,7 @@
 //! bit each: above or below their median.
 
 use crate::message::{File, Message};
-use image::{ImageReader, Limits, imageops::FilterType};
+use image::{ImageFormat, ImageReader, Limits, imageops::FilterType};
 use serde::{Deserialize, Serialize};
 use std::io::Cursor;
 use std::sync::LazyLock;
@@ -17,6 +17,8 @@ const SIDE_MIN: u32 = 60;
 const SIDE_MAX: u32 = 6000;
 /// Memory that decoding may take.
 const DECODING_MAX_BYTES: u64 = 64 * 1024 * 1024;
+/// Pixels times the passes over them: a progressive JPEG may ask for a hundred passes in a few bytes each.
+const WORK_MAX: u64 = 128_000_000;
 /// Pictures of a message that are tried.
 const TRIED_MAX: usize = 2;
 
@@ -49,6 +51,27 @@ fn small(number: usize) -> f32 {
     number as f32
 }
 
+fn reader_of(encoded: &[u8]) -> Option<ImageReader<Cursor<&[u8]>>> {
+    let mut reader = ImageReader::new(Cursor::new(encoded)).with_guessed_format().ok()?;
+    let mut limits = Limits::default();
+    (limits.max_image_width, limits.max_image_height) = (Some(SIDE_MAX), Some(SIDE_MAX));
+    limits.max_alloc = Some(DECODING_MAX_BYTES);
+    reader.limits(limits);
+    Some(reader)
+}
+
+/// What decoding would take, as [`WORK_MAX`] counts it.
+fn work_of(encoded: &[u8]) -> Option<u64> {
+    const START_OF_SCAN: [u8; 2] = [0xff, 0xda];
+    let reader = reader_of(encoded)?;
+    let passes = match reader.format()? {
+        ImageFormat::Jpeg => memchr::memmem::find_iter(encoded, &START_OF_SCAN).count(),
+        _ => 1,
+    };
+    let (width, height) = reader.into_dimensions().ok()?;
+    Some((u64::from(width) * u64::from(height)).saturating_mul(passes as u64))
+}
+
 /// The largest picture of a message that has hardly any text, as it was sent.
 pub fn instead_of_text(message: &Message<'_>) -> Option<Vec<u8>> {
     let words = message.shown().flat_map(str::split_whitespace);
@@ -74,14 +97,12 @@ impl Picture {
         files.into_iter().take(TRIED_MAX).map(|file| file.data(BYTES_MAX))
     }
 
-    /// Of an encoded picture (PNG, JPEG or GIF). `None`: it cannot be read, or it is too small or of one colour.
+    /// Of an encoded picture (PNG, JPEG or GIF). `None`: it cannot be read, or it is too small, too costly or of one colour.
     pub fn of(encoded: &[u8]) -> Option<Picture> {
-        let mut reader = ImageReader::new(Cursor::new(encoded)).with_guessed_format().ok()?;
-        let mut limits = Limits::default();
-        (limits.max_image_width, limits.max_image_height) = (Some(SIDE_MAX), Some(SIDE_MAX));
-        limits.max_alloc = Some(DECODING_MAX_BYTES);
-        reader.limits(limits);
-        let image = reader.decode().ok()?;
+        if work_of(encoded)? > WORK_MAX {
+            return None;
+        }
+        let image = reader_of(encoded)?.decode().ok()?;
         if image.width() < SIDE_MIN || image.height() < SIDE_MIN {
             return None;
         }
@@ -136,7 +157,7 @@ impl Picture {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use image::{DynamicImage, ImageFormat, Rgb, RgbImage};
+    use image::{DynamicImage, Rgb, RgbImage};
 
     fn encoded(image: &RgbImage, format: ImageFormat) -> Vec<u8> {
         let mut bytes = Cursor::new(Vec::new());
@@ -162,6 +183,15 @@ mod tests {
         let (Some(first), Some(copy), Some(other)) = (first, copy, other) else { panic!("not read") };
         assert!(first.likeness(&copy) > 0.6 && first.likeness(&other) < 0.4, "{first:?} {copy:?} {other:?}");
         assert!(first.keys().any(|key| copy.keys().any(|other| other == key)));
+    }
+
+    /// Two blank pictures of 95 passes each took three seconds.
+    #[test]
+    fn a_picture_of_very_many_passes_is_not_decoded() {
+        let mut picture = encoded(&drawing(5, 1000, 1000, 0), ImageFormat::Jpeg);
+        assert!(Picture::of(&picture).is_some());
+        picture.extend([0xff, 0xda].repeat(200));
+        assert_eq!((work_of(&picture), Picture::of(&picture)), (Some(201_000_000), None));
     }
 
     #[test]

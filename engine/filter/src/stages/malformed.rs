@@ -24,8 +24,9 @@ pub(super) static STAGE: Stage = Stage {
         if says_nothing {
             return points(2.0, "it says nothing: no text, no subject, no attachment");
         }
-        let broken =
-            message.all_fields().iter().filter(|field| field.name().iter().any(|b| *b <= b' ' || *b >= 127));
+        // Messages in files may begin with the line of an mbox.
+        let fields = message.all_fields().iter().skip(usize::from(message.header().starts_with(b"From ")));
+        let broken = fields.filter(|field| field.name().iter().any(|b| *b <= b' ' || *b >= 127));
         if broken.count() > 0 { points(1.5, "its header has lines that are no fields") } else { None }
     },
 };

@@ -79,8 +79,6 @@ struct Known<'a> {
     message: &'a Message<'a>,
     author: &'a str,
     checksums: &'a Checksums,
-    sample: &'a Sample,
-    proved: Option<&'a str>,
 }
 
 impl Engine {
@@ -95,37 +93,16 @@ impl Engine {
         let checksums = run.timed(stages::BULK, || Checksums::of(&message));
         let sample = run.timed("bayes", || Sample::of(&message));
         let filters = &self.filters;
-        // One whose rest is still to come is scanned when it is there, as `whole` has it.
-        let pieces = stream::iter(arrival.pieces.iter().map(Ok));
-        let scan = async {
-            if arrival.is_whole {
-                filters.scan(pieces, bytes.len() as u64).await
-            } else {
-                (Answer::NotAsked, None)
-            }
-        };
         let (looked, (virus, unscanned), pictures) = tokio::join!(
             filters.look(arrival, &message, &bytes),
-            scan,
+            filters.scan_whole(arrival),
             filters.read_picture(&message, &rules)
         );
         let looked = Looked { virus, pictures, ..looked };
         let proved = looked.authentication.got().and_then(|found| found.domain()).map(str::to_owned);
         let author = author_of(&message);
-        let (mut remembered, firsts) =
-            run.timed(stages::BULK, || filters.copies(arrival, &message, &checksums));
-        filters.remember(
-            &mut remembered,
-            &mut run,
-            Known {
-                arrival,
-                message: &message,
-                author: &author,
-                checksums: &checksums,
-                sample: &sample,
-                proved: proved.as_deref(),
-            },
-        );
+        let known = Known { arrival, message: &message, author: &author, checksums: &checksums };
+        let (mut remembered, firsts) = filters.remember(known, &sample, proved.as_deref(), &mut run);
         if arrival.is_whole {
             remembered.denied_files = Answer::Got(run.timed("fingerprints", || self.denied_files(&bytes)));
         }
@@ -153,13 +130,8 @@ impl Engine {
             is_forged: false,
             results: authentication.map(|found| found.results.clone()),
             author,
-            subject: message.field("subject").unwrap_or_default().chars().take(SUBJECT_MAX_CHARS).collect(),
-            message_id: message
-                .field("message-id")
-                .unwrap_or_default()
-                .chars()
-                .take(SUBJECT_MAX_CHARS)
-                .collect(),
+            subject: cut_field(&message, "subject"),
+            message_id: cut_field(&message, "message-id"),
             may_be_told: false,
             unscanned,
             proved,
@@ -193,6 +165,15 @@ impl Engine {
 }
 
 impl Filters {
+    /// One whose rest is still to come is scanned when it is there, as `whole` has it.
+    async fn scan_whole(&self, arrival: &Arrival<'_>) -> (Answer<Option<String>>, Option<Unscanned>) {
+        if !arrival.is_whole {
+            return (Answer::NotAsked, None);
+        }
+        let size = arrival.pieces.iter().map(|piece| piece.len() as u64).sum();
+        self.scan(stream::iter(arrival.pieces.iter().map(Ok)), size).await
+    }
+
     async fn look(&self, arrival: &Arrival<'_>, message: &Message<'_>, bytes: &[u8]) -> Looked {
         let is_inside = self.config.allow_clients.contain(arrival.client);
         let Some(network) = self.network_for(is_inside) else { return Looked::default() };
@@ -249,9 +230,16 @@ impl Filters {
         (Remembered { bulk: found.map(|(_, bulk)| bulk), bulk_file, ..Remembered::default() }, firsts)
     }
 
-    /// Adds what else the nodes remember of a message and of who sent it.
-    fn remember(&self, remembered: &mut Remembered, run: &mut Run, known: Known<'_>) {
-        let Known { arrival, message, author, checksums, sample, proved } = known;
+    /// What the nodes remember of a message and of who sent it, and what it is a copy of.
+    fn remember(
+        &self,
+        known: Known<'_>,
+        sample: &Sample,
+        proved: Option<&str>,
+        run: &mut Run,
+    ) -> (Remembered, Vec<First>) {
+        let Known { arrival, message, author, checksums } = known;
+        let (mut remembered, firsts) = run.timed(stages::BULK, || self.copies(arrival, message, checksums));
         let (memory, client) = (self.memory.read(), crate::machines::network(arrival.client));
         let claimed = arrival.sender.rsplit('@').next().unwrap_or_default().to_ascii_lowercase();
         remembered.was_proved = memory.standing(&claimed).is_some_and(|standing| !standing.is_doubtful());
@@ -262,6 +250,7 @@ impl Filters {
         remembered.standing = run.timed("standing", || memory.standing(proved?));
         remembered.fell_for_honeypot =
             run.timed("honeypot", || memory.fell_for_honeypot(client, now_ms(), FALLEN_MS));
+        (remembered, firsts)
     }
 }
 
@@ -278,6 +267,11 @@ fn sites_of(message: &Message<'_>) -> Vec<String> {
         }
     }
     sites
+}
+
+/// A field as traces keep it.
+fn cut_field(message: &Message<'_>, name: &str) -> String {
+    message.field(name).unwrap_or_default().chars().take(SUBJECT_MAX_CHARS).collect()
 }
 
 fn name_of(file: &File<'_>) -> String {

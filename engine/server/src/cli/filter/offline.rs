@@ -1,6 +1,6 @@
 //! Learning, judging and comparing messages in files, without a server: what lies in the state folder is all there is.
 
-use super::paths::{files, listed, read};
+use super::paths::{files, listed_soon, read};
 use crate::cli::{CliError, Context};
 use clap::Args;
 use estafette_filter::bayes::{Model, Sample};
@@ -24,11 +24,11 @@ pub(in crate::cli) struct LearnArguments {
     /// Where to keep what is learned; what is there already is added to
     #[arg(long, value_name = "DIR")]
     state: PathBuf,
-    /// Messages that are spam: files, or folders of them
-    #[arg(long, value_name = "PATHS", num_args = 0..)]
+    /// Messages that are spam: files, or folders of them; without any, standard input lists them
+    #[arg(long, value_name = "PATHS", num_args = 0.., default_missing_value = "-")]
     spam: Vec<PathBuf>,
     /// Messages that are good
-    #[arg(long, value_name = "PATHS", num_args = 0..)]
+    #[arg(long, value_name = "PATHS", num_args = 0.., default_missing_value = "-")]
     ham: Vec<PathBuf>,
 }
 
@@ -43,7 +43,8 @@ pub(in crate::cli) struct ClassifyArguments {
 
 #[derive(Args, Debug)]
 pub(in crate::cli) struct SketchArguments {
-    /// Messages to find copies of: files, or folders of them; `--` or another option ends the list
+    /// Messages to find copies of: files, or folders of them; `--` or another option ends the list. Where nothing does and standard
+    /// input lists nothing, the first alone is the reference
     #[arg(long, value_name = "PATHS", num_args = 1..)]
     reference: Vec<PathBuf>,
     /// Files, or folders of them; without any, standard input lists them
@@ -195,7 +196,7 @@ impl SketchArguments {
         if !paths.is_empty() || reference.len() < 2 {
             return Ok((reference, paths));
         }
-        if let Some(listed) = listed()? {
+        if let Some(listed) = listed_soon()? {
             return Ok((reference, listed));
         }
         let mut reference = reference;

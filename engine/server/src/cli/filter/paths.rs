@@ -25,14 +25,16 @@ pub(super) fn files(paths: &[PathBuf]) -> Result<Vec<PathBuf>, CliError> {
     Ok(found)
 }
 
-/// What standard input lists; `None` when it has nothing.
-pub(super) fn listed() -> Result<Option<Vec<PathBuf>>, CliError> {
+/// What standard input lists, where it need not list anything.
+pub(super) fn listed_soon() -> Result<Option<Vec<PathBuf>>, CliError> {
+    let ready = poll(&mut [PollFd::new(&std::io::stdin(), PollFlags::IN)], Some(&INPUT_WAIT));
+    if ready.is_ok_and(|count| count > 0) { listed() } else { Ok(None) }
+}
+
+/// What standard input lists, however long that takes; `None` when it has nothing.
+fn listed() -> Result<Option<Vec<PathBuf>>, CliError> {
     let input = std::io::stdin();
     if input.is_terminal() {
-        return Ok(None);
-    }
-    let ready = poll(&mut [PollFd::new(&input, PollFlags::IN)], Some(&INPUT_WAIT));
-    if !ready.is_ok_and(|count| count > 0) {
         return Ok(None);
     }
     let lines = input.lock().lines().filter(|line| line.as_ref().map_or(true, |line| !line.is_empty()));
