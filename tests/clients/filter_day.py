@@ -164,11 +164,11 @@ def day(server, options, dice):
             sort_mail(server, person, kinds, seen, dice)
     traces = {}
     for node in server.nodes:
-        before = 1 << 62
-        while items := local(node, "GET", f"/api/v1/traces?limit=1000&before_ms={before}")[1]["items"]:
-            before = items[-1]["time_ms"]
-            for trace in items:
-                traces[trace["id"]] = trace
+        place = ""
+        while place is not None:
+            page = local(node, "GET", f"/api/v1/traces?limit=1000{place}")[1]
+            traces |= {trace["id"]: trace for trace in page["items"]}
+            place = page["next"] and f"&from={page['next']}"
     at_first = collections.Counter(trace["recipients"][0]["done"] for trace in traces.values())
     report = {kind: collections.Counter() for kind in ("good", "newsletter", "spam", "campaign")}
     for number, kind in kinds.items():

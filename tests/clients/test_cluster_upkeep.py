@@ -1,5 +1,7 @@
 """What a cluster sees to over months: disks that fill or are lost, certificates that run out, nodes that stay away."""
 
+import contextlib
+import imaplib
 import json
 import os
 import pathlib
@@ -63,8 +65,8 @@ def test_a_full_disk_does_not_stop_the_others(tmp_path):
             deliver(others[len(messages) % 2], account, messages[-1])
             assert full.number not in leaders(cluster)
         assert found(others[0], account) == messages
-        told = [(node["state"], node["safe_to_stop"]) for node in cluster.status()["nodes"]]
-        assert told == [("full", True), ("active", False), ("active", False)]
+        wanted = [("full", True), ("active", False), ("active", False)]
+        wait_for(lambda: [(node["state"], node["safe_to_stop"]) for node in cluster.status()["nodes"]] == wanted, "word of it")
         (full.data / "filler").unlink()
         wait_for(lambda: full.number in leaders(cluster), "the lead again", KEEPER_SECONDS_MAX)
         equal(cluster)
@@ -80,10 +82,11 @@ def test_a_minority_lets_nobody_wait(new_cluster):
     cluster = new_cluster()
     (last, *others), account = cluster.nodes, cluster.accounts[1]
     with Talk(last, account, timeout=60) as talk:
+        logged = len(last.whole_log())
         try:
             for node in others:
                 node.process.send_signal(signal.SIGSTOP)
-            wait_for(lambda: "reaches no majority" in last.log(), "that it is noticed")
+            wait_for(lambda: "reaches no majority" in last.whole_log()[logged:], "that it is noticed", KEEPER_SECONDS_MAX)
             assert local(last, "GET", "/health/ready")[0] == 503
             with mail.smtp(last) as client:
                 client.ehlo()
@@ -93,6 +96,7 @@ def test_a_minority_lets_nobody_wait(new_cluster):
             for node in others:
                 node.process.send_signal(signal.SIGCONT)
         cluster.settle()
+        wait_for(lambda: local(last, "GET", "/health/ready")[0] == 200, "a majority")
         talk.ok("CREATE box")
     deliver(last, account, text("after"))
 
@@ -143,7 +147,13 @@ def test_a_node_that_stays_away_is_replaced_and_used_again_when_it_is_back(new_c
     assert all(found(node, account) == messages for node in cluster.nodes if node.runs)
     dead.start()
     equal(cluster)
-    assert found(dead, account) == messages
+
+    def read():
+        # Shards may still be moving back, which closes sessions.
+        with contextlib.suppress(imaplib.IMAP4.error, OSError):
+            return found(dead, account)
+
+    assert wait_for(read, "mail by the node that is back", KEEPER_SECONDS_MAX) == messages
 
 
 def test_another_node_sends_the_queue_of_one_that_stays_dead(new_cluster):

@@ -232,7 +232,9 @@ impl CampaignTable {
         let is_bulk = count.recipients_since(since_ms) >= count.threshold(limits);
         let has_lost_credit = is_suspect && count.is_complained_of();
         let is_unanswered = has_lost_credit || count.suspects.saturating_mul(2) >= count.messages;
-        count.is_condemned = is_bulk && !count.is_wanted() && (is_unanswered || count.is_condemned);
+        let is_spam = is_bulk && (is_unanswered || count.is_condemned);
+        // Copies that wait for their shard are still moved when the window has gone on.
+        count.is_condemned = !count.is_wanted() && (is_spam || count.is_unsettled());
         if count.is_condemned && has_lost_credit && count.copies.len() < COPIES_MAX {
             count.copies.splice(..0, count.answered.drain(..));
         }
