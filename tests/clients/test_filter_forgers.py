@@ -1,4 +1,4 @@
-"""What forgers try: silent name servers, authors that programs read differently, fields in our name. Each of these once worked."""
+"""What forgers try: silent name servers, authors that programs read differently, fields in our name."""
 
 import re
 
@@ -8,21 +8,13 @@ import pytest
 import mail
 from nodes import Server
 from test_filter import PITCH, ask, count, send, until
-from test_filter_senders import LETTER, key, names  # noqa: F401 (fixtures)
+from test_filter_senders import LETTER, key, names, settings  # noqa: F401 (fixtures)
 
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory, names):  # noqa: F811
     names.silent.add("mute.test.")
-    config = f"""
-[filter]
-allow_clients = []
-greylist = false
-dns = ["127.0.0.1:{names.port}"]
-address_lists = []
-link_lists = []
-bulk_recipients = 3
-"""
+    config = settings(names, "link_lists = []\nbulk_recipients = 3")
     made = Server(tmp_path_factory.mktemp("forgers"), accounts=10, config=config).start()
     yield made
     made.stop()

@@ -51,17 +51,22 @@ def names(key):
         yield zones
 
 
-@pytest.fixture(scope="module")
-def asking(tmp_path_factory, names):
-    from nodes import Server
-    config = f"""
+def settings(names, more):
+    """Of a server that asks this name server about all clients."""
+    return f"""
 [filter]
 allow_clients = []
 greylist = false
 dns = ["127.0.0.1:{names.port}"]
 address_lists = []
-link_lists = ["links.test", "more.test", "silent.test"]
+{more}
 """
+
+
+@pytest.fixture(scope="module")
+def asking(tmp_path_factory, names):
+    from nodes import Server
+    config = settings(names, 'link_lists = ["links.test", "more.test", "silent.test"]')
     node = Server(tmp_path_factory.mktemp("asking"), accounts=10, config=config).start()
     yield node
     node.stop()
