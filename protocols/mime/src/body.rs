@@ -4,6 +4,7 @@ use crate::Part;
 use crate::words::{encoding_of, hex, plain};
 use encoding_rs::{CoderResult, Decoder, Encoding, UTF_16BE, UTF_16LE};
 use std::borrow::Cow;
+use std::sync::LazyLock;
 
 /// Text of a body.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -85,9 +86,14 @@ fn decode<C: AsRef<[u8]>>(part: &Part, chunks: impl IntoIterator<Item = C>, mut 
     let mut bytes = Vec::new();
     for chunk in chunks {
         for piece in chunk.as_ref().chunks(PIECE_BYTES) {
-            bytes.clear();
-            transfer.decode(piece, &mut bytes);
-            if !text.push(&bytes, false) {
+            let piece = if matches!(transfer, Transfer::None) {
+                piece
+            } else {
+                bytes.clear();
+                transfer.decode(piece, &mut bytes);
+                &bytes
+            };
+            if !text.push(piece, false) {
                 return Decoded { text: text.out, cut: true };
             }
         }
@@ -146,22 +152,37 @@ pub(crate) struct Base64 {
     count: u32,
 }
 
+/// What each character of the alphabet stands for; [`NO_VALUE`] for others.
+static VALUES: LazyLock<[u8; 256]> = LazyLock::new(|| {
+    let alphabet = (b'A'..=b'Z').chain(b'a'..=b'z').chain(b'0'..=b'9').chain(*b"+/").zip(0..);
+    std::array::from_fn(|byte| {
+        alphabet.clone().find(|(sign, _)| usize::from(*sign) == byte).map_or(NO_VALUE, |(_, value)| value)
+    })
+});
+const NO_VALUE: u8 = 64;
+
 impl Base64 {
     pub(crate) fn decode(&mut self, input: &[u8], out: &mut Vec<u8>) {
-        for &byte in input {
-            let value = match byte {
-                b'A'..=b'Z' => byte - b'A',
-                b'a'..=b'z' => byte - b'a' + 26,
-                b'0'..=b'9' => byte - b'0' + 52,
-                b'+' => 62,
-                b'/' => 63,
-                b'=' => {
-                    // Padding ends a group; another may follow where texts were joined.
-                    (self.bits, self.count) = (0, 0);
-                    continue;
-                }
-                _ => continue,
-            };
+        let values = &*VALUES;
+        let value_of = |byte: u8| values.get(usize::from(byte)).copied().unwrap_or(NO_VALUE);
+        out.reserve(input.len() / 4 * 3);
+        let mut rest = input;
+        while let Some((&byte, after)) = rest.split_first() {
+            if self.count == 0
+                && let Some((group, after)) = rest.split_first_chunk()
+                && let [a, b, c, d] = group.map(value_of)
+                && a | b | c | d < NO_VALUE
+            {
+                out.extend([a << 2 | b >> 4, b << 4 | c >> 2, c << 6 | d]);
+                rest = after;
+                continue;
+            }
+            rest = after;
+            // Padding ends a group; another may follow where texts were joined.
+            if byte == b'=' {
+                (self.bits, self.count) = (0, 0);
+            }
+            let value @ ..NO_VALUE = value_of(byte) else { continue };
             self.bits = (self.bits << 6 | u32::from(value)) & 0x00ff_ffff;
             self.count += 6;
             if self.count >= 8 {
@@ -187,14 +208,27 @@ const SPACES_MAX_BYTES: usize = 1024;
 
 impl QuotedPrintable {
     fn decode(&mut self, input: &[u8], out: &mut Vec<u8>) {
-        for &byte in input {
+        out.reserve(input.len());
+        let mut rest = input;
+        while let Some((&byte, after)) = rest.split_first() {
+            // Up to the next sign or the white space before it, a line is as it stands.
+            if self.pending.is_empty() && byte > b' ' && byte != b'=' {
+                let (line, _) =
+                    rest.split_at(memchr::memchr3(b'=', b'\r', b'\n', rest).unwrap_or(rest.len()));
+                let (text, after) = rest.split_at(line.trim_ascii_end().len());
+                self.end_spaces(out);
+                out.extend_from_slice(text);
+                rest = after;
+                continue;
+            }
+            rest = after;
             match (self.pending.as_slice(), byte) {
                 ([], b'=') => {
                     self.end_spaces(out);
                     self.pending.push(byte);
                 }
                 ([], _) => self.plain(byte, out),
-                ([_], b'\r' | b' ' | b'\t') => self.pending = vec![b'=', b'\r'],
+                ([_], b'\r' | b' ' | b'\t') => self.pending.push(b'\r'),
                 ([_, b'\r'], b'\r' | b' ' | b'\t') => {}
                 ([_] | [_, b'\r'], b'\n') => self.pending.clear(),
                 ([_], _) if hex(byte).is_some() => self.pending.push(byte),
@@ -228,7 +262,9 @@ impl QuotedPrintable {
     }
 
     fn end_spaces(&mut self, out: &mut Vec<u8>) {
-        out.append(&mut self.spaces);
+        if !self.spaces.is_empty() {
+            out.append(&mut self.spaces);
+        }
     }
 
     fn end(&mut self, out: &mut Vec<u8>) {
@@ -281,7 +317,8 @@ impl Text {
             Charset::Known(decoder) => {
                 let mut rest = bytes;
                 loop {
-                    self.out.reserve(rest.len().saturating_add(64));
+                    // More than is needed, so that the end of the text does not make it grow once more.
+                    self.out.reserve(rest.len().saturating_add(if last { 16 } else { 128 }));
                     let (result, read, _) = decoder.decode_to_string(rest, &mut self.out, last);
                     rest = rest.get(read..).unwrap_or_default();
                     if self.out.len() > self.limit {

@@ -35,8 +35,9 @@ impl<'a> Field<'a> {
     }
 
     /// Whether it has this name, in any case.
+    #[inline]
     pub fn is(&self, name: &str) -> bool {
-        self.name().eq_ignore_ascii_case(name.as_bytes())
+        self.name.len() == name.len() && self.name().eq_ignore_ascii_case(name.as_bytes())
     }
 }
 
@@ -61,8 +62,11 @@ pub fn field_values<'a>(block: &'a [u8], name: &str) -> impl Iterator<Item = &'a
 pub fn unfolded(value: &[u8]) -> Vec<u8> {
     let value = value.trim_ascii();
     let mut out = Vec::with_capacity(value.len());
-    let parts = value.split(|byte| matches!(byte, b'\r' | b'\n'));
-    parts.for_each(|part| out.extend_from_slice(part));
+    let mut start = 0;
+    for end in memchr::memchr2_iter(b'\r', b'\n', value).chain([value.len()]) {
+        out.extend_from_slice(value.get(start..end).unwrap_or_default());
+        start = end + 1;
+    }
     out
 }
 

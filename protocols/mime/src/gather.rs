@@ -73,6 +73,9 @@ impl Gathered {
     }
 
     fn wants(&self, line: &[u8]) -> bool {
+        if self.envelope.is_none() && !matches!(line.first(), Some(b'C' | b'c' | b'M' | b'm')) {
+            return false;
+        }
         let Some((name, _)) = split(line) else { return false };
         (name.len() > 8 && name.get(..8).is_some_and(|n| n.eq_ignore_ascii_case(b"content-")))
             || name.eq_ignore_ascii_case(b"mime-version")
@@ -81,8 +84,10 @@ impl Gathered {
 
     /// The field has no more lines.
     pub(crate) fn end_field(&mut self, budget: &mut Budget) {
+        if !std::mem::take(&mut self.wanted) {
+            return;
+        }
         let field = std::mem::take(&mut self.field);
-        self.wanted = false;
         let Some((name, value)) = split(&field) else { return };
         if !budget.spend(value.len()) {
             return;

@@ -81,7 +81,7 @@ impl Structure {
         Scanner::new().scan(chunks)
     }
 
-    /// The same, for who looks at parts alone: no message has its envelope.
+    /// The same, for who looks at parts alone: no message has its envelope, and the header is not kept.
     pub fn without_envelopes<C: AsRef<[u8]>>(chunks: impl IntoIterator<Item = C>) -> Structure {
         Scanner::start(false).scan(chunks)
     }
@@ -106,7 +106,7 @@ impl Scanner {
             header: None,
             budget: Budget::new(),
             has_envelopes,
-            block: Some(Vec::with_capacity(USUAL_HEADER_BYTES)),
+            block: has_envelopes.then(|| Vec::with_capacity(USUAL_HEADER_BYTES)),
             offset: 0,
             lines: 0,
             line_end_before: 0,
