@@ -1,10 +1,10 @@
-"""What the filter costs a server under load: deliveries of real mail with all stages and with none, in turns.
+"""What the filter costs a server under load: deliveries with all stages and with none, in turns.
 
-    ESTAFETTE_PROGRAM=… python tests/clients/filter_load.py CORPUS [--turns 5] [--seconds 10]
+    ESTAFETTE_PROGRAM=… python tests/clients/filter_load.py CORPUS [--turns 9] [--seconds 3] [--loads made known new]
 
-CORPUS is a folder as `estafette-bench filter` has it. Mail comes by LMTP over 20 sessions, on the same processors as the
-server. Names are asked of a dnsmasq (package dnsmasq-base) on loopback that knows none, so that DNS stages ask and are
-answered.
+CORPUS is a folder as `estafette-bench filter` has it. Mail comes by SMTP over 20 sessions, on the same processors as the
+server. The statistical judge has learned, the greylist knows the sender, and names are asked of a dnsmasq (package dnsmasq-base) on
+loopback that knows none: so all stages work but those that need another program (clamd, a reader of pictures).
 """
 
 import argparse
@@ -16,6 +16,8 @@ import subprocess
 import tempfile
 import time
 
+import mail
+from api import metrics
 from nodes import PROGRAM, Node, free_port
 
 BENCH = pathlib.Path(PROGRAM).with_name("estafette-bench")
@@ -25,11 +27,20 @@ KNOWN = 6_000
 OPERATIONS_MAX = 1_000_000
 NONE = "[filter]\nenabled = false\n"
 ALL = """[filter]
-lmtp = true
 allow_clients = []
-greylist = false
+greylist_delay_seconds = 1
 dns = ["127.0.0.1:{port}"]
 """
+# What is sent, whether it is the corpus, and settings for it.
+LOADS = {
+    "made": ("made mail of 4 KiB", False, ""),
+    "known": ("real mail that came before", True, ""),
+    # Each is forgotten before its turn comes again.
+    "new": ("real mail that is new", True, "campaigns_max = 1000\n"),
+}
+# Messages of each kind that are marked, and how many at once.
+TAUGHT = 500
+MARKED = 50
 
 
 @contextlib.contextmanager
@@ -48,45 +59,84 @@ def name_server():
 
 
 def ingest(node, corpus, operations, seconds):
-    host, port = node.address("lmtp")
-    recipients = ",".join(account["address"] for account in node.accounts)
-    done = subprocess.run([BENCH, "ingest", "--address", f"{host}:{port}", "--recipients", recipients, "--corpus", corpus,
-                           "--operations", str(operations), "--seconds", str(seconds), "--pids", str(node.process.pid)],
-                          stdout=subprocess.PIPE, text=True, check=True)
-    return json.loads(done.stdout)
-
-
-def load(config, corpus, seconds):
     """Deliveries a second, and CPU milliseconds of the server for each."""
+    host, port = node.address("smtp")
+    recipients = ",".join(account["address"] for account in node.accounts)
+    done = subprocess.run([BENCH, "ingest", "--protocol", "smtp", "--address", f"{host}:{port}", "--recipients", recipients,
+                           *(["--corpus", corpus] if corpus else []), "--operations", str(operations), "--seconds", str(seconds),
+                           "--pids", str(node.process.pid)], stdout=subprocess.PIPE, text=True, check=True)
+    found = json.loads(done.stdout)
+    return found["per_second"], found["used"]["cpu_seconds"] * 1000 / found["operations"]
+
+
+def teach(node, corpus):
+    """Somebody marks mail of both kinds."""
+    with mail.imap(node, node.accounts[0]) as client:
+        for kind, keyword in (("spam", "$Junk"), ("ham", "$NotJunk")):
+            paths = sorted(path for path in pathlib.Path(corpus).glob(f"*{kind}*/*") if path.suffix != ".json")
+            paths = paths[::max(1, len(paths) // TAUGHT)][:TAUGHT]
+            client.create(kind)
+            for path in paths:
+                client.append(kind, None, None, path.read_bytes().replace(b"\0", b""))
+            client.select(kind)
+            for first in range(0, len(paths), MARKED):
+                client.store(f"{first + 1}:{min(first + MARKED, len(paths))}", "+FLAGS", keyword)
+
+
+def knock(node):
+    """The sender of the load is put off, and waits."""
+    for account in node.accounts:
+        with mail.smtp(node) as client:
+            client.ehlo("load.test")
+            client.mail("sender0@load.test")
+            assert client.rcpt(account["address"])[0] == 451, "the greylist does not work"
+    time.sleep(2)
+
+
+@contextlib.contextmanager
+def server(config, corpus):
     with tempfile.TemporaryDirectory() as folder:
         node = Node(folder, config=config, accounts=ACCOUNTS).start()
         try:
-            # Names that all servers meet are known to one that has run for a minute.
-            ingest(node, corpus, KNOWN, 60)
-            found = ingest(node, corpus, OPERATIONS_MAX, seconds)
+            teach(node, corpus)
+            if config != NONE:
+                knock(node)
+            yield node
         finally:
             node.stop()
-    return found["per_second"], found["used"]["cpu_seconds"] * 1000 / found["operations"]
+
+
+def compare(load, port, options):
+    title, is_real, settings = LOADS[load]
+    corpus = options.corpus if is_real else None
+    with server(ALL.format(port=port) + settings, options.corpus) as with_all, server(NONE, options.corpus) as with_none:
+        found = {with_all: [], with_none: []}
+        # Names that all servers meet are known to one that has run for a minute.
+        for node in found:
+            ingest(node, corpus, KNOWN, 60)
+        for turn in range(options.turns):
+            # Who comes first may find a cooler machine: they change places.
+            for node in (with_none, with_all) if turn % 2 else (with_all, with_none):
+                # What the other still writes is not to slow this one.
+                time.sleep(1)
+                found[node].append(ingest(node, corpus, OPERATIONS_MAX, options.seconds))
+        assert any("findings_total" in name and "bayes" in name for name in metrics(with_all)), "the judge had no say"
+    ratios = [filtered[0] / plain[0] for filtered, plain in zip(*found.values())]
+    (rate, cpu), (most, least) = (map(statistics.median, zip(*turns)) for turns in found.values())
+    print(f"{title}: {statistics.median(ratios):.0%} (median of {len(ratios)}, {min(ratios):.0%} to {max(ratios):.0%}); "
+          f"{rate:.0f} and {most:.0f} a second, {cpu:.2f} and {least:.2f} ms of a processor each", flush=True)
 
 
 def main():
     arguments = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     arguments.add_argument("corpus")
-    arguments.add_argument("--turns", type=int, default=5)
-    arguments.add_argument("--seconds", type=float, default=10)
+    arguments.add_argument("--turns", type=int, default=9)
+    arguments.add_argument("--seconds", type=float, default=3)
+    arguments.add_argument("--loads", nargs="+", choices=LOADS, default=list(LOADS))
     options = arguments.parse_args()
-    ratios = []
     with name_server() as port:
-        for turn in range(options.turns):
-            pair = {}
-            # Who comes first may find a cooler machine: they change places.
-            for kind in ("none", "all") if turn % 2 else ("all", "none"):
-                pair[kind] = load(ALL.format(port=port) if kind == "all" else NONE, options.corpus, options.seconds)
-            (with_all, cpu), (with_none, least) = pair["all"], pair["none"]
-            ratios.append(with_all / with_none)
-            print(f"{with_all:.0f} deliveries a second with all stages, {with_none:.0f} with none ({ratios[-1]:.0%}); "
-                  f"{cpu:.2f} and {least:.2f} ms of a processor each", flush=True)
-    print(f"median of {len(ratios)}: {statistics.median(ratios):.0%}")
+        for load in options.loads:
+            compare(load, port, options)
 
 
 if __name__ == "__main__":

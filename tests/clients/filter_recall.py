@@ -1,8 +1,9 @@
 """How long earlier copies of a mass mail stay in the inboxes once it is known for one, over three nodes.
 
-    ESTAFETTE_PROGRAM=… python tests/clients/filter_recall.py [--campaigns 20] [--seed 1]
+    ESTAFETTE_PROGRAM=… python tests/clients/filter_recall.py [--campaigns 20] [--triplets 50] [--seed 1]
 
 Begins with the answer to the copy that is one too many, ends when the others are in the Junk folders, whatever node is asked.
+Then the greylist: from the attempt at one node until the other two have its triplet.
 """
 
 import argparse
@@ -11,8 +12,10 @@ import statistics
 import tempfile
 import time
 
+from api import metrics
 from nodes import Cluster
 from test_filter import CONFIG, count, send, until
+from test_filter_stages import is_greylisted, trace_of
 
 # As many as the configuration calls many.
 COPIES = 5
@@ -36,19 +39,45 @@ def measure(three, dice, campaign):
     return time.monotonic() - sent
 
 
+def measure_triplet(three, number):
+    """Seconds of one triplet. An attempt would tell a node of it, and gauges are seconds old: so the trace of the refusal
+    is waited for, which travels behind the triplet. One attempt then proves that the node knows it."""
+    first, sender = three.nodes[number % 3], f"new{number}@sender.test"
+    others = [node for node in three.nodes if node is not first]
+
+    def known():
+        return sum(metrics(node).get('estafette_greylist_total{state="waiting"}', 0) for node in others)
+
+    before, began = known(), time.monotonic()
+    assert is_greylisted(first, three.accounts[1], sender)
+    for node in others:
+        trace_of(node, sender)
+        assert is_greylisted(node, three.accounts[1], sender)
+    seconds = time.monotonic() - began
+    assert known() == before + len(others), "a node took the triplet for a new one"
+    return seconds
+
+
+def report(what, config, times, once):
+    """Measures so many times, on three new nodes."""
+    with tempfile.TemporaryDirectory() as folder:
+        three = Cluster(folder, nodes=3, accounts=COPIES + 1, config=config).start()
+        try:
+            seconds = [once(three, number) for number in range(1, times + 1)]
+        finally:
+            three.stop()
+    print(f"{times} {what}: median {statistics.median(seconds):.2f} s, longest {max(seconds):.2f} s")
+
+
 def main():
     arguments = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     arguments.add_argument("--campaigns", type=int, default=20)
+    arguments.add_argument("--triplets", type=int, default=50)
     arguments.add_argument("--seed", type=int, default=1)
     options = arguments.parse_args()
     dice = random.Random(options.seed)
-    with tempfile.TemporaryDirectory() as folder:
-        three = Cluster(folder, nodes=3, accounts=COPIES + 1, config=CONFIG).start()
-        try:
-            seconds = sorted(measure(three, dice, campaign) for campaign in range(1, options.campaigns + 1))
-        finally:
-            three.stop()
-    print(f"{len(seconds)} campaigns: median {statistics.median(seconds):.2f} s, longest {seconds[-1]:.2f} s")
+    report("campaigns", CONFIG, options.campaigns, lambda three, campaign: measure(three, dice, campaign))
+    report("triplets of the greylist", CONFIG.replace("greylist = false", ""), options.triplets, measure_triplet)
 
 
 if __name__ == "__main__":

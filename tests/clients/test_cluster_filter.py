@@ -7,13 +7,15 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 import mail
+from clustered import leader
 from nodes import Cluster
 from test_filter import CONFIG, PITCH, count, send, until
+from test_filter_stages import judged, trace_of
 
 
 @pytest.fixture(scope="module")
 def three(tmp_path_factory):
-    made = Cluster(tmp_path_factory.mktemp("three"), nodes=3, accounts=45, config=CONFIG.replace("recipients = 5", "recipients = 6")).start()
+    made = Cluster(tmp_path_factory.mktemp("three"), nodes=3, accounts=64, config=CONFIG.replace("recipients = 5", "recipients = 6")).start()
     yield made
     made.stop()
 
@@ -55,3 +57,49 @@ def test_a_triplet_that_one_node_knows_is_known_to_all(three, tmp_path):
             assert len(mail.bodies(client)) == 2
     finally:
         made.stop()
+
+
+def test_the_same_recipients_at_all_nodes_at_once_are_counted_once(three):
+    people = three.accounts[45:52]
+    text = "Sunny islands await curious travellers: quiet beaches, friendly harbours, ancient temples and generous dinners. " \
+           "Our sailing boats depart every morning during autumn; reserve your cabin while tickets last."
+    copies = [(node, person["address"], f"islands-{node.number}-{person['username']}") for person in people for node in three.nodes]
+    with ThreadPoolExecutor(len(copies)) as pool:
+        list(pool.map(lambda copy: send(*copy, text), copies))
+    for node in three.nodes:
+        for _, _, subject in copies:
+            trace_of(node, subject)
+    for node in three.nodes:
+        _, said = judged(node, three.accounts[52], text)
+        assert said["bulk"].startswith(f"{len(people) + 1} people got the same mail"), said
+
+
+def test_a_campaign_is_taken_back_though_the_leader_dies_in_its_middle(three):
+    """Neither half is mass mail by itself."""
+    early, late = three.accounts[53:58], three.accounts[58:63]
+    text = "Roasted coffee from highland farms fills your kitchen with chocolate flavours. Subscribers receive monthly parcels, " \
+           "ceramic cups and a copper grinder; cancel whenever another breakfast drink pleases better."
+    for number, person in enumerate(early):
+        assert not judged(three.nodes[number % 3], person, text)[0]
+
+    def attempts(person):
+        """Tries again when it is put off, as servers do."""
+        for attempt in range(1, 31):
+            try:
+                send(three, person["address"], "coffee", text)
+                return attempt
+            except smtplib.SMTPDataError as error:
+                assert error.smtp_code < 500
+                time.sleep(1)
+        pytest.fail(f"the mail was never taken:\n{three.log()}")
+
+    dead = leader(three, "traffic")
+    dead.kill()
+    try:
+        with ThreadPoolExecutor(len(late)) as pool:
+            sent = [1] * len(early) + list(pool.map(attempts, late))
+        for person, most in zip(early + late, sent):
+            assert until(lambda: count(three, person, "INBOX") == 0, 60), (person["address"], three.log())
+            assert 1 <= count(three, person, "Junk") <= most, person["address"]
+    finally:
+        dead.start()

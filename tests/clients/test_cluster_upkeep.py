@@ -7,7 +7,6 @@ import os
 import pathlib
 import signal
 import socket
-import struct
 import subprocess
 import time
 
@@ -15,12 +14,13 @@ import pytest
 
 import mail
 from api import local
+from clock import Clock
 from clustered import CONFIG, KEEPER_SECONDS_MAX, deliver, equal, found, group_of, leader, text
 from conftest import needs
 from imap_talk import Talk
 from mail import wait_for
 from nodes import PROGRAM, Cluster
-from test_relay import CLOCK, Relay, queued, send, settings
+from test_relay import Relay, queued, send, settings
 
 # The keeper has looked at who leads what by then.
 BALANCE_SECONDS = 7
@@ -120,12 +120,10 @@ def test_a_node_does_not_come_back_without_its_store(new_cluster):
 
 @needs("gcc")
 def test_a_cluster_that_was_off_until_its_certificates_ran_out_starts(new_cluster, tmp_path):
-    library, clock = tmp_path / "clock.so", tmp_path / "clock"
-    subprocess.run(["gcc", "-shared", "-fPIC", "-O1", "-o", library, CLOCK, "-ldl", "-pthread"], check=True)
-    clock.write_bytes(struct.pack("=q", 0))
-    cluster = new_cluster(environment={"LD_PRELOAD": str(library), "CHAOS_CLOCK": str(clock)})
+    clock = Clock(tmp_path)
+    cluster = new_cluster(environment=clock.environment)
     cluster.stop()
-    clock.write_bytes(struct.pack("=q", 100 * 24 * 3600 * 10**9))
+    clock.ahead(days=100)
     for node in cluster.start().nodes:
         assert "a new certificate for the mesh" in node.whole_log()
         deliver(node, cluster.accounts[1], text(node.number))

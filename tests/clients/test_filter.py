@@ -13,22 +13,24 @@ import smtplib
 import subprocess
 import time
 import zlib
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
 import mail
+import no_names
 from api import local, metrics
 from nodes import PROGRAM
 
 # Everything that comes from loopback counts as from elsewhere, and little is enough to be many.
-CONFIG = """
+CONFIG = f"""
 [filter]
 allow_clients = []
 greylist = false
-dns = ["127.0.0.1:9"]
-dns_timeout_ms = 100
+dns = ["127.0.0.1:{no_names.start()}"]
 bulk_recipients = 5
 """
+DEAD_DNS = re.sub("dns = .*", 'dns = ["127.0.0.1:9"]\ndns_timeout_ms = 100', CONFIG)
 PITCH = """Our wonderful garden furniture makes every summer evening comfortable. Wooden benches, folding chairs and
 sturdy tables leave the factory this weekend at half their former price; visit the showroom before Sunday and bring
 friends along. Delivery reaches every village of the valley."""
@@ -116,6 +118,32 @@ def test_mass_mail_is_found_and_earlier_copies_are_taken_back(new_server):
     assert count(node, people[6], "INBOX") == 1
 
 
+def test_dead_name_servers_add_nothing_to_mass_mail_until_people_complain(new_server):
+    """A newsletter that came for the first time was spam for that."""
+    node = new_server(accounts=9, config=DEAD_DNS)
+
+    def bulk_of(number):
+        send(node, node.accounts[number]["address"], f"issue-{number}", PITCH)
+        findings = until(lambda: ask(node, "GET", f"/traces?search=issue-{number}")["items"])[0]["findings"]
+        return next((finding for finding in findings if finding["stage"] == "bulk"), None)
+
+    last = [bulk_of(number) for number in range(7)][-1]
+    assert (last["effect"], last["says"]) == ("failed", "7 people got the same mail, and its sender could not be looked up")
+    assert [count(node, person, "INBOX") for person in node.accounts[:7]] == [1] * 7
+    for person in node.accounts[:3]:
+        with mail.imap(node, person) as client:
+            client.select("INBOX")
+            client.store("1", "+FLAGS", "$Junk")
+
+    def is_stopped():
+        send(node, node.accounts[7]["address"], "again", PITCH, "other@sender.test")
+        return count(node, node.accounts[7], "Junk")
+
+    assert until(is_stopped)
+    assert bulk_of(8)["points"] == 7.5
+    assert until(lambda: all(count(node, person, "Junk") == 1 for person in node.accounts[3:7]), 30)
+
+
 def test_a_page_in_an_attachment_is_mass_mail_too(new_server):
     """Only the bytes of attachments were compared."""
     node = new_server(accounts=9, config=CONFIG)
@@ -159,6 +187,7 @@ def test_an_attachment_is_counted_whatever_is_written_around_it(new_server):
         letter["Subject"], letter["From"], letter["Message-ID"] = f"letter {number}", f"s{number}@x{number}.test", f"<{number}@x.test>"
         letter.attach(email.mime.text.MIMEText(text))
         letter.attach(script)
+        assert until(lambda: len(ask(node, "GET", "/traces?search=letter")["items"]) == number)
         with mail.smtp(node) as client:
             client.sendmail(f"s{number}@x{number}.test", [node.accounts[number + 1]["address"]], letter.as_bytes(policy=email.policy.SMTP))
     people = node.accounts[1:7]
@@ -349,7 +378,7 @@ def test_messages_in_files(tmp_path):
 
 
 def test_every_stage_tells_its_runs_its_time_and_its_verdicts(new_server):
-    node = new_server(config=CONFIG.replace("greylist = false", "greylist_delay_seconds = 1"))
+    node = new_server(config=DEAD_DNS.replace("greylist = false", "greylist_delay_seconds = 1"))
     person = node.accounts[1]
     ask(node, "PATCH", f"/accounts/{person['username']}/filter", {"mode": "quarantine", "threshold": 1, "deny": ["bad.test"]})
 
@@ -366,6 +395,8 @@ def test_every_stage_tells_its_runs_its_time_and_its_verdicts(new_server):
     assert len(stages) > 20
     for stage in stages:
         assert series[f'estafette_filter_stage_seconds_count{{stage="{stage}"}}'] >= 1
+        within = [runs for name, runs in series.items() if name.startswith(f'estafette_filter_stage_seconds_bucket{{stage="{stage}",')]
+        assert within == sorted(within) and within[-1] == series[f'estafette_filter_stage_seconds_count{{stage="{stage}"}}']
         assert f'estafette_filter_stage_seconds_sum{{stage="{stage}"}}' in series
     for name, value in [('stage_seconds_count{stage="bayes"}', 2), ('wait_seconds_count{stage="authentication"}', 2),
                         ('findings_total{stage="authentication",effect="failed"}', 2),
@@ -375,8 +406,9 @@ def test_every_stage_tells_its_runs_its_time_and_its_verdicts(new_server):
 
 def test_a_search_of_traces_goes_on_where_it_ended(filtering, person):
     """One that had looked at as many as it may said that there were no more."""
-    for number in range(5):
-        send(filtering, person["address"], f"in-pages {number}", f"Page {number}")
+    # At once, so that pages end within what was noted together.
+    with ThreadPoolExecutor(5) as pool:
+        list(pool.map(lambda number: send(filtering, person["address"], f"in-pages {number}", f"Page {number}"), range(5)))
     assert until(lambda: len(ask(filtering, "GET", "/traces?search=in-pages")["items"]) == 5)
     subjects, place = [], ""
     for _ in range(3):
@@ -385,3 +417,14 @@ def test_a_search_of_traces_goes_on_where_it_ended(filtering, person):
         place = f"&from={page['next']}"
     assert sorted(subjects) == [f"in-pages {number}" for number in range(5)] and not page["more"]
     assert local(filtering, "GET", "/api/v1/traces?from=nowhere")[0] == 422
+
+
+def test_a_picture_that_is_passed_over_is_told_of(filtering, person):
+    def chunk(data):
+        return (len(data) - 4).to_bytes(4, "big") + data + zlib.crc32(data).to_bytes(4, "big")
+
+    huge = b"\x89PNG\r\n\x1a\n" + chunk(b"IHDR" + (50_000).to_bytes(4, "big") * 2 + b"\x08\0\0\0\0") + chunk(b"IDAT" + bytes(2000))
+    send(filtering, person["address"], "huge-picture", email.mime.image.MIMEImage(huge, "png").get_payload(),
+         extra="Content-Type: image/png\r\nContent-Transfer-Encoding: base64\r\n")
+    assert until(lambda: ask(filtering, "GET", "/traces?search=huge-picture")["items"])
+    assert "a picture of it was not looked at" in filtering.command("trace", "huge-picture").stdout

@@ -115,6 +115,7 @@ def test_copies_stay_with_those_who_would_take_them(node):
     assert [count(node, person, "INBOX") for person in people] == [1, 1, 1, 0, 0]
     moved = "delivered to the inbox, and taken back from there later: it turned out to be mass spam"
     assert until(lambda: moved in run("--data", node.data, "trace", "furniture 3"))
+    assert "because many more people got the same mail" in run("--data", node.data, "trace", "furniture 3")
 
 
 def test_nobody_can_switch_off_the_providers_list(node):

@@ -1,19 +1,15 @@
 """Mail for other servers: queued, sent through a relay, tried again, returned when it cannot be sent."""
 
 import json
-import pathlib
 import socket
-import struct
-import subprocess
 import threading
 import time
 
 import mail
 import pytest
+from clock import Clock
 from conftest import NODES, needs
 
-CLOCK = pathlib.Path(__file__).parents[2] / "chaos/shim/clock.c"
-DAY_AND_MORE_NS = 26 * 3600 * 10**9
 
 # Another node that leads the shard now waits until who had the item cannot be sending it any more.
 RESTART_SECONDS_MAX = 20 if NODES == 1 else 100
@@ -148,13 +144,11 @@ def test_the_queue_outlives_a_kill(new_server):
 @pytest.mark.parametrize("restart", [False, True])
 def test_mail_that_a_clock_which_was_ahead_has_put_off_goes_out(new_server, tmp_path, restart):
     """The queue's own times were a day ahead, so it waited for a day after the clock was set right."""
-    library, clock = tmp_path / "clock.so", tmp_path / "clock"
-    subprocess.run(["gcc", "-shared", "-fPIC", "-O1", "-o", library, CLOCK, "-ldl", "-pthread"], check=True)
-    clock.write_bytes(struct.pack("=q", DAY_AND_MORE_NS))
+    clock = Clock(tmp_path)
+    clock.ahead(days=26 / 24)
     later = ["451 4.3.0 later"] * 1000
     relay = Relay({"far@elsewhere.test": later})
-    server = new_server(config=settings(relay.port),
-                        environment={"LD_PRELOAD": str(library), "CHAOS_CLOCK": str(clock)})
+    server = new_server(config=settings(relay.port), environment=clock.environment)
     send(server, ["far@elsewhere.test"])
     mail.wait_for(lambda: len(later) < 1000, "the first attempt")
     mail.wait_for(lambda: [item for item in queued(server) if item["attempts"] > 0], "that it is noted")
@@ -162,8 +156,7 @@ def test_mail_that_a_clock_which_was_ahead_has_put_off_goes_out(new_server, tmp_
     if restart:
         server.stop()
     later.clear()
-    with open(clock, "r+b") as file:
-        file.write(struct.pack("=q", 0))
+    clock.ahead(days=0)
     if restart:
         server.start()
     mail.wait_for(lambda: any("far@elsewhere.test" in to for _, to, _ in relay.messages), "sending")

@@ -108,7 +108,10 @@ pub fn matches_entry(entry: &str, address: &str) -> bool {
     if entry.contains('*') {
         return matches_pattern(entry, if entry.contains('@') { address } else { domain });
     }
-    entry == address || entry.strip_prefix('@').unwrap_or(entry) == domain
+    // A network is for clients: anybody can write it after an `@`.
+    entry == address
+        || (entry.strip_prefix('@').unwrap_or(entry) == domain
+            && estafette_types::Network::parse(entry).is_err())
 }
 
 /// Goes through the text once for each `*`, never back.

@@ -120,6 +120,10 @@ pub struct Bulk {
     pub likeness: f32,
     /// Recipients took copies out of Junk, so it is wanted.
     pub is_wanted: bool,
+    /// Other copies were found to be spam.
+    pub is_condemned: bool,
+    /// People complain of it more than they do of any mail.
+    pub is_complained_of: bool,
 }
 
 /// What the cluster remembers.

@@ -3,7 +3,7 @@
 //!
 //! A fact is true or not and costs little. To add one, add a line to [`FACTS`]. Must not: ask the network, remember anything.
 
-use crate::message::{LinkKind, Message, site};
+use crate::message::{Link, LinkKind, Message, site};
 
 /// A property of messages.
 #[derive(Debug)]
@@ -20,7 +20,7 @@ pub struct Fact {
 /// What several facts look at, made once.
 struct View<'a> {
     message: &'a Message<'a>,
-    subject: String,
+    subject: &'a str,
     from: String,
     from_site: String,
     text_bytes: usize,
@@ -37,15 +37,15 @@ pub static FACTS: [Fact; 40] = [
     fact("NO_TO", 0.6, "it names no recipient", |v| v.lacks("to") && v.lacks("cc")),
     fact("NO_FROM", 1.5, "it names no author", |v| v.from.is_empty()),
     fact("NO_SUBJECT", 0.5, "it has no subject", |v| v.subject.trim().is_empty()),
-    fact("TWO_FROM", 1.5, "it names its author twice", |v| v.message.fields("from").count() > 1),
-    fact("SUBJECT_CAPS", 0.8, "its subject is all in capitals", |v| is_loud(&v.subject)),
+    fact("TWO_FROM", 1.5, "it names its author twice", |v| v.message.raw_fields("from").count() > 1),
+    fact("SUBJECT_CAPS", 0.8, "its subject is all in capitals", |v| is_loud(v.subject)),
     fact("SUBJECT_MARKS", 0.4, "its subject has more than one exclamation or question mark", |v| {
         v.subject.matches(['!', '?']).count() > 1
     }),
     fact("SUBJECT_GAP", 1.2, "its subject has a wide gap, as before a code that tells copies apart", |v| {
         v.subject.contains("     ")
     }),
-    fact("SUBJECT_CODE", 0.8, "its subject ends with what looks like a code", |v| ends_with_code(&v.subject)),
+    fact("SUBJECT_CODE", 0.8, "its subject ends with what looks like a code", |v| ends_with_code(v.subject)),
     fact("SUBJECT_MONEY", 0.3, "its subject speaks of money", |v| v.subject.contains(['$', '€', '£', '%'])),
     fact("SUBJECT_RAW", 0.3, "its subject has letters that were not encoded", |v| {
         v.message.raw_fields("subject").any(|field| !field.value().is_ascii())
@@ -92,16 +92,18 @@ pub static FACTS: [Fact; 40] = [
         v.message.links().iter().any(|link| link.is_masked())
     }),
     fact("NUMBER_LINK", 1.5, "a link leads to a bare network address", |v| {
-        v.hosts().any(|host| !host.is_empty() && host.bytes().all(|b| b.is_ascii_digit() || b == b'.'))
+        v.anchors()
+            .map(Link::host)
+            .any(|host| !host.is_empty() && host.bytes().all(|b| b.is_ascii_digit() || b == b'.'))
     }),
     fact("OWN_LINKS", -0.2, "it links to its author's domain", |v| {
-        v.hosts().any(|host| site(host) == v.from_site)
+        v.anchors().any(|link| link.site() == v.from_site)
     }),
     fact("FOREIGN_LINKS", 0.2, "it links, but never to its author's domain", |v| {
-        let mut hosts = v.hosts().filter(|host| !host.is_empty()).peekable();
-        hosts.peek().is_some() && hosts.all(|host| site(host) != v.from_site)
+        let mut sites = v.anchors().map(Link::site).filter(|site| !site.is_empty()).peekable();
+        sites.peek().is_some() && sites.all(|site| site != v.from_site)
     }),
-    fact("MANY_LINKS", 0.0, "it has more than ten links", |v| v.hosts().count() > 10),
+    fact("MANY_LINKS", 0.0, "it has more than ten links", |v| v.anchors().count() > 10),
     fact("NO_LINKS", 0.0, "it has no links", |v| v.message.links().is_empty()),
     fact("FILES", 0.0, "it has attachments", |v| !v.message.files().is_empty()),
     fact("SHORT", 0.0, "it has less than 300 bytes of text", |v| v.text_bytes < 300),
@@ -125,8 +127,8 @@ impl View<'_> {
         self.message.texts().iter().map(|text| count(&text.look)).sum()
     }
 
-    fn hosts(&self) -> impl Iterator<Item = &str> {
-        self.message.links().iter().filter(|link| link.kind == LinkKind::Anchor).map(|link| link.host())
+    fn anchors(&self) -> impl Iterator<Item = &Link> {
+        self.message.links().iter().filter(|link| link.kind == LinkKind::Anchor)
     }
 }
 
@@ -135,7 +137,7 @@ pub fn facts(message: &Message<'_>) -> Vec<usize> {
     let from = message.field("from").unwrap_or_default();
     let view = View {
         message,
-        subject: message.field("subject").unwrap_or_default(),
+        subject: message.subject(),
         from_site: site_of(&from),
         from,
         text_bytes: message.shown().map(|text| text.trim().len()).sum(),
@@ -158,7 +160,8 @@ fn is_loud(text: &str) -> bool {
 
 /// Bytes of a kind. Of as many as a byte can count, the processor looks at dozens at once.
 fn count(text: &str, is_counted: impl Fn(&u8) -> bool) -> usize {
-    let pieces = text.as_bytes().chunks(usize::from(u8::MAX));
+    const PIECE_BYTES: usize = 7 * 32;
+    let pieces = text.as_bytes().chunks(PIECE_BYTES);
     let counted = |piece: &[u8]| piece.iter().fold(0u8, |n, byte| n.wrapping_add(u8::from(is_counted(byte))));
     pieces.map(|piece| usize::from(counted(piece))).sum()
 }

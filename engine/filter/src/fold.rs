@@ -3,10 +3,12 @@
 //! Made for comparing texts, not for showing them: `Vïàɡrа` with a Cyrillic letter, full-width or mathematical letters all
 //! become `viagra`. Blocks of 256 characters are worked out when the first of them is met, and kept.
 
+use crate::runs::{WIDTH, among, lower_case, sixteen};
 use std::sync::OnceLock;
 use unicode_normalization::UnicodeNormalization;
 use unicode_normalization::char::is_combining_mark;
 use unicode_security::confusable_detection::skeleton;
+use wide::u8x16;
 
 /// What a character folds to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,6 +44,43 @@ pub(crate) fn fold(character: char) -> Folded {
         }))
     });
     block.get(usize::from(low)).copied().unwrap_or(Folded::Nothing)
+}
+
+/// Adds a text as people see it, in UTF-8, with one space for all white space that follows one another.
+pub(crate) fn push_folded(text: &str, out: &mut Vec<u8>) {
+    out.reserve(text.len() + WIDTH);
+    let mut rest = text;
+    loop {
+        rest = rest.get(push_plain(rest.as_bytes(), out)..).unwrap_or_default();
+        let mut characters = rest.chars();
+        match characters.next().map(fold) {
+            None => return,
+            Some(Folded::Nothing) => {}
+            Some(Folded::Other(other)) => out.extend_from_slice(other.encode_utf8(&mut [0; 4]).as_bytes()),
+            Some(Folded::Ascii(bytes)) => {
+                _ = push_plain(bytes.split(|byte| *byte == 0).next().unwrap_or_default(), out)
+            }
+        }
+        rest = characters.as_str();
+    }
+}
+
+/// The same as far as it is ASCII. Says how far that is.
+fn push_plain(text: &[u8], out: &mut Vec<u8>) -> usize {
+    let (mut at, mut was_space) = (0, u32::from(out.last() == Some(&b' ')));
+    while text.get(at).is_some_and(u8::is_ascii) {
+        let bytes = sixteen(text, at);
+        let white = among(bytes, b" \t\n\r\x0c");
+        out.extend_from_slice(((lower_case(bytes) & !white) | (u8x16::splat(b' ') & white)).as_array());
+        let spaces = white.to_bitmask();
+        let after_space = spaces << 1 | was_space;
+        let kept =
+            (spaces & after_space | bytes.to_bitmask() | 1 << (text.len() - at).min(WIDTH)).trailing_zeros();
+        out.truncate(out.len() - WIDTH + kept as usize);
+        was_space = after_space >> kept & 1;
+        at += (kept + (spaces >> kept).trailing_ones()) as usize;
+    }
+    at
 }
 
 /// Without a width: joiners, marks of direction, variation selectors, soft hyphens, tags.
@@ -93,6 +132,17 @@ fn place(places: &mut std::slice::IterMut<'_, u8>, part: char) {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    proptest::proptest! {
+        #[test]
+        fn a_text_is_folded_as_its_characters_are(text in "([a-cZ@]{0,20}[ \r\n\t]{0,18}[É日\u{a0}\u{200b}]{0,2}){0,9}") {
+            let plain = text.replace('É', "e").replace('\u{200b}', "").replace(char::is_whitespace, " ");
+            let (mut plain, mut folded) = (plain.to_lowercase().into_bytes(), Vec::new());
+            plain.dedup_by(|one, other| (*one, *other) == (b' ', b' '));
+            push_folded(&text, &mut folded);
+            assert_eq!(folded, plain);
+        }
+    }
 
     fn folded(text: &str) -> String {
         let mut out = String::new();

@@ -20,6 +20,7 @@ mod message;
 pub mod network;
 pub mod pictures;
 pub mod rules;
+mod runs;
 pub mod signed;
 pub mod sketch;
 pub mod stages;

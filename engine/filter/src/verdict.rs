@@ -5,7 +5,7 @@
 
 use crate::bayes::LEVELS;
 use serde::{Deserialize, Serialize};
-use std::fmt::{Display, Write as _};
+use std::fmt::{self, Display, Write as _};
 
 /// What a stage has to say of a message.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -62,6 +62,27 @@ pub enum Listed {
     Correspondent,
 }
 
+impl Listed {
+    fn stage(&self) -> &'static str {
+        match self {
+            Listed::Allowed(_) => "allow_list",
+            Listed::Denied(_) => DENY_LIST,
+            Listed::Correspondent => "correspondents",
+        }
+    }
+
+    fn says(&self) -> String {
+        match self {
+            Listed::Allowed(entry) => format!("the allow list for the recipient has {entry}"),
+            Listed::Denied(entry) => format!("the deny list for the recipient has {entry}"),
+            Listed::Correspondent => "the recipient has written to the sender before".to_owned(),
+        }
+    }
+}
+
+/// Few explanations are longer.
+pub(crate) const USUAL_BYTES: usize = 256;
+
 /// Points of spam by default.
 pub const THRESHOLD: f64 = 7.0;
 /// The default of [`Terms::level`].
@@ -113,59 +134,82 @@ pub(crate) const BAYES: &str = "bayes";
 /// The name by which lists of unwanted senders are known. They cannot be switched off (F-20).
 pub const DENY_LIST: &str = "deny_list";
 
+/// A number as people read it: to a hundredth, without zeros at its end.
+pub(crate) struct Rounded(pub(crate) f64);
+
+impl Display for Rounded {
+    // By whole numbers: a message has a dozen of these, and to print fractions takes long.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        #[expect(clippy::cast_possible_truncation, reason = "it is to be cut")]
+        let hundredths = (self.0.abs() * 100.0 + 0.5) as u64;
+        if self.0 < 0.0 && hundredths > 0 {
+            f.write_char('-')?;
+        }
+        match (hundredths / 100, hundredths / 10 % 10, hundredths % 10) {
+            (whole, 0, 0) => whole.fmt(f),
+            (whole, tenths, 0) => write!(f, "{whole}.{tenths}"),
+            (whole, tenths, rest) => write!(f, "{whole}.{tenths}{rest}"),
+        }
+    }
+}
+
+/// What decides.
+enum Ground<'a> {
+    Finding(&'a Finding),
+    Listed(&'a Listed),
+    Points,
+}
+
+/// What a message is by the findings that count, its points, and why.
+fn weigh<'a: 'b, 'b>(
+    mut findings: impl Iterator<Item = &'a Finding> + Clone,
+    terms: &'b Terms,
+) -> (Class, f64, Ground<'b>) {
+    let points: f64 = findings.clone().map(|finding| points_of(finding, terms)).sum();
+    let points = (points * 100.0).round() / 100.0;
+    let virus = findings.clone().find(|finding| finding.effect == Effect::Virus);
+    let deciding = findings.find(|finding| matches!(finding.effect, Effect::Allow | Effect::Deny));
+    let spam_if = |is_spam| if is_spam { Class::Spam } else { Class::Good };
+    let listed =
+        terms.listed.as_ref().filter(|listed| listed.stage() == DENY_LIST || terms.counts(listed.stage()));
+    let (class, ground) = match (virus, listed, deciding) {
+        (Some(virus), ..) => (Class::Virus, Ground::Finding(virus)),
+        (_, Some(listed), _) => (spam_if(listed.stage() == DENY_LIST), Ground::Listed(listed)),
+        (.., Some(finding)) => (spam_if(finding.effect == Effect::Deny), Ground::Finding(finding)),
+        _ => (spam_if(points >= terms.threshold), Ground::Points),
+    };
+    (class, points, ground)
+}
+
+/// What [`decide`] would make of a message, where nobody asks why.
+pub fn class_of<'a>(
+    findings: impl IntoIterator<Item = &'a Finding, IntoIter: Clone>,
+    terms: &Terms,
+) -> Class {
+    weigh(findings.into_iter().filter(|finding| terms.counts(&finding.stage)), terms).0
+}
+
 /// Decides for a recipient.
 pub fn decide<'a>(
     findings: impl IntoIterator<Item = &'a Finding, IntoIter: Clone>,
     terms: &Terms,
 ) -> Verdict {
     let findings = findings.into_iter().filter(|finding| terms.counts(&finding.stage));
-    let points: f64 = findings.clone().map(|finding| points_of(finding, terms)).sum();
-    let points = (points * 100.0).round() / 100.0;
-    let threshold = terms.threshold;
-    let verdict = |class, stage: &str, because: &str| Verdict {
-        class,
-        points,
-        threshold,
-        decided_by: Some(stage.to_owned()),
-        because: because.to_owned(),
+    let (class, points, ground) = weigh(findings.clone(), terms);
+    let (decided_by, because) = match ground {
+        Ground::Finding(finding) => (Some(finding.stage.clone()), finding.says.clone()),
+        Ground::Listed(listed) => (Some(listed.stage().to_owned()), listed.says()),
+        Ground::Points => {
+            let mut because =
+                format!("it has {} points; {} are spam", Rounded(points), Rounded(terms.threshold));
+            let against = findings.filter(|finding| class == Class::Spam && points_of(finding, terms) > 0.0);
+            if let Some(most) = against.max_by(|a, b| points_of(a, terms).total_cmp(&points_of(b, terms))) {
+                because = [&because, ", most of them because ", &most.says].concat();
+            }
+            (None, because)
+        }
     };
-    if let Some(virus) = findings.clone().find(|finding| finding.effect == Effect::Virus) {
-        return verdict(Class::Virus, &virus.stage, &virus.says);
-    }
-    match &terms.listed {
-        Some(Listed::Allowed(entry)) if terms.counts("allow_list") => {
-            return verdict(
-                Class::Good,
-                "allow_list",
-                &format!("the allow list for the recipient has {entry}"),
-            );
-        }
-        Some(Listed::Denied(entry)) => {
-            return verdict(Class::Spam, DENY_LIST, &format!("the deny list for the recipient has {entry}"));
-        }
-        Some(Listed::Correspondent) if terms.counts("correspondents") => {
-            return verdict(Class::Good, "correspondents", "the recipient has written to the sender before");
-        }
-        _ => {}
-    }
-    let mut deciding = findings.clone().filter(|f| matches!(f.effect, Effect::Allow | Effect::Deny));
-    if let Some(finding) = deciding.next() {
-        let class = if finding.effect == Effect::Allow { Class::Good } else { Class::Spam };
-        return verdict(class, &finding.stage, &finding.says);
-    }
-    let is_spam = points >= threshold;
-    let mut because = format!("it has {points} points; {threshold} are spam");
-    let most = findings.max_by(|a, b| points_of(a, terms).total_cmp(&points_of(b, terms)));
-    if let Some(most) = most.filter(|most| is_spam && points_of(most, terms) > 0.0) {
-        let _ = write!(because, ", most of them because {}", most.says);
-    }
-    Verdict {
-        class: if is_spam { Class::Spam } else { Class::Good },
-        points,
-        threshold,
-        decided_by: None,
-        because,
-    }
+    Verdict { class, points, threshold: terms.threshold, decided_by, because }
 }
 
 /// The points of a finding on these terms: those of the statistical judge are on its own scale, on which the level of the
@@ -183,12 +227,18 @@ pub fn points_of(finding: &Finding, terms: &Terms) -> f64 {
 /// `Yes, hits=8.1 required=7 tests=NAME: 1.5,…`, for `X-Spam-Status` (SPEC M-6).
 pub fn status_field(findings: &[Finding], terms: &Terms, verdict: &Verdict) -> String {
     let answer = if verdict.class == Class::Good { "No" } else { "Yes" };
-    let mut field = format!("{answer}, hits={} required={} tests=", verdict.points, verdict.threshold);
+    let mut field = String::with_capacity(USUAL_BYTES);
+    let _ = write!(
+        field,
+        "{answer}, hits={} required={} tests=",
+        Rounded(verdict.points),
+        Rounded(verdict.threshold)
+    );
     let mut is_first = true;
     for finding in findings.iter().filter(|finding| terms.counts(&finding.stage)) {
         let points = points_of(finding, terms);
         let what: &dyn Display = match finding.effect {
-            Effect::Points(_) if points != 0.0 => &points,
+            Effect::Points(_) if points != 0.0 => &Rounded(points),
             Effect::Allow => &"allowed",
             Effect::Deny => &"denied",
             Effect::Virus => &"virus",
@@ -210,6 +260,12 @@ mod tests {
 
     fn finding(stage: &str, effect: Effect) -> Finding {
         Finding { stage: stage.to_owned(), effect, says: format!("{stage} says so") }
+    }
+
+    #[test]
+    fn numbers_are_shown_to_a_hundredth() {
+        let shown = [7.0, -0.0, -0.5, 0.1 + 0.2, 12.05, 0.999].map(|number| Rounded(number).to_string());
+        assert_eq!(shown, ["7", "0", "-0.5", "0.3", "12.05", "1"]);
     }
 
     #[test]

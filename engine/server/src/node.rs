@@ -231,6 +231,7 @@ impl Node {
         let _ = tokio::time::timeout(LAST_WORDS, login::share_gathered(&self.engine)).await;
         // It bounds its own end.
         let _ = self.sender.await;
+        let _ = tokio::time::timeout(LAST_WORDS, crate::filter::share_gathered(&self.engine)).await;
         let sessions = Duration::from_secs(self.engine.config.sessions.drain_timeout_seconds);
         self.engine.cluster.farewell(sessions + OTHERS_LATER).await;
         self.tasks.shutdown().await;

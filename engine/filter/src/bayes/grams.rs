@@ -2,8 +2,8 @@
 //!
 //! Weights are whole numbers, so that steps can be added in any order and taken back.
 
-/// Sequences are known by this many bits; those that share them share a weight.
-pub(super) const BITS: u32 = 20;
+/// Sequences are known by this many bits; those that share them share a weight. More caught no more spam, and were slower to fetch.
+pub(super) const BITS: u32 = 18;
 const WEIGHTS: usize = 1 << BITS;
 /// A weight of one.
 const ONE: f32 = 1_048_576.0;

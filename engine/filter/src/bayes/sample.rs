@@ -2,18 +2,19 @@
 
 use super::grams;
 use crate::message::{Link, Message, Text};
+use crate::runs::{WIDTH, alphanumeric, among, numbers, runs, sixteen};
 use estafette_mime::{decode_words, fields};
 use memchr::memchr;
 use serde::{Deserialize, Serialize};
-use std::cell::RefCell;
-use std::thread::LocalKey;
+use std::hint::select_unpredictable;
+use std::ops::Range;
 
 /// Bytes of the header and of the texts that are learned: what comes later says little.
 const HEADER_MAX_BYTES: usize = 6000;
 const TEXT_MAX_BYTES: usize = 8000;
 /// Of those, bytes whose sequences count.
 const GRAMS_OF_HEADER: usize = 2000;
-const GRAMS_OF_TEXT: usize = 4000;
+const GRAMS_OF_TEXT: usize = 2500;
 /// Bytes of a sequence.
 const GRAM_BYTES: u32 = 4;
 /// Bytes of a word.
@@ -21,6 +22,7 @@ const WORD_MIN_BYTES: usize = 2;
 const WORD_MAX_BYTES: usize = 30;
 /// Words of a header or a text.
 const WORDS_MAX: usize = 4000;
+const WORDS_USUAL: usize = 1536;
 
 /// Fields that say where and when a message was, or what another filter made of it: nothing that the next message shares.
 const PASSED_FIELDS: [&str; 20] = [
@@ -69,16 +71,18 @@ impl Excerpt {
                 break;
             }
         }
-        Excerpt { header: telling_fields(message.header()), texts }
+        Excerpt { header: telling_fields(message), texts }
     }
 }
 
-fn telling_fields(block: &[u8]) -> Vec<u8> {
+fn telling_fields(message: &Message<'_>) -> Vec<u8> {
     let mut header = Vec::with_capacity(HEADER_MAX_BYTES);
-    for field in fields(block) {
+    for field in message.all_fields() {
         let name = field.name();
+        let first = name.first().map(u8::to_ascii_lowercase);
         let is_passed = |passed: &str| {
-            name.get(..passed.len()).is_some_and(|name| name.eq_ignore_ascii_case(passed.as_bytes()))
+            passed.bytes().next() == first
+                && name.get(..passed.len()).is_some_and(|name| name.eq_ignore_ascii_case(passed.as_bytes()))
         };
         if PASSED_FIELDS.iter().any(|passed| is_passed(passed)) {
             continue;
@@ -113,18 +117,20 @@ impl Sample {
         // Of an attached page only what it says.
         let pages = message.pages().map(|page| (page.visible.as_str(), page.visible.as_str()));
         let texts = message.texts().iter().map(written_and_seen).chain(pages);
-        Sample::new(&telling_fields(message.header()), texts, hosts)
+        Sample::new(&telling_fields(message), texts, hosts)
     }
 
     /// Of what was kept of a message.
     pub fn of_excerpt(excerpt: &Excerpt) -> Sample {
         let read = excerpt.texts.iter().map(|(is_page, source)| Text::read(source.clone(), *is_page));
         let (texts, links): (Vec<Text>, Vec<Vec<Link>>) = read.unzip();
-        Sample::new(
+        let sample = Sample::new(
             &excerpt.header,
             texts.iter().map(written_and_seen),
             links.iter().flatten().map(Link::host),
-        )
+        );
+        // It is kept for long, and a copy has no room to spare.
+        sample.clone()
     }
 
     fn new<'a>(
@@ -141,11 +147,18 @@ impl Sample {
 }
 
 impl Part {
+    fn of(mut grams: Vec<u32>, mut words: Vec<u64>) -> Part {
+        keep_once(&mut grams, |gram| gram as usize);
+        keep_once(&mut words, |word| (word >> (64 - KNOWN_BITS)) as usize);
+        words.truncate(WORDS_MAX);
+        Part { grams, words }
+    }
+
     fn of_header(header: &[u8]) -> Part {
         let (mut grams, mut words) = (Grams::default(), WordReader::default());
         grams.read(start(header, GRAMS_OF_HEADER));
         words.header(header);
-        Part { grams: grams.found.finish(), words: words.found.finish() }
+        Part::of(grams.found, words.found)
     }
 
     fn of_texts<'a>(
@@ -153,16 +166,19 @@ impl Part {
         hosts: impl Iterator<Item = &'a str>,
     ) -> Part {
         let (mut grams, mut words) = (Grams { place: TEXT, ..Grams::default() }, WordReader::default());
-        hosts.for_each(|host| words.read(LINK, host.as_bytes(), false));
+        let mut last = "";
+        hosts
+            .filter(|host| std::mem::replace(&mut last, *host) != *host)
+            .for_each(|host| words.read(LINK, host.as_bytes(), host.len(), false));
         let (mut grams_room, mut room) = (GRAMS_OF_TEXT, TEXT_MAX_BYTES);
         for (source, seen) in texts {
             let read = start(source.as_bytes(), grams_room);
             grams.read(read);
             grams_room -= read.len();
-            words.read(0, start(seen.as_bytes(), room), true);
+            words.read(0, seen.as_bytes(), seen.len().min(room), true);
             room = room.saturating_sub(source.len());
         }
-        Part { grams: grams.found.finish(), words: words.found.finish() }
+        Part::of(grams.found, words.found)
     }
 }
 
@@ -177,105 +193,36 @@ fn start(bytes: &[u8], limit: usize) -> &[u8] {
 
 /// Bits by which a feature is known from the others. Two that share them are taken for one, which loses one in a
 /// hundred at most and left the share of spam that is caught as it was; a table for more of them would not fit into the nearest cache of a processor.
-const KNOWN_BITS: u32 = 18;
+const KNOWN_BITS: u32 = grams::BITS;
 
-/// What a message has: sequences and words.
-trait Feature: Copy + Default + 'static {
-    /// Those of a part at most.
-    const MAX: usize;
+/// Features that are looked up before any is moved: else each look waits until the place of the one before is known.
+const GROUP: usize = 8;
 
-    /// Its upper [`KNOWN_BITS`].
-    fn known_by(self) -> u32;
-
-    /// Sets that are not in use, empty.
-    fn spare() -> &'static LocalKey<RefCell<Vec<Once<Self>>>>;
-}
-
-thread_local! {
-    static SPARE_GRAMS: RefCell<Vec<Once<u32>>> = const { RefCell::new(Vec::new()) };
-    static SPARE_WORDS: RefCell<Vec<Once<u64>>> = const { RefCell::new(Vec::new()) };
-}
-
-impl Feature for u32 {
-    const MAX: usize = GRAMS_OF_TEXT;
-
-    fn known_by(self) -> u32 {
-        self >> (grams::BITS - KNOWN_BITS)
-    }
-
-    fn spare() -> &'static LocalKey<RefCell<Vec<Once<u32>>>> {
-        &SPARE_GRAMS
-    }
-}
-
-impl Feature for u64 {
-    const MAX: usize = WORDS_MAX;
-
-    fn known_by(self) -> u32 {
-        u32::try_from(self >> (64 - KNOWN_BITS)).unwrap_or_default()
-    }
-
-    fn spare() -> &'static LocalKey<RefCell<Vec<Once<u64>>>> {
-        &SPARE_WORDS
-    }
-}
-
-/// Features of which each is kept once. Its memory is used again for the next message.
-struct Once<T> {
-    /// A bit for each that is known.
-    seen: Vec<u64>,
-    /// Those that were found, and room for the others.
-    found: Vec<T>,
-    count: usize,
-}
-
-impl<T: Feature> Default for Once<T> {
-    fn default() -> Once<T> {
-        let new =
-            || Once { seen: vec![0; 1 << (KNOWN_BITS - 6)], found: vec![T::default(); T::MAX], count: 0 };
-        T::spare().with_borrow_mut(Vec::pop).unwrap_or_else(new)
-    }
-}
-
-impl<T: Feature> Once<T> {
-    fn add(&mut self, feature: T) {
-        self.add_all([feature]);
-    }
-
-    /// Whether one is new is no branch: nobody could foretell it.
-    #[inline]
-    fn add_all(&mut self, features: impl IntoIterator<Item = T>) {
-        let Once { seen, found, count } = self;
-        // Of its own, so that it need not be written to memory for each.
-        let mut end = *count;
-        for feature in features {
-            let known_by = feature.known_by();
-            let place = usize::try_from(known_by >> 6).unwrap_or_default();
-            if let (Some(bits), Some(free)) = (seen.get_mut(place), found.get_mut(end)) {
-                let before = *bits;
-                let after = before | 1 << (known_by & 63);
-                (*bits, *free) = (after, feature);
-                end = end.wrapping_add(usize::from(after != before));
+/// Keeps the first of features that are known by the same [`KNOWN_BITS`].
+fn keep_once<T: Copy>(features: &mut Vec<T>, known_by: impl Fn(T) -> usize) {
+    let mut seen = [0u64; 1 << (KNOWN_BITS - 6)];
+    let Some(first) = features.first().copied() else { return };
+    features.resize(features.len().next_multiple_of(GROUP), first);
+    let (mut at, mut kept) = (0, 0);
+    while let Some(group) = features.get(at..).and_then(<[T]>::first_chunk::<GROUP>).copied() {
+        let mut are_new = [false; GROUP];
+        for (feature, is_new) in group.into_iter().zip(&mut are_new) {
+            let known_by = known_by(feature) % (1 << KNOWN_BITS);
+            if let Some(bits) = seen.get_mut(known_by / 64) {
+                (*is_new, *bits) = (*bits >> (known_by % 64) & 1 == 0, *bits | 1 << (known_by % 64));
             }
         }
-        *count = end;
-    }
-
-    fn is_full(&self) -> bool {
-        self.count == self.found.len()
-    }
-
-    fn finish(mut self) -> Vec<T> {
-        let found = self.found.get(..std::mem::take(&mut self.count)).unwrap_or_default().to_vec();
-        for feature in &found {
-            let place = usize::try_from(feature.known_by() >> 6).unwrap_or_default();
-            if let Some(bits) = self.seen.get_mut(place) {
-                *bits = 0;
+        let Some(places) = features.get_mut(kept..).and_then(<[T]>::first_chunk_mut::<GROUP>) else { break };
+        let mut new = 0;
+        for (feature, is_new) in group.into_iter().zip(are_new) {
+            if let Some(place) = places.get_mut(new % GROUP) {
+                *place = feature;
             }
+            new += usize::from(is_new);
         }
-        T::spare().with_borrow_mut(|spare| spare.push(self));
-        found
+        (at, kept) = (at + GROUP, kept + new);
     }
+    features.truncate(kept);
 }
 
 /// Beside a sequence of a text, so that it is another than the same one of a header.
@@ -286,14 +233,15 @@ const TEXT: u64 = 1 << (8 * GRAM_BYTES);
 struct Grams {
     place: u64,
     window: u64,
-    found: Once<u32>,
+    found: Vec<u32>,
 }
 
 impl Grams {
     fn read(&mut self, bytes: &[u8]) {
         const WINDOW: u64 = (1 << (8 * GRAM_BYTES)) - 1;
         let (mut window, place) = (self.window, self.place);
-        self.found.add_all(bytes.iter().map(|byte| {
+        self.found.reserve(bytes.len() + GROUP);
+        self.found.extend(bytes.iter().map(|byte| {
             window = (window << 8 | u64::from(*byte)) & WINDOW;
             let mixed = (window | place).wrapping_mul(0x9e37_79b9_7f4a_7c15);
             u32::try_from(mixed >> (64 - grams::BITS)).unwrap_or_default()
@@ -307,9 +255,14 @@ type Place = u64;
 const LINK: Place = 1;
 const HEADER: Place = 2;
 
-#[derive(Default)]
 struct WordReader {
-    found: Once<u64>,
+    found: Vec<u64>,
+}
+
+impl Default for WordReader {
+    fn default() -> WordReader {
+        WordReader { found: Vec::with_capacity(WORDS_USUAL) }
+    }
 }
 
 const fn mix(hash: u64, value: u64) -> u64 {
@@ -317,29 +270,18 @@ const fn mix(hash: u64, value: u64) -> u64 {
     mixed ^ mixed >> 32
 }
 
-/// Of a word, whatever its letters' case.
-fn hash(place: Place, word: &[u8]) -> u64 {
-    let (mut hash, mut rest) = (place, word);
+/// Of a word in a text, whatever its letters' case: eight bytes after another, the last as if zeros followed.
+#[inline(always)]
+fn hash(place: Place, text: &[u8], mut word: Range<usize>) -> u64 {
+    let mut hash = place;
     loop {
-        let (number, after) = match rest.split_first_chunk() {
-            Some((eight, after)) => (u64::from_le_bytes(*eight), after),
-            None => (last_number(rest), &[][..]),
-        };
-        hash = mix(hash, lower_case(number));
-        rest = after;
-        if rest.is_empty() {
+        let [first, second] = numbers(sixteen(text, word.start), word.len()).map(lower_case);
+        hash = mix(hash, first);
+        hash = select_unpredictable(word.len() > 8, mix(hash, second), hash);
+        word.start += WIDTH;
+        if word.is_empty() {
             return hash;
         }
-    }
-}
-
-/// Fewer than eight bytes as a number, the first lowest.
-fn last_number(bytes: &[u8]) -> u64 {
-    let number = |four: &[u8; 4]| u64::from(u32::from_le_bytes(*four));
-    match (bytes.first_chunk(), bytes.last_chunk()) {
-        // They overlap where both say the same.
-        (Some(first), Some(last)) => number(first) | number(last) << (8 * (bytes.len() - 4)),
-        _ => bytes.iter().rev().fold(0, |number, byte| number << 8 | u64::from(*byte)),
     }
 }
 
@@ -348,65 +290,54 @@ const fn lower_case(eight: u64) -> u64 {
     eight | (eight & 0x4040_4040_4040_4040) >> 1
 }
 
-static OF_WORD: [bool; 256] = {
-    let mut table = [false; 256];
-    let mut byte = 0u8;
-    loop {
-        let is_sign = matches!(byte, b'-' | b'$' | b'!' | b'\'' | b'.' | b'_' | b'%');
-        #[expect(
-            clippy::indexing_slicing,
-            reason = "a byte is within the table; const code has no other way"
-        )]
-        {
-            table[byte as usize] = byte.is_ascii_alphanumeric() || byte >= 0x80 || is_sign;
-        }
-        if byte == u8::MAX {
-            break table;
-        }
-        byte += 1;
+/// A word without signs that count only within one.
+#[inline]
+fn trimmed(text: &[u8], mut word: Range<usize>) -> Range<usize> {
+    let is_edge = |at: usize| {
+        text.get(at).is_some_and(|byte| b".-'_".iter().fold(false, |is, sign| is | (sign == byte)))
+    };
+    while !word.is_empty() && is_edge(word.end - 1) {
+        word.end -= 1;
     }
-};
-
-fn is_of_word(byte: u8) -> bool {
-    OF_WORD.get(usize::from(byte)).copied().unwrap_or(false)
+    while !word.is_empty() && is_edge(word.start) {
+        word.start += 1;
+    }
+    word
 }
 
 impl WordReader {
-    fn read(&mut self, place: Place, text: &[u8], with_pairs: bool) {
+    /// Of the first `length` bytes of a text.
+    fn read(&mut self, place: Place, text: &[u8], length: usize, with_pairs: bool) {
         let mut before = 0u64;
-        for word in text.split(|byte| !is_of_word(*byte)) {
-            let is_edge = |byte: &u8| matches!(byte, b'.' | b'-' | b'\'' | b'_');
-            let start = word.iter().position(|byte| !is_edge(byte)).unwrap_or(word.len());
-            let end = word.iter().rposition(|byte| !is_edge(byte)).map_or(start, |end| end + 1);
-            let word = word.get(start..end).unwrap_or_default();
+        for word in runs(text, length, |bytes| bytes | alphanumeric(bytes) | among(bytes, b"-$!'._%")) {
+            let word = trimmed(text, word);
             if !(WORD_MIN_BYTES..=WORD_MAX_BYTES).contains(&word.len()) {
                 continue;
             }
-            let word = hash(place, word);
-            self.found.add(word);
+            let word = hash(place, text, word);
+            self.found.push(word);
             if with_pairs && before != 0 {
-                self.found.add(mix(before.rotate_left(1), word));
+                self.found.push(mix(before.rotate_left(1), word));
             }
             before = word;
-            if self.found.is_full() {
-                return;
-            }
         }
     }
 
     fn header(&mut self, block: &[u8]) {
         for field in fields(block) {
-            let name = hash(HEADER, field.name());
+            let name = hash(HEADER, block, field.name.clone());
             let decoded;
             // What is folded need not be joined to find its words, and most has nothing to decode.
-            let value = match field.value() {
-                plain if plain.is_ascii() && memchr(b'?', plain).is_none() => plain,
+            let (text, length) = match field.value() {
+                plain if plain.is_ascii() && memchr(b'?', plain).is_none() => {
+                    (block.get(field.value.start..).unwrap_or_default(), plain.len())
+                }
                 value => {
                     decoded = decode_words(value, HEADER_MAX_BYTES);
-                    decoded.as_bytes()
+                    (decoded.as_bytes(), decoded.len())
                 }
             };
-            self.read(name, value, field.is("subject"));
+            self.read(name, text, length, field.is("subject"));
         }
     }
 }
@@ -417,10 +348,10 @@ mod tests {
 
     #[test]
     fn the_end_of_a_word_is_read_as_if_zeros_followed() {
-        for length in 0..8 {
-            let mut eight = *b"abcdefgh";
-            eight.iter_mut().skip(length).for_each(|byte| *byte = 0);
-            assert_eq!(last_number(&b"abcdefgh"[..length]), u64::from_le_bytes(eight));
+        let text = b"abcdefghijklmnopqrstuvwxyzabcdefgh";
+        for length in 1..=WORD_MAX_BYTES {
+            let number = |bytes: &[u8]| bytes.iter().rev().fold(0, |all, byte| all << 8 | u64::from(*byte));
+            assert_eq!(hash(7, text, 0..length), text[..length].chunks(8).map(number).fold(7, mix));
         }
     }
 
@@ -431,20 +362,18 @@ mod tests {
         let message = Message::read(letter, true);
         let (sample, kept) = (Sample::of(&message), Sample::of_excerpt(&Excerpt::of(&message)));
         assert_eq!(sample, kept);
-        assert!(sample.text.words.contains(&hash(0, b"pills")), "what an attached page says is looked at");
+        assert!(
+            sample.text.words.contains(&hash(0, b"pills", 0..5)),
+            "what an attached page says is looked at"
+        );
     }
 
     #[test]
     fn each_feature_is_kept_once() {
-        for _ in 0..2 {
-            let mut once = Once::default();
-            let features = (0u32..5000).chain(0..20_000).map(|feature| feature << (grams::BITS - KNOWN_BITS));
-            features.clone().for_each(|feature| once.add(feature));
-            assert_eq!(once.finish(), features.skip(5000).take(4000).collect::<Vec<_>>());
-            let mut once = Once::default();
-            let features = (0u64..2000).chain(0..3000).map(|feature| feature << (64 - KNOWN_BITS));
-            features.clone().for_each(|feature| once.add(feature));
-            assert_eq!(once.finish(), features.skip(2000).collect::<Vec<_>>());
-        }
+        let grams = (0u32..2003).chain(0..3000);
+        let words = (0u64..2003).chain(0..20_000).map(|feature| feature << (64 - KNOWN_BITS));
+        let part = Part::of(grams.clone().collect(), words.clone().collect());
+        assert_eq!(part.grams, grams.skip(2003).collect::<Vec<_>>());
+        assert_eq!(part.words, words.skip(2003).take(WORDS_MAX).collect::<Vec<_>>());
     }
 }

@@ -5,7 +5,7 @@ use super::words::Entry;
 use thiserror::Error;
 
 /// The first bytes; the last of them is the version.
-const HEAD: [u8; 8] = *b"estbay\0\x02";
+const HEAD: [u8; 8] = *b"estbay\0\x03";
 
 /// Bytes that are no model.
 #[derive(Debug, Error)]

@@ -3,6 +3,8 @@
 //! A table of fixed size: a word has its place in one line of it, where the least telling gives way when there is no room.
 
 use super::Sample;
+use std::hint::select_unpredictable;
+use wide::u16x8;
 
 /// Lines of the table, and words of a line.
 const LINES: usize = 1 << 18;
@@ -18,8 +20,8 @@ const TELLING_MIN: f32 = 0.45;
 /// Where one kind of mail has a word at most this many times as often as the other, the word is not so far from even: most are
 /// known by this, without a division.
 const EVEN_FROM: u64 = 16;
-/// Words whose lines are fetched at once.
-const FETCHED: usize = 64;
+/// Words whose lines are fetched at once: each has a bit.
+const FETCHED: usize = u64::BITS as usize;
 /// The words that count.
 const TELLING_MAX: usize = 100;
 
@@ -33,6 +35,7 @@ pub(super) struct Entry {
 
 /// The entries of a line, each kind of number by itself, so that all are looked at with one instruction.
 #[derive(Clone, Copy, Debug, Default)]
+#[repr(align(64))]
 pub(super) struct Line {
     tags: [u16; LINE],
     spam: [u16; LINE],
@@ -63,11 +66,12 @@ impl Line {
 
     /// In how much spam and good mail a word was. No branch: the processor fetches the lines of the next words meanwhile.
     fn counts(&self, tag: u16) -> (u16, u16) {
-        let numbers = self.tags.iter().zip(self.spam.iter().zip(&self.good));
-        numbers.fold((0, 0), |(spam, good), (known, (in_spam, in_good))| {
-            let is_it = u16::from(*known == tag).wrapping_neg();
-            (spam | in_spam & is_it, good | in_good & is_it)
-        })
+        let at =
+            u16x8::from_array(self.tags).simd_eq(u16x8::splat(tag)).to_bitmask().trailing_zeros() as usize;
+        let of = |counts: &[u16; LINE]| {
+            counts.get(at % LINE).map_or(0, |count| select_unpredictable(at < LINE, *count, 0))
+        };
+        (of(&self.spam), of(&self.good))
     }
 }
 
@@ -152,42 +156,61 @@ impl Words {
     /// Touches the lines of some words, so that the processor waits for all of them at once and not for one after another.
     fn fetch(&self, words: &[u64]) {
         let line = |word: &u64| self.lines.get(self.place(*word).0);
-        let ends = |line: &Line| {
-            line.tags.first().copied().unwrap_or_default() ^ line.good.last().copied().unwrap_or_default()
-        };
-        std::hint::black_box(words.iter().filter_map(line).map(ends).fold(0, |all, ends| all ^ ends));
+        std::hint::black_box(
+            words.iter().filter_map(line).fold(0, |all, Line { tags: [tag, ..], .. }| all ^ tag),
+        );
     }
 
-    /// The share of spam among messages with a word, if it may be telling.
-    fn share(&self, word: u64) -> Option<f32> {
+    /// In how much spam and good mail a word was.
+    #[inline]
+    fn counts(&self, word: u64) -> (u16, u16) {
         let (line, tag) = self.place(word);
-        let (in_spam, in_good) = self.lines.get(line)?.counts(tag);
+        self.lines.get(line).map_or((0, 0), |line| line.counts(tag))
+    }
+
+    /// A word of these counts may be telling.
+    fn is_uneven(&self, (in_spam, in_good): (u16, u16)) -> bool {
         let (spam, good) = (u64::from(self.spam.max(1)), u64::from(self.good.max(1)));
         let (of_spam, of_good) = (u64::from(in_spam) * good, u64::from(in_good) * spam);
-        if EVEN_FROM * of_spam.min(of_good) >= of_spam.max(of_good) {
-            return None;
-        }
+        EVEN_FROM * of_spam.min(of_good) < of_spam.max(of_good)
+    }
+
+    /// The share of spam among messages with such a word.
+    fn share(&self, (in_spam, in_good): (u16, u16)) -> f32 {
         #[expect(clippy::cast_precision_loss, reason = "a share needs no more than the first digits")]
-        let (spam, good) = (spam as f32, good as f32);
+        let (spam, good) = (self.spam.max(1) as f32, self.good.max(1) as f32);
         let count = f32::from(in_spam) + f32::from(in_good);
         let (in_spam, in_good) = (f32::from(in_spam) / spam, f32::from(in_good) / good);
-        Some((BELIEF_WEIGHT * BELIEF + count * in_spam / (in_spam + in_good)) / (BELIEF_WEIGHT + count))
+        (BELIEF_WEIGHT * BELIEF + count * in_spam / (in_spam + in_good)) / (BELIEF_WEIGHT + count)
     }
 
     /// The joined logarithms of the odds of the most telling words.
     pub(super) fn score(&self, words: &[u64]) -> f32 {
         let far = |share: f32| (share - 0.5).abs();
-        let shares = words.chunks(FETCHED).flat_map(|words| {
+        let mut telling = Vec::with_capacity(words.len());
+        for words in words.chunks(FETCHED) {
             self.fetch(words);
-            words.iter().filter_map(|word| self.share(*word))
-        });
-        let mut telling: Vec<f32> = shares.filter(|share| far(*share) > TELLING_MIN).collect();
+            // Which may be telling is no branch, so that the processor goes on to the next meanwhile.
+            let mut uneven = words
+                .iter()
+                .rev()
+                .fold(0, |bits, word| bits << 1 | u64::from(self.is_uneven(self.counts(*word))));
+            while let Some(word) = words.get(uneven.trailing_zeros() as usize) {
+                telling.push(self.share(self.counts(*word)));
+                uneven &= uneven - 1;
+            }
+        }
+        telling.retain(|share| far(*share) > TELLING_MIN);
         if telling.len() > TELLING_MAX {
-            let order = |a: &f32, b: &f32| far(*b).total_cmp(&far(*a)).then(a.total_cmp(b));
-            telling.select_nth_unstable_by(TELLING_MAX, order);
+            // Numbers above zero are in the order of their bits.
+            telling.select_nth_unstable_by_key(TELLING_MAX, |share| {
+                u64::from(!far(*share).to_bits()) << 32 | u64::from(share.to_bits())
+            });
             telling.truncate(TELLING_MAX);
         }
-        let sum: f32 = telling.iter().map(|share| (share / (1.0 - share)).ln()).sum();
+        // The odds of four have room in one number, and need one logarithm.
+        let odds = |shares: &[f32]| shares.iter().map(|share| share / (1.0 - share)).product::<f32>();
+        let sum: f32 = telling.chunks(4).map(|shares| odds(shares).ln()).sum();
         #[expect(clippy::cast_precision_loss, reason = "100 at most")]
         let count = telling.len().max(1) as f32;
         sum / count.sqrt()

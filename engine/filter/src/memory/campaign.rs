@@ -5,16 +5,14 @@
 //! that began a moment before it in the log, in a way that is the same on all nodes.
 
 use super::rows::{Kind, Rows, Scan, decode, encode};
+use super::twins::Twins;
 use super::{Limits, MemoryError};
 use crate::evidence::Bulk;
-use crate::sketch::{ALIKE, Campaigns, Checksums, Found, Frequencies};
+use crate::sketch::{Campaigns, Checksums, Found};
+use foldhash::fast::RandomState;
 use serde::{Deserialize, Deserializer, Serialize};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-/// Campaigns that began within this time of the log may be the same, begun at several nodes.
-const TWINS_MS: u64 = 1500;
-/// Of those, the last that are compared.
-const TWINS_MAX: usize = 128;
 /// Campaigns that are removed for their age with one batch.
 const SWEPT_MAX: usize = 2000;
 /// Recipients of a campaign that are told apart; more are only known to be many.
@@ -94,6 +92,9 @@ fn or_none<'a, D: Deserializer<'a>, T: Deserialize<'a>>(deserializer: D) -> Resu
 
 impl Count {
     fn recipients_since(&self, since_ms: u64) -> usize {
+        if self.first_ms >= since_ms {
+            return self.recipients.len();
+        }
         self.recipients.values().filter(|last_ms| **last_ms >= since_ms).count()
     }
 
@@ -128,17 +129,15 @@ impl Count {
 pub struct CampaignTable {
     /// Finds the campaign of a message. Its numbers are those of `places`.
     index: Campaigns,
-    places: HashMap<u32, u64>,
+    places: HashMap<u32, u64, RandomState>,
     counts: HashMap<u64, (u32, Count)>,
     next_place: u32,
     /// In the order in which they were last seen.
     by_age: BTreeSet<(u64, u64)>,
-    /// In the order in which they began, for [`TWINS_MS`].
-    recent: Vec<u64>,
+    twins: Twins,
     unsettled: BTreeSet<u64>,
     /// Their counts are still to be written: once for all notes that are applied together.
     changed: BTreeSet<u64>,
-    plain: Frequencies,
 }
 
 /// The number of a campaign: of its first copy.
@@ -167,6 +166,8 @@ impl CampaignTable {
             marks: count.marked_by.len(),
             likeness: how.likeness(),
             is_wanted: count.is_wanted(),
+            is_condemned: count.is_condemned,
+            is_complained_of: count.is_complained_of(),
         };
         Some((campaign, bulk))
     }
@@ -202,6 +203,11 @@ impl CampaignTable {
         self.by_age.insert((time_ms, campaign));
         count.messages = count.messages.saturating_add(1);
         count.suspects = count.suspects.saturating_add(u32::from(copy.is_suspect));
+        // Of a campaign that goes on for days, those of yesterday make room.
+        let since_ms = time_ms.saturating_sub(limits.bulk_window_ms);
+        if count.recipients.len() + copy.accounts.len() > RECIPIENTS_MAX && count.first_ms < since_ms {
+            count.recipients.retain(|_, last_ms| *last_ms >= since_ms);
+        }
         for account in &copy.accounts {
             if count.recipients.len() < RECIPIENTS_MAX || count.recipients.contains_key(account) {
                 count.recipients.insert(*account, time_ms);
@@ -264,37 +270,19 @@ impl CampaignTable {
         if self.counts.contains_key(&campaign) {
             return campaign;
         }
-        if let Some(twin) = self.twin(time_ms, &checksums) {
+        if let Some(twin) = self.twins.find(time_ms, &checksums.sketch) {
             return twin;
         }
         let key = Kind::Campaign.key(&[&campaign.to_be_bytes()]);
         rows.put(key, encode(&checksums));
         self.enter(campaign, checksums, Count { first_ms: time_ms, last_ms: time_ms, ..Count::default() });
-        self.recent.push(campaign);
-        // In the order that a node finds who reads the rows again.
-        let began = |campaign: &u64| self.counts.get(campaign).map_or(0, |(_, count)| count.first_ms);
-        self.recent.sort_by_key(|campaign| (began(campaign), *campaign));
         campaign
-    }
-
-    /// A campaign that began a moment ago and is alike. Compared without what is known of other mail, which may differ
-    /// between nodes.
-    fn twin(&mut self, time_ms: u64, checksums: &Checksums) -> Option<u64> {
-        let began = |campaign: &u64| self.counts.get(campaign).map_or(0, |(_, count)| count.first_ms);
-        let old = self.recent.iter().take_while(|campaign| began(campaign) + TWINS_MS < time_ms).count();
-        let old = old.max(self.recent.len().saturating_sub(TWINS_MAX));
-        self.recent.drain(..old);
-        let is_alike = |campaign: &&u64| {
-            let place = self.counts.get(campaign).map(|(place, _)| *place);
-            let known = place.and_then(|place| self.index.checksums(place));
-            known.is_some_and(|known| known.sketch.likeness(&checksums.sketch, &self.plain) >= ALIKE)
-        };
-        self.recent.iter().find(is_alike).copied()
     }
 
     fn enter(&mut self, campaign: u64, checksums: Checksums, count: Count) {
         self.next_place = self.next_place.wrapping_add(1).max(1);
         self.places.insert(self.next_place, campaign);
+        self.twins.add((count.first_ms, campaign), &checksums.sketch);
         self.index.add(self.next_place, checksums);
         self.by_age.insert((count.last_ms, campaign));
         if count.is_unsettled() {
@@ -309,6 +297,7 @@ impl CampaignTable {
         self.unsettled.remove(&campaign);
         self.places.remove(&place);
         self.index.remove(place);
+        self.twins.remove((count.first_ms, campaign));
         rows.delete(Kind::Campaign.key(&[&campaign.to_be_bytes()]));
         rows.delete(count_key(campaign));
     }
@@ -332,6 +321,24 @@ impl CampaignTable {
         }
     }
 
+    /// Somebody does not say any more that it is spam, or that it is not.
+    pub(super) fn unmarked(&mut self, campaign: u64, by: u64, was_spam: bool) {
+        let Some((_, count)) = self.counts.get_mut(&campaign) else { return };
+        let said = if was_spam { &mut count.marked_by } else { &mut count.wanted_by };
+        if said.remove(&by) {
+            self.changed.insert(campaign);
+        }
+    }
+
+    /// Nor anything else of any campaign.
+    pub(super) fn reset(&mut self, by: u64) {
+        for (campaign, (_, count)) in &mut self.counts {
+            if count.marked_by.remove(&by) | count.wanted_by.remove(&by) {
+                self.changed.insert(*campaign);
+            }
+        }
+    }
+
     /// Forgets campaigns that have not come for a window, and the oldest when there are too many.
     pub(super) fn sweep(&mut self, time_ms: u64, limits: &Limits, rows: &mut dyn Rows) {
         let since_ms = time_ms.saturating_sub(limits.bulk_window_ms);
@@ -339,7 +346,13 @@ impl CampaignTable {
             self.counts.len().saturating_sub(usize::try_from(limits.campaigns_max).unwrap_or(usize::MAX));
         let gone = self.by_age.iter().take(SWEPT_MAX).enumerate();
         let gone = gone.take_while(|(at, (last_ms, _))| *last_ms < since_ms || *at < too_many);
-        let gone: Vec<u64> = gone.map(|(_, (_, campaign))| *campaign).collect();
+        // Else a node that reads the rows again would find other twins than one that has run on.
+        let may_go = |campaign: &u64| {
+            self.counts
+                .get(campaign)
+                .is_none_or(|(_, count)| !self.twins.needs(time_ms, (count.first_ms, *campaign)))
+        };
+        let gone: Vec<u64> = gone.map(|(_, (_, campaign))| *campaign).filter(may_go).collect();
         gone.into_iter().for_each(|campaign| self.forget(campaign, rows));
     }
 
@@ -360,15 +373,6 @@ impl CampaignTable {
             table.enter(campaign, decode(key, value)?, count);
             Ok(())
         })?;
-        let mut recent: Vec<(u64, u64)> =
-            table.counts.iter().map(|(campaign, (_, count))| (count.first_ms, *campaign)).collect();
-        recent.sort_unstable();
-        let newest = recent.last().map_or(0, |(first_ms, _)| first_ms.saturating_sub(TWINS_MS));
-        table.recent = recent
-            .into_iter()
-            .filter(|(first_ms, _)| *first_ms >= newest)
-            .map(|(_, campaign)| campaign)
-            .collect();
         Ok(table)
     }
 }

@@ -8,6 +8,8 @@ use std::net::IpAddr;
 
 /// How long a triplet is known that never came back.
 const TRIED_MS: u64 = 2 * DAY_MS;
+/// Trust is renewed this often, not with each message.
+const RENEWED_MS: u64 = 10 * 60 * 1000;
 
 /// A client's network, a sender and a recipient, as one hash.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -84,6 +86,9 @@ impl GreyTable {
     }
 
     pub(super) fn passed(&mut self, time_ms: u64, triplet: Triplet, rows: &mut dyn Rows) {
+        if self.of(&triplet, time_ms, 0, RENEWED_MS) == Grey::Trusted {
+            return;
+        }
         match self.0.insert(triplet, Known::Trusted { last_ms: time_ms }) {
             Some(Known::Tried { first_ms }) => rows.delete(tried_key(first_ms, triplet)),
             Some(Known::Trusted { last_ms }) => rows.delete(trusted_key(last_ms, triplet)),

@@ -75,6 +75,11 @@ pub struct LessonTable {
 }
 
 impl LessonTable {
+    /// It has learned enough to judge.
+    pub fn is_ready(&self) -> bool {
+        self.model.is_ready()
+    }
+
     /// The judge, if it has learned enough to judge.
     pub fn judge(&self, sample: &Sample) -> Option<Judgement> {
         self.model.is_ready().then(|| self.model.judge(sample))
@@ -143,13 +148,22 @@ impl LessonTable {
         rows.delete(key(scope, message));
     }
 
-    pub(super) fn reset(&mut self, scope: Scope, rows: &mut dyn Rows) {
-        let of_scope: Vec<Checksum> =
-            self.by_age.range((scope, 0)..=(scope, u64::MAX)).map(|(_, message)| *message).collect();
-        of_scope.into_iter().for_each(|message| self.forget(scope, message, rows));
+    /// Forgets the lessons of somebody, and what the cluster has of them. False: there were none.
+    pub(super) fn reset(&mut self, scope: Scope, rows: &mut dyn Rows) -> bool {
+        let of_scope = self.by_age.range((scope, 0)..=(scope, u64::MAX));
+        let of_scope: Vec<(u64, Checksum)> =
+            of_scope.map(|((_, number), message)| (*number, *message)).collect();
+        for (number, message) in &of_scope {
+            self.forget(scope, *message, rows);
+            // The cluster learns first; its lesson has another number when somebody else has marked the message since.
+            if self.by_age.get(&(Scope::Cluster, number.saturating_sub(1))) == Some(message) {
+                self.forget(Scope::Cluster, *message, rows);
+            }
+        }
         if let Scope::Account(account) = scope {
             self.personal.remove(&account);
         }
+        !of_scope.is_empty()
     }
 
     pub(super) fn load(scan: &Scan<'_>) -> Result<LessonTable, MemoryError> {

@@ -12,7 +12,9 @@ mod lessons;
 mod notices;
 mod people;
 mod rows;
+mod sheaves;
 mod traces;
+mod twins;
 
 pub use campaign::{Condemned, Copy, First};
 pub use greylist::{Grey, Triplet};
@@ -62,7 +64,7 @@ pub enum Note {
     Judged {
         /// The name that the message has in the log.
         id: String,
-        /// A [`Trace`], as [`Trace::encode`] writes it.
+        /// A [`Trace`], as [`Trace::encode`] writes it; in the log, a sheaf of them.
         #[serde(with = "serde_bytes")]
         trace: Vec<u8>,
     },
@@ -77,6 +79,8 @@ pub enum Note {
     Moved(Vec<(u64, [u8; 16])>),
     /// These copies of a condemned campaign were looked at; others may have come since.
     Recalled(Condemned),
+    /// An account does not complain of a domain any more.
+    Pardoned(u64, String),
 }
 
 /// Settings that the state depends on: in each batch, so that all nodes have the same.
@@ -127,10 +131,13 @@ pub enum MemoryError {
 }
 
 impl Batch {
-    /// As bytes, for the log.
+    /// As bytes, for the log. Its traces are bound into sheaves.
     pub fn encode(&self) -> Vec<u8> {
+        let sheaves = sheaves::bound(&self.notes);
+        let others = self.notes.iter().filter(|note| !matches!(note, Note::Judged { .. }));
+        let notes: Vec<&Note> = others.chain(&sheaves).collect();
         // Plain values into memory: this cannot fail, and an empty batch would be refused.
-        postcard::to_extend(self, vec![BATCH_VERSION]).unwrap_or_default()
+        postcard::to_extend(&(self.limits, notes), vec![BATCH_VERSION]).unwrap_or_default()
     }
 
     /// From the log.
@@ -185,19 +192,9 @@ impl Memory {
                     let copies = BTreeSet::from_iter(copies);
                     self.campaigns.settled(campaign, |copy| copies.contains(copy));
                 }
-                Note::Marked(mark) => {
-                    let by = mark.by.number();
-                    for campaign in &mark.campaigns {
-                        if mark.is_spam {
-                            self.campaigns.marked(time_ms, *campaign, by, &limits);
-                        } else {
-                            self.campaigns.wanted(*campaign, by);
-                        }
-                    }
-                    self.people.files(time_ms, by, &mark.files, mark.is_spam, rows);
-                    self.lessons.mark(*mark, rows);
-                }
-                Note::Reset(scope) => self.lessons.reset(scope, rows),
+                Note::Marked(mark) => self.marked(time_ms, *mark, &limits, rows),
+                Note::Reset(scope) => self.reset(scope, rows),
+                Note::Pardoned(account, domain) => self.people.pardoned(account, &domain, rows),
                 Note::Judged { id, trace } => traces::keep(time_ms, &id, trace, rows),
                 Note::Held(notice) => self.notices.held(time_ms, *notice, rows),
                 Note::Told(notice) => self.notices.told(&notice, rows),
@@ -205,6 +202,33 @@ impl Memory {
             }
         }
         self.campaigns.write(rows);
+    }
+
+    fn marked(&mut self, time_ms: u64, mark: Mark, limits: &Limits, rows: &mut dyn Rows) {
+        let (by, is_taken_back) = (mark.by.number(), mark.excerpt.is_none());
+        for campaign in mark.campaigns.iter().copied() {
+            match (is_taken_back, mark.is_spam) {
+                (true, was_spam) => self.campaigns.unmarked(campaign, by, was_spam),
+                (false, true) => self.campaigns.marked(time_ms, campaign, by, limits),
+                (false, false) => self.campaigns.wanted(campaign, by),
+            }
+        }
+        if is_taken_back {
+            self.people.unmarked(by, &mark.files, mark.is_spam, rows);
+        } else {
+            self.people.files(time_ms, by, &mark.files, mark.is_spam, rows);
+        }
+        self.lessons.mark(mark, rows);
+    }
+
+    fn reset(&mut self, scope: Scope, rows: &mut dyn Rows) {
+        // All campaigns and files are looked through, so only for who has marked something.
+        if self.lessons.reset(scope, rows)
+            && let Scope::Account(account) = scope
+        {
+            self.campaigns.reset(scope.number());
+            self.people.reset(account, rows);
+        }
     }
 
     /// Reads all rows again.

@@ -22,6 +22,10 @@ const MARKED_BY_MAX: usize = 16;
 pub struct Correspondence(pub [u8; 16]);
 
 impl Correspondence {
+    fn complaint(account: u64, domain: &str) -> Correspondence {
+        Correspondence::new(account, &format!("complained of {domain}"))
+    }
+
     /// Of an account and an address.
     pub fn new(account: u64, address: &str) -> Correspondence {
         let mut hasher = blake3::Hasher::new();
@@ -116,8 +120,7 @@ impl PeopleTable {
 
     pub(super) fn domain(&mut self, time_ms: u64, note: DomainNote, rows: &mut dyn Rows) {
         // Each person counts once for a domain, however many messages there were.
-        let complaint =
-            note.complained.map(|by| Correspondence::new(by, &format!("complained of {}", note.domain)));
+        let complaint = note.complained.map(|by| Correspondence::complaint(by, &note.domain));
         let is_new = complaint.is_some_and(|complaint| !self.has_written(&complaint));
         if let Some(complaint) = complaint {
             self.wrote(time_ms, complaint, rows);
@@ -153,6 +156,41 @@ impl PeopleTable {
             }
             rows.put(Kind::File.key(&[&file.0]), encode(&*entry));
         }
+    }
+
+    /// Somebody does not say any more that these are spam, or that they are not.
+    pub(super) fn unmarked(&mut self, by: u64, files: &[Checksum], was_spam: bool, rows: &mut dyn Rows) {
+        for file in files {
+            let Some(entry) = self.files.get_mut(file) else { continue };
+            let said = if was_spam { &mut entry.1.as_spam } else { &mut entry.1.as_good };
+            if said.remove(&by) {
+                rows.put(Kind::File.key(&[&file.0]), encode(&*entry));
+            }
+        }
+    }
+
+    /// Takes back the complaint of an account, if there is one.
+    pub(super) fn pardoned(&mut self, account: u64, domain: &str, rows: &mut dyn Rows) {
+        let complaint = Correspondence::complaint(account, domain);
+        let Some(period) = self.written.remove(&complaint) else { return };
+        rows.delete(Kind::Written.key(&[&period.to_be_bytes(), &complaint.0]));
+        if let Some(entry) = self.domains.get_mut(domain) {
+            entry.1.bad = entry.1.bad.saturating_sub(1);
+            rows.put(Kind::Domain.key(&[domain.as_bytes()]), encode(&*entry));
+        }
+    }
+
+    /// Takes back all marks and complaints of an account.
+    pub(super) fn reset(&mut self, account: u64, rows: &mut dyn Rows) {
+        let by = super::Scope::Account(account).number();
+        for (file, entry) in &mut self.files {
+            if entry.1.as_spam.remove(&by) | entry.1.as_good.remove(&by) {
+                rows.put(Kind::File.key(&[&file.0]), encode(&*entry));
+            }
+        }
+        let blamed = self.domains.iter().filter(|(_, (_, tally))| tally.bad > 0);
+        let blamed: Vec<String> = blamed.map(|(domain, _)| domain.clone()).collect();
+        blamed.iter().for_each(|domain| self.pardoned(account, domain, rows));
     }
 
     pub(super) fn is_bad_file(&self, file: &Checksum) -> bool {

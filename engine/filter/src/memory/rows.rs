@@ -8,6 +8,9 @@ use std::ops::Range;
 /// The version of rows that are written now.
 const ROW_VERSION: u8 = 1;
 
+/// Few rows are longer.
+const ROW_USUAL_BYTES: usize = 640;
+
 /// Where rows are written to.
 pub trait Rows {
     /// Writes a row.
@@ -52,7 +55,8 @@ pub fn key_range() -> Range<Vec<u8>> {
 
 impl Kind {
     pub(super) fn key(self, parts: &[&[u8]]) -> Vec<u8> {
-        let mut key = vec![self as u8];
+        let mut key = Vec::with_capacity(1 + parts.iter().map(|part| part.len()).sum::<usize>());
+        key.push(self as u8);
         parts.iter().for_each(|part| key.extend_from_slice(part));
         key
     }
@@ -69,7 +73,9 @@ impl Kind {
 }
 
 pub(super) fn encode(value: &impl Serialize) -> Vec<u8> {
-    postcard::to_extend(value, vec![ROW_VERSION]).unwrap_or_default()
+    let mut row = Vec::with_capacity(ROW_USUAL_BYTES);
+    row.push(ROW_VERSION);
+    postcard::to_extend(value, row).unwrap_or_default()
 }
 
 pub(super) fn decode<T: DeserializeOwned>(key: &[u8], value: &[u8]) -> Result<T, MemoryError> {

@@ -73,10 +73,10 @@ fn copy(text: &str, account: u64, number: u8) -> Note {
 }
 
 #[test]
-fn a_trace_is_told_as_its_length_and_its_bytes() {
+fn a_trace_of_an_older_log_is_its_length_and_its_bytes() {
     let trace = Note::Judged { id: "a".to_owned(), trace: b"xyz".to_vec() };
     let batch = Batch { limits: Limits::default(), notes: vec![trace] };
-    let bytes = batch.encode();
+    let bytes = postcard::to_extend(&batch, vec![BATCH_VERSION]).unwrap();
     assert!(bytes.ends_with(&[1, 9, 1, b'a', 3, b'x', b'y', b'z']), "{bytes:?}");
     assert_eq!(Batch::decode(&bytes).ok(), Some(batch));
 }
@@ -199,7 +199,19 @@ fn traces_are_kept_for_a_while() {
     let moved = bench.rows.0.range(TraceKey::moved(&trace, [7; 16], 0));
     assert_eq!(moved.map(|(key, _)| TraceKey::account(key)).collect::<Vec<_>>(), [Some(9)]);
     let row = bench.rows.0.range(TraceKey::days(NOW, NOW)).next();
-    assert_eq!(row.and_then(|(key, value)| TraceKey::read(key, value).ok()), Some(trace));
+    assert_eq!(row.map(|(_, row)| Trace::all_of(row)), Some(vec![Some(trace.clone())]));
+    assert_eq!(Trace::all_of(&trace.encode()), [Some(trace.clone())], "older rows have one each");
+    assert_eq!(Trace::all_of(&[1, 255, 255, 255, 255, 0]), [None]);
+    let many: Vec<_> = (1000..2000)
+        .map(|id| Trace { id: id.to_string(), subject: "a\nb".to_owned(), ..trace.clone() })
+        .collect();
+    bench.time_ms = DAY_MS;
+    bench.note(
+        many.iter().map(|trace| Note::Judged { id: trace.id.clone(), trace: trace.encode() }).collect(),
+    );
+    let rows = bench.rows.0.range(TraceKey::days(NOW + DAY_MS, NOW + DAY_MS));
+    assert!((2..20).contains(&rows.clone().count()));
+    assert!(rows.flat_map(|(_, row)| Trace::all_of(row).into_iter().rev().flatten()).eq(many));
     bench.time_ms = 40 * DAY_MS;
     bench.note(Vec::new());
     assert!(bench.rows.0.is_empty());
@@ -304,7 +316,7 @@ fn who_marks_a_copy_as_spam_makes_it_mass_mail_sooner() {
             by: Scope::Account(by),
             message: Checksum::of(b"x"),
             is_spam: true,
-            excerpt: None,
+            excerpt: Some(crate::bayes::Excerpt::default()),
             files: Vec::new(),
             campaigns: found.map(|(campaign, _)| campaign).into_iter().collect(),
         }))
@@ -323,7 +335,7 @@ fn mark_of(by: u64, is_spam: bool, campaign: Option<u64>, file: Option<Checksum>
         by: Scope::Account(by),
         message: Checksum::of(b"x"),
         is_spam,
-        excerpt: None,
+        excerpt: Some(crate::bayes::Excerpt::default()),
         files: file.into_iter().collect(),
         campaigns: campaign.into_iter().collect(),
     }))
@@ -431,5 +443,32 @@ fn a_triplet_whose_trust_has_ended_waits_like_a_new_one() {
     bench.note(vec![Note::Tried(triplet)]);
     for memory in [&bench.memory, &bench.again()] {
         assert_eq!(memory.grey(&triplet, NOW + bench.time_ms + 900_000, 900_000, 36 * DAY_MS), Grey::Ready);
+    }
+}
+
+#[test]
+fn a_campaign_that_reached_very_many_yesterday_is_still_counted_today() {
+    let mut bench = Bench::default();
+    for (hours, accounts) in [(0, 0..1000), (20, 0..1), (30, 2000..2010)] {
+        bench.time_ms = hours * DAY_MS / 24;
+        bench.note(accounts.map(|account| copy(PITCH, account, 1)).collect());
+    }
+    let checksums = Checksums::of(&Message::read(PITCH.as_bytes(), true));
+    let found = bench.memory.campaigns().find(&checksums, &[], NOW + bench.time_ms, &Limits::default());
+    assert_eq!(found.map(|(_, bulk)| bulk.recipients), Some(11));
+}
+
+#[test]
+fn a_complaint_can_be_taken_back_once() {
+    let mut bench = Bench::default();
+    let domain = || "x.example".to_owned();
+    bench.note(
+        (1..4)
+            .map(|by| Note::Domain(DomainNote { domain: domain(), good: 0, complained: Some(by) }))
+            .collect(),
+    );
+    bench.note([1, 1, 9].map(|by| Note::Pardoned(by, domain())).into());
+    for memory in [&bench.memory, &bench.again()] {
+        assert_eq!(memory.standing("x.example"), Some(Standing { good: 0, complaints: 2 }));
     }
 }

@@ -2,13 +2,13 @@
 //! stages come and go, and what was said of a message stays.
 
 use super::rows::{Kind, Rows, period};
-use super::{DAY_MS, Limits, MemoryError};
+use super::{DAY_MS, Limits};
 use crate::verdict::{Finding, Verdict};
 use serde::{Deserialize, Serialize};
 use std::ops::Range;
 
 /// Most traces are no longer.
-const USUAL_BYTES: usize = 1024;
+const USUAL_BYTES: usize = 1536;
 
 /// The way of a message.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -73,17 +73,18 @@ impl TraceKey {
             ..Kind::Trace.key(&[&day(to_ms).saturating_add(1).to_be_bytes()])
     }
 
-    /// A row of [`TraceKey::days`] as a word, from which a search can go on.
-    pub fn place(key: &[u8]) -> Option<String> {
+    /// A row of [`TraceKey::days`] and how many of its traces were seen, as a word from which a search can go on.
+    pub fn place(key: &[u8], seen: usize) -> Option<String> {
         let after_day = key.get(Kind::Trace.key(&[]).len() + size_of::<u32>()..)?;
         let (time, id) = after_day.split_first_chunk()?;
-        Some(format!("{}-{}", u64::from_be_bytes(*time), String::from_utf8_lossy(id)))
+        Some(format!("{seen}-{}-{}", u64::from_be_bytes(*time), String::from_utf8_lossy(id)))
     }
 
-    /// The key of a [`TraceKey::place`].
-    pub fn at(place: &str) -> Option<Vec<u8>> {
+    /// What a [`TraceKey::place`] was made of.
+    pub fn at(place: &str) -> Option<(Vec<u8>, usize)> {
+        let (seen, place) = place.split_once('-')?;
         let (time_ms, id) = place.split_once('-')?;
-        Some(key(time_ms.parse().ok()?, id))
+        Some((key(time_ms.parse().ok()?, id), seen.parse().ok()?))
     }
 
     /// Copies of a message that were moved later, on a day as many days after it came. `name`: that of its delivery, or
@@ -106,14 +107,6 @@ impl TraceKey {
     /// The account of a row of [`TraceKey::moved`].
     pub fn account(key: &[u8]) -> Option<u64> {
         key.last_chunk().copied().map(u64::from_be_bytes)
-    }
-
-    /// Reads a row of [`TraceKey::days`].
-    ///
-    /// # Errors
-    /// When it cannot be read.
-    pub fn read(key: &[u8], value: &[u8]) -> Result<Trace, MemoryError> {
-        serde_json::from_slice(value).map_err(|_| MemoryError::Row(key.to_vec()))
     }
 }
 

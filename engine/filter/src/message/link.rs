@@ -1,6 +1,7 @@
 //! Links: of a page those it has, of plain text those that mail programs make of it.
 
 use super::LINKS_MAX;
+use std::ops::Range;
 
 /// Bytes of a target that are kept.
 const TARGET_MAX_BYTES: usize = 1024;
@@ -25,23 +26,26 @@ pub struct Link {
     pub target: String,
     /// What people see of it, when that is an address too.
     pub shown: Option<String>,
+    /// Where host and site stand in the target: many stages ask for them.
+    host: Range<usize>,
+    site: Range<usize>,
 }
 
 impl Link {
     /// The host it leads to, in lower case; empty when there is none (`mailto:`, `#top`).
     pub fn host(&self) -> &str {
-        host(&self.target)
+        self.target.get(self.host.clone()).unwrap_or_default()
     }
 
     /// The owner of that host, as a rule: `example.com` of `www.example.com`.
     pub fn site(&self) -> &str {
-        site(self.host())
+        self.target.get(self.site.clone()).unwrap_or_default()
     }
 
     /// It says one host and leads to another.
     pub fn is_masked(&self) -> bool {
         let shown = self.shown.as_deref().map(host).unwrap_or_default();
-        !shown.is_empty() && site(shown) != site(self.host())
+        !shown.is_empty() && site(shown) != self.site()
     }
 }
 
@@ -52,13 +56,17 @@ pub(super) fn keep(links: &mut Vec<Link>, kind: LinkKind, target: &str) -> Optio
         return None;
     }
     let mut target = target.get(..target.floor_char_boundary(TARGET_MAX_BYTES))?.to_owned();
-    let scheme_end = target.find("://").map_or(0, |at| at.saturating_add(3));
+    let scheme_end =
+        target.as_bytes().windows(3).position(|sign| sign == b"://").map_or(0, |at| at.saturating_add(3));
     let host_end = target
         .get(scheme_end..)?
         .find(['/', '?', '#'])
         .map_or(target.len(), |at| at.saturating_add(scheme_end));
     target.get_mut(..host_end)?.make_ascii_lowercase();
-    links.push(Link { kind, target, shown: None });
+    let host = host(&target);
+    let start = if host.is_empty() { 0 } else { host.as_ptr().addr() - target.as_ptr().addr() };
+    let end = start + host.len();
+    links.push(Link { kind, shown: None, host: start..end, site: end - site(host).len()..end, target });
     links.len().checked_sub(1)
 }
 

@@ -14,7 +14,7 @@ pub use link::{Link, LinkKind};
 
 use crate::sketch::Checksum;
 use estafette_mime::{
-    Field, Kind, Part, Structure, decode_body, decode_page, decode_text, decode_words, fields, unfolded,
+    Field, Kind, Part, Structure, decode_body, decode_page, decode_text, decode_words, fields,
 };
 use std::sync::OnceLock;
 
@@ -30,6 +30,8 @@ pub const FILES_MAX: usize = 256;
 pub const LINKS_MAX: usize = 1000;
 /// Fields of the header that are looked at.
 pub(crate) const FIELDS_MAX: usize = 1000;
+/// Few messages have more.
+const FIELDS_USUAL: usize = 48;
 /// Bytes of a media type (RFC 6838 §4.2 allows 127 for each half).
 const TYPE_MAX_BYTES: usize = 255;
 /// Bytes of a decoded header field.
@@ -41,6 +43,8 @@ pub struct Message<'a> {
     bytes: &'a [u8],
     header: &'a [u8],
     fields: Vec<Field<'a>>,
+    subject: String,
+    authors: OnceLock<Vec<String>>,
     texts: Vec<Text>,
     files: Vec<File<'a>>,
     links: Vec<Link>,
@@ -143,15 +147,20 @@ impl<'a> Message<'a> {
         let header =
             structure.root().and_then(|root| slice(seen, root.part())).map_or(seen, |(header, _)| header);
         let mut fields = fields(header);
+        let mut seen_fields = Vec::with_capacity(FIELDS_USUAL);
+        seen_fields.extend(fields.by_ref().take(FIELDS_MAX));
         let mut message = Message {
             bytes: seen,
             header,
-            fields: fields.by_ref().take(FIELDS_MAX).collect(),
+            fields: seen_fields,
+            subject: String::new(),
+            authors: OnceLock::new(),
             texts: Vec::new(),
             files: Vec::new(),
             links: Vec::new(),
             is_cut: !whole || seen.len() < bytes.len() || structure.is_full() || fields.next().is_some(),
         };
+        message.subject = message.field("subject").unwrap_or_default();
         let passed_over = passed_over(&structure);
         let mut text_room = TEXT_MAX_BYTES;
         for (index, part) in structure.parts().iter().enumerate() {
@@ -224,28 +233,32 @@ impl<'a> Message<'a> {
         self.fields(name).next()
     }
 
+    /// Its subject, decoded; empty when it has none.
+    pub fn subject(&self) -> &str {
+        &self.subject
+    }
+
     /// All fields of a name.
     pub fn fields(&self, name: &str) -> impl Iterator<Item = String> {
-        self.raw_fields(name)
-            .map(|field| decode_words(&unfolded(field.value()), FIELD_MAX_BYTES).into_owned())
+        self.raw_fields(name).map(|field| decode_words(field.value(), FIELD_MAX_BYTES).into_owned())
     }
 
     /// All fields of a name as they stand.
     pub fn raw_fields(&self, name: &str) -> impl Iterator<Item = &Field<'a>> {
-        self.fields.iter().filter(move |field| field.name.len() == name.len() && field.is(name))
+        self.fields.iter().filter(move |field| field.is(name))
     }
 
     /// The addresses of its authors in lower case, read as DMARC reads them: lists must not believe another one than was checked.
-    pub fn authors(&self) -> impl Iterator<Item = String> {
-        let of_field = |field: Field<'a>| {
-            let alone = [b"From:", field.value(), b"\r\n\r\n"].concat();
-            mail_auth::AuthenticatedMessage::parse(&alone).map(|read| read.from).unwrap_or_default()
-        };
+    pub fn authors(&self) -> &[String] {
         // Of all fields: one more author must not hide behind those that are looked at.
-        fields(self.header)
-            .filter(|field| field.is("from"))
-            .flat_map(of_field)
-            .filter(|author| author.contains('@'))
+        self.authors.get_or_init(|| {
+            let unseen = self.fields.last().and_then(|last| self.header.get(last.raw.end..));
+            let all = self.fields.iter().cloned().chain(fields(unseen.unwrap_or_default()));
+            all.filter_map(|field| authors_in(field.raw()))
+                .flatten()
+                .filter(|author| author.contains('@'))
+                .collect()
+        })
     }
 
     /// It has a field of this name.
@@ -287,6 +300,16 @@ impl<'a> Message<'a> {
     pub fn is_cut(&self) -> bool {
         self.is_cut
     }
+}
+
+/// Those of a field that some reader takes for `From`: white space within its name does not count for all.
+fn authors_in(field: &[u8]) -> Option<Vec<String>> {
+    let mut rest = field;
+    for sign in b"from:" {
+        (_, rest) =
+            rest.trim_ascii_start().split_first().filter(|(first, _)| first.eq_ignore_ascii_case(sign))?;
+    }
+    Some(mail_auth::AuthenticatedMessage::parse(&[b"From:", rest, b"\r\n\r\n"].concat())?.from)
 }
 
 /// A text without a type that begins like a page is shown as one by some.
@@ -358,11 +381,18 @@ mod tests {
     use super::*;
 
     #[test]
+    fn no_author_hides_behind_white_space_in_a_name() {
+        let message =
+            Message::read(b"Fr om: a@a.example\r\nFrom\r\n : b@b.example\r\nFrom: c@c.example\r\n\r\n", true);
+        assert_eq!(message.authors(), ["a@a.example", "b@b.example", "c@c.example"]);
+    }
+
+    #[test]
     fn no_author_hides_behind_many_fields() {
         let text =
             format!("From: a@a.example\r\n{}From: B <B@b.example>\r\n\r\n", "X: y\r\n".repeat(FIELDS_MAX));
         let message = Message::read(text.as_bytes(), true);
-        assert_eq!(message.authors().collect::<Vec<_>>(), ["a@a.example", "b@b.example"]);
+        assert_eq!(message.authors(), ["a@a.example", "b@b.example"]);
         assert!(message.is_cut());
     }
 

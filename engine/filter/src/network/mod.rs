@@ -83,6 +83,8 @@ pub enum Seen<'a> {
     Beginning,
     /// All of it.
     Whole(&'a [u8]),
+    /// The author of one that has no signature and no seal: nothing else of it matters.
+    Unsigned(&'a str),
     /// The header block of a large one, and what its signatures need to know of the rest.
     Header(&'a [u8], &'a BodyHashes),
 }

@@ -5,6 +5,7 @@
 
 use super::{LATE, Network, Question, Seen};
 use crate::evidence::{Answer, Authentication, Check, Wish};
+use crate::message::Message;
 use futures_util::future::{join_all, join3};
 use mail_auth::common::headers::HeaderWriter;
 use mail_auth::dmarc::Policy;
@@ -25,10 +26,23 @@ const SIGNED_FIELDS_MAX: usize = 128;
 const PROOFS_SHARE: f64 = 0.75;
 
 impl<'a> Seen<'a> {
+    /// Of a message that is all there, and was read from these bytes.
+    pub fn of(message: &'a Message<'_>, bytes: &'a [u8]) -> Seen<'a> {
+        let is_signed = message.has("dkim-signature") || message.has("arc-seal");
+        match message.authors().first() {
+            Some(author) if !is_signed && !message.is_cut() => Seen::Unsigned(author),
+            _ => Seen::Whole(bytes),
+        }
+    }
+
     fn parse(self) -> Option<AuthenticatedMessage<'a>> {
         match self {
             Seen::Beginning => None,
             Seen::Whole(message) => AuthenticatedMessage::parse(message),
+            Seen::Unsigned(author) => Some(AuthenticatedMessage {
+                from: vec![author.to_owned()],
+                ..AuthenticatedMessage::default()
+            }),
             Seen::Header(header, hashes) => {
                 let mut message = AuthenticatedMessage::parse(header)?;
                 hashes.put_into(&mut message);
@@ -163,6 +177,9 @@ impl Network {
         message: &'a AuthenticatedMessage<'a>,
         until: Instant,
     ) -> Vec<DkimOutput<'a>> {
+        if message.dkim_headers.is_empty() && message.errors.is_empty() {
+            return Vec::new();
+        }
         let checked = timeout_at(until, Box::pin(self.authenticator.verify_dkim(message))).await;
         checked.unwrap_or_else(|_| {
             message
@@ -174,6 +191,9 @@ impl Network {
     }
 
     async fn arc_of<'a>(&self, message: &'a AuthenticatedMessage<'a>, until: Instant) -> ArcOutput<'a> {
+        if message.ams_headers.is_empty() && message.errors.is_empty() {
+            return ArcOutput::default();
+        }
         let checked = timeout_at(until, Box::pin(self.authenticator.verify_arc(message))).await;
         checked.unwrap_or_else(|_| ArcOutput::default().with_result(DkimResult::TempError(late())))
     }

@@ -4,10 +4,11 @@
 //! in time linear in its length whatever it holds. Text is compared as people see it: without accents, look-alikes, what
 //! is invisible, and in lower case. The format is described at the top of `rules.toml`, the set that the program brings.
 
+mod lanes;
 mod patterns;
 
 use crate::facts::FACTS;
-use crate::fold::{Folded, fold};
+use crate::fold::push_folded;
 use crate::message::Message;
 use patterns::{Found, Patterns};
 use serde::Deserialize;
@@ -176,10 +177,10 @@ impl Rules {
         };
         let mut hits: Vec<Hit> = facts.map(hit).collect();
         let found = self.patterns.iter().map(|(place, patterns)| (*place, patterns.find(&place.of(message))));
-        let found: HashMap<Place, Found> = found.collect();
+        let found: Vec<(Place, Found)> = found.collect();
         for rule in &self.rules {
             let is_matched = rule.patterns.as_ref().is_none_or(|(place, range)| {
-                found.get(place).is_some_and(|found| found.has_one(range.clone()))
+                found.iter().any(|(of, found)| of == place && found.has_one(range.clone()))
             });
             let is_true = |name: &String| hits.iter().any(|hit| hit.name == *name);
             if is_matched && rule.all.iter().all(is_true) && !rule.none.iter().any(is_true) {
@@ -208,25 +209,25 @@ impl Rule {
 }
 
 impl Place {
-    fn of(self, message: &Message<'_>) -> String {
+    fn of(self, message: &Message<'_>) -> Vec<u8> {
         match self {
             Place::Text => {
-                let mut text = folded(&message.field("subject").unwrap_or_default());
+                let mut text = folded(message.subject());
                 let pages = message.pages().map(|page| page.visible.as_str());
                 for part in message.shown().chain(pages) {
-                    text.push('\n');
-                    text.push_str(&folded(part));
+                    text.push(b'\n');
+                    push_folded(beginning(part), &mut text);
                     if text.len() > TEXT_MAX_BYTES {
                         break;
                     }
                 }
                 text
             }
-            Place::Subject => folded(&message.field("subject").unwrap_or_default()),
-            Place::Header => joined_lines(message.header()),
+            Place::Subject => folded(message.subject()),
+            Place::Header => joined_lines(message.header()).into_bytes(),
             Place::Links => {
                 let links = message.links().iter().chain(message.pages().flat_map(|page| &page.links));
-                links.map(|link| link.target.as_str()).collect::<Vec<_>>().join("\n")
+                links.map(|link| link.target.as_str()).collect::<Vec<_>>().join("\n").into_bytes()
             }
             Place::Files => {
                 let mut lines = String::new();
@@ -238,7 +239,7 @@ impl Place {
                         lines.extend([name, " ", media_type, "\n"]);
                     }
                 }
-                lines
+                lines.into_bytes()
             }
         }
     }
@@ -266,44 +267,15 @@ fn joined_lines(block: &[u8]) -> String {
     String::from_utf8(out).unwrap_or_else(|error| String::from_utf8_lossy(error.as_bytes()).into_owned())
 }
 
-/// A text as people see it, in lower case, with single spaces.
-fn folded(text: &str) -> String {
-    let text = text.get(..text.floor_char_boundary(TEXT_MAX_BYTES)).unwrap_or(text);
-    if text.is_ascii() {
-        return with_single_spaces(text.to_ascii_lowercase());
-    }
-    let mut out = String::with_capacity(text.len());
-    for character in text.chars() {
-        if character.is_ascii() {
-            out.push(character.to_ascii_lowercase());
-            continue;
-        }
-        match fold(character) {
-            Folded::Nothing => {}
-            Folded::Ascii(bytes) => {
-                out.extend(bytes.into_iter().filter(|byte| *byte != 0).map(char::from));
-            }
-            Folded::Other(other) => out.push(other),
-        }
-    }
-    with_single_spaces(out)
+/// As much of a text as is looked at.
+fn beginning(text: &str) -> &str {
+    text.get(..text.floor_char_boundary(TEXT_MAX_BYTES)).unwrap_or(text)
 }
 
-/// A space for all white space that follows one another. Whether a byte is kept is no branch: nobody could foretell it.
-fn with_single_spaces(text: String) -> String {
-    let mut bytes = text.into_bytes();
-    let (mut end, mut was_space) = (0, false);
-    for at in 0..bytes.len() {
-        let byte = bytes.get(at).copied().unwrap_or_default();
-        let is_space = byte.is_ascii_whitespace();
-        if let Some(place) = bytes.get_mut(end) {
-            *place = if is_space { b' ' } else { byte };
-        }
-        end += usize::from(!(is_space && was_space));
-        was_space = is_space;
-    }
-    bytes.truncate(end);
-    String::from_utf8(bytes).unwrap_or_default()
+fn folded(text: &str) -> Vec<u8> {
+    let mut out = Vec::new();
+    push_folded(beginning(text), &mut out);
+    out
 }
 
 #[cfg(test)]

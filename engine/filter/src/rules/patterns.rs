@@ -1,7 +1,11 @@
 //! The patterns that look at one place of a message, as one automaton: however many there are, a text is read once, in time
 //! linear in its length.
 
+use super::lanes::Search;
+use regex_automata::hybrid::dfa::{Cache, DFA};
 use regex_automata::meta::{BuildError, Regex};
+use regex_automata::nfa::thompson::{self, WhichCaptures};
+use regex_automata::util::pool::Pool;
 use regex_automata::util::syntax;
 use regex_automata::{Input, MatchKind, PatternID, PatternSet};
 use std::ops::Range;
@@ -11,7 +15,13 @@ const AUTOMATON_MAX_BYTES: usize = 64 * 1024 * 1024;
 
 /// Patterns, known by their places in order.
 #[derive(Debug)]
-pub(super) struct Patterns(Regex);
+pub(super) struct Patterns {
+    /// The quick way, which nearly all patterns allow, and the states that each thread has met on it.
+    quick: Option<DFA>,
+    caches: Pool<Option<Cache>>,
+    /// The way that never fails.
+    sure: Regex,
+}
 
 /// Those that a text has.
 pub(super) struct Found(PatternSet);
@@ -20,6 +30,14 @@ impl Patterns {
     /// # Errors
     /// When one of them is no pattern, or all together need too much memory.
     pub(super) fn new(patterns: &[String], ignores_case: bool) -> Result<Patterns, Box<BuildError>> {
+        Patterns::with_room(patterns, ignores_case, AUTOMATON_MAX_BYTES)
+    }
+
+    fn with_room(
+        patterns: &[String],
+        ignores_case: bool,
+        cache_bytes: usize,
+    ) -> Result<Patterns, Box<BuildError>> {
         let config = Regex::config()
             .match_kind(MatchKind::All)
             .nfa_size_limit(Some(AUTOMATON_MAX_BYTES))
@@ -28,13 +46,29 @@ impl Patterns {
             .auto_prefilter(false);
         let syntax = syntax::Config::new().utf8(false).case_insensitive(ignores_case);
         let patterns: Vec<String> = patterns.iter().map(|pattern| prepared(pattern)).collect();
-        let automaton = Regex::builder().configure(config).syntax(syntax).build_many(&patterns);
-        Ok(Patterns(automaton.map_err(Box::new)?))
+        let sure =
+            Regex::builder().configure(config).syntax(syntax).build_many(&patterns).map_err(Box::new)?;
+        let config = DFA::config()
+            .match_kind(MatchKind::All)
+            .cache_capacity(cache_bytes)
+            .minimum_cache_clear_count(Some(0));
+        let plain = thompson::Config::new().which_captures(WhichCaptures::None);
+        let quick =
+            DFA::builder().configure(config).syntax(syntax).thompson(plain).build_many(&patterns).ok();
+        Ok(Patterns { quick, caches: Pool::new(|| None), sure })
     }
 
-    pub(super) fn find(&self, text: &str) -> Found {
-        let mut found = PatternSet::new(self.0.pattern_len());
-        self.0.which_overlapping_matches(&Input::new(text), &mut found);
+    pub(super) fn find(&self, text: &[u8]) -> Found {
+        let mut found = PatternSet::new(self.sure.pattern_len());
+        if let Some(automaton) = &self.quick {
+            let mut kept = self.caches.get();
+            let cache = kept.get_or_insert_with(|| automaton.create_cache());
+            if (Search { automaton, cache, found: &mut found }).read(text).is_some() {
+                return Found(found);
+            }
+            *kept = None;
+        }
+        self.sure.which_overlapping_matches(&Input::new(text), &mut found);
         Found(found)
     }
 }
@@ -42,7 +76,7 @@ impl Patterns {
 impl Found {
     /// One of these patterns was found.
     pub(super) fn has_one(&self, mut of: Range<usize>) -> bool {
-        of.any(|at| PatternID::new(at).is_ok_and(|pattern| self.0.contains(pattern)))
+        !self.0.is_empty() && of.any(|at| PatternID::new(at).is_ok_and(|pattern| self.0.contains(pattern)))
     }
 }
 
@@ -59,4 +93,22 @@ fn prepared(pattern: &str) -> String {
 /// What is wrong with a pattern, as its author needs to know it.
 pub(super) fn explained(error: &BuildError) -> String {
     error.syntax_error().map_or_else(|| error.to_string(), ToString::to_string)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    proptest::proptest! {
+        #[test]
+        fn parts_that_are_read_side_by_side_hide_nothing(text in "([ab ]{0,90}[x-z\né]){0,12}", is_tight: bool) {
+            let patterns = [r"\baaaa\b", "x.*y", "(?s)z.*z.*z", "^bb", "x$", r"\Aa", r"y\z", "a.{9}é", "ab ba ", "^[ab ]{70}"];
+            let room = if is_tight { 16 * 1024 } else { AUTOMATON_MAX_BYTES };
+            let patterns = Patterns::with_room(&patterns.map(str::to_owned), false, room).unwrap();
+            assert!(patterns.quick.is_some());
+            let mut all = PatternSet::new(patterns.sure.pattern_len());
+            patterns.sure.which_overlapping_matches(&Input::new(&text), &mut all);
+            assert_eq!(patterns.find(text.as_bytes()).0, all);
+        }
+    }
 }

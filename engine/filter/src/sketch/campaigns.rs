@@ -4,7 +4,9 @@
 //! are kept. Hostile features can push one another out of the index, but make nothing slow.
 
 use super::{ALIKE, Checksum, Checksums, Frequencies, mix};
-use std::collections::{BTreeMap, HashMap};
+use foldhash::fast::RandomState;
+use std::cmp::Reverse;
+use std::collections::HashMap;
 
 /// Features of a campaign under which it is found.
 const INDEXED: usize = 16;
@@ -59,7 +61,7 @@ struct Entry {
 /// The campaigns that are kept.
 #[derive(Clone, Debug, Default)]
 pub struct Campaigns {
-    kept: HashMap<u32, Checksums>,
+    kept: HashMap<u32, Checksums, RandomState>,
     lines: Vec<[Entry; LINE]>,
     frequencies: Frequencies,
 }
@@ -98,19 +100,34 @@ impl Campaigns {
         {
             return Some(Found { campaign: campaign.0, how: How::Content });
         }
-        let mut candidates: BTreeMap<u32, u32> = BTreeMap::new();
-        for key in checksums.sketch.features.iter().copied().chain(picture_keys(checksums)) {
-            for (campaign, _) in self.with_key(key) {
-                *candidates.entry(campaign).or_default() += 1;
-            }
-        }
-        let mut candidates: Vec<_> = candidates.into_iter().collect();
-        candidates.sort_by_key(|(campaign, common)| (std::cmp::Reverse(*common), *campaign));
-        let alike = candidates.into_iter().take(CANDIDATES_MAX).filter_map(|(campaign, _)| {
-            let likeness = checksums.sketch.likeness(&self.kept.get(&campaign)?.sketch, &self.frequencies);
-            Some(Found { campaign, how: How::Alike(likeness) })
+        let kept = |campaign| Some((campaign, &self.kept.get(&campaign)?.sketch));
+        let candidates = self.candidates(checksums).filter_map(kept).take(CANDIDATES_MAX);
+        let alike = candidates.map(|(campaign, sketch)| Found {
+            campaign,
+            how: How::Alike(checksums.sketch.likeness(sketch, &self.frequencies)),
         });
         alike.max_by(|a, b| a.how.likeness().total_cmp(&b.how.likeness()))
+    }
+
+    /// Campaigns that are entered under features of a message, those under most of them first. Some may be gone.
+    fn candidates(&self, checksums: &Checksums) -> impl Iterator<Item = u32> {
+        let keys = || checksums.sketch.features.iter().copied().chain(picture_keys(checksums));
+        self.fetch(keys());
+        let mut named = Vec::with_capacity(checksums.sketch.features.len());
+        for (key, line) in keys().filter_map(|key| Some((key, self.lines.get(self.line(key))?))) {
+            named.extend(line.iter().filter(|entry| entry.key == key).map(|entry| entry.campaign));
+        }
+        named.sort_unstable();
+        let counted = named.chunk_by(u32::eq).filter_map(|same| Some((Reverse(same.len()), *same.first()?)));
+        let mut counted: Vec<_> = counted.collect();
+        counted.sort_unstable();
+        counted.into_iter().map(|(_, campaign)| campaign)
+    }
+
+    /// Touches the lines of some keys, so that the processor waits for all of them at once.
+    fn fetch(&self, keys: impl Iterator<Item = u32>) {
+        let lines = keys.filter_map(|key| self.lines.get(self.line(key)));
+        std::hint::black_box(lines.fold(0, |all, [first, ..]| all ^ first.key));
     }
 
     /// Keeps a campaign under a number that none has had; not 0.
@@ -121,6 +138,7 @@ impl Campaigns {
         self.frequencies.add(&checksums.sketch.features);
         let keys = self.keys(&checksums);
         self.kept.insert(campaign, checksums);
+        self.fetch(keys.iter().copied());
         keys.into_iter().for_each(|key| self.enter(Entry { key, campaign }));
     }
 
@@ -156,12 +174,16 @@ impl Campaigns {
 
     /// Under what a campaign is found.
     fn keys(&self, checksums: &Checksums) -> Vec<u32> {
-        let mut features: Vec<u32> = checksums.sketch.features.iter().copied().take(INDEXED_FROM).collect();
-        let weight = |feature: &u32| self.frequencies.weight(*feature);
-        features.sort_by(|a, b| weight(b).total_cmp(&weight(a)).then(a.cmp(b)));
-        features.truncate(INDEXED);
+        let counted = |feature: &u32| u64::from(self.frequencies.count(*feature)) << 32 | u64::from(*feature);
+        let mut features: Vec<u64> =
+            checksums.sketch.features.iter().take(INDEXED_FROM).map(counted).collect();
+        features.sort_unstable();
+        let features = features
+            .into_iter()
+            .take(INDEXED)
+            .filter_map(|both| u32::try_from(both & u64::from(u32::MAX)).ok());
         let sums = [Some(checksums.exact), checksums.content];
-        features.into_iter().chain(picture_keys(checksums)).chain(sums.iter().flatten().map(key_of)).collect()
+        features.chain(picture_keys(checksums)).chain(sums.iter().flatten().map(key_of)).collect()
     }
 
     /// Takes a free place, that of a campaign that is gone, that of the oldest of the same feature, or that of the oldest.

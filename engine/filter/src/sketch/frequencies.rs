@@ -41,7 +41,11 @@ impl Frequencies {
     /// How much a feature says: 1 for one that no more than one campaign has, less for what is frequent.
     #[expect(clippy::cast_precision_loss, reason = "a weight needs no more than the first digits")]
     pub fn weight(&self, feature: u32) -> f32 {
-        let count = self.counters.get(Frequencies::place(feature)).copied().unwrap_or_default();
-        1.0 / (count.max(1) as f32).sqrt()
+        1.0 / (self.count(feature) as f32).sqrt()
+    }
+
+    /// Campaigns that have a feature, one at least.
+    pub(super) fn count(&self, feature: u32) -> u32 {
+        self.counters.get(Frequencies::place(feature)).copied().unwrap_or_default().max(1)
     }
 }

@@ -72,13 +72,22 @@ fn work_of(encoded: &[u8]) -> Option<u64> {
     Some((u64::from(width) * u64::from(height)).saturating_mul(passes as u64))
 }
 
+/// It has pictures and hardly any text.
+fn speaks_by_pictures(message: &Message<'_>) -> bool {
+    let mut words = message.shown().flat_map(str::split_whitespace);
+    message.files().iter().any(File::is_image) && words.nth(Picture::WORDS_MAX - 1).is_none()
+}
+
 /// The largest picture of a message that has hardly any text, as it was sent.
 pub fn instead_of_text(message: &Message<'_>) -> Option<Vec<u8>> {
-    let words = message.shown().flat_map(str::split_whitespace);
-    if words.take(Picture::WORDS_MAX).count() >= Picture::WORDS_MAX {
-        return None;
-    }
-    Picture::candidates(message).find(|picture| Picture::of(picture).is_some())
+    speaks_by_pictures(message)
+        .then(|| Picture::candidates(message).find(|picture| Picture::of(picture).is_some()))?
+}
+
+/// Such a message has a picture that is of no known kind, too large or too costly to be looked at.
+pub(crate) fn is_passed_over(message: &Message<'_>) -> bool {
+    speaks_by_pictures(message)
+        && Picture::candidates(message).any(|picture| work_of(&picture).is_none_or(|work| work > WORK_MAX))
 }
 
 impl Picture {

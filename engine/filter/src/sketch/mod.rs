@@ -12,10 +12,11 @@ mod words;
 
 pub use campaigns::{Campaigns, Found, How};
 pub use frequencies::Frequencies;
+pub(crate) use image::is_passed_over;
 pub use image::{Picture, instead_of_text};
 
-use crate::message::{File, Link, Message, Page, site};
-use own::Line;
+use crate::message::{File, Link, Message, Page};
+use own::Lines;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use words::{Word, Words, mix};
@@ -147,16 +148,15 @@ impl Checksums {
     /// Those of a message.
     pub fn of(message: &Message<'_>) -> Checksums {
         let (mut words, mut below) = (Words::new(WORDS_MAX), Words::new(WORDS_MAX));
-        let subject = message.field("subject").unwrap_or_default();
-        let is_answer = is_answer(message, &subject);
-        let (subject, _) = plain_subject(&subject);
+        let (subject, says_so) = plain_subject(message.subject());
+        let is_answer = says_so || message.has("in-reply-to") || message.has("references");
         words.read(subject);
         let of_subject = words.len();
         for text in message.shown() {
-            own::own_lines(text, is_answer, |line| match line {
-                Line::Own(line) => words.read(line),
-                Line::Quoted(line) => words.read_quoted(line),
-                Line::Below(line) => below.read(line),
+            own::own_lines(text, is_answer, |kind, lines| match kind {
+                Lines::Own => words.read(lines),
+                Lines::Quoted => words.read_quoted(lines),
+                Lines::Below => below.read(lines),
             });
         }
         let mut words = words.finish();
@@ -178,16 +178,14 @@ fn content(message: &Message<'_>, words: &[Word], subject: &str) -> Option<Check
         hasher.update(bytes);
     };
     if words.len() >= WORDS_MIN {
-        let mut bytes = Vec::with_capacity(words.len() * size_of::<u32>());
-        words.iter().for_each(|word| bytes.extend_from_slice(&short(*word).to_le_bytes()));
-        add(&bytes);
+        add(words.iter().map(|word| short(*word).to_le_bytes()).collect::<Vec<_>>().as_flattened());
     } else {
         for text in message.shown() {
             let signs: String =
                 text.chars().filter(|c| c.is_alphanumeric()).flat_map(char::to_lowercase).collect();
             add(signs.as_bytes());
         }
-        message.links().iter().for_each(|link| add(site(link.host()).as_bytes()));
+        message.links().iter().for_each(|link| add(link.site().as_bytes()));
         add(subject.as_bytes());
     }
     for file in message.files() {
@@ -197,46 +195,28 @@ fn content(message: &Message<'_>, words: &[Word], subject: &str) -> Option<Check
     (!is_empty).then(|| Checksum::cut(&hash))
 }
 
-/// The smallest of many numbers, each once.
-struct Sample {
-    kept: Vec<u32>,
-    /// Larger ones do not count any more.
-    limit: u32,
-    is_sample: bool,
-}
-
-impl Default for Sample {
-    fn default() -> Sample {
-        Sample { kept: Vec::with_capacity(Sample::ROOM), limit: u32::MAX, is_sample: false }
-    }
-}
-
-impl Sample {
-    /// They are sorted out when there are this many, so that most are looked at once.
-    const ROOM: usize = FEATURES_MAX * 8;
-
-    fn add(&mut self, feature: u32) {
-        if feature <= self.limit {
-            self.kept.push(feature);
-            if self.kept.len() >= Sample::ROOM {
-                self.sort_out();
+/// The smallest of many hashes, each once, and whether there are more.
+fn smallest(all: &[u32]) -> (Vec<u32>, bool) {
+    // They are spread evenly, so it is known about how small those are: the others need not be sorted.
+    let share = u32::try_from(all.len() / (FEATURES_MAX / 2)).unwrap_or(u32::MAX).max(1);
+    let (mut least, mut most) = (0, (u32::MAX / share).saturating_mul(3));
+    let mut kept = Vec::with_capacity(2 * FEATURES_MAX);
+    loop {
+        let sorted = kept.len();
+        for hashes in all.chunks(32) {
+            let is_in = |hash: &u32| u32::from(hash.wrapping_sub(least) <= most - least);
+            let mut bits = hashes.iter().rev().fold(0, |bits, hash| bits << 1 | is_in(hash));
+            while let Some(hash) = hashes.get(bits.trailing_zeros() as usize) {
+                kept.push(*hash);
+                bits &= bits - 1;
             }
         }
-    }
-
-    fn sort_out(&mut self) {
-        self.kept.sort_unstable();
-        self.kept.dedup();
-        self.is_sample |= self.kept.len() > FEATURES_MAX;
-        self.kept.truncate(FEATURES_MAX);
-        if self.is_sample {
-            self.limit = self.kept.last().copied().unwrap_or_default();
+        kept.split_at_mut(sorted).1.sort_unstable();
+        kept.dedup();
+        if kept.len() > FEATURES_MAX || most == u32::MAX {
+            return (kept.get(..FEATURES_MAX).unwrap_or(&kept).to_vec(), kept.len() > FEATURES_MAX);
         }
-    }
-
-    fn finish(mut self) -> (Vec<u32>, bool) {
-        self.sort_out();
-        (self.kept.as_slice().to_vec(), self.is_sample)
+        (least, most) = (most + 1, most.saturating_mul(2));
     }
 }
 
@@ -256,20 +236,27 @@ fn short_of(text: &str) -> u32 {
 
 /// Features of a text, of what stands below it and of the sites that it leads to: words, and those that follow one another.
 fn sampled(words: &[Word], below: &[Word], links: &[Link]) -> (Vec<u32>, bool) {
-    let mut sample = Sample::default();
-    let mut last = None;
-    for word in words {
-        sample.add(short(*word));
-        if let Some(last) = last.replace(*word) {
-            sample.add(short(mix(last, *word)));
-        }
+    let mut all = Vec::with_capacity(2 * words.len() + below.len() + links.len());
+    all.extend(features_of(words));
+    all.extend(features_of(below).filter(|feature| feature % BELOW_SHARE == 0));
+    all.extend(links.iter().map(Link::site).filter(|site| !site.is_empty()).map(short_of));
+    smallest(&all)
+}
+
+fn features_of(words: &[Word]) -> impl Iterator<Item = u32> {
+    let pairs = words.iter().zip(words.get(1..).unwrap_or_default()).map(|(word, next)| mix(*word, *next));
+    words.iter().copied().chain(pairs).map(short)
+}
+
+/// A bit for each of some features that the others have too. Both ascend; which is ahead is no branch.
+fn shared(own: &[u32], others: &[u32]) -> u128 {
+    const _: () = assert!(FEATURES_MAX < u128::BITS as usize);
+    let (mut bits, mut here, mut there) = (0, 0, 0);
+    while let (Some(own), Some(other)) = (own.get(here), others.get(there)) {
+        bits |= u128::from(own == other) << (here % u128::BITS as usize);
+        (here, there) = (here + usize::from(own <= other), there + usize::from(other <= own));
     }
-    let pairs = below.iter().zip(below.iter().skip(1)).map(|(word, next)| mix(*word, *next));
-    let below = below.iter().copied().chain(pairs).map(short);
-    below.filter(|feature| feature % BELOW_SHARE == 0).for_each(|feature| sample.add(feature));
-    let hosts = links.iter().map(|link| site(link.host())).filter(|host| !host.is_empty());
-    hosts.for_each(|host| sample.add(short_of(host)));
-    sample.finish()
+    bits
 }
 
 impl Sketch {
@@ -310,18 +297,26 @@ impl Sketch {
     /// How much of the smaller one is in the other, from 0 to 1: what many messages have counts less, and all does a little
     /// where much is in one alone. Two that belong to one conversation are alike only as a whole.
     pub fn likeness(&self, other: &Sketch, frequencies: &Frequencies) -> f32 {
+        self.likeness_by(other, |feature| frequencies.weight(*feature))
+    }
+
+    /// Whether two can be [`ALIKE`] that have at most so many features in common, if all weigh the same.
+    pub(crate) fn may_be_like(&self, other: &Sketch, common_max: usize) -> bool {
+        let has_few = |sketch: &Sketch| {
+            sketch
+                .features
+                .get(2 * common_max)
+                .is_none_or(|feature| *feature > self.limit().min(other.limit()))
+        };
+        (common_max >= COMMON_MIN && (has_few(self) || has_few(other))) || self.pictures_alike(other) >= ALIKE
+    }
+
+    /// [`Sketch::likeness`] with these weights of features.
+    pub(crate) fn likeness_by(&self, other: &Sketch, weight: impl Fn(&u32) -> f32 + Copy) -> f32 {
         let limit = self.limit().min(other.limit());
         let (own, others) = (self.up_to(limit), other.up_to(limit));
-        let weight = |feature: &u32| frequencies.weight(*feature);
-        let (mut common, mut count) = (0.0, 0usize);
-        let mut left = others.iter().peekable();
-        for feature in own {
-            while left.next_if(|other| *other < feature).is_some() {}
-            if left.next_if_eq(&feature).is_some() {
-                common += weight(feature);
-                count += 1;
-            }
-        }
+        let mut shared = shared(own, others);
+        let count = shared.count_ones() as usize;
         if count < COMMON_MIN {
             return self.pictures_alike(other);
         }
@@ -329,6 +324,10 @@ impl Sketch {
         let is_small = self.features.len().min(other.features.len()) < SMALL;
         if is_small || self.is_conversation_with(other) {
             return if whole >= ALIKE_AS_A_WHOLE { whole } else { whole * ALIKE };
+        }
+        let mut common = 0.0;
+        while let Some(feature) = own.get(shared.trailing_zeros() as usize).filter(|_| shared != 0) {
+            (common, shared) = (common + weight(feature), shared & (shared - 1));
         }
         let total = |features: &[u32]| features.iter().map(weight).sum::<f32>();
         let of_smaller = common / total(own).min(total(others)).max(f32::EPSILON);
@@ -341,12 +340,6 @@ impl Sketch {
             _ => 0.0,
         }
     }
-}
-
-/// It says that it answers something.
-fn is_answer(message: &Message<'_>, subject: &str) -> bool {
-    let is_named = |name| message.field(name).is_some();
-    plain_subject(subject).1 || is_named("in-reply-to") || is_named("references")
 }
 
 /// What a subject is about, without names of lists and signs of an answer, and whether it had one of these.

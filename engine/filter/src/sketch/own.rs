@@ -31,37 +31,44 @@ pub(crate) fn beginning(text: &str) -> &str {
     text.get(..text.floor_char_boundary(TEXT_MAX_BYTES)).unwrap_or(text)
 }
 
-/// A line of a text.
+/// Whose lines of a text are.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Line<'a> {
+pub(crate) enum Lines {
     /// What the text says itself.
-    Own(&'a str),
+    Own,
     /// What stands in an answer of somebody else's.
-    Quoted(&'a str),
+    Quoted,
     /// What stands below the text: a signature, the footer of a list.
-    Below(&'a str),
+    Below,
 }
 
-/// Gives the lines of a text that are its own to `take`. When these are next to nothing, the others are given too, for what they
-/// are; but what quotes without answering is taken for its own, as quoting would hide what is said.
-pub(crate) fn own_lines<'a>(text: &'a str, is_answer: bool, mut take: impl FnMut(Line<'a>)) {
+/// Gives the lines of a text that are its own to `take`, those that follow one another at once. When these are next to nothing, the
+/// others are given too, for what they are; but what quotes without answering is taken for its own, as quoting would hide what is said.
+pub(crate) fn own_lines<'a>(text: &'a str, is_answer: bool, mut take: impl FnMut(Lines, &'a str)) {
     let text = beginning(text);
     let mut lines = Vec::with_capacity(memchr_iter(b'\n', text.as_bytes()).count() + 1);
     lines.extend(lines_of(text));
     let found = Own::of(&lines, is_answer);
-    let mut own = found.places.iter().copied().peekable();
-    if found.is_enough(&lines, is_answer) {
-        return own.filter_map(|at| lines.get(at)).for_each(|line| take(Line::Own(line)));
-    }
+    let is_enough = found.places.len() == lines.len() || found.is_enough(&lines, is_answer);
     let below: usize = lines.iter().skip(found.end).map(|line| line.len()).sum();
-    for (at, line) in lines.iter().enumerate() {
-        let is_own = own.next_if_eq(&at).is_some();
-        take(match () {
-            () if is_own => Line::Own(line),
-            () if is_answer => Line::Quoted(line),
-            () if at >= found.end && below <= FOOTER_MAX_BYTES => Line::Below(line),
-            () => Line::Own(line),
-        });
+    let mut own = found.places.iter().copied().peekable();
+    let kinds = (0..lines.len()).map(|at| match own.next_if_eq(&at) {
+        Some(_) => Some(Lines::Own),
+        None if is_enough => None,
+        None if is_answer => Some(Lines::Quoted),
+        None if at >= found.end && below <= FOOTER_MAX_BYTES => Some(Lines::Below),
+        None => Some(Lines::Own),
+    });
+    let (mut lines, mut start) = (kinds.zip(&lines).peekable(), 0);
+    while let Some((kind, first)) = lines.next() {
+        let mut end = start + first.len();
+        while let Some((_, line)) = lines.next_if(|(next, _)| *next == kind) {
+            end += 1 + line.len();
+        }
+        if let Some(kind) = kind {
+            take(kind, text.get(start..end).unwrap_or_default());
+        }
+        start = end + 1;
     }
 }
 
@@ -170,7 +177,9 @@ const SUBJECT: [&str; 6] = ["subject:", "betreff:", "objet:", "asunto:", "oggett
 
 fn begins_with(line: &str, names: &[&str]) -> bool {
     let line = line.trim_ascii().trim_start_matches('*');
-    names.iter().any(|name| line.get(..name.len()).is_some_and(|start| start.eq_ignore_ascii_case(name)))
+    names.iter().any(|name| {
+        line.get(..name.len()).is_some_and(|start| start.ends_with(':') && start.eq_ignore_ascii_case(name))
+    })
 }
 
 fn is_parting(line: &str) -> bool {
@@ -194,9 +203,8 @@ mod tests {
 
     fn own_of(text: &str, is_answer: bool) -> Vec<&str> {
         let mut lines = Vec::new();
-        own_lines(text, is_answer, |line| match line {
-            Line::Own(line) if !line.is_empty() => lines.push(line),
-            _ => {}
+        own_lines(text, is_answer, |kind, text| {
+            lines.extend(text.lines().filter(|line| kind == Lines::Own && !line.is_empty()))
         });
         lines
     }
@@ -215,9 +223,10 @@ mod tests {
     #[test]
     fn what_stands_below_is_given_when_the_rest_is_little() {
         let mut lines = Vec::new();
-        own_lines("some words\n--\nthe offer that is to be read", false, |line| lines.push(line));
-        let below = ["--", "the offer that is to be read"].map(Line::Below);
-        assert_eq!(lines, [&[Line::Own("some words")], below.as_slice()].concat());
+        own_lines("some words\n--\nthe offer that is to be read", false, |kind, text| {
+            lines.push((kind, text))
+        });
+        assert_eq!(lines, [(Lines::Own, "some words"), (Lines::Below, "--\nthe offer that is to be read")]);
         let offer = "the offer".repeat(FOOTER_MAX_BYTES / 9 + 1);
         assert_eq!(own(&format!("some words\n--\n{offer}")), ["some words", "--", &offer]);
     }

@@ -140,3 +140,19 @@ fn an_attached_page_is_known_however_it_is_varied() {
     // What is attached hides no copy of the text.
     assert!(is_copy(&one, &sums("", ANSWER)));
 }
+
+proptest::proptest! {
+    #[test]
+    fn shared_features_are_those_of_both(both in proptest::array::uniform2(proptest::collection::btree_set(0u32..200, 0..=FEATURES_MAX))) {
+        let [own, others] = both.map(Vec::from_iter);
+        let bits = own.iter().rev().fold(0, |bits, feature| bits << 1 | u128::from(others.contains(feature)));
+        assert_eq!(shared(&own, &others), bits);
+    }
+
+    #[test]
+    fn the_smallest_are_found_however_hashes_are_spread(mut all in proptest::collection::vec(0u32.., 0..2000), set: u32, shift in 0..32) {
+        all.iter_mut().for_each(|hash| *hash = *hash >> shift | set);
+        let sorted = std::collections::BTreeSet::from_iter(all.iter().copied());
+        assert_eq!(smallest(&all), (sorted.iter().copied().take(FEATURES_MAX).collect(), sorted.len() > FEATURES_MAX));
+    }
+}

@@ -5,7 +5,10 @@
 
 use super::own::TEXT_MAX_BYTES;
 use crate::fold::{Folded, fold};
+use crate::runs::{WIDTH, alphanumeric, among, between, numbers, runs, sixteen};
+use std::hint::select_unpredictable;
 use std::sync::LazyLock;
+use wide::u8x16;
 
 /// A word, by its hash.
 pub(crate) type Word = u64;
@@ -40,37 +43,31 @@ const FREQUENT: &str = "the and you your for are with that this from have not wi
     der die das und ist nicht ein eine mit von den dem des auf sich fur les des une est pour dans que vous nous par sur pas \
     los las una por con para del che non per sono con een het van niet";
 
-/// The hashes of [`FREQUENT`]: a bit for each, by which most words are known not to be there, and all of them in order.
-struct Frequent {
-    bits: [u64; 64],
-    sorted: Vec<Word>,
-}
+/// The hashes of [`FREQUENT`], in lines that have room for all of theirs.
+struct Frequent([[Word; 3]; 256]);
 
 static FREQUENT_WORDS: LazyLock<Frequent> = LazyLock::new(|| {
-    let word = |word: &str| {
+    let mut lines = [[0; 3]; 256];
+    for word in FREQUENT.split_whitespace() {
         let mut token = Token::default();
         word.bytes().for_each(|byte| token.push(sign(byte)));
-        token.word()
-    };
-    let mut frequent = Frequent { bits: [0; 64], sorted: FREQUENT.split_whitespace().map(word).collect() };
-    frequent.sorted.sort_unstable();
-    for word in &frequent.sorted {
-        let (line, bit) = Frequent::place(*word);
-        if let Some(bits) = frequent.bits.get_mut(line) {
-            *bits |= bit;
+        if let Some([first, second, third]) = lines.get_mut(Frequent::line(token.word())) {
+            (*first, *second, *third) = (token.word(), *first, *second);
         }
     }
-    frequent
+    Frequent(lines)
 });
 
 impl Frequent {
-    fn place(word: Word) -> (usize, u64) {
-        (usize::try_from(word >> 6 & 63).unwrap_or_default(), 1 << (word & 63))
+    fn line(word: Word) -> usize {
+        (word >> 56) as usize
     }
 
+    #[inline]
     fn contains(&self, word: Word) -> bool {
-        let (line, bit) = Frequent::place(word);
-        self.bits.get(line).is_some_and(|bits| bits & bit != 0) && self.sorted.binary_search(&word).is_ok()
+        self.0
+            .get(Frequent::line(word))
+            .is_some_and(|line| line.iter().fold(false, |has, known| has | (*known == word)))
     }
 }
 
@@ -141,6 +138,26 @@ struct Token {
 }
 
 impl Token {
+    /// What [`Token::push`] makes of the first of these bytes, if they are letters alone, as most words are.
+    #[inline]
+    fn of_letters(bytes: u8x16, length: usize) -> Option<Token> {
+        let (small, all) = (bytes | u8x16::splat(0x20), (1 << length.min(WIDTH + 1)) - 1);
+        if between(small, b'a', b'z').to_bitmask() & all != all {
+            return None;
+        }
+        let vowels = among(small, b"aeiouy").to_bitmask() & all;
+        let letters = small + (among(small, b"i") & u8x16::splat(b'l' - b'i'));
+        let [first, second] = numbers(letters, length).map(u64::swap_bytes);
+        Some(Token {
+            hash: select_unpredictable(length > 8, mix(0, first), 0),
+            pending: select_unpredictable(length > 8, second, first) >> (8 * (length.wrapping_neg() % 8)),
+            // Nobody asks how many vowels there are, or from which end consonants are counted.
+            counts: length as u64 | u64::from(vowels != 0) << VOWELS,
+            consonants: u64::from(all & !vowels),
+            is_foreign: false,
+        })
+    }
+
     /// Adds a letter or digit.
     #[inline]
     fn push(&mut self, sign: Sign) {
@@ -175,14 +192,16 @@ impl Token {
         mix(self.hash, self.pending)
     }
 
+    /// No branch: nobody could foretell it.
+    #[inline]
     fn is_word(&self) -> bool {
         let (length, digits) = (self.length(), self.count(DIGITS));
         let has_vowel = self.count(VOWELS) > 0;
-        let is_spoken = self.is_foreign || (!self.is_jumble() && (has_vowel || length <= 4));
+        let is_spoken = self.is_foreign | (!self.is_jumble() & (has_vowel | (length <= 4)));
         (LETTERS_MIN..=LETTERS_MAX).contains(&length)
-            && length > 2 * digits
-            && digits <= DIGITS_MAX
-            && is_spoken
+            & (length > 2 * digits)
+            & (digits <= DIGITS_MAX)
+            & is_spoken
     }
 
     /// It has six consonants that follow one another.
@@ -222,21 +241,42 @@ impl Words {
 
     /// Adds those of a text.
     pub(crate) fn read(&mut self, text: &str) {
-        match (text.is_ascii(), may_have_address(text.as_bytes())) {
-            (true, false) => self.plain(text.as_bytes()),
-            (is_plain, _) => {
-                for piece in text.split_ascii_whitespace() {
-                    match () {
-                        () if is_address(piece) => {}
-                        () if is_plain => self.plain(piece.as_bytes()),
-                        () => self.piece(piece),
-                    }
+        let bytes = text.as_bytes();
+        let mut done = 0;
+        // What stands between white space is looked at by itself only where it may be an address, or is not ASCII.
+        for signs in runs(bytes, bytes.len(), |bytes| bytes | among(bytes, b"@:.")) {
+            let Some(before) = bytes.get(done..signs.start) else { continue };
+            let is_www = before.last_chunk::<3>().is_some_and(|www| www.eq_ignore_ascii_case(b"www"));
+            if !is_www && bytes.get(signs.clone()) == Some(b".") {
+                continue;
+            }
+            let start = done + before.iter().rposition(u8::is_ascii_whitespace).map_or(0, |at| at + 1);
+            self.whole_words(bytes.get(done..).unwrap_or_default(), start - done);
+            let piece =
+                text.get(start..).and_then(|rest| rest.split_ascii_whitespace().next()).unwrap_or_default();
+            match () {
+                () if is_address(piece) => {}
+                () if piece.is_ascii() => self.plain(piece.as_bytes()),
+                () => self.piece(piece),
+            }
+            self.end();
+            done = start + piece.len();
+        }
+        self.whole_words(bytes.get(done..).unwrap_or_default(), bytes.len() - done);
+        self.end_spelled();
+    }
+
+    /// So many bytes of ASCII that neither begin nor end within a word.
+    fn whole_words(&mut self, text: &[u8], length: usize) {
+        for run in runs(text, length, |bytes| alphanumeric(bytes) | among(bytes, b"'`@$|")) {
+            match Token::of_letters(sixteen(text, run.start), run.len()).filter(|_| run.len() > 1) {
+                Some(token) => self.take(token),
+                None => {
+                    self.plain(text.get(run).unwrap_or_default());
                     self.end();
                 }
             }
         }
-        self.end();
-        self.end_spelled();
     }
 
     /// Adds those of a text that somebody else wrote: they are other words than the same ones of its author.
@@ -246,7 +286,7 @@ impl Words {
         self.found.iter_mut().skip(own).for_each(|word| *word = mix(*word, QUOTED));
     }
 
-    /// ASCII alone, as most text is.
+    /// ASCII, sign by sign.
     fn plain(&mut self, piece: &[u8]) {
         let mut token = self.token;
         for byte in piece {
@@ -314,15 +354,21 @@ impl Words {
             self.spelled.push(self.first);
             return;
         }
-        self.end_spelled();
-        if token.is_word() {
-            let word = token.word();
-            if !self.frequent.contains(word) {
-                self.add(word);
-            }
-        }
+        self.take(token);
     }
 
+    /// One of more than a letter. Whether it is kept is no branch.
+    #[inline(always)]
+    fn take(&mut self, token: Token) {
+        self.before = None;
+        self.end_spelled();
+        let (word, count) = (token.word(), self.found.len());
+        let is_kept = token.is_word() & !self.frequent.contains(word) & (count < self.max);
+        self.found.push(word);
+        self.found.truncate(count + usize::from(is_kept));
+    }
+
+    #[inline]
     fn end_spelled(&mut self) {
         if self.spelled.length() > 0 {
             let spelled = std::mem::take(&mut self.spelled);
@@ -331,15 +377,6 @@ impl Words {
             }
         }
     }
-}
-
-/// Whether there can be an address in a text: most lines have none of its signs.
-fn may_have_address(text: &[u8]) -> bool {
-    let is_www = |dot: usize| {
-        let before = text.get(..dot).and_then(<[u8]>::last_chunk::<3>);
-        before.is_some_and(|www| www.eq_ignore_ascii_case(b"www"))
-    };
-    memchr::memchr3_iter(b'@', b':', b'.', text).any(|at| text.get(at) != Some(&b'.') || is_www(at))
 }
 
 /// An address of mail or of the web: its parts vary.
@@ -375,6 +412,24 @@ mod tests {
         let mut words = Words::new(1000);
         words.read(text);
         words.finish()
+    }
+
+    proptest::proptest! {
+        #[test]
+        fn words_are_the_same_as_when_read_sign_by_sign(text in "([a-zA-Z]{0,18}(www)?[ -@`|é日]{0,2} ?){0,30}") {
+            let mut slow = Words::new(1000);
+            for piece in text.split_ascii_whitespace().filter(|piece| !is_address(piece)) {
+                slow.piece(piece);
+                slow.end();
+            }
+            slow.end_spelled();
+            assert_eq!(words(&text), slow.finish());
+        }
+    }
+
+    #[test]
+    fn all_frequent_words_have_room() {
+        assert!(words(FREQUENT).is_empty());
     }
 
     #[test]

@@ -3,7 +3,7 @@
 
 use super::{Needs, Stage};
 use crate::bayes::Judgement;
-use crate::verdict::{BAYES, Effect};
+use crate::verdict::{BAYES, Effect, Rounded};
 
 /// See the module.
 pub(super) static STAGE: Stage = Stage {
@@ -23,6 +23,7 @@ pub(super) fn said(judgement: &Judgement) -> (Effect, String) {
         _ => "it is like mail that people marked as spam",
     };
     let part = if judgement.is_by_text { "text" } else { "header" };
-    let says = format!("{like}, most of all by its {part} ({percent:.1} % sure of spam)");
+    let percent = Rounded((percent * 10.0).round() / 10.0).to_string();
+    let says = [like, ", most of all by its ", part, " (", &percent, " % sure of spam)"].concat();
     (Effect::Points((judgement.points() * 10.0).round() / 10.0), says)
 }

@@ -2,10 +2,10 @@
 
 use super::{BULK, Needs, Stage, points};
 use crate::evidence::{Answer, Bulk, Check, Evidence};
+use crate::verdict::Effect;
 
-/// Points of mass mail from a sender that is proved, from one that cannot be looked up now, and from one that is not.
+/// Points of mass mail from a sender that is proved, and from one that is not.
 const OF_PROVED: f64 = 0.5;
-const OF_UNKNOWN: f64 = 3.0;
 pub(super) const OF_UNPROVED: f64 = 7.5;
 
 /// See the module.
@@ -31,35 +31,39 @@ pub(super) static STAGE: Stage = Stage {
         if bulk.is_wanted {
             return points(0.0, format!("{many}, and some took it out of Junk"));
         }
-        let (added, whose) = answerable(evidence);
-        points(added, format!("{many}, and {whose}"))
+        let (effect, whose) = answerable(evidence);
+        Some((effect, [&many, ", and ", whose].concat()))
     },
 };
 
-/// Points by who answers for a mass mail.
-fn answerable(evidence: &Evidence<'_>) -> (f64, &'static str) {
-    let is_proved = |check: Check| check == Check::Pass;
-    let signed = evidence.message.has("dkim-signature");
-    match &evidence.looked.authentication {
-        Answer::Got(found) if is_proved(found.dmarc) || is_proved(found.dkim) || is_proved(found.spf) => {
-            match evidence.remembered.standing {
-                Some(standing) if standing.is_doubtful() => {
-                    (OF_UNPROVED, "people complained about its sender")
-                }
-                _ => (OF_PROVED, "its sender is known"),
-            }
+/// What it means by who answers for a mass mail. That this cannot be looked up is not held against it.
+fn answerable(evidence: &Evidence<'_>) -> (Effect, &'static str) {
+    let (against, remembered) = (Effect::Points(OF_UNPROVED), evidence.remembered);
+    let (spf, dkim, dmarc) = match &evidence.looked.authentication {
+        Answer::Got(found) => (found.spf, found.dkim, found.dmarc),
+        Answer::Failed(_) => (Check::Unknown, Check::Unknown, Check::Unknown),
+        Answer::NotAsked => (Check::None, Check::None, Check::None),
+    };
+    let may_be_signed = dkim == Check::Unknown && evidence.message.has("dkim-signature");
+    let is_open = spf == Check::Unknown || (may_be_signed && spf != Check::Fail);
+    let campaigns = || remembered.bulk.iter().chain(remembered.bulk_file.iter().map(|(_, bulk)| bulk));
+    match () {
+        () if [spf, dkim, dmarc].contains(&Check::Pass) => match remembered.standing {
+            Some(standing) if standing.is_doubtful() => (against, "people complained about its sender"),
+            _ => (Effect::Points(OF_PROVED), "its sender is known"),
+        },
+        () if dmarc == Check::Fail => (against, "its author's domain has not sent it"),
+        () if !is_open => (against, "nobody answers for it"),
+        // Anybody can name a domain whose name servers are silent.
+        () if campaigns().any(|bulk| bulk.is_complained_of) => {
+            (against, "people complain of it; its sender could not be looked up")
         }
-        Answer::Got(found) if found.dmarc == Check::Fail => {
-            (OF_UNPROVED, "its author's domain has not sent it")
+        () if spf == Check::Unknown && remembered.was_proved => {
+            (Effect::Failed, "its sender, who was proved before, could not be looked up")
         }
-        Answer::Got(found) if found.dkim == Check::Unknown => {
-            (OF_UNKNOWN, "its sender could not be looked up")
+        () if campaigns().any(|bulk| bulk.is_condemned) => {
+            (against, "other copies of it were spam; its sender could not be looked up")
         }
-        // Anybody can name a domain whose name servers are silent: that excuses only one that is known.
-        Answer::Got(found) if found.spf == Check::Unknown && evidence.remembered.was_proved => {
-            (OF_UNKNOWN, "its sender, who was proved before, could not be looked up")
-        }
-        Answer::Failed(_) if signed => (OF_UNKNOWN, "its signature could not be looked up"),
-        _ => (OF_UNPROVED, "nobody answers for it"),
+        () => (Effect::Failed, "its sender could not be looked up"),
     }
 }

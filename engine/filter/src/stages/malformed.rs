@@ -13,14 +13,14 @@ pub(super) static STAGE: Stage = Stage {
     is_on: true,
     judge: |evidence| {
         let message = evidence.message;
-        let mut domains = message.authors().filter_map(|author| Some(author.rsplit_once('@')?.1.to_owned()));
+        let mut domains = message.authors().iter().filter_map(|author| Some(author.rsplit_once('@')?.1));
         if domains.next().is_some_and(|first| domains.any(|other| other != first)) {
             return points(OF_SEVERAL_AUTHORS, "it names authors of several domains, as forgers do");
         }
         let says_nothing = message.shown().all(|text| text.trim().is_empty())
             && message.files().is_empty()
             && message.links().is_empty()
-            && message.field("subject").is_none_or(|subject| subject.trim().is_empty());
+            && message.subject().trim().is_empty();
         if says_nothing {
             return points(2.0, "it says nothing: no text, no subject, no attachment");
         }

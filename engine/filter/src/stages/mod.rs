@@ -25,6 +25,7 @@ mod standing;
 use crate::bayes::Judgement;
 use crate::evidence::Evidence;
 use crate::verdict::{DENY_LIST, Effect, Finding};
+use std::sync::LazyLock;
 
 /// What a stage needs before it can judge.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -110,7 +111,10 @@ pub fn off_by_default() -> Vec<String> {
 
 /// The names of [`STAGES`], then those of [`ELSEWHERE`].
 pub fn names() -> impl Iterator<Item = &'static str> {
-    STAGES.iter().map(|stage| stage.name).chain(ELSEWHERE.iter().map(|(name, _)| *name))
+    static NAMES: LazyLock<Vec<&str>> = LazyLock::new(|| {
+        STAGES.iter().map(|stage| stage.name).chain(ELSEWHERE.map(|(name, _)| name)).collect()
+    });
+    NAMES.iter().copied()
 }
 
 /// There is a stage of this name.
@@ -120,7 +124,14 @@ pub fn is_stage(name: &str) -> bool {
 
 /// What all stages have to say of a message.
 pub fn judge(evidence: &Evidence<'_>) -> Vec<Finding> {
-    STAGES.iter().filter_map(|stage| stage.finding(evidence)).collect()
+    judge_in_turn(evidence, || ())
+}
+
+/// The same for who wants to know when each of [`STAGES`] is done.
+pub fn judge_in_turn(evidence: &Evidence<'_>, mut done: impl FnMut()) -> Vec<Finding> {
+    let mut findings = Vec::with_capacity(STAGES.len() / 2);
+    findings.extend(STAGES.iter().map(|stage| stage.finding(evidence)).inspect(|_| done()).flatten());
+    findings
 }
 
 /// Stages that need all of a message, or who signed it: a large one, whose other stages judge by its beginning, they judge when
@@ -185,7 +196,7 @@ mod tests {
             sealer: None,
             results: String::new(),
         };
-        let bulk = Some(Bulk { recipients: 30, threshold: 30, marks: 0, likeness: 1.0, is_wanted: false });
+        let bulk = Some(Bulk { recipients: 30, threshold: 30, ..Bulk::default() });
         let standing = (dkim == Check::Pass).then_some(Standing { good: 1000, complaints: 0 });
         judge_whole(
             &Evidence {
@@ -193,7 +204,7 @@ mod tests {
                 hello: "a.example",
                 sender: "a@a.example",
                 recipients: &[],
-                message: &Message::read(b"Subject: news\r\n\r\n", false),
+                message: &Message::read(b"DKIM-Signature: v=1\r\nSubject: news\r\n\r\n", false),
                 hits: &[],
                 looked: &Looked { authentication: Answer::Got(authentication), ..Looked::default() },
                 remembered: &Remembered { bulk, standing, ..Remembered::default() },
@@ -210,7 +221,7 @@ mod tests {
             findings.iter().find(|finding| finding.stage == name).map(|finding| finding.effect.clone())
         };
         assert!(judged_by(Check::Unknown, &mut findings));
-        assert_eq!(points(&findings, BULK), Some(Effect::Points(3.0)));
+        assert_eq!(points(&findings, BULK), Some(Effect::Failed));
         assert!(judged_by(Check::Pass, &mut findings));
         assert_eq!(points(&findings, BULK), Some(Effect::Points(0.5)));
         assert_eq!(points(&findings, "standing"), Some(Effect::Points(-1.5)));

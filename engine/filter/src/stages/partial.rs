@@ -1,6 +1,7 @@
 //! Says when only a part of a message was looked at: it adds nothing, but the other stages may have missed something.
 
 use super::{Needs, Stage};
+use crate::sketch::is_passed_over;
 use crate::verdict::Effect;
 
 /// See the module.
@@ -10,7 +11,15 @@ pub(super) static STAGE: Stage = Stage {
     needs: Needs::Message,
     is_on: true,
     judge: |evidence| {
-        let says = "only its beginning was looked at: it is large, or has very many parts";
-        evidence.message.is_cut().then(|| (Effect::Nothing, says.to_owned()))
+        let says = match evidence.message {
+            message if message.is_cut() => {
+                "only its beginning was looked at: it is large, or has very many parts"
+            }
+            message if is_passed_over(message) => {
+                "a picture of it was not looked at: it is too large, or cannot be read"
+            }
+            _ => return None,
+        };
+        Some((Effect::Nothing, says.to_owned()))
     },
 };

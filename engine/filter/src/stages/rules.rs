@@ -2,7 +2,7 @@
 
 use super::{Needs, Stage, points};
 use crate::rules::Hit;
-use crate::verdict::Effect;
+use crate::verdict::{Effect, Rounded, USUAL_BYTES};
 use std::fmt::Write as _;
 
 /// Points of all rules together: they err together too.
@@ -24,11 +24,11 @@ pub(super) fn judge(hits: &[Hit], place: &str) -> Option<(Effect, String)> {
         return None;
     }
     let sum: f64 = telling.iter().map(|hit| hit.points).sum();
-    let mut says = String::new();
+    let mut says = String::with_capacity(USUAL_BYTES);
     for hit in telling {
         let comma = if says.is_empty() { "" } else { "; " };
         // Writing to a String cannot fail.
-        let _ = write!(says, "{comma}{place}{} ({}: {})", hit.says, hit.name, hit.points);
+        let _ = write!(says, "{comma}{place}{} ({}: {})", hit.says, hit.name, Rounded(hit.points));
     }
     points((sum.min(POINTS_MAX) * 10.0).round() / 10.0, says)
 }

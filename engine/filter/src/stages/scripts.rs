@@ -34,9 +34,9 @@ pub(super) static EAST_ASIAN: Stage = Stage {
 };
 
 fn written_in(evidence: &Evidence<'_>, name: &str, is_of: impl Fn(char) -> bool) -> Option<(Effect, String)> {
-    let subject = evidence.message.field("subject").unwrap_or_default();
-    let texts = || std::iter::once(subject.as_str()).chain(evidence.message.shown());
-    if texts().all(str::is_ascii) {
+    let texts = || std::iter::once(evidence.message.subject()).chain(evidence.message.shown());
+    // In UTF-8, letters of all these scripts begin with a byte from here on, and Latin ones below.
+    if texts().all(|text| text.is_ascii() || text.bytes().fold(0, u8::max) < 0xd0) {
         return None;
     }
     let letters = texts().flat_map(str::chars).filter(|c| c.is_alphabetic()).take(LOOKED_MAX);

@@ -178,19 +178,27 @@ pub(super) async fn forget_lessons(
     Ok(Json(json!({})))
 }
 
+pub(super) async fn forget_cluster_lessons(
+    State(api): State<Api>,
+    caller: Caller,
+) -> Result<Json<Value>, Failure> {
+    caller.need_operator(&api.directory())?;
+    api.engine.filters.note(Note::Reset(Scope::Cluster));
+    Ok(Json(json!({})))
+}
+
 pub(super) async fn explain(
     State(api): State<Api>,
     caller: Caller,
     Params(params): Params<ExplainParams>,
     body: Bytes,
 ) -> Result<Json<Value>, Failure> {
-    let mut terms = {
+    let domain = {
         let directory = api.directory();
         caller.need_administrator(&directory)?;
         let domain = params.domain.as_deref().map(|name| caller.domain(&directory, name)).transpose()?;
-        crate::filter::terms_for(&directory, domain.map(|domain| domain.id))
+        domain.map(|domain| domain.id)
     };
-    terms.off.extend(params.without.split(',').filter(|stage| !stage.is_empty()).map(str::to_owned));
     let arrival = Arrival {
         client: IpAddr::V4(Ipv4Addr::LOCALHOST),
         hello: "[unknown]",
@@ -203,6 +211,8 @@ pub(super) async fn explain(
     let mut judged = Box::pin(api.engine.judge_message(&arrival)).await;
     // Nobody sent it here, so there is no sender to judge.
     judged.findings.retain(|finding| finding.stage != "own_sender");
+    judged.wanted_client = None;
+    let terms = api.engine.terms_for_file(&judged, domain, &params.without);
     let verdict = decide(&judged.findings, &terms);
     let counted = judged.findings.iter().filter(|finding| !terms.off.contains(&finding.stage));
     let stages: Vec<Value> = counted

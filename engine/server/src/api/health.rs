@@ -16,8 +16,6 @@ const UPKEEP_PAUSE: Duration = Duration::from_secs(5);
 /// Upper bounds of latencies, in seconds.
 const SECONDS: [f64; 14] =
     [0.0005, 0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1.0, 2.0, 5.0, 10.0];
-/// The same for stages of the filter, most of which take microseconds.
-const STAGE_SECONDS: [f64; 7] = [1e-6, 1e-5, 1e-4, 0.001, 0.01, 0.1, 1.0];
 
 /// The program's metrics. The first call begins to gather them; there is one recorder in a process.
 pub(crate) fn recorder() -> PrometheusHandle {
@@ -26,10 +24,8 @@ pub(crate) fn recorder() -> PrometheusHandle {
 }
 
 fn install() -> PrometheusHandle {
-    let stages = Matcher::Full("estafette_filter_stage_seconds".to_owned());
     let builder = PrometheusBuilder::new()
         .set_buckets_for_metric(Matcher::Suffix("_seconds".to_owned()), &SECONDS)
-        .and_then(|builder| builder.set_buckets_for_metric(stages, &STAGE_SECONDS))
         .unwrap_or_default();
     let recorder = builder.build_recorder();
     let handle = recorder.handle();
@@ -49,7 +45,8 @@ pub(super) async fn upkeep() {
 
 /// Prometheus' text format.
 pub(super) async fn metrics() -> impl IntoResponse {
-    ([(header::CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8")], recorder().render())
+    let text = recorder().render() + &crate::filter::stage_seconds();
+    ([(header::CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8")], text)
 }
 
 /// The program runs.

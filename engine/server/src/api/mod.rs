@@ -175,6 +175,7 @@ fn directory_paths(api: &Api) -> Router<Api> {
         .route("/aliases/{alias}", get(aliases::show).patch(aliases::change).delete(aliases::delete))
         .route("/audit", get(audit::list))
         .route("/filter", get(filter::show).patch(filter::change))
+        .route("/filter/lessons", delete(filter::forget_cluster_lessons))
         .route("/filter/explain", post(filter::explain))
         .route("/domains/{domain}/filter", get(filter::show_domain).patch(filter::change_domain))
         .route("/accounts/{account}/filter", get(filter::show_account).patch(filter::change_account))

@@ -18,8 +18,12 @@ use std::ops::Range;
 const LIMIT_MAX: usize = 1000;
 /// Messages that are looked at for one answer; it says where the search goes on.
 const SCANNED_MAX: usize = 50_000;
-const TAKEN_BACK: &str = ", and taken back from there later: it turned out to be mass spam";
-const RELEASED: &str = "; it was released into the inbox later";
+/// What was done with a copy later, and why.
+const TAKEN_BACK: (&str, &str) = (
+    ", and taken back from there later: it turned out to be mass spam and was put where the account's spam goes",
+    "many more people got the same mail, and its sender is not proved or was complained of",
+);
+const RELEASED: (&str, &str) = ("; it was released into the inbox later", "somebody asked for that");
 
 #[derive(Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
@@ -49,7 +53,7 @@ fn note_moves(view: &impl Read, trace: &mut Trace, now_ms: u64) -> Result<(), es
     let days = (now_ms / DAY_MS).saturating_sub(trace.time_ms / DAY_MS);
     let days = u32::try_from(days).unwrap_or(u32::MAX);
     let names = trace.delivery.map(|name| (name, TAKEN_BACK)).into_iter();
-    for (name, words) in names.chain([(TraceKey::released(&trace.id), RELEASED)]) {
+    for (name, (words, why)) in names.chain([(TraceKey::released(&trace.id), RELEASED)]) {
         for days in 0..=days {
             for row in view.scan(Family::Traffic, TraceKey::moved(trace, name, days), Direction::Forward)? {
                 let Some(account) = TraceKey::account(&row?.key) else { continue };
@@ -57,6 +61,8 @@ fn note_moves(view: &impl Read, trace: &mut Trace, now_ms: u64) -> Result<(), es
                     // An alias has several.
                     if !recipient.done.ends_with(words) {
                         recipient.done.push_str(words);
+                        recipient.verdict.because =
+                            format!("{why} (when it came: {})", recipient.verdict.because);
                     }
                 }
             }
@@ -83,57 +89,67 @@ fn otherwise(engine: &Engine, trace: &Trace, without: &[String]) -> Vec<Value> {
     trace.recipients.iter().map(shown).collect()
 }
 
-/// The newest traces of these rows that the caller may see and looks for, and where the search goes on if it has not ended.
+/// What a search has still to look at.
+struct Rest {
+    rows: Range<Vec<u8>>,
+    /// A row that the answer before has begun with, and how many of its traces it has seen.
+    begun: Option<(Vec<u8>, usize)>,
+}
+
+/// The newest traces that the caller may see and looks for, and where the search goes on if it has not ended.
 fn search(
     api: &Api,
     caller: Caller,
     params: &TraceParams,
-    rows: Range<Vec<u8>>,
+    Rest { rows, begun }: Rest,
 ) -> Result<(Vec<Trace>, Option<String>), estafette_storage::Error> {
     let limit = params.limit.unwrap_or(100).clamp(1, LIMIT_MAX);
     let search = params.search.trim_matches(['<', '>', ' ']).to_lowercase();
     let view = api.engine.store.view();
-    let (mut found, mut last) = (Vec::new(), Vec::new());
-    for (scanned, row) in view.scan(Family::Traffic, rows, Direction::Backward)?.enumerate() {
-        if scanned == SCANNED_MAX || found.len() == limit {
-            return Ok((found, TraceKey::place(&last)));
-        }
+    let (mut found, mut scanned) = (Vec::new(), 0);
+    for row in view.scan(Family::Traffic, rows, Direction::Backward)? {
         let row = row?;
-        last = row.key.to_vec();
-        // What cannot be read was written by a newer program.
-        let Ok(mut trace) = TraceKey::read(&row.key, &row.value) else { continue };
-        if params.before_ms.is_some_and(|before_ms| trace.time_ms >= before_ms) || !fits(&trace, &search) {
-            continue;
-        }
-        let directory = api.directory();
-        if !caller.is_operator(&directory) {
-            trace.recipients.retain(|recipient| caller.account(&directory, &recipient.address).is_ok());
-        }
-        drop(directory);
-        if trace.recipients.is_empty() {
-            continue;
-        }
-        note_moves(&view, &mut trace, now_ms())?;
-        let is_the_one = trace.id == search;
-        found.push(trace);
-        if is_the_one {
-            break;
+        let seen = begun.as_ref().filter(|(key, _)| **key == *row.key).map_or(0, |(_, seen)| *seen);
+        for (seen, trace) in Trace::all_of(&row.value).into_iter().enumerate().skip(seen) {
+            if scanned == SCANNED_MAX || found.len() == limit {
+                return Ok((found, TraceKey::place(&row.key, seen)));
+            }
+            scanned += 1;
+            let is_wanted = |trace: &Trace| {
+                params.before_ms.is_none_or(|before_ms| trace.time_ms < before_ms) && fits(trace, &search)
+            };
+            let Some(mut trace) = trace.filter(is_wanted) else { continue };
+            let directory = api.directory();
+            if !caller.is_operator(&directory) {
+                trace.recipients.retain(|recipient| caller.account(&directory, &recipient.address).is_ok());
+            }
+            drop(directory);
+            if trace.recipients.is_empty() {
+                continue;
+            }
+            note_moves(&view, &mut trace, now_ms())?;
+            let is_the_one = trace.id == search;
+            found.push(trace);
+            if is_the_one {
+                return Ok((found, None));
+            }
         }
     }
     Ok((found, None))
 }
 
-/// The rows that a search has still to look at.
-fn rows_of(engine: &Engine, params: &TraceParams) -> Result<Range<Vec<u8>>, Failure> {
+fn rest_of(engine: &Engine, params: &TraceParams) -> Result<Rest, Failure> {
     let newest_ms = now_ms().min(params.before_ms.unwrap_or(u64::MAX));
     let kept_ms = engine.config.filter.traces_days * DAY_MS;
     let mut rows = TraceKey::days(newest_ms.saturating_sub(kept_ms), newest_ms + DAY_MS);
-    if let Some(place) = &params.from {
-        let key =
-            TraceKey::at(place).ok_or_else(|| Failure::field("from", "no answer gave this as `next`"))?;
-        rows.end = key.clamp(rows.start.clone(), rows.end);
+    let at =
+        |place| TraceKey::at(place).ok_or_else(|| Failure::field("from", "no answer gave this as `next`"));
+    let begun = params.from.as_deref().map(at).transpose()?;
+    if let Some((key, _)) = &begun {
+        // The first key after it.
+        rows.end = [key, &[0][..]].concat().clamp(rows.start.clone(), rows.end);
     }
-    Ok(rows)
+    Ok(Rest { rows, begun })
 }
 
 pub(super) async fn list(
@@ -146,8 +162,8 @@ pub(super) async fn list(
     if let Some(unknown) = without.iter().find(|stage| !is_stage(stage)) {
         return Err(Failure::field("without", format!("there is no stage {unknown}")));
     }
-    let (rows, reader) = (rows_of(&api.engine, &params)?, api.clone());
-    let searched = tokio::task::spawn_blocking(move || search(&reader, caller, &params, rows)).await;
+    let (rest, reader) = (rest_of(&api.engine, &params)?, api.clone());
+    let searched = tokio::task::spawn_blocking(move || search(&reader, caller, &params, rest)).await;
     let (found, next) =
         searched.map_err(|_| Failure::Unexpected)?.map_err(crate::engine::EngineError::from)?;
     let shown = |trace: &Trace| {

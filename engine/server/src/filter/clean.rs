@@ -2,6 +2,7 @@
 //!
 //! Each node sees to the accounts whose shard it leads. What counts is when a message was put there.
 
+use super::HOUR_MS;
 use crate::engine::{Engine, EngineError, now_ms};
 use estafette_filter::memory::DAY_MS;
 use estafette_mailbox::{AccountRef, Action, MailboxRef, SpecialUse, read};
@@ -9,21 +10,26 @@ use estafette_types::{Uid, UidSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Pause between two rounds.
-const PAUSE: Duration = Duration::from_secs(3600);
+/// Pause between two looks at the clock. A round begins with each of its hours, however often the node starts.
+const PAUSE: Duration = Duration::from_secs(5);
 /// Messages of a mailbox that are looked at in a round, the oldest.
 const LOOKED_MAX: usize = 2000;
 
 /// Does so until the node stops.
 pub(crate) async fn clean(engine: Arc<Engine>) {
+    let mut hour = now_ms() / HOUR_MS;
     loop {
         tokio::time::sleep(PAUSE).await;
+        if std::mem::replace(&mut hour, now_ms() / HOUR_MS) == hour {
+            continue;
+        }
         let accounts: Vec<AccountRef> = {
             let directory = engine.directory.read();
             let at = directory.all_accounts().filter_map(|account| Some((account.id, account.shard?)));
             at.map(|(account, shard)| AccountRef { shard, account }).collect()
         };
         for at in accounts {
+            tokio::task::yield_now().await;
             if !engine.shards.group(at.shard).is_ok_and(|group| group.leads()) {
                 continue;
             }

@@ -5,6 +5,7 @@
 //! want is taken, and goes where its spam goes, so that a mistake in its list loses nothing. Who asks why a message has not
 //! come finds the refusal among the traces.
 
+use super::Visit;
 use super::judge::FALLEN_MS;
 use crate::engine::{Engine, now_ms};
 use crate::machines::network;
@@ -22,7 +23,7 @@ pub(crate) struct Caller<'a> {
     pub(crate) hello: &'a str,
     pub(crate) sender: &'a ReversePath,
     /// A name for this attempt that no other has.
-    pub(crate) trace: String,
+    pub(crate) trace: &'a str,
 }
 
 /// Why a recipient may not be written to.
@@ -46,6 +47,16 @@ enum Opinion {
     None,
 }
 
+/// The entry of a list that is a client's address or network.
+fn entry_for(client: IpAddr, list: &BTreeSet<String>) -> Option<&String> {
+    // Most entries are domains and addresses of people: they are known by less than reading them.
+    let may_be_network =
+        |entry: &&String| entry.contains(':') || entry.ends_with(|last: char| last.is_ascii_digit());
+    list.iter()
+        .filter(may_be_network)
+        .find(|entry| Network::parse(entry).is_ok_and(|network| network.contains(client)))
+}
+
 impl Engine {
     /// Remembers a client that writes to a hidden address, whether there is such a recipient or not.
     pub(crate) fn watch_honeypots(&self, client: IpAddr, recipient: &str) {
@@ -59,6 +70,7 @@ impl Engine {
     pub(crate) async fn admit(
         &self,
         caller: &Caller<'_>,
+        visit: &mut Visit,
         recipient: &str,
         accounts: &[AccountId],
     ) -> Result<(), Reply> {
@@ -69,28 +81,35 @@ impl Engine {
         let sender = caller.sender.to_string();
         let may_write = match self.unwanted_client(caller.client) {
             Some(refused) => Err(refused),
-            None if config.allow_clients.contain(caller.client) => Ok(()),
-            None => self.may_write(caller, &sender, recipient, accounts).await,
+            None if config.allow_clients.contain(caller.client)
+                || self.wanted_client(caller.client).is_some() =>
+            {
+                Ok(())
+            }
+            None => self.may_write(caller, visit, &sender, recipient, accounts).await,
         };
-        let Err(refused) = may_write else { return Ok(()) };
+        may_write.map_err(|refused| self.refuse(caller, recipient, refused))
+    }
+
+    /// Counts a refusal, and tells of it.
+    pub(super) fn refuse(&self, caller: &Caller<'_>, recipient: &str, refused: Refused) -> Reply {
         metrics::counter!("estafette_filter_refused_total", "stage" => refused.stage).increment(1);
         if refused.is_told {
-            self.tell_refusal(caller, &sender, recipient, &refused);
+            self.tell_refusal(caller, &caller.sender.to_string(), recipient, &refused);
         }
         let (code, status) = if refused.is_for_good { (550, (5, 7, 1)) } else { (451, (4, 7, 1)) };
-        Err(Reply::new(code, status, refused.reply))
+        Reply::new(code, status, refused.reply)
+    }
+
+    /// The entry of the provider's allow list that has the client's address or network.
+    pub(super) fn wanted_client(&self, client: IpAddr) -> Option<String> {
+        entry_for(client, &self.directory.read().filter_policy(FilterScope::Cluster)?.allow).cloned()
     }
 
     /// Whether the provider's list has the client's address or network (F-19).
     fn unwanted_client(&self, client: IpAddr) -> Option<Refused> {
         let directory = self.directory.read();
-        // Most entries are domains and addresses of people: they are known by less than reading them.
-        let may_be_network =
-            |entry: &str| entry.contains(':') || entry.ends_with(|last: char| last.is_ascii_digit());
-        let is_of_client = |entry: &&String| {
-            may_be_network(entry) && Network::parse(entry).is_ok_and(|network| network.contains(client))
-        };
-        let entry = directory.filter_policy(FilterScope::Cluster)?.deny.iter().find(is_of_client)?;
+        let entry = entry_for(client, &directory.filter_policy(FilterScope::Cluster)?.deny)?;
         Some(Refused {
             stage: DENY_LIST,
             says: format!("the list of unwanted senders has {entry}, which the client is of"),
@@ -103,6 +122,7 @@ impl Engine {
     async fn may_write(
         &self,
         caller: &Caller<'_>,
+        visit: &mut Visit,
         sender: &str,
         recipient: &str,
         accounts: &[AccountId],
@@ -138,7 +158,7 @@ impl Engine {
             });
         }
         if self.filters.config.greylist && !is_off("greylist") {
-            self.greylist(caller, sender, recipient).await?;
+            self.greylist(caller, visit, sender, recipient).await?;
         }
         Ok(())
     }
@@ -179,7 +199,7 @@ impl Engine {
         };
         let done = if refused.is_for_good { "refused" } else { "put off" };
         let trace = Trace {
-            id: caller.trace.clone(),
+            id: caller.trace.to_owned(),
             time_ms: now_ms(),
             node: self.cluster.id().0,
             client: format!("{} ({})", caller.client.to_canonical(), caller.hello),

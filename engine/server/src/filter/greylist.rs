@@ -6,15 +6,28 @@ use super::meters::{Run, waited};
 use crate::engine::{Engine, now_ms};
 use estafette_filter::evidence::Check;
 use estafette_filter::memory::{Grey, Note, Standing, Triplet};
+use estafette_smtp::Reply;
 use std::time::Instant;
 
 const STAGE: &str = "greylist";
+/// Recipients of a transaction that wait for its signature; more are put off at once.
+const ON_TRIAL_MAX: usize = 100;
+
+/// What is kept from MAIL to the end of a message.
+#[derive(Default)]
+pub(crate) struct Visit {
+    /// SPF lets the client send. Asked once, so that silent name servers do not delay each recipient.
+    is_of_pool: Option<bool>,
+    /// Recipients who would be put off, had the sender's domain no good past: a signature may yet prove it.
+    on_trial: Vec<(String, Refused)>,
+}
 
 impl Engine {
     /// Whether a sender may write to a recipient now.
     pub(super) async fn greylist(
         &self,
         caller: &Caller<'_>,
+        visit: &mut Visit,
         sender: &str,
         recipient: &str,
     ) -> Result<(), Refused> {
@@ -26,42 +39,72 @@ impl Engine {
             return filters.pass(known, plain);
         }
         // Large senders try again from other addresses: all that SPF lets send for the domain count as one.
-        let (triplet, known) = match self.pool(caller, sender).await {
-            Some(domain) => {
-                let standing = filters.memory.read().standing(&domain);
-                if standing.is_some_and(Standing::is_good) {
-                    return filters.pass(Grey::Ready, plain);
-                }
+        if visit.is_of_pool.is_none() {
+            visit.is_of_pool = Some(Box::pin(self.is_of_pool(caller, sender)).await);
+        }
+        let domain = sender.rsplit('@').next().unwrap_or_default().to_ascii_lowercase();
+        let has_good_past = filters.has_good_past(&domain);
+        let (triplet, known) = match visit.is_of_pool {
+            Some(true) if has_good_past => (plain, Grey::Ready),
+            Some(true) => {
                 let triplet = Triplet::new(caller.client, Some(&domain), sender, recipient);
                 (triplet, run.timed(STAGE, || filters.grey(&triplet)))
             }
-            None => (plain, known),
+            _ => (plain, known),
         };
-        match known {
-            Grey::Ready | Grey::Trusted => filters.pass(known, triplet),
+        let refused = match known {
+            Grey::Ready | Grey::Trusted => return filters.pass(known, triplet),
             Grey::New => {
                 filters.note(Note::Tried(triplet));
                 count("new");
-                Err(put_off(filters.config.greylist_delay_seconds, true))
+                put_off(filters.config.greylist_delay_seconds, true)
             }
             Grey::Waiting { left_ms } => {
                 count("waiting");
-                Err(put_off(left_ms.div_ceil(1000), false))
+                put_off(left_ms.div_ceil(1000), false)
             }
+        };
+        if !has_good_past || visit.on_trial.len() >= ON_TRIAL_MAX {
+            return Err(refused);
         }
+        visit.on_trial.push((recipient.to_owned(), refused));
+        Ok(())
     }
 
-    /// The sender's domain, if the client may send for it.
-    async fn pool(&self, caller: &Caller<'_>, sender: &str) -> Option<String> {
-        let domain = sender.rsplit_once('@')?.1.to_ascii_lowercase();
+    /// Whether a message is taken now, by the domain that is proved to have sent it.
+    pub(crate) fn end_trial(
+        &self,
+        caller: &Caller<'_>,
+        visit: Visit,
+        proved: Option<&str>,
+    ) -> Result<(), Reply> {
+        if visit.on_trial.is_empty() || proved.is_some_and(|domain| self.filters.has_good_past(domain)) {
+            visit.on_trial.iter().for_each(|_| count("passed"));
+            return Ok(());
+        }
+        let mut reply = Ok(());
+        for (number, (recipient, refused)) in visit.on_trial.into_iter().enumerate() {
+            let trace = format!("{}.{number}", caller.trace);
+            reply = Err(self.refuse(&Caller { trace: &trace, ..*caller }, &recipient, refused));
+        }
+        reply
+    }
+
+    /// Whether the client may send for the sender's domain.
+    async fn is_of_pool(&self, caller: &Caller<'_>, sender: &str) -> bool {
+        let Some(network) = self.filters.network().filter(|_| !sender.is_empty()) else { return false };
         let began = Instant::now();
-        let check = self.filters.network()?.spf(caller.client, caller.hello, sender).await;
+        let check = network.spf(caller.client, caller.hello, sender).await;
         waited(STAGE, began.elapsed());
-        (check == Check::Pass).then_some(domain)
+        check == Check::Pass
     }
 }
 
 impl Filters {
+    fn has_good_past(&self, domain: &str) -> bool {
+        self.memory.read().standing(domain).is_some_and(Standing::is_good)
+    }
+
     fn grey(&self, triplet: &Triplet) -> Grey {
         let limits = self.limits();
         let delay_ms = self.config.greylist_delay_seconds * 1000;

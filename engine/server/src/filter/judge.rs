@@ -1,7 +1,7 @@
 //! From a message that came to what the stages found. Asked once for a message, whatever its recipients want.
 
 use super::Filters;
-use super::meters::Run;
+use super::meters::{self, Run};
 use super::scan::Unscanned;
 use crate::engine::{Engine, now_ms};
 use bytes::Bytes;
@@ -13,7 +13,7 @@ use estafette_filter::fingerprints::denied_files;
 use estafette_filter::memory::{DAY_MS, First};
 use estafette_filter::network::{LINKS_MAX, Question, Seen, is_domain};
 use estafette_filter::sketch::{Checksums, counted_files};
-use estafette_filter::verdict::{Class, Finding, Terms, decide};
+use estafette_filter::verdict::{Class, Finding, Terms, class_of};
 use estafette_filter::{Evidence, File, Link, Message, READ_MAX_BYTES, stages};
 use futures_util::stream;
 use std::convert::Infallible;
@@ -42,13 +42,16 @@ pub(crate) struct Arrival<'a> {
 /// What is known of a message once all stages have judged.
 pub(crate) struct Judged {
     pub(crate) findings: Vec<Finding>,
-    pub(crate) sample: Sample,
+    /// `None`: the statistical judge has not learned enough to look at it.
+    pub(crate) sample: Option<Sample>,
     /// What it and its attachments are copies of, for counting.
     pub(crate) firsts: Vec<First>,
     /// It would be spam if it were sent to many.
     pub(crate) is_suspect: bool,
     /// The domain that is proved to have sent it.
     pub(crate) proved: Option<String>,
+    /// The entry of the provider's allow list that has its client.
+    pub(crate) wanted_client: Option<String>,
     /// The sender is not who it says.
     pub(crate) is_forged: bool,
     /// `Authentication-Results`, without its name.
@@ -91,7 +94,8 @@ impl Engine {
         let mut run = Run::default();
         let hits = run.timed("rules", || rules.hits(&message, &facts(&message)));
         let checksums = run.timed(stages::BULK, || Checksums::of(&message));
-        let sample = run.timed("bayes", || Sample::of(&message));
+        let is_taught = self.filters.memory.read().lessons().is_ready();
+        let sample = is_taught.then(|| run.timed("bayes", || Sample::of(&message)));
         let filters = &self.filters;
         let (looked, (virus, unscanned), pictures) = tokio::join!(
             filters.look(arrival, &message, &bytes),
@@ -102,7 +106,7 @@ impl Engine {
         let proved = looked.authentication.got().and_then(|found| found.domain()).map(str::to_owned);
         let author = author_of(&message);
         let known = Known { arrival, message: &message, author: &author, checksums: &checksums };
-        let (mut remembered, firsts) = filters.remember(known, &sample, proved.as_deref(), &mut run);
+        let (mut remembered, firsts) = filters.remember(known, sample.as_ref(), proved.as_deref(), &mut run);
         if arrival.is_whole {
             remembered.denied_files = Answer::Got(run.timed("fingerprints", || self.denied_files(&bytes)));
         }
@@ -117,21 +121,21 @@ impl Engine {
             remembered: &remembered,
             sealers: &filters.config.arc_sealers,
         };
-        let judge = |stage: &&stages::Stage| run.timed(stage.name, || stage.finding(&evidence));
-        let findings: Vec<Finding> = stages::STAGES.iter().filter_map(judge).collect();
+        let findings = run.judge(&evidence);
         let is_suspect = is_suspect(&evidence, &findings, filters);
-        metrics::histogram!("estafette_filter_seconds").record(began.elapsed().as_secs_f64());
+        meters::judged_in(began.elapsed());
         let authentication = looked.authentication.got();
         let mut judged = Judged {
             findings,
             sample,
             firsts,
             is_suspect,
+            wanted_client: self.wanted_client(arrival.client),
             is_forged: false,
             results: authentication.map(|found| found.results.clone()),
             author,
-            subject: cut_field(&message, "subject"),
-            message_id: cut_field(&message, "message-id"),
+            subject: cut(message.subject()),
+            message_id: cut(&message.field("message-id").unwrap_or_default()),
             may_be_told: false,
             unscanned,
             proved,
@@ -182,7 +186,7 @@ impl Filters {
             client: arrival.client,
             hello: arrival.hello,
             sender: arrival.sender,
-            message: if arrival.is_whole { Seen::Whole(bytes) } else { Seen::Beginning },
+            message: if arrival.is_whole { Seen::of(message, bytes) } else { Seen::Beginning },
             links: &links,
         };
         network.look(question).await
@@ -190,6 +194,10 @@ impl Filters {
 
     pub(super) fn network_for(&self, is_inside: bool) -> Option<&estafette_filter::network::Network> {
         if is_inside && self.config.dns.is_empty() { None } else { self.network() }
+    }
+
+    fn bulk_threshold(&self) -> usize {
+        usize::try_from(self.config.bulk_recipients).unwrap_or(usize::MAX)
     }
 
     /// How many got such a message, and what it and its attachments are copies of.
@@ -222,19 +230,25 @@ impl Filters {
                 bulk_file = Some((name_of(file), bulk));
             }
         }
-        match found {
-            Some(_) => metrics::counter!("estafette_filter_campaign_lookups_total", "mail" => "known"),
-            None => metrics::counter!("estafette_filter_campaign_lookups_total", "mail" => "new"),
-        }
-        .increment(1);
-        (Remembered { bulk: found.map(|(_, bulk)| bulk), bulk_file, ..Remembered::default() }, firsts)
+        meters::count_lookup(found.is_some());
+        // The first copy may be for many by itself.
+        let first =
+            Bulk { recipients: arrival.accounts.len(), threshold: self.bulk_threshold(), ..Bulk::default() };
+        (
+            Remembered {
+                bulk: Some(found.map_or(first, |(_, bulk)| bulk)),
+                bulk_file,
+                ..Remembered::default()
+            },
+            firsts,
+        )
     }
 
     /// What the nodes remember of a message and of who sent it, and what it is a copy of.
     fn remember(
         &self,
         known: Known<'_>,
-        sample: &Sample,
+        sample: Option<&Sample>,
         proved: Option<&str>,
         run: &mut Run,
     ) -> (Remembered, Vec<First>) {
@@ -245,7 +259,7 @@ impl Filters {
         remembered.was_proved = memory.standing(&claimed).is_some_and(|standing| !standing.is_doubtful());
         let bad = message.files().iter().filter(|file| memory.is_bad_file(&file.checksum()));
         remembered.bad_files = run.timed("marked", || bad.map(name_of).collect());
-        remembered.bayes = run.timed("bayes", || memory.lessons().judge(sample));
+        remembered.bayes = run.timed("bayes", || memory.lessons().judge(sample?));
         remembered.is_marked = run.timed("marked", || memory.is_bad_file(&checksums.of_author(author)));
         remembered.standing = run.timed("standing", || memory.standing(proved?));
         remembered.fell_for_honeypot =
@@ -258,8 +272,8 @@ impl Filters {
 fn sites_of(message: &Message<'_>) -> Vec<String> {
     let links = message.links().iter().chain(message.pages().flat_map(|page| &page.links));
     let mut sites: Vec<String> = Vec::new();
-    for site in links.map(Link::site).filter(|site| is_domain(site)) {
-        if !sites.iter().any(|known| known == site) {
+    for site in links.map(Link::site) {
+        if !sites.iter().any(|known| known == site) && is_domain(site) {
             sites.push(site.to_owned());
         }
         if sites.len() == LINKS_MAX {
@@ -270,8 +284,9 @@ fn sites_of(message: &Message<'_>) -> Vec<String> {
 }
 
 /// A field as traces keep it.
-fn cut_field(message: &Message<'_>, name: &str) -> String {
-    message.field(name).unwrap_or_default().chars().take(SUBJECT_MAX_CHARS).collect()
+fn cut(field: &str) -> String {
+    let end = field.char_indices().nth(SUBJECT_MAX_CHARS).map_or(field.len(), |(at, _)| at);
+    field.get(..end).unwrap_or(field).to_owned()
 }
 
 fn name_of(file: &File<'_>) -> String {
@@ -280,14 +295,14 @@ fn name_of(file: &File<'_>) -> String {
 
 /// Whether it would be spam on the usual terms if many had got it.
 pub(super) fn is_suspect(evidence: &Evidence<'_>, findings: &[Finding], filters: &Filters) -> bool {
-    let threshold = usize::try_from(filters.config.bulk_recipients).unwrap_or(usize::MAX);
-    let is_wanted = evidence.remembered.bulk.is_some_and(|bulk| bulk.is_wanted);
-    let bulk = Some(Bulk { recipients: threshold, threshold, marks: 0, likeness: 1.0, is_wanted });
+    let threshold = filters.bulk_threshold();
+    let bulk =
+        Some(Bulk { recipients: threshold, threshold, ..evidence.remembered.bulk.unwrap_or_default() });
     let remembered = Remembered { bulk, ..evidence.remembered.clone() };
     let evidence = Evidence { remembered: &remembered, ..*evidence };
     let of_bulk = stages::of_bulk(&evidence);
     let findings = findings.iter().filter(|finding| finding.stage != stages::BULK).chain(&of_bulk);
-    decide(findings, &Terms { off: stages::off_by_default(), ..Terms::default() }).class != Class::Good
+    class_of(findings, &Terms { off: stages::off_by_default(), ..Terms::default() }) != Class::Good
 }
 
 fn joined(pieces: &[Bytes]) -> Bytes {
@@ -303,5 +318,5 @@ fn joined(pieces: &[Bytes]) -> Bytes {
 
 /// The address of a message's author, in lower case.
 pub(super) fn author_of(message: &Message<'_>) -> String {
-    message.authors().next().unwrap_or_default()
+    message.authors().first().cloned().unwrap_or_default()
 }

@@ -148,16 +148,22 @@ impl Engine {
             |file: &&File<'_>| !file.is_image() && file.encoded_bytes() >= TELLING_FILE_MIN_BYTES;
         let files = message.files().iter().filter(is_telling).map(File::checksum);
         let marked_whole = checksums.of_author(&author_of(&message));
-        if let Some(domain) = message.field(PROVED_FIELD).filter(|_| is_spam && is_learned) {
-            self.filters.note(Note::Domain(DomainNote { domain, good: 0, complained: Some(account.0) }));
+        match (message.field(PROVED_FIELD), marked) {
+            (Some(domain), Marked::Spam) => {
+                self.filters.note(Note::Domain(DomainNote { domain, good: 0, complained: Some(account.0) }))
+            }
+            (Some(domain), Marked::Good | Marked::TakenBack { was_spam: true }) => {
+                self.filters.note(Note::Pardoned(account.0, domain))
+            }
+            _ => {}
         }
         let mark = Mark {
             by,
             message: name,
             is_spam,
             excerpt: is_learned.then(|| Excerpt::of(&message)),
-            files: files.chain([marked_whole]).filter(|_| is_learned).collect(),
-            campaigns: if is_learned { campaigns } else { Vec::new() },
+            files: files.chain([marked_whole]).collect(),
+            campaigns,
         };
         self.filters.note(Note::Marked(Box::new(mark)));
         Ok(())

@@ -29,13 +29,14 @@ mod whole;
 
 pub(crate) use clean::clean;
 pub(crate) use door::Caller;
+pub(crate) use greylist::Visit;
 pub(crate) use judge::{Arrival, Judged};
 pub(crate) use learn::{Marked, PROVED_FIELD};
-pub(crate) use meters::{count_finding, count_verdict};
+pub(crate) use meters::{count_finding, count_verdict, stage_seconds};
 pub(crate) use notices::{link_name, tell_senders};
 pub(crate) use recall::move_condemned;
 pub(crate) use scan::Unscanned;
-pub(crate) use treat::{Group, Leads, Treatment, Whose, terms_for};
+pub(crate) use treat::{Group, Leads, Treatment, Whose};
 
 use crate::config::FilterConfig;
 use crate::engine::Engine;
@@ -71,6 +72,8 @@ pub(crate) struct Filters {
     hostname: String,
     memory: MemoryView,
     pending: Mutex<Vec<Note>>,
+    /// Held while notes are proposed.
+    sharing: tokio::sync::Mutex<()>,
     rules: ArcSwap<Rules>,
     /// Started with the first message that needs it; `None`: the system has no name servers.
     network: OnceLock<Option<Network>>,
@@ -89,6 +92,7 @@ impl Filters {
             hostname: hostname.to_owned(),
             memory: MemoryView::default(),
             pending: Mutex::default(),
+            sharing: tokio::sync::Mutex::default(),
             rules: ArcSwap::from_pointee(rules),
             network: OnceLock::new(),
             scanner: Scanner::parse(&config.antivirus),
@@ -164,31 +168,37 @@ enum RulesError {
 pub(crate) async fn share_notes(engine: Arc<Engine>) {
     loop {
         tokio::time::sleep(GATHER).await;
-        let filters = &engine.filters;
-        loop {
-            let notes: Vec<Note> = {
-                let mut pending = filters.pending.lock();
-                let count = pending.len().min(BATCH_MAX);
-                pending.drain(..count).collect()
-            };
-            if notes.is_empty() {
-                break;
-            }
-            let batch = Batch { limits: filters.limits(), notes };
-            let command = filter_command(&batch);
-            if Batch::decode(command.get(1..).unwrap_or_default()).is_err() {
-                tracing::error!("what the mail filter noted cannot be told to others, and is lost");
-                continue;
-            }
-            let proposal = Proposal { command: command.into(), bodies: Vec::new() };
-            if let Err(error) = engine.traffic.propose(proposal).await {
-                tracing::debug!(%error, "what the mail filter noted waits for the next try");
-                let mut pending = filters.pending.lock();
-                let room = PENDING_MAX.saturating_sub(pending.len());
-                let again: Vec<Note> = batch.notes.into_iter().take(room).collect();
-                pending.splice(0..0, again);
-                break;
-            }
+        share_gathered(&engine).await;
+    }
+}
+
+/// Proposes what was noted so far, after what is under way.
+pub(crate) async fn share_gathered(engine: &Engine) {
+    let filters = &engine.filters;
+    let _turn = filters.sharing.lock().await;
+    loop {
+        let notes: Vec<Note> = {
+            let mut pending = filters.pending.lock();
+            let count = pending.len().min(BATCH_MAX);
+            pending.drain(..count).collect()
+        };
+        if notes.is_empty() {
+            break;
+        }
+        let batch = Batch { limits: filters.limits(), notes };
+        let command = filter_command(&batch);
+        if Batch::decode(command.get(1..).unwrap_or_default()).is_err() {
+            tracing::error!("what the mail filter noted cannot be told to others, and is lost");
+            continue;
+        }
+        let proposal = Proposal { command: command.into(), bodies: Vec::new() };
+        if let Err(error) = engine.traffic.propose(proposal).await {
+            tracing::debug!(%error, "what the mail filter noted waits for the next try");
+            let mut pending = filters.pending.lock();
+            let room = PENDING_MAX.saturating_sub(pending.len());
+            let again: Vec<Note> = batch.notes.into_iter().take(room).collect();
+            pending.splice(0..0, again);
+            break;
         }
     }
 }

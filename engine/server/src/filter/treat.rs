@@ -9,7 +9,9 @@ use estafette_directory::{
 };
 use estafette_filter::memory::Correspondence;
 use estafette_filter::stages;
-use estafette_filter::verdict::{Class, DENY_LIST, Effect, Finding, Listed, Terms, Verdict, decide};
+use estafette_filter::verdict::{
+    Class, DENY_LIST, Effect, Finding, Listed, Terms, Verdict, class_of, decide,
+};
 use estafette_mailbox::{MailboxName, SpecialUse, Target};
 use estafette_types::{AccountId, Address, DomainId};
 
@@ -142,11 +144,6 @@ impl Treatment {
     }
 }
 
-/// The terms of a domain, or those of everybody.
-pub(crate) fn terms_for(directory: &Directory, domain: Option<DomainId>) -> Terms {
-    Whose::Domain(domain).terms(directory)
-}
-
 /// Whoever does not want the filter may still want the scanner.
 fn counts_for(finding: &Finding, services: Services) -> bool {
     services.filter || (services.antivirus && finding.effect == Effect::Virus)
@@ -234,7 +231,7 @@ impl Engine {
             directory.account(account).and_then(|account| account.domain)
         };
         let terms = self.terms_with_lists(judged, sender, Whose::Domain(domain));
-        decide(&judged.findings, &terms).class == Class::Good
+        class_of(&judged.findings, &terms) == Class::Good
     }
 
     /// What a message would be for an address by what was found then, on the terms of today and without some stages.
@@ -264,18 +261,27 @@ impl Engine {
         let findings = judged.findings.iter().filter(is_other).chain([&unanswered]);
         let is_filtered =
             self.directory.read().account(account).is_some_and(|account| account.services.filter);
-        !is_filtered || decide(findings, &terms).class == Class::Good
+        !is_filtered || class_of(findings, &terms) == Class::Good
     }
 
     /// What the account has taught the statistical judge itself.
     fn let_judge(&self, findings: &mut [Finding], judged: &Judged, account: AccountId) {
-        let Some(own) = self.filters.memory().read().lessons().judge_for(account.0, &judged.sample) else {
+        let judge = |sample| self.filters.memory.read().lessons().judge_for(account.0, sample);
+        let Some(own) = judged.sample.as_ref().and_then(judge) else {
             return;
         };
         if let Some(finding) = findings.iter_mut().find(|finding| finding.stage == "bayes") {
             (finding.effect, finding.says) = stages::of_judgement(&own);
             finding.says.push_str(", with what this account has marked itself");
         }
+    }
+
+    /// The terms of a domain, or of everybody, for a message that nobody sent, without some stages.
+    pub(crate) fn terms_for_file(&self, judged: &Judged, domain: Option<DomainId>, without: &str) -> Terms {
+        let whose = Whose::Domain(domain);
+        let mut terms = whose.terms(&self.directory.read());
+        terms.off.extend(without.split(',').filter(|stage| !stage.is_empty()).map(str::to_owned));
+        Terms { listed: self.listed(judged, "", whose, &terms), ..terms }
     }
 
     fn terms_with_lists(&self, judged: &Judged, sender: &str, whose: Whose) -> Terms {
@@ -286,6 +292,9 @@ impl Engine {
     /// The entry of the lists that is for the sender or the author (F-25): the account's own first. Nobody who is not
     /// who it says is let pass.
     fn listed(&self, judged: &Judged, sender: &str, whose: Whose, terms: &Terms) -> Option<Listed> {
+        if let Some(entry) = judged.wanted_client.clone().filter(|_| terms.counts("allow_list")) {
+            return Some(Listed::Allowed(entry));
+        }
         let addresses = [sender.to_lowercase(), judged.author.clone()];
         let entry_of = |list: &std::collections::BTreeSet<String>| {
             let is_for = |entry: &&String| {
@@ -307,7 +316,7 @@ impl Engine {
         }
         drop(directory);
         let account = whose.account()?;
-        let memory = self.filters.memory();
+        let memory = &self.filters.memory;
         let has_written =
             |address: &String| memory.read().has_written(&Correspondence::new(account.0, address));
         let knows = || {

@@ -38,7 +38,11 @@ pub(super) enum FilterCommand {
     /// Forget what an account has taught the filter
     Reset {
         /// Username or address
-        account: String,
+        #[arg(required_unless_present = "cluster")]
+        account: Option<String>,
+        /// Forget what the statistical judge has learned for everybody
+        #[arg(long, conflicts_with = "account")]
+        cluster: bool,
     },
 }
 
@@ -55,14 +59,7 @@ impl FilterCommand {
                     FilterCommand::Explain(arguments) => arguments.run(context).await,
                     FilterCommand::Policy(arguments) => arguments.run(context).await,
                     FilterCommand::Quarantine(command) => command.run(context).await,
-                    FilterCommand::Reset { account } => {
-                        let mut client = context.client().await?;
-                        let path = format!("/accounts/{}/filter/lessons", super::client::escape(&account));
-                        let answer = client.call(hyper::Method::DELETE, &path, None).await?;
-                        context
-                            .output
-                            .done(&answer, &format!("what {account} has taught the filter is forgotten"))
-                    }
+                    FilterCommand::Reset { account, .. } => reset(context, account).await,
                     _ => Ok(()),
                 }
             }),
@@ -79,4 +76,17 @@ fn stages(context: &Context) -> Result<(), CliError> {
         &items,
         &[("STAGE", |v| text(v, "name")), ("ON", |v| text(v, "on")), ("WHAT IT DOES", |v| text(v, "does"))],
     )
+}
+
+async fn reset(context: &Context, account: Option<String>) -> Result<(), CliError> {
+    let (owner, what) = match account {
+        Some(account) => (
+            format!("/accounts/{}", super::client::escape(&account)),
+            format!("{account} has taught the filter"),
+        ),
+        None => (String::new(), "the statistical judge has learned for everybody".to_owned()),
+    };
+    let path = format!("{owner}/filter/lessons");
+    let answer = context.client().await?.call(hyper::Method::DELETE, &path, None).await?;
+    context.output.done(&answer, &format!("what {what} is forgotten"))
 }

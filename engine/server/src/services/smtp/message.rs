@@ -3,6 +3,7 @@
 use super::SmtpService;
 use super::sorted::Sorted;
 use crate::engine::{Engine, now_ms};
+use crate::filter::Caller;
 use crate::replies;
 use bytes::Bytes;
 use estafette_delivery::compose::{self, Text, Trace};
@@ -82,7 +83,16 @@ impl SmtpService {
             Some(coming) => coming.finish(body, &head).await,
             None => head.sorted(Text::split(body), &trace, true).await,
         };
-        let sorted = match made {
+        let caller = Caller {
+            client: self.peer.remote.ip(),
+            hello: &client.hello,
+            sender: &envelope.reverse_path,
+            trace: &trace,
+        };
+        let visit = std::mem::take(&mut self.visit);
+        let admitted =
+            |sorted: Sorted| self.engine.end_trial(&caller, visit, sorted.proved()).map(|()| sorted);
+        let sorted = match made.and_then(admitted) {
             Ok(sorted) => sorted,
             Err(reply) => return Answer::Refused(reply),
         };

@@ -6,7 +6,7 @@ mod sorted;
 mod tests;
 
 use crate::engine::Engine;
-use crate::filter::Caller;
+use crate::filter::{Caller, Visit};
 use crate::login::Outcome as Login;
 use crate::replies;
 use bytes::Bytes;
@@ -43,6 +43,7 @@ impl Protocol for SmtpProtocol {
             acceptor: self.acceptor.clone(),
             peer,
             messages: 0,
+            visit: Visit::default(),
         };
         (Session::new(Arc::clone(&self.config)), service)
     }
@@ -63,6 +64,7 @@ pub(crate) struct SmtpService {
     acceptor: Acceptor,
     peer: Peer,
     messages: u32,
+    visit: Visit,
 }
 
 impl Service<Session> for SmtpService {
@@ -116,7 +118,8 @@ impl SmtpService {
         }
     }
 
-    async fn mail(&self, envelope: &Envelope, identity: Option<&Identity>) -> Answer {
+    async fn mail(&mut self, envelope: &Envelope, identity: Option<&Identity>) -> Answer {
+        self.visit = Visit::default();
         if !self.engine.takes_mail() {
             return Answer::Refused(replies::disk_full());
         }
@@ -176,8 +179,8 @@ impl SmtpService {
         }
         let sender = &envelope.reverse_path;
         let trace = self.next_trace();
-        let caller = Caller { client: self.peer.remote.ip(), hello: &client.hello, sender, trace };
-        self.engine.admit(&caller, &recipient.path.to_string(), &targets.accounts()).await
+        let caller = Caller { client: self.peer.remote.ip(), hello: &client.hello, sender, trace: &trace };
+        self.engine.admit(&caller, &mut self.visit, &recipient.path.to_string(), &targets.accounts()).await
     }
 
     /// Refuses when the account has no room for a message of the declared size. What is not known is judged where the

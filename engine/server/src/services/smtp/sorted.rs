@@ -216,6 +216,11 @@ impl Head<'_> {
 }
 
 impl Sorted {
+    /// The domain that is proved to have sent it.
+    pub(super) fn proved(&self) -> Option<&str> {
+        self.judged.as_ref()?.proved.as_deref()
+    }
+
     /// The first part of a message that is written while it comes: one body for all, whatever is done with it.
     pub(super) fn begin_staged(&mut self) -> Vec<Bytes> {
         let first = self

@@ -1,0 +1,98 @@
+//! An automaton that reads several parts of a text side by side.
+//!
+//! Each step waits for memory, and for the step before: so one reader leaves the processor idle, and several take little longer
+//! than one. What reaches from one part into the next is found afterwards, by reading on from the end of a part until the state
+//! is the one that the next part's reader had there. Invariant: no byte is read more than three times.
+
+use regex_automata::hybrid::LazyStateID;
+use regex_automata::hybrid::dfa::{Cache, DFA};
+use regex_automata::{Input, PatternSet};
+
+/// Parts of a text.
+const LANES: usize = 4;
+/// Shorter parts are not worth it.
+const PART_MIN_BYTES: usize = 64;
+
+/// One search. The automaton must give up when its cache is full: to clear it would make the other readers' states void.
+pub(super) struct Search<'a> {
+    pub(super) automaton: &'a DFA,
+    pub(super) cache: &'a mut Cache,
+    pub(super) found: &'a mut PatternSet,
+}
+
+impl Search<'_> {
+    /// Notes all patterns that a text has. `None`: the cache is full, and only some are noted.
+    pub(super) fn read(&mut self, text: &[u8]) -> Option<()> {
+        let (mut state, mut rest) = (self.start(text, 0)?, text);
+        let length = text.len() / LANES;
+        if length >= PART_MIN_BYTES {
+            let (mut parts, mut starts) = ([text; LANES], [state; LANES]);
+            for (part, start) in parts.iter_mut().zip(&mut starts) {
+                *start = self.start(text, text.len() - rest.len())?;
+                (*part, rest) = rest.split_at_checked(length)?;
+            }
+            let ends = self.side_by_side(parts, starts)?;
+            for ((part, start), end) in parts.into_iter().zip(starts).zip(ends) {
+                state = self.read_on(state, part, start, end)?;
+            }
+        }
+        for byte in rest {
+            state = self.step(state, *byte)?;
+        }
+        let last = self.automaton.next_eoi_state(self.cache, state).ok()?;
+        if last.is_match() {
+            self.note(last);
+        }
+        Some(())
+    }
+
+    fn start(&mut self, text: &[u8], at: usize) -> Option<LazyStateID> {
+        self.automaton.start_state_forward(self.cache, &Input::new(text).range(at..)).ok()
+    }
+
+    fn side_by_side(
+        &mut self,
+        parts: [&[u8]; LANES],
+        starts: [LazyStateID; LANES],
+    ) -> Option<[LazyStateID; LANES]> {
+        let ([first, second, third, fourth], [mut a, mut b, mut c, mut d]) = (parts, starts);
+        for (((one, two), three), four) in first.iter().zip(second).zip(third).zip(fourth) {
+            (a, b) = (self.step(a, *one)?, self.step(b, *two)?);
+            (c, d) = (self.step(c, *three)?, self.step(d, *four)?);
+        }
+        Some([a, b, c, d])
+    }
+
+    /// The state after a part for who comes with `state`, given where its own reader began and ended.
+    fn read_on(
+        &mut self,
+        mut state: LazyStateID,
+        part: &[u8],
+        mut own: LazyStateID,
+        end: LazyStateID,
+    ) -> Option<LazyStateID> {
+        for byte in part {
+            if state == own {
+                return Some(end);
+            }
+            (state, own) = (self.step(state, *byte)?, self.step(own, *byte)?);
+        }
+        Some(state)
+    }
+
+    #[inline(always)]
+    fn step(&mut self, state: LazyStateID, byte: u8) -> Option<LazyStateID> {
+        let next = self.automaton.next_state(self.cache, state, byte).ok()?;
+        if next.is_match() {
+            self.note(next);
+        }
+        Some(next)
+    }
+
+    #[cold]
+    fn note(&mut self, state: LazyStateID) {
+        for at in 0..self.automaton.match_len(self.cache, state) {
+            self.found.insert(self.automaton.match_pattern(self.cache, state, at));
+        }
+    }
+}

@@ -1,0 +1,125 @@
+"""What the filter remembers and forgets: marks that are taken back, a good past, old spam, what was noted before a stop."""
+
+import smtplib
+
+import dkim
+import pytest
+
+import mail
+from api import metrics
+from clock import Clock
+from conftest import needs
+from test_filter import CONFIG, DEAD_DNS, PITCH, ask, count, send, until
+from test_filter_forgers import judged, letter
+from test_filter_policies import SPAM, policy, quarantined
+from test_filter_senders import key, names, settings  # noqa: F401 (fixtures)
+
+
+def learned(node, messages):
+    return until(lambda: metrics(node).get('estafette_filter_learned{kind="spam"}') == messages, 30)
+
+
+def mark(node, person, change):
+    with mail.imap(node, person) as client:
+        client.select("INBOX")
+        client.store("1", change, "$Junk")
+
+
+def test_marks_that_are_taken_back_stop_no_mail(new_server):
+    """Only the statistical judge forgot them."""
+    node = new_server(accounts=4, config=CONFIG.replace("recipients = 5", "recipients = 50"))
+    *people, other = node.accounts
+
+    def is_stopped():
+        before = count(node, other, "Junk")
+        send(node, other["address"], "offer", PITCH)
+        return count(node, other, "Junk") > before
+
+    for person in people:
+        send(node, person["address"], "offer", PITCH)
+        mark(node, person, "+FLAGS")
+    assert until(is_stopped)
+    mark(node, people[0], "-FLAGS")
+    assert until(lambda: not is_stopped())
+    mark(node, people[0], "+FLAGS")
+    assert until(is_stopped)
+    node.command("filter", "reset", people[1]["username"])
+    assert until(lambda: not is_stopped())
+    assert learned(node, 1)
+    node.command("filter", "reset", "--cluster")
+    assert learned(node, 0)
+
+
+def test_a_signature_of_a_domain_with_a_good_past_passes_the_greylist(new_server, names, key):  # noqa: F811
+    record = next(record for record in names.records if "_domainkey" in str(record.rname))
+    names.add(record.toZone().replace("good.test", "plain.test"))
+    node = new_server(accounts=4, config=settings(names, "link_lists = []").replace("greylist = false", ""))
+    _, used, new, cheated = node.accounts
+
+    def signed(subject):
+        text = letter(subject, "<a@plain.test>")
+        return dkim.sign(text, b"key", b"plain.test", key[0]) + text
+
+    with pytest.raises(smtplib.SMTPRecipientsRefused, match="greylisted"), mail.smtp(node) as client:
+        client.sendmail("a@plain.test", [new["address"]], signed("early"))
+    policy(node, used, stages={"greylist": False})
+    for number in range(20):
+        judged(node, used, "a@plain.test", signed(f"past-{number}"))
+    assert judged(node, new, "a@plain.test", signed("at-once"))["class"] == "good"
+    with pytest.raises(smtplib.SMTPDataError, match="451.*greylisted"):
+        send(node, cheated["address"], "unsigned", "text", "a@plain.test")
+    assert count(node, cheated, "INBOX") == 0
+    assert until(lambda: ask(node, "GET", f"/traces?search={cheated['address']}")["items"])[0]["recipients"][0]["done"] == "put off"
+
+
+def test_silent_name_servers_are_waited_for_once_for_all_recipients(new_server):
+    node = new_server(config=DEAD_DNS.replace("greylist = false", ""))
+    with pytest.raises(smtplib.SMTPRecipientsRefused), mail.smtp(node) as client:
+        client.sendmail("a@sender.test", [person["address"] for person in node.accounts], "text")
+    assert metrics(node)['estafette_filter_wait_seconds_count{stage="greylist"}'] == 1
+
+
+def test_one_message_to_many_is_mass_mail_unless_its_client_is_allowed(new_server):
+    node = new_server(accounts=6, config=CONFIG)
+
+    def verdict(subject, author="<a@sender.test>"):
+        with mail.smtp(node) as client:
+            client.sendmail("a@sender.test", [person["address"] for person in node.accounts], letter(subject, author))
+        return until(lambda: ask(node, "GET", f"/traces?search={subject}")["items"])[0]["recipients"][0]["verdict"]
+
+    ask(node, "PATCH", "/filter", {"allow": ["192.0.2.7"]})
+    assert "6 people got the same mail" in verdict("first", "<a@192.0.2.7>")["because"]
+    ask(node, "PATCH", "/filter", {"allow": ["127.0.0.0/8"]})
+    assert verdict("second")["decided_by"] == "allow_list"
+
+
+def test_a_file_is_explained_with_the_lists_of_the_domain(new_server, tmp_path):
+    node, file = new_server(config=CONFIG), tmp_path / "letter.eml"
+    file.write_bytes(letter("hello", "<a@worse.test>"))
+    ask(node, "PATCH", f"/domains/{node.domain}/filter", {"deny": ["worse.test"]})
+    assert node.command("filter", "explain", str(file), "--domain", node.domain).stdout.startswith("spam: the deny list")
+
+
+def test_the_last_message_before_a_stop_has_its_trace(new_server):
+    node = new_server(config=CONFIG)
+    for number in range(3):
+        send(node, node.accounts[1]["address"], "before-the-stop", "text")
+        node.stop()
+        node.start()
+        assert until(lambda: len(ask(node, "GET", "/traces?search=before-the-stop")["items"]) == number + 1)
+
+
+@needs("gcc")
+def test_old_spam_is_removed_and_nothing_else(new_server, tmp_path):
+    clock = Clock(tmp_path)
+    node = new_server(config=CONFIG, environment=clock.environment)
+    usual, careful = node.accounts[1:3]
+    policy(node, careful, mode="quarantine")
+    for days in (0, 2):
+        clock.ahead(days)
+        for person, text in ((usual, SPAM), (careful, SPAM), (usual, "See you at noon.")):
+            send(node, person["address"], f"day {days}", text)
+    assert (count(node, usual, "Junk"), quarantined(node, careful)) == (2, 2)
+    clock.ahead(31)
+    assert until(lambda: (count(node, usual, "Junk"), quarantined(node, careful)) == (1, 1), 30)
+    assert count(node, usual, "INBOX") == 2

@@ -1,0 +1,195 @@
+"""Single stages in the whole program: hostile messages, correspondents, pools of senders, the file of rules, scripts."""
+
+import base64
+import io
+import itertools
+import random
+import smtplib
+import zipfile
+
+import pytest
+
+import mail
+import test_relay
+from nodes import Server
+from test_filter import CONFIG, ask, run, send, until
+from test_filter_policies import SPAM, policy
+from test_filter_senders import settings
+from test_large import memory_kib
+
+# What one hostile message may add to the most memory that a node ever had, buffers of the store included.
+GROWTH_MAX_KIB = 64 << 10
+SUBJECTS = (f"letter-{number:04}" for number in itertools.count())
+
+
+@pytest.fixture(scope="module")
+def node(tmp_path_factory):
+    node = Server(tmp_path_factory.mktemp("stages"), accounts=4, config=CONFIG).start()
+    yield node
+    node.stop()
+
+
+def trace_of(node, subject):
+    return mail.wait_for(lambda: ask(node, "GET", f"/traces?search={subject}")["items"], f"a trace of {subject}")[0]
+
+
+def judged(node, account, text, **options):
+    """Sends a message: whether it went into Junk, and what each stage says of it."""
+    send(node, account["address"], subject := next(SUBJECTS), text, **options)
+    trace = trace_of(node, subject)
+    return "Junk" in trace["recipients"][0]["done"], {finding["stage"]: finding["says"] for finding in trace["findings"]}
+
+
+def is_greylisted(node, account, sender, source="127.0.0.1"):
+    with smtplib.SMTP(*node.address("smtp"), timeout=30, source_address=(source, 0)) as client:
+        client.ehlo("mail.sender.test")
+        client.mail(sender)
+        code, text = client.rcpt(account["address"])
+    assert code == 250 or (code == 451 and b"greylisted" in text), (code, text)
+    return code == 451
+
+
+def encoded(data):
+    return base64.encodebytes(data).replace(b"\n", b"\r\n")
+
+
+def part(kind, encoding, body):
+    return f"Content-Type: {kind}\r\nContent-Transfer-Encoding: {encoding}\r\n\r\n".encode() + body
+
+
+def nested_archives():
+    """Sixteen in each of eight levels: petabytes for who unpacks them."""
+    data = bytes(1 << 20)
+    for _ in range(8):
+        with zipfile.ZipFile(packed := io.BytesIO(), "w", zipfile.ZIP_DEFLATED) as archive:
+            for number in range(16):
+                archive.writestr(f"{number}.zip", data)
+        data = packed.getvalue()
+    return [part("application/zip; name=all.zip", "base64", encoded(data))]
+
+
+def broken_encodings():
+    noise = b"=\r\n=Z=4 ====QQ=Q \xff\xc0\x80\xed\xa0\x80 &#xffffffffff; <a href='\r\nbegin 644 \r\n" * 50
+    return [part(f'text/{kind}; name="=?utf-8?b?=Q?= =?x?q?=F"', encoding, noise)
+            for kind in ("plain", "html") for encoding in ("base64", "quoted-printable", "x-uuencode", "8bit", "rot13", "")]
+
+
+def broken_charsets():
+    noise = encoded(b"\x1b$B+AA\xd8\x00" + random.Random(1).randbytes(2001))
+    return [part(f"text/plain; charset={name}", "base64", noise)
+            for name in ("utf-8", "utf-7", "utf-16", "utf-32", "iso-2022-jp", "shift_jis", "gb18030", "x" * 500, '"', "")]
+
+
+def nested_parts(depth):
+    return [b"".join(b"Content-Type: multipart/mixed; boundary=%dn\r\n\r\n--%dn\r\n" % (level, level) for level in range(depth))]
+
+
+# What makes its parts, and whether it is more than the filter reads. Only the large ones are that by their size.
+HOSTILE = {
+    "many-parts": (lambda: [b"\r\nx"] * 100_000, True),
+    "many-files-large": (lambda: [part("application/pdf", "7bit", b"%d" % number) for number in range(100_000)], True),
+    "nested-parts": (lambda: nested_parts(10_000), True),
+    "nested-parts-large": (lambda: nested_parts(100_000), True),
+    "nested-messages": (lambda: [b"Content-Type: message/rfc822\r\n\r\n" * 20_000], True),
+    "nested-archives": (nested_archives, False),
+    "broken-encodings": (broken_encodings, False),
+    "broken-charsets": (broken_charsets, False),
+}
+
+
+@pytest.mark.parametrize("kind", HOSTILE)
+def test_a_hostile_message_is_judged_by_what_was_seen(node, kind):
+    parts, is_cut = HOSTILE[kind]
+    letter = f"From: <shop@sender.test>\r\nSubject: {(subject := next(SUBJECTS))}\r\n".encode()
+    letter += b"MIME-Version: 1.0\r\nContent-Type: multipart/mixed; boundary=b\r\n"
+    letter += b"\r\n--b\r\n".join([b"", part("text/plain", "base64", encoded(SPAM.encode())), *parts()]) + b"\r\n--b--\r\n"
+    before = [memory_kib(one, "VmHWM") for one in node.nodes]
+    with mail.smtp(node) as client:
+        client.sendmail("shop@sender.test", [node.accounts[0]["address"]], letter)
+    trace = trace_of(node, subject)
+    stages = {finding["stage"] for finding in trace["findings"]}
+    assert "rules" in stages and "Junk" in trace["recipients"][0]["done"], trace
+    assert ("partial" in stages) == is_cut, trace
+    for one, peak in zip(node.nodes, before):
+        assert memory_kib(one, "VmHWM") - peak < GROWTH_MAX_KIB
+
+
+def test_who_was_written_to_passes_the_greylist_and_the_points(new_server):
+    """F-24. The greylist lets nobody else pass within the time of a test."""
+    friend, nobody = "friend@elsewhere.test", "nobody@elsewhere.test"
+    relay = test_relay.Relay({nobody: ["550 5.1.1 no such user"]})
+    node = new_server(config=CONFIG.replace("greylist = false", "") + test_relay.settings(relay.port))
+    writer, other = node.accounts[:2]
+    assert is_greylisted(node, writer, friend)
+    test_relay.send(node, [nobody, friend])
+    assert until(lambda: not any(is_greylisted(one, writer, friend) for one in node.nodes), 30)
+    relay.close()
+    assert not judged(node, writer, SPAM, sender=friend)[0]
+    assert "the recipient has written to the sender before" in run("--data", node.data, "trace", friend)
+    # It holds for who wrote, and for those whose server took the mail.
+    assert is_greylisted(node, other, friend) and is_greylisted(node, writer, nobody)
+    policy(node, writer, stages={"correspondents": False, "greylist": False})
+    assert judged(node, writer, SPAM, sender=friend)[0]
+
+
+def test_the_addresses_of_a_pool_wait_as_one(new_server):
+    from zones import Zones
+    with Zones('pool.test. 60 IN TXT "v=spf1 ip4:127.64.0.0/10 ~all"') as names:
+        node = new_server(config=settings(names, "").replace("greylist = false", "greylist_delay_seconds = 1"))
+
+        def waits(source):
+            return is_greylisted(node, node.accounts[1], "news@pool.test", source)
+
+        # No network of the pool tries twice.
+        pool = (f"127.{second}.{third}.1" for second in range(64, 128) for third in range(256))
+        assert waits("127.1.1.1") and waits(next(pool))
+        assert until(lambda: not waits(next(pool)), 30)
+        # Outside of it, each network waits for itself.
+        assert until(lambda: not waits("127.1.1.1"), 30)
+        assert waits("127.1.2.1")
+
+
+def test_rules_are_read_again_when_their_file_changes(new_server, tmp_path):
+    rules, draft = tmp_path / "rules.toml", tmp_path / "draft.toml"
+
+    def forbid(pattern):
+        draft.write_text(f'[[rule]]\nname = "FRUIT"\nsays = "it offers fruit"\npoints = 9.0\nany = ["{pattern}"]\n')
+        draft.replace(rules)
+
+    def is_logged(line):
+        return until(lambda: all(line in one.log() for one in node.nodes), 30)
+
+    def stopped():
+        return [fruit for fruit in ("apples", "pears") if judged(node, node.accounts[1], f"Fresh {fruit} today")[0]]
+
+    forbid("apples")
+    node = new_server(config=CONFIG + f'rules = "{rules}"\n')
+    assert stopped() == ["apples"]
+    forbid("(pears")
+    assert is_logged("the rules changed but cannot be used")
+    assert stopped() == ["apples"]
+    forbid("pears")
+    assert is_logged("new rules of the mail filter are in use")
+    assert stopped() == ["pears"]
+
+
+@pytest.mark.parametrize("stage, charset, text", [
+    ("cyrillic", "utf-8", "Завтра мы встречаемся в старой школе"),
+    ("cyrillic", "koi8-r", "Приходите в гости в субботу вечером"),
+    ("east_asian", "gb2312", "我们明天下午在学校门口见面"),
+    ("east_asian", "iso-2022-jp", "あしたはこうえんであいましょう"),
+    ("east_asian", "euc-kr", "내일 오후에 학교 앞에서 만나요"),
+], ids=["russian", "russian-koi8", "chinese", "japanese", "korean"])
+def test_a_script_is_stopped_only_for_who_wants_that(node, stage, charset, text):
+    wants, wants_other, usual = node.accounts[1:4]
+    policy(node, wants, stages={name: name == stage for name in ("cyrillic", "east_asian")})
+    policy(node, wants_other, stages={name: name != stage for name in ("cyrillic", "east_asian")})
+
+    def of(account, words):
+        return judged(node, account, encoded(words.encode(charset)).decode(),
+                      extra=f"MIME-Version: 1.0\r\nContent-Type: text/plain; charset={charset}\r\nContent-Transfer-Encoding: base64\r\n")
+
+    is_spam, said = of(wants, text)
+    assert is_spam and said[stage].startswith("it is written in"), said
+    assert not of(wants_other, text)[0] and not of(usual, text)[0]
+    assert not of(wants, f"The sign at the door said {text[:6]} and nobody of us could read it.")[0]
