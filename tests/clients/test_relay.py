@@ -10,7 +10,6 @@ import pytest
 from clock import Clock
 from conftest import NODES, needs
 
-
 # Another node that leads the shard now waits until who had the item cannot be sending it any more.
 RESTART_SECONDS_MAX = 20 if NODES == 1 else 100
 TEXT = b"From: <x@demo.test>\r\nTo: <far@elsewhere.test>\r\nSubject: going out\r\n\r\nA line\r\n.dots\r\n"
