@@ -11,6 +11,7 @@ import argparse
 import contextlib
 import json
 import pathlib
+import socket
 import statistics
 import subprocess
 import tempfile
@@ -72,6 +73,8 @@ def ingest(node, corpus, operations, seconds):
 def teach(node, corpus):
     """Somebody marks mail of both kinds."""
     with mail.imap(node, node.accounts[0]) as client:
+        # Else the line end after each message waits for an acknowledgement.
+        client.socket().setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         for kind, keyword in (("spam", "$Junk"), ("ham", "$NotJunk")):
             paths = sorted(path for path in pathlib.Path(corpus).glob(f"*{kind}*/*") if path.suffix != ".json")
             paths = paths[::max(1, len(paths) // TAUGHT)][:TAUGHT]
