@@ -130,6 +130,15 @@ def test_idle_tells_at_once(server, account, talk, other):
     assert told == [] and end.startswith(b"OK")
 
 
+def test_commands_about_other_mailboxes_are_answered_when_the_selected_one_is_gone(talk, other):
+    """Thunderbird makes a folder by any connection that it has, and got BYE for it."""
+    talk.ok("CREATE gone")
+    other.select("gone")
+    talk.ok("DELETE gone")
+    for command in ("CREATE next", "SUBSCRIBE next", 'LIST "" next', "STATUS next (MESSAGES)", "SELECT next", "NOOP"):
+        other.ok(command)
+
+
 def test_the_end_of_a_selected_mailbox_ends_the_session(talk, other):
     talk.ok("CREATE doomed")
     other.select("doomed")

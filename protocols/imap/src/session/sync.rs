@@ -52,7 +52,8 @@ impl Sync {
     pub(crate) fn answered(mut self, core: &mut Core, answer: Answer, fresh: bool) -> Next {
         let changes = match answer {
             Answer::Changed(changes) => changes,
-            Answer::Failed(Failure::MailboxGone) => {
+            // Only to who asks for news: any other command has been carried out, and is owed its answer (RFC 2180 §3).
+            Answer::Failed(Failure::MailboxGone) if fresh || matches!(self.then, Then::Idle(_)) => {
                 return Next::Bye("The selected mailbox has been deleted");
             }
             Answer::Failed(failure) if fresh => {

@@ -125,6 +125,19 @@ fn a_deleted_mailbox_ends_the_session() {
     assert!(client.closed);
 }
 
+/// BYE stood in the place of the answer: the mailbox was made, and the client never showed it.
+#[test]
+fn a_deleted_mailbox_takes_no_answer_from_commands_about_others() {
+    let world = world(&[]);
+    world.borrow_mut().folder("old");
+    let mut client = Client::selected(&world, "old");
+    world.borrow_mut().folders.remove("old");
+    client.notify();
+    assert!(client.run("a CREATE new").starts_with("a OK"));
+    assert!(client.run("b SUBSCRIBE new").starts_with("b OK"));
+    assert!(client.run("c IDLE").contains("* BYE "));
+}
+
 #[test]
 fn who_asks_for_news_is_told_that_they_cannot_be_known() {
     let world = world(&[]);
