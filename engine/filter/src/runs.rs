@@ -65,6 +65,16 @@ pub(crate) fn runs<C: Fn(u8x16) -> u8x16>(text: &[u8], length: usize, class: C) 
     Runs { text, length, class, read: 0, edges: 0, last: 0 }
 }
 
+/// Those whose bits are set; the lowest is that of the first.
+#[inline]
+pub(crate) fn chosen<T>(all: &[T], mut bits: u64) -> impl Iterator<Item = &T> {
+    std::iter::from_fn(move || {
+        let at = bits.trailing_zeros() as usize;
+        bits &= bits.checked_sub(1)?;
+        all.get(at)
+    })
+}
+
 /// See [`runs`].
 pub(crate) struct Runs<'a, C> {
     text: &'a [u8],

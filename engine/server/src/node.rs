@@ -10,7 +10,7 @@ use crate::cluster::{self, Cluster, ClusterError, Failure, Kept, Link, SOLE_NODE
 use crate::config::{Config, ConfigError};
 use crate::descriptors::{Descriptors, Places};
 use crate::engine::{Engine, EngineError};
-use crate::filter::Filters;
+use crate::filter::{Filters, Journal};
 use crate::listeners::{self, Bound};
 use crate::login::{self, Logins};
 use crate::machines::{FailureView, TrafficMachine};
@@ -323,7 +323,10 @@ async fn engine(config: &Arc<Config>, store: Store, cluster: Arc<Cluster>) -> Re
     let view = directory.view();
     let failures = FailureView::default();
     let (raft, joined) = (cluster.raft(), cluster.is_joined());
-    let filters = Filters::new(&config.filter, &hostname(config));
+    // Within the store's folder: notes go when the accounts go that they speak of.
+    let notes = store.dir().join("notes");
+    let journal = tokio::task::spawn_blocking(move || Journal::open(notes)).await?;
+    let filters = Filters::new(&config.filter, &hostname(config)).with_journal(journal);
     let traffic = Box::new(TrafficMachine::new(failures.clone(), filters.memory()));
     let control = open(raft, GroupId::CONTROL, Box::new(directory), joined).await?;
     let traffic = open(raft, GroupId::TRAFFIC, traffic, joined).await?;

@@ -6,6 +6,9 @@ use thiserror::Error;
 
 /// The first bytes; the last of them is the version.
 const HEAD: [u8; 8] = *b"estbay\0\x03";
+/// Version 2 knew sequences by more bits of the same hash: the weights of those that are one now are added up.
+const HEAD_2: [u8; 8] = *b"estbay\0\x02";
+const BITS_2: u32 = 20;
 
 /// Bytes that are no model.
 #[derive(Debug, Error)]
@@ -44,15 +47,19 @@ impl Model {
     /// # Errors
     /// When they are no model.
     pub fn decode(bytes: &[u8]) -> Result<Model, StateError> {
-        let mut rest = bytes.strip_prefix(&HEAD).ok_or(StateError::Unknown)?;
+        let (mut rest, more_bits) = match bytes.split_first_chunk() {
+            Some((&HEAD, rest)) => (rest, 0),
+            Some((&HEAD_2, rest)) => (rest, BITS_2 - super::grams::BITS),
+            _ => return Err(StateError::Unknown),
+        };
         let mut model = Model::default();
         model.words.spam = u32::from_le_bytes(take(&mut rest)?);
         model.words.good = u32::from_le_bytes(take(&mut rest)?);
         for _ in 0..u32::from_le_bytes(take(&mut rest)?) {
             let at =
                 usize::try_from(u32::from_le_bytes(take(&mut rest)?)).map_err(|_| StateError::Damaged)?;
-            *model.grams.weights.get_mut(at).ok_or(StateError::Damaged)? =
-                i32::from_le_bytes(take(&mut rest)?);
+            let weight = model.grams.weights.get_mut(at >> more_bits).ok_or(StateError::Damaged)?;
+            *weight = weight.saturating_add(i32::from_le_bytes(take(&mut rest)?));
         }
         while !rest.is_empty() {
             let at =
@@ -95,6 +102,13 @@ mod tests {
         model.forget(&spam, lessons[0]);
         model.forget(&good, lessons[1]);
         assert_eq!(model.encode(), empty);
+    }
+
+    #[test]
+    fn version_2_is_read() {
+        let numbers = [5u32, 6, 2, 0xf_fffc, 10, 0xf_ffff, 20].map(u32::to_le_bytes);
+        let model = Model::decode(&[&HEAD_2, numbers.as_flattened()].concat()).unwrap();
+        assert_eq!((model.learned(), model.grams.weights.last()), ((5, 6), Some(&30)));
     }
 
     #[test]

@@ -3,6 +3,7 @@
 //! A table of fixed size: a word has its place in one line of it, where the least telling gives way when there is no room.
 
 use super::Sample;
+use crate::runs::chosen;
 use std::hint::select_unpredictable;
 use wide::u16x8;
 
@@ -24,6 +25,8 @@ const EVEN_FROM: u64 = 16;
 const FETCHED: usize = u64::BITS as usize;
 /// The words that count.
 const TELLING_MAX: usize = 100;
+/// The odds of so many have room in one number, and need one logarithm.
+const ODDS_AT_ONCE: usize = 4;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Entry {
@@ -191,14 +194,11 @@ impl Words {
         for words in words.chunks(FETCHED) {
             self.fetch(words);
             // Which may be telling is no branch, so that the processor goes on to the next meanwhile.
-            let mut uneven = words
+            let uneven = words
                 .iter()
                 .rev()
                 .fold(0, |bits, word| bits << 1 | u64::from(self.is_uneven(self.counts(*word))));
-            while let Some(word) = words.get(uneven.trailing_zeros() as usize) {
-                telling.push(self.share(self.counts(*word)));
-                uneven &= uneven - 1;
-            }
+            telling.extend(chosen(words, uneven).map(|word| self.share(self.counts(*word))));
         }
         telling.retain(|share| far(*share) > TELLING_MIN);
         if telling.len() > TELLING_MAX {
@@ -208,9 +208,8 @@ impl Words {
             });
             telling.truncate(TELLING_MAX);
         }
-        // The odds of four have room in one number, and need one logarithm.
         let odds = |shares: &[f32]| shares.iter().map(|share| share / (1.0 - share)).product::<f32>();
-        let sum: f32 = telling.chunks(4).map(|shares| odds(shares).ln()).sum();
+        let sum: f32 = telling.chunks(ODDS_AT_ONCE).map(|shares| odds(shares).ln()).sum();
         #[expect(clippy::cast_precision_loss, reason = "100 at most")]
         let count = telling.len().max(1) as f32;
         sum / count.sqrt()

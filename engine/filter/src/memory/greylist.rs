@@ -9,7 +9,7 @@ use std::net::IpAddr;
 /// How long a triplet is known that never came back.
 const TRIED_MS: u64 = 2 * DAY_MS;
 /// Trust is renewed this often, not with each message.
-const RENEWED_MS: u64 = 10 * 60 * 1000;
+pub const RENEWED_MS: u64 = 10 * 60 * 1000;
 
 /// A client's network, a sender and a recipient, as one hash.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]

@@ -10,6 +10,7 @@ mod campaign;
 mod greylist;
 mod lessons;
 mod notices;
+mod pages;
 mod people;
 mod rows;
 mod sheaves;
@@ -17,7 +18,7 @@ mod traces;
 mod twins;
 
 pub use campaign::{Condemned, Copy, First};
-pub use greylist::{Grey, Triplet};
+pub use greylist::{Grey, RENEWED_MS, Triplet};
 pub use lessons::{Mark, Personal, Scope};
 pub use notices::{Notice, NoticeTable};
 pub use people::{Correspondence, DomainNote, Standing};
@@ -28,6 +29,7 @@ use crate::sketch::Checksum;
 use campaign::CampaignTable;
 use greylist::GreyTable;
 use lessons::LessonTable;
+use pages::PageTable;
 use people::PeopleTable;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -81,6 +83,13 @@ pub enum Note {
     Recalled(Condemned),
     /// An account does not complain of a domain any more.
     Pardoned(u64, String),
+    /// The rest of the batch counts once, however often it comes.
+    Page {
+        /// Who noted it.
+        node: u64,
+        /// What tells it from others of that node.
+        name: u64,
+    },
 }
 
 /// Settings that the state depends on: in each batch, so that all nodes have the same.
@@ -162,6 +171,7 @@ pub struct Memory {
     campaigns: CampaignTable,
     lessons: LessonTable,
     notices: NoticeTable,
+    pages: PageTable,
     /// The last day on which old rows were removed.
     swept: u64,
 }
@@ -180,6 +190,11 @@ impl Memory {
         self.campaigns.sweep(time_ms, &limits, rows);
         for note in notes {
             match note {
+                Note::Page { node, name } => {
+                    if !self.pages.enter(node, name, rows) {
+                        break;
+                    }
+                }
                 Note::Tried(triplet) => self.grey.tried(time_ms, triplet, &limits, rows),
                 Note::Passed(triplet) => self.grey.passed(time_ms, triplet, rows),
                 Note::Fell(client) => self.people.fell(time_ms, client, rows),
@@ -242,6 +257,7 @@ impl Memory {
             campaigns: CampaignTable::load(scan)?,
             lessons: LessonTable::load(scan)?,
             notices: NoticeTable::load(scan)?,
+            pages: PageTable::load(scan)?,
             swept: 0,
         })
     }

@@ -42,11 +42,12 @@ pub(super) enum Kind {
     Trace = b'J',
     Notice = b'K',
     Moved = b'L',
+    Pages = b'M',
 }
 
 /// The first and the last kind, for the range of all rows.
 const FIRST: u8 = b'A';
-const LAST: u8 = b'L';
+const LAST: u8 = b'M';
 
 /// All rows of the memory.
 pub fn key_range() -> Range<Vec<u8>> {

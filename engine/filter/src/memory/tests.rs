@@ -472,3 +472,16 @@ fn a_complaint_can_be_taken_back_once() {
         assert_eq!(memory.standing("x.example"), Some(Standing { good: 0, complaints: 2 }));
     }
 }
+
+#[test]
+fn a_page_that_is_told_again_counts_once() {
+    let good = Note::Domain(DomainNote { domain: "a.example".to_owned(), good: 1, complained: None });
+    let trace = Note::Judged { id: "id".to_owned(), trace: b"{}".to_vec() };
+    let mut bench = Bench::default();
+    for (node, name) in [(1, 7), (1, 7), (1, 8), (2, 7), (1, 7)] {
+        bench.note(vec![Note::Page { node, name }, trace.clone(), good.clone()]);
+        (bench.memory, bench.time_ms) = (bench.again(), bench.time_ms + 1);
+    }
+    assert_eq!(bench.memory.standing("a.example").map(|standing| standing.good), Some(3));
+    assert_eq!(bench.rows.0.range(TraceKey::days(NOW, NOW)).count(), 3);
+}

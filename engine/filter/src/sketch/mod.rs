@@ -16,6 +16,7 @@ pub(crate) use image::is_passed_over;
 pub use image::{Picture, instead_of_text};
 
 use crate::message::{File, Link, Message, Page};
+use crate::runs::chosen;
 use own::Lines;
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -197,18 +198,24 @@ fn content(message: &Message<'_>, words: &[Word], subject: &str) -> Option<Check
 
 /// The smallest of many hashes, each once, and whether there are more.
 fn smallest(all: &[u32]) -> (Vec<u32>, bool) {
+    /// Hashes that the first look is to find: some are the same.
+    const EXPECTED: u32 = 144;
+    /// Hashes that are remembered, so that what a text repeats is not sorted.
+    const MET: usize = 512;
     // They are spread evenly, so it is known about how small those are: the others need not be sorted.
-    let share = u32::try_from(all.len() / (FEATURES_MAX / 2)).unwrap_or(u32::MAX).max(1);
-    let (mut least, mut most) = (0, (u32::MAX / share).saturating_mul(3));
-    let mut kept = Vec::with_capacity(2 * FEATURES_MAX);
+    let count = u32::try_from(all.len()).unwrap_or(u32::MAX).max(1);
+    let (mut least, mut most) = (0, (u32::MAX / count).saturating_mul(EXPECTED));
+    let (mut kept, mut met) = (Vec::with_capacity(2 * FEATURES_MAX), [None; MET]);
     loop {
         let sorted = kept.len();
-        for hashes in all.chunks(32) {
+        for hashes in all.chunks(u32::BITS as usize) {
             let is_in = |hash: &u32| u32::from(hash.wrapping_sub(least) <= most - least);
-            let mut bits = hashes.iter().rev().fold(0, |bits, hash| bits << 1 | is_in(hash));
-            while let Some(hash) = hashes.get(bits.trailing_zeros() as usize) {
-                kept.push(*hash);
-                bits &= bits - 1;
+            let bits = hashes.iter().rev().fold(0, |bits, hash| bits << 1 | is_in(hash));
+            for hash in chosen(hashes, u64::from(bits)).copied() {
+                let before = met.get_mut(hash as usize % MET).and_then(|place| place.replace(hash));
+                // Whether it is kept is no branch.
+                kept.push(hash);
+                kept.truncate(kept.len() - usize::from(before == Some(hash)));
             }
         }
         kept.split_at_mut(sorted).1.sort_unstable();

@@ -44,10 +44,12 @@ const FREQUENT: &str = "the and you your for are with that this from have not wi
     los las una por con para del che non per sono con een het van niet";
 
 /// The hashes of [`FREQUENT`], in lines that have room for all of theirs.
-struct Frequent([[Word; 3]; 256]);
+struct Frequent([[Word; FREQUENT_OF_LINE]; FREQUENT_LINES]);
+const FREQUENT_LINES: usize = 1 << u8::BITS;
+const FREQUENT_OF_LINE: usize = 3;
 
 static FREQUENT_WORDS: LazyLock<Frequent> = LazyLock::new(|| {
-    let mut lines = [[0; 3]; 256];
+    let mut lines = [[0; FREQUENT_OF_LINE]; FREQUENT_LINES];
     for word in FREQUENT.split_whitespace() {
         let mut token = Token::default();
         word.bytes().for_each(|byte| token.push(sign(byte)));
@@ -60,7 +62,8 @@ static FREQUENT_WORDS: LazyLock<Frequent> = LazyLock::new(|| {
 
 impl Frequent {
     fn line(word: Word) -> usize {
-        (word >> 56) as usize
+        let [highest, ..] = word.to_be_bytes();
+        usize::from(highest)
     }
 
     #[inline]

@@ -8,6 +8,8 @@ use crate::verdict::Effect;
 const OF_TEN: usize = 3;
 /// Characters that are looked at.
 const LOOKED_MAX: usize = 4000;
+/// In UTF-8, letters of all these scripts begin with a byte from here on, and Latin ones below.
+const FIRST_BYTE_MIN: u8 = 0xd0;
 
 /// Cyrillic.
 pub(super) static CYRILLIC: Stage = Stage {
@@ -35,8 +37,7 @@ pub(super) static EAST_ASIAN: Stage = Stage {
 
 fn written_in(evidence: &Evidence<'_>, name: &str, is_of: impl Fn(char) -> bool) -> Option<(Effect, String)> {
     let texts = || std::iter::once(evidence.message.subject()).chain(evidence.message.shown());
-    // In UTF-8, letters of all these scripts begin with a byte from here on, and Latin ones below.
-    if texts().all(|text| text.is_ascii() || text.bytes().fold(0, u8::max) < 0xd0) {
+    if texts().all(|text| text.is_ascii() || text.bytes().fold(0, u8::max) < FIRST_BYTE_MIN) {
         return None;
     }
     let letters = texts().flat_map(str::chars).filter(|c| c.is_alphabetic()).take(LOOKED_MAX);

@@ -3,9 +3,9 @@
 //!
 //! Whom the recipient wants mail from passes; whether they are who they say is seen with the message. What an account itself does not
 //! want is taken, and goes where its spam goes, so that a mistake in its list loses nothing. Who asks why a message has not
-//! come finds the refusal among the traces.
+//! come finds the refusal among the traces. One decision waits for the message: whether a signature spares it the greylist.
 
-use super::Visit;
+use super::MailTransaction;
 use super::judge::FALLEN_MS;
 use crate::engine::{Engine, now_ms};
 use crate::machines::network;
@@ -70,7 +70,7 @@ impl Engine {
     pub(crate) async fn admit(
         &self,
         caller: &Caller<'_>,
-        visit: &mut Visit,
+        transaction: &mut MailTransaction,
         recipient: &str,
         accounts: &[AccountId],
     ) -> Result<(), Reply> {
@@ -86,7 +86,7 @@ impl Engine {
             {
                 Ok(())
             }
-            None => self.may_write(caller, visit, &sender, recipient, accounts).await,
+            None => self.may_write(caller, transaction, &sender, recipient, accounts).await,
         };
         may_write.map_err(|refused| self.refuse(caller, recipient, refused))
     }
@@ -122,7 +122,7 @@ impl Engine {
     async fn may_write(
         &self,
         caller: &Caller<'_>,
-        visit: &mut Visit,
+        transaction: &mut MailTransaction,
         sender: &str,
         recipient: &str,
         accounts: &[AccountId],
@@ -158,7 +158,7 @@ impl Engine {
             });
         }
         if self.filters.config.greylist && !is_off("greylist") {
-            self.greylist(caller, visit, sender, recipient).await?;
+            self.greylist(caller, transaction, sender, recipient).await?;
         }
         Ok(())
     }

@@ -5,7 +5,7 @@ use super::door::{Caller, Refused};
 use super::meters::{Run, waited};
 use crate::engine::{Engine, now_ms};
 use estafette_filter::evidence::Check;
-use estafette_filter::memory::{Grey, Note, Standing, Triplet};
+use estafette_filter::memory::{Grey, Note, RENEWED_MS, Standing, Triplet};
 use estafette_smtp::Reply;
 use std::time::Instant;
 
@@ -13,9 +13,9 @@ const STAGE: &str = "greylist";
 /// Recipients of a transaction that wait for its signature; more are put off at once.
 const ON_TRIAL_MAX: usize = 100;
 
-/// What is kept from MAIL to the end of a message.
+/// What is kept from MAIL to the end of a message (RFC 5321 §3.3).
 #[derive(Default)]
-pub(crate) struct Visit {
+pub(crate) struct MailTransaction {
     /// SPF lets the client send. Asked once, so that silent name servers do not delay each recipient.
     is_of_pool: Option<bool>,
     /// Recipients who would be put off, had the sender's domain no good past: a signature may yet prove it.
@@ -27,7 +27,7 @@ impl Engine {
     pub(super) async fn greylist(
         &self,
         caller: &Caller<'_>,
-        visit: &mut Visit,
+        transaction: &mut MailTransaction,
         sender: &str,
         recipient: &str,
     ) -> Result<(), Refused> {
@@ -39,12 +39,12 @@ impl Engine {
             return filters.pass(known, plain);
         }
         // Large senders try again from other addresses: all that SPF lets send for the domain count as one.
-        if visit.is_of_pool.is_none() {
-            visit.is_of_pool = Some(Box::pin(self.is_of_pool(caller, sender)).await);
+        if transaction.is_of_pool.is_none() {
+            transaction.is_of_pool = Some(Box::pin(self.is_of_pool(caller, sender)).await);
         }
         let domain = sender.rsplit('@').next().unwrap_or_default().to_ascii_lowercase();
         let has_good_past = filters.has_good_past(&domain);
-        let (triplet, known) = match visit.is_of_pool {
+        let (triplet, known) = match transaction.is_of_pool {
             Some(true) if has_good_past => (plain, Grey::Ready),
             Some(true) => {
                 let triplet = Triplet::new(caller.client, Some(&domain), sender, recipient);
@@ -64,10 +64,10 @@ impl Engine {
                 put_off(left_ms.div_ceil(1000), false)
             }
         };
-        if !has_good_past || visit.on_trial.len() >= ON_TRIAL_MAX {
+        if !has_good_past || transaction.on_trial.len() >= ON_TRIAL_MAX {
             return Err(refused);
         }
-        visit.on_trial.push((recipient.to_owned(), refused));
+        transaction.on_trial.push((recipient.to_owned(), refused));
         Ok(())
     }
 
@@ -75,15 +75,16 @@ impl Engine {
     pub(crate) fn end_trial(
         &self,
         caller: &Caller<'_>,
-        visit: Visit,
+        transaction: MailTransaction,
         proved: Option<&str>,
     ) -> Result<(), Reply> {
-        if visit.on_trial.is_empty() || proved.is_some_and(|domain| self.filters.has_good_past(domain)) {
-            visit.on_trial.iter().for_each(|_| count("passed"));
+        if transaction.on_trial.is_empty() || proved.is_some_and(|domain| self.filters.has_good_past(domain))
+        {
+            transaction.on_trial.iter().for_each(|_| count("passed"));
             return Ok(());
         }
         let mut reply = Ok(());
-        for (number, (recipient, refused)) in visit.on_trial.into_iter().enumerate() {
+        for (number, (recipient, refused)) in transaction.on_trial.into_iter().enumerate() {
             let trace = format!("{}.{number}", caller.trace);
             reply = Err(self.refuse(&Caller { trace: &trace, ..*caller }, &recipient, refused));
         }
@@ -113,7 +114,9 @@ impl Filters {
 
     fn pass(&self, known: Grey, triplet: Triplet) -> Result<(), Refused> {
         count(if known == Grey::Trusted { "trusted" } else { "passed" });
-        self.note(Note::Passed(triplet));
+        if self.memory.read().grey(&triplet, now_ms(), 0, RENEWED_MS) != Grey::Trusted {
+            self.note(Note::Passed(triplet));
+        }
         Ok(())
     }
 }

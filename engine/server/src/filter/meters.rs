@@ -41,17 +41,18 @@ fn series_of(stage: &str) -> Option<(&'static str, &'static Series)> {
 }
 
 /// Upper bounds of what a stage's work takes.
-const BOUNDS: [&str; 8] = ["0.000001", "0.00001", "0.0001", "0.001", "0.01", "0.1", "1", "+Inf"];
+const BOUNDS_SECONDS: [&str; 8] = ["0.000001", "0.00001", "0.0001", "0.001", "0.01", "0.1", "1", "+Inf"];
 
-/// The runs of a stage, by the first of [`BOUNDS`] that they were within.
+/// The runs of a stage, by the first of [`BOUNDS_SECONDS`] that they were within.
 #[derive(Clone, Copy)]
 struct Work {
-    runs: [u64; BOUNDS.len()],
+    runs: [u64; BOUNDS_SECONDS.len()],
     sum: Duration,
 }
 
 /// In the order of [`names`]. Not in the registry, where to note a run took longer than most stages do.
-static WORK: Mutex<[Work; ALL]> = Mutex::new([Work { runs: [0; BOUNDS.len()], sum: Duration::ZERO }; ALL]);
+static WORK: Mutex<[Work; ALL]> =
+    Mutex::new([Work { runs: [0; BOUNDS_SECONDS.len()], sum: Duration::ZERO }; ALL]);
 
 /// The histograms of the stages' work, in Prometheus' text format.
 pub(crate) fn stage_seconds() -> String {
@@ -60,7 +61,7 @@ pub(crate) fn stage_seconds() -> String {
     for (stage, Work { runs, sum }) in names().zip(work) {
         let mut count = 0;
         // Writing to a String cannot fail.
-        for (bound, runs) in BOUNDS.iter().zip(runs) {
+        for (bound, runs) in BOUNDS_SECONDS.iter().zip(runs) {
             count += runs;
             let _ = writeln!(text, r#"{NAME}_bucket{{stage="{stage}",le="{bound}"}} {count}"#);
         }
@@ -107,7 +108,7 @@ impl Drop for Run {
             let Some(time) = time else { continue };
             let micros = u32::try_from(time.as_micros()).unwrap_or(u32::MAX);
             let digits = micros.checked_ilog10().map_or(0, |power| power as usize + 1);
-            if let Some(runs) = work.runs.get_mut(digits.min(BOUNDS.len() - 1)) {
+            if let Some(runs) = work.runs.get_mut(digits.min(BOUNDS_SECONDS.len() - 1)) {
                 (*runs, work.sum) = (*runs + 1, work.sum + time);
             }
         }

@@ -11,6 +11,7 @@
 //! - `clean`: removes spam that has lain for long.
 //! - `notices`: tells senders of what is kept back.
 //! - `recall`: moves earlier copies of what turned out to be mass spam.
+//! - `journal`, `share`: notes on their way to the other nodes.
 //!
 //! What the nodes remember together is a state of the traffic group; notes for it are gathered here for some milliseconds.
 //! Nothing that fails here loses or holds up mail beyond its time limit.
@@ -18,50 +19,44 @@
 mod clean;
 mod door;
 mod greylist;
+mod journal;
 mod judge;
 mod learn;
 mod meters;
 mod notices;
 mod recall;
 mod scan;
+mod share;
 mod treat;
 mod whole;
 
 pub(crate) use clean::clean;
 pub(crate) use door::Caller;
-pub(crate) use greylist::Visit;
+pub(crate) use greylist::MailTransaction;
+pub(crate) use journal::Journal;
 pub(crate) use judge::{Arrival, Judged};
 pub(crate) use learn::{Marked, PROVED_FIELD};
 pub(crate) use meters::{count_finding, count_verdict, stage_seconds};
 pub(crate) use notices::{link_name, tell_senders};
 pub(crate) use recall::move_condemned;
 pub(crate) use scan::Unscanned;
+pub(crate) use share::{share_gathered, share_notes};
 pub(crate) use treat::{Group, Leads, Treatment, Whose};
 
 use crate::config::FilterConfig;
 use crate::engine::Engine;
-use crate::machines::{MemoryView, filter_command};
+use crate::machines::MemoryView;
 use arc_swap::ArcSwap;
 use estafette_delivery::outbound::Witness;
 use estafette_filter::antivirus::Scanner;
-use estafette_filter::memory::{Batch, Correspondence, DAY_MS, Limits, Note};
+use estafette_filter::memory::{Correspondence, DAY_MS, Limits, Note};
 use estafette_filter::network::{Network, Settings};
 use estafette_filter::pictures::Reader;
 use estafette_filter::rules::{RuleError, Rules};
-use estafette_raft::Proposal;
-use parking_lot::Mutex;
 use std::path::Path;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, SystemTime};
 
-/// Pause in which notes are gathered into one proposal.
-const GATHER: Duration = Duration::from_millis(100);
-/// Notes that wait; past it further ones are lost, which only makes the filter know less.
-const PENDING_MAX: usize = 100_000;
-/// Traces of refused recipients wait only while there are fewer: no crowd at the door keeps what matters from being noted.
-const REFUSALS_PENDING_MAX: usize = 10_000;
-/// Notes of one proposal.
-const BATCH_MAX: usize = 2_000;
 /// Pause between two looks at whether the rules have changed.
 const RULES_PAUSE: Duration = Duration::from_secs(5);
 const HOUR_MS: u64 = 3600 * 1000;
@@ -71,7 +66,7 @@ pub(crate) struct Filters {
     config: FilterConfig,
     hostname: String,
     memory: MemoryView,
-    pending: Mutex<Vec<Note>>,
+    journal: Journal,
     /// Held while notes are proposed.
     sharing: tokio::sync::Mutex<()>,
     rules: ArcSwap<Rules>,
@@ -91,7 +86,7 @@ impl Filters {
             config: config.clone(),
             hostname: hostname.to_owned(),
             memory: MemoryView::default(),
-            pending: Mutex::default(),
+            journal: Journal::default(),
             sharing: tokio::sync::Mutex::default(),
             rules: ArcSwap::from_pointee(rules),
             network: OnceLock::new(),
@@ -105,19 +100,24 @@ impl Filters {
         Arc::clone(&self.memory)
     }
 
+    /// Keeps what is noted there, until the others have it.
+    pub(crate) fn with_journal(self, journal: Journal) -> Filters {
+        Filters { journal, ..self }
+    }
+
     /// Tells the other nodes, soon.
     pub(crate) fn note(&self, note: Note) {
-        let mut pending = self.pending.lock();
-        if pending.len() < PENDING_MAX {
-            pending.push(note);
-        } else {
-            metrics::counter!("estafette_filter_notes_lost_total").increment(1);
-        }
+        self.note_all(vec![note]);
+    }
+
+    /// The same for all that is to be said of one message.
+    pub(crate) fn note_all(&self, notes: Vec<Note>) {
+        self.journal.write(notes);
     }
 
     /// Tells them when there is little else to tell.
     fn note_refusal(&self, note: Note) {
-        if self.pending.lock().len() < REFUSALS_PENDING_MAX {
+        if !self.journal.is_crowded() {
             self.note(note);
         }
     }
@@ -162,45 +162,6 @@ enum RulesError {
     File(#[from] std::io::Error),
     #[error(transparent)]
     Rule(#[from] RuleError),
-}
-
-/// Proposes what was noted, until the node stops.
-pub(crate) async fn share_notes(engine: Arc<Engine>) {
-    loop {
-        tokio::time::sleep(GATHER).await;
-        share_gathered(&engine).await;
-    }
-}
-
-/// Proposes what was noted so far, after what is under way.
-pub(crate) async fn share_gathered(engine: &Engine) {
-    let filters = &engine.filters;
-    let _turn = filters.sharing.lock().await;
-    loop {
-        let notes: Vec<Note> = {
-            let mut pending = filters.pending.lock();
-            let count = pending.len().min(BATCH_MAX);
-            pending.drain(..count).collect()
-        };
-        if notes.is_empty() {
-            break;
-        }
-        let batch = Batch { limits: filters.limits(), notes };
-        let command = filter_command(&batch);
-        if Batch::decode(command.get(1..).unwrap_or_default()).is_err() {
-            tracing::error!("what the mail filter noted cannot be told to others, and is lost");
-            continue;
-        }
-        let proposal = Proposal { command: command.into(), bodies: Vec::new() };
-        if let Err(error) = engine.traffic.propose(proposal).await {
-            tracing::debug!(%error, "what the mail filter noted waits for the next try");
-            let mut pending = filters.pending.lock();
-            let room = PENDING_MAX.saturating_sub(pending.len());
-            let again: Vec<Note> = batch.notes.into_iter().take(room).collect();
-            pending.splice(0..0, again);
-            break;
-        }
-    }
 }
 
 /// Reads the rules again when their file has changed, until the node stops.

@@ -89,9 +89,9 @@ impl SmtpService {
             sender: &envelope.reverse_path,
             trace: &trace,
         };
-        let visit = std::mem::take(&mut self.visit);
+        let transaction = std::mem::take(&mut self.transaction);
         let admitted =
-            |sorted: Sorted| self.engine.end_trial(&caller, visit, sorted.proved()).map(|()| sorted);
+            |sorted: Sorted| self.engine.end_trial(&caller, transaction, sorted.proved()).map(|()| sorted);
         let sorted = match made.and_then(admitted) {
             Ok(sorted) => sorted,
             Err(reply) => return Answer::Refused(reply),

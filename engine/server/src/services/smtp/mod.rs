@@ -6,7 +6,7 @@ mod sorted;
 mod tests;
 
 use crate::engine::Engine;
-use crate::filter::{Caller, Visit};
+use crate::filter::{Caller, MailTransaction};
 use crate::login::Outcome as Login;
 use crate::replies;
 use bytes::Bytes;
@@ -43,7 +43,7 @@ impl Protocol for SmtpProtocol {
             acceptor: self.acceptor.clone(),
             peer,
             messages: 0,
-            visit: Visit::default(),
+            transaction: MailTransaction::default(),
         };
         (Session::new(Arc::clone(&self.config)), service)
     }
@@ -64,7 +64,7 @@ pub(crate) struct SmtpService {
     acceptor: Acceptor,
     peer: Peer,
     messages: u32,
-    visit: Visit,
+    transaction: MailTransaction,
 }
 
 impl Service<Session> for SmtpService {
@@ -119,7 +119,7 @@ impl SmtpService {
     }
 
     async fn mail(&mut self, envelope: &Envelope, identity: Option<&Identity>) -> Answer {
-        self.visit = Visit::default();
+        self.transaction = MailTransaction::default();
         if !self.engine.takes_mail() {
             return Answer::Refused(replies::disk_full());
         }
@@ -180,7 +180,9 @@ impl SmtpService {
         let sender = &envelope.reverse_path;
         let trace = self.next_trace();
         let caller = Caller { client: self.peer.remote.ip(), hello: &client.hello, sender, trace: &trace };
-        self.engine.admit(&caller, &mut self.visit, &recipient.path.to_string(), &targets.accounts()).await
+        self.engine
+            .admit(&caller, &mut self.transaction, &recipient.path.to_string(), &targets.accounts())
+            .await
     }
 
     /// Refuses when the account has no room for a message of the declared size. What is not known is judged where the

@@ -100,14 +100,14 @@ impl Head<'_> {
         sorted.accounts.dedup();
         let arrival = Arrival {
             client: self.peer.remote.ip().to_canonical(),
-            hello: &self.client.hello,
-            sender: &sorted.sender,
-            recipients: &sorted.addresses,
-            accounts: &sorted.accounts,
+            hello: self.client.hello.clone(),
+            sender: sorted.sender.clone(),
+            recipients: sorted.addresses.clone(),
+            accounts: sorted.accounts.clone(),
             pieces: text.pieces().cloned().collect(),
             is_whole,
         };
-        let judged = Box::pin(self.engine.judge_message(&arrival)).await;
+        let judged = Box::pin(self.engine.judge_message(arrival)).await;
         self.may_pass(&judged)?;
         let groups = self.engine.treat(&judged, &sorted.sender, &sorted.leads);
         // All get one body of a large message: whoever wants no tag is not to see that of another.
@@ -331,12 +331,12 @@ impl SmtpService {
         (sender, recipients): (String, Vec<memory::Outcome>),
         (id, size, client): Facts<'_>,
     ) {
-        let filters = &self.engine.filters;
+        let mut notes = Vec::new();
         judged.findings.iter().for_each(count_finding);
         recipients.iter().for_each(|recipient| count_verdict(&recipient.verdict));
         let is_good = recipients.iter().all(|recipient| recipient.verdict.class == Class::Good);
         if let Some(domain) = judged.proved.clone().filter(|_| is_good && !accounts.is_empty()) {
-            filters.note(Note::Domain(DomainNote { domain, good: 1, complained: None }));
+            notes.push(Note::Domain(DomainNote { domain, good: 1, complained: None }));
         }
         if !accounts.is_empty() {
             let is_suspect = judged.is_suspect;
@@ -350,7 +350,7 @@ impl SmtpService {
             let stays_with: Vec<u64> = accounts.iter().chain(&also).copied().filter(stays).collect();
             for of in std::mem::take(&mut judged.firsts) {
                 let (accounts, also, stays_with) = (accounts.clone(), also.clone(), stays_with.clone());
-                filters.note(Note::Came(Copy { of, accounts, message, is_suspect, also, stays_with }));
+                notes.push(Note::Came(Copy { of, accounts, message, is_suspect, also, stays_with }));
             }
         }
         let trace = Trace {
@@ -366,6 +366,7 @@ impl SmtpService {
             findings: judged.findings,
             recipients,
         };
-        filters.note(Note::Judged { id: trace.id.clone(), trace: trace.encode() });
+        notes.push(Note::Judged { id: trace.id.clone(), trace: trace.encode() });
+        self.engine.filters.note_all(notes);
     }
 }

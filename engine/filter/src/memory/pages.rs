@@ -1,0 +1,35 @@
+//! The last pages of notes that each node has told: one that does not know whether it was heard says the same again.
+
+use super::MemoryError;
+use super::rows::{Kind, Rows, Scan, decode, encode};
+use std::collections::{BTreeMap, VecDeque};
+
+/// Names of one node. It tells one page at a time, so more than the last are needed only for what was long on its way.
+const NAMES_MAX: usize = 32;
+
+#[derive(Debug, Default)]
+pub(super) struct PageTable(BTreeMap<u64, VecDeque<u64>>);
+
+impl PageTable {
+    /// Notes a page. False: it came before.
+    pub(super) fn enter(&mut self, node: u64, name: u64, rows: &mut dyn Rows) -> bool {
+        let names = self.0.entry(node).or_default();
+        if names.contains(&name) {
+            return false;
+        }
+        names.push_front(name);
+        names.truncate(NAMES_MAX);
+        rows.put(Kind::Pages.key(&[&node.to_be_bytes()]), encode(names));
+        true
+    }
+
+    pub(super) fn load(scan: &Scan<'_>) -> Result<PageTable, MemoryError> {
+        let mut table = PageTable::default();
+        scan(Kind::Pages.range(), &mut |key, value| {
+            let node = key.last_chunk().ok_or_else(|| MemoryError::Row(key.to_vec()))?;
+            table.0.insert(u64::from_be_bytes(*node), decode(key, value)?);
+            Ok(())
+        })?;
+        Ok(table)
+    }
+}

@@ -1,0 +1,82 @@
+//! Tells the other nodes what was noted: page after page of the journal, each until the traffic group has it.
+
+use super::Filters;
+use super::journal::Page;
+use crate::engine::{Engine, now_ms};
+use crate::machines::filter_command;
+use estafette_filter::memory::{Batch, Copy, First, Note};
+use estafette_raft::{Error, Proposal};
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::task::spawn_blocking;
+
+/// Pause in which notes are gathered into one proposal.
+const GATHER: Duration = Duration::from_millis(100);
+/// After so long, others may have begun the campaigns that a page takes for new, and earlier than the group looks back.
+const LATE: Duration = Duration::from_millis(500);
+
+/// Does so until the node stops.
+pub(crate) async fn share_notes(engine: Arc<Engine>) {
+    loop {
+        tokio::time::sleep(GATHER).await;
+        share_gathered(&engine).await;
+    }
+}
+
+/// Proposes what was noted so far, after what is under way.
+pub(crate) async fn share_gathered(engine: &Engine) {
+    let journal = &engine.filters.journal;
+    let _turn = engine.filters.sharing.lock().await;
+    for _ in 0..journal.waiting() {
+        let Some(mut page) = journal.take() else { return };
+        if let Err(error) = share(engine, &mut page).await {
+            tracing::debug!(%error, "what the mail filter noted waits for the next try");
+            return journal.put_back(page);
+        }
+        let _ = spawn_blocking(|| page.remove()).await;
+    }
+}
+
+async fn share(engine: &Engine, page: &mut Page) -> Result<(), Error> {
+    if page.begun.is_none_or(|begun| begun.elapsed() >= LATE) {
+        engine.traffic.fresh().await?;
+        engine.filters.look_again(&mut page.notes);
+    }
+    let mut notes = vec![Note::Page { node: engine.cluster.id().0, name: page.name }];
+    notes.append(&mut page.notes);
+    let mut batch = Batch { limits: engine.filters.limits(), notes };
+    // Aside: deliveries wait for the threads of the runtime.
+    let encoded = spawn_blocking(move || {
+        let command = filter_command(&batch);
+        // What no node can read would stop the group.
+        Batch::decode(command.get(1..)?).ok().map(|_| (command, batch.notes.split_off(1)))
+    });
+    let Ok(Some((command, notes))) = encoded.await else { return lost() };
+    page.notes = notes;
+    match engine.traffic.propose(Proposal { command: command.into(), bodies: Vec::new() }).await {
+        Err(Error::TooLarge { .. }) => lost(),
+        outcome => outcome.map(drop),
+    }
+}
+
+/// No further try would help, and the pages after it are not to wait.
+fn lost() -> Result<(), Error> {
+    tracing::error!("what the mail filter noted cannot be told to others, and is lost");
+    metrics::counter!("estafette_filter_notes_lost_total").increment(1);
+    Ok(())
+}
+
+impl Filters {
+    /// Counts copies that were the first of their kind to the campaigns that are known by now.
+    fn look_again(&self, notes: &mut [Note]) {
+        let (memory, limits) = (self.memory.read(), self.limits());
+        for note in notes {
+            if let Note::Came(Copy { of, .. }) = note
+                && let First::New(checksums) = of
+                && let Some((campaign, _)) = memory.campaigns().find(checksums, &[], now_ms(), &limits)
+            {
+                *of = First::Known(campaign);
+            }
+        }
+    }
+}
