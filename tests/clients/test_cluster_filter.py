@@ -9,7 +9,7 @@ import pytest
 import mail
 from clustered import leader
 from nodes import Cluster
-from test_filter import CONFIG, PITCH, count, send, until
+from test_filter import CONFIG, PITCH, ask, count, send, until
 from test_filter_stages import judged, trace_of
 
 
@@ -74,6 +74,18 @@ def test_the_same_recipients_at_all_nodes_at_once_are_counted_once(three):
         assert said["bulk"].startswith(f"{len(people) + 1} people got the same mail"), said
 
 
+def attempts(cluster, person, subject, text):
+    """Tries again when it is put off, as servers do."""
+    for attempt in range(1, 31):
+        try:
+            send(cluster, person["address"], subject, text)
+            return attempt
+        except smtplib.SMTPDataError as error:
+            assert error.smtp_code < 500
+            time.sleep(1)
+    pytest.fail(f"the mail was never taken:\n{cluster.log()}")
+
+
 def test_a_campaign_is_taken_back_though_the_leader_dies_in_its_middle(three):
     """Neither half is mass mail by itself."""
     early, late = three.accounts[53:58], three.accounts[58:63]
@@ -82,24 +94,34 @@ def test_a_campaign_is_taken_back_though_the_leader_dies_in_its_middle(three):
     for number, person in enumerate(early):
         assert not judged(three.nodes[number % 3], person, text)[0]
 
-    def attempts(person):
-        """Tries again when it is put off, as servers do."""
-        for attempt in range(1, 31):
-            try:
-                send(three, person["address"], "coffee", text)
-                return attempt
-            except smtplib.SMTPDataError as error:
-                assert error.smtp_code < 500
-                time.sleep(1)
-        pytest.fail(f"the mail was never taken:\n{three.log()}")
-
     dead = leader(three, "traffic")
     dead.kill()
     try:
         with ThreadPoolExecutor(len(late)) as pool:
-            sent = [1] * len(early) + list(pool.map(attempts, late))
+            sent = [1] * len(early) + list(pool.map(lambda person: attempts(three, person, "coffee", text), late))
         for person, most in zip(early + late, sent):
             assert until(lambda: count(three, person, "INBOX") == 0, 60), (person["address"], three.log())
             assert 1 <= count(three, person, "Junk") <= most, person["address"]
     finally:
         dead.start()
+
+
+def test_what_a_killed_leader_had_not_told_is_counted_traced_and_taken_back(tmp_path):
+    """The others begin the campaign meanwhile, with copies that are only alike."""
+    made = Cluster(tmp_path, nodes=3, accounts=6, config=CONFIG).start()
+    try:
+        dead, early, late = leader(made, "traffic"), made.accounts[1:4], made.accounts[4:6]
+        for person in early:
+            send(dead, person["address"], "early-offer", "Good morning, neighbour. " + PITCH)
+        dead.kill()
+        for person in late:
+            attempts(made, person, f"late-{person['username']}", PITCH + " Kindest regards.")
+            trace_of(made, f"late-{person['username']}")
+        # Longer than new campaigns are held against each other.
+        time.sleep(2)
+        dead.start()
+        for person in early + late:
+            assert until(lambda: count(made, person, "INBOX") == 0, 60), (person["address"], made.log())
+        assert len(ask(dead, "GET", "/traces?search=early-offer")["items"]) == len(early)
+    finally:
+        made.stop()

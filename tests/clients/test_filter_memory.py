@@ -100,11 +100,12 @@ def test_a_file_is_explained_with_the_lists_of_the_domain(new_server, tmp_path):
     assert node.command("filter", "explain", str(file), "--domain", node.domain).stdout.startswith("spam: the deny list")
 
 
-def test_the_last_message_before_a_stop_has_its_trace(new_server):
+@pytest.mark.parametrize("end", ["stop", "kill"])
+def test_the_last_message_before_a_stop_has_its_trace(new_server, end):
     node = new_server(config=CONFIG)
     for number in range(3):
         send(node, node.accounts[1]["address"], "before-the-stop", "text")
-        node.stop()
+        getattr(node, end)()
         node.start()
         assert until(lambda: len(ask(node, "GET", "/traces?search=before-the-stop")["items"]) == number + 1)
 

@@ -5,20 +5,23 @@ import io
 import itertools
 import random
 import smtplib
+import socket
 import zipfile
 
 import pytest
 
 import mail
 import test_relay
-from nodes import Server
-from test_filter import CONFIG, ask, run, send, until
+from nodes import Node, Server
+from test_filter import CONFIG, PITCH, ask, run, send, until
 from test_filter_policies import SPAM, policy
 from test_filter_senders import settings
 from test_large import memory_kib
 
 # What one hostile message may add to the most memory that a node ever had, buffers of the store included.
 GROWTH_MAX_KIB = 64 << 10
+# A header of the PROXY protocol, version 2, up to its two addresses and ports.
+PROXY_TCP4 = b"\r\n\r\n\0\r\nQUIT\n\x21\x11\0\x0c"
 SUBJECTS = (f"letter-{number:04}" for number in itertools.count())
 
 
@@ -84,7 +87,7 @@ def nested_parts(depth):
     return [b"".join(b"Content-Type: multipart/mixed; boundary=%dn\r\n\r\n--%dn\r\n" % (level, level) for level in range(depth))]
 
 
-# What makes its parts, and whether it is more than the filter reads. Only the large ones are that by their size.
+# What makes its parts, and whether the filter cannot read all of it. Only the large ones are that by their size.
 HOSTILE = {
     "many-parts": (lambda: [b"\r\nx"] * 100_000, True),
     "many-files-large": (lambda: [part("application/pdf", "7bit", b"%d" % number) for number in range(100_000)], True),
@@ -92,8 +95,13 @@ HOSTILE = {
     "nested-parts-large": (lambda: nested_parts(100_000), True),
     "nested-messages": (lambda: [b"Content-Type: message/rfc822\r\n\r\n" * 20_000], True),
     "nested-archives": (nested_archives, False),
-    "broken-encodings": (broken_encodings, False),
-    "broken-charsets": (broken_charsets, False),
+    "broken-encodings": (broken_encodings, True),
+    "broken-charsets": (broken_charsets, True),
+    "unknown-charset": (lambda: [part("text/plain; charset=none", "7bit", b"text")], True),
+    "unknown-encoding": (lambda: [part("text/plain", "rot13", b"grkg")], True),
+    "no-base64": (lambda: [part("text/plain", "base64", b"dGV4!!dA==")], True),
+    "no-utf-8": (lambda: [part("text/plain; charset=utf-8", "8bit", b"te\xffxt")], True),
+    "sound": (lambda: [part("text/plain; charset=UTF-8", "8Bit", "Grüße".encode())], False),
 }
 
 
@@ -193,3 +201,53 @@ def test_a_script_is_stopped_only_for_who_wants_that(node, stage, charset, text)
     assert is_spam and said[stage].startswith("it is written in"), said
     assert not of(wants_other, text)[0] and not of(usual, text)[0]
     assert not of(wants, f"The sign at the door said {text[:6]} and nobody of us could read it.")[0]
+
+
+def forwarder(node, name):
+    """An alias that leads to nobody here."""
+    node.command("alias", "create", address := f"{name}@{node.domain}", f"{name}@elsewhere.test")
+    return {"address": address}
+
+
+def test_an_alias_that_leads_elsewhere_has_its_domains_policy_at_rcpt(new_server):
+    """Only accounts were asked."""
+    node = new_server(config=CONFIG.replace("greylist = false", "") + test_relay.settings(test_relay.Relay({}).port))
+    alias, path = forwarder(node, "away"), f"/domains/{node.domain}/filter"
+    ask(node, "PATCH", path, {"allow": ["good.test"], "deny": ["bad.test"]})
+    assert is_greylisted(node, alias, "a@new.test") and not is_greylisted(node, alias, "a@good.test")
+    with pytest.raises(smtplib.SMTPRecipientsRefused, match="550, b"):
+        send(node, alias["address"], "denied", "text", "a@bad.test")
+    ask(node, "PATCH", path, {"stages": {"greylist": False}})
+    assert not is_greylisted(node, alias, "a@new.test")
+
+
+def test_aliases_that_lead_elsewhere_count_as_recipients(new_server):
+    """A campaign to them alone was sent on for ever."""
+    node = new_server(config=CONFIG + test_relay.settings(test_relay.Relay({}).port))
+    *early, last = (forwarder(node, f"away{number}") for number in range(5))
+    for alias in early + early:
+        assert "bulk" not in judged(node, alias, PITCH)[1]
+    assert judged(node, last, PITCH)[1]["bulk"].startswith("5 people got the same mail")
+
+
+def test_half_of_the_lists_have_to_know_a_client(tmp_path):
+    """F-4. Only public addresses are asked about, so a balancer names them."""
+    from zones import Zones
+    listed = "".join(f"{client}.2.0.192.{name}.test. 60 IN A 127.0.0.2\n" for client, name in ((1, "a"), (2, "a"), (2, "c")))
+    with Zones(listed) as names:
+        lists = settings(names, "").replace("address_lists = []", 'address_lists = ["a.test", "b.test", "c.test", "d.test"]')
+        node = Node(tmp_path, config='proxy_from = ["127.0.0.1"]\n' + lists).start()
+
+        def said_of(address):
+            with smtplib.SMTP() as client:
+                client.sock = socket.create_connection(node.address("smtp"), timeout=30)
+                client.send(PROXY_TCP4 + socket.inet_aton(address) + socket.inet_aton("127.0.0.1") + b"\x40\0\0\x19")
+                client.getreply()
+                client.sendmail("a@sender.test", [node.accounts[1]["address"]], f"Subject: {(subject := next(SUBJECTS))}\n\ntext\n")
+            return [finding["says"] for finding in trace_of(node, subject)["findings"] if finding["stage"] == "address_lists"]
+
+        try:
+            assert said_of("192.0.2.1") == []
+            assert said_of("192.0.2.2") == ["2 of 4 lists have the client's address: a.test, c.test"]
+        finally:
+            node.stop()

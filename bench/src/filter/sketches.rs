@@ -64,7 +64,9 @@ fn found(messages: &[(Message<'_>, bool)]) -> Vec<Row> {
         let (mut known, mut count) = (0, 0);
         for original in originals {
             let bytes = copy(original, kind, &words, &mut dice);
-            known += usize::from(campaigns.find(&Checksums::of(&Message::read(&bytes, true))).is_some());
+            let copy = Checksums::of(&Message::read(&bytes, true));
+            // By its own first copy too: the corpus has others of many a spam.
+            known += usize::from(campaigns.find(&copy).is_some() && is_copy(&copy, Checksums::of(original)));
             count += 1;
         }
         all = (all.0 + known, all.1 + count);
@@ -85,7 +87,13 @@ fn found(messages: &[(Message<'_>, bool)]) -> Vec<Row> {
     rows
 }
 
-/// Good mails that are taken for the same as one before, each held against one of those before by chance and against all.
+fn is_copy(one: &Checksums, of: Checksums) -> bool {
+    let mut alone = Campaigns::default();
+    alone.add(1, of);
+    alone.find(one).is_some()
+}
+
+/// Good mails that are taken for another: each is held against one by chance, against all before it, and against all spam.
 fn confused(messages: &[(Message<'_>, bool)]) -> Row {
     let good: Vec<Checksums> = messages
         .iter()
@@ -99,16 +107,20 @@ fn confused(messages: &[(Message<'_>, bool)]) -> Row {
         let Some(other) = good.get(dice.below(good.len())).filter(|other| !std::ptr::eq(*other, one)) else {
             continue;
         };
-        let mut alone = Campaigns::default();
-        alone.add(1, other.clone());
-        by_chance += usize::from(alone.find(one).is_some());
+        by_chance += usize::from(is_copy(one, other.clone()));
     }
     let (mut all, mut alike) = (Campaigns::default(), 0);
     for (number, one) in (1u32..).zip(&good) {
         alike += usize::from(all.find(one).is_some_and(|found| matches!(found.how, How::Alike(_))));
         all.add(number, one.clone());
     }
-    let measured = format!("{by_chance} of {} pairs; {alike} beside all others", good.len());
+    let mut spam = Campaigns::default();
+    for (number, (message, _)) in (1u32..).zip(messages.iter().filter(|(_, is_spam)| *is_spam)) {
+        spam.add(number, Checksums::of(message));
+    }
+    let as_spam = good.iter().filter(|one| spam.find(one).is_some()).count();
+    let measured =
+        format!("{by_chance} of {} pairs; {as_spam} beside all spam; {alike} beside all others", good.len());
     row(
         "different good mails taken for the same (replies and series of a kind are some)",
         measured,

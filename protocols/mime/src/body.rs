@@ -69,7 +69,22 @@ pub fn decode_text<C: AsRef<[u8]>>(
     decode(part, chunks, Text { charset: Charset::of(encoding_named(part)), out: String::new(), limit })
 }
 
-/// The same for a page that is a file, as browsers read it: the mark at its beginning says more than its type,
+/// Whether [`decode_text`] has to guess: the charset or the transfer encoding is not known, or base64 has other signs than its own.
+pub fn is_guessed(part: &Part, body: &[u8]) -> bool {
+    let encoding = part.encoding.as_deref();
+    let is = |name: &&str| encoding.is_none_or(|e| e.trim_ascii().eq_ignore_ascii_case(name.as_bytes()));
+    let is_of_base64 = |byte: &u8| {
+        byte.is_ascii_alphanumeric() | byte.is_ascii_whitespace() | matches!(byte, b'+' | b'/' | b'=')
+    };
+    let is_decoded = match Transfer::of(encoding) {
+        Transfer::None => ["7bit", "8bit", "binary"].iter().any(is),
+        Transfer::Base64(_) => body.iter().fold(true, |all, byte| all & is_of_base64(byte)),
+        Transfer::QuotedPrintable(_) => true,
+    };
+    !is_decoded || (part.parameter("charset").is_some() && encoding_named(part).is_none())
+}
+
+/// [`decode_text`] for a page that is a file, as browsers read it: the mark at its beginning says more than its type,
 /// which a file does not have any more.
 pub fn decode_page(part: &Part, body: &[u8], limit: usize) -> Decoded {
     /// Encoded bytes that are decoded at once to find the mark.
@@ -106,6 +121,9 @@ fn decode<C: AsRef<[u8]>>(part: &Part, chunks: impl IntoIterator<Item = C>, mut 
 
 /// How much is decoded at once, so that the limit is passed by no more than this.
 const PIECE_BYTES: usize = 16 * 1024;
+/// Room that a decoder of a charset gets beyond its input, and with the last of it.
+const SPARE_BYTES: usize = 128;
+const SPARE_AT_END_BYTES: usize = 16;
 
 /// Cuts a text to `limit` bytes at a boundary of characters.
 pub(crate) fn cut(text: &mut String, limit: usize) {
@@ -318,7 +336,11 @@ impl Text {
                 let mut rest = bytes;
                 loop {
                     // More than is needed, so that the end of the text does not make it grow once more.
-                    self.out.reserve(rest.len().saturating_add(if last { 16 } else { 128 }));
+                    self.out.reserve(rest.len().saturating_add(if last {
+                        SPARE_AT_END_BYTES
+                    } else {
+                        SPARE_BYTES
+                    }));
                     let (result, read, _) = decoder.decode_to_string(rest, &mut self.out, last);
                     rest = rest.get(read..).unwrap_or_default();
                     if self.out.len() > self.limit {

@@ -24,7 +24,7 @@ mod text;
 mod words;
 
 pub use address::addresses;
-pub use body::{BodyDecoder, Decoded, decode_body, decode_page, decode_text};
+pub use body::{BodyDecoder, Decoded, decode_body, decode_page, decode_text, is_guessed};
 pub use codec::DecodeError;
 pub use envelope::{Envelope, EnvelopeAddress};
 pub use fields::{Field, Fields, Select, field_values, fields, select_fields, unfolded};

@@ -159,7 +159,8 @@ impl CampaignTable {
         let campaign = *self.places.get(&campaign)?;
         let (_, count) = self.counts.get(&campaign)?;
         let since_ms = now_ms.saturating_sub(limits.bulk_window_ms);
-        let new = accounts.iter().filter(|account| !count.recipients.contains_key(account)).count();
+        let is_new = |account: &&u64| count.recipients.get(account).is_none_or(|last_ms| *last_ms < since_ms);
+        let new = accounts.iter().filter(is_new).count();
         let bulk = Bulk {
             recipients: count.recipients_since(since_ms) + new,
             threshold: count.threshold(limits),

@@ -485,3 +485,15 @@ fn a_page_that_is_told_again_counts_once() {
     assert_eq!(bench.memory.standing("a.example").map(|standing| standing.good), Some(3));
     assert_eq!(bench.rows.0.range(TraceKey::days(NOW, NOW)).count(), 3);
 }
+
+/// It was neither among those of the window nor new.
+#[test]
+fn who_got_it_before_the_window_counts_again() {
+    let mut bench = Bench::default();
+    bench.note(vec![copy(PITCH, 1, 1)]);
+    let checksums = Checksums::of(&Message::read(PITCH.as_bytes(), true));
+    for now_ms in [NOW, NOW + 2 * DAY_MS] {
+        let found = bench.memory.campaigns().find(&checksums, &[1], now_ms, &Limits::default());
+        assert_eq!(found.map(|(_, bulk)| bulk.recipients), Some(1));
+    }
+}

@@ -14,7 +14,7 @@ pub use link::{Link, LinkKind};
 
 use crate::sketch::Checksum;
 use estafette_mime::{
-    Field, Kind, Part, Structure, decode_body, decode_page, decode_text, decode_words, fields,
+    Field, Kind, Part, Structure, decode_body, decode_page, decode_text, decode_words, fields, is_guessed,
 };
 use std::sync::OnceLock;
 
@@ -62,6 +62,8 @@ pub struct Text {
     pub look: Look,
     /// Mail programs show it: it is no alternative that they pass over.
     pub is_shown: bool,
+    /// Its encoding or its charset is broken or not known: it may say something else than was read.
+    pub is_garbled: bool,
     /// Names under which it can be saved and opened: a script is a text too.
     pub names: Vec<String>,
 }
@@ -186,6 +188,8 @@ impl<'a> Message<'a> {
         let is_page = part.subtype.eq_ignore_ascii_case(b"html") || looks_like_a_page(&decoded.text);
         let mut text = Text::with_links(decoded.text, is_page, &mut self.links);
         text.is_shown = is_shown;
+        text.is_garbled = is_guessed(part, body)
+            || (!text.source.is_ascii() && text.source.contains(char::REPLACEMENT_CHARACTER));
         text.names = part.file_names(FIELD_MAX_BYTES);
         self.texts.push(text);
     }

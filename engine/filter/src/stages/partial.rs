@@ -7,7 +7,7 @@ use crate::verdict::Effect;
 /// See the module.
 pub(super) static STAGE: Stage = Stage {
     name: "partial",
-    does: "says when a message has more than the filter reads",
+    does: "says when a message has more than the filter reads, or what it cannot read",
     needs: Needs::Message,
     is_on: true,
     judge: |evidence| {
@@ -17,6 +17,9 @@ pub(super) static STAGE: Stage = Stage {
             }
             message if is_passed_over(message) => {
                 "a picture of it was not looked at: it is too large, or cannot be read"
+            }
+            message if message.texts().iter().any(|text| text.is_garbled) => {
+                "its text was read as far as it could be: its encoding or character set is broken or not known"
             }
             _ => return None,
         };

@@ -201,14 +201,14 @@ pub(super) async fn explain(
     };
     let arrival = Arrival {
         client: IpAddr::V4(Ipv4Addr::LOCALHOST),
-        hello: "[unknown]".to_owned(),
-        sender: String::new(),
-        recipients: Vec::new(),
-        accounts: Vec::new(),
+        hello: "[unknown]",
+        sender: "",
+        recipients: &[],
+        accounts: &[],
         pieces: vec![body],
         is_whole: true,
     };
-    let mut judged = Box::pin(api.engine.judge_message(arrival)).await;
+    let mut judged = Box::pin(api.engine.judge_message(&arrival)).await;
     // Nobody sent it here, so there is no sender to judge.
     judged.findings.retain(|finding| finding.stage != "own_sender");
     judged.wanted_client = None;

@@ -5,15 +5,15 @@
 //! want is taken, and goes where its spam goes, so that a mistake in its list loses nothing. Who asks why a message has not
 //! come finds the refusal among the traces. One decision waits for the message: whether a signature spares it the greylist.
 
-use super::MailTransaction;
 use super::judge::FALLEN_MS;
+use super::{Leads, MailTransaction, Whose};
 use crate::engine::{Engine, now_ms};
 use crate::machines::network;
 use estafette_directory::{FilterScope, matches_entry};
 use estafette_filter::memory::{Correspondence, Note, Outcome, Trace};
-use estafette_filter::verdict::{Class, DENY_LIST, Effect, Finding, THRESHOLD, Verdict};
+use estafette_filter::verdict::{Class, DENY_LIST, Effect, Finding, THRESHOLD, Terms, Verdict};
 use estafette_smtp::Reply;
-use estafette_types::{AccountId, Network, ReversePath};
+use estafette_types::{Network, ReversePath};
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
@@ -62,17 +62,17 @@ impl Engine {
     pub(crate) fn watch_honeypots(&self, client: IpAddr, recipient: &str) {
         let config = &self.filters.config;
         if config.enabled && config.honeypots.iter().any(|hidden| hidden.eq_ignore_ascii_case(recipient)) {
-            self.filters.note(Note::Fell(network(client)));
+            self.filters.note_refusal(Note::Fell(network(client)));
         }
     }
 
-    /// Whether a recipient may be written to now; the reply if not. `accounts`: those whom the recipient leads to.
+    /// Whether a recipient may be written to now; the reply if not.
     pub(crate) async fn admit(
         &self,
         caller: &Caller<'_>,
         transaction: &mut MailTransaction,
         recipient: &str,
-        accounts: &[AccountId],
+        leads: &Leads,
     ) -> Result<(), Reply> {
         let config = &self.filters.config;
         if !config.enabled {
@@ -86,7 +86,7 @@ impl Engine {
             {
                 Ok(())
             }
-            None => self.may_write(caller, transaction, &sender, recipient, accounts).await,
+            None => self.may_write(caller, transaction, &sender, recipient, leads).await,
         };
         may_write.map_err(|refused| self.refuse(caller, recipient, refused))
     }
@@ -125,9 +125,11 @@ impl Engine {
         transaction: &mut MailTransaction,
         sender: &str,
         recipient: &str,
-        accounts: &[AccountId],
+        leads: &Leads,
     ) -> Result<(), Refused> {
-        let opinions: Vec<Opinion> = accounts.iter().map(|account| self.opinion(*account, sender)).collect();
+        let terms: Vec<Terms> = leads.asked().map(|whose| whose.terms(&self.directory.read())).collect();
+        let opinions: Vec<Opinion> =
+            leads.asked().zip(&terms).map(|(whose, terms)| self.opinion(whose, terms, sender)).collect();
         if opinions.iter().any(|opinion| matches!(opinion, Opinion::Wanted)) {
             return Ok(());
         }
@@ -143,7 +145,7 @@ impl Engine {
                 is_told: true,
             });
         }
-        let is_off = |stage: &str| accounts.iter().any(|account| !self.terms_of(*account).counts(stage));
+        let is_off = |stage: &str| terms.iter().any(|terms| !terms.counts(stage));
         let has_fallen =
             self.filters.memory.read().fell_for_honeypot(network(caller.client), now_ms(), FALLEN_MS);
         // Put off, not refused: a large server has many senders, and the good ones among them lose nothing.
@@ -163,20 +165,19 @@ impl Engine {
         Ok(())
     }
 
-    fn opinion(&self, account: AccountId, sender: &str) -> Opinion {
+    fn opinion(&self, whose: Whose, terms: &Terms, sender: &str) -> Opinion {
         if sender.is_empty() {
             return Opinion::None;
         }
-        let terms = self.terms_of(account);
         let entry_of =
             |list: &BTreeSet<String>| list.iter().find(|entry| matches_entry(entry, sender)).cloned();
         let allows = |list: &BTreeSet<String>| terms.counts("allow_list") && entry_of(list).is_some();
         let directory = self.directory.read();
-        let own = directory.filter_policy(FilterScope::Account(account));
+        let own = whose.account().and_then(|account| directory.filter_policy(FilterScope::Account(account)));
         if own.is_some_and(|own| !allows(&own.allow) && entry_of(&own.deny).is_some()) {
             return Opinion::None;
         }
-        for policy in directory.filter_policies(account) {
+        for policy in whose.policies(&directory) {
             if allows(&policy.allow) {
                 return Opinion::Wanted;
             }
@@ -185,6 +186,7 @@ impl Engine {
             }
         }
         drop(directory);
+        let Some(account) = whose.account() else { return Opinion::None };
         let has_written = self.filters.memory.read().has_written(&Correspondence::new(account.0, sender));
         if has_written && terms.counts("correspondents") { Opinion::Wanted } else { Opinion::None }
     }

@@ -55,7 +55,7 @@ impl Engine {
         let refused = match known {
             Grey::Ready | Grey::Trusted => return filters.pass(known, triplet),
             Grey::New => {
-                filters.note(Note::Tried(triplet));
+                filters.note_refusal(Note::Tried(triplet));
                 count("new");
                 put_off(filters.config.greylist_delay_seconds, true)
             }

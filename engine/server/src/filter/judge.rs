@@ -19,7 +19,6 @@ use futures_util::stream;
 use std::convert::Infallible;
 use std::net::IpAddr;
 use std::ops::Range;
-use std::sync::Arc;
 use std::time::Instant;
 
 /// How long a client is stopped that wrote to a hidden address.
@@ -27,14 +26,14 @@ pub(super) const FALLEN_MS: u64 = DAY_MS;
 const SUBJECT_MAX_CHARS: usize = 200;
 
 /// A message as it came.
-pub(crate) struct Arrival {
+pub(crate) struct Arrival<'a> {
     pub(crate) client: IpAddr,
-    pub(crate) hello: String,
+    pub(crate) hello: &'a str,
     /// The envelope's sender; empty for notices.
-    pub(crate) sender: String,
-    pub(crate) recipients: Vec<String>,
+    pub(crate) sender: &'a str,
+    pub(crate) recipients: &'a [String],
     /// The accounts that they lead to.
-    pub(crate) accounts: Vec<u64>,
+    pub(crate) accounts: &'a [u64],
     /// The message, or its beginning.
     pub(crate) pieces: Vec<Bytes>,
     pub(crate) is_whole: bool,
@@ -79,7 +78,7 @@ pub(crate) struct Beginning {
 /// By what a message is looked for in the nodes' memory.
 #[derive(Clone, Copy)]
 struct Known<'a> {
-    arrival: &'a Arrival,
+    arrival: &'a Arrival<'a>,
     message: &'a Message<'a>,
     author: &'a str,
     checksums: &'a Checksums,
@@ -87,11 +86,7 @@ struct Known<'a> {
 
 impl Engine {
     /// Has all stages judge a message. Takes no longer than the slowest of the time limits of DNS and scanner.
-    pub(crate) async fn judge_message(self: &Arc<Self>, arrival: Arrival) -> Judged {
-        self.judge_here(&arrival).await
-    }
-
-    async fn judge_here(&self, arrival: &Arrival) -> Judged {
+    pub(crate) async fn judge_message(&self, arrival: &Arrival<'_>) -> Judged {
         let began = Instant::now();
         let bytes = joined(&arrival.pieces);
         let message = Message::read(&bytes, arrival.is_whole);
@@ -117,9 +112,9 @@ impl Engine {
         }
         let evidence = Evidence {
             client: arrival.client,
-            hello: &arrival.hello,
-            sender: &arrival.sender,
-            recipients: &arrival.recipients,
+            hello: arrival.hello,
+            sender: arrival.sender,
+            recipients: arrival.recipients,
             message: &message,
             hits: &hits,
             looked: &looked,
@@ -147,7 +142,7 @@ impl Engine {
             beginning: None,
         };
         if let Some(found) = authentication {
-            judged.note_sender(&arrival.sender, &message, found);
+            judged.note_sender(arrival.sender, &message, found);
         }
         if !arrival.is_whole {
             judged.beginning = Some(Beginning { header: message.header().to_vec(), remembered });
@@ -175,7 +170,7 @@ impl Engine {
 
 impl Filters {
     /// One whose rest is still to come is scanned when it is there, as `whole` has it.
-    async fn scan_whole(&self, arrival: &Arrival) -> (Answer<Option<String>>, Option<Unscanned>) {
+    async fn scan_whole(&self, arrival: &Arrival<'_>) -> (Answer<Option<String>>, Option<Unscanned>) {
         if !arrival.is_whole {
             return (Answer::NotAsked, None);
         }
@@ -183,14 +178,14 @@ impl Filters {
         self.scan(stream::iter(arrival.pieces.iter().map(Ok)), size).await
     }
 
-    async fn look(&self, arrival: &Arrival, message: &Message<'_>, bytes: &[u8]) -> Looked {
+    async fn look(&self, arrival: &Arrival<'_>, message: &Message<'_>, bytes: &[u8]) -> Looked {
         let is_inside = self.config.allow_clients.contain(arrival.client);
         let Some(network) = self.network_for(is_inside) else { return Looked::default() };
         let links = sites_of(message);
         let question = Question {
             client: arrival.client,
-            hello: &arrival.hello,
-            sender: &arrival.sender,
+            hello: arrival.hello,
+            sender: arrival.sender,
             message: if arrival.is_whole { Seen::of(message, bytes) } else { Seen::Beginning },
             links: &links,
         };
@@ -208,7 +203,7 @@ impl Filters {
     /// How many got such a message, and what it and its attachments are copies of.
     fn copies(
         &self,
-        arrival: &Arrival,
+        arrival: &Arrival<'_>,
         message: &Message<'_>,
         checksums: &Checksums,
     ) -> (Remembered, Vec<First>) {
@@ -216,7 +211,7 @@ impl Filters {
         let now_ms = now_ms();
         let memory = self.memory.read();
         let find = |checksums: &Checksums| {
-            memory.campaigns().find(checksums, &arrival.accounts, now_ms, &self.limits())
+            memory.campaigns().find(checksums, arrival.accounts, now_ms, &self.limits())
         };
         let first_of = |checksums: &Checksums, found: Option<(u64, Bulk)>| {
             found.map_or_else(

@@ -6,6 +6,7 @@ use bytes::Bytes;
 use estafette_delivery::compose::Text;
 use estafette_filter::bayes::Excerpt;
 use estafette_filter::memory::{DomainNote, Mark, Note, Scope};
+use estafette_filter::network::is_domain;
 use estafette_filter::sketch::{Checksum, Checksums, counted_files};
 use estafette_filter::{File, Message, READ_MAX_BYTES};
 use estafette_mailbox::{FlagChange, Keyword, MailboxRef, SpecialUse, read};
@@ -148,7 +149,7 @@ impl Engine {
             |file: &&File<'_>| !file.is_image() && file.encoded_bytes() >= TELLING_FILE_MIN_BYTES;
         let files = message.files().iter().filter(is_telling).map(File::checksum);
         let marked_whole = checksums.of_author(&author_of(&message));
-        match (message.field(PROVED_FIELD), marked) {
+        match (message.field(PROVED_FIELD).filter(|domain| is_domain(domain)), marked) {
             (Some(domain), Marked::Spam) => {
                 self.filters.note(Note::Domain(DomainNote { domain, good: 0, complained: Some(account.0) }))
             }

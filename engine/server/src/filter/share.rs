@@ -42,6 +42,7 @@ async fn share(engine: &Engine, page: &mut Page) -> Result<(), Error> {
         engine.traffic.fresh().await?;
         engine.filters.look_again(&mut page.notes);
     }
+    let count = page.notes.len();
     let mut notes = vec![Note::Page { node: engine.cluster.id().0, name: page.name }];
     notes.append(&mut page.notes);
     let mut batch = Batch { limits: engine.filters.limits(), notes };
@@ -51,29 +52,30 @@ async fn share(engine: &Engine, page: &mut Page) -> Result<(), Error> {
         // What no node can read would stop the group.
         Batch::decode(command.get(1..)?).ok().map(|_| (command, batch.notes.split_off(1)))
     });
-    let Ok(Some((command, notes))) = encoded.await else { return lost() };
+    let Ok(Some((command, notes))) = encoded.await else { return lost(count) };
     page.notes = notes;
     match engine.traffic.propose(Proposal { command: command.into(), bodies: Vec::new() }).await {
-        Err(Error::TooLarge { .. }) => lost(),
+        Err(Error::TooLarge { .. }) => lost(count),
         outcome => outcome.map(drop),
     }
 }
 
 /// No further try would help, and the pages after it are not to wait.
-fn lost() -> Result<(), Error> {
+fn lost(notes: usize) -> Result<(), Error> {
     tracing::error!("what the mail filter noted cannot be told to others, and is lost");
-    metrics::counter!("estafette_filter_notes_lost_total").increment(1);
+    metrics::counter!("estafette_filter_notes_lost_total").increment(notes as u64);
     Ok(())
 }
 
 impl Filters {
     /// Counts copies that were the first of their kind to the campaigns that are known by now.
     fn look_again(&self, notes: &mut [Note]) {
-        let (memory, limits) = (self.memory.read(), self.limits());
+        let limits = self.limits();
         for note in notes {
             if let Note::Came(Copy { of, .. }) = note
                 && let First::New(checksums) = of
-                && let Some((campaign, _)) = memory.campaigns().find(checksums, &[], now_ms(), &limits)
+                && let Some((campaign, _)) =
+                    self.memory.read().campaigns().find(checksums, &[], now_ms(), &limits)
             {
                 *of = First::Known(campaign);
             }

@@ -5,7 +5,7 @@ use super::meters::Run;
 use crate::engine::Engine;
 use estafette_delivery::Place;
 use estafette_directory::{
-    Directory, FilterPolicy, FilterScope, Resolution, Services, SpamMode, matches_entry,
+    Directory, FilterPolicy, FilterScope, Resolution, Services, SpamMode, Targets, Via, matches_entry,
 };
 use estafette_filter::memory::Correspondence;
 use estafette_filter::stages;
@@ -13,7 +13,7 @@ use estafette_filter::verdict::{
     Class, DENY_LIST, Effect, Finding, Listed, Terms, Verdict, class_of, decide,
 };
 use estafette_mailbox::{MailboxName, SpecialUse, Target};
-use estafette_types::{AccountId, Address, DomainId};
+use estafette_types::{AccountId, Address, DomainId, ForwardPath};
 
 /// What is done with a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -58,9 +58,25 @@ pub(crate) struct Leads {
     pub(crate) accounts: Vec<u64>,
     /// Others get it too: nobody may delete their mail.
     pub(crate) is_shared: bool,
+    /// It leads to no account, only elsewhere: the number of the alias or group that does so.
+    forwarder: Option<u64>,
 }
 
+/// Tells the number of an alias from that of an account.
+const OF_ALIAS: u64 = 1 << 63;
+
 impl Leads {
+    /// Who counts as having got a message (F-2).
+    pub(crate) fn counted(&self) -> impl Iterator<Item = u64> {
+        self.accounts.iter().copied().chain(self.forwarder)
+    }
+
+    /// All who have a say in whether it may be written to: one at least.
+    pub(super) fn asked(&self) -> impl Iterator<Item = Whose> {
+        let accounts = self.accounts.iter().map(|account| Whose::Account(AccountId(*account)));
+        accounts.chain(self.accounts.is_empty().then_some(self.whose))
+    }
+
     /// The one person whom it is for.
     pub(crate) fn sole(&self) -> Option<AccountId> {
         self.whose.account().filter(|account| self.accounts == [account.0])
@@ -76,7 +92,7 @@ impl Whose {
     }
 
     /// The first that says something counts.
-    fn policies(self, directory: &Directory) -> Vec<&FilterPolicy> {
+    pub(super) fn policies(self, directory: &Directory) -> Vec<&FilterPolicy> {
         match self {
             Whose::Account(account) => directory.filter_policies(account).collect(),
             Whose::Domain(domain) => {
@@ -86,7 +102,7 @@ impl Whose {
         }
     }
 
-    fn terms(self, directory: &Directory) -> Terms {
+    pub(super) fn terms(self, directory: &Directory) -> Terms {
         terms_by(&self.policies(directory))
     }
 }
@@ -166,9 +182,22 @@ fn terms_by(policies: &[&FilterPolicy]) -> Terms {
 }
 
 impl Engine {
-    /// The terms of an account, without its lists.
-    pub(crate) fn terms_of(&self, account: AccountId) -> Terms {
-        Whose::Account(account).terms(&self.directory.read())
+    /// Of a recipient that has these targets.
+    pub(crate) fn leads_of(&self, path: &ForwardPath, targets: &Targets) -> Leads {
+        let domain = || match path {
+            ForwardPath::Address(address) => {
+                self.directory.read().domain_named(&address.domain).map(|domain| domain.id)
+            }
+            ForwardPath::Postmaster => None,
+        };
+        let whose = targets.addressee().map_or_else(|| Whose::Domain(domain()), Whose::Account);
+        let accounts: Vec<u64> = targets.accounts().into_iter().map(|account| account.0).collect();
+        let forwarder =
+            targets.outside.first().filter(|_| accounts.is_empty()).map(|target| match target.via {
+                Via::Alias(alias) => alias.0 | OF_ALIAS,
+                Via::Group(account) | Via::Redirection(account) | Via::Copy(account) => account.0,
+            });
+        Leads { whose, accounts, is_shared: targets.sole().is_none(), forwarder }
     }
 
     /// The terms of whose an address is today, without lists, and the services of the account.

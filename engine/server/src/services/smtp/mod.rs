@@ -180,9 +180,8 @@ impl SmtpService {
         let sender = &envelope.reverse_path;
         let trace = self.next_trace();
         let caller = Caller { client: self.peer.remote.ip(), hello: &client.hello, sender, trace: &trace };
-        self.engine
-            .admit(&caller, &mut self.transaction, &recipient.path.to_string(), &targets.accounts())
-            .await
+        let leads = self.engine.leads_of(&recipient.path, targets);
+        self.engine.admit(&caller, &mut self.transaction, &recipient.path.to_string(), &leads).await
     }
 
     /// Refuses when the account has no room for a message of the declared size. What is not known is judged where the

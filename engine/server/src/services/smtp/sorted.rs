@@ -4,7 +4,7 @@ use super::SmtpService;
 use super::message::Head;
 use crate::engine::now_ms;
 use crate::filter::{
-    Arrival, Group, Judged, Leads, PROVED_FIELD, Treatment, Unscanned, Whose, count_finding, count_verdict,
+    Arrival, Group, Judged, Leads, PROVED_FIELD, Treatment, Unscanned, count_finding, count_verdict,
 };
 use bytes::Bytes;
 use estafette_delivery::compose::{self, Text};
@@ -45,7 +45,7 @@ const FIELDS_USUAL_BYTES: usize = 1024;
 pub(super) struct Sorted {
     parcels: Vec<Parcel>,
     judged: Option<Box<Judged>>,
-    /// The accounts that its recipients lead to.
+    /// Who counts as having got it: [`Leads::counted`].
     accounts: Vec<u64>,
     /// Where each leads to.
     leads: Vec<Leads>,
@@ -95,19 +95,19 @@ impl Head<'_> {
         });
         sorted.leads =
             self.envelope.recipients.iter().map(|recipient| self.leads_of(&recipient.path)).collect();
-        sorted.accounts = sorted.leads.iter().flat_map(|leads| &leads.accounts).copied().collect();
+        sorted.accounts = sorted.leads.iter().flat_map(Leads::counted).collect();
         sorted.accounts.sort_unstable();
         sorted.accounts.dedup();
         let arrival = Arrival {
             client: self.peer.remote.ip().to_canonical(),
-            hello: self.client.hello.clone(),
-            sender: sorted.sender.clone(),
-            recipients: sorted.addresses.clone(),
-            accounts: sorted.accounts.clone(),
+            hello: &self.client.hello,
+            sender: &sorted.sender,
+            recipients: &sorted.addresses,
+            accounts: &sorted.accounts,
             pieces: text.pieces().cloned().collect(),
             is_whole,
         };
-        let judged = Box::pin(self.engine.judge_message(arrival)).await;
+        let judged = Box::pin(self.engine.judge_message(&arrival)).await;
         self.may_pass(&judged)?;
         let groups = self.engine.treat(&judged, &sorted.sender, &sorted.leads);
         // All get one body of a large message: whoever wants no tag is not to see that of another.
@@ -169,16 +169,7 @@ impl Head<'_> {
     }
 
     fn leads_of(&self, path: &ForwardPath) -> Leads {
-        let targets = self.acceptor.route(path, false).unwrap_or_default();
-        let domain = || match path {
-            ForwardPath::Address(address) => {
-                self.engine.directory.read().domain_named(&address.domain).map(|domain| domain.id)
-            }
-            ForwardPath::Postmaster => None,
-        };
-        let whose = targets.addressee().map_or_else(|| Whose::Domain(domain()), Whose::Account);
-        let accounts = targets.accounts().into_iter().map(|account| account.0).collect();
-        Leads { whose, accounts, is_shared: targets.sole().is_none() }
+        self.engine.leads_of(path, &self.acceptor.route(path, false).unwrap_or_default())
     }
 
     /// SPEC M-6.
