@@ -243,22 +243,23 @@ def test_an_answer_with_files_is_left_to_the_nodes_that_have_them(cluster, tmp_p
     cluster.command("account", "file", "add", away["username"], str(tmp_path / "map.pdf"))
     cluster.command("account", "responder", "set", away["username"], "map", "--text", "Here it is.", "--attach", "map.pdf")
     having, without = beside(cluster, away)
-    own, gone = group_of(cluster, away), having[:2]
+    gone = having[:2]
+    # Other shards than the account's may lie on both, and can have no leader either.
+    with_majority = {shard for shard, nodes in shards(cluster).items() if not nodes >= {node.number for node in gone}}
     for node in gone:
         node.kill()
 
     def leaders():
-        groups = [group for group in cluster.status()["groups"] if group["group"].startswith("shard-") and group["group"] != own]
-        found = {group["leader"] for group in groups}
+        found = {group["leader"] for group in cluster.status()["groups"] if group["group"] in with_majority}
         return found if None not in found else None
 
-    # Whoever takes the answer has no files of the account.
-    for _ in range(LEADERS_MAX):
-        if having[2].number not in wait_for(leaders, "leaders", SOON_SECONDS):
-            break
-        having[2].kill()
-        having[2].start()
     try:
+        # Whoever takes the answer has no files of the account.
+        for _ in range(LEADERS_MAX):
+            if having[2].number not in wait_for(leaders, "leaders", SOON_SECONDS):
+                break
+            having[2].kill()
+            having[2].start()
         client = mail.submission(without[0], friend)
         message = f"From: <{friend['address']}>\r\nTo: <{away['address']}>\r\nSubject: the way\r\n\r\nWhere is it?\r\n"
         client.sendmail(friend["address"], [away["address"]], message)

@@ -53,9 +53,11 @@ def test_an_alias_of_several_follows_its_domain(node):
     assert [quarantined(node, person) for person in people] == [1, 1]
 
 
-def test_what_one_person_wants_is_not_done_to_others(node):
+def test_what_one_person_wants_is_not_done_to_others(new_server):
     """Who deletes spam and shares an address with an alias, or has mail sent on to a colleague, deleted that of the others too."""
-    own, member, other, sending, colleague = node.accounts[13:18]
+    # Where this text is mass mail, the colleague's last copy is taken back a moment after it came.
+    node = new_server(accounts=6, config=CONFIG.replace("recipients = 5", "recipients = 50"))
+    own, member, other, sending, colleague = node.accounts[1:6]
     policy(node, own, mode="delete")
     policy(node, sending, mode="delete")
     node.command("alias", "create", own["address"], member["address"], other["address"], "--deliver-locally", "yes")
