@@ -308,15 +308,6 @@ fn exactly(file: &mut impl io::Read, length: u32, limit: u32) -> Result<Vec<u8>,
     }
 }
 
-/// The ranges of a file are a machine's. They may end earlier: the program that wrote it knew fewer kinds of rows.
-fn fit(of_file: &Ranges, own: &Ranges) -> bool {
-    of_file.len() == own.len()
-        && of_file.iter().zip(own).all(|((family, range), (own_family, own))| {
-            (family, &range.start) == (own_family, &own.start)
-                && (range.end == own.end || (!range.is_empty() && range.end < own.end))
-        })
-}
-
 /// Replaces the rows of `ranges` by those in the file. Not atomic: the caller has marked the group as being installed.
 pub(crate) fn replace_rows(shared: &Shared, mut reader: Reader, ranges: &Ranges) -> Result<(), Error> {
     let damaged = |path: &Path, why| Error::snapshot(path, SnapshotError::Damaged(why));
@@ -328,7 +319,7 @@ pub(crate) fn replace_rows(shared: &Shared, mut reader: Reader, ranges: &Ranges)
             Some((family, start.clone()..end.clone()))
         })
         .collect();
-    if !fit(&families, ranges) {
+    if &families != ranges {
         return Err(damaged(&reader.path, "it holds other ranges than the machine has"));
     }
     let mut batch = Batch::new();
@@ -483,17 +474,6 @@ mod tests {
         group.propose(command(7)).await.unwrap();
         assert_eq!(counter::count(&store, 7, 7), 2);
         node.shutdown().await;
-    }
-
-    #[test]
-    fn ranges_may_have_grown_at_their_end_and_nowhere_else() {
-        let of = |family, start: &[u8], end: &[u8]| vec![(family, start.to_vec()..end.to_vec())];
-        let own = of(Family::Row, b"b", b"d");
-        assert!(fit(&own, &own) && fit(&of(Family::Row, b"b", b"c"), &own));
-        for (start, end) in [("a", "d"), ("c", "d"), ("b", "e"), ("b", "")] {
-            assert!(!fit(&of(Family::Row, start.as_bytes(), end.as_bytes()), &own), "{start} {end}");
-        }
-        assert!(!fit(&of(Family::Queue, b"b", b"d"), &own) && !fit(&Vec::new(), &own));
     }
 
     #[tokio::test]

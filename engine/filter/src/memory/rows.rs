@@ -41,13 +41,13 @@ pub(super) enum Kind {
     Lesson = b'I',
     Trace = b'J',
     Notice = b'K',
+    /// After its last day: the rows of `pages`.
     Moved = b'L',
-    Pages = b'M',
 }
 
 /// The first and the last kind, for the range of all rows.
 const FIRST: u8 = b'A';
-const LAST: u8 = b'M';
+const LAST: u8 = b'L';
 
 /// All rows of the memory.
 pub fn key_range() -> Range<Vec<u8>> {
