@@ -9,7 +9,7 @@ use std::net::IpAddr;
 /// How long a triplet is known that never came back.
 const TRIED_MS: u64 = 2 * DAY_MS;
 /// Trust is renewed this often, not with each message.
-pub const RENEWED_MS: u64 = 10 * 60 * 1000;
+const RENEWED_MS: u64 = 10 * 60 * 1000;
 
 /// A client's network, a sender and a recipient, as one hash.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -85,8 +85,12 @@ impl GreyTable {
         rows.put(tried_key(time_ms, triplet), encode(&time_ms));
     }
 
+    pub(super) fn is_renewed(&self, triplet: &Triplet, now_ms: u64) -> bool {
+        self.of(triplet, now_ms, 0, RENEWED_MS) == Grey::Trusted
+    }
+
     pub(super) fn passed(&mut self, time_ms: u64, triplet: Triplet, rows: &mut dyn Rows) {
-        if self.of(&triplet, time_ms, 0, RENEWED_MS) == Grey::Trusted {
+        if self.is_renewed(&triplet, time_ms) {
             return;
         }
         match self.0.insert(triplet, Known::Trusted { last_ms: time_ms }) {

@@ -18,7 +18,7 @@ mod traces;
 mod twins;
 
 pub use campaign::{Condemned, Copy, First};
-pub use greylist::{Grey, RENEWED_MS, Triplet};
+pub use greylist::{Grey, Triplet};
 pub use lessons::{Mark, Personal, Scope};
 pub use notices::{Notice, NoticeTable};
 pub use people::{Correspondence, DomainNote, Standing};
@@ -265,6 +265,11 @@ impl Memory {
     /// Whether a triplet may pass. `delay_ms`: how long unknown ones wait.
     pub fn grey(&self, triplet: &Triplet, now_ms: u64, delay_ms: u64, trusted_ms: u64) -> Grey {
         self.grey.of(triplet, now_ms, delay_ms, trusted_ms)
+    }
+
+    /// A triplet has passed so shortly before that [`Note::Passed`] would change nothing.
+    pub fn is_renewed(&self, triplet: &Triplet, now_ms: u64) -> bool {
+        self.grey.is_renewed(triplet, now_ms)
     }
 
     /// The client wrote to a hidden address within this time.

@@ -5,7 +5,7 @@ use super::door::{Caller, Refused};
 use super::meters::{Run, waited};
 use crate::engine::{Engine, now_ms};
 use estafette_filter::evidence::Check;
-use estafette_filter::memory::{Grey, Note, RENEWED_MS, Standing, Triplet};
+use estafette_filter::memory::{Grey, Note, Standing, Triplet};
 use estafette_smtp::Reply;
 use std::time::Instant;
 
@@ -114,7 +114,7 @@ impl Filters {
 
     fn pass(&self, known: Grey, triplet: Triplet) -> Result<(), Refused> {
         count(if known == Grey::Trusted { "trusted" } else { "passed" });
-        if self.memory.read().grey(&triplet, now_ms(), 0, RENEWED_MS) != Grey::Trusted {
+        if !self.memory.read().is_renewed(&triplet, now_ms()) {
             self.note(Note::Passed(triplet));
         }
         Ok(())

@@ -1,7 +1,7 @@
 //! Notes that the other nodes have not been told yet: in memory, and in files for the run after a crash.
 //!
 //! Notes are written on pages. A page is one file and one proposal, and has a name by which the traffic group takes it once,
-//! however often it is proposed; so a page that was handed out never changes. A record is a version, a length, a CRC-32C, and notes
+//! however often it is proposed; so a page that was handed out gets no more notes. A record is a version, a length, a CRC-32C, and notes
 //! that were made together.
 //!
 //! Must not: sync, or refuse mail. A page whose file cannot be written is in memory alone.
@@ -29,7 +29,6 @@ const PAGES_CROWDED: usize = 8;
 const OWNER_ALONE: u32 = 0o600;
 
 /// Notes that are proposed together.
-#[derive(Default)]
 pub(super) struct Page {
     /// Drawn by chance.
     pub(super) name: u64,
@@ -81,7 +80,7 @@ impl Journal {
         Journal { folder: Some(folder), pages: Mutex::new(pages) }
     }
 
-    /// When this returns, the notes outlive the process.
+    /// When this returns, the notes outlive the process, unless the disk refused them or [`PAGES_MAX`] wait.
     pub(super) fn write(&self, notes: Vec<Note>) {
         let record = record(&notes);
         let mut pages = self.pages.lock();
