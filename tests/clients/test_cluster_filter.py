@@ -122,6 +122,7 @@ def test_what_a_killed_leader_had_not_told_is_counted_traced_and_taken_back(tmp_
         dead.start()
         for person in early + late:
             assert until(lambda: count(made, person, "INBOX") == 0, 60), (person["address"], made.log())
+            assert count(made, person, "Junk") >= 1, person["address"]
         assert len(ask(dead, "GET", "/traces?search=early-offer")["items"]) == len(early)
     finally:
         made.stop()

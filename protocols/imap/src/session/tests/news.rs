@@ -114,12 +114,17 @@ fn long_news_come_in_batches() {
     assert!(told.ends_with("* 1 EXPUNGE\r\nc OK NOOP completed\r\n"));
 }
 
-#[test]
-fn a_deleted_mailbox_ends_the_session() {
+fn in_a_deleted_mailbox() -> Client {
     let world = world(&[]);
     world.borrow_mut().folder("old");
-    let mut client = Client::selected(&world, "old");
+    let client = Client::selected(&world, "old");
     world.borrow_mut().folders.remove("old");
+    client
+}
+
+#[test]
+fn a_deleted_mailbox_ends_the_session() {
+    let mut client = in_a_deleted_mailbox();
     let told = client.run("a NOOP");
     assert!(told.starts_with("* BYE "), "{told}");
     assert!(client.closed);
@@ -128,10 +133,7 @@ fn a_deleted_mailbox_ends_the_session() {
 /// BYE stood in the place of the answer: the mailbox was made, and the client never showed it.
 #[test]
 fn a_deleted_mailbox_takes_no_answer_from_commands_about_others() {
-    let world = world(&[]);
-    world.borrow_mut().folder("old");
-    let mut client = Client::selected(&world, "old");
-    world.borrow_mut().folders.remove("old");
+    let mut client = in_a_deleted_mailbox();
     client.notify();
     assert!(client.run("a CREATE new").starts_with("a OK"));
     assert!(client.run("b SUBSCRIBE new").starts_with("b OK"));
