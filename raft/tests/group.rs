@@ -311,9 +311,12 @@ async fn the_log_is_compacted_by_count_and_the_state_stays() {
             group.propose(command(id)).await.unwrap();
         }
         let purged = wait_for(|| group.status().purged.filter(|purged| *purged > 100)).await;
-        let log =
-            store.scan(Family::RaftLog, Vec::new()..Vec::new(), Direction::Forward).unwrap().count() as u64;
-        assert!(log <= group.status().last.unwrap() - purged + 1, "{log} entries left");
+        let log = || {
+            store.scan(Family::RaftLog, Vec::new()..Vec::new(), Direction::Forward).unwrap().count() as u64
+        };
+        let most = group.status().last.unwrap() - purged + 1;
+        // The status tells of a purge before the committer has written it.
+        wait_for(|| (log() <= most).then_some(())).await;
         node.shutdown().await;
     }
     let (store, node, group) = one(folder.path(), settings).await;
