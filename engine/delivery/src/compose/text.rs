@@ -127,17 +127,19 @@ impl Text {
 
 fn starts_with_line_end(pieces: &[Bytes]) -> bool {
     let first = pieces.iter().flatten().take(2).copied().collect::<Vec<u8>>();
-    first == *b"\r\n"
+    is_empty_line(&first)
 }
 
 /// Where the header ends: after the line end before the empty line, or at once when the message begins
 /// with it. Looks from `from` on.
 fn header_end(text: &[u8], from: usize) -> Option<usize> {
-    if text.starts_with(b"\r\n") {
-        return Some(0);
-    }
-    let tail = text.get(from..)?;
-    memchr::memmem::find(tail, b"\r\n\r\n").map(|at| from + at + 2)
+    let after_line_ends = memchr::memchr_iter(b'\n', text.get(from..)?).map(|at| from + at + 1);
+    std::iter::once(0).chain(after_line_ends).find(|start| text.get(*start..).is_some_and(is_empty_line))
+}
+
+/// A binary message (RFC 3030 §3) may have bare line feeds. This must agree with [`fields`]: a header is made anew of them alone.
+fn is_empty_line(from_its_start: &[u8]) -> bool {
+    matches!(from_its_start, [b'\n', ..] | [b'\r', b'\n', ..])
 }
 
 #[cfg(test)]
@@ -212,6 +214,14 @@ pub(super) mod tests {
     }
 
     proptest! {
+        /// All between a bare line feed and the first CR LF CR LF went with it.
+        #[test]
+        fn only_the_field_is_taken_out(rest in "[a\n][a:\r\n ]{0,40}", size in 1..9usize) {
+            let mut split = Text::split(pieces(&format!("X: y\n{rest}"), size));
+            split.remove_fields(|field| field.is("X"));
+            prop_assert_eq!(text(split.under([])), rest);
+        }
+
         #[test]
         fn nothing_is_lost(given in "[a:\r\n \u{e9}]{0,80}", size in 1..9usize) {
             let split = Text::split(pieces(&given, size).into_iter().collect());
