@@ -25,6 +25,8 @@ const BODY_INPUT_MAX: usize = 256 * 1024;
 /// Bytes that it may hold beyond a line while commands are coming: what was pipelined behind it.
 const PIPELINED_MAX: usize = 4096;
 
+const UNWELCOME: &str = "mail from your address is not taken here";
+
 /// The server's side of a connection.
 #[derive(Debug)]
 pub struct Session {
@@ -35,6 +37,8 @@ pub struct Session {
     pub(super) counters: Counters,
     lines: LineReader,
     outbox: BytesMut,
+    /// The peer is not served.
+    unwelcome: bool,
     /// The server is stopping.
     stopping: bool,
     /// The peer sends nothing more.
@@ -66,6 +70,7 @@ impl Session {
             counters: Counters::default(),
             lines: LineReader::default(),
             outbox: BytesMut::new(),
+            unwelcome: false,
             stopping: false,
             ended: false,
             pending: false,
@@ -73,6 +78,11 @@ impl Session {
             now: Duration::ZERO,
             pace: None,
         }
+    }
+
+    /// One whose peer is greeted with 554, and may only quit (RFC 5321 §3.1).
+    pub fn unwelcome(config: Arc<ServerConfig>) -> Session {
+        Session { unwelcome: true, ..Session::new(config) }
     }
 
     /// What is known of the client.
@@ -197,6 +207,9 @@ impl Session {
             }
             return Err(Reply::new(500, (5, 5, 1), "command not recognized"));
         };
+        if self.unwelcome && verb.name != "QUIT" {
+            return Err(Reply::new(503, (5, 7, 1), UNWELCOME));
+        }
         if line.len() + 2 > self.config.limits.command_line && verb.name != "AUTH" {
             return Err(Error::LineTooLong.reply());
         }
@@ -273,9 +286,12 @@ impl Machine for Session {
     fn opened(&mut self, now: Now, out: &mut Out) {
         self.now = now.monotonic;
         let protocol = if self.is_lmtp() { "LMTP" } else { "ESMTP" };
-        let greeting = format!("{} {protocol} Estafette", self.config.hostname);
+        let greeting = match self.unwelcome {
+            true => Reply::bare(554, format!("{} {UNWELCOME}", self.config.hostname)),
+            false => Reply::bare(220, format!("{} {protocol} Estafette", self.config.hostname)),
+        };
         self.phase = Phase::Command;
-        self.say(&Reply::bare(220, greeting), out);
+        self.say(&greeting, out);
         self.settle(out);
     }
 

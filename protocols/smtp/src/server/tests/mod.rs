@@ -40,9 +40,13 @@ pub(super) struct Driver {
 
 impl Driver {
     pub(super) fn new(config: ServerConfig) -> Driver {
-        let implicit = config.tls == TlsMode::Implicit;
+        Driver::of(Session::new(Arc::new(config)))
+    }
+
+    pub(super) fn of(session: Session) -> Driver {
+        let implicit = session.config.tls == TlsMode::Implicit;
         let mut driver = Driver {
-            session: Session::new(Arc::new(config)),
+            session,
             input: BytesMut::new(),
             asked: None,
             slow: false,

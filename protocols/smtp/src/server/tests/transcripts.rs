@@ -352,3 +352,11 @@ fn pipelined_data_without_recipients() {
         C: abcd
         S: 503 5.5.1 send MAIL first");
 }
+
+/// RFC 5321 §3.1.
+#[test]
+fn who_is_unwelcome_may_only_quit() {
+    let mut driver = Driver::of(Session::unwelcome(Arc::new(config(Kind::Mx))));
+    driver.feed(b"EHLO a.example\r\nMAIL FROM:<>\r\nBDAT 0 LAST\r\nQUIT\r\n");
+    assert_eq!((codes(&driver).as_str(), driver.closed), ("554 503 503 503 221", true));
+}
