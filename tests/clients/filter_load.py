@@ -1,13 +1,14 @@
 """What the filter costs a server under load: deliveries with all stages and with none, in turns.
 
-    ESTAFETTE_PROGRAM=… python tests/clients/filter_load.py CORPUS [--turns 9] [--seconds 3] [--loads made known new]
+    ESTAFETTE_PROGRAM=… python tests/clients/filter_load.py CORPUS [--turns 9] [--seconds 3] [--loads made known new signed]
 
 CORPUS is a folder as `estafette-bench filter` has it. Mail comes by SMTP over 20 sessions, on the same processors as the
 server. The statistical judge has learned, the greylist knows the sender, and names are asked of a dnsmasq (package dnsmasq-base) on
-loopback that knows none: so all stages work but those that need another program (clamd, a reader of pictures).
+loopback that knows none but the key of the signed mail: so all stages work but those that need another program (clamd, a reader of pictures).
 """
 
 import argparse
+import base64
 import contextlib
 import json
 import pathlib
@@ -16,6 +17,8 @@ import statistics
 import subprocess
 import tempfile
 import time
+
+import dkim
 
 import mail
 from api import metrics
@@ -38,17 +41,23 @@ LOADS = {
     "known": ("real mail that came before", True, ""),
     # Each is forgotten before its turn comes again.
     "new": ("real mail that is new", True, "campaigns_max = 1000\n"),
+    "signed": ("real mail that came before, with a signature (RSA, 2048 bits)", True, ""),
 }
 # Messages of each kind that are marked, and how many at once.
 TAUGHT = 500
 MARKED = 50
+# One message of so many is signed, which takes Python long.
+SIGNED_ONE_OF = 12
 
 
 @contextlib.contextmanager
-def name_server():
-    """Answers that no name exists."""
+def name_server(key):
+    """Has the key that signs, and answers that no other name exists."""
+    public = subprocess.run(["openssl", "rsa", "-pubout", "-outform", "DER"], input=key, capture_output=True, check=True).stdout
+    record = f"key._domainkey.signer.test,v=DKIM1;p={base64.b64encode(public).decode()}"
     port = free_port("127.0.0.1")
     process = subprocess.Popen(["dnsmasq", "--keep-in-foreground", "--conf-file=/dev/null", "--no-hosts", "--no-resolv",
+                                f"--txt-record={record}", "--local-ttl=3600",
                                 "--local=/#/", "--listen-address=127.0.0.1", "--bind-interfaces", f"--port={port}"])
     try:
         time.sleep(0.5)
@@ -57,6 +66,16 @@ def name_server():
     finally:
         process.terminate()
         process.wait()
+
+
+def signed(corpus, key, folder):
+    """A corpus of some of its messages."""
+    (into := pathlib.Path(folder, "good")).mkdir()
+    for number, path in enumerate(sorted(path for path in pathlib.Path(corpus).glob("*/*") if path.suffix != ".json")[::SIGNED_ONE_OF]):
+        text = b"".join(line + b"\r\n" for line in path.read_bytes().splitlines() if not line.startswith(b"From "))
+        with contextlib.suppress(dkim.DKIMException):
+            (into / str(number)).write_bytes(dkim.sign(text, b"key", b"signer.test", key) + text)
+    return folder
 
 
 def ingest(node, corpus, operations, seconds):
@@ -109,9 +128,9 @@ def server(config, corpus):
             node.stop()
 
 
-def compare(load, port, options):
+def compare(load, port, real, options):
     title, is_real, settings = LOADS[load]
-    corpus = options.corpus if is_real else None
+    corpus = real if is_real else None
     with server(ALL.format(port=port) + settings, options.corpus) as with_all, server(NONE, options.corpus) as with_none:
         found = {with_all: [], with_none: []}
         # Names that all servers meet are known to one that has run for a minute.
@@ -124,6 +143,8 @@ def compare(load, port, options):
                 time.sleep(1)
                 found[node].append(ingest(node, corpus, OPERATIONS_MAX, options.seconds))
         assert any("findings_total" in name and "bayes" in name for name in metrics(with_all)), "the judge had no say"
+        proved = metrics(with_all).get('estafette_filter_findings_total{stage="authentication",effect="for"}', 0)
+        assert load != "signed" or proved > KNOWN, "the signatures do not hold"
     ratios = [filtered[0] / plain[0] for filtered, plain in zip(*found.values())]
     (rate, cpu), (most, least) = (map(statistics.median, zip(*turns)) for turns in found.values())
     print(f"{title}: {statistics.median(ratios):.0%} (median of {len(ratios)}, {min(ratios):.0%} to {max(ratios):.0%}); "
@@ -137,9 +158,10 @@ def main():
     arguments.add_argument("--seconds", type=float, default=3)
     arguments.add_argument("--loads", nargs="+", choices=LOADS, default=list(LOADS))
     options = arguments.parse_args()
-    with name_server() as port:
+    key = subprocess.run(["openssl", "genrsa", "-traditional", "2048"], capture_output=True, check=True).stdout
+    with name_server(key) as port, tempfile.TemporaryDirectory() as folder:
         for load in options.loads:
-            compare(load, port, options)
+            compare(load, port, signed(options.corpus, key, folder) if load == "signed" else options.corpus, options)
 
 
 if __name__ == "__main__":

@@ -4,7 +4,7 @@ use super::copies::{KINDS, copy};
 use super::{Letter, Row, cpu, each, row, share};
 use crate::message::Dice;
 use estafette_filter::Message;
-use estafette_filter::sketch::{Campaigns, Checksums, How};
+use estafette_filter::sketch::{Campaigns, Checksums};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -111,7 +111,7 @@ fn confused(messages: &[(Message<'_>, bool)]) -> Row {
     }
     let (mut all, mut alike) = (Campaigns::default(), 0);
     for (number, one) in (1u32..).zip(&good) {
-        alike += usize::from(all.find(one).is_some_and(|found| matches!(found.how, How::Alike(_))));
+        alike += usize::from(all.find(one).is_some());
         all.add(number, one.clone());
     }
     let mut spam = Campaigns::default();
