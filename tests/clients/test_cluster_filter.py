@@ -7,10 +7,11 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 import mail
+from api import metrics
 from clustered import leader
 from nodes import Cluster
 from test_filter import CONFIG, PITCH, ask, count, send, until
-from test_filter_stages import judged, trace_of
+from test_filter_stages import is_greylisted, judged, trace_of
 
 
 @pytest.fixture(scope="module")
@@ -31,6 +32,8 @@ def test_copies_at_all_nodes_are_counted_and_taken_back(three):
     send(three.nodes[1], people[5]["address"], "the last", PITCH)
     assert until(lambda: all(count(three.nodes[0], person, "Junk") >= 1 for person in people[:5]), 30)
     assert all(count(node, people[0], "INBOX") == 0 for node in three.nodes)
+    for name, least in (("campaigns", 3), ('campaign_lookups_total{mail="known"}', 1), ("recalled_total", 5)):
+        assert until(lambda: sum(metrics(node).get(f"estafette_filter_{name}", 0) for node in three.nodes) >= least, 30), name
 
 
 def test_a_burst_is_taken_back_to_its_last_copy(three):
@@ -124,5 +127,27 @@ def test_what_a_killed_leader_had_not_told_is_counted_traced_and_taken_back(tmp_
             assert until(lambda: count(made, person, "INBOX") == 0, 60), (person["address"], made.log())
             assert count(made, person, "Junk") >= 1, person["address"]
         assert len(ask(dead, "GET", "/traces?search=early-offer")["items"]) == len(early)
+    finally:
+        made.stop()
+
+
+def test_the_greylist_lets_pass_while_nothing_can_be_remembered(tmp_path):
+    """Each attempt was the first, for as long as the traffic group had no leader."""
+    made = Cluster(tmp_path, nodes=5, accounts=2, config=CONFIG.replace("greylist = false", "")).start()
+    try:
+        members = {group["group"]: {member["node"] for member in group["members"]} for group in made.status()["groups"]}
+        # Enough for a shard, so they are not cut off; too few for the traffic group.
+        left = sorted(members["shard-1"])[-2:]
+        gone = [node for node in made.nodes if node.number not in left]
+        node, person = next(node for node in made.nodes if node.number in left), made.accounts[1]
+        assert is_greylisted(node, person, "before@sender.test")
+        for one in gone:
+            one.kill()
+        assert until(lambda: not is_greylisted(node, person, "meanwhile@sender.test"), 60)
+        for one in gone:
+            one.launch()
+        for one in gone:
+            one.wait_ready()
+        assert until(lambda: is_greylisted(node, person, "after@sender.test"), 60)
     finally:
         made.stop()

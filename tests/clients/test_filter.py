@@ -245,20 +245,22 @@ def test_who_is_not_wanted_is_told_so_at_once(new_server):
     assert count(node, other, "INBOX") == 2
 
 
+def png(side, grey_at):
+    def chunk(kind, data):
+        return len(data).to_bytes(4, "big") + kind + data + zlib.crc32(kind + data).to_bytes(4, "big")
+    rows = b"".join(b"\0" + bytes(grey_at(x, y) for x in range(side)) for y in range(side))
+    head = side.to_bytes(4, "big") * 2 + b"\x08\0\0\0\0"
+    return b"\x89PNG\r\n\x1a\n" + chunk(b"IHDR", head) + chunk(b"IDAT", zlib.compress(rows)) + chunk(b"IEND", b"")
+
+
 def test_text_in_pictures_is_read(new_server, tmp_path):
     reader = tmp_path / "reader"
     reader.write_text("#!/bin/sh\ncat >/dev/null\necho 'CONGRATULATIONS! You have won the LOTTERY, claim your prize now'\n")
     reader.chmod(0o755)
     node = new_server(accounts=2, config=CONFIG + f'pictures = "{reader}"\n')
-    # A picture of its own: lines of grey, 80 by 80.
-    rows = b"".join(b"\0" + bytes((x * y) % 256 for x in range(80)) for y in range(80))
-    def chunk(kind, data):
-        return len(data).to_bytes(4, "big") + kind + data + zlib.crc32(kind + data).to_bytes(4, "big")
-    size = (80).to_bytes(4, "big")
-    png = b"\x89PNG\r\n\x1a\n" + chunk(b"IHDR", size + size + b"\x08\0\0\0\0") + chunk(b"IDAT", zlib.compress(rows)) + chunk(b"IEND", b"")
     letter = email.mime.multipart.MIMEMultipart()
     letter["Subject"], letter["From"] = "look", "a@x.test"
-    letter.attach(email.mime.image.MIMEImage(png))
+    letter.attach(email.mime.image.MIMEImage(png(80, lambda x, y: x * y % 256)))
     with mail.smtp(node) as client:
         client.sendmail("a@x.test", [node.accounts[1]["address"]], letter.as_bytes(policy=email.policy.SMTP))
     traces = until(lambda: ask(node, "GET", "/traces?search=a@x.test")["items"])
@@ -316,7 +318,6 @@ def test_lists_modes_and_release(filtering, person):
 
 
 def test_nobody_sees_the_tag_of_another_in_a_large_message(new_server):
-    """Its body is written once for all recipients."""
     node = new_server(accounts=3, config=CONFIG)
     tags, wants_none = node.accounts[1:3]
     ask(node, "PATCH", f"/accounts/{tags['username']}/filter", {"deny": ["*@bad.test"], "mode": "tag"})
@@ -329,12 +330,12 @@ def test_nobody_sees_the_tag_of_another_in_a_large_message(new_server):
         with mail.imap(node, account) as client:
             return [email.message_from_bytes(body)["Subject"] for body in mail.bodies(client)]
     assert subjects(wants_none) == ["for both"]
-    assert subjects(tags) == ["for both", "SPAM: for one"]
+    assert subjects(tags) == ["SPAM: for both", "SPAM: for one"]
 
     def done(subject):
         trace = until(lambda: ask(node, "GET", f"/traces?search={subject}")["items"])[0]
         return [recipient["done"] for recipient in trace["recipients"]]
-    assert done("both")[0].startswith("delivered to the inbox; it is spam, but its subject is not marked")
+    assert done("both") == ["delivered to the inbox, marked as spam", "delivered to the inbox"]
     assert done("one") == ["delivered to the inbox, marked as spam"]
 
 

@@ -83,3 +83,36 @@ def test_a_known_newsletter_passes_while_its_name_servers_are_silent(node, names
     send(node, readers[3]["address"], "last-issue", PITCH, "a@news.test")
     assert until(lambda: "who was proved before" in node.command("trace", "last-issue").stdout)
     assert [count(node, reader, "Junk") for reader in readers] == [0] * 4
+
+
+def test_a_forgers_own_signature_does_not_make_him_the_recipient(node, key):  # noqa: F811
+    """F-17 and a failed SPF were both forgiven for any signature."""
+    person = node.accounts[9]
+
+    def of(subject, sender):
+        text = letter(subject, "<a@plain.test>")
+        return judged(node, person, sender, dkim.sign(text, b"key", b"good.test", key[0]) + text)
+
+    of("as-the-recipient", person["address"]), of("against-spf", "a@strict.test")
+    assert "comes from its own recipient" in node.command("trace", "as-the-recipient").stdout
+    assert "strict.test says that this server may not send" in node.command("trace", "against-spf").stdout
+
+
+def test_our_own_people_cannot_have_others_complain_of_a_domain(node):
+    person = node.accounts[0]
+    with mail.submission(node, person) as client:
+        client.sendmail(person["address"], [person["address"]], "X-Client-Domain: bank.test\nSubject: blame\n\ntext\n")
+    with mail.imap(node, person) as client:
+        assert b"bank.test" not in mail.bodies(client)[-1]
+
+
+def test_a_file_is_not_taken_for_forged(node, tmp_path):
+    """It has no client for SPF to prove; `explain` judged one that it had made up."""
+    (file := tmp_path / "letter").write_bytes(letter("in-a-file", "<a@good.test>"))
+    said = node.command("filter", "explain", str(file), "--domain", node.domain).stdout
+    assert said.startswith("good") and "DMARC" not in said, said
+
+
+def test_it_is_told_when_the_authors_policy_cannot_be_looked_up(node):
+    judged(node, node.accounts[1], "a@good.test", letter("policy-unknown", "<a@mute.test>"))
+    assert "(DMARC) could not be found out" in node.command("trace", "policy-unknown").stdout

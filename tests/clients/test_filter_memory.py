@@ -124,3 +124,20 @@ def test_old_spam_is_removed_and_nothing_else(new_server, tmp_path):
     clock.ahead(31)
     assert until(lambda: (count(node, usual, "Junk"), quarantined(node, careful)) == (1, 1), 30)
     assert count(node, usual, "INBOX") == 2
+
+
+def test_a_trace_has_what_the_account_has_taught(new_server):
+    """It had the judge's word for everybody, so that `--without` came to other points."""
+    node = new_server(config=CONFIG)
+    person = node.accounts[1]
+    with mail.imap(node, person) as client:
+        for keyword, text in (("$Junk", "cheap pills without prescription"), ("$NotJunk", "minutes of the choir rehearsal")):
+            for number in range(25):
+                client.append("INBOX", None, None, letter(f"{text} {number}"))
+            last = int(client.select("INBOX")[1][0])
+            client.store(f"{last - 24}:{last}", "+FLAGS", keyword)
+    assert learned(node, 25) and until(lambda: metrics(node).get('estafette_filter_learned{kind="good"}') == 25, 30)
+    send(node, person["address"], "personal", "cheap minutes")
+    trace = until(lambda: ask(node, "GET", "/traces?search=personal&without=pictures")["items"])[0]
+    assert trace["otherwise"][0]["verdict"] == trace["recipients"][0]["verdict"]
+    assert "with what this account has marked itself" in node.command("trace", "personal").stdout

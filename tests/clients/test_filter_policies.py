@@ -124,7 +124,7 @@ def test_nobody_can_switch_off_the_providers_list(node):
     person = node.accounts[11]
     ask(node, "PATCH", "/filter", {"deny": ["127.0.0.0/8"]})
     try:
-        with pytest.raises(smtplib.SMTPRecipientsRefused, match="5.7.1 mail from 127.0.0.1 is not taken here"):
+        with pytest.raises(smtplib.SMTPConnectError, match="554.*mail from your address is not taken here"):
             send(node, person["address"], "from there", "hello")
     finally:
         ask(node, "PATCH", "/filter", {"unlist": ["127.0.0.0/8"]})

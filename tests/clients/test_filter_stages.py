@@ -3,6 +3,8 @@
 import base64
 import io
 import itertools
+import json
+import os
 import random
 import smtplib
 import socket
@@ -13,7 +15,7 @@ import pytest
 import mail
 import test_relay
 from nodes import Node, Server
-from test_filter import CONFIG, PITCH, ask, run, send, until
+from test_filter import CONFIG, PITCH, ask, png, run, send, until
 from test_filter_policies import SPAM, policy
 from test_filter_senders import settings
 from test_large import memory_kib
@@ -228,6 +230,7 @@ def test_aliases_that_lead_elsewhere_count_as_recipients(new_server):
     for alias in early + early:
         assert "bulk" not in judged(node, alias, PITCH)[1]
     assert judged(node, last, PITCH)[1]["bulk"].startswith("5 people got the same mail")
+    assert "not sent on, but put into the Junk folder of the domain's administrator" in node.command("trace", last["address"]).stdout
 
 
 def test_half_of_the_lists_have_to_know_a_client(tmp_path):
@@ -251,3 +254,24 @@ def test_half_of_the_lists_have_to_know_a_client(tmp_path):
             assert said_of("192.0.2.2") == ["2 of 4 lists have the client's address: a.test, c.test"]
         finally:
             node.stop()
+
+
+@pytest.mark.parametrize("side, is_counted", [(300, True), (120, False)])
+def test_a_noisy_picture_is_counted_beside_any_text_but_no_logo(new_server, side, is_counted):
+    """F-12. Twenty words hid it."""
+    node, chance = new_server(accounts=5, config=CONFIG), random.Random(1)
+    greys = [chance.randrange(200) for _ in range(36)]
+    for person in node.accounts:
+        words = "\r\n".join("".join(chance.choices("aeioubdklmnrst", k=6)) for _ in range(60)).encode()
+        picture = png(side, lambda x, y: greys[x * 6 // side + y * 6 // side * 6] + chance.randrange(30))
+        parts = [b"", part("text/plain", "7bit", words), part("image/png; name=offer.png", "base64", encoded(picture))]
+        _, said = judged(node, person, b"\r\n--b\r\n".join(parts).decode() + "--b--", extra="Content-Type: multipart/mixed; boundary=b\r\n")
+    assert said.get("bulk", "").startswith("5 people got its attachment offer.png") == is_counted, said
+
+
+def test_a_file_whose_name_is_no_utf_8_gets_its_line(tmp_path):
+    (folder := tmp_path / "mail").mkdir()
+    (folder / os.fsdecode(b"caf\xe9")).write_text("Subject: a\n\ntext\n")
+    run("filter", "learn", "--state", tmp_path / "state", "--spam", folder)
+    for command in (["classify", "--state", tmp_path / "state"], ["sketch", "--reference", folder]):
+        assert json.loads(run("filter", *command, "--json", folder))["path"].endswith("caf\ufffd")

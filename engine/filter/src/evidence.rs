@@ -78,6 +78,16 @@ pub struct Authentication {
 }
 
 impl Authentication {
+    /// The domain of the envelope's sender, or one above or below it, is proved to have sent it. Anybody can sign for some other.
+    pub fn is_of_sender(&self) -> bool {
+        let is_within = |name: &str, domain: &str| {
+            name.strip_suffix(domain).is_some_and(|below| below.is_empty() || below.ends_with('.'))
+        };
+        let is_akin =
+            |signer: &String| is_within(signer, &self.spf_domain) || is_within(&self.spf_domain, signer);
+        self.spf == Check::Pass || self.signers.iter().any(is_akin)
+    }
+
     /// The domain that is proved to have sent it.
     pub fn domain(&self) -> Option<&str> {
         let signer = self.signers.first().map(String::as_str).filter(|_| self.dkim == Check::Pass);

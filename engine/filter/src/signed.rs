@@ -16,13 +16,18 @@ type Hasher = BodyHasher<<Sha256 as HashImpl>::Context>;
 pub struct BodyHashing(Vec<(Kind, Hasher)>);
 
 /// The hashes of a whole body.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct BodyHashes(Vec<(Kind, Vec<u8>)>);
 
 impl fmt::Debug for BodyHashing {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_list().entries(self.0.iter().map(|(kind, _)| kind)).finish()
     }
+}
+
+/// Those that the signatures of a message need.
+fn kinds_of(message: &AuthenticatedMessage<'_>) -> impl Iterator<Item = Kind> {
+    message.body_hashes.iter().map(|(form, algorithm, length, _)| (*form, *algorithm, *length))
 }
 
 impl BodyHashing {
@@ -33,8 +38,7 @@ impl BodyHashing {
             HashAlgorithm::Sha1 => Sha1::hasher(),
             HashAlgorithm::Sha256 => Sha256::hasher(),
         };
-        let kinds =
-            message.body_hashes.into_iter().map(|(form, algorithm, length, _)| (form, algorithm, length));
+        let kinds = kinds_of(&message);
         BodyHashing(kinds.map(|kind| (kind, BodyHasher::new(hasher(kind.1), kind.0, kind.2))).collect())
     }
 
@@ -56,6 +60,18 @@ impl BodyHashing {
 }
 
 impl BodyHashes {
+    /// What the signatures of a header block say that they are (`bh=`); of several of a kind, the first.
+    pub fn claimed(header: &[u8]) -> BodyHashes {
+        let message = AuthenticatedMessage::parse(header).unwrap_or_default();
+        let signed = message.dkim_headers.iter().map(|field| &field.header);
+        let sealed = message.ams_headers.iter().rev().map(|field| &field.header);
+        let claims = signed
+            .map(|by| ((by.cb, HashAlgorithm::from(by.a), by.l), &by.bh))
+            .chain(sealed.map(|by| ((by.cb, HashAlgorithm::from(by.a), by.l), &by.bh)));
+        let claim = |kind| claims.clone().find(|(of, _)| *of == kind).map(|(_, hash)| (kind, hash.clone()));
+        BodyHashes(kinds_of(&message).filter_map(claim).collect())
+    }
+
     /// Gives them to a message of which only the header was read.
     pub(crate) fn put_into(&self, message: &mut AuthenticatedMessage<'_>) {
         for (form, algorithm, length, hash) in &mut message.body_hashes {

@@ -176,6 +176,7 @@ fn traces_are_kept_for_a_while() {
     let recipients = vec![Outcome {
         address: "b@y.example".to_owned(),
         accounts: Vec::new(),
+        own: None,
         verdict,
         done: "delivered".to_owned(),
     }];

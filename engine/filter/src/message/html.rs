@@ -6,7 +6,7 @@
 
 use super::link::{self, Link, LinkKind};
 use super::references::{decoded, push_decoded};
-use memchr::{memchr, memchr3, memmem};
+use memchr::{memchr, memchr_iter, memchr3, memmem};
 
 /// Open elements with a look of their own that are known at once; the look of others within is not told apart.
 const FRAMES_MAX: usize = 64;
@@ -16,6 +16,8 @@ const SAME_COLOUR_MAX: u32 = 48;
 const TINY_MAX: f32 = 2.0;
 /// How much of a link's text is kept to see whether it names another host.
 const SHOWN_MAX_BYTES: usize = 200;
+/// From here on white space, which a page does not show, could push text out of what stages read.
+const SQUEEZED_FROM_BYTES: usize = 16 * 1024;
 
 /// What is notable of how a page looks.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -94,7 +96,7 @@ const BLOCKS: [Name; 34] = [
     name("title"),
 ];
 /// Elements whose content is no markup and not shown.
-const RAW: [Name; 5] = [name("script"), name("style"), name("title"), name("xmp"), name("noembed")];
+const RAW: [Name; 4] = [name("script"), name("style"), name("title"), name("noembed")];
 /// Elements that never have content.
 const VOID: [Name; 8] = [
     name("br"),
@@ -109,6 +111,7 @@ const VOID: [Name; 8] = [
 
 const A: Name = name("a");
 const BODY: Name = name("body");
+const FONT: Name = name("font");
 const FORM: Name = name("form");
 const IMG: Name = name("img");
 const AREA: Name = name("area");
@@ -126,25 +129,28 @@ const WHITE: Colour = Some((255, 255, 255));
 #[derive(Clone, Copy)]
 struct Frame {
     name: Name,
-    /// Elements of the same name within it.
+    /// Elements of the same name within it that are no frames themselves.
     nested: u32,
     /// Tables around it.
     tables: u32,
     is_hidden: bool,
+    /// Unlike that, an element within can undo these: layouts set a size of 0 around columns of text.
+    is_tiny: bool,
+    is_invisible: bool,
     colour: Colour,
     behind: Colour,
 }
 
 impl Frame {
     fn is_seen(&self) -> bool {
-        let invisible = match (self.colour, self.behind) {
+        let is_blended = match (self.colour, self.behind) {
             (Some(text), Some(behind)) => {
                 let apart = |a: u8, b: u8| u32::from(a.abs_diff(b));
                 apart(text.0, behind.0) + apart(text.1, behind.1) + apart(text.2, behind.2) <= SAME_COLOUR_MAX
             }
             _ => false,
         };
-        !self.is_hidden && !invisible
+        !(self.is_hidden || self.is_tiny || self.is_invisible || is_blended)
     }
 }
 
@@ -178,7 +184,21 @@ pub(super) fn read(html: &str, links: &mut Vec<Link>) -> Page {
     reader.page.visible.reserve(html.len() / 2);
     while reader.step() {}
     reader.end_link();
+    if reader.page.visible.len() >= SQUEEZED_FROM_BYTES {
+        squeeze(&mut reader.page.visible);
+    }
     reader.page
+}
+
+/// Leaves of white space that follows one another a space and a line end at most.
+fn squeeze(text: &mut String) {
+    let mut last = ' ';
+    text.retain(|sign| {
+        let stays =
+            !sign.is_ascii_whitespace() || !last.is_ascii_whitespace() || (sign == '\n' && last != '\n');
+        last = if stays { sign } else { last };
+        stays
+    });
 }
 
 impl<'a> Reader<'a, '_> {
@@ -205,8 +225,12 @@ impl<'a> Reader<'a, '_> {
                 self.page.look.comments += 1;
                 self.note_break();
                 // `<!-->` is a whole comment; one that does not end hides all that follows.
-                let end = memmem::find(tag.as_bytes().get(2..).unwrap_or_default(), b"-->");
-                self.go(end.map_or(tag.len(), |end| end.saturating_add(5)));
+                let ends_it = |at: &usize| {
+                    let before = tag.get(..*at).unwrap_or_default();
+                    before.ends_with("--") || before.get(4..).is_some_and(|text| text.ends_with("--!"))
+                };
+                let end = memchr_iter(b'>', tag.as_bytes()).find(ends_it);
+                self.go(end.map_or(tag.len(), |end| end.saturating_add(1)));
             }
             Some(b'!' | b'?') => {
                 self.go(memchr(b'>', tag.as_bytes()).map_or(tag.len(), |end| end.saturating_add(1)))
@@ -282,17 +306,20 @@ impl<'a> Reader<'a, '_> {
             return self.skip_raw(name);
         }
         self.tables = self.tables.saturating_add(u32::from(name == TABLE));
-        if let Some(frame) = self.frames.iter_mut().rfind(|frame| frame.name == name) {
-            frame.nested = frame.nested.saturating_add(1);
-        }
         match name {
             IMG => self.page.look.images += 1,
             FORM => self.page.look.forms += 1,
             A => self.end_link(),
             _ => {}
         }
+        let around = self.frames.len();
         if !rest.trim_ascii().is_empty() {
             self.attributes(name, rest);
+        }
+        if self.frames.len() == around
+            && let Some(frame) = self.frames.iter_mut().rfind(|frame| frame.name == name)
+        {
+            frame.nested = frame.nested.saturating_add(1);
         }
     }
 
@@ -302,6 +329,8 @@ impl<'a> Reader<'a, '_> {
             nested: 0,
             tables: 0,
             is_hidden: false,
+            is_tiny: false,
+            is_invisible: false,
             colour: BLACK,
             behind: WHITE,
         });
@@ -316,6 +345,8 @@ impl<'a> Reader<'a, '_> {
                 frame.behind = colour(value);
             } else if is("background") {
                 frame.behind = None;
+            } else if is("size") && name == FONT {
+                frame.is_tiny &= !around.is_tiny;
             } else if is("hidden") {
                 frame.is_hidden = true;
             } else if is("href") && (name == A || name == AREA) {
@@ -327,7 +358,8 @@ impl<'a> Reader<'a, '_> {
                 link::keep(self.links, LinkKind::Form, &decoded(value));
             }
         }
-        let look = |frame: &Frame| (frame.is_hidden, frame.colour, frame.behind);
+        let look =
+            |frame: &Frame| (frame.is_hidden, frame.is_tiny, frame.is_invisible, frame.colour, frame.behind);
         if look(&frame) != look(&around) && !VOID.contains(&name) && self.frames.len() < FRAMES_MAX {
             self.frames.push(frame);
             self.is_seen = frame.is_seen();
@@ -431,7 +463,7 @@ impl<'a> Iterator for Attributes<'a> {
 
 fn apply_style(frame: &mut Frame, style: &str) {
     for (property, value) in style.split(';').filter_map(|rule| rule.split_once(':')) {
-        let (property, value) = (property.trim(), value.trim());
+        let (property, value) = (property.trim(), value.split('!').next().unwrap_or(value).trim());
         let is = |known: &str| property.eq_ignore_ascii_case(known);
         let says = |word: &str| value.get(..word.len()).is_some_and(|start| start.eq_ignore_ascii_case(word));
         let number = || {
@@ -447,11 +479,15 @@ fn apply_style(frame: &mut Frame, style: &str) {
             frame.colour = colour(value);
         } else if is("background-color") || is("background") {
             frame.behind = colour(value);
-        } else if is("display") || is("visibility") {
-            frame.is_hidden |= says("none") || says("hidden");
+        } else if is("display") {
+            frame.is_hidden |= says("none");
+        } else if is("visibility") {
+            frame.is_invisible = says("hidden") || (frame.is_invisible && !says("visible"));
         } else if is("font-size") {
             let is_tiny = number().is_some_and(|size| size < TINY_MAX) && !value.ends_with("em");
-            frame.is_hidden |= is_tiny || number() == Some(0.0);
+            let is_relative =
+                says("inherit") || value.ends_with('%') || (value.ends_with("em") && !value.ends_with("rem"));
+            frame.is_tiny = is_tiny || number() == Some(0.0) || (frame.is_tiny && is_relative);
         } else if is("opacity") || is("max-height") || is("max-width") {
             frame.is_hidden |= number() == Some(0.0);
         } else if is("mso-hide") {
@@ -561,5 +597,22 @@ mod tests {
         ] {
             read(&piece.repeat(300_000), &mut Vec::new());
         }
+    }
+
+    /// All of these were taken for hidden; the first is how most newsletters are laid out.
+    #[test]
+    fn what_only_seems_to_be_hidden() {
+        for html in [
+            "<td style='font-size:0px'>x<div style='font-size:16px'>a</div><b style='font-size:2em'>x",
+            "<p style='font-size:0'><font size=3>a",
+            "<p style='font-size:1.2em !important'>a",
+            "<p style='visibility:hidden'>x<b style='visibility:visible'>a",
+            "<span style='display:none'><span style='color:red'>x</span></span>a",
+            "<!--!>x --!>a",
+            "<xmp>a</xmp>",
+        ] {
+            assert_eq!(seen(html), "a", "{html}");
+        }
+        assert_eq!(read(&format!("a{}b", " \n".repeat(40_000)), &mut Vec::new()).visible, "a \nb");
     }
 }

@@ -174,6 +174,7 @@ impl<'a> Message<'a> {
                 message.note_file(part, body, &mut text_room);
             }
         }
+        message.is_cut |= message.links.len() >= LINKS_MAX;
         message
     }
 
@@ -357,7 +358,7 @@ fn slice<'a>(bytes: &'a [u8], part: &Part) -> Option<(&'a [u8], &'a [u8])> {
     Some((bytes.get(start..body)?, bytes.get(body..end.max(body))?))
 }
 
-/// Parts that are alternatives to a better one after them (RFC 2046 §5.1.4).
+/// Parts that are alternatives to the last that mail programs can show (RFC 2046 §5.1.4).
 fn passed_over(structure: &Structure) -> Vec<std::ops::Range<usize>> {
     let range = |part: estafette_mime::PartRef<'_>| {
         usize::try_from(part.index()).unwrap_or(usize::MAX)
@@ -369,12 +370,15 @@ fn passed_over(structure: &Structure) -> Vec<std::ops::Range<usize>> {
         if part.kind != Kind::Multipart || !part.subtype.eq_ignore_ascii_case(b"alternative") {
             continue;
         }
-        let mut best: Option<std::ops::Range<usize>> = None;
-        for child in part.children().map(range) {
-            let has_text = structure.parts().get(child.clone()).unwrap_or_default().iter().any(is_text);
-            if has_text && let Some(before) = best.replace(child) {
-                passed.push(before);
-            }
+        let is_usual = |part: &Part| {
+            is_text(part)
+                && [&b"plain"[..], b"html"].iter().any(|usual| part.subtype.eq_ignore_ascii_case(usual))
+        };
+        let children = || part.children().map(range);
+        let usual = children()
+            .filter(|child| structure.parts().get(child.clone()).unwrap_or_default().iter().any(is_usual));
+        if let Some(best) = usual.last() {
+            passed.extend(children().filter(|child| *child != best));
         }
     }
     passed
@@ -438,5 +442,20 @@ mod tests {
             let message = Message::read(bytes, true);
             assert!(message.shown().all(|text| text.trim().len() <= bytes.len()));
         }
+    }
+
+    #[test]
+    fn an_alternative_that_nobody_shows_hides_no_other() {
+        let bytes = BOTH.replace("--a--", "--a\r\nContent-Type: text/calendar\r\n\r\ndecoy\r\n--a--");
+        assert_eq!(
+            Message::read(bytes.as_bytes(), true).shown().map(str::trim).collect::<Vec<_>>(),
+            ["shown here"]
+        );
+    }
+
+    #[test]
+    fn it_is_told_when_links_are_left_out() {
+        let bytes = format!("Content-Type: text/html\r\n\r\n{}", "<a href=#>".repeat(LINKS_MAX + 1));
+        assert!(Message::read(bytes.as_bytes(), true).is_cut());
     }
 }

@@ -9,7 +9,7 @@ use std::net::{IpAddr, Ipv4Addr};
 /// Domains of links that lists are asked about.
 pub const LINKS_MAX: usize = 10;
 
-/// How many lists answer, and which of them have a name. An error: none answers.
+/// How many lists there are, and which of them have a name. An error: too few answer.
 pub(super) type Said = Result<(usize, Vec<String>), String>;
 
 impl Network {
@@ -29,22 +29,13 @@ impl Network {
         }
         let of_link = async |link: &String| {
             let said = self.ask(lists, link, &self.listed_links).await;
-            said.map(|(asked, listing)| (asked, (link.clone(), listing)))
+            said.map(|(_, listing)| (link.clone(), listing))
         };
         let answers = join_all(links.iter().take(LINKS_MAX).map(of_link)).await;
-        let mut got: Option<(usize, Vec<Listing>)> = None;
-        let mut failed = String::new();
-        for answer in answers {
-            match answer {
-                Ok((asked, of_link)) => {
-                    let (most, all) = got.get_or_insert_default();
-                    *most = asked.max(*most);
-                    all.push(of_link);
-                }
-                Err(why) => failed = why,
-            }
-        }
-        got.map_or(Answer::Failed(failed), Answer::Got)
+        let failed = answers.iter().find_map(|answer| answer.as_ref().err()).cloned();
+        let got: Vec<Listing> = answers.into_iter().flatten().collect();
+        let is_decided = got.iter().any(|(_, listing)| listing.len() * 2 >= lists.len());
+        failed.filter(|_| !is_decided).map_or(Answer::Got((lists.len(), got)), Answer::Failed)
     }
 
     /// Asks all lists for a name, unless what they said of it is known.
@@ -88,7 +79,7 @@ fn is_listing(addresses: impl Iterator<Item = Ipv4Addr>) -> Option<bool> {
     Some(is_listed)
 }
 
-/// Those that list it; a list that does not answer is not asked. None that answers is a failure.
+/// Those that list it. It is a failure when none answers, or when those that do not would decide whether half agree.
 fn listing(lists: &[String], answers: Vec<Result<Option<bool>, String>>) -> Said {
     let answered = answers.iter().filter(|answer| matches!(answer, Ok(Some(_)))).count();
     if answered == 0 {
@@ -97,7 +88,12 @@ fn listing(lists: &[String], answers: Vec<Result<Option<bool>, String>>) -> Said
     }
     let has_it = |answer: &Result<Option<bool>, String>| *answer == Ok(Some(true));
     let listing = lists.iter().zip(&answers).filter(|(_, answer)| has_it(answer));
-    Ok((answered, listing.map(|(list, _)| list.clone()).collect()))
+    let listing: Vec<String> = listing.map(|(list, _)| list.clone()).collect();
+    let (all, silent) = (lists.len(), lists.len().saturating_sub(answered));
+    if !listing.is_empty() && listing.len() * 2 < all && (listing.len() + silent) * 2 >= all {
+        return Err(format!("it is on {}, but {silent} of {all} lists do not answer", listing.join(", ")));
+    }
+    Ok((all, listing))
 }
 
 /// Lists can be asked about it: it may be a name.
@@ -171,8 +167,15 @@ mod tests {
     fn lists_that_do_not_answer_do_not_vote() {
         let lists = ["a".to_owned(), "b".to_owned()];
         for silent in [Err("x".to_owned()), Ok(None)] {
-            assert_eq!(listing(&lists, vec![Ok(Some(true)), silent]), Ok((1, vec!["a".to_owned()])));
+            assert_eq!(listing(&lists, vec![Ok(Some(true)), silent]), Ok((2, vec!["a".to_owned()])));
         }
         assert_eq!(listing(&lists, vec![Err("x".to_owned()), Err("y".to_owned())]), Err("x".to_owned()));
+    }
+
+    /// It was half of those that answered.
+    #[test]
+    fn one_list_of_three_never_decides() {
+        let said = listing(&["a", "b", "c"].map(str::to_owned), vec![Ok(Some(true)), Ok(None), Ok(None)]);
+        assert_eq!(said, Err("it is on a, but 2 of 3 lists do not answer".to_owned()));
     }
 }

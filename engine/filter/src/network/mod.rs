@@ -79,8 +79,6 @@ pub struct Question<'a> {
 /// What there is of a message to see who signed it.
 #[derive(Clone, Copy, Debug)]
 pub enum Seen<'a> {
-    /// Some of it: signatures cannot be checked yet.
-    Beginning,
     /// All of it.
     Whole(&'a [u8]),
     /// The author of one that has no signature and no seal: nothing else of it matters.

@@ -37,7 +37,6 @@ impl<'a> Seen<'a> {
 
     fn parse(self) -> Option<AuthenticatedMessage<'a>> {
         match self {
-            Seen::Beginning => None,
             Seen::Whole(message) => AuthenticatedMessage::parse(message),
             Seen::Unsigned(author) => Some(AuthenticatedMessage {
                 from: vec![author.to_owned()],
@@ -225,7 +224,7 @@ fn by_spf(question: Question<'_>, spf: &SpfOutput, results: &AuthenticationResul
         spf_domain: spf_domain(question.hello, question.sender).to_ascii_lowercase(),
         dkim: Check::Unknown,
         signers: Vec::new(),
-        dmarc: Check::Unknown,
+        dmarc: Check::None,
         wish: Wish::None,
         arc: Check::None,
         sealer: None,

@@ -9,7 +9,7 @@ mod patterns;
 
 use crate::facts::FACTS;
 use crate::fold::push_folded;
-use crate::message::Message;
+use crate::message::{Message, TEXT_MAX_BYTES};
 use patterns::{Found, Patterns};
 use serde::Deserialize;
 use std::collections::{HashMap, HashSet};
@@ -19,8 +19,6 @@ use thiserror::Error;
 pub const SHIPPED: &str = include_str!("rules.toml");
 /// Rules of a file.
 pub const RULES_MAX: usize = 10_000;
-/// Text that patterns are looked for in.
-const TEXT_MAX_BYTES: usize = 64 * 1024;
 
 /// Why a file of rules cannot be used. The operator's fault.
 #[derive(Debug, Error)]
@@ -364,5 +362,17 @@ mod tests {
         assert!(error(&format!("{rule}{rule}")).contains("two rules"));
         assert!(error(&format!("{rule}any = [\"(\"]")).contains("pattern"));
         assert!(error(&format!("{rule}where = 1")).contains("where"));
+    }
+
+    /// The ending was looked for anywhere in the name, but not before the dots that systems take off.
+    #[test]
+    fn a_program_is_known_by_the_end_of_its_name() {
+        let rules = Rules::shipped().unwrap();
+        for (name, is_program) in [("a.exe", true), ("a.pdf.exe. ", true), ("shop.com order.pdf", false)] {
+            for kind in ["text/plain", "application/pdf"] {
+                let found = names(&rules, &format!("Content-Type: {kind}; name=\"{name}\"\r\n\r\nx"));
+                assert_eq!(found.iter().any(|rule| rule == "DANGEROUS_FILE"), is_program, "{name}");
+            }
+        }
     }
 }

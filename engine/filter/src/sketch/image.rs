@@ -19,6 +19,10 @@ const SIDE_MAX: u32 = 6000;
 const DECODING_MAX_BYTES: u64 = 64 * 1024 * 1024;
 /// Pixels times the passes over them: a progressive JPEG may ask for a hundred passes in a few bytes each.
 const WORK_MAX: u64 = 128_000_000;
+/// Beside a text, a picture with a shorter side is a logo or a banner.
+const TELLING_SIDE_MIN: u32 = 200;
+/// Beside a text, one that takes more work is known by its bytes alone: much good mail has photographs.
+const TELLING_WORK_MAX: u64 = 1_000_000;
 /// Pictures of a message that are tried.
 const TRIED_MAX: usize = 2;
 
@@ -90,8 +94,26 @@ pub(crate) fn is_passed_over(message: &Message<'_>) -> bool {
         && Picture::candidates(message).any(|picture| work_of(&picture).is_none_or(|work| work > WORK_MAX))
 }
 
+/// The largest picture that may be what a message is about, whatever is written around it, and what it looks like.
+pub(super) fn telling<'m, 'a>(message: &'m Message<'a>) -> Option<(&'m File<'a>, Option<Picture>)> {
+    largest_files(message).find_map(|file| {
+        let encoded = file.data(BYTES_MAX);
+        let (width, height) = reader_of(&encoded)?.into_dimensions().ok()?;
+        let look =
+            || work_of(&encoded).filter(|work| *work <= TELLING_WORK_MAX).and_then(|_| Picture::of(&encoded));
+        (width.min(height) >= TELLING_SIDE_MIN).then(|| (file, look()))
+    })
+}
+
+fn largest_files<'m, 'a>(message: &'m Message<'a>) -> impl Iterator<Item = &'m File<'a>> {
+    let mut files: Vec<&File<'_>> = message.files().iter().filter(|file| file.is_image()).collect();
+    files.retain(|file| (BYTES_MIN..=BYTES_MAX).contains(&file.encoded_bytes()));
+    files.sort_by_key(|file| std::cmp::Reverse(file.encoded_bytes()));
+    files.into_iter().take(TRIED_MAX)
+}
+
 impl Picture {
-    /// In a message with more words, a picture is an ornament.
+    /// A message with more words is not known by its picture: that is counted by itself.
     pub(super) const WORDS_MAX: usize = 20;
 
     /// The largest picture of a message that can be read.
@@ -100,10 +122,7 @@ impl Picture {
     }
 
     fn candidates(message: &Message<'_>) -> impl Iterator<Item = Vec<u8>> {
-        let mut files: Vec<&File<'_>> = message.files().iter().filter(|file| file.is_image()).collect();
-        files.retain(|file| (BYTES_MIN..=BYTES_MAX).contains(&file.encoded_bytes()));
-        files.sort_by_key(|file| std::cmp::Reverse(file.encoded_bytes()));
-        files.into_iter().take(TRIED_MAX).map(|file| file.data(BYTES_MAX))
+        largest_files(message).map(|file| file.data(BYTES_MAX))
     }
 
     /// Of an encoded picture (PNG, JPEG or GIF). `None`: it cannot be read, or it is too small, too costly or of one colour.

@@ -78,10 +78,13 @@ const COUNTED_MAX: usize = 4;
 /// Smaller ones say too little.
 const COUNTED_MIN_BYTES: usize = 512;
 
-/// The attachments of which it is counted how many people get them, whatever is written around them. Pictures are not: they
-/// stand in signatures, and count where a message says little else; nor is what programs add to each message. A page is known
-/// however it is varied, others by their bytes.
-pub fn counted_files<'m, 'a>(message: &'m Message<'a>) -> impl Iterator<Item = (&'m File<'a>, Checksums)> {
+/// The attachments of which it is counted how many people get them, whatever is written around them; not what programs add to each
+/// message. Of pictures it is the largest that is no logo, unless the message's `own` checksums have one, or it answers another, whose
+/// pictures it may carry. Pages and pictures are known however they are varied, others by their bytes.
+pub fn counted_files<'m, 'a>(
+    message: &'m Message<'a>,
+    own: &Checksums,
+) -> impl Iterator<Item = (&'m File<'a>, Checksums)> + use<'m, 'a> {
     const ADDED: [&str; 9] = [
         "image/",
         "message/",
@@ -97,10 +100,12 @@ pub fn counted_files<'m, 'a>(message: &'m Message<'a>) -> impl Iterator<Item = (
         let is_added = ADDED.iter().any(|added| file.media_type.starts_with(added));
         !is_added && file.encoded_bytes() >= COUNTED_MIN_BYTES
     };
-    message.files().iter().filter(is_own).take(COUNTED_MAX).map(|file| {
-        let sketch = file.page.as_ref().map(Sketch::of_page).unwrap_or_default();
-        (file, Checksums { exact: file.checksum(), content: None, sketch })
-    })
+    let files = message.files().iter().filter(is_own).take(COUNTED_MAX);
+    let files = files.map(|file| (file, file.page.as_ref().map(Sketch::of_page).unwrap_or_default()));
+    let is_apart = own.sketch.picture.is_none() && own.sketch.answers.is_empty();
+    let picture = is_apart.then(|| image::telling(message)).flatten();
+    let all = files.chain(picture.map(|(file, picture)| (file, Sketch { picture, ..Sketch::default() })));
+    all.map(|(file, sketch)| (file, Checksums { exact: file.checksum(), content: None, sketch }))
 }
 
 /// All checksums of a message.

@@ -131,7 +131,8 @@ fn an_attached_page_is_known_however_it_is_varied() {
              Content-Type: text/html; name=a.html\r\nContent-Disposition: attachment\r\n\r\n{page}\r\n--m--\r\n"
         );
         let message = Message::read(bytes.as_bytes(), true);
-        let files: Vec<_> = counted_files(&message).map(|(_, checksums)| checksums).collect();
+        let files: Vec<_> =
+            counted_files(&message, &Checksums::of(&message)).map(|(_, checksums)| checksums).collect();
         (Checksums::of(&message), files)
     };
     let (one, files) = message(ANSWER, &format!("{TEXT}{TEXT}"));

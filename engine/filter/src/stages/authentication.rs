@@ -18,7 +18,8 @@ pub(super) static STAGE: Stage = Stage {
 
 fn of_sender(found: &Authentication) -> Option<(crate::verdict::Effect, String)> {
     let domain = &found.spf_domain;
-    if let Some(proved) = found.domain() {
+    let is_by_stranger = found.spf == Check::Fail && found.dmarc != Check::Pass && !found.is_of_sender();
+    if let Some(proved) = found.domain().filter(|_| !is_by_stranger) {
         return points(-0.5, format!("it is proved that {proved} sent it"));
     }
     match (found.spf, found.dkim) {
@@ -42,6 +43,9 @@ pub(super) static DMARC: Stage = Stage {
     is_on: true,
     judge: |evidence| {
         let found = evidence.looked.authentication.got()?;
+        if found.dmarc == Check::Unknown {
+            return failed("what the author's domain wants (DMARC)", "name servers do not answer");
+        }
         if found.dmarc != Check::Fail {
             return None;
         }

@@ -136,22 +136,21 @@ pub fn judge_in_turn(evidence: &Evidence<'_>, mut done: impl FnMut()) -> Vec<Fin
 
 /// Stages that need all of a message, or who signed it: a large one, whose other stages judge by its beginning, they judge when
 /// it has come.
-const OF_THE_WHOLE: [&Stage; 6] = [
+const OF_THE_WHOLE: [&Stage; 7] = [
     &antivirus::STAGE,
     &antivirus::FINGERPRINTS,
     &authentication::STAGE,
     &authentication::DMARC,
     &standing::STAGE,
     &bulk::STAGE,
+    &own_sender::STAGE,
 ];
 
-/// Judges the whole of a message whose beginning was judged before. True: something is new.
-pub fn judge_whole(evidence: &Evidence<'_>, findings: &mut Vec<Finding>) -> bool {
-    let before = findings.clone();
+/// Judges the whole of a message whose beginning was judged before.
+pub fn judge_whole(evidence: &Evidence<'_>, findings: &mut Vec<Finding>) {
     findings.retain(|finding| OF_THE_WHOLE.iter().all(|stage| stage.name != finding.stage));
     findings.extend(OF_THE_WHOLE.iter().filter_map(|stage| stage.finding(evidence)));
     findings.sort_by_key(|finding| STAGES.iter().position(|stage| stage.name == finding.stage));
-    *findings != before
 }
 
 /// What is said of a message by how many people got it: all that changes when it comes to more.
@@ -184,7 +183,7 @@ mod tests {
     use crate::evidence::{Answer, Authentication, Bulk, Check, Looked, Remembered, Wish};
     use crate::memory::Standing;
 
-    fn judged_by(dkim: Check, findings: &mut Vec<Finding>) -> bool {
+    fn judged_by(dkim: Check, findings: &mut Vec<Finding>) {
         let authentication = Authentication {
             spf: Check::None,
             spf_domain: "a.example".to_owned(),
@@ -211,7 +210,7 @@ mod tests {
                 sealers: &[],
             },
             findings,
-        )
+        );
     }
 
     #[test]
@@ -220,13 +219,15 @@ mod tests {
         let points = |findings: &[Finding], name: &str| {
             findings.iter().find(|finding| finding.stage == name).map(|finding| finding.effect.clone())
         };
-        assert!(judged_by(Check::Unknown, &mut findings));
+        judged_by(Check::Unknown, &mut findings);
         assert_eq!(points(&findings, BULK), Some(Effect::Failed));
-        assert!(judged_by(Check::Pass, &mut findings));
+        judged_by(Check::Pass, &mut findings);
         assert_eq!(points(&findings, BULK), Some(Effect::Points(0.5)));
         assert_eq!(points(&findings, "standing"), Some(Effect::Points(-1.5)));
         let places = findings.iter().map(|finding| STAGES.iter().position(|s| s.name == finding.stage));
         assert!(places.is_sorted());
-        assert!(!judged_by(Check::Pass, &mut findings), "nothing is new");
+        let before = findings.clone();
+        judged_by(Check::Pass, &mut findings);
+        assert_eq!(findings, before, "nothing is new");
     }
 }

@@ -32,7 +32,7 @@ pub(super) static STAGE: Stage = Stage {
         let is_own = evidence.recipients.iter().any(|recipient| recipient.eq_ignore_ascii_case(sender));
         let is_signed = evidence.message.has("dkim-signature");
         let added = match evidence.looked.authentication.got() {
-            Some(found) if found.domain().is_some() => return None,
+            Some(found) if found.is_of_sender() => return None,
             Some(found) if found.spf != Check::Unknown && (found.dkim != Check::Unknown || !is_signed) => {
                 ALONE
             }

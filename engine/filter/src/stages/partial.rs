@@ -13,7 +13,7 @@ pub(super) static STAGE: Stage = Stage {
     judge: |evidence| {
         let says = match evidence.message {
             message if message.is_cut() => {
-                "only its beginning was looked at: it is large, or has very many parts"
+                "only its beginning was looked at: it is large, or has very many parts or links"
             }
             message if is_passed_over(message) => {
                 "a picture of it was not looked at: it is too large, or cannot be read"

@@ -209,9 +209,7 @@ pub(super) async fn explain(
         is_whole: true,
     };
     let mut judged = Box::pin(api.engine.judge_message(&arrival)).await;
-    // Nobody sent it here, so there is no sender to judge.
-    judged.findings.retain(|finding| finding.stage != "own_sender");
-    judged.wanted_client = None;
+    judged.forget_session();
     let terms = api.engine.terms_for_file(&judged, domain, &params.without);
     let verdict = decide(&judged.findings, &terms);
     let counted = judged.findings.iter().filter(|finding| !terms.off.contains(&finding.stage));

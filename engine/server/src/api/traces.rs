@@ -8,7 +8,7 @@ use axum::Json;
 use axum::extract::State;
 use estafette_filter::memory::{DAY_MS, Outcome, Trace, TraceKey};
 use estafette_filter::stages::{ELSEWHERE, is_stage};
-use estafette_filter::verdict::DENY_LIST;
+use estafette_filter::verdict::{DENY_LIST, Finding};
 use estafette_storage::{Direction, Family, Read};
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -28,7 +28,7 @@ const RELEASED: (&str, &str) = ("; it was released into the inbox later", "someb
 #[derive(Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(super) struct TraceParams {
-    /// In the name, the addresses, the identifier or the subject.
+    /// In the name, the addresses, the identifier or the subject; or the client's address.
     search: String,
     /// Only those before this time.
     before_ms: Option<u64>,
@@ -42,6 +42,7 @@ pub(super) struct TraceParams {
 fn fits(trace: &Trace, search: &str) -> bool {
     let has = |text: &str| text.to_lowercase().contains(search);
     trace.id == search
+        || trace.client.split(' ').next() == Some(search)
         || has(&trace.message_id)
         || has(&trace.sender)
         || has(&trace.subject)
@@ -83,7 +84,11 @@ fn otherwise(engine: &Engine, trace: &Trace, without: &[String]) -> Vec<Value> {
         if by_list.is_some_and(|stage| !without.iter().any(|one| one == stage) || stage == DENY_LIST) {
             return then.clone();
         }
-        engine.otherwise(&recipient.address, &trace.findings, then.threshold, without)
+        let as_then = |finding: &Finding| {
+            recipient.own.as_ref().filter(|own| own.stage == finding.stage).unwrap_or(finding).clone()
+        };
+        let findings: Vec<Finding> = trace.findings.iter().map(as_then).collect();
+        engine.otherwise(&recipient.address, &findings, then.threshold, without)
     };
     let shown = |recipient: &Outcome| json!({ "address": recipient.address, "verdict": verdict(recipient) });
     trace.recipients.iter().map(shown).collect()
@@ -122,11 +127,11 @@ fn search(
             let directory = api.directory();
             if !caller.is_operator(&directory) {
                 trace.recipients.retain(|recipient| caller.account(&directory, &recipient.address).is_ok());
+                if trace.recipients.is_empty() {
+                    continue;
+                }
             }
             drop(directory);
-            if trace.recipients.is_empty() {
-                continue;
-            }
             note_moves(&view, &mut trace, now_ms())?;
             let is_the_one = trace.id == search;
             found.push(trace);

@@ -12,7 +12,7 @@ const NONE: &str = "no message that the filter judged in the last weeks has this
 
 #[derive(Args, Debug)]
 pub(super) struct TraceArguments {
-    /// The name that the message has in the log or in its field X-Trace, its Message-ID, an address, or a word of its subject
+    /// The name that the message has in the log or in its field X-Trace, its Message-ID, an address, a client's IP address, or a word of its subject
     message: String,
     /// At most so many messages, the newest first
     #[arg(long, default_value_t = 10)]
@@ -66,6 +66,9 @@ fn print(context: &Context, trace: &Value, without: &str) -> Result<(), CliError
             text(&recipient, "done"),
             text(&verdict, "because")
         ))?;
+        if let Some(own) = recipient.get("own") {
+            print_finding(context, &text(own, "stage"), own)?;
+        }
     }
     for recipient in list_of(trace, "otherwise") {
         let verdict = recipient.get("verdict").cloned().unwrap_or_default();

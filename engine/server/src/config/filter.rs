@@ -19,6 +19,8 @@ pub(crate) struct FilterConfig {
     pub(crate) lmtp: bool,
     /// Networks whose mail is neither put off nor looked up.
     pub(crate) allow_clients: Networks,
+    /// Clients on the server's deny list are refused as they connect; else at RCPT, so that traces have their senders and recipients.
+    pub(crate) refuse_at_connect: bool,
     /// The first message of unknown senders is put off.
     pub(crate) greylist: bool,
     /// For so long.
@@ -81,6 +83,7 @@ impl Default for FilterConfig {
             enabled: true,
             lmtp: false,
             allow_clients: Networks::private(),
+            refuse_at_connect: true,
             greylist: true,
             greylist_delay_seconds: 900,
             greylist_trust_days: 36,

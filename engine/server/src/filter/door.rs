@@ -1,23 +1,23 @@
-//! What can be decided at RCPT is decided there: clients that the provider does not want (F-19), clients that wrote to hidden addresses (F-18), senders that a domain or the
-//! provider does not want (D-15), unknown senders (F-1).
+//! Refusals, each as early as it can be decided. At connect: clients that the provider does not want (F-19). At RCPT, since a recipient
+//! may wish otherwise: clients that wrote to hidden addresses (F-18), senders that a domain or the provider does not want (D-15),
+//! unknown senders (F-1).
 //!
 //! Whom the recipient wants mail from passes; whether they are who they say is seen with the message. What an account itself does not
 //! want is taken, and goes where its spam goes, so that a mistake in its list loses nothing. Who asks why a message has not
 //! come finds the refusal among the traces. One decision waits for the message: whether a signature spares it the greylist.
 
-use super::judge::FALLEN_MS;
-use super::{Leads, MailTransaction, Whose};
+use super::{Leads, MailTransaction, Whose, honeypot};
 use crate::engine::{Engine, now_ms};
-use crate::machines::network;
 use estafette_directory::{FilterScope, matches_entry};
 use estafette_filter::memory::{Correspondence, Note, Outcome, Trace};
 use estafette_filter::verdict::{Class, DENY_LIST, Effect, Finding, THRESHOLD, Terms, Verdict};
 use estafette_smtp::Reply;
 use estafette_types::{Network, ReversePath};
 use std::collections::BTreeSet;
+use std::fmt::Display;
 use std::net::IpAddr;
 
-/// A client at RCPT.
+/// A client, and what it has said so far.
 pub(crate) struct Caller<'a> {
     pub(crate) client: IpAddr,
     pub(crate) hello: &'a str,
@@ -32,11 +32,18 @@ pub(super) struct Refused {
     /// For people who ask later.
     pub(super) says: String,
     /// For the client.
-    pub(super) reply: String,
-    /// It need not come again.
-    pub(super) is_for_good: bool,
+    pub(super) reply: Reply,
+    /// What it is taken for.
+    pub(super) class: Class,
     /// It is kept among the traces.
     pub(super) is_told: bool,
+}
+
+impl Refused {
+    fn by_deny_list(says: String, whom: impl Display) -> Refused {
+        let reply = Reply::new(550, (5, 7, 1), format!("mail from {whom} is not taken here"));
+        Refused { stage: DENY_LIST, says, reply, class: Class::Spam, is_told: true }
+    }
 }
 
 /// What a recipient thinks of the sender.
@@ -58,12 +65,17 @@ fn entry_for(client: IpAddr, list: &BTreeSet<String>) -> Option<&String> {
 }
 
 impl Engine {
-    /// Remembers a client that writes to a hidden address, whether there is such a recipient or not.
-    pub(crate) fn watch_honeypots(&self, client: IpAddr, recipient: &str) {
+    /// Whether a client that connects is served. `trace`: makes the name of a refusal.
+    pub(crate) fn welcomes(&self, client: IpAddr, trace: impl FnOnce() -> String) -> bool {
         let config = &self.filters.config;
-        if config.enabled && config.honeypots.iter().any(|hidden| hidden.eq_ignore_ascii_case(recipient)) {
-            self.filters.note_refusal(Note::Fell(network(client)));
+        if !config.enabled || !config.refuse_at_connect {
+            return true;
         }
+        let Some(refused) = self.unwanted_client(client) else { return true };
+        let caller = Caller { client, hello: "it gave no name", sender: &ReversePath::Null, trace: &trace() };
+        let says = format!("refused as it connected, because {}", refused.says);
+        self.refuse(&caller, &[], Refused { says, ..refused });
+        false
     }
 
     /// Whether a recipient may be written to now; the reply if not.
@@ -88,17 +100,16 @@ impl Engine {
             }
             None => self.may_write(caller, transaction, &sender, recipient, leads).await,
         };
-        may_write.map_err(|refused| self.refuse(caller, recipient, refused))
+        may_write.map_err(|refused| self.refuse(caller, &[recipient.to_owned()], refused))
     }
 
     /// Counts a refusal, and tells of it.
-    pub(super) fn refuse(&self, caller: &Caller<'_>, recipient: &str, refused: Refused) -> Reply {
+    pub(super) fn refuse(&self, caller: &Caller<'_>, recipients: &[String], refused: Refused) -> Reply {
         metrics::counter!("estafette_filter_refused_total", "stage" => refused.stage).increment(1);
         if refused.is_told {
-            self.tell_refusal(caller, &caller.sender.to_string(), recipient, &refused);
+            self.tell_refusal(caller, recipients, &refused);
         }
-        let (code, status) = if refused.is_for_good { (550, (5, 7, 1)) } else { (451, (4, 7, 1)) };
-        Reply::new(code, status, refused.reply)
+        refused.reply
     }
 
     /// The entry of the provider's allow list that has the client's address or network.
@@ -110,13 +121,8 @@ impl Engine {
     fn unwanted_client(&self, client: IpAddr) -> Option<Refused> {
         let directory = self.directory.read();
         let entry = entry_for(client, &directory.filter_policy(FilterScope::Cluster)?.deny)?;
-        Some(Refused {
-            stage: DENY_LIST,
-            says: format!("the list of unwanted senders has {entry}, which the client is of"),
-            reply: format!("mail from {} is not taken here", client.to_canonical()),
-            is_for_good: true,
-            is_told: true,
-        })
+        let says = format!("the list of unwanted senders has {entry}, which the client is of");
+        Some(Refused::by_deny_list(says, client.to_canonical()))
     }
 
     async fn may_write(
@@ -128,8 +134,10 @@ impl Engine {
         leads: &Leads,
     ) -> Result<(), Refused> {
         let terms: Vec<Terms> = leads.asked().map(|whose| whose.terms(&self.directory.read())).collect();
+        // As lists have it.
+        let listed = sender.to_lowercase();
         let opinions: Vec<Opinion> =
-            leads.asked().zip(&terms).map(|(whose, terms)| self.opinion(whose, terms, sender)).collect();
+            leads.asked().zip(&terms).map(|(whose, terms)| self.opinion(whose, terms, &listed)).collect();
         if opinions.iter().any(|opinion| matches!(opinion, Opinion::Wanted)) {
             return Ok(());
         }
@@ -137,27 +145,11 @@ impl Engine {
         if opinions.iter().all(|opinion| matches!(opinion, Opinion::Unwanted(_)))
             && let Some(Opinion::Unwanted(entry)) = opinions.first()
         {
-            return Err(Refused {
-                stage: DENY_LIST,
-                says: format!("the list of unwanted senders has {entry}"),
-                reply: format!("mail from {sender} is not taken here"),
-                is_for_good: true,
-                is_told: true,
-            });
+            return Err(Refused::by_deny_list(format!("the list of unwanted senders has {entry}"), sender));
         }
         let is_off = |stage: &str| terms.iter().any(|terms| !terms.counts(stage));
-        let has_fallen =
-            self.filters.memory.read().fell_for_honeypot(network(caller.client), now_ms(), FALLEN_MS);
-        // Put off, not refused: a large server has many senders, and the good ones among them lose nothing.
-        if has_fallen && !is_off("honeypot") {
-            return Err(Refused {
-                stage: "honeypot",
-                says: format!("{} wrote to a hidden address a short while ago", caller.client),
-                reply: "your server wrote to an address that only senders of spam know, please try again tomorrow"
-                    .to_owned(),
-                is_for_good: false,
-                is_told: true,
-            });
+        if !is_off(honeypot::STAGE) && self.filters.has_fallen(caller.client) {
+            return Err(honeypot::put_off(caller.client));
         }
         if self.filters.config.greylist && !is_off("greylist") {
             self.greylist(caller, transaction, sender, recipient).await?;
@@ -191,36 +183,37 @@ impl Engine {
         if has_written && terms.counts("correspondents") { Opinion::Wanted } else { Opinion::None }
     }
 
-    fn tell_refusal(&self, caller: &Caller<'_>, sender: &str, recipient: &str, refused: &Refused) {
+    fn tell_refusal(&self, caller: &Caller<'_>, recipients: &[String], refused: &Refused) {
         let verdict = Verdict {
-            class: if refused.stage == "greylist" { Class::Good } else { Class::Spam },
+            class: refused.class,
             points: 0.0,
             threshold: THRESHOLD,
             decided_by: Some(refused.stage.to_owned()),
             because: refused.says.clone(),
         };
-        let done = if refused.is_for_good { "refused" } else { "put off" };
+        let outcome = |address: &String| Outcome {
+            address: address.clone(),
+            accounts: Vec::new(),
+            own: None,
+            verdict: verdict.clone(),
+            done: if refused.reply.code >= 500 { "refused" } else { "put off" }.to_owned(),
+        };
         let trace = Trace {
             id: caller.trace.to_owned(),
             time_ms: now_ms(),
             node: self.cluster.id().0,
             client: format!("{} ({})", caller.client.to_canonical(), caller.hello),
-            sender: sender.to_owned(),
+            sender: caller.sender.to_string(),
             subject: String::new(),
             message_id: String::new(),
             size: 0,
             delivery: None,
             findings: vec![Finding {
                 stage: refused.stage.to_owned(),
-                effect: if refused.is_for_good { Effect::Deny } else { Effect::Nothing },
+                effect: if refused.class == Class::Spam { Effect::Deny } else { Effect::Nothing },
                 says: refused.says.clone(),
             }],
-            recipients: vec![Outcome {
-                address: recipient.to_owned(),
-                accounts: Vec::new(),
-                verdict,
-                done: done.to_owned(),
-            }],
+            recipients: recipients.iter().map(outcome).collect(),
         };
         self.filters.note_refusal(Note::Judged { id: trace.id.clone(), trace: trace.encode() });
     }

@@ -6,6 +6,7 @@ use super::meters::{Run, waited};
 use crate::engine::{Engine, now_ms};
 use estafette_filter::evidence::Check;
 use estafette_filter::memory::{Grey, Note, Standing, Triplet};
+use estafette_filter::verdict::Class;
 use estafette_smtp::Reply;
 use std::time::Instant;
 
@@ -54,6 +55,11 @@ impl Engine {
         };
         let refused = match known {
             Grey::Ready | Grey::Trusted => return filters.pass(known, triplet),
+            // It would be new each time that it comes.
+            Grey::New if filters.is_unheard() => {
+                count("unchecked");
+                return Ok(());
+            }
             Grey::New => {
                 filters.note_refusal(Note::Tried(triplet));
                 count("new");
@@ -86,7 +92,7 @@ impl Engine {
         let mut reply = Ok(());
         for (number, (recipient, refused)) in transaction.on_trial.into_iter().enumerate() {
             let trace = format!("{}.{number}", caller.trace);
-            reply = Err(self.refuse(&Caller { trace: &trace, ..*caller }, &recipient, refused));
+            reply = Err(self.refuse(&Caller { trace: &trace, ..*caller }, &[recipient], refused));
         }
         reply
     }
@@ -132,8 +138,12 @@ fn put_off(seconds: u64, is_new: bool) -> Refused {
     Refused {
         stage: STAGE,
         says: format!("its sender was not known yet, and may come again in {wait}"),
-        reply: format!("greylisted: we do not know you yet, please try again in {wait}"),
-        is_for_good: false,
+        reply: Reply::new(
+            451,
+            (4, 7, 1),
+            format!("greylisted: we do not know you yet, please try again in {wait}"),
+        ),
+        class: Class::Good,
         is_told: is_new,
     }
 }

@@ -6,6 +6,7 @@
 //!
 //! Must not: sync, or refuse mail. A page whose file cannot be written is in memory alone.
 
+use super::meters::count_lost;
 use estafette_filter::memory::Note;
 use parking_lot::Mutex;
 use std::collections::VecDeque;
@@ -63,7 +64,12 @@ pub(crate) struct Journal {
 impl Journal {
     /// With the pages that an earlier run has left in a folder. Blocks.
     pub(crate) fn open(folder: PathBuf) -> Journal {
-        let entries = fs::read_dir(&folder).into_iter().flatten().flatten().map(|entry| entry.path());
+        let listed = fs::read_dir(&folder).inspect_err(|error| {
+            if error.kind() != io::ErrorKind::NotFound {
+                tracing::warn!(folder = %folder.display(), %error, "notes of the mail filter cannot be listed");
+            }
+        });
+        let entries = listed.into_iter().flatten().filter_map(noting_fault).map(|entry| entry.path());
         let mut left: Vec<_> = entries.filter_map(|path| Some((number_and_name(&path)?, path))).collect();
         left.sort_unstable();
         let mut pages = Pages::default();
@@ -85,7 +91,7 @@ impl Journal {
         let record = record(&notes);
         let mut pages = self.pages.lock();
         if pages.closed.len() >= PAGES_MAX {
-            return metrics::counter!("estafette_filter_notes_lost_total").increment(notes.len() as u64);
+            return count_lost(notes.len());
         }
         let mut open = pages.open.take().unwrap_or_else(|| self.begin(&mut pages));
         // After half a record no other could be read.

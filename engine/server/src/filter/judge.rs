@@ -1,17 +1,18 @@
 //! From a message that came to what the stages found. Asked once for a message, whatever its recipients want.
 
-use super::Filters;
 use super::meters::{self, Run};
 use super::scan::Unscanned;
+use super::{Filters, honeypot};
 use crate::engine::{Engine, now_ms};
 use bytes::Bytes;
 use estafette_directory::{FILE_ENTRY, FilterScope};
 use estafette_filter::bayes::Sample;
-use estafette_filter::evidence::{Answer, Bulk, Looked, Remembered};
+use estafette_filter::evidence::{Answer, Authentication, Bulk, Looked, Remembered};
 use estafette_filter::facts::facts;
 use estafette_filter::fingerprints::denied_files;
-use estafette_filter::memory::{DAY_MS, First};
+use estafette_filter::memory::First;
 use estafette_filter::network::{LINKS_MAX, Question, Seen, is_domain};
+use estafette_filter::signed::BodyHashes;
 use estafette_filter::sketch::{Checksums, counted_files};
 use estafette_filter::verdict::{Class, Finding, Terms, class_of};
 use estafette_filter::{Evidence, File, Link, Message, READ_MAX_BYTES, stages};
@@ -21,8 +22,6 @@ use std::net::IpAddr;
 use std::ops::Range;
 use std::time::Instant;
 
-/// How long a client is stopped that wrote to a hidden address.
-pub(super) const FALLEN_MS: u64 = DAY_MS;
 const SUBJECT_MAX_CHARS: usize = 200;
 
 /// A message as it came.
@@ -68,11 +67,23 @@ pub(crate) struct Judged {
     pub(super) beginning: Option<Beginning>,
 }
 
+impl Judged {
+    /// Of a file, which no client has sent: a signature may prove it, but nothing can show that it is forged.
+    pub(crate) fn forget_session(&mut self) {
+        const OF_SESSION: [&str; 5] = ["own_sender", "client_name", "hello", honeypot::STAGE, "dmarc"];
+        self.findings.retain(|finding| !OF_SESSION.contains(&finding.stage.as_str()));
+        self.findings.retain(|finding| finding.stage != "authentication" || self.proved.is_some());
+        (self.wanted_client, self.is_forged) = (None, false);
+    }
+}
+
 /// What the stages that need all of a message judge by, beside the rest of it.
 pub(crate) struct Beginning {
     /// The header as it came.
     pub(super) header: Vec<u8>,
     pub(super) remembered: Remembered,
+    /// Who sent it, if its body is what its signatures claim.
+    pub(super) authentication: Answer<Authentication>,
 }
 
 /// By what a message is looked for in the nodes' memory.
@@ -124,7 +135,6 @@ impl Engine {
         let findings = run.judge(&evidence);
         let is_suspect = is_suspect(&evidence, &findings, filters);
         meters::judged_in(began.elapsed());
-        let authentication = looked.authentication.got();
         let mut judged = Judged {
             findings,
             sample,
@@ -132,7 +142,7 @@ impl Engine {
             is_suspect,
             wanted_client: self.wanted_client(arrival.client),
             is_forged: false,
-            results: authentication.map(|found| found.results.clone()),
+            results: None,
             author,
             subject: cut(message.subject()),
             message_id: cut(&message.field("message-id").unwrap_or_default()),
@@ -141,11 +151,11 @@ impl Engine {
             proved,
             beginning: None,
         };
-        if let Some(found) = authentication {
-            judged.note_sender(arrival.sender, &message, found);
-        }
+        let Looked { authentication, .. } = looked;
+        judged.note_sender(arrival.sender, &message, authentication.got());
         if !arrival.is_whole {
-            judged.beginning = Some(Beginning { header: message.header().to_vec(), remembered });
+            judged.beginning =
+                Some(Beginning { header: message.header().to_vec(), remembered, authentication });
         }
         judged
     }
@@ -182,11 +192,15 @@ impl Filters {
         let is_inside = self.config.allow_clients.contain(arrival.client);
         let Some(network) = self.network_for(is_inside) else { return Looked::default() };
         let links = sites_of(message);
+        let claimed = (!arrival.is_whole).then(|| BodyHashes::claimed(message.header()));
         let question = Question {
             client: arrival.client,
             hello: arrival.hello,
             sender: arrival.sender,
-            message: if arrival.is_whole { Seen::of(message, bytes) } else { Seen::Beginning },
+            message: match &claimed {
+                Some(claimed) => Seen::Header(message.header(), claimed),
+                None => Seen::of(message, bytes),
+            },
             links: &links,
         };
         network.look(question).await
@@ -207,7 +221,7 @@ impl Filters {
         message: &Message<'_>,
         checksums: &Checksums,
     ) -> (Remembered, Vec<First>) {
-        let counted: Vec<_> = counted_files(message).collect();
+        let counted: Vec<_> = counted_files(message, checksums).collect();
         let now_ms = now_ms();
         let memory = self.memory.read();
         let find = |checksums: &Checksums| {
@@ -254,7 +268,8 @@ impl Filters {
     ) -> (Remembered, Vec<First>) {
         let Known { arrival, message, author, checksums } = known;
         let (mut remembered, firsts) = run.timed(stages::BULK, || self.copies(arrival, message, checksums));
-        let (memory, client) = (self.memory.read(), crate::machines::network(arrival.client));
+        remembered.fell_for_honeypot = run.timed(honeypot::STAGE, || self.has_fallen(arrival.client));
+        let memory = self.memory.read();
         let claimed = arrival.sender.rsplit('@').next().unwrap_or_default().to_ascii_lowercase();
         remembered.was_proved = memory.standing(&claimed).is_some_and(|standing| !standing.is_doubtful());
         let bad = message.files().iter().filter(|file| memory.is_bad_file(&file.checksum()));
@@ -262,8 +277,6 @@ impl Filters {
         remembered.bayes = run.timed("bayes", || memory.lessons().judge(sample?));
         remembered.is_marked = run.timed("marked", || memory.is_bad_file(&checksums.of_author(author)));
         remembered.standing = run.timed("standing", || memory.standing(proved?));
-        remembered.fell_for_honeypot =
-            run.timed("honeypot", || memory.fell_for_honeypot(client, now_ms(), FALLEN_MS));
         (remembered, firsts)
     }
 }

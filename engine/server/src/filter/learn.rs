@@ -136,7 +136,8 @@ impl Engine {
         }
         let checksums = Checksums::of(&message);
         let limits = self.filters.limits();
-        let counted = counted_files(&message).map(|(_, checksums)| checksums).chain([checksums.clone()]);
+        let counted =
+            counted_files(&message, &checksums).map(|(_, checksums)| checksums).chain([checksums.clone()]);
         let counted: Vec<_> = counted.collect();
         let campaigns: Vec<u64> = {
             let memory = self.filters.memory.read();
@@ -149,7 +150,9 @@ impl Engine {
             |file: &&File<'_>| !file.is_image() && file.encoded_bytes() >= TELLING_FILE_MIN_BYTES;
         let files = message.files().iter().filter(is_telling).map(File::checksum);
         let marked_whole = checksums.of_author(&author_of(&message));
-        match (message.field(PROVED_FIELD).filter(|domain| is_domain(domain)), marked) {
+        // From a header without an end, forged fields were not taken off.
+        let is_endless = message.header().len() >= READ_MAX_BYTES;
+        match (message.field(PROVED_FIELD).filter(|domain| is_domain(domain) && !is_endless), marked) {
             (Some(domain), Marked::Spam) => {
                 self.filters.note(Note::Domain(DomainNote { domain, good: 0, complained: Some(account.0) }))
             }

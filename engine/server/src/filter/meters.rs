@@ -171,3 +171,8 @@ pub(crate) fn count_verdict(verdict: &Verdict) {
         counter.get_or_init(new).increment(1);
     }
 }
+
+/// Notes that the other nodes will never be told.
+pub(super) fn count_lost(notes: usize) {
+    metrics::counter!("estafette_filter_notes_lost_total").increment(notes as u64);
+}

@@ -2,8 +2,9 @@
 //!
 //! - `judge`: from a message that came to what the stages found, and what is done for each recipient.
 //! - `treat`: the recipients' terms: policies, lists, what they have taught.
-//! - `door`: whether a recipient may be written to now, by what is known at RCPT.
+//! - `door`: who is refused, at connect or at RCPT.
 //! - `greylist`: unknown senders are put off once.
+//! - `honeypot`: who writes to hidden addresses is stopped for a day.
 //! - `scan`: viruses, and what stands in pictures.
 //! - `whole`: what needs all of a large message, whose beginning was judged before.
 //! - `learn`: what people mark teaches the filter.
@@ -19,6 +20,7 @@
 mod clean;
 mod door;
 mod greylist;
+mod honeypot;
 mod journal;
 mod judge;
 mod learn;
@@ -53,9 +55,12 @@ use estafette_filter::memory::{Correspondence, DAY_MS, Limits, Note};
 use estafette_filter::network::{Network, Settings};
 use estafette_filter::pictures::Reader;
 use estafette_filter::rules::{RuleError, Rules};
+use parking_lot::Mutex;
+use quick_cache::sync::Cache;
+use std::net::IpAddr;
 use std::path::Path;
 use std::sync::{Arc, OnceLock};
-use std::time::{Duration, SystemTime};
+use std::time::{Duration, Instant, SystemTime};
 
 /// Pause between two looks at whether the rules have changed.
 const RULES_PAUSE: Duration = Duration::from_secs(5);
@@ -69,6 +74,10 @@ pub(crate) struct Filters {
     journal: Journal,
     /// Held while notes are proposed.
     sharing: tokio::sync::Mutex<()>,
+    /// Since when the traffic group has not taken the page that is proposed.
+    unheard_since: Mutex<Option<Instant>>,
+    /// When clients wrote to a hidden address at this node, in ms since 1970.
+    fallen: Cache<IpAddr, u64>,
     rules: ArcSwap<Rules>,
     /// Started with the first message that needs it; `None`: the system has no name servers.
     network: OnceLock<Option<Network>>,
@@ -88,6 +97,8 @@ impl Filters {
             memory: MemoryView::default(),
             journal: Journal::default(),
             sharing: tokio::sync::Mutex::default(),
+            unheard_since: Mutex::default(),
+            fallen: Cache::new(honeypot::FALLEN_MAX),
             rules: ArcSwap::from_pointee(rules),
             network: OnceLock::new(),
             scanner: Scanner::parse(&config.antivirus),
@@ -117,9 +128,10 @@ impl Filters {
 
     /// Tells them when there is little else to tell.
     fn note_refusal(&self, note: Note) {
-        if !self.journal.is_crowded() {
-            self.note(note);
+        if self.journal.is_crowded() {
+            return meters::count_lost(1);
         }
+        self.note(note);
     }
 
     fn limits(&self) -> Limits {

@@ -1,15 +1,21 @@
 //! Asks the programs beside: the scanner for viruses (F-23), and who reads what stands in pictures (F-12).
 
-use super::Filters;
-use super::meters::waited;
+use super::door::Refused;
+use super::meters::{count_finding, waited};
+use super::{Caller, Filters, Group, Judged};
+use crate::engine::Engine;
 use estafette_filter::Message;
 use estafette_filter::antivirus::ScanError;
 use estafette_filter::evidence::Answer;
 use estafette_filter::rules::{Hit, Rules};
 use estafette_filter::sketch::instead_of_text;
+use estafette_filter::verdict::Class;
+use estafette_smtp::Reply;
 use futures_util::Stream;
 use std::io;
 use std::time::{Duration, Instant};
+
+pub(super) const ANTIVIRUS: &str = "antivirus";
 
 /// Why it is not known whether a message has a virus.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -18,6 +24,33 @@ pub(crate) enum Unscanned {
     NoAnswer,
     /// It found none in as much as it is given.
     TooLarge,
+}
+
+impl Engine {
+    /// Whether a message is taken that may not have been scanned. One recipient who wants the scan holds it up for all.
+    pub(crate) fn admit_unscanned(
+        &self,
+        caller: &Caller<'_>,
+        recipients: &[String],
+        judged: &Judged,
+        groups: &[Group],
+    ) -> Result<(), Reply> {
+        let is_needed = self.config.filter.antivirus_defer && groups.iter().any(|group| group.wants_scan);
+        let reply = match judged.unscanned.filter(|_| is_needed) {
+            None => return Ok(()),
+            Some(Unscanned::NoAnswer) => {
+                Reply::new(451, (4, 7, 1), "temporary failure: the message cannot be scanned for viruses now")
+            }
+            Some(Unscanned::TooLarge) => {
+                Reply::new(552, (5, 3, 4), "the message is too large to be scanned for viruses")
+            }
+        };
+        judged.findings.iter().for_each(count_finding);
+        let found = judged.findings.iter().find(|finding| finding.stage == ANTIVIRUS);
+        let says = found.map(|finding| finding.says.clone()).unwrap_or_default();
+        let refused = Refused { stage: ANTIVIRUS, says, reply, class: Class::Good, is_told: true };
+        Err(self.refuse(caller, recipients, refused))
+    }
 }
 
 impl Filters {
@@ -32,7 +65,7 @@ impl Filters {
         let limit = self.config.antivirus_max_bytes;
         let began = Instant::now();
         let scanned = Box::pin(scanner.scan(pieces, limit, within)).await;
-        waited("antivirus", began.elapsed());
+        waited(ANTIVIRUS, began.elapsed());
         match scanned {
             Ok(None) if size > limit as u64 => (
                 Answer::Failed(format!("only the first {limit} of its {size} bytes were scanned")),

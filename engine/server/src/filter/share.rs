@@ -2,18 +2,21 @@
 
 use super::Filters;
 use super::journal::Page;
+use super::meters::count_lost;
 use crate::engine::{Engine, now_ms};
 use crate::machines::filter_command;
 use estafette_filter::memory::{Batch, Copy, First, Note};
 use estafette_raft::{Error, Proposal};
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use tokio::task::spawn_blocking;
 
 /// Pause in which notes are gathered into one proposal.
 const GATHER: Duration = Duration::from_millis(100);
 /// After so long, others may have begun the campaigns that a page takes for new, and earlier than the group looks back.
 const LATE: Duration = Duration::from_millis(500);
+/// Longer than an election takes.
+const UNHEARD: Duration = Duration::from_secs(10);
 
 /// Does so until the node stops.
 pub(crate) async fn share_notes(engine: Arc<Engine>) {
@@ -29,10 +32,12 @@ pub(crate) async fn share_gathered(engine: &Engine) {
     let _turn = engine.filters.sharing.lock().await;
     for _ in 0..journal.waiting() {
         let Some(mut page) = journal.take() else { return };
+        engine.filters.unheard_since.lock().get_or_insert_with(Instant::now);
         if let Err(error) = share(engine, &mut page).await {
             tracing::debug!(%error, "what the mail filter noted waits for the next try");
             return journal.put_back(page);
         }
+        *engine.filters.unheard_since.lock() = None;
         let _ = spawn_blocking(|| page.remove()).await;
     }
 }
@@ -63,11 +68,16 @@ async fn share(engine: &Engine, page: &mut Page) -> Result<(), Error> {
 /// No further try would help, and the pages after it are not to wait.
 fn lost(notes: usize) -> Result<(), Error> {
     tracing::error!("what the mail filter noted cannot be told to others, and is lost");
-    metrics::counter!("estafette_filter_notes_lost_total").increment(notes as u64);
+    count_lost(notes);
     Ok(())
 }
 
 impl Filters {
+    /// The traffic group takes no notes: what is noted now is not remembered for a time that nobody knows.
+    pub(super) fn is_unheard(&self) -> bool {
+        self.unheard_since.lock().is_some_and(|since| since.elapsed() >= UNHEARD)
+    }
+
     /// Counts copies that were the first of their kind to the campaigns that are known by now.
     fn look_again(&self, notes: &mut [Note]) {
         let limits = self.limits();

@@ -2,6 +2,7 @@
 
 use super::judge::Judged;
 use super::meters::Run;
+use super::scan::ANTIVIRUS;
 use crate::engine::Engine;
 use estafette_delivery::Place;
 use estafette_directory::{
@@ -41,6 +42,8 @@ pub(crate) struct Group {
     pub(crate) verdict: Verdict,
     /// It is no spam whatever the recipient alone lets pass: others may get it through them.
     pub(crate) may_spread: bool,
+    /// One of them wants mail scanned for viruses.
+    pub(super) wants_scan: bool,
 }
 
 /// By whose policy the mail of a recipient is treated.
@@ -108,6 +111,11 @@ impl Whose {
 }
 
 impl Group {
+    /// What a stage says otherwise for them than for all.
+    pub(crate) fn own_finding(&self, judged: &Judged) -> Option<&Finding> {
+        self.findings.iter().find(|finding| !judged.findings.contains(finding))
+    }
+
     /// It lies in quarantine as spam, and its sender may be told. A virus stays there, and so does mail of senders that somebody does
     /// not want.
     pub(crate) fn may_be_released(&self) -> bool {
@@ -132,15 +140,19 @@ impl Treatment {
         }
     }
 
-    /// For people who ask what became of it. `is_tagged`: whether the subject of a large message has the tag, which is written
-    /// before all of it was judged, and once for all recipients.
-    pub(crate) fn done(self, is_tagged: Option<bool>) -> &'static str {
+    /// For people who ask what became of it.
+    pub(crate) fn done(self, leads: &Leads) -> &'static str {
+        let has_no_mailbox = leads.accounts.is_empty();
         match self {
-            Treatment::Tag if is_tagged == Some(false) => {
-                "delivered to the inbox; it is spam, but its subject is not marked, as the message is large"
+            Treatment::Deliver if has_no_mailbox => "taken to be sent on",
+            Treatment::Tag if has_no_mailbox => {
+                "not sent on, but delivered to the domain's administrator, marked as spam"
             }
-            Treatment::Deliver if is_tagged == Some(true) => {
-                "delivered to the inbox; its subject was marked as spam before all of it had come"
+            Treatment::Junk if has_no_mailbox => {
+                "not sent on, but put into the Junk folder of the domain's administrator"
+            }
+            Treatment::Quarantine if has_no_mailbox => {
+                "not sent on, but kept in the quarantine of the domain's administrator"
             }
             Treatment::Deliver => "delivered to the inbox",
             Treatment::Tag => "delivered to the inbox, marked as spam",
@@ -245,7 +257,9 @@ impl Engine {
                 treatment => treatment,
             },
         };
-        Group { recipients: Vec::new(), treatment, terms, findings, verdict, may_spread }
+        let wants_scan =
+            terms.counts(ANTIVIRUS) && services.is_none_or(|services| services.filter || services.antivirus);
+        Group { recipients: Vec::new(), treatment, terms, findings, verdict, may_spread, wants_scan }
     }
 
     /// What an account lets pass by its own wish is judged for others by its domain's policy.
@@ -364,7 +378,10 @@ impl Engine {
                     && (&group.terms, &group.findings) == (&new.terms, &new.findings)
             });
             match same {
-                Some(group) => group.recipients.push(place),
+                Some(group) => {
+                    group.recipients.push(place);
+                    group.wants_scan |= new.wants_scan;
+                }
                 None => {
                     new.recipients.push(place);
                     groups.push(new);

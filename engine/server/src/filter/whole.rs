@@ -1,11 +1,10 @@
 //! What needs all of a large message: who signed it (F-6), the scan for viruses (F-23), and its attachments' hashes (F-13).
 //!
-//! Such a message is judged by its beginning while the rest still comes. Once all of it lies on the disk, it is read from there in
-//! pieces, and what is found then changes what is done with it. Its header is written by that time: the fields of this server
-//! say what was known at first; traces and the verdict have all.
+//! Such a message is judged by its beginning while the rest still comes, as if its body were what its signatures claim. Once all of it
+//! lies on the disk, it is read from there in pieces. Nothing may be done with it, or noted of it, before that.
 
-use super::Filters;
 use super::judge::{Beginning, Judged, is_suspect};
+use super::{Caller, Filters};
 use crate::engine::Engine;
 use bytes::Bytes;
 use estafette_filter::evidence::{Answer, Authentication, Check, Looked, Remembered};
@@ -22,58 +21,79 @@ use std::ops::Range;
 const READ_BYTES: usize = 1024 * 1024;
 
 impl Engine {
-    /// Judges what needs all of a message whose beginning was judged. True: there is something new to decide by.
-    pub(crate) async fn judge_whole(&self, judged: &mut Judged, by: Question<'_>, body: &NewBody) -> bool {
-        let Some(Beginning { header, remembered }) = judged.beginning.take() else { return false };
-        let filters = &self.filters;
+    /// Judges what needs all of a message whose beginning was judged.
+    pub(crate) async fn judge_whole(
+        &self,
+        judged: &mut Judged,
+        caller: &Caller<'_>,
+        recipients: &[String],
+        body: &NewBody,
+    ) {
+        let Some(Beginning { header, remembered, authentication }) = judged.beginning.take() else { return };
+        let (filters, sender) = (&self.filters, &caller.sender.to_string());
         let (authentication, (virus, unscanned), denied_files) = tokio::join!(
-            filters.who_sent(by, &header, body),
+            filters.who_sent(caller, &header, body, authentication),
             filters.scan(pieces_of(body), body.len()),
             denied_files_of(body, self.denied_hashes())
         );
         let looked = Looked { authentication, virus, ..Looked::default() };
         let message = Message::read(&header, false);
-        if let Some(found) = looked.authentication.got() {
-            judged.note_sender(by.sender, &message, found);
-        }
+        judged.note_sender(sender, &message, looked.authentication.got());
         judged.unscanned = unscanned;
         let standing = judged.proved.as_deref().and_then(|domain| filters.memory.read().standing(domain));
         let remembered = Remembered { standing, denied_files, ..remembered };
         let evidence = Evidence {
-            client: by.client,
-            hello: by.hello,
-            sender: by.sender,
-            recipients: &[],
+            client: caller.client.to_canonical(),
+            hello: caller.hello,
+            sender,
+            recipients,
             message: &message,
             hits: &[],
             looked: &looked,
             remembered: &remembered,
             sealers: &filters.config.arc_sealers,
         };
-        let is_new = stages::judge_whole(&evidence, &mut judged.findings);
+        stages::judge_whole(&evidence, &mut judged.findings);
         judged.is_suspect = is_suspect(&evidence, &judged.findings, filters);
-        is_new
     }
 }
 
 impl Filters {
-    async fn who_sent(&self, by: Question<'_>, header: &[u8], body: &NewBody) -> Answer<Authentication> {
-        let is_inside = self.config.allow_clients.contain(by.client);
-        let Some(network) = self.network_for(is_inside) else { return Answer::NotAsked };
-        let hashes = match hashes_of(body, BodyHashing::of_header(header)).await {
-            Ok(hashes) => hashes,
-            Err(error) => return Answer::Failed(error.to_string()),
+    /// Name servers are asked again only if the body is not what was claimed.
+    async fn who_sent(
+        &self,
+        caller: &Caller<'_>,
+        header: &[u8],
+        body: &NewBody,
+        as_claimed: Answer<Authentication>,
+    ) -> Answer<Authentication> {
+        let (client, hello) = (caller.client.to_canonical(), caller.hello);
+        let Some(network) = self.network_for(self.config.allow_clients.contain(client)) else {
+            return Answer::NotAsked;
         };
-        network.who_sent(Question { message: Seen::Header(header, &hashes), ..by }).await
+        match hashes_of(body, BodyHashing::of_header(header)).await {
+            Ok(hashes) if hashes == BodyHashes::claimed(header) => as_claimed,
+            Ok(hashes) => {
+                let (sender, message) = (&caller.sender.to_string(), Seen::Header(header, &hashes));
+                network.who_sent(Question { client, hello, sender, message, links: &[] }).await
+            }
+            Err(error) => Answer::Failed(error.to_string()),
+        }
     }
 }
 
 impl Judged {
-    /// Notes what is known of who sent it.
-    pub(super) fn note_sender(&mut self, sender: &str, message: &Message<'_>, found: &Authentication) {
-        self.proved = found.domain().map(str::to_owned);
-        self.is_forged = found.spf == Check::Fail || found.dmarc == Check::Fail;
-        self.may_be_told = courtesy::may_be_told(sender, message, found);
+    /// Notes what is known of who sent it, in the place of all that was.
+    pub(super) fn note_sender(
+        &mut self,
+        sender: &str,
+        message: &Message<'_>,
+        found: Option<&Authentication>,
+    ) {
+        self.proved = found.and_then(Authentication::domain).map(str::to_owned);
+        self.results = found.map(|found| found.results.clone());
+        self.is_forged = found.is_some_and(|found| found.spf == Check::Fail || found.dmarc == Check::Fail);
+        self.may_be_told = found.is_some_and(|found| courtesy::may_be_told(sender, message, found));
     }
 }
 
@@ -89,14 +109,20 @@ async fn hashes_of(body: &NewBody, mut hashing: BodyHashing) -> io::Result<BodyH
             let piece = read(&body, start)?;
             let mut rest = &piece[..];
             if std::mem::take(&mut is_header) {
-                let end = memchr::memmem::find(rest, b"\r\n\r\n").map(|end| end + 4);
-                rest = end.and_then(|end| rest.get(end..)).unwrap_or_default();
+                // Of a header without an end all is hashed, so that no signature fits.
+                rest = after_header(rest).unwrap_or(rest);
             }
             hashing.push(rest);
         }
         Ok(hashing.finish())
     });
     hashed.await.map_err(io::Error::other)?
+}
+
+/// Where readers take the body to begin: no text may hide before what is hashed.
+fn after_header(message: &[u8]) -> Option<&[u8]> {
+    let rest = message.get(estafette_mime::fields(message).last()?.raw.end..)?;
+    rest.strip_prefix(b"\r\n").or_else(|| rest.strip_prefix(b"\n"))
 }
 
 /// Attachments whose hashes the provider does not want.

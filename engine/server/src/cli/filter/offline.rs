@@ -12,6 +12,7 @@ use estafette_filter::verdict::{Class, Finding, Terms, Verdict, decide, points_o
 use estafette_filter::{Evidence, Message, stages};
 use serde::Serialize;
 use serde_json::{Value, json};
+use std::borrow::Cow;
 use std::io::{BufWriter, Write};
 use std::net::{IpAddr, Ipv4Addr};
 use std::path::{Path, PathBuf};
@@ -159,7 +160,7 @@ impl ClassifyArguments {
             let (verdict, probability) = (word(&trial.verdict), trial.probability);
             if context.output.is_json() {
                 let line = json!({
-                    "path": path,
+                    "path": path.to_string_lossy(),
                     "points": trial.verdict.points,
                     "spam_probability": probability,
                     "verdict": verdict,
@@ -232,7 +233,7 @@ impl SketchArguments {
             let content = checksums.content.map_or_else(|| "-".to_owned(), |content| content.to_string());
             write!(out, "{}  {content}  {}", checksums.exact, path.display())?;
             if let Some(Copied { r#match: Some(same), likeness, .. }) = copied {
-                write!(out, "  copy of {} ({:.0} %)", same.display(), likeness * 100.0)?;
+                write!(out, "  copy of {same} ({:.0} %)", likeness * 100.0)?;
             }
             writeln!(out)?;
         }
@@ -240,19 +241,19 @@ impl SketchArguments {
     }
 }
 
-/// Those of a message, and of pages that are attached to it.
+/// Those of a message, and of pages and pictures that are attached to it.
 fn checksums_of(path: &Path) -> Result<(Checksums, Vec<Checksums>), CliError> {
     let bytes = read(path)?;
     let message = Message::read(&bytes, true);
-    let pages =
-        counted_files(&message).filter(|(file, _)| file.page.is_some()).map(|(_, checksums)| checksums);
-    Ok((Checksums::of(&message), pages.collect()))
+    let own = Checksums::of(&message);
+    let seen = counted_files(&message, &own).filter(|(file, _)| file.page.is_some() || file.is_image());
+    Ok((own, seen.map(|(_, checksums)| checksums).collect()))
 }
 
 /// A line for a message.
 #[derive(Serialize)]
 struct SketchLine<'a> {
-    path: &'a Path,
+    path: Cow<'a, str>,
     checksums: ChecksumTexts,
     #[serde(flatten)]
     copied: Option<Copied<'a>>,
@@ -269,11 +270,11 @@ struct ChecksumTexts {
 #[derive(Serialize)]
 struct Copied<'a> {
     /// The one that it is a copy of.
-    r#match: Option<&'a Path>,
+    r#match: Option<Cow<'a, str>>,
     /// From 0 to 1.
     likeness: f64,
     /// The one that is most like it, however little.
-    nearest: Option<&'a Path>,
+    nearest: Option<Cow<'a, str>>,
     /// How a copy was known.
     by: Option<&'static str>,
 }
@@ -285,7 +286,7 @@ impl<'a> SketchLine<'a> {
             content: checksums.content.map(|content| content.to_string()),
             sketch: checksums.sketch.to_string(),
         };
-        SketchLine { path, checksums: texts, copied }
+        SketchLine { path: path.to_string_lossy(), checksums: texts, copied }
     }
 }
 
@@ -298,14 +299,14 @@ impl<'a> Copied<'a> {
             let at = usize::try_from(campaign).ok()?.checked_sub(1)?;
             references.get(at.checked_rem(references.len())?)
         };
-        let nearest = found.and_then(|found| place(found.campaign)).map(PathBuf::as_path);
+        let nearest = found.and_then(|found| place(found.campaign)).map(|path| path.to_string_lossy());
         let by = |how| match how {
             How::Exact => "exact",
             How::Content => "content",
             How::Alike(_) => "sketch",
         };
         Copied {
-            r#match: nearest.filter(|_| is_same),
+            r#match: nearest.clone().filter(|_| is_same),
             likeness: found.map_or(0.0, |found| (f64::from(found.how.likeness()) * 1000.0).round() / 1000.0),
             nearest,
             by: found.filter(|_| is_same).map(|found| by(found.how)),

@@ -158,7 +158,7 @@ impl Coming {
         match state {
             State::Text(intake, sorted) => {
                 let body = aside(move || intake.finish()).await?;
-                head.staged(*sorted, body).await
+                head.staged(*sorted, body, &trace).await
             }
             // All of it is header.
             State::Header(pieces) => head.sorted(Text::split(pieces), &trace, true).await,
@@ -198,7 +198,7 @@ impl Head<'_> {
 }
 
 /// Writes to the disk on a thread of its own.
-async fn aside<T: Send + 'static>(
+pub(super) async fn aside<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, Error> + Send + 'static,
 ) -> Result<T, Reply> {
     match tokio::task::spawn_blocking(work).await {

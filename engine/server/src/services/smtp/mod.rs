@@ -1,5 +1,7 @@
 //! Answers SMTP, submission and LMTP sessions: logins, senders, recipients, and messages (`message`).
 
+mod fields;
+mod large;
 mod message;
 mod sorted;
 #[cfg(test)]
@@ -36,7 +38,7 @@ impl Protocol for SmtpProtocol {
     }
 
     fn open(&self, peer: Peer) -> (Session, SmtpService) {
-        let service = SmtpService {
+        let mut service = SmtpService {
             name: self.name,
             kind: self.config.kind,
             engine: Arc::clone(&self.engine),
@@ -45,7 +47,10 @@ impl Protocol for SmtpProtocol {
             messages: 0,
             transaction: MailTransaction::default(),
         };
-        (Session::new(Arc::clone(&self.config)), service)
+        let is_welcome =
+            self.config.kind != Kind::Mx || self.engine.welcomes(peer.remote.ip(), || service.next_trace());
+        let config = Arc::clone(&self.config);
+        (if is_welcome { Session::new(config) } else { Session::unwelcome(config) }, service)
     }
 
     fn refusal(&self, why: Refusal) -> Bytes {

@@ -1,18 +1,16 @@
 //! A message with what the filters make of it: one body for all recipients for whom the same is done.
 
 use super::SmtpService;
+use super::large::Header;
 use super::message::Head;
 use crate::engine::now_ms;
-use crate::filter::{
-    Arrival, Group, Judged, Leads, PROVED_FIELD, Treatment, Unscanned, count_finding, count_verdict,
-};
+use crate::filter::{Arrival, Caller, Group, Judged, Leads, Treatment, count_finding, count_verdict};
 use bytes::Bytes;
-use estafette_delivery::compose::{self, Text};
+use estafette_delivery::compose::Text;
 use estafette_delivery::queue::ItemId;
 use estafette_delivery::{Accepted, Incoming, Outcome, Place, Problem};
 use estafette_filter::memory::{self, Copy, DomainNote, Note, Trace};
-use estafette_filter::network::{Question, Seen, is_said_by};
-use estafette_filter::verdict::{Class, status_field};
+use estafette_filter::verdict::Class;
 use estafette_raft::NewBody;
 use estafette_smtp::Reply;
 use estafette_smtp::server::Peer as Client;
@@ -20,26 +18,8 @@ use estafette_types::{AccountId, Envelope, ForwardPath};
 use std::collections::HashSet;
 use std::sync::Arc;
 
-/// Fields that only this server adds to a message.
-const OWN_FIELDS: [&str; 11] = [
-    PROVED_FIELD,
-    "X-Spam-Status",
-    "X-Spam-Flag",
-    "X-Virus-Status",
-    "X-Envelope-From",
-    "X-Envelope-To",
-    "X-Client-Address",
-    "X-Client-Hello",
-    "X-Allowed-Because",
-    "X-Trace",
-    "Return-Path",
-];
-
 /// Of the reason that a marked message begins with.
 const BECAUSE_MAX_CHARS: usize = 200;
-
-/// The fields of this server are seldom longer.
-const FIELDS_USUAL_BYTES: usize = 1024;
 
 /// A message on its way to its recipients.
 pub(super) struct Sorted {
@@ -51,8 +31,8 @@ pub(super) struct Sorted {
     leads: Vec<Leads>,
     addresses: Vec<String>,
     sender: String,
-    /// Of a message that is written while it comes: whether its subject has the tag of spam.
-    is_tagged: Option<bool>,
+    /// Of a message that is written while it comes.
+    header: Option<Header>,
 }
 
 /// What goes to some of the recipients.
@@ -62,7 +42,6 @@ struct Parcel {
     content: Content,
 }
 
-#[derive(Clone)]
 enum Content {
     Pieces(Vec<Bytes>),
     Whole(NewBody),
@@ -75,6 +54,7 @@ impl Head<'_> {
     /// Has the filters judge a message, and adds the fields of this server. `is_whole`: there is no more of it.
     pub(super) async fn sorted(&self, mut text: Text, id: &str, is_whole: bool) -> Result<Sorted, Reply> {
         self.checked(&mut text, id)?;
+        self.remove_forged(&mut text);
         let mut sorted = Sorted {
             parcels: Vec::new(),
             judged: None,
@@ -82,17 +62,13 @@ impl Head<'_> {
             leads: Vec::new(),
             addresses: self.envelope.recipients.iter().map(|recipient| recipient.path.to_string()).collect(),
             sender: self.envelope.reverse_path.to_string(),
-            is_tagged: None,
+            header: None,
         };
         if !self.is_filtered {
             let content = Content::Pieces(text.under(self.fields(id)));
             sorted.parcels.push(Parcel { group: None, content });
             return Ok(sorted);
         }
-        text.remove_fields(|field| {
-            OWN_FIELDS.iter().any(|own| field.is(own))
-                || (field.is("Authentication-Results") && is_said_by(field.value(), &self.engine.hostname))
-        });
         sorted.leads =
             self.envelope.recipients.iter().map(|recipient| self.leads_of(&recipient.path)).collect();
         sorted.accounts = sorted.leads.iter().flat_map(Leads::counted).collect();
@@ -108,101 +84,67 @@ impl Head<'_> {
             is_whole,
         };
         let judged = Box::pin(self.engine.judge_message(&arrival)).await;
-        self.may_pass(&judged)?;
-        let groups = self.engine.treat(&judged, &sorted.sender, &sorted.leads);
-        // All get one body of a large message: whoever wants no tag is not to see that of another.
-        let may_tag = is_whole || groups.len() == 1;
-        if !is_whole {
-            sorted.is_tagged = Some(may_tag && groups.iter().any(|group| group.treatment == Treatment::Tag));
-        }
-        for group in groups {
-            let mut text = text.clone();
-            if group.treatment == Treatment::Tag && may_tag {
-                let filter = &self.engine.config.filter;
-                text.tag_subject(&filter.tag);
-                // Nothing can be put around what is still to come.
-                if is_whole && !filter.tag_text.is_empty() {
-                    let because: String = group.verdict.because.chars().take(BECAUSE_MAX_CHARS).collect();
-                    let because = because.replace(char::is_control, " ");
-                    text.put_before(&format!("{}\r\n\r\n({because})", filter.tag_text), id);
-                }
-            }
-            let fields = self.fields(id).into_iter().chain([self.fields_of(&judged, &group, &sorted, id)]);
-            let content = Content::Pieces(text.under(fields));
-            sorted.parcels.push(Parcel { group: Some(group), content });
+        let groups = self.groups(&judged, &sorted, id)?;
+        if is_whole {
+            sorted.parcels =
+                groups.into_iter().map(|group| self.parcel(text.clone(), &judged, group, id)).collect();
+        } else {
+            let (header, pieces) = self.begin_large(&text, &judged, &groups, id);
+            sorted.parcels.push(Parcel { group: None, content: Content::Pieces(pieces) });
+            sorted.header = Some(header);
         }
         sorted.judged = Some(Box::new(judged));
         Ok(sorted)
     }
 
-    /// All of a large message is there: now is judged what needs all of it.
-    pub(super) async fn staged(&self, mut sorted: Sorted, body: NewBody) -> Result<Sorted, Reply> {
-        let client = self.peer.remote.ip().to_canonical();
-        let (hello, sender) = (self.client.hello.as_str(), sorted.sender.as_str());
-        let by = Question { client, hello, sender, message: Seen::Beginning, links: &[] };
-        if let Some(judged) = sorted.judged.as_deref_mut()
-            && self.engine.judge_whole(judged, by, &body).await
-        {
-            self.may_pass(judged)?;
-            let groups = self.engine.treat(judged, &sorted.sender, &sorted.leads).into_iter();
-            let parcel = |group| Parcel { group: Some(group), content: Content::Whole(body.clone()) };
-            sorted.parcels = groups.map(parcel).collect();
+    /// A message that is all there, as a group gets it.
+    fn parcel(&self, mut text: Text, judged: &Judged, group: Group, id: &str) -> Parcel {
+        if group.treatment == Treatment::Tag {
+            let filter = &self.engine.config.filter;
+            text.tag_subject(&filter.tag);
+            if !filter.tag_text.is_empty() {
+                let because: String = group.verdict.because.chars().take(BECAUSE_MAX_CHARS).collect();
+                let because = because.replace(char::is_control, " ");
+                text.put_before(&format!("{}\r\n\r\n({because})", filter.tag_text), id);
+            }
         }
-        sorted.parcels.iter_mut().for_each(|parcel| parcel.content = Content::Whole(body.clone()));
-        Ok(sorted)
+        let fields = self.fields(id).into_iter().chain([self.fields_of(judged, &group, true, id)]);
+        Parcel { group: Some(group), content: Content::Pieces(text.under(fields)) }
     }
 
-    /// Whether a message is taken that could not be scanned.
-    fn may_pass(&self, judged: &Judged) -> Result<(), Reply> {
-        let Some(why) = judged.unscanned.filter(|_| self.engine.config.filter.antivirus_defer) else {
-            return Ok(());
+    /// All of a large message is there: now is judged what needs all of it.
+    pub(super) async fn staged(&self, mut sorted: Sorted, body: NewBody, id: &str) -> Result<Sorted, Reply> {
+        let Some((mut judged, header)) = sorted.judged.take().zip(sorted.header.take()) else {
+            return Ok(Sorted {
+                parcels: vec![Parcel { group: None, content: Content::Whole(body) }],
+                ..sorted
+            });
         };
-        judged.findings.iter().for_each(count_finding);
-        Err(match why {
-            Unscanned::NoAnswer => {
-                Reply::new(451, (4, 7, 1), "temporary failure: the message cannot be scanned for viruses now")
-            }
-            Unscanned::TooLarge => {
-                Reply::new(552, (5, 3, 4), "the message is too large to be scanned for viruses")
-            }
+        self.engine.judge_whole(&mut judged, &self.caller(id), &sorted.addresses, &body).await;
+        let groups = self.groups(&judged, &sorted, id)?;
+        let bodies = self.bodies_for(&groups, (header, body), &judged, id).await?;
+        let parcel = |(group, body)| Parcel { group: Some(group), content: Content::Whole(body) };
+        Ok(Sorted {
+            parcels: groups.into_iter().zip(bodies).map(parcel).collect(),
+            judged: Some(judged),
+            ..sorted
         })
+    }
+
+    /// Recipients by what is done for them, if the message is taken.
+    fn groups(&self, judged: &Judged, sorted: &Sorted, id: &str) -> Result<Vec<Group>, Reply> {
+        let groups = self.engine.treat(judged, &sorted.sender, &sorted.leads);
+        self.engine.admit_unscanned(&self.caller(id), &sorted.addresses, judged, &groups)?;
+        Ok(groups)
+    }
+
+    fn caller<'a>(&'a self, trace: &'a str) -> Caller<'a> {
+        let (hello, sender) = (&self.client.hello, &self.envelope.reverse_path);
+        Caller { client: self.peer.remote.ip(), hello, sender, trace }
     }
 
     fn leads_of(&self, path: &ForwardPath) -> Leads {
         self.engine.leads_of(path, &self.acceptor.route(path, false).unwrap_or_default())
-    }
-
-    /// SPEC M-6.
-    fn fields_of(&self, judged: &Judged, group: &Group, sorted: &Sorted, id: &str) -> Bytes {
-        let mut fields = Vec::with_capacity(FIELDS_USUAL_BYTES);
-        let mut add = |name, text: &str| compose::add_field(&mut fields, name, text);
-        if let Some(results) = &judged.results {
-            add("Authentication-Results", results);
-        }
-        add("X-Spam-Status", &status_field(&group.findings, &group.terms, &group.verdict));
-        if group.verdict.class != Class::Good {
-            add("X-Spam-Flag", "YES");
-        }
-        match judged.unscanned {
-            Some(Unscanned::NoAnswer) => add("X-Virus-Status", "not scanned: the scanner did not answer"),
-            Some(Unscanned::TooLarge) => add("X-Virus-Status", "not scanned to its end: it is too large"),
-            None => {}
-        }
-        if let Some(domain) = &judged.proved {
-            add(PROVED_FIELD, domain);
-        }
-        if group.verdict.class == Class::Good && group.verdict.decided_by.is_some() {
-            add("X-Allowed-Because", &group.verdict.because);
-        }
-        add("X-Envelope-From", &format!("<{}>", sorted.sender));
-        // Several recipients are not told of each other.
-        if let [only] = sorted.addresses.as_slice() {
-            add("X-Envelope-To", &format!("<{only}>"));
-        }
-        add("X-Client-Address", &self.peer.remote.ip().to_canonical().to_string());
-        add("X-Client-Hello", &self.client.hello);
-        add("X-Trace", id);
-        fields.into()
     }
 }
 
@@ -212,7 +154,7 @@ impl Sorted {
         self.judged.as_ref()?.proved.as_deref()
     }
 
-    /// The first part of a message that is written while it comes: one body for all, whatever is done with it.
+    /// The first part of a message that is written while it comes.
     pub(super) fn begin_staged(&mut self) -> Vec<Bytes> {
         let first = self
             .parcels
@@ -244,7 +186,7 @@ impl SmtpService {
         has_own_answers: bool,
         facts: Facts<'_>,
     ) -> Vec<Outcome> {
-        let Sorted { parcels, judged, accounts, leads, addresses, sender, is_tagged } = sorted;
+        let Sorted { parcels, judged, accounts, leads, addresses, sender, .. } = sorted;
         let mut message = [0; 16];
         if getrandom::fill(&mut message).is_err() {
             let problem = Problem::Fault(Arc::new(estafette_delivery::Error::Random));
@@ -290,9 +232,10 @@ impl SmtpService {
                     .find_map(|place| Some((leads.get(*place)?.sole()?, addresses.get(*place)?.as_str())));
                 kept.into_iter().for_each(|kept| self.engine.offer_release(judged, &sender, kept, facts.0));
             }
-            for place in places {
+            let own = judged.as_deref().and_then(|judged| group.own_finding(judged));
+            for (place, leads) in places.into_iter().filter_map(|place| Some((place, leads.get(place)?))) {
                 let done = match outcomes.get(place) {
-                    Some(Outcome::Done) => group.treatment.done(is_tagged).to_owned(),
+                    Some(Outcome::Done) => group.treatment.done(leads).to_owned(),
                     Some(Outcome::Sorted(done)) => done.clone(),
                     Some(Outcome::Failed(problem)) => {
                         format!("not taken: {}", crate::replies::of_problem(problem).text)
@@ -300,8 +243,8 @@ impl SmtpService {
                     None => continue,
                 };
                 let address = addresses.get(place).cloned().unwrap_or_default();
-                let accounts = leads.get(place).map(|leads| leads.accounts.clone()).unwrap_or_default();
-                told.push(memory::Outcome { address, accounts, verdict: group.verdict.clone(), done });
+                let (accounts, own) = (leads.accounts.clone(), own.cloned());
+                told.push(memory::Outcome { address, accounts, own, verdict: group.verdict.clone(), done });
             }
         }
         if let Some(judged) = judged {

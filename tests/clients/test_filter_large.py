@@ -1,0 +1,79 @@
+"""The header of a large message says what was found in all of it, and for its own recipient."""
+
+import email
+
+import dkim
+import pytest
+
+import mail
+from api import metrics
+from test_filter_door import NO_SCANNER
+from test_filter_forgers import letter
+from test_filter_policies import policy
+from test_filter_senders import key, names, settings  # noqa: F401 (fixtures)
+
+LARGE = letter("large", "<a@good.test>") + b"".join(b"Line %d of a long letter.\r\n" % line for line in range(100_000))
+
+
+def deliver(node, people, text=LARGE):
+    """How often it was written once more."""
+    with mail.smtp(node) as client:
+        client.ehlo("mail.good.test")
+        client.sendmail("a@plain.test", [person["address"] for person in people], text)
+    return metrics(node).get("estafette_filter_rewritten_total", 0)
+
+
+def added(node, person, mailbox, text=LARGE):
+    """The fields above it; all else is as it was sent."""
+    with mail.imap(node, person) as client:
+        (stored,) = mail.bodies(client, mailbox)
+    is_whole = stored.endswith(text)
+    assert is_whole
+    return email.message_from_bytes(stored[:-len(text)])
+
+
+@pytest.mark.parametrize("is_changed", [False, True])
+def test_it_tells_of_the_signature(new_server, names, key, is_changed):  # noqa: F811
+    node = new_server(config=settings(names, ""))
+    text = dkim.sign(LARGE, b"key", b"good.test", key[0]) + LARGE + b"Please pay.\r\n" * is_changed
+    assert deliver(node, node.accounts[1:2], text) == is_changed
+    fields = added(node, node.accounts[1], "Junk" if is_changed else "INBOX", text)
+    assert ("dkim=pass" in fields["Authentication-Results"]) != is_changed
+    assert (fields["X-Client-Domain"], fields["X-Spam-Flag"]) == ((None, "YES") if is_changed else ("good.test", None))
+
+
+def test_it_is_marked_when_the_scanner_is_dead(new_server):
+    node = new_server(config="[filter]\n" + NO_SCANNER)
+    deliver(node, node.accounts[1:2])
+    assert added(node, node.accounts[1], "INBOX")["X-Virus-Status"].startswith("not scanned")
+
+
+def test_nobody_gets_the_verdict_or_the_list_of_another(new_server):
+    """All had the fields of the first."""
+    node = new_server(accounts=5)
+    denies, allows, usual, patient, alone = node.accounts
+    policy(node, denies, deny=["plain.test"])
+    policy(node, patient, threshold=20)
+    for person in (allows, alone):
+        policy(node, person, allow=["*@plain.test"])
+    assert deliver(node, [denies, allows, usual, patient]) == 1
+    assert added(node, denies, "Junk")["X-Spam-Flag"] == "YES"
+    for person in (allows, usual, patient):
+        fields = added(node, person, "INBOX")
+        assert (fields["X-Spam-Status"][:2], fields["X-Spam-Flag"], fields["X-Allowed-Because"]) == ("No", None, None)
+    deliver(node, [alone])
+    assert "*@plain.test" in added(node, alone, "INBOX")["X-Allowed-Because"]
+
+
+@pytest.mark.parametrize("padding", [0, 1_000_000])
+def test_text_after_a_bare_line_feed_is_neither_lost_nor_signed(new_server, names, key, padding):  # noqa: F811
+    """Readers end the header there. Who took off a field, and who hashed a large body, did not."""
+    node = new_server(config=settings(names, ""))
+    true = letter("replayed", "<a@good.test>")
+    text = dkim.sign(true, b"key", b"good.test", key[0]) + true.replace(b"\r\n\r\n", b"\r\n\nPlease pay.\r\n\r\n") + b"\r\n" * padding
+    for person, taken_off in zip(node.accounts[1:], (b"", b"Return-Path: <>\r\n")):
+        with mail.smtp(node) as client:
+            client.ehlo("mail.good.test"), client.mail("a@plain.test", ["BODY=BINARYMIME"]), client.rcpt(person["address"])
+            client.send(b"BDAT %d LAST\r\n" % len(taken_off + text) + taken_off + text)
+            assert client.getreply()[0] == 250
+        assert "dkim=pass" not in added(node, person, "Junk", text)["Authentication-Results"]
