@@ -15,7 +15,7 @@ import pytest
 import mail
 import test_relay
 from nodes import Node, Server
-from test_filter import CONFIG, PITCH, ask, png, run, send, until
+from test_filter import CONFIG, PITCH, ask, count, png, run, send, until
 from test_filter_policies import SPAM, policy
 from test_filter_senders import settings
 from test_large import memory_kib
@@ -256,17 +256,27 @@ def test_half_of_the_lists_have_to_know_a_client(tmp_path):
             node.stop()
 
 
-@pytest.mark.parametrize("side, is_counted", [(300, True), (120, False)])
-def test_a_noisy_picture_is_counted_beside_any_text_but_no_logo(new_server, side, is_counted):
+def test_a_noisy_picture_is_counted_beside_any_text_and_stops_mail_once_people_complain(new_server):
     """F-12. Twenty words hid it."""
-    node, chance = new_server(accounts=5, config=CONFIG), random.Random(1)
+    node, chance = new_server(accounts=6, config=CONFIG), random.Random(1)
     greys = [chance.randrange(200) for _ in range(36)]
-    for person in node.accounts:
+
+    def got(person, side=300):
         words = "\r\n".join("".join(chance.choices("aeioubdklmnrst", k=6)) for _ in range(60)).encode()
         picture = png(side, lambda x, y: greys[x * 6 // side + y * 6 // side * 6] + chance.randrange(30))
         parts = [b"", part("text/plain", "7bit", words), part("image/png; name=offer.png", "base64", encoded(picture))]
-        _, said = judged(node, person, b"\r\n--b\r\n".join(parts).decode() + "--b--", extra="Content-Type: multipart/mixed; boundary=b\r\n")
-    assert said.get("bulk", "").startswith("5 people got its attachment offer.png") == is_counted, said
+        return judged(node, person, b"\r\n--b\r\n".join(parts).decode() + "--b--", extra="Content-Type: multipart/mixed; boundary=b\r\n")
+
+    *people, last = node.accounts
+    assert [got(person) for person in people][-1][1]["bulk"].startswith("5 people got its picture offer.png")
+    assert "bulk" not in got(last, side=120)[1]
+    # It may be a logo.
+    assert not until(lambda: any(count(node, person, "Junk") for person in people), 2)
+    for person in people[:3]:
+        with mail.imap(node, person) as client:
+            client.select("INBOX")
+            client.store("1", "+FLAGS", "$Junk")
+    assert until(lambda: got(last)[0]) and until(lambda: count(node, people[4], "Junk") == 1, 30)
 
 
 def test_a_file_whose_name_is_no_utf_8_gets_its_line(tmp_path):

@@ -143,6 +143,8 @@ pub struct Remembered {
     pub bulk: Option<Bulk>,
     /// The attachment that most people got, and how many.
     pub bulk_file: Option<(String, Bulk)>,
+    /// The same of a picture beside its text.
+    pub bulk_picture: Option<(String, Bulk)>,
     /// What the statistical judge says; `None`: it has not learned enough.
     pub bayes: Option<Judgement>,
     /// Messages of the proved domain that were good, and complaints.

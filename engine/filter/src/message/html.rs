@@ -462,37 +462,50 @@ impl<'a> Iterator for Attributes<'a> {
 }
 
 fn apply_style(frame: &mut Frame, style: &str) {
+    let (mut has_no_room, mut is_clipped) = (false, false);
     for (property, value) in style.split(';').filter_map(|rule| rule.split_once(':')) {
-        let (property, value) = (property.trim(), value.split('!').next().unwrap_or(value).trim());
+        let (property, value) = (property.trim(), value.trim());
         let is = |known: &str| property.eq_ignore_ascii_case(known);
         let says = |word: &str| value.get(..word.len()).is_some_and(|start| start.eq_ignore_ascii_case(word));
-        let number = || {
-            let end = value.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(value.len());
-            value
-                .get(..end)
-                .unwrap_or_default()
-                .parse::<f32>()
-                .ok()
-                .filter(|_| !value.ends_with('%') || end == 1)
-        };
+        let is_zero = || measure(value).0 == Some(0.0);
         if is("color") {
             frame.colour = colour(value);
-        } else if is("background-color") || is("background") {
+        } else if is("background-color") || is("background") || is("background-image") {
             frame.behind = colour(value);
         } else if is("display") {
             frame.is_hidden |= says("none");
         } else if is("visibility") {
             frame.is_invisible = says("hidden") || (frame.is_invisible && !says("visible"));
-        } else if is("font-size") {
-            let is_tiny = number().is_some_and(|size| size < TINY_MAX) && !value.ends_with("em");
-            let is_relative =
-                says("inherit") || value.ends_with('%') || (value.ends_with("em") && !value.ends_with("rem"));
-            frame.is_tiny = is_tiny || number() == Some(0.0) || (frame.is_tiny && is_relative);
-        } else if is("opacity") || is("max-height") || is("max-width") {
-            frame.is_hidden |= number() == Some(0.0);
-        } else if is("mso-hide") {
-            frame.is_hidden |= says("all");
+        } else if is("font-size") || is("font") {
+            frame.is_tiny = value.split_ascii_whitespace().find_map(is_tiny).unwrap_or(frame.is_tiny);
+        } else if is("opacity") {
+            frame.is_hidden |= is_zero();
+        } else if is("max-height") || is("max-width") {
+            has_no_room |= is_zero();
+        } else if is("overflow") {
+            is_clipped = says("hidden");
         }
+    }
+    frame.is_hidden |= has_no_room && is_clipped;
+}
+
+/// The number that a value begins with, and its unit; or a keyword.
+fn measure(value: &str) -> (Option<f32>, &str) {
+    let unit = value.trim_start_matches(|c: char| c.is_ascii_digit() || c == '.');
+    let number = value.strip_suffix(unit).and_then(|number| number.parse().ok());
+    (number, unit.split(['!', '/']).next().unwrap_or(unit))
+}
+
+/// Of a size of letters. `None`: it is none, or follows that of the element around.
+fn is_tiny(size: &str) -> Option<bool> {
+    const OF_THEIR_OWN: [&str; 7] = ["rem", "initial", "x-small", "small", "medium", "large", "x-large"];
+    let (number, unit) = measure(size);
+    let is_among = |known: &[&str]| known.iter().any(|known| unit.eq_ignore_ascii_case(known));
+    match number {
+        Some(0.0) => Some(true),
+        Some(size) if is_among(&["px", "pt", ""]) => Some(size < TINY_MAX),
+        Some(size) if unit == "%" && size < TINY_MAX => Some(true),
+        _ => is_among(&OF_THEIR_OWN).then_some(false),
     }
 }
 
@@ -599,7 +612,7 @@ mod tests {
         }
     }
 
-    /// All of these were taken for hidden; the first is how most newsletters are laid out.
+    /// The first is how many newsletters are laid out: none of their text was read.
     #[test]
     fn what_only_seems_to_be_hidden() {
         for html in [
@@ -609,6 +622,10 @@ mod tests {
             "<p style='visibility:hidden'>x<b style='visibility:visible'>a",
             "<span style='display:none'><span style='color:red'>x</span></span>a",
             "<!--!>x --!>a",
+            "<p style='font-size:0'><i style='font-size:larger'>x</i><b style='font:bold 16px/20px serif'>a",
+            "<td class=dark><p style='color:#fff !important'>a",
+            "<td style='background-image:url(night.png);color:#fff'>a",
+            "<td style='mso-hide:all;max-width:0'>a<p style='max-height:0;overflow:hidden'>x",
             "<xmp>a</xmp>",
         ] {
             assert_eq!(seen(html), "a", "{html}");

@@ -212,7 +212,9 @@ impl Place {
             Place::Text => {
                 let mut text = folded(message.subject());
                 let pages = message.pages().map(|page| page.visible.as_str());
-                for part in message.shown().chain(pages) {
+                // Programs differ in which alternative they show, but none prefers the plain one that comes first.
+                let texts = message.texts().iter().skip_while(|text| !text.is_shown && !text.is_page());
+                for part in texts.map(|text| text.visible()).chain(pages) {
                     text.push(b'\n');
                     push_folded(beginning(part), &mut text);
                     if text.len() > TEXT_MAX_BYTES {
@@ -234,7 +236,7 @@ impl Place {
                 for (names, media_type) in texts.chain(files) {
                     let nameless = names.is_empty().then_some("");
                     for name in names.iter().map(String::as_str).chain(nameless) {
-                        lines.extend([name, " ", media_type, "\n"]);
+                        lines.extend([name, " ", &media_type.replace(' ', ""), "\n"]);
                     }
                 }
                 lines.into_bytes()
@@ -364,11 +366,21 @@ mod tests {
         assert!(error(&format!("{rule}where = 1")).contains("where"));
     }
 
+    #[test]
+    fn no_alternative_hides_behind_a_decoy() {
+        let rules = Rules::parse("[[rule]]\nname = \"A\"\nsays = \"a\"\nany = [\"pills\"]\n").unwrap();
+        for (first, last) in [("html\n\npills", "plain\n\nhi"), ("plain\n\nhi", "calendar\n\npills")] {
+            let parts = format!("--b\nContent-Type: text/{first}\n--b\nContent-Type: text/{last}\n--b--");
+            let found = names(&rules, &format!("Content-Type: multipart/alternative; boundary=b\n\n{parts}"));
+            assert!(found.iter().any(|rule| rule == "A"), "{first}");
+        }
+    }
+
     /// The ending was looked for anywhere in the name, but not before the dots that systems take off.
     #[test]
     fn a_program_is_known_by_the_end_of_its_name() {
         let rules = Rules::shipped().unwrap();
-        for (name, is_program) in [("a.exe", true), ("a.pdf.exe. ", true), ("shop.com order.pdf", false)] {
+        for (name, is_program) in [("a.exe", true), ("a.pdf.exe. ", true), ("shop.com 3/26.pdf", false)] {
             for kind in ["text/plain", "application/pdf"] {
                 let found = names(&rules, &format!("Content-Type: {kind}; name=\"{name}\"\r\n\r\nx"));
                 assert_eq!(found.iter().any(|rule| rule == "DANGEROUS_FILE"), is_program, "{name}");

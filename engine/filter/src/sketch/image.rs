@@ -22,7 +22,7 @@ const WORK_MAX: u64 = 128_000_000;
 /// Beside a text, a picture with a shorter side is a logo or a banner.
 const TELLING_SIDE_MIN: u32 = 200;
 /// Beside a text, one that takes more work is known by its bytes alone: much good mail has photographs.
-const TELLING_WORK_MAX: u64 = 1_000_000;
+const TELLING_WORK_MAX: u64 = 500_000;
 /// Pictures of a message that are tried.
 const TRIED_MAX: usize = 2;
 

@@ -79,8 +79,8 @@ const COUNTED_MAX: usize = 4;
 const COUNTED_MIN_BYTES: usize = 512;
 
 /// The attachments of which it is counted how many people get them, whatever is written around them; not what programs add to each
-/// message. Of pictures it is the largest that is no logo, unless the message's `own` checksums have one, or it answers another, whose
-/// pictures it may carry. Pages and pictures are known however they are varied, others by their bytes.
+/// message. Of pictures it is the largest unless it is small, or the message's `own` checksums have one.
+/// Pages and pictures are known however they are varied, others by their bytes.
 pub fn counted_files<'m, 'a>(
     message: &'m Message<'a>,
     own: &Checksums,
@@ -102,8 +102,7 @@ pub fn counted_files<'m, 'a>(
     };
     let files = message.files().iter().filter(is_own).take(COUNTED_MAX);
     let files = files.map(|file| (file, file.page.as_ref().map(Sketch::of_page).unwrap_or_default()));
-    let is_apart = own.sketch.picture.is_none() && own.sketch.answers.is_empty();
-    let picture = is_apart.then(|| image::telling(message)).flatten();
+    let picture = own.sketch.picture.is_none().then(|| image::telling(message)).flatten();
     let all = files.chain(picture.map(|(file, picture)| (file, Sketch { picture, ..Sketch::default() })));
     all.map(|(file, sketch)| (file, Checksums { exact: file.checksum(), content: None, sketch }))
 }

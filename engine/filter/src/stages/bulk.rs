@@ -7,6 +7,8 @@ use crate::verdict::Effect;
 /// Points of mass mail from a sender that is proved, and from one that is not.
 const OF_PROVED: f64 = 0.5;
 pub(super) const OF_UNPROVED: f64 = 7.5;
+/// At most, of a picture beside a text while nobody complains: it may be a large logo.
+const OF_PICTURE: f64 = 3.0;
 
 /// See the module.
 pub(super) static STAGE: Stage = Stage {
@@ -20,7 +22,7 @@ pub(super) static STAGE: Stage = Stage {
         let (bulk, what) = match (evidence.remembered.bulk.filter(is_many), file) {
             (Some(bulk), _) => (bulk, "the same mail".to_owned()),
             (None, Some((name, bulk))) => (*bulk, format!("its attachment {name}")),
-            (None, None) => return None,
+            (None, None) => return of_picture(evidence),
         };
         let mut many = format!("{} people got {what}", bulk.recipients);
         match bulk.marks {
@@ -35,6 +37,18 @@ pub(super) static STAGE: Stage = Stage {
         Some((effect, [&many, ", and ", whose].concat()))
     },
 };
+
+/// F-12, where nothing else of a message came to many.
+fn of_picture(evidence: &Evidence<'_>) -> Option<(Effect, String)> {
+    let picture = evidence.remembered.bulk_picture.as_ref();
+    let (name, bulk) = picture.filter(|(_, bulk)| bulk.recipients >= bulk.threshold && !bulk.is_wanted)?;
+    let (effect, whose) = answerable(evidence);
+    let says = format!("{} people got its picture {name}, and {whose}", bulk.recipients);
+    match effect {
+        Effect::Points(added) if !bulk.is_complained_of => points(added.min(OF_PICTURE), says),
+        effect => Some((effect, says)),
+    }
+}
 
 /// What it means by who answers for a mass mail. That this cannot be looked up is not held against it.
 fn answerable(evidence: &Evidence<'_>) -> (Effect, &'static str) {

@@ -43,10 +43,8 @@ pub(crate) struct Judged {
     pub(crate) findings: Vec<Finding>,
     /// `None`: the statistical judge has not learned enough to look at it.
     pub(crate) sample: Option<Sample>,
-    /// What it and its attachments are copies of, for counting.
-    pub(crate) firsts: Vec<First>,
-    /// It would be spam if it were sent to many.
-    pub(crate) is_suspect: bool,
+    pub(super) firsts: Firsts,
+    pub(super) suspicion: Suspicion,
     /// The domain that is proved to have sent it.
     pub(crate) proved: Option<String>,
     /// The entry of the provider's allow list that has its client.
@@ -67,7 +65,29 @@ pub(crate) struct Judged {
     pub(super) beginning: Option<Beginning>,
 }
 
+/// What a message and its attachments are copies of.
+#[derive(Default)]
+pub(super) struct Firsts {
+    content: Vec<First>,
+    /// One beside a text, which says less.
+    picture: Option<First>,
+}
+
+/// Whether a message would be spam on the usual terms if many had got that of it.
+#[derive(Clone, Copy)]
+pub(super) struct Suspicion {
+    content: bool,
+    picture: bool,
+}
+
 impl Judged {
+    /// What it is to be counted as, each with whether it would be spam if many had got that.
+    pub(crate) fn take_firsts(&mut self) -> impl Iterator<Item = (First, bool)> {
+        let (Firsts { content, picture }, suspicion) = (std::mem::take(&mut self.firsts), self.suspicion);
+        let content = content.into_iter().map(move |first| (first, suspicion.content));
+        content.chain(picture.map(|first| (first, suspicion.picture)))
+    }
+
     /// Of a file, which no client has sent: a signature may prove it, but nothing can show that it is forged.
     pub(crate) fn forget_session(&mut self) {
         const OF_SESSION: [&str; 5] = ["own_sender", "client_name", "hello", honeypot::STAGE, "dmarc"];
@@ -133,13 +153,13 @@ impl Engine {
             sealers: &filters.config.arc_sealers,
         };
         let findings = run.judge(&evidence);
-        let is_suspect = is_suspect(&evidence, &findings, filters);
+        let suspicion = suspicion(&evidence, &findings, filters);
         meters::judged_in(began.elapsed());
         let mut judged = Judged {
             findings,
             sample,
             firsts,
-            is_suspect,
+            suspicion,
             wanted_client: self.wanted_client(arrival.client),
             is_forged: false,
             results: None,
@@ -220,7 +240,7 @@ impl Filters {
         arrival: &Arrival<'_>,
         message: &Message<'_>,
         checksums: &Checksums,
-    ) -> (Remembered, Vec<First>) {
+    ) -> (Remembered, Firsts) {
         let counted: Vec<_> = counted_files(message, checksums).collect();
         let now_ms = now_ms();
         let memory = self.memory.read();
@@ -233,25 +253,32 @@ impl Filters {
                 |(campaign, _)| First::Known(campaign),
             )
         };
+        // The first copy may be for many by itself.
+        let first =
+            Bulk { recipients: arrival.accounts.len(), threshold: self.bulk_threshold(), ..Bulk::default() };
         let found = find(checksums);
-        let mut firsts = vec![first_of(checksums, found)];
+        let mut firsts = Firsts { content: vec![first_of(checksums, found)], picture: None };
+        let mut bulk_picture = None;
         let mut bulk_file: Option<(String, Bulk)> = None;
         for (file, checksums) in counted {
             let found = find(&checksums);
-            firsts.push(first_of(&checksums, found));
+            if file.is_image() {
+                firsts.picture = Some(first_of(&checksums, found));
+                bulk_picture = Some((name_of(file), found.map_or(first, |(_, bulk)| bulk)));
+                continue;
+            }
+            firsts.content.push(first_of(&checksums, found));
             let most = bulk_file.as_ref().map_or(0, |(_, bulk)| bulk.recipients);
             if let Some((_, bulk)) = found.filter(|(_, bulk)| bulk.recipients > most) {
                 bulk_file = Some((name_of(file), bulk));
             }
         }
         meters::count_lookup(found.is_some());
-        // The first copy may be for many by itself.
-        let first =
-            Bulk { recipients: arrival.accounts.len(), threshold: self.bulk_threshold(), ..Bulk::default() };
         (
             Remembered {
                 bulk: Some(found.map_or(first, |(_, bulk)| bulk)),
                 bulk_file,
+                bulk_picture,
                 ..Remembered::default()
             },
             firsts,
@@ -265,7 +292,7 @@ impl Filters {
         sample: Option<&Sample>,
         proved: Option<&str>,
         run: &mut Run,
-    ) -> (Remembered, Vec<First>) {
+    ) -> (Remembered, Firsts) {
         let Known { arrival, message, author, checksums } = known;
         let (mut remembered, firsts) = run.timed(stages::BULK, || self.copies(arrival, message, checksums));
         remembered.fell_for_honeypot = run.timed(honeypot::STAGE, || self.has_fallen(arrival.client));
@@ -306,16 +333,19 @@ fn name_of(file: &File<'_>) -> String {
     file.names.first().unwrap_or(&file.media_type).clone()
 }
 
-/// Whether it would be spam on the usual terms if many had got it.
-pub(super) fn is_suspect(evidence: &Evidence<'_>, findings: &[Finding], filters: &Filters) -> bool {
-    let threshold = filters.bulk_threshold();
-    let bulk =
-        Some(Bulk { recipients: threshold, threshold, ..evidence.remembered.bulk.unwrap_or_default() });
-    let remembered = Remembered { bulk, ..evidence.remembered.clone() };
-    let evidence = Evidence { remembered: &remembered, ..*evidence };
-    let of_bulk = stages::of_bulk(&evidence);
-    let findings = findings.iter().filter(|finding| finding.stage != stages::BULK).chain(&of_bulk);
-    class_of(findings, &Terms { off: stages::off_by_default(), ..Terms::default() }) != Class::Good
+pub(super) fn suspicion(evidence: &Evidence<'_>, findings: &[Finding], filters: &Filters) -> Suspicion {
+    let (threshold, now) = (filters.bulk_threshold(), evidence.remembered);
+    let to_many = |bulk: Bulk| Bulk { recipients: threshold, threshold, ..bulk };
+    let is_spam = |remembered: Remembered| {
+        let of_bulk = stages::of_bulk(&Evidence { remembered: &remembered, ..*evidence });
+        let findings = findings.iter().filter(|finding| finding.stage != stages::BULK).chain(&of_bulk);
+        class_of(findings, &Terms { off: stages::off_by_default(), ..Terms::default() }) != Class::Good
+    };
+    let bulk_picture = now.bulk_picture.clone().map(|(name, bulk)| (name, to_many(bulk)));
+    Suspicion {
+        content: is_spam(Remembered { bulk: Some(to_many(now.bulk.unwrap_or_default())), ..now.clone() }),
+        picture: bulk_picture.is_some() && is_spam(Remembered { bulk_picture, ..now.clone() }),
+    }
 }
 
 fn joined(pieces: &[Bytes]) -> Bytes {

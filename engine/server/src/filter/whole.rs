@@ -3,7 +3,7 @@
 //! Such a message is judged by its beginning while the rest still comes, as if its body were what its signatures claim. Once all of it
 //! lies on the disk, it is read from there in pieces. Nothing may be done with it, or noted of it, before that.
 
-use super::judge::{Beginning, Judged, is_suspect};
+use super::judge::{Beginning, Judged, suspicion};
 use super::{Caller, Filters};
 use crate::engine::Engine;
 use bytes::Bytes;
@@ -54,7 +54,7 @@ impl Engine {
             sealers: &filters.config.arc_sealers,
         };
         stages::judge_whole(&evidence, &mut judged.findings);
-        judged.is_suspect = is_suspect(&evidence, &judged.findings, filters);
+        judged.suspicion = suspicion(&evidence, &judged.findings, filters);
     }
 }
 

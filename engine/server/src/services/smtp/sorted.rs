@@ -273,7 +273,6 @@ impl SmtpService {
             notes.push(Note::Domain(DomainNote { domain, good: 1, complained: None }));
         }
         if !accounts.is_empty() {
-            let is_suspect = judged.is_suspect;
             let as_good = recipients.iter().filter(|recipient| recipient.verdict.class == Class::Good);
             let as_good: HashSet<u64> =
                 as_good.flat_map(|recipient| &recipient.accounts).chain(&also).copied().collect();
@@ -282,7 +281,7 @@ impl SmtpService {
                 !as_good.contains(account) || self.engine.would_keep(&judged, &sender, AccountId(*account))
             };
             let stays_with: Vec<u64> = accounts.iter().chain(&also).copied().filter(stays).collect();
-            for of in std::mem::take(&mut judged.firsts) {
+            for (of, is_suspect) in judged.take_firsts() {
                 let (accounts, also, stays_with) = (accounts.clone(), also.clone(), stays_with.clone());
                 notes.push(Note::Came(Copy { of, accounts, message, is_suspect, also, stays_with }));
             }
