@@ -119,6 +119,8 @@ const SCRIPT: Name = name("script");
 const TABLE: Name = name("table");
 const CELLS: [Name; 2] = [name("td"), name("th")];
 const ROW: Name = name("tr");
+/// Each ends the one before it, which needs no end tag.
+const ENDED_BY_NEXT: [Name; 2] = [name("p"), name("li")];
 
 /// A colour, when it is known.
 type Colour = Option<(u8, u8, u8)>;
@@ -194,8 +196,7 @@ pub(super) fn read(html: &str, links: &mut Vec<Link>) -> Page {
 fn squeeze(text: &mut String) {
     let mut last = ' ';
     text.retain(|sign| {
-        let stays =
-            !sign.is_ascii_whitespace() || !last.is_ascii_whitespace() || (sign == '\n' && last != '\n');
+        let stays = !sign.is_whitespace() || !last.is_whitespace() || (sign == '\n' && last != '\n');
         last = if stays { sign } else { last };
         stays
     });
@@ -300,6 +301,10 @@ impl<'a> Reader<'a, '_> {
         }
         if CELLS.contains(&name) || name == ROW {
             self.close_cells(name);
+        }
+        if ENDED_BY_NEXT.contains(&name) {
+            let tables = self.tables;
+            self.close(|frame| (frame.name, frame.tables) == (name, tables));
         }
         if RAW.contains(&name) {
             self.page.look.scripts += usize::from(name == SCRIPT);
@@ -462,7 +467,8 @@ impl<'a> Iterator for Attributes<'a> {
 }
 
 fn apply_style(frame: &mut Frame, style: &str) {
-    let (mut has_no_room, mut is_clipped) = (false, false);
+    // Of each property the last value holds.
+    let (mut is_left_out, mut is_clear, mut has_no_room, mut is_clipped) = (false, false, false, false);
     for (property, value) in style.split(';').filter_map(|rule| rule.split_once(':')) {
         let (property, value) = (property.trim(), value.trim());
         let is = |known: &str| property.eq_ignore_ascii_case(known);
@@ -473,20 +479,20 @@ fn apply_style(frame: &mut Frame, style: &str) {
         } else if is("background-color") || is("background") || is("background-image") {
             frame.behind = colour(value);
         } else if is("display") {
-            frame.is_hidden |= says("none");
+            is_left_out = says("none");
         } else if is("visibility") {
             frame.is_invisible = says("hidden") || (frame.is_invisible && !says("visible"));
         } else if is("font-size") || is("font") {
             frame.is_tiny = value.split_ascii_whitespace().find_map(is_tiny).unwrap_or(frame.is_tiny);
         } else if is("opacity") {
-            frame.is_hidden |= is_zero();
+            is_clear = is_zero();
         } else if is("max-height") || is("max-width") {
             has_no_room |= is_zero();
         } else if is("overflow") {
             is_clipped = says("hidden");
         }
     }
-    frame.is_hidden |= has_no_room && is_clipped;
+    frame.is_hidden |= is_left_out || is_clear || (has_no_room && is_clipped);
 }
 
 /// The number that a value begins with, and its unit; or a keyword.
@@ -498,14 +504,17 @@ fn measure(value: &str) -> (Option<f32>, &str) {
 
 /// Of a size of letters. `None`: it is none, or follows that of the element around.
 fn is_tiny(size: &str) -> Option<bool> {
-    const OF_THEIR_OWN: [&str; 7] = ["rem", "initial", "x-small", "small", "medium", "large", "x-large"];
+    const RELATIVE: [&str; 4] = ["em", "ex", "ch", "%"];
+    const KEYWORDS: [&str; 9] =
+        ["initial", "xx-small", "x-small", "small", "medium", "large", "x-large", "xx-large", "xxx-large"];
     let (number, unit) = measure(size);
     let is_among = |known: &[&str]| known.iter().any(|known| unit.eq_ignore_ascii_case(known));
     match number {
         Some(0.0) => Some(true),
         Some(size) if is_among(&["px", "pt", ""]) => Some(size < TINY_MAX),
         Some(size) if unit == "%" && size < TINY_MAX => Some(true),
-        _ => is_among(&OF_THEIR_OWN).then_some(false),
+        Some(_) => (!is_among(&RELATIVE)).then_some(false),
+        None => (is_among(&KEYWORDS) || unit.contains('(')).then_some(false),
     }
 }
 
@@ -627,6 +636,11 @@ mod tests {
             "<td style='background-image:url(night.png);color:#fff'>a",
             "<td style='mso-hide:all;max-width:0'>a<p style='max-height:0;overflow:hidden'>x",
             "<xmp>a</xmp>",
+            "<div style='font-size:0'><div style='font-size:xx-large'>a",
+            "<div style='font-size:0'><div style='font-size:4mm'>a",
+            "<div style='font-size:0'><div style='font-size:calc(16px)'>a",
+            "<p style='display:none;display:block'>a",
+            "<p style='display:none'>x<p>a",
         ] {
             assert_eq!(seen(html), "a", "{html}");
         }

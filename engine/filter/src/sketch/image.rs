@@ -1,13 +1,11 @@
-//! Pictures as people see them (F-12): a hash that noise, another size or another format hardly change.
-//!
-//! The picture is made grey and 32 by 32 points; of its cosine transform the lowest frequencies say what it looks like, one
-//! bit each: above or below their median.
+//! Pictures as people see them (F-12): which of a message count, decoded in bounded time, and how alike two are. What one looks like is
+//! worked out by [`super::form`].
 
+use super::form::form_of;
 use crate::message::{File, Message};
-use image::{ImageFormat, ImageReader, Limits, imageops::FilterType};
+use image::{ImageFormat, ImageReader, Limits};
 use serde::{Deserialize, Serialize};
 use std::io::Cursor;
-use std::sync::LazyLock;
 
 /// Encoded bytes from which on a picture says something, and up to which it is looked at.
 const BYTES_MIN: usize = 1024;
@@ -23,12 +21,11 @@ const WORK_MAX: u64 = 128_000_000;
 const TELLING_SIDE_MIN: u32 = 200;
 /// Beside a text, one that takes more work is known by its bytes alone: much good mail has photographs.
 const TELLING_WORK_MAX: u64 = 500_000;
+/// Bits that are turned in the look of such a picture. It may be a logo: letters that have it make no mass mail of a short note that does.
+const BESIDE_TEXT: u64 = 0x9e37_79b9_7f4a_7c15;
 /// Pictures of a message that are tried.
 const TRIED_MAX: usize = 2;
 
-/// Points of a side that are looked at, and frequencies of each direction that count.
-const POINTS: usize = 32;
-const FREQUENCIES: usize = 8;
 /// Bits that differ at which two pictures are no longer alike.
 const DIFFERENT_BITS: f32 = 20.0;
 
@@ -39,21 +36,6 @@ const KEY_BITS: u64 = 12;
 /// What a picture looks like.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Picture(pub u64);
-
-/// `COSINES[frequency][point]`.
-static COSINES: LazyLock<[[f32; POINTS]; FREQUENCIES]> = LazyLock::new(|| {
-    std::array::from_fn(|frequency| {
-        std::array::from_fn(|point| {
-            let (frequency, point) = (small(frequency), small(point));
-            (std::f32::consts::PI / small(POINTS) * (point + 0.5) * frequency).cos()
-        })
-    })
-});
-
-#[expect(clippy::cast_precision_loss, reason = "numbers up to 32")]
-fn small(number: usize) -> f32 {
-    number as f32
-}
 
 fn reader_of(encoded: &[u8]) -> Option<ImageReader<Cursor<&[u8]>>> {
     let mut reader = ImageReader::new(Cursor::new(encoded)).with_guessed_format().ok()?;
@@ -101,7 +83,8 @@ pub(super) fn telling<'m, 'a>(message: &'m Message<'a>) -> Option<(&'m File<'a>,
         let (width, height) = reader_of(&encoded)?.into_dimensions().ok()?;
         let look =
             || work_of(&encoded).filter(|work| *work <= TELLING_WORK_MAX).and_then(|_| Picture::of(&encoded));
-        (width.min(height) >= TELLING_SIDE_MIN).then(|| (file, look()))
+        (width.min(height) >= TELLING_SIDE_MIN)
+            .then(|| (file, look().map(|look| Picture(look.0 ^ BESIDE_TEXT))))
     })
 }
 
@@ -134,36 +117,7 @@ impl Picture {
         if image.width() < SIDE_MIN || image.height() < SIDE_MIN {
             return None;
         }
-        let side = u32::try_from(POINTS).ok()?;
-        let grey = image.thumbnail_exact(side * 4, side * 4).to_luma8();
-        let grey = image::imageops::resize(&grey, side, side, FilterType::Triangle);
-        Picture::of_points(grey.as_raw())
-    }
-
-    fn of_points(points: &[u8]) -> Option<Picture> {
-        let cosines = &*COSINES;
-        // First along the rows, then along the columns.
-        let rows: Vec<[f32; FREQUENCIES]> = points
-            .chunks_exact(POINTS)
-            .map(|row| {
-                cosines
-                    .map(|wave| row.iter().zip(wave).map(|(point, cosine)| f32::from(*point) * cosine).sum())
-            })
-            .collect();
-        let mut levels = Vec::with_capacity(FREQUENCIES * FREQUENCIES);
-        for wave in cosines {
-            for across in 0..FREQUENCIES {
-                let column = rows.iter().filter_map(|row| row.get(across));
-                levels.push(column.zip(wave).map(|(level, cosine)| level * cosine).sum::<f32>());
-            }
-        }
-        // The first is the brightness of all: no form.
-        let mut sorted: Vec<f32> = levels.get(1..)?.to_vec();
-        sorted.sort_unstable_by(f32::total_cmp);
-        let median = *sorted.get(sorted.len() / 2)?;
-        let spread = sorted.last()? - sorted.first()?;
-        let bits = levels.iter().skip(1).fold(0u64, |bits, level| bits << 1 | u64::from(*level > median));
-        (spread > small(POINTS * POINTS) / 2.0).then_some(Picture(bits))
+        form_of(&image.into_rgba8()).map(Picture)
     }
 
     /// From 0 to 1; half is where two stop to be alike.
@@ -175,7 +129,7 @@ impl Picture {
     /// Keys of which alike pictures share one, nearly always.
     pub(super) fn keys(self) -> impl Iterator<Item = u32> {
         (0..KEYS).map(move |key| {
-            let bits = (0..KEY_BITS).map(|bit| super::mix(key + 1, bit) % 63);
+            let bits = (0..KEY_BITS).map(|bit| super::mix(key + 1, bit) % u64::from(u64::BITS));
             let chosen = bits.fold(0, |all, bit| all << 1 | (self.0 >> bit & 1));
             super::short(super::mix(key, chosen))
         })
@@ -213,6 +167,27 @@ mod tests {
         assert!(first.keys().any(|key| copy.keys().any(|other| other == key)));
     }
 
+    /// Lines of signs on white, `margin` points from the left and the top.
+    fn writing(seed: u32, margin: u32) -> Option<Picture> {
+        let image = RgbImage::from_fn(400 + margin, 240 + margin, |x, y| {
+            let (column, row) = (x.wrapping_sub(margin) / 8, y.wrapping_sub(margin) / 10);
+            let sign = super::super::mix(u64::from(seed), u64::from(column) << 32 | u64::from(row));
+            let is_written = column < 46 && row < 20 && row % 2 == 0 && super::super::mix(sign, 0) % 3 > 0;
+            Rgb([if is_written { 0 } else { 255 }; 3])
+        });
+        Picture::of(&encoded(&image, ImageFormat::Png))
+    }
+
+    /// One of ten pairs of such pictures was taken for the same: margins and lines were most of their look.
+    #[test]
+    fn pictures_of_text_differ_by_what_they_say_not_by_their_margins() {
+        let all: Vec<Picture> = (0..40).map(|seed| writing(seed, 5).unwrap()).collect();
+        for (seed, one) in (0..).zip(&all) {
+            assert_eq!(all.iter().filter(|other| one.likeness(other) >= super::super::ALIKE).count(), 1);
+            assert!(one.likeness(&writing(seed, 45).unwrap()) >= super::super::ALIKE, "{seed}");
+        }
+    }
+
     /// Two blank pictures of 95 passes each took three seconds.
     #[test]
     fn a_picture_of_very_many_passes_is_not_decoded() {
@@ -224,7 +199,9 @@ mod tests {
 
     #[test]
     fn no_picture() {
-        for bytes in [&b""[..], b"GIF89a", &encoded(&drawing(5, 20, 20, 0), ImageFormat::Png)] {
+        let [small, blank] = [drawing(5, 20, 20, 0), drawing(0, 99, 99, 0)];
+        let [small, blank] = [small, blank].map(|image| encoded(&image, ImageFormat::Png));
+        for bytes in [&b""[..], b"GIF89a", &small, &blank] {
             assert_eq!(Picture::of(bytes), None);
         }
     }

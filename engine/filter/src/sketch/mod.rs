@@ -5,9 +5,11 @@
 //! have in common can be told from the samples alone, also when one is much longer ([`Sketch::likeness`]).
 
 mod campaigns;
+mod form;
 mod frequencies;
 mod image;
 mod own;
+mod padding;
 mod words;
 
 pub use campaigns::{Campaigns, Found, How};
@@ -38,7 +40,11 @@ pub const ALIKE: f32 = 0.5;
 const ALIKE_AS_A_WHOLE: f32 = 0.9;
 /// How much less alike two texts are when they have next to nothing in common as a whole: padding hides no copy for that, but
 /// letters that share only their frame, or a quote, are none.
-const REST_COST: f32 = 0.25;
+const REST_COST: f32 = 0.05;
+/// More where they have few features in common, which chance may give: this by the root of their number.
+const CHANCE_COST: f32 = 0.7;
+/// More where both answer something: people quote the same letters, and sign as they did before.
+const ANSWERS_COST: f32 = 0.25;
 /// Of what stands below a text one feature in so many counts: footers make no two letters the same, yet hide no offer.
 const BELOW_SHARE: u32 = 4;
 /// `Fwd[99]:` and the like; the colon is not looked for further, whatever a subject holds.
@@ -164,13 +170,15 @@ impl Checksums {
                 Lines::Below => below.read(lines),
             });
         }
+        let says_little = words.len() + below.len() < Picture::WORDS_MAX;
+        let picture = says_little.then(|| Picture::largest(message)).flatten();
         let mut words = words.finish();
         let own = words.len();
         words.extend(below.finish());
         Checksums {
             exact: Checksum::of(message.body()),
             content: content(message, words.get(of_subject..).unwrap_or_default(), subject),
-            sketch: Sketch::new(message, &words, own),
+            sketch: Sketch { picture, ..Sketch::new(message, &words, own) },
         }
     }
 }
@@ -275,10 +283,9 @@ impl Sketch {
     fn new(message: &Message<'_>, words: &[Word], own: usize) -> Sketch {
         let (own, below) = words.split_at(own.min(words.len()));
         let (features, is_sample) = sampled(own, below, message.links());
-        let picture = if words.len() < Picture::WORDS_MAX { Picture::largest(message) } else { None };
         let id = ids(message, "message-id").first().copied();
         let answers = ["in-reply-to", "references"].into_iter().flat_map(|name| ids(message, name)).collect();
-        Sketch { features, is_sample, picture, id, answers }
+        Sketch { features, is_sample, picture: None, id, answers }
     }
 
     fn of_page(page: &Page) -> Sketch {
@@ -324,12 +331,16 @@ impl Sketch {
 
     /// [`Sketch::likeness`] with these weights of features.
     pub(crate) fn likeness_by(&self, other: &Sketch, weight: impl Fn(&u32) -> f32 + Copy) -> f32 {
+        self.texts_alike(other, weight).max(self.pictures_alike(other))
+    }
+
+    fn texts_alike(&self, other: &Sketch, weight: impl Fn(&u32) -> f32 + Copy) -> f32 {
         let limit = self.limit().min(other.limit());
         let (own, others) = (self.up_to(limit), other.up_to(limit));
         let mut shared = shared(own, others);
         let count = shared.count_ones() as usize;
         if count < COMMON_MIN {
-            return self.pictures_alike(other);
+            return 0.0;
         }
         let whole = share(2 * count, own.len() + others.len());
         let is_small = self.features.len().min(other.features.len()) < SMALL;
@@ -342,7 +353,9 @@ impl Sketch {
         }
         let total = |features: &[u32]| features.iter().map(weight).sum::<f32>();
         let of_smaller = common / total(own).min(total(others)).max(f32::EPSILON);
-        (of_smaller - REST_COST * (1.0 - whole)).clamp(0.0, 1.0)
+        let of_answers = if self.answers.is_empty() || other.answers.is_empty() { 0.0 } else { ANSWERS_COST };
+        let cost = REST_COST + CHANCE_COST * share(1, count).sqrt() + of_answers;
+        (of_smaller - cost * (1.0 - whole)).clamp(0.0, 1.0)
     }
 
     fn pictures_alike(&self, other: &Sketch) -> f32 {

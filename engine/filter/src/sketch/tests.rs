@@ -47,6 +47,34 @@ fn a_forged_answer_hides_no_copy() {
     assert!(is_copy(&first, &copy));
 }
 
+/// Copies were only tried against a first one without padding; of those that all had some, a third were known.
+#[test]
+fn the_first_copy_may_be_padded_too() {
+    let padded = |by: &str| {
+        let letters = |number: u8| [number / 26, number % 26].map(|at| char::from(b'a' + at));
+        let padding = (0..200).map(letters).map(|[one, two]| format!("{by}{one}o{two} "));
+        sums("", &format!("{TEXT}\r\n{}", padding.collect::<String>()))
+    };
+    assert!(is_copy(&padded("ra"), &padded("mu")));
+}
+
+/// Names have no short words between them, as padding has none.
+#[test]
+fn other_names_under_one_introduction_are_no_copy() {
+    let list = |by: &str| {
+        let names = ('a'..='z')
+            .map(|letter| format!("{by}{letter}on {by}{letter}ia\r\n{by}{letter}us {by}{letter}er\r\n"));
+        sums(
+            "",
+            &format!(
+                "Please check who attends your course, and return this sheet to our office:\r\n{}",
+                names.collect::<String>()
+            ),
+        )
+    };
+    assert!(!is_copy(&list("Ra"), &list("Mu")));
+}
+
 #[test]
 fn an_answer_that_carries_what_it_answers_is_no_copy() {
     let first = sums("Message-ID: <1@example.org>\r\n", TEXT);

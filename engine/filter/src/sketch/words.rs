@@ -2,11 +2,14 @@
 //!
 //! Left out are short and frequent words, numbers, addresses, links, and tokens that look drawn by chance. Letters and the
 //! signs that stand for them (`v1agra`, `ca$h`) are one; words that are spelled out (`v i a g r a`, `v.i.a.g.r.a`) are joined.
+//! Padding is left out too, as [`super::padding`] knows it.
 
 use super::own::TEXT_MAX_BYTES;
+use super::padding::Rows;
 use crate::fold::{Folded, fold};
 use crate::runs::{WIDTH, alphanumeric, among, between, numbers, runs, sixteen};
 use std::hint::select_unpredictable;
+use std::ops::Range;
 use std::sync::LazyLock;
 use wide::u8x16;
 
@@ -21,6 +24,9 @@ const LETTERS_MAX: u64 = 24;
 const DIGITS_MAX: u64 = 2;
 /// Letters that stand alone and follow one another, to be a word that is spelled out.
 const SPELLED_MIN: u64 = 4;
+
+/// With fewer words beside its padding, that is what a text says.
+const BESIDE_PADDING_MIN: usize = 8;
 
 /// Words of a usual message: room for them is made at once.
 const USUAL: usize = 512;
@@ -207,6 +213,12 @@ impl Token {
             & is_spoken
     }
 
+    /// Sentences have such between their words; tables and logs have numbers.
+    #[inline]
+    fn binds(&self) -> bool {
+        (self.length() < LETTERS_MIN) | (self.length() == self.count(DIGITS))
+    }
+
     /// It has six consonants that follow one another.
     fn is_jumble(&self) -> bool {
         let two = self.consonants & self.consonants >> 1;
@@ -217,6 +229,8 @@ impl Token {
 /// Gathers the words of texts.
 pub(crate) struct Words {
     found: Vec<Word>,
+    padding: Vec<Word>,
+    rows: Rows,
     token: Token,
     /// Letters that stand alone and follow one another.
     spelled: Token,
@@ -233,6 +247,8 @@ impl Words {
     pub(crate) fn new(max: usize) -> Words {
         Words {
             found: Vec::with_capacity(max.min(USUAL)),
+            padding: Vec::new(),
+            rows: Rows::default(),
             token: Token::default(),
             spelled: Token::default(),
             first: 0,
@@ -244,6 +260,14 @@ impl Words {
 
     /// Adds those of a text.
     pub(crate) fn read(&mut self, text: &str) {
+        self.rows = Rows::after(self.found.len());
+        self.gather(text);
+        for row in std::mem::take(&mut self.rows).padding(text, self.found.len()) {
+            self.padding.extend(self.found.drain(row));
+        }
+    }
+
+    fn gather(&mut self, text: &str) {
         let bytes = text.as_bytes();
         let mut done = 0;
         // What stands between white space is looked at by itself only where it may be an address, or is not ASCII.
@@ -254,7 +278,8 @@ impl Words {
                 continue;
             }
             let start = done + before.iter().rposition(u8::is_ascii_whitespace).map_or(0, |at| at + 1);
-            self.whole_words(bytes.get(done..).unwrap_or_default(), start - done);
+            self.whole_words(bytes, done..start);
+            self.rows.move_to(start);
             let piece =
                 text.get(start..).and_then(|rest| rest.split_ascii_whitespace().next()).unwrap_or_default();
             match () {
@@ -265,13 +290,15 @@ impl Words {
             self.end();
             done = start + piece.len();
         }
-        self.whole_words(bytes.get(done..).unwrap_or_default(), bytes.len() - done);
+        self.whole_words(bytes, done..bytes.len());
         self.end_spelled();
     }
 
-    /// So many bytes of ASCII that neither begin nor end within a word.
-    fn whole_words(&mut self, text: &[u8], length: usize) {
-        for run in runs(text, length, |bytes| alphanumeric(bytes) | among(bytes, b"'`@$|")) {
+    /// A part of a text that is ASCII, and neither begins nor ends within a word.
+    fn whole_words(&mut self, text: &[u8], part: Range<usize>) {
+        let text = text.get(part.start..).unwrap_or_default();
+        for run in runs(text, part.len(), |bytes| alphanumeric(bytes) | among(bytes, b"'`@$|")) {
+            self.rows.move_to(part.start + run.start);
             match Token::of_letters(sixteen(text, run.start), run.len()).filter(|_| run.len() > 1) {
                 Some(token) => self.take(token),
                 None => {
@@ -308,13 +335,17 @@ impl Words {
         self.token = token;
     }
 
-    /// How many were found.
+    /// How many were found, without padding.
     pub(crate) fn len(&self) -> usize {
         self.found.len()
     }
 
     /// The words in order.
-    pub(crate) fn finish(self) -> Vec<Word> {
+    pub(crate) fn finish(mut self) -> Vec<Word> {
+        if self.found.len() < BESIDE_PADDING_MIN {
+            self.found.append(&mut self.padding);
+            self.found.truncate(self.max);
+        }
         self.found
     }
 
@@ -329,6 +360,7 @@ impl Words {
                     self.end();
                     if let Some(before) = self.before.replace(other) {
                         self.add(mix(u64::from(u32::from(before)), u64::from(u32::from(other))));
+                        self.rows.end_if(true, self.found.len());
                     }
                 }
                 Folded::Other(other) if other.is_alphanumeric() => self.token.push_foreign(other),
@@ -355,7 +387,7 @@ impl Words {
         self.before = None;
         if token.length() == 1 {
             self.spelled.push(self.first);
-            return;
+            return self.rows.end_if(true, self.found.len());
         }
         self.take(token);
     }
@@ -366,9 +398,11 @@ impl Words {
         self.before = None;
         self.end_spelled();
         let (word, count) = (token.word(), self.found.len());
-        let is_kept = token.is_word() & !self.frequent.contains(word) & (count < self.max);
+        let is_frequent = self.frequent.contains(word);
+        let is_kept = token.is_word() & !is_frequent & (count < self.max);
         self.found.push(word);
         self.found.truncate(count + usize::from(is_kept));
+        self.rows.end_if(is_frequent | token.binds(), self.found.len());
     }
 
     #[inline]
@@ -426,7 +460,9 @@ mod tests {
                 slow.end();
             }
             slow.end_spelled();
-            assert_eq!(words(&text), slow.finish());
+            let mut fast = Words::new(1000);
+            fast.gather(&text);
+            assert_eq!(fast.finish(), slow.finish());
         }
     }
 
@@ -449,6 +485,19 @@ mod tests {
             "(viagra)",
         ] {
             assert_eq!(words(text), viagra, "{text}");
+        }
+    }
+
+    #[test]
+    fn padding_is_left_out_but_no_list_is() {
+        let sentence =
+            "Wooden benches, folding chairs and sturdy tables leave the factory at half of what they were";
+        let padding = "walrus cinema orchard ".repeat(10);
+        assert_eq!(words(&format!("{padding} a {sentence} {padding}")), words(sentence));
+        assert_eq!(words(&padding).len(), 30);
+        for entry in ["Walrus Orchard\r\n", "Walrus Örchard, ", "walrus orchard 12 "] {
+            let listed = words(&format!("{sentence} {}", entry.repeat(25)));
+            assert_eq!(listed.len(), words(sentence).len() + 50, "{entry}");
         }
     }
 

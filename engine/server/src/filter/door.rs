@@ -68,7 +68,8 @@ impl Engine {
     /// Whether a client that connects is served. `trace`: makes the name of a refusal.
     pub(crate) fn welcomes(&self, client: IpAddr, trace: impl FnOnce() -> String) -> bool {
         let config = &self.filters.config;
-        if !config.enabled || !config.refuse_at_connect {
+        // Who is cut off may have an old list; it puts all mail off.
+        if !config.enabled || !config.refuse_at_connect || self.cluster.is_cut_off() {
             return true;
         }
         let Some(refused) = self.unwanted_client(client) else { return true };

@@ -1,0 +1,102 @@
+//! What a picture looks like, in 64 bits that noise, colours, margins, another size or format hardly change.
+//!
+//! What differs from the background is ink. A frame is laid where the ink is, and of the cosine transform within it each of the low
+//! frequencies gives a bit: above or below their median. Those along one side alone are left out: all pages of text have the same.
+//! Measured in `docs/decisions/028-copies-that-all-vary.md`.
+
+use image::RgbaImage;
+use std::f32::consts::PI;
+use std::ops::Range;
+
+/// Points of each side.
+const POINTS: u8 = 128;
+const SIDE: usize = POINTS as usize;
+/// Frequencies of each direction.
+const FREQUENCIES: [f32; 8] = [1.0, 2.0, 3.0, 4.0, 5.0, 6.0, 7.0, 8.0];
+/// So many times the mean ink of a point do not count for the frame: noise is everywhere.
+const NOISE: f32 = 1.5;
+/// Standard deviations of the ink from the middle of the frame to its edge; ink that is spread evenly ends at 1.73.
+const FRAME: f32 = 1.8;
+/// Frequencies that differ by less are those of rounding.
+const SPREAD_MIN: f32 = 1000.0;
+
+type Line = [f32; SIDE];
+
+/// `None`: it has no form.
+pub(super) fn form_of(image: &RgbaImage) -> Option<u64> {
+    let mut points = points_of(image);
+    let background = median(&points)?;
+    points.iter_mut().for_each(|point| *point -= background);
+    let noise = NOISE * points.iter().map(|point| point.abs()).sum::<f32>() / f32::from(POINTS).powi(2);
+    let (mut of_rows, mut of_columns) = ([0.0; SIDE], [0.0; SIDE]);
+    for (row, of_row) in points.chunks_exact(SIDE).zip(&mut of_rows) {
+        for (point, of_column) in row.iter().zip(&mut of_columns) {
+            // Some of it stays, for a picture that is all ink.
+            let ink = (point.abs() - noise).max(point.abs() * f32::EPSILON);
+            *of_row += ink;
+            *of_column += ink;
+        }
+    }
+    let (down, across) = (waves(&of_rows)?, waves(&of_columns)?);
+    let mut levels = Vec::with_capacity(down.len() * across.len());
+    for across in &across {
+        let rows: Vec<f32> = points.chunks_exact(SIDE).map(|row| product(row, across)).collect();
+        levels.extend(down.iter().map(|down| product(&rows, down)));
+    }
+    let middle = median(&levels)?;
+    let has_form = levels.iter().any(|level| (level - middle).abs() > SPREAD_MIN);
+    has_form.then(|| levels.iter().fold(0, |bits, level| bits << 1 | u64::from(*level > middle)))
+}
+
+/// How dark it is on white paper, from 0 to 255, row after row.
+#[expect(clippy::cast_precision_loss, reason = "a mean needs no more than the first digits")]
+fn points_of(image: &RgbaImage) -> Vec<f32> {
+    let (width, pixels) = (image.width() as usize, image.as_raw().as_chunks::<4>().0);
+    let dark = |pixel: &[u8; 4]| {
+        let [red, green, blue, cover] = pixel.map(u32::from);
+        (255 - (2 * red + 5 * green + blue) / 8) * cover
+    };
+    let mut points = Vec::with_capacity(SIDE * SIDE);
+    for rows in parts(image.height() as usize) {
+        let mut sums = vec![0u32; width];
+        for row in rows.clone().filter_map(|row| pixels.get(row * width..(row + 1) * width)) {
+            sums.iter_mut().zip(row).for_each(|(sum, pixel)| *sum = sum.wrapping_add(dark(pixel)));
+        }
+        let mean = |sums: &[u32]| {
+            sums.iter().copied().map(u64::from).sum::<u64>() as f32 / (sums.len() * rows.len() * 255) as f32
+        };
+        points.extend(parts(width).map(|columns| sums.get(columns).map_or(0.0, mean)));
+    }
+    points
+}
+
+/// The pixels of each point along a side: one at least.
+fn parts(pixels: usize) -> impl Iterator<Item = Range<usize>> {
+    let start = move |point: usize| point * pixels / SIDE;
+    (0..SIDE).map(move |point| start(point)..start(point + 1).max(start(point) + 1))
+}
+
+/// The cosines within the frame of this ink, and nothing beside it. `None`: there is no ink.
+fn waves(ink: &Line) -> Option<[Line; FREQUENCIES.len()]> {
+    let all = Some(ink.iter().sum::<f32>()).filter(|all| *all > 0.0)?;
+    let middle = product(ink, &line(|at| at)) / all;
+    let half = FRAME * (product(ink, &line(|at| (at - middle).powi(2))) / all).sqrt().max(1.0);
+    let within = |at: f32| (half - (at - middle).abs() + 0.5).clamp(0.0, 1.0);
+    let turn = |at: f32| PI * (at - middle + half) / (2.0 * half);
+    Some(FREQUENCIES.map(|frequency| line(|at| within(at) * (frequency * turn(at)).cos())))
+}
+
+fn line(of: impl Fn(f32) -> f32) -> Line {
+    let mut line = [0.0; SIDE];
+    (0..POINTS).zip(&mut line).for_each(|(at, point)| *point = of(f32::from(at)));
+    line
+}
+
+fn product(one: &[f32], other: &[f32]) -> f32 {
+    one.iter().zip(other).map(|(one, other)| one * other).sum()
+}
+
+fn median(all: &[f32]) -> Option<f32> {
+    let middle = all.len().checked_sub(1)? / 2;
+    Some(*all.to_vec().select_nth_unstable_by(middle, f32::total_cmp).1)
+}
