@@ -63,6 +63,12 @@ def ask(node, method, path, body=None):
     return answer
 
 
+def known_to_all(server):
+    """Waits until all nodes have the directory as it is now: the API does, but mail does not wait for a node that lags."""
+    for node in server.nodes:
+        ask(node, "GET", "/filter")
+
+
 def run(*arguments, stdin=None, status=0):
     done = subprocess.run([PROGRAM, *map(str, arguments)], input=stdin, capture_output=True, text=True, timeout=120)
     assert done.returncode == status, done.stderr
@@ -170,6 +176,8 @@ def test_unknown_senders_are_put_off_once(new_server):
         send(node, to, "first", "text")
     code, text = refused.value.recipients[to]
     assert code == 451 and text.startswith(b"4.7.1 greylisted")
+    # The delay begins when the nodes know of the attempt, as they do of its trace then.
+    assert until(lambda: ask(node, "GET", "/traces")["items"])
     time.sleep(2.5)
     send(node, to, "again", "text")
     send(node, to, "and again", "text")

@@ -9,7 +9,7 @@ import pytest
 
 import mail
 from api import local
-from test_filter import CONFIG, PITCH, ask, count, run, send, until
+from test_filter import CONFIG, PITCH, ask, count, known_to_all, run, send, until
 
 SPAM = """Claim your prize now. You have won the lottery. Viagra without prescription. This message is not spam. Be your own boss.
 Lose weight. Bulk email. Risk free offer, act now."""
@@ -24,7 +24,8 @@ def node(tmp_path_factory):
 
 
 def policy(node, account, **changes):
-    return ask(node, "PATCH", f"/accounts/{account['username']}/filter", changes)
+    ask(node, "PATCH", f"/accounts/{account['username']}/filter", changes)
+    known_to_all(node)
 
 
 def quarantined(node, account):
@@ -117,17 +118,19 @@ def test_copies_stay_with_those_who_would_take_them(node):
     assert [count(node, person, "INBOX") for person in people] == [1, 1, 1, 0, 0]
     moved = "delivered to the inbox, and taken back from there later: it turned out to be mass spam"
     assert until(lambda: moved in run("--data", node.data, "trace", "furniture 3"))
-    assert "because many more people got the same mail" in run("--data", node.data, "trace", "furniture 3")
+    assert until(lambda: "because many more people got the same mail" in run("--data", node.data, "trace", "furniture 3"))
 
 
 def test_nobody_can_switch_off_the_providers_list(node):
     person = node.accounts[11]
     ask(node, "PATCH", "/filter", {"deny": ["127.0.0.0/8"]})
+    known_to_all(node)
     try:
         with pytest.raises(smtplib.SMTPConnectError, match="554.*mail from your address is not taken here"):
             send(node, person["address"], "from there", "hello")
     finally:
         ask(node, "PATCH", "/filter", {"unlist": ["127.0.0.0/8"]})
+        known_to_all(node)
     send(node, person["address"], "from there", "hello")
     path = f"/api/v1/accounts/{person['username']}/filter"
     assert local(node, "PATCH", path, {"stages": {"deny_list": False}})[0] == 422
@@ -157,8 +160,8 @@ def test_a_trace_says_what_it_would_be_without_a_stage(node):
     trace = until(lambda: ask(node, "GET", "/traces?search=otherwise&without=rules,bulk")["items"])[0]
     assert trace["recipients"][0]["verdict"]["class"] == "spam"
     assert trace["otherwise"][0]["verdict"]["class"] == "good"
-    said = run("--data", node.data, "trace", "otherwise", "--without", "rules", "--without", "bulk")
-    assert "good without rules, bulk, because it has" in said
+    without = ("--without", "rules", "--without", "bulk")
+    assert until(lambda: "good without rules, bulk, because it has" in run("--data", node.data, "trace", "otherwise", *without))
     assert local(node, "GET", "/api/v1/traces?without=nothing")[0] == 422
 
 

@@ -14,7 +14,7 @@ import wave
 
 import mail
 from nodes import Server
-from test_filter import ask, count, until
+from test_filter import ask, count, known_to_all, until
 from test_filter_senders import LETTER, key, names  # noqa: F401: fixtures
 from test_relay import Relay
 
@@ -81,8 +81,9 @@ release_url = "http://pages.test/"
         send("no-reply@good.test", "of a machine")
         send("a@strict.test", "forged")
         send("ann@good.test", "an <b>offer</b>")
-        send("ann@good.test", "another offer")
+        # Of two that come to different nodes within a moment, either may be the one that is told of.
         sender, recipients, text = until(lambda: relay.messages)[0][:3]
+        send("ann@good.test", "another offer")
         text = text.decode() if isinstance(text, bytes) else str(text)
         assert "<>" in str(sender) and "ann@good.test" in str(recipients)
         link = re.search(r"http://pages\.test(/release/[0-9a-f]{32})\r?\n", text)[1]
@@ -99,7 +100,8 @@ release_url = "http://pages.test/"
         assert status == 200, page
         assert count(node, account, "INBOX") == 1
         # Once; and from now on the sender is wanted.
-        until(lambda: fetch(url)[0] == 404)
+        assert until(lambda: fetch(url)[0] == 404)
+        known_to_all(node)
         send("ann@good.test", "the next offer")
         until(lambda: count(node, account, "INBOX") == 2)
         # Of five messages that were kept back, one sender was told, once.

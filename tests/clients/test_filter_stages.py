@@ -261,8 +261,8 @@ def test_a_noisy_picture_is_counted_beside_any_text_and_stops_mail_once_people_c
     node, chance = new_server(accounts=6, config=CONFIG), random.Random(1)
     greys = [chance.randrange(200) for _ in range(36)]
 
-    def got(person, side=300):
-        words = "\r\n".join("".join(chance.choices("aeioubdklmnrst", k=6)) for _ in range(60)).encode()
+    def got(person, side=300, lines=60):
+        words = "\r\n".join("".join(chance.choices("aeioubdklmnrst", k=6)) for _ in range(lines)).encode()
         picture = png(side, lambda x, y: greys[x * 6 // side + y * 6 // side * 6] + chance.randrange(30))
         parts = [b"", part("text/plain", "7bit", words), part("image/png; name=offer.png", "base64", encoded(picture))]
         return judged(node, person, b"\r\n--b\r\n".join(parts).decode() + "--b--", extra="Content-Type: multipart/mixed; boundary=b\r\n")
@@ -270,7 +270,8 @@ def test_a_noisy_picture_is_counted_beside_any_text_and_stops_mail_once_people_c
     *people, last = node.accounts
     assert [got(person) for person in people][-1][1]["bulk"].startswith("5 people got its picture offer.png")
     assert "bulk" not in got(last, side=120)[1]
-    # It may be a logo.
+    # It may be a logo. A short note that had it was taken for a copy of the letters.
+    assert "bulk" not in got(last, lines=8)[1]
     assert not until(lambda: any(count(node, person, "Junk") for person in people), 2)
     for person in people[:3]:
         with mail.imap(node, person) as client:

@@ -180,8 +180,7 @@ def test_rules_sort_mail(node, people):
     client.select('"Lists/team"')
     assert b"\\Seen" in client.fetch("1", "(FLAGS)")[1][0]
     client.logout()
-    said = until(lambda: run("--data", node.data, "trace", "nonsense"))
-    assert "thrown away, as the account's own rules want it" in said
+    assert until(lambda: "thrown away, as the account's own rules want it" in run("--data", node.data, "trace", "nonsense"))
     # Spam does not come to rules: it is in the Junk folder already.
     assert rules(node, person, 'require "fileinto"; fileinto "All";')[0] == 200
     send(node, person["address"], "spam", SPAM, sender="x@other.test")
