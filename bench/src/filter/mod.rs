@@ -4,6 +4,7 @@
 
 mod copies;
 mod judge;
+mod pictures;
 mod sketches;
 
 use crate::corpus::{self, Letter};
@@ -58,7 +59,7 @@ impl Filter {
         rows.extend(sketches::measure(&letters, self.campaigns));
         let mut out = std::io::stdout().lock();
         for Row { measure, measured, goal } in &rows {
-            writeln!(out, "{measure:<66} {measured:<34} {goal}")?;
+            writeln!(out, "{measure:<66} {measured:<38} {goal}")?;
         }
         if let Some(path) = &self.json {
             std::fs::write(path, serde_json::to_vec_pretty(&rows).map_err(BenchError::Json)?)?;

@@ -1,17 +1,22 @@
 //! Checksums and sketches: copies that are found, different mails that are confused, time and memory.
 
 use super::copies::{KINDS, copy};
+use super::pictures::{Noise, drawn};
 use super::{Letter, Row, cpu, each, row, share};
 use crate::message::Dice;
 use estafette_filter::Message;
 use estafette_filter::sketch::{Campaigns, Checksums};
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashSet};
 use std::time::Duration;
 
 /// Spam of which copies are made, for each kind.
 const ORIGINALS: usize = 600;
 /// Different mails that are held against one another.
 const DIFFERENT: usize = 3000;
+/// Different texts of which pictures are made.
+const PICTURES: usize = 300;
+/// Words that a picture shows.
+const PICTURE_WORDS: usize = 60;
 const SIZES: [(&str, std::ops::Range<usize>, &str); 2] =
     [("4 KiB", 3500..4700, "50 µs"), ("64 KiB", 45_000..90_000, "500 µs")];
 
@@ -19,7 +24,8 @@ pub(super) fn measure(letters: &[Letter], campaigns: u32) -> Vec<Row> {
     let messages: Vec<(Message<'_>, bool)> =
         letters.iter().map(|letter| (Message::read(&letter.bytes, true), letter.is_spam)).collect();
     let mut rows = found(&messages);
-    rows.push(confused(&messages));
+    rows.extend(pictured(&messages));
+    rows.extend(confused(&messages));
     for (name, sizes, goal) in SIZES {
         let of_size = letters.iter().zip(&messages).filter(|(letter, _)| sizes.contains(&letter.bytes.len()));
         let of_size: Vec<_> = of_size.map(|(_, (message, _))| message).collect();
@@ -49,6 +55,31 @@ fn vocabulary(messages: &[(Message<'_>, bool)]) -> Vec<String> {
         .collect()
 }
 
+/// Copies that are known by the spam that they were made of, and by another copy that was varied as much.
+#[derive(Clone, Copy, Default)]
+struct Known {
+    copies: usize,
+    by_original: usize,
+    by_copy: usize,
+}
+
+impl Known {
+    fn add(&mut self, by_original: bool, by_copy: bool) {
+        self.copies += 1;
+        self.by_original += usize::from(by_original);
+        self.by_copy += usize::from(by_copy);
+    }
+
+    fn row(self, measure: impl Into<String>, goal: &str) -> Row {
+        let [by_original, by_copy] = [self.by_original, self.by_copy].map(|known| share(known, self.copies));
+        row(measure, format!("{by_original:.1} %; by a varied one {by_copy:.1} %"), goal)
+    }
+}
+
+fn checksums(bytes: &[u8]) -> Checksums {
+    Checksums::of(&Message::read(bytes, true))
+}
+
 /// Copies that are known by the first, beside all good mail.
 fn found(messages: &[(Message<'_>, bool)]) -> Vec<Row> {
     let mut campaigns = Campaigns::default();
@@ -58,33 +89,49 @@ fn found(messages: &[(Message<'_>, bool)]) -> Vec<Row> {
     let (words, mut dice) = (vocabulary(messages), Dice::new(1));
     let spam: Vec<&Message<'_>> =
         messages.iter().filter(|(_, is_spam)| *is_spam).map(|(message, _)| message).collect();
-    let (mut rows, mut all) = (Vec::new(), (0, 0));
+    let (mut rows, mut all) = (Vec::new(), Known::default());
     for (kind, does) in KINDS {
-        let originals = (0..ORIGINALS.min(spam.len())).filter_map(|at| spam.get(at * 7 % spam.len()));
-        let (mut known, mut count) = (0, 0);
-        for original in originals {
-            let bytes = copy(original, kind, &words, &mut dice);
-            let copy = Checksums::of(&Message::read(&bytes, true));
+        let mut known = Known::default();
+        for original in (0..ORIGINALS.min(spam.len())).filter_map(|at| spam.get(at * 7 % spam.len())) {
+            let [one, another] = [(); 2].map(|()| checksums(&copy(original, kind, &words, &mut dice)));
             // By its own first copy too: the corpus has others of many a spam.
-            known += usize::from(campaigns.find(&copy).is_some() && is_copy(&copy, Checksums::of(original)));
-            count += 1;
+            let by_original = campaigns.find(&one).is_some() && is_copy(&one, Checksums::of(original));
+            let by_copy = is_copy(&one, another);
+            known.add(by_original, by_copy);
+            all.add(by_original, by_copy);
         }
-        all = (all.0 + known, all.1 + count);
-        rows.push(row(
-            format!("  copies known by the first: {does}"),
-            format!("{:.1} %", share(known, count)),
-            "90 %",
-        ));
+        rows.push(known.row(format!("  {does}"), "90 %"));
     }
-    rows.insert(
-        0,
-        row(
-            "copies of a mass mail that are known by the first, of all kinds",
-            format!("{:.1} %", share(all.0, all.1)),
-            "97 %",
-        ),
-    );
+    rows.insert(0, all.row("copies of a mass mail that are known by the first, of all kinds", "97 %"));
     rows
+}
+
+/// Spam that is sent as a picture: noisy copies that are known, and different pictures that are confused.
+fn pictured(messages: &[(Message<'_>, bool)]) -> [Row; 2] {
+    let (mut texts, mut pictures) = (Campaigns::default(), Campaigns::default());
+    let (mut known, mut alike, mut dice) = (Known::default(), 0, Dice::new(3));
+    let beginnings = messages.iter().filter(|(_, is_spam)| *is_spam).filter_map(|(message, _)| {
+        let words = message.shown().flat_map(str::split_whitespace);
+        let words: Vec<&str> = words.filter(|word| word.chars().all(char::is_alphabetic)).collect();
+        Some(words.get(..PICTURE_WORDS)?.join(" "))
+    });
+    for (number, text) in (1u32..).zip(beginnings) {
+        let of_text = checksums(format!("\r\n{text}").as_bytes());
+        if texts.find(&of_text).is_some() || known.copies == PICTURES {
+            continue;
+        }
+        texts.add(number, of_text);
+        let [original, one, another] = [Noise::default(), Noise::by(&mut dice), Noise::by(&mut dice)]
+            .map(|noise| checksums(&drawn(&text, &noise, &mut dice).unwrap_or_default()));
+        alike += usize::from(pictures.find(&original).is_some());
+        pictures.add(number, original);
+        known.add(pictures.find(&one).is_some_and(|found| found.campaign == number), is_copy(&one, another));
+    }
+    let confused = format!("{alike} of {}, beside all others", known.copies);
+    [
+        known.row("  pictures with specks, other colours, margins, size and format", "90 %"),
+        row("pictures of different texts in one layout taken for the same", confused, ""),
+    ]
 }
 
 fn is_copy(one: &Checksums, of: Checksums) -> bool {
@@ -93,39 +140,48 @@ fn is_copy(one: &Checksums, of: Checksums) -> bool {
     alone.find(one).is_some()
 }
 
-/// Good mails that are taken for another: each is held against one by chance, against all before it, and against all spam.
-fn confused(messages: &[(Message<'_>, bool)]) -> Row {
-    let good: Vec<Checksums> = messages
-        .iter()
-        .filter(|(_, is_spam)| !is_spam)
-        .take(DIFFERENT)
-        .map(|(message, _)| Checksums::of(message))
-        .collect();
-    let mut dice = Dice::new(2);
-    let mut by_chance = 0;
-    for one in &good {
-        let Some(other) = good.get(dice.below(good.len())).filter(|other| !std::ptr::eq(*other, one)) else {
-            continue;
-        };
-        by_chance += usize::from(is_copy(one, other.clone()));
-    }
-    let (mut all, mut alike) = (Campaigns::default(), 0);
-    for (number, one) in (1u32..).zip(&good) {
-        alike += usize::from(all.find(one).is_some());
-        all.add(number, one.clone());
-    }
+/// Whether two have half of their text in common, word for word: by all runs of three words, which no sketch has a say in.
+fn say_largely_the_same(one: &Message<'_>, other: &Message<'_>) -> bool {
+    let [one, other] = [one, other].map(|message| {
+        let words = message.shown().flat_map(|text| text.split(|c: char| !c.is_alphabetic()));
+        let words: Vec<String> = words.filter(|word| !word.is_empty()).map(str::to_lowercase).collect();
+        words.windows(3).map(|run| run.join(" ")).collect::<HashSet<_>>()
+    });
+    4 * one.intersection(&other).count() >= one.len() + other.len()
+}
+
+/// Good mails that are taken for another: each is held against one by chance, against all spam, and against all before it.
+fn confused(messages: &[(Message<'_>, bool)]) -> [Row; 2] {
+    let good = messages.iter().filter(|(_, is_spam)| !is_spam).take(DIFFERENT);
+    let good: Vec<_> = good.map(|(message, _)| (message, Checksums::of(message))).collect();
     let mut spam = Campaigns::default();
     for (number, (message, _)) in (1u32..).zip(messages.iter().filter(|(_, is_spam)| *is_spam)) {
         spam.add(number, Checksums::of(message));
     }
-    let as_spam = good.iter().filter(|one| spam.find(one).is_some()).count();
-    let measured =
-        format!("{by_chance} of {} pairs; {as_spam} beside all spam; {alike} beside all others", good.len());
-    row(
-        "different good mails taken for the same (replies and series of a kind are some)",
-        measured,
-        "0 of 3,000",
-    )
+    let (mut before, mut dice) = (Campaigns::default(), Dice::new(2));
+    let (mut by_chance, mut as_spam, mut alike, mut apart) = (0, 0, 0, 0);
+    for (number, (message, one)) in (1u32..).zip(&good) {
+        let other = good.get(dice.below(good.len())).filter(|(_, other)| !std::ptr::eq(other, one));
+        by_chance += usize::from(other.is_some_and(|(_, other)| is_copy(one, other.clone())));
+        as_spam += usize::from(spam.find(one).is_some());
+        if let Some((first, _)) = before.find(one).and_then(|found| good.get(found.campaign as usize - 1)) {
+            alike += 1;
+            apart += usize::from(!say_largely_the_same(message, first));
+        }
+        before.add(number, one.clone());
+    }
+    [
+        row(
+            "different good mails taken for the same",
+            format!("{by_chance} of {} pairs; {as_spam} beside all spam", good.len()),
+            "0 of 3,000",
+        ),
+        row(
+            "  beside all before them; of these, with less than half in common",
+            format!("{alike}; {apart}"),
+            "",
+        ),
+    ]
 }
 
 /// Memory and time with very many campaigns.
