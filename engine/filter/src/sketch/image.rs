@@ -129,7 +129,7 @@ impl Picture {
     /// Keys of which alike pictures share one, nearly always.
     pub(super) fn keys(self) -> impl Iterator<Item = u32> {
         (0..KEYS).map(move |key| {
-            let bits = (0..KEY_BITS).map(|bit| super::mix(key + 1, bit) % u64::from(u64::BITS));
+            let bits = (0..KEY_BITS).map(|bit| super::mix(super::mix(key, KEYS), bit) % u64::from(u64::BITS));
             let chosen = bits.fold(0, |all, bit| all << 1 | (self.0 >> bit & 1));
             super::short(super::mix(key, chosen))
         })
@@ -186,6 +186,17 @@ mod tests {
             assert_eq!(all.iter().filter(|other| one.likeness(other) >= super::super::ALIKE).count(), 1);
             assert!(one.likeness(&writing(seed, 45).unwrap()) >= super::super::ALIKE, "{seed}");
         }
+    }
+
+    /// All keys were made of much the same bits: a fifth of noisy copies were not found.
+    #[test]
+    fn alike_pictures_share_a_key() {
+        let shares_one = |seed: &u64| {
+            let turned = (1..=6).fold(0, |bits, turn| bits | 1 << (super::super::mix(*seed << 8, turn) % 64));
+            Picture(0).keys().zip(Picture(turned).keys()).any(|(one, other)| one == other)
+        };
+        let found = (0..1000).filter(shares_one).count();
+        assert!(found >= 980, "{found}");
     }
 
     /// Two blank pictures of 95 passes each took three seconds.
