@@ -42,6 +42,11 @@ fn store(dir: &Path) -> Store {
     }
 }
 
+/// Waits until a callback has let go of a store. RocksDB aborts a process that ends while another thread closes it.
+fn closed(dir: &Path) {
+    drop(store(dir));
+}
+
 fn rows(store: &Store) -> usize {
     store.scan(Family::RaftLog, Vec::new()..Vec::new(), Direction::Forward).unwrap().count()
 }
@@ -90,6 +95,8 @@ async fn a_conflicting_end_is_replaced() {
     // And it goes on.
     append(&mut log, [entry(2, 8)]).await;
     assert_eq!(all(&mut log).await.last(), Some(&(2, 8)));
+    drop((log, again));
+    closed(dir.path());
 }
 
 /// The node ends between the cut and the next append.
@@ -109,6 +116,8 @@ async fn a_start_after_a_cut_finds_the_cut_log() {
         let next = left.len() as u64;
         append(&mut log, (next..next + 3).map(|index| entry(4, index))).await;
         assert_eq!(all(&mut log).await, [left, terms(4, next..=next + 2)].concat());
+        drop((log, again));
+        closed(dir.path());
     }
 }
 
