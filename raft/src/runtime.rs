@@ -173,10 +173,10 @@ mod tests {
             Runtime::sleep_until(TokioInstant::now() + Duration::from_millis(5)).await;
         }
         assert!(begun.elapsed() >= period * 4);
-        let near = Instant::now();
         for _ in 0..5 {
-            Runtime::sleep_until(TokioInstant::now() + Duration::from_millis(1)).await;
+            let near = Runtime::sleep_until(TokioInstant::now() + Duration::from_millis(1));
+            assert!(near.deadline() <= Instant::now() + Duration::from_millis(1), "it is not put off");
+            near.await;
         }
-        assert!(near.elapsed() < period * 4);
     }
 }

@@ -7,10 +7,10 @@ mod net;
 use std::time::Duration;
 
 use bytes::Bytes;
-use counter::{command, propose_all, with_body};
+use counter::{LONG, command, propose_all, until, with_body};
 use estafette_raft::{Error, NewBody, NodeId, Order};
 use estafette_storage::{Batch, BodyHash};
-use net::{Member, cluster, cluster_with, equal, leader, settings, until};
+use net::{HEARTBEAT_MS, Member, WAIT_MS, cluster, cluster_with, equal, leader, settings};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn any_node_takes_proposals_and_reads_what_it_wrote() {
@@ -82,10 +82,14 @@ async fn a_body_is_not_sent_back_to_who_brought_it() {
     assert!(to_who_brought < 50_000, "{to_who_brought}");
     assert!(net.sent(by.id, leads) - before[0] > 3_100_000);
     assert!(net.sent(leads, other.id) - before[1] > 3_100_000);
-    // The proposal comes after 200 ms, the entry 200 ms later.
+    // The proposal comes after 200 ms, the entry 200 ms later: it is given up between the two.
     *net.late_ms.lock().unwrap() = vec![200];
-    let (given_up, waited) = (vec![9; 90_000], Duration::from_millis(300));
-    assert!(tokio::time::timeout(waited, by.group.propose(with_body(3, &given_up))).await.is_err());
+    let (given_up, last) = (vec![9; 90_000], members[first].group.status().last);
+    tokio::select! {
+        biased;
+        () = until("the leader has it", || members[first].group.status().last > last) => {}
+        answer = by.group.propose(with_body(3, &given_up)) => panic!("{answer:?}"),
+    }
     until("it to be done all the same", || by.count(3) == 1).await;
     for member in &members {
         member.group.fresh().await.unwrap();
@@ -148,13 +152,13 @@ async fn a_leader_that_stops_in_order_hands_over_before() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_minority_refuses_quickly_and_acknowledges_nothing() {
     let folder = tempfile::tempdir().unwrap();
-    let change = |settings| estafette_raft::Settings { propose_wait_ms: 500, fresh_wait_ms: 300, ..settings };
+    let change = |settings| estafette_raft::Settings { fresh_wait_ms: 5 * HEARTBEAT_MS, ..settings };
     let (net, members) = cluster_with(folder.path(), 3, change).await;
     let old = leader(&members).await;
     let others: Vec<u64> = (1..=3).filter(|id| *id != members[old].id).collect();
     net.cut(members[old].id, &others);
     // The lease of the one that is cut off ends.
-    tokio::time::sleep(Duration::from_millis(600)).await;
+    tokio::time::sleep(Duration::from_millis(3 * HEARTBEAT_MS)).await;
     let fresh = members[old].group.fresh().await;
     assert!(matches!(fresh, Err(Error::Unavailable { .. })), "{fresh:?}");
     let group = members[old].group.clone();
@@ -294,7 +298,7 @@ async fn entries_that_overtake_each_other_are_taken_in_order() {
     propose_all(&members[leads].group, 140..180).await;
     equal(&members).await;
     // Heartbeats do not stand behind entries, however late these come.
-    *net.late_ms.lock().unwrap() = vec![2_000];
+    *net.late_ms.lock().unwrap() = vec![6 * HEARTBEAT_MS];
     members[leads].group.propose(command(180)).await.unwrap();
     assert_eq!(members[leads].group.status().term, term, "nobody lost the lead over it");
     net.late_ms.lock().unwrap().clear();
@@ -359,13 +363,15 @@ async fn who_comes_back_with_nothing_does_not_help_who_lags_to_lead() {
     assert!(!third.node.has(net::GROUP).unwrap());
     let folder = third.stop().await;
     let third = Member::start(&net, folder.clone(), 3, false, settings(&folder)).await;
-    tokio::time::sleep(Duration::from_secs(3)).await;
+    // Time for several elections.
+    tokio::time::sleep(Duration::from_millis(15 * HEARTBEAT_MS)).await;
     assert!(!members[1].group.status().leads, "with the vote of one that has forgotten everything");
     assert!(members[0].group.status().leads);
     // As a member again it votes, once it has what it had.
     net.heal();
     members[0].group.order(Order::AddLearner(NodeId(3))).await.unwrap();
     members[0].group.order(Order::Voters([1, 3, 4].map(NodeId).into())).await.unwrap();
+    third.group.fresh().await.unwrap();
     members.push(third);
     members.remove(1).stop().await;
     members.remove(0).stop().await;
@@ -380,10 +386,12 @@ async fn who_comes_back_with_nothing_does_not_help_who_lags_to_lead() {
 async fn a_node_without_the_group_has_its_leader_carry_out_what_it_proposes() {
     let folder = tempfile::tempdir().unwrap();
     let (net, mut members) = cluster(folder.path(), 3).await;
-    let outside = Member::outside(&net, folder.path().join("9"), 9);
-    let far = outside.far(net::GROUP);
-    let nobody = far.propose(command(1)).await;
+    let impatient = Member::outside(&net, folder.path().join("8"), 8, 500);
+    let nobody = impatient.far(net::GROUP).propose(command(1)).await;
     assert!(matches!(nobody, Err(Error::NotLeader { .. })), "{nobody:?}");
+    impatient.shutdown().await;
+    let outside = Member::outside(&net, folder.path().join("9"), 9, WAIT_MS);
+    let far = outside.far(net::GROUP);
     far.is_at(&[NodeId(1), NodeId(2), NodeId(3)]);
     let large: Vec<u8> = (0..3_000_000_u32).map(|at| (at % 251) as u8).collect();
     far.propose(with_body(2, &large)).await.unwrap();
@@ -450,7 +458,7 @@ async fn a_body_that_the_leader_has_already_goes_to_the_others() {
     batch.hold_body(hash, b"another");
     let (done, wait) = std::sync::mpsc::channel();
     members[first].store.commit(batch, Vec::new(), move |result| done.send(result).unwrap());
-    wait.recv_timeout(net::LONG).unwrap().unwrap();
+    wait.recv_timeout(LONG).unwrap().unwrap();
     members[(first + 1) % 3].group.propose(with_body(1, &text)).await.unwrap();
     for member in &members {
         member.group.fresh().await.unwrap();
@@ -475,7 +483,7 @@ async fn a_body_that_is_only_named_is_missing_wherever_it_is_not() {
     batch.hold_body(hash(here), b"another");
     let (done, wait) = std::sync::mpsc::channel();
     members[0].store.commit(batch, Vec::new(), move |result| done.send(result).unwrap());
-    wait.recv_timeout(net::LONG).unwrap().unwrap();
+    wait.recv_timeout(LONG).unwrap().unwrap();
     for (id, bytes) in [(1, here), (2, nowhere)] {
         for by in 0..3 {
             let mut proposal = with_body(10 * by + id, bytes);

@@ -66,16 +66,21 @@ fn a_killed_process_loses_nothing() {
             .spawn()
             .unwrap();
         let lines = BufReader::new(child.stdout.take().unwrap()).lines();
-        let reader = std::thread::spawn(move || -> Vec<u64> {
+        let (tell, told) = std::sync::mpsc::channel::<u64>();
+        std::thread::spawn(move || {
             lines
                 .map_while(Result::ok)
                 .filter_map(|line| line.rsplit_once("acknowledged ")?.1.parse().ok())
-                .collect()
+                .for_each(|id| tell.send(id).unwrap());
         });
+        // Once at least it is killed at work, however long it takes to start.
+        if round == rounds - 1 {
+            acknowledged.extend((0..=50).map_while(|_| told.recv_timeout(LONG).ok()));
+        }
         std::thread::sleep(Duration::from_millis(150 + round * 97 % 400));
         child.kill().unwrap();
         child.wait().unwrap();
-        acknowledged.extend(reader.join().unwrap());
+        acknowledged.extend(told);
         check(folder.path(), &acknowledged);
     }
     assert!(acknowledged.len() > 50, "only {} were acknowledged", acknowledged.len());
@@ -136,7 +141,7 @@ fn dropped_without_shutdown_loses_nothing() {
 
 /// Waits until the last write that was under way has let go of the store.
 fn unlocked(folder: &Path) {
-    for _ in 0..500 {
+    for _ in 0..3000 {
         match estafette_storage::Store::open(folder, estafette_storage::Settings::default()) {
             Err(estafette_storage::Error::Locked { .. }) => std::thread::sleep(Duration::from_millis(10)),
             other => return drop(other.unwrap()),

@@ -7,11 +7,11 @@ mod counter;
 use std::path::Path;
 use std::process::Command;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use counter::*;
-use estafette_raft::{Error, Group, GroupId, Node, NodeId, Settings};
+use estafette_raft::{Error, Group, Node};
 use estafette_storage::{Health, MIN_FREE_BYTES_MIN, Store};
 
 /// Mounts a disk of this size, with a folder for the data; unmounts it at the end.
@@ -73,15 +73,7 @@ fn store(folder: &Path) -> Store {
 }
 
 async fn one(folder: &Path) -> (Store, Node, Group) {
-    one_with(folder, settings(folder)).await
-}
-
-async fn one_with(folder: &Path, settings: Settings) -> (Store, Node, Group) {
-    let store = store(folder);
-    let node = Node::start(store.clone(), NodeId(1), settings).unwrap();
-    let group = node.open(GroupId::shard(0), Box::new(Counter::new(7))).await.unwrap();
-    group.ready().await.unwrap();
-    (store, node, group)
+    one_of(store(folder), settings(folder), Counter::new(7)).await
 }
 
 /// A delivery and a removal that wait for the same entry: the one is refused, the other is done.
@@ -89,25 +81,23 @@ async fn one_with(folder: &Path, settings: Settings) -> (Store, Node, Group) {
 async fn what_waits_while_the_disk_fills_up_is_parted() {
     let Some(disk) = Disk::mount("400m") else { return };
     let mut settings = settings(&disk.data());
-    // What comes behind the slow one waits for it in the queue.
+    // What comes behind the held one waits for it in the queue.
     settings.entries_unanswered = 1;
-    let (store, node, group) = one_with(&disk.data(), settings).await;
-    let propose = |proposal| {
-        let group = group.clone();
-        tokio::spawn(async move { group.propose(proposal).await })
-    };
-    let slow = propose(command(SLOW));
-    tokio::time::sleep(SLOW_TIME / 4).await;
-    let (delivery, removal) = (propose(with_body(1, b"mail")), propose(command(2)));
-    tokio::time::sleep(SLOW_TIME / 4).await;
-    assert!(!delivery.is_finished() && !removal.is_finished(), "both wait");
+    let (machine, mut hold) = Counter::with_hold(7);
+    let (store, node, group) = one_of(store(&disk.data()), settings, machine).await;
+    let held = queued(&group, command(HELD));
+    hold.begun().await;
+    let (delivery, removal) = (queued(&group, with_body(1, b"mail")), queued(&group, command(2)));
     disk.fill(Some(270));
-    assert!(matches!(delivery.await.unwrap(), Err(Error::Full)));
-    slow.await.unwrap().unwrap();
-    removal.await.unwrap().unwrap();
+    // What the store knows of the room is a moment old.
+    until("the store is full", || store.health() == Health::Full).await;
+    drop(hold);
+    assert!(matches!(delivery.await, Err(Error::Full)));
+    held.await.unwrap();
+    removal.await.unwrap();
     assert_eq!((count(&store, 7, 1), count(&store, 7, 2)), (0, 1));
     disk.relieve();
-    tokio::time::sleep(Duration::from_millis(50)).await;
+    until("the store has room", || store.health() == Health::Good).await;
     group.propose(with_body(1, b"mail")).await.unwrap();
     node.shutdown().await;
 }
@@ -118,9 +108,11 @@ async fn no_group_stops_when_the_last_byte_goes() {
     let Some(disk) = Disk::mount("500m") else { return };
     let (store, node, group) = one(&disk.data()).await;
     let stop = Arc::new(AtomicBool::new(false));
+    let (told_count, refused_count) = (Arc::new(AtomicU64::new(0)), Arc::new(AtomicU64::new(0)));
     let mut deliverers = Vec::new();
     for number in 0..8_u64 {
         let (group, stop) = (group.clone(), Arc::clone(&stop));
+        let (told_count, refused_count) = (Arc::clone(&told_count), Arc::clone(&refused_count));
         deliverers.push(tokio::spawn(async move {
             let (mut told, mut refused) = (Vec::new(), Vec::new());
             for id in (number << 32).. {
@@ -128,9 +120,13 @@ async fn no_group_stops_when_the_last_byte_goes() {
                     break;
                 }
                 match group.propose(with_body(id, &id.to_be_bytes().repeat(5000))).await {
-                    Ok(_) => told.push(id),
+                    Ok(_) => {
+                        told.push(id);
+                        told_count.fetch_add(1, Ordering::SeqCst);
+                    }
                     Err(Error::Full) => {
                         refused.push(id);
+                        refused_count.fetch_add(1, Ordering::SeqCst);
                         tokio::time::sleep(Duration::from_millis(10)).await;
                     }
                     Err(error) => panic!("{error}"),
@@ -141,11 +137,13 @@ async fn no_group_stops_when_the_last_byte_goes() {
     }
     for round in 0..3_u64 {
         tokio::time::sleep(Duration::from_millis(150 + round * 70)).await;
+        until("deliveries", || told_count.load(Ordering::SeqCst) > (round + 1) * 20).await;
         disk.fill(None);
         for id in 0..20 {
             group.propose(command(id | 1 << 60)).await.unwrap();
         }
         assert_eq!(store.health(), Health::Full);
+        until("refusals", || refused_count.load(Ordering::SeqCst) > (round + 1) * 8).await;
         disk.relieve();
         tokio::time::timeout(Duration::from_secs(20), async {
             while group.propose(with_body(round | 1 << 61, b"mail")).await.is_err() {

@@ -227,28 +227,29 @@ async fn entries_are_appended_while_one_is_applied_up_to_the_limit() {
     let folder = tempfile::tempdir().unwrap();
     let mut settings = settings(folder.path());
     (settings.company_wait_ms, settings.entries_unanswered) = (0, 3);
-    let (store, node, group) = one(folder.path(), settings).await;
+    let (machine, mut hold) = Counter::with_hold(7);
+    let (store, node, group) = one_of(store(folder.path()), settings, machine).await;
     let before = group.status().last.unwrap();
-    let propose = |proposal| {
-        let group = group.clone();
-        tokio::spawn(async move { group.propose(proposal).await.unwrap() })
-    };
-    let slow = propose(command(SLOW));
-    let mut others = Vec::new();
-    for id in 0..6 {
-        tokio::time::sleep(SLOW_TIME / 16).await;
-        others.push(propose(command(id)));
+    let appended = || group.status().last.unwrap() - before;
+    let mut answers = vec![queued(&group, command(HELD))];
+    hold.begun().await;
+    for id in 0..2 {
+        answers.push(queued(&group, command(id)));
+        until("it has an entry of its own", || appended() >= 2 + id).await;
     }
-    tokio::time::sleep(SLOW_TIME / 16).await;
-    let (appended, finished) = (group.status().last.unwrap() - before, slow.is_finished());
-    assert_eq!((appended, finished), (3, false), "entries while the slow one is applied");
-    for one in others {
-        one.await.unwrap();
+    for id in 2..6 {
+        answers.push(queued(&group, command(id)));
+        // Time for an entry that must not be.
+        tokio::time::sleep(Duration::from_millis(50)).await;
     }
-    slow.await.unwrap();
+    assert_eq!(appended(), 3, "entries while the held one is applied");
+    drop(hold);
+    for answer in answers {
+        answer.await.unwrap();
+    }
     assert!((0..6).all(|id| count(&store, 7, id) == 1));
     // Those that had to wait went together.
-    assert_eq!(group.status().last.unwrap() - before, 4);
+    assert_eq!(appended(), 4);
     node.shutdown().await;
 }
 
@@ -349,7 +350,7 @@ async fn a_snapshot_file_is_written_and_the_one_before_removed() {
 }
 
 async fn wait_for<T>(mut what: impl FnMut() -> Option<T>) -> T {
-    for _ in 0..500 {
+    for _ in 0..3000 {
         if let Some(found) = what() {
             return found;
         }

@@ -2,7 +2,7 @@
 #![allow(clippy::unwrap_used)]
 
 use std::sync::mpsc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use estafette_storage::{Batch, BodyHash, Error, Family, Health, Mark, Problem, Read, Settings, Store};
 use fail::FailScenario;
@@ -111,7 +111,12 @@ fn without_room_commits_wait_and_the_rest_is_told() {
         });
     }
     assert!(told.recv_timeout(Duration::from_millis(300)).is_err(), "nothing is told");
-    assert_eq!(store.health(), Health::Full);
+    let end = Instant::now() + Duration::from_secs(30);
+    while store.health() != Health::Full {
+        assert!(Instant::now() < end, "the store is {:?}", store.health());
+        std::thread::sleep(Duration::from_millis(5));
+    }
+    assert!(told.try_recv().is_err(), "nothing is told");
     let mut tx = store.transaction();
     tx.put(Family::Row, b"applied", b"1");
     let error = store.try_apply(&tx).unwrap_err();

@@ -310,7 +310,7 @@ mod tests {
         (outcome, count.into_inner(), since.elapsed().as_millis())
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn a_leader_is_waited_for() {
         for again in [Again::Harmless, Again::Harmful] {
             let (outcome, count, _) = played(&[Err(NOBODY), Err(CLOSED), Ok("done")], CLOSED, again).await;
@@ -321,7 +321,7 @@ mod tests {
         assert!((3..8).contains(&count) && (400..2000).contains(&took_ms), "{count} {took_ms}");
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn what_is_not_known_is_proposed_again_if_that_is_harmless() {
         let script = [Err(NOBODY), Err(LOST), Err(NOBODY), Err(Error::Full), Ok("done")];
         let (outcome, count, _) = played(&script, CLOSED, Again::Harmless).await;
@@ -332,21 +332,21 @@ mod tests {
     }
 
     /// Not that nothing was proposed, which is true of the last attempt alone.
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn what_stays_unknown_is_said_to_be() {
         let (outcome, _, took_ms) = played(&[Err(LOST)], NOBODY, Again::Harmless).await;
         assert!(matches!(outcome, Err(Error::Interrupted { .. })), "{outcome:?}");
         assert!((1900..5000).contains(&took_ms), "{took_ms}");
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn what_cannot_be_is_not_tried_again() {
         let (outcome, count, _) = played(&[Err(Error::Full)], NOBODY, Again::Harmless).await;
         assert!(matches!(outcome, Err(Error::Full)), "{outcome:?}");
         assert_eq!(count, 1);
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn a_group_that_does_not_answer_is_left_and_one_that_has_stopped_is_not_waited_for() {
         let since = Instant::now();
         let outcome = insist(GROUP, std::future::pending, || true, Again::Harmless, wait()).await;

@@ -229,7 +229,8 @@ async fn a_silent_client_is_timed_out_and_a_long_line_is_cut(io: Io) {
 
 /// Closing with bytes unread resets the connection, and the last answer could be lost.
 async fn who_sends_on_after_the_end_still_reads_the_last_answer(io: Io) {
-    let server = server(io, 10).await;
+    let limits = Limits { linger: PATIENCE, ..Limits::default() };
+    let server = server_with(io, Setup { limits, ..Setup::default() }).await;
     let mut client = TcpStream::connect(server.address).await.unwrap();
     client.write_all(b"bye\n").await.unwrap();
     for _ in 0..50 {
@@ -419,13 +420,17 @@ async fn a_peer_that_stays_and_never_reads_is_closed(io: Io) {
     let server = server_with(io, Setup { limits, ..Setup::default() }).await;
     let mut client = TcpStream::connect(server.address).await.unwrap();
     let address = client.local_addr().unwrap();
+    client.read_exact(&mut [0; 6]).await.unwrap();
+    assert_eq!(tcp_state(server.address, address), Some(ESTABLISHED));
+    let began = std::time::Instant::now();
     client.write_all(b"much\nmuch\nmuch\nmuch\n").await.unwrap();
     tokio::time::sleep(Duration::from_millis(100)).await;
-    assert_eq!(tcp_state(server.address, address), Some(ESTABLISHED));
+    let state = tcp_state(server.address, address);
+    assert!(state == Some(ESTABLISHED) || began.elapsed() >= limits.write_timeout, "too early: {state:?}");
     let mut tries = 0;
     while tcp_state(server.address, address) == Some(ESTABLISHED) {
         tries += 1;
-        assert!(tries < 100, "the connection is still open");
+        assert!(tries < 600, "the connection is still open");
         tokio::time::sleep(Duration::from_millis(50)).await;
     }
     assert_eq!(exchange(server.address, b"bye\n").await, "hello\nbye\n");

@@ -1,6 +1,6 @@
 //! Calls and their answers, few and many, small and large.
 
-use crate::world::{Node, Wire, cluster, soon};
+use crate::world::{Node, Wire, cluster, patient, soon};
 use bytes::Bytes;
 use estafette_mesh::{Error, Lane, NodeName, Settings};
 use std::sync::atomic::Ordering;
@@ -10,7 +10,7 @@ use tokio::time::timeout;
 
 #[tokio::test]
 async fn every_node_asks_every_other_on_every_lane() {
-    let (_, nodes) = cluster(3, Settings::default()).await;
+    let (_, nodes) = cluster(3, patient()).await;
     for asking in &nodes {
         for asked in nodes.iter().filter(|node| node.name != asking.name) {
             for lane in Lane::ALL {
@@ -35,7 +35,7 @@ async fn every_node_asks_every_other_on_every_lane() {
 
 #[tokio::test]
 async fn nobody_asks_itself_or_a_stranger() {
-    let (_, nodes) = cluster(2, Settings::default()).await;
+    let (_, nodes) = cluster(2, patient()).await;
     for to in [1, 9] {
         let error = nodes[0].mesh.call(NodeName(to), Lane::Urgent, Vec::new()).await.unwrap_err();
         assert_eq!(
@@ -47,7 +47,7 @@ async fn nobody_asks_itself_or_a_stranger() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn ten_thousand_calls_and_a_large_transfer_all_come_back() {
-    let (_, nodes) = cluster(2, Settings::default()).await;
+    let (_, nodes) = cluster(2, patient()).await;
     let [one, two] = &nodes[..] else { panic!() };
     let mut calls = JoinSet::new();
     for part in 0..64u8 {
@@ -69,17 +69,18 @@ async fn ten_thousand_calls_and_a_large_transfer_all_come_back() {
 }
 
 fn narrow() -> Settings {
-    let mut settings = Settings::default();
+    let mut settings = patient();
     settings.entries.requests_max = 4;
     settings.entries.under_way_max_bytes = 1000;
     settings.entries.frame_max_bytes = 2 << 20;
-    settings.entries.call_timeout_ms = 300;
     settings
 }
 
 #[tokio::test]
 async fn who_has_too_much_under_way_waits_and_is_told_in_time() {
-    let (_, nodes) = cluster(2, narrow()).await;
+    let mut settings = narrow();
+    settings.entries.call_timeout_ms = 4_000;
+    let (_, nodes) = cluster(2, settings).await;
     let [one, two] = &nodes[..] else { panic!() };
     let mut calls = JoinSet::new();
     for _ in 0..10 {
@@ -129,10 +130,7 @@ async fn a_frame_may_be_larger_than_what_is_under_way_but_not_than_its_limit() {
 
 #[tokio::test]
 async fn an_answer_that_cannot_be_is_told_in_words() {
-    let mut settings = narrow();
-    // To panic takes long, with its trace.
-    settings.entries.call_timeout_ms = 10_000;
-    let (_, nodes) = cluster(2, settings).await;
+    let (_, nodes) = cluster(2, narrow()).await;
     let [one, two] = &nodes[..] else { panic!() };
     for (text, words) in [("large", "larger than a frame may be"), ("panic", "failed while it answered")] {
         let error = one.ask(two, Lane::Entries, text).await.unwrap_err();
@@ -143,7 +141,7 @@ async fn an_answer_that_cannot_be_is_told_in_words() {
 
 #[tokio::test]
 async fn both_sides_keep_to_the_lower_limit() {
-    let (authority, mut nodes) = cluster(1, Settings::default()).await;
+    let (authority, mut nodes) = cluster(1, patient()).await;
     let one = nodes.remove(0);
     let two = Node::start(&authority, 2, narrow()).await;
     let wire = Wire::to(two.address()).await;

@@ -1,6 +1,6 @@
 //! Those who do not keep to the protocol, with a certificate and without.
 
-use crate::world::{CLUSTER, HOUR, Node, cluster, lone, soon};
+use crate::world::{CLUSTER, HOUR, Node, cluster, lone, patient, soon};
 use bytes::{Bytes, BytesMut};
 use estafette_mesh::frame::{self, Frame, Kind};
 use estafette_mesh::hello::{Hello, Limits, Purpose, VERSIONS, Versions};
@@ -95,7 +95,7 @@ fn hello(node: u64) -> Hello {
 
 #[tokio::test]
 async fn bytes_of_a_stream_may_come_with_its_head() {
-    let (authority, nodes) = cluster(2, Settings::default()).await;
+    let (authority, nodes) = cluster(2, patient()).await;
     let [one, two] = &nodes[..] else { panic!() };
     let mut raw = Raw::connect(&authority, Some(two.name.0), one).await;
     let limits = Limits { frame_max_bytes: 0, requests_max: 0, under_way_max_bytes: 0 };
@@ -115,7 +115,7 @@ async fn bytes_of_a_stream_may_come_with_its_head() {
 
 #[tokio::test]
 async fn a_hello_that_does_not_fit_is_refused_in_words() {
-    let (authority, nodes) = cluster(3, Settings::default()).await;
+    let (authority, nodes) = cluster(3, patient()).await;
     let (c1, d2) = ("c1".repeat(16), "d2".repeat(16));
     let later = Versions { lowest: 3, highest: 4 };
     let joining = Purpose::Requests(Lane::Bulk);
@@ -152,7 +152,7 @@ async fn a_hello_that_does_not_fit_is_refused_in_words() {
 
 #[tokio::test]
 async fn a_member_that_breaks_the_protocol_is_told_and_closed() {
-    let (authority, one) = lone(Settings::default()).await;
+    let (authority, one) = lone(patient()).await;
     let large = frame::header(Kind::Request, 1, (1 << 20) + 1).unwrap();
     let twice = [
         frame::encode(Kind::Request, 5, b"never").unwrap(),
@@ -180,9 +180,9 @@ async fn a_member_that_breaks_the_protocol_is_told_and_closed() {
 
 #[tokio::test]
 async fn a_member_cannot_have_more_served_than_was_promised() {
-    let mut settings = Settings::default();
+    let mut settings = patient();
     settings.urgent.requests_max = 8;
-    settings.urgent.silent_max_ms = 600;
+    settings.urgent.silent_max_ms = 4000;
     let (authority, one) = lone(settings).await;
     let mut raw = Raw::connect(&authority, Some(2), &one).await;
     raw.say(Kind::Hello, 0, &hello(2).encode()).await;
@@ -201,7 +201,7 @@ async fn a_member_cannot_have_more_served_than_was_promised() {
 
 #[tokio::test]
 async fn a_newer_connection_of_a_member_takes_the_place_of_the_older() {
-    let (authority, one) = lone(Settings::default()).await;
+    let (authority, one) = lone(patient()).await;
     let mut older = Raw::connect(&authority, Some(2), &one).await;
     older.say(Kind::Hello, 0, &hello(2).encode()).await;
     assert_eq!(older.hear().await.unwrap().kind, Kind::Hello);
@@ -223,7 +223,7 @@ async fn a_newer_connection_of_a_member_takes_the_place_of_the_older() {
 
 #[tokio::test]
 async fn strangers_are_closed_whatever_they_send_and_members_still_come_in() {
-    let settings = Settings { connect_timeout_ms: 500, handshakes_max: 8, ..Settings::default() };
+    let settings = Settings { connect_timeout_ms: 4000, handshakes_max: 8, ..patient() };
     let (authority, nodes) = cluster(2, settings).await;
     let one = &nodes[0];
     // Silent ones, more than there are places.

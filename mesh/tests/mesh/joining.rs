@@ -1,15 +1,15 @@
 //! The way in of one who has no certificate.
 
-use crate::world::{CLUSTER, cluster};
+use crate::world::{CLUSTER, cluster, patient};
 use bytes::Bytes;
 use estafette_mesh::{Class, ClusterId, Error, Settings, ask_to_join};
 use std::time::Duration;
 
-const SOON: Duration = Duration::from_secs(5);
+const SOON: Duration = Duration::from_secs(30);
 
 #[tokio::test]
 async fn who_knows_the_fingerprint_and_the_secret_is_let_in() {
-    let (authority, nodes) = cluster(2, Settings::default()).await;
+    let (authority, nodes) = cluster(2, patient()).await;
     for node in &nodes {
         let ask = |request: &'static str| {
             let address = node.address();
@@ -28,7 +28,7 @@ async fn who_knows_the_fingerprint_and_the_secret_is_let_in() {
 
 #[tokio::test]
 async fn a_server_of_another_authority_or_cluster_never_reads_the_secret() {
-    let (authority, nodes) = cluster(1, Settings::default()).await;
+    let (authority, nodes) = cluster(1, patient()).await;
     let address = nodes[0].address();
     let mut other = authority.fingerprint();
     other[31] ^= 1;
@@ -40,7 +40,7 @@ async fn a_server_of_another_authority_or_cluster_never_reads_the_secret() {
 
 #[tokio::test]
 async fn a_request_to_join_is_bounded() {
-    let (authority, nodes) = cluster(1, Settings::default()).await;
+    let (authority, nodes) = cluster(1, patient()).await;
     let large = Bytes::from(vec![0; 64 * 1024 + 1]);
     let asked = ask_to_join(&nodes[0].address(), CLUSTER, authority.fingerprint(), large, SOON).await;
     let error = asked.unwrap_err();
@@ -49,7 +49,7 @@ async fn a_request_to_join_is_bounded() {
 
 #[tokio::test]
 async fn requests_to_join_are_few_at_once_and_end_in_time() {
-    let settings = Settings { joins_max: 2, join_timeout_ms: 400, ..Settings::default() };
+    let settings = Settings { joins_max: 2, join_timeout_ms: 4000, ..patient() };
     let (authority, nodes) = cluster(1, settings).await;
     let mut asked = tokio::task::JoinSet::new();
     for _ in 0..5 {

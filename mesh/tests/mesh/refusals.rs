@@ -1,7 +1,7 @@
 //! Who is not let in, and that both sides learn why.
 
-use crate::world::{CLUSTER, HOUR, Node, cluster, identity, soon};
-use estafette_mesh::{Authority, ClusterId, Error, Lane, Settings};
+use crate::world::{CLUSTER, HOUR, Node, cluster, identity, patient, soon};
+use estafette_mesh::{Authority, ClusterId, Error, Lane};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -16,8 +16,8 @@ async fn not_sent(from: &Node, to: &Node, words: &str) {
 async fn a_node_of_another_cluster_is_not_believed() {
     let here = Authority::create(CLUSTER).unwrap();
     let there = Authority::create(ClusterId([0xd2; 16])).unwrap();
-    let one = Node::start(&here, 1, Settings::default()).await;
-    let two = Node::start(&there, 2, Settings::default()).await;
+    let one = Node::start(&here, 1, patient()).await;
+    let two = Node::start(&there, 2, patient()).await;
     one.knows(&[(&two, &two.address())]);
     two.knows(&[(&one, &one.address())]);
     let (c1, d2) = ("c1".repeat(16), "d2".repeat(16));
@@ -28,8 +28,8 @@ async fn a_node_of_another_cluster_is_not_believed() {
 #[tokio::test]
 async fn a_node_of_another_authority_is_not_believed() {
     let (here, there) = (Authority::create(CLUSTER).unwrap(), Authority::create(CLUSTER).unwrap());
-    let one = Node::start(&here, 1, Settings::default()).await;
-    let two = Node::start(&there, 2, Settings::default()).await;
+    let one = Node::start(&here, 1, patient()).await;
+    let two = Node::start(&there, 2, patient()).await;
     one.knows(&[(&two, &two.address())]);
     not_sent(&one, &two, "the certificate is by the authority of another cluster").await;
     // Nor is such an identity made, and none for another node or cluster.
@@ -46,7 +46,7 @@ async fn a_node_of_another_authority_is_not_believed() {
 
 #[tokio::test]
 async fn a_node_that_was_not_dialled_is_not_asked() {
-    let (_, nodes) = cluster(3, Settings::default()).await;
+    let (_, nodes) = cluster(3, patient()).await;
     let [one, two, three] = &nodes[..] else { panic!() };
     one.knows(&[(two, &three.address())]);
     not_sent(one, two, "the certificate is of node 3, not of node 2").await;
@@ -54,7 +54,7 @@ async fn a_node_that_was_not_dialled_is_not_asked() {
 
 #[tokio::test]
 async fn a_removed_node_is_refused_with_words_and_its_connections_end() {
-    let (_, nodes) = cluster(3, Settings::default()).await;
+    let (_, nodes) = cluster(3, patient()).await;
     let [one, two, three] = &nodes[..] else { panic!() };
     three.ask(one, Lane::Urgent, "echo").await.unwrap();
     one.ask(three, Lane::Urgent, "echo").await.unwrap();
@@ -81,14 +81,14 @@ async fn a_removed_node_is_refused_with_words_and_its_connections_end() {
 
 #[tokio::test]
 async fn a_certificate_that_ran_out_is_replaced_while_the_node_runs() {
-    let (authority, nodes) = cluster(1, Settings::default()).await;
+    let (authority, nodes) = cluster(1, patient()).await;
     let one = &nodes[0];
-    let two = Node::start(&authority, 2, Settings::default()).await;
-    let short = identity(&authority, 2, Duration::from_secs(2)).unwrap();
+    let two = Node::start(&authority, 2, patient()).await;
+    let short = identity(&authority, 2, Duration::from_secs(5)).unwrap();
     let now = std::time::SystemTime::now();
     assert!(short.is_valid_at(now) && !short.is_valid_at(now + HOUR));
     two.mesh.renew(short).unwrap();
-    tokio::time::sleep(Duration::from_millis(3100)).await;
+    tokio::time::sleep(Duration::from_millis(6100)).await;
     one.knows(&[(&two, &two.address())]);
     two.knows(&[(one, &one.address())]);
     not_sent(one, &two, "the certificate has run out").await;
@@ -101,7 +101,7 @@ async fn a_certificate_that_ran_out_is_replaced_while_the_node_runs() {
 
 #[tokio::test]
 async fn connections_stay_when_the_certificate_is_renewed() {
-    let (authority, nodes) = cluster(2, Settings::default()).await;
+    let (authority, nodes) = cluster(2, patient()).await;
     let [one, two] = &nodes[..] else { panic!() };
     one.ask(two, Lane::Bulk, "echo").await.unwrap();
     let call = tokio::spawn(one.mesh.call(two.name, Lane::Bulk, vec!["never".into()]));
@@ -116,7 +116,7 @@ async fn connections_stay_when_the_certificate_is_renewed() {
 #[tokio::test]
 async fn no_peers_are_known_before_they_are_named() {
     let authority = Authority::create(CLUSTER).unwrap();
-    let one = Node::start(&authority, 1, Settings::default()).await;
+    let one = Node::start(&authority, 1, patient()).await;
     assert!(one.mesh.peers().is_empty());
     one.mesh.set_peers(BTreeMap::from([(one.name, one.address())]));
     assert!(one.mesh.peers().is_empty(), "a node is no peer of itself");

@@ -1,6 +1,6 @@
 //! Streams: bytes both ways, each direction with its own end, and all ends from outside.
 
-use crate::world::{Flow, Node, cluster, lone, soon, wired};
+use crate::world::{Flow, GOODBYE_MS, NOT_WAITED, Node, cluster, lone, patient, soon, wired};
 use estafette_mesh::{Error, Lane, NodeName, Settings, Stream};
 use std::io::ErrorKind;
 use std::time::Duration;
@@ -21,7 +21,7 @@ async fn not_opened(from: &Node, to: &Node, words: &str) {
 
 #[tokio::test]
 async fn bytes_go_both_ways_and_each_direction_ends_by_itself() {
-    let (_, nodes) = cluster(2, Settings::default()).await;
+    let (_, nodes) = cluster(2, patient()).await;
     let [one, two] = &nodes[..] else { panic!() };
     let (answer, mut stream) = one.stream(two, "talk").await.unwrap();
     assert_eq!(answer, format!("hello {}", one.name));
@@ -45,8 +45,7 @@ async fn bytes_go_both_ways_and_each_direction_ends_by_itself() {
 
 #[tokio::test]
 async fn a_stream_is_refused_with_words() {
-    let settings =
-        Settings { stream_answer_timeout_ms: 300, stream_head_max_bytes: 100, ..Settings::default() };
+    let settings = Settings { stream_answer_timeout_ms: 6_000, stream_head_max_bytes: 100, ..patient() };
     let (_, nodes) = cluster(2, settings).await;
     let [one, two] = &nodes[..] else { panic!() };
     let error = one.stream(two, "whatever").await.unwrap_err();
@@ -54,7 +53,7 @@ async fn a_stream_is_refused_with_words() {
     let began = Instant::now();
     let error = one.stream(two, "slow").await.unwrap_err();
     assert!(error.to_string().contains("too long"), "{error}");
-    assert!(began.elapsed() < Duration::from_secs(2));
+    assert!((6..10).contains(&began.elapsed().as_secs()), "{:?}", began.elapsed());
     let error = one.mesh.stream(two.name, vec![0; 101].into()).await.unwrap_err();
     assert_eq!(error, Error::TooLarge { bytes: 101, limit: 100 });
     one.stream(two, "echo").await.unwrap();
@@ -62,10 +61,10 @@ async fn a_stream_is_refused_with_words() {
 
 #[tokio::test]
 async fn there_are_no_more_streams_than_either_side_wants() {
-    let (authority, nodes) = cluster(1, Settings { streams_max: 2, ..Settings::default() }).await;
+    let (authority, nodes) = cluster(1, Settings { streams_max: 2, ..patient() }).await;
     let one = &nodes[0];
-    let two = Node::start(&authority, 2, Settings { streams_max: 1, ..Settings::default() }).await;
-    let three = Node::start(&authority, 3, Settings::default()).await;
+    let two = Node::start(&authority, 2, Settings { streams_max: 1, ..patient() }).await;
+    let three = Node::start(&authority, 3, patient()).await;
     let all = [(one, one.address()), (&two, two.address()), (&three, three.address())];
     let all: Vec<(&Node, &str)> = all.iter().map(|(node, at)| (*node, at.as_str())).collect();
     [one, &two, &three].iter().for_each(|node| node.knows(&all));
@@ -85,7 +84,7 @@ async fn there_are_no_more_streams_than_either_side_wants() {
 
 #[tokio::test]
 async fn who_is_no_peer_has_no_streams_and_who_is_removed_loses_them() {
-    let (_, nodes) = cluster(3, Settings::default()).await;
+    let (_, nodes) = cluster(3, patient()).await;
     let [one, two, three] = &nodes[..] else { panic!() };
     let nobody = one.mesh.stream(NodeName(9), "echo".into()).await.unwrap_err();
     assert!(matches!(&nobody, Error::NotSent { why, .. } if why.contains("not among the peers")), "{nobody}");
@@ -114,7 +113,7 @@ async fn who_is_no_peer_has_no_streams_and_who_is_removed_loses_them() {
 
 #[tokio::test]
 async fn shutting_down_ends_streams_of_both_directions() {
-    let (_, nodes) = cluster(2, Settings::default()).await;
+    let (_, nodes) = cluster(2, Settings { goodbye_ms: GOODBYE_MS, ..patient() }).await;
     let [one, two] = &nodes[..] else { panic!() };
     let (_, mut dialled) = one.stream(two, "echo").await.unwrap();
     let (_, mut accepted) = two.stream(one, "deaf").await.unwrap();
@@ -122,7 +121,7 @@ async fn shutting_down_ends_streams_of_both_directions() {
     soon("both", || (one.streams(), two.streams()) == (1, 1)).await;
     let began = Instant::now();
     one.mesh.shutdown().await;
-    assert!(began.elapsed() < Duration::from_millis(700), "nobody had to be waited for");
+    assert!(began.elapsed() < NOT_WAITED, "nobody had to be waited for");
     assert_eq!(own.await.unwrap(), ErrorKind::ConnectionAborted);
     assert_eq!(broken(&mut accepted).await, ErrorKind::UnexpectedEof);
     soon("the end of both", || (one.streams(), two.streams()) == (0, 0)).await;
@@ -132,7 +131,7 @@ async fn shutting_down_ends_streams_of_both_directions() {
 #[tokio::test]
 async fn who_does_not_read_makes_the_writer_wait_and_nothing_is_lost() {
     const BYTES: usize = 40 << 20;
-    let (_, nodes) = cluster(2, Settings::default()).await;
+    let (_, nodes) = cluster(2, patient()).await;
     let [one, two] = &nodes[..] else { panic!() };
     let (_, stream) = one.stream(two, "echo").await.unwrap();
     let (mut reader, mut writer) = tokio::io::split(stream);
@@ -152,7 +151,7 @@ async fn who_does_not_read_makes_the_writer_wait_and_nothing_is_lost() {
 
 #[tokio::test]
 async fn a_way_that_breaks_is_told_from_an_end() {
-    let (nodes, wire) = wired(Settings::default()).await;
+    let (nodes, wire) = wired(patient()).await;
     let (_, mut stream) = nodes[0].stream(&nodes[1], "echo").await.unwrap();
     wire.set(Flow::Cut);
     assert_eq!(broken(&mut stream).await, ErrorKind::UnexpectedEof);
@@ -161,8 +160,7 @@ async fn a_way_that_breaks_is_told_from_an_end() {
 
 #[tokio::test]
 async fn a_peer_that_cannot_be_reached_for_long_loses_its_streams() {
-    let mut settings =
-        Settings { connect_timeout_ms: 1000, stream_silent_max_ms: 500, ..Settings::default() };
+    let mut settings = Settings { connect_timeout_ms: 3000, stream_silent_max_ms: 500, ..patient() };
     settings.urgent.silent_max_ms = 300;
     settings.urgent.keepalive_ms = 50;
     let (nodes, wire) = wired(settings).await;
@@ -178,7 +176,7 @@ async fn a_peer_that_cannot_be_reached_for_long_loses_its_streams() {
 
 #[tokio::test]
 async fn many_streams_are_opened_at_once() {
-    let (_, nodes) = cluster(2, Settings { connect_timeout_ms: 20_000, ..Settings::default() }).await;
+    let (_, nodes) = cluster(2, Settings { connect_timeout_ms: 20_000, ..patient() }).await;
     let mut opening = Vec::new();
     for _ in 0..300 {
         opening.push(tokio::spawn(nodes[0].mesh.stream(nodes[1].name, "echo".into())));
@@ -194,9 +192,9 @@ async fn many_streams_are_opened_at_once() {
 
 #[tokio::test]
 async fn nobody_is_waited_for_long_who_is_not_there() {
-    let (_, one) = lone(Settings::default()).await;
+    let (_, one) = lone(patient()).await;
     let began = Instant::now();
     let error = one.mesh.stream(NodeName(2), "echo".into()).await.unwrap_err();
     assert!(matches!(error, Error::NotSent { .. }), "{error}");
-    assert!(began.elapsed() < Duration::from_secs(2));
+    assert!(began.elapsed() < Duration::from_millis(patient().connect_timeout_ms));
 }

@@ -1,13 +1,13 @@
 //! Nodes of neighbouring versions work together, as while a cluster is brought from one to the next.
 
-use crate::world::{CLUSTER, Node, soon};
+use crate::world::{CLUSTER, Node, patient, soon};
 use estafette_mesh::hello::Versions;
 use estafette_mesh::{Authority, Lane, NodeName, Settings};
 use std::collections::BTreeMap;
 
 async fn speaking(authority: &Authority, node: u64, lowest: u16, highest: u16) -> Node {
     let versions = Versions { lowest, highest };
-    Node::start(authority, node, Settings { versions, ..Settings::default() }).await
+    Node::start(authority, node, Settings { versions, ..patient() }).await
 }
 
 /// What two nodes agreed upon, as the one that dials tells.
@@ -58,7 +58,7 @@ async fn a_node_that_was_brought_to_the_next_version_agrees_anew() {
     drop(old);
     soon("the end of the connection", || one.mesh.peers()[0].links[0].last_error.is_some()).await;
     let versions = Versions { lowest: 1, highest: 2 };
-    let new = Node::at(&authority, 2, Settings { versions, ..Settings::default() }, &address).await;
+    let new = Node::at(&authority, 2, Settings { versions, ..patient() }, &address).await;
     new.knows(&[(&one, &one.address())]);
     one.ask_until(&new, Lane::Urgent, Result::is_ok).await;
     assert_eq!(agreed(&one, &new), Some(2));

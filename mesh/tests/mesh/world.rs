@@ -18,6 +18,21 @@ use tokio::time::sleep;
 pub(crate) const CLUSTER: ClusterId = ClusterId([0xc1; 16]);
 pub(crate) const HOUR: Duration = Duration::from_secs(3600);
 
+/// The defaults, but with times that a pause of the process does not use up.
+pub(crate) fn patient() -> Settings {
+    let mut settings = Settings { connect_timeout_ms: 10_000, ..Settings::default() };
+    for lane in [&mut settings.urgent, &mut settings.entries, &mut settings.bulk] {
+        lane.call_timeout_ms = lane.call_timeout_ms.max(30_000);
+        lane.silent_max_ms = 10_000;
+    }
+    settings
+}
+
+/// So long a goodbye that a wait for its end, of three of them, is told from a pause of the process.
+pub(crate) const GOODBYE_MS: u64 = 3_000;
+/// A shutdown that took less has not waited to the end.
+pub(crate) const NOT_WAITED: Duration = Duration::from_millis(GOODBYE_MS * 14 / 5);
+
 pub(crate) fn identity(authority: &Authority, node: u64, valid_for: Duration) -> Result<Identity, Error> {
     let key = NodeKey::create().unwrap();
     let node = NodeName(node);

@@ -9,7 +9,7 @@ use estafette_storage::{Batch, Direction, Family, Read, Store};
 use openraft::RaftLogReader;
 use openraft::storage::RaftLogStorage;
 
-use super::{GROUP, append, entry, open};
+use super::{Folder, GROUP, append, entry, open};
 use crate::codec::{self, Applied, log_id};
 use crate::counter::{self, Counter};
 use crate::keys::{self, Meta};
@@ -88,7 +88,7 @@ fn dump(store: &Store) -> String {
 
 #[tokio::test]
 async fn rows_are_written_as_ever() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = Folder::new();
     let store = counter::store(dir.path());
     write(&store).await;
     let rows = dump(&store);

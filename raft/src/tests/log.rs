@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use estafette_storage::{Direction, Error, Family, Mark, Read, Store};
 use openraft::storage::RaftLogStorage;
 
-use super::{GROUP, all, append, body, entry, open};
+use super::{Folder, GROUP, all, append, body, entry, open};
 use crate::codec::log_id;
 use crate::counter;
 use crate::types::{LogId, Vote};
@@ -33,18 +33,13 @@ fn store(dir: &Path) -> Store {
         collect_after: Duration::ZERO,
         ..Default::default()
     };
-    let end = Instant::now() + Duration::from_secs(10);
+    let end = Instant::now() + counter::LONG;
     loop {
         match Store::open(dir, settings.clone()) {
             Err(Error::Locked { .. }) if Instant::now() < end => std::thread::sleep(Duration::from_millis(5)),
             opened => return opened.unwrap(),
         }
     }
-}
-
-/// Waits until a callback has let go of a store. RocksDB aborts a process that ends while another thread closes it.
-fn closed(dir: &Path) {
-    drop(store(dir));
 }
 
 fn rows(store: &Store) -> usize {
@@ -63,7 +58,7 @@ fn mark(term: u64, last_index: u64) -> Mark {
 
 #[tokio::test]
 async fn a_conflicting_end_is_replaced() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = Folder::new();
     let first = store(dir.path());
     let mut log = open(&first);
     log.save_vote(&Vote::new(1, 1)).await.unwrap();
@@ -95,15 +90,13 @@ async fn a_conflicting_end_is_replaced() {
     // And it goes on.
     append(&mut log, [entry(2, 8)]).await;
     assert_eq!(all(&mut log).await.last(), Some(&(2, 8)));
-    drop((log, again));
-    closed(dir.path());
 }
 
 /// The node ends between the cut and the next append.
 #[tokio::test]
 async fn a_start_after_a_cut_finds_the_cut_log() {
     for (kept, left) in [(Some(id(1, 3)), terms(1, 0..=3)), (None, Vec::new())] {
-        let dir = tempfile::tempdir().unwrap();
+        let dir = Folder::new();
         let first = store(dir.path());
         let mut log = open(&first);
         append(&mut log, (0..=9).map(|index| entry(1, index))).await;
@@ -116,15 +109,13 @@ async fn a_start_after_a_cut_finds_the_cut_log() {
         let next = left.len() as u64;
         append(&mut log, (next..next + 3).map(|index| entry(4, index))).await;
         assert_eq!(all(&mut log).await, [left, terms(4, next..=next + 2)].concat());
-        drop((log, again));
-        closed(dir.path());
     }
 }
 
 /// Entries that were read back from disk are cut and purged like those in memory.
 #[tokio::test]
 async fn a_log_is_cut_and_purged_after_a_start() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = Folder::new();
     let first = store(dir.path());
     append(&mut open(&first), (0..=19).map(|index| entry(1, index))).await;
     drop(first);
@@ -161,7 +152,7 @@ async fn a_log_is_cut_and_purged_after_a_start() {
 /// After a snapshot was installed: all goes, and the log begins behind the last entry of the snapshot.
 #[tokio::test]
 async fn a_log_purged_past_its_end_begins_there() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = Folder::new();
     let first = store(dir.path());
     let mut log = open(&first);
     append(&mut log, (0..=5).map(|index| entry(1, index))).await;

@@ -6,19 +6,50 @@ mod log;
 mod pipeline;
 mod suite;
 
+use std::fs::File;
+use std::path::Path;
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use estafette_storage::Store;
 use openraft::storage::{RaftLogStorage, RaftLogStorageExt};
 
 use crate::codec::log_id;
-use crate::counter;
+use crate::counter::{self, LONG};
 use crate::log::{Alive, LogStore, Shared};
 use crate::types::{Brought, Command, Commands, Entry, Joined, Payload};
 use crate::{GroupId, NewBody};
 
 const GROUP: GroupId = GroupId::shard(0);
+
+/// The folder of a store, to be dropped after it: it waits until the store is closed. A callback of a write may be the last
+/// to let go of it, and RocksDB aborts a process that ends while another thread closes it.
+struct Folder(tempfile::TempDir);
+
+impl Folder {
+    fn new() -> Folder {
+        Folder(tempfile::tempdir().unwrap())
+    }
+
+    fn path(&self) -> &Path {
+        self.0.path()
+    }
+}
+
+impl Drop for Folder {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            return;
+        }
+        // The lock goes after the database.
+        let (lock, start) = (File::open(self.path().join("LOCK")).unwrap(), Instant::now());
+        while lock.try_lock().is_err() {
+            assert!(start.elapsed() < LONG, "the store stays open");
+            std::thread::sleep(Duration::from_millis(5));
+        }
+    }
+}
 
 /// The log of a group in a store, as it is after a start.
 fn open(store: &Store) -> LogStore {

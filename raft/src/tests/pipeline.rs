@@ -13,16 +13,13 @@ use tokio::sync::mpsc::UnboundedSender;
 
 use super::{GROUP, entry};
 use crate::codec::log_id;
-use crate::counter;
+use crate::counter::{self, LONG};
 use crate::log::{Alive, Shared};
 use crate::peers::network::Network;
 use crate::peers::wire::{self, Appended, Ask};
 use crate::peers::{Hub, pipeline};
 use crate::types::{Entry, LogId, Types, Vote};
 use crate::{Call, Lane, NodeId, Transport};
-
-/// Longest wait for anything.
-const LONG: Duration = Duration::from_secs(30);
 
 /// A peer that takes all, requests without entries only as they are let through.
 struct Peer {

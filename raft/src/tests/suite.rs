@@ -8,7 +8,7 @@ use openraft::storage::{EntryResponder, RaftStateMachine};
 use openraft::testing::log::{StoreBuilder, Suite};
 use openraft::{OptionalSend, Snapshot, StorageError};
 
-use super::GROUP;
+use super::{Folder, GROUP};
 use crate::counter::{self, Counter};
 use crate::log::{Alive, LogStore, Shared};
 use crate::snapshot;
@@ -53,9 +53,9 @@ impl RaftStateMachine<Types> for Peer {
 
 struct Builds;
 
-impl StoreBuilder<Types, LogStore, Peer, tempfile::TempDir> for Builds {
-    async fn build(&self) -> Result<(tempfile::TempDir, LogStore, Peer), StorageError<Types>> {
-        let dir = tempfile::tempdir().unwrap();
+impl StoreBuilder<Types, LogStore, Peer, Folder> for Builds {
+    async fn build(&self) -> Result<(Folder, LogStore, Peer), StorageError<Types>> {
+        let dir = Folder::new();
         let (store, settings) = (counter::store(dir.path()), counter::settings(dir.path()));
         let (shared, log) = Shared::open(&store, GROUP, &settings, Alive::new().0).unwrap();
         let machine = Box::new(Counter::new(7));

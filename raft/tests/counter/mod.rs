@@ -4,14 +4,20 @@
 
 use std::ops::Range;
 use std::path::Path;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, mpsc};
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use estafette_raft::{
-    Context, Group, GroupId, Machine, MachineError, NewBody, Node, NodeId, Proposal, Settings,
+    Context, Error, Group, GroupId, Machine, MachineError, NewBody, Node, NodeId, Proposal, Settings,
 };
 use estafette_storage::{BodyHash, Direction, Family, Read, Store, Transaction, prefix_range};
+use futures_util::FutureExt;
+use tokio::sync::oneshot;
+
+/// Longest wait for anything.
+pub const LONG: Duration = Duration::from_secs(30);
 
 /// Rows: scope (u32 BE) ‖ identifier (u64 BE) → how often (u64) ‖ time ‖ index ‖ ordinal ‖ seed.
 pub struct Counter {
@@ -19,11 +25,32 @@ pub struct Counter {
     /// How many different identifiers there are, published by `written`.
     pub seen: Arc<AtomicU64>,
     now: u64,
+    /// The other side of a [`Hold`].
+    held: Option<(oneshot::Sender<()>, mpsc::Receiver<()>)>,
+}
+
+/// Keeps a machine in the command [`HELD`] until it is dropped.
+pub struct Hold {
+    begun: oneshot::Receiver<()>,
+    _until_dropped: mpsc::Sender<()>,
+}
+
+impl Hold {
+    /// Waits until the machine is in that command.
+    pub async fn begun(&mut self) {
+        tokio::time::timeout(LONG, &mut self.begun).await.unwrap().unwrap();
+    }
 }
 
 impl Counter {
     pub fn new(scope: u32) -> Self {
-        Self { scope, seen: Arc::default(), now: 0 }
+        Self { scope, seen: Arc::default(), now: 0, held: None }
+    }
+
+    /// One that can be held, once. It needs a runtime with several threads.
+    pub fn with_hold(scope: u32) -> (Self, Hold) {
+        let ((begins, begun), (hold, let_go)) = (oneshot::channel(), mpsc::channel());
+        (Self { held: Some((begins, let_go)), ..Self::new(scope) }, Hold { begun, _until_dropped: hold })
     }
 
     pub fn key(scope: u32, id: u64) -> Vec<u8> {
@@ -37,9 +64,8 @@ pub const POISON: u64 = u64::MAX;
 pub const PANIC: u64 = u64::MAX - 1;
 /// A command that is refused after it has written something.
 pub const REFUSED: u64 = u64::MAX - 2;
-/// A command that takes [`SLOW_TIME`].
-pub const SLOW: u64 = u64::MAX - 3;
-pub const SLOW_TIME: std::time::Duration = std::time::Duration::from_millis(800);
+/// A command that takes as long as there is a [`Hold`].
+pub const HELD: u64 = u64::MAX - 3;
 
 impl Machine for Counter {
     fn apply(
@@ -62,7 +88,14 @@ impl Machine for Counter {
         tx.put(Family::Row, key, row);
         match id {
             POISON => return Err(MachineError::Inconsistent("poison")),
-            SLOW => std::thread::sleep(SLOW_TIME),
+            HELD => {
+                let (begins, let_go) = self.held.take().unwrap();
+                // The other tasks of this thread, and the timers, go on elsewhere.
+                tokio::task::block_in_place(move || {
+                    let _ = begins.send(());
+                    let _ = let_go.recv();
+                });
+            }
             PANIC => panic!("a mistake in the machine"),
             REFUSED => {
                 tx.rollback_to(savepoint);
@@ -117,9 +150,13 @@ pub fn settings(folder: &Path) -> Settings {
 
 /// A node with one group that is ready.
 pub async fn one(folder: &Path, settings: Settings) -> (Store, Node, Group) {
-    let store = store(folder);
+    one_of(store(folder), settings, Counter::new(7)).await
+}
+
+/// The same of a store and a machine that are given.
+pub async fn one_of(store: Store, settings: Settings, machine: Counter) -> (Store, Node, Group) {
     let node = Node::start(store.clone(), NodeId(1), settings).unwrap();
-    let group = node.open(GroupId::shard(0), Box::new(Counter::new(7))).await.unwrap();
+    let group = node.open(GroupId::shard(0), Box::new(machine)).await.unwrap();
     group.ready().await.unwrap();
     (store, node, group)
 }
@@ -127,6 +164,24 @@ pub async fn one(folder: &Path, settings: Settings) -> (Store, Node, Group) {
 /// How often the machine has seen an identifier.
 pub fn count(store: &Store, scope: u32, id: u64) -> u64 {
     store.read(Family::Row, &Counter::key(scope, id)).unwrap().map_or(0, |row| number(&row))
+}
+
+/// A proposal that stands in the queue of a sole voter when this returns, and has no answer yet.
+pub fn queued(group: &Group, proposal: Proposal) -> impl Future<Output = Result<Bytes, Error>> + use<> {
+    let group = group.clone();
+    let mut answer = Box::pin(async move { group.propose(proposal).await });
+    let early = answer.as_mut().now_or_never();
+    assert!(early.is_none(), "it does not wait: {early:?}");
+    answer
+}
+
+/// Waits until it holds.
+pub async fn until(what: &str, holds: impl Fn() -> bool) {
+    let start = Instant::now();
+    while !holds() {
+        assert!(start.elapsed() < LONG, "{what}: not within {LONG:?}");
+        tokio::time::sleep(Duration::from_millis(5)).await;
+    }
 }
 
 /// Proposes all identifiers at once and waits for all.

@@ -12,11 +12,13 @@ use bytes::Bytes;
 use estafette_raft::{Call, Group, GroupId, Lane, Node, NodeId, Order, Settings, Transport, Unreached};
 use estafette_storage::Store;
 
-use crate::counter::{self, Counter};
+use crate::counter::{self, Counter, LONG};
 
 pub const GROUP: GroupId = GroupId::shard(0);
-/// Longest wait for anything.
-pub const LONG: Duration = Duration::from_secs(30);
+/// Between heartbeats. Voters elect another after 3.4 to 4.4 of them without one, so a pause of the process must be shorter.
+pub const HEARTBEAT_MS: u64 = 1_000;
+/// How long proposals and readers wait for a leader: several elections.
+pub const WAIT_MS: u64 = 30_000;
 
 /// Who is there, and between whom nothing passes.
 #[derive(Default)]
@@ -116,9 +118,9 @@ impl Member {
     }
 
     /// A node of the net without the group.
-    pub fn outside(net: &Arc<Net>, folder: PathBuf, id: u64) -> Arc<Node> {
+    pub fn outside(net: &Arc<Net>, folder: PathBuf, id: u64, propose_wait_ms: u64) -> Arc<Node> {
         let end = Arc::new(End(NodeId(id), Arc::clone(net)));
-        let settings = Settings { propose_wait_ms: 3_000, ..settings(&folder) };
+        let settings = Settings { propose_wait_ms, ..settings(&folder) };
         Arc::new(Node::connected(counter::store(&folder), NodeId(id), end, settings).unwrap())
     }
 
@@ -135,7 +137,12 @@ impl Member {
 }
 
 pub fn settings(folder: &std::path::Path) -> Settings {
-    Settings { heartbeat_ms: 100, ..counter::settings(folder) }
+    Settings {
+        heartbeat_ms: HEARTBEAT_MS,
+        propose_wait_ms: WAIT_MS,
+        fresh_wait_ms: WAIT_MS,
+        ..counter::settings(folder)
+    }
 }
 
 /// Nodes 1 to `nodes`, all voting, led by one of them.
@@ -164,15 +171,6 @@ pub async fn cluster_with(
         member.group.fresh().await.unwrap();
     }
     (net, members)
-}
-
-/// Waits until it holds.
-pub async fn until(what: &str, holds: impl Fn() -> bool) {
-    let start = Instant::now();
-    while !holds() {
-        assert!(start.elapsed() < LONG, "{what}: not within {LONG:?}");
-        tokio::time::sleep(Duration::from_millis(5)).await;
-    }
 }
 
 /// The one who leads, according to himself.

@@ -5,6 +5,7 @@ use std::time::Duration;
 use bytes::Bytes;
 
 use super::{commit, open, settings};
+use crate::store::now_ms;
 use crate::{Batch, BodyHash, CHUNK_BYTES, Collected, Error, Family, Read, Settings, Store};
 
 fn patterned(len: usize) -> Bytes {
@@ -130,22 +131,25 @@ fn a_hold_keeps_it_though_references_went() {
 #[test]
 fn grace_begins_anew() {
     let dir = tempfile::tempdir().unwrap();
-    let store = Store::open(dir.path(), Settings { collect_after: Duration::from_millis(600), ..settings() })
-        .unwrap();
+    let with_grace =
+        |collect_after| Store::open(dir.path(), Settings { collect_after, ..settings() }).unwrap();
+    let store = with_grace(Duration::from_secs(3600));
     let hash = put(&store, &[patterned(10)], b"h");
     refer(&store, hash, 1, 1, Some(b"h"));
     refer(&store, hash, 1, -1, None);
     assert_eq!(store.collect(10).unwrap().examined, 0, "too young");
-    std::thread::sleep(Duration::from_millis(400));
+    let between_ms = now_ms();
+    std::thread::sleep(Duration::from_millis(10));
     refer(&store, hash, 1, 1, None);
     refer(&store, hash, 1, -1, None);
-    std::thread::sleep(Duration::from_millis(300));
     assert_eq!(
-        store.collect(10).unwrap(),
+        store.collect_until(between_ms, 10).unwrap(),
         Collected { examined: 1, ..Collected::default() },
         "the older is void"
     );
-    std::thread::sleep(Duration::from_millis(500));
+    drop(store);
+    let store = with_grace(Duration::from_millis(100));
+    std::thread::sleep(Duration::from_millis(200));
     assert_eq!(store.collect(10).unwrap().bodies, 1);
 }
 

@@ -89,13 +89,18 @@ fn killed_while_writing() {
             .spawn()
             .unwrap();
         let lines = BufReader::new(child.stdout.take().unwrap()).lines();
+        let (works, at_work) = std::sync::mpsc::sync_channel(1);
         std::thread::scope(|scope| {
-            let reader = scope.spawn(|| {
+            let reader = scope.spawn(move || {
                 let told = lines
                     .map_while(Result::ok)
                     .filter_map(|line| line.strip_prefix("acknowledged ")?.parse::<u64>().ok());
-                told.last()
+                told.inspect(|_| _ = works.try_send(())).last()
             });
+            // Once at least it is killed at work, however long it takes to start.
+            if round == ROUNDS - 1 {
+                let _ = at_work.recv_timeout(Duration::from_secs(30));
+            }
             std::thread::sleep(Duration::from_millis(150 + u64::from(round) * 37 % 250));
             child.kill().unwrap();
             child.wait().unwrap();

@@ -5,6 +5,7 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc;
+use std::time::{Duration, Instant};
 
 use proptest::prelude::*;
 
@@ -128,14 +129,23 @@ fn a_callback_may_hold_the_last_handle_or_panic() {
     store.commit(Batch::new(), Vec::new(), |_| panic!("planted"));
     commit(&store, Batch::new(), Vec::new()).unwrap();
     let (tell, told) = mpsc::channel();
+    let (let_go, alone) = mpsc::channel();
     let last = store.clone();
     store.commit(Batch::new(), Vec::new(), move |_| {
-        std::thread::sleep(std::time::Duration::from_millis(100));
+        alone.recv().unwrap();
         drop(last);
         tell.send(()).unwrap();
     });
     drop(store);
+    let_go.send(()).unwrap();
     told.recv().unwrap();
+    // RocksDB aborts a process that ends while another thread closes it. The lock goes after the database.
+    let lock = std::fs::File::open(dir.path().join("LOCK")).unwrap();
+    let end = Instant::now() + Duration::from_secs(30);
+    while lock.try_lock().is_err() {
+        assert!(Instant::now() < end, "the store stays open");
+        std::thread::sleep(Duration::from_millis(5));
+    }
 }
 
 #[test]
@@ -359,7 +369,7 @@ fn versions_of_rows_written_over_leave_memory() {
         if in_memory() == 0 {
             break;
         }
-        std::thread::sleep(std::time::Duration::from_millis(10));
+        std::thread::sleep(Duration::from_millis(10));
     }
     assert_eq!(in_memory(), 0);
     assert_eq!(all(&store, Family::Row, Vec::new()..Vec::new(), Direction::Forward).len(), 64);

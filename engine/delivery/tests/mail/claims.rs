@@ -21,7 +21,10 @@ fn claims(node: u64, lease_ms: u64) -> ClaimSettings {
 }
 
 fn plain(relay: &Relay) -> Option<RelayTarget> {
-    Some(target(relay.address, RelayTls::None))
+    let mut target = target(relay.address, RelayTls::None);
+    // Longer than any relay here is slow: only a claim may end an attempt.
+    target.times.command = Duration::from_secs(30);
+    Some(target)
 }
 
 /// No group takes anything from the moment it is told so, as on a node that was cut off.
@@ -67,12 +70,12 @@ async fn what_a_dead_node_had_claimed_is_taken_over() {
     let node = Node::open(folder.path()).await;
     let relay = Relay::start(Part { slow_data_ms: vec![60_000], ..Part::default() }).await;
     node.submit(&["x@example.net"], &text("claimed")).await;
-    let dying = node.work_with(plain(&relay), quick(), claims(1, 2_000));
+    let dying = node.work_with(plain(&relay), quick(), claims(1, 6_000));
     until("it is claimed", || node.claims() == 1).await;
     until("it is being sent", || *relay.connections.lock() == 1).await;
     dying.kill();
     node.submit(&["x@example.net"], &text("free")).await;
-    let working = node.work_with(plain(&relay), quick(), claims(2, 2_000));
+    let working = node.work_with(plain(&relay), quick(), claims(2, 6_000));
     until("the other is sent", || relay.bodies() == [text("free")]).await;
     node.sent().await;
     assert_eq!(relay.bodies(), [text("claimed"), text("free")]);
@@ -85,7 +88,7 @@ async fn what_a_dead_node_had_claimed_is_taken_over() {
 async fn a_node_that_was_cut_off_does_not_end_what_another_may_send() {
     let folder = tempfile::tempdir().unwrap();
     let node = Node::open(folder.path()).await;
-    let relay = Relay::start(Part { slow_data_ms: vec![4_000], ..Part::default() }).await;
+    let relay = Relay::start(Part { slow_data_ms: vec![7_000], ..Part::default() }).await;
     let cut = Arc::new(Cut::default());
     let patience = Patience { leader: Duration::from_millis(100), ..Patience::default() };
     let shards = Shards::new(patience);
@@ -98,14 +101,14 @@ async fn a_node_that_was_cut_off_does_not_end_what_another_may_send() {
         hostname: "mx.example.org".into(),
         relay: plain(&relay),
         schedule: quick(),
-        claims: claims(1, 1_000),
+        claims: claims(1, 4_000),
         witness: Default::default(),
     };
     let slow = node.work_by_way_of(&shards, settings);
     until("it is claimed", || node.claims() == 1).await;
     until("it is being sent", || *relay.connections.lock() == 1).await;
     cut.0.store(true, Ordering::Relaxed);
-    let other = node.work_with(plain(&relay), quick(), claims(2, 1_000));
+    let other = node.work_with(plain(&relay), quick(), claims(2, 4_000));
     node.sent().await;
     assert_eq!(relay.bodies(), [text("once")]);
     // The slow server says now that the text may come: it is not sent any more.
@@ -122,12 +125,14 @@ async fn a_node_that_was_cut_off_does_not_end_what_another_may_send() {
 async fn a_node_that_stops_gives_back_what_it_did_not_begin() {
     let folder = tempfile::tempdir().unwrap();
     let node = Node::open(folder.path()).await;
-    let relay = Relay::start(Part { slow_ms: 100, ..Part::default() }).await;
+    let relay = Relay::start(Part { slow_ms: 500, ..Part::default() }).await;
     let want: Vec<String> = (0..40).map(|number| text(&format!("{number:02}"))).collect();
     for body in &want {
         node.submit(&["x@example.net"], body).await;
     }
-    let first = node.work_with(plain(&relay), quick(), claims(1, 600_000));
+    // One after the other, so that most of them stay claimed for seconds.
+    let narrow = plain(&relay).map(|target| RelayTarget { connections_max: 1, ..target });
+    let first = node.work_with(narrow, quick(), claims(1, 600_000));
     until("they are claimed", || node.claims() >= 30).await;
     first.stop().await;
     assert_eq!(node.claims(), 0);
@@ -145,11 +150,11 @@ async fn a_node_that_stops_gives_back_what_it_did_not_begin() {
 async fn what_takes_long_stays_claimed() {
     let folder = tempfile::tempdir().unwrap();
     let node = Node::open(folder.path()).await;
-    let relay = Relay::start(Part { slow_data_ms: vec![4_500], ..Part::default() }).await;
+    let relay = Relay::start(Part { slow_data_ms: vec![7_000], ..Part::default() }).await;
     node.submit(&["x@example.net"], &text("long")).await;
-    let slow = node.work_with(plain(&relay), quick(), claims(1, 3_000));
+    let slow = node.work_with(plain(&relay), quick(), claims(1, 4_500));
     until("it is being sent", || *relay.connections.lock() == 1).await;
-    let other = node.work_with(plain(&relay), quick(), claims(2, 3_000));
+    let other = node.work_with(plain(&relay), quick(), claims(2, 4_500));
     node.sent().await;
     assert_eq!((relay.bodies(), *relay.connections.lock()), (vec![text("long")], 1));
     slow.stop().await;

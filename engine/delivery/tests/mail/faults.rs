@@ -110,8 +110,6 @@ async fn a_node_that_dies_again_and_again() {
         deaths += 1;
         node.raft.shutdown().await;
         drop(node);
-        // The aborted tasks have let go of the store when it can be opened.
-        tokio::time::sleep(Duration::from_millis(100)).await;
         node = Node::open(folder.path()).await;
         node.check();
     }

@@ -19,7 +19,7 @@ use estafette_types::{
 };
 use std::path::Path;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
@@ -61,10 +61,19 @@ pub(crate) fn raft(store: &Store, folder: &Path, id: u64) -> RaftNode {
         .unwrap()
 }
 
+/// Waits until tasks that were aborted have let go of the store before.
 pub(crate) fn store(folder: &Path) -> Store {
     let settings =
         estafette_storage::Settings { min_free_bytes: 0, cache_bytes: 4 << 20, ..Default::default() };
-    Store::open(&folder.join("store"), settings).unwrap()
+    let end = Instant::now() + Duration::from_secs(30);
+    loop {
+        match Store::open(&folder.join("store"), settings.clone()) {
+            Err(estafette_storage::Error::Locked { .. }) if Instant::now() < end => {
+                std::thread::sleep(Duration::from_millis(5));
+            }
+            opened => return opened.unwrap(),
+        }
+    }
 }
 
 pub(crate) async fn open_shard(raft: &RaftNode, shard: ShardId, wakeup: &Arc<Wakeup>) -> Group {

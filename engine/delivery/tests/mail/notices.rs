@@ -212,7 +212,6 @@ async fn a_notice_comes_once_over_crashes() {
         working.kill();
         node.raft.shutdown().await;
         drop(node);
-        tokio::time::sleep(Duration::from_millis(100)).await;
         node = Node::open(folder.path()).await;
         deaths += 1;
     }
