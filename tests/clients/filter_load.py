@@ -1,6 +1,6 @@
 """What the filter costs a server under load: deliveries with all stages and with none, in turns.
 
-    ESTAFETTE_PROGRAM=… python tests/clients/filter_load.py CORPUS [--turns 9] [--seconds 3] [--loads made known new signed]
+    ESTAFETTE_PROGRAM=… python tests/clients/filter_load.py CORPUS [--turns 9] [--seconds 3] [--loads made sized known new signed]
 
 CORPUS is a folder as `estafette-bench filter` has it. Mail comes by SMTP over 20 sessions, on the same processors as the
 server. The statistical judge has learned, the greylist knows the sender, and names are asked of a dnsmasq (package dnsmasq-base) on
@@ -38,6 +38,7 @@ dns = ["127.0.0.1:{port}"]
 # What is sent, whether it is the corpus, and settings for it.
 LOADS = {
     "made": ("made mail of 4 KiB", False, ""),
+    "sized": ("real mail of 4 KiB that is new", True, "campaigns_max = 500\n"),
     "known": ("real mail that came before", True, ""),
     # Each is forgotten before its turn comes again.
     "new": ("real mail that is new", True, "campaigns_max = 1000\n"),
@@ -48,6 +49,8 @@ TAUGHT = 500
 MARKED = 50
 # One message of so many is signed, which takes Python long.
 SIGNED_ONE_OF = 12
+# Bytes of a message of 4 KiB, as `estafette-bench filter` has them.
+SIZED = range(3500, 4700)
 
 
 @contextlib.contextmanager
@@ -68,10 +71,22 @@ def name_server(key):
         process.wait()
 
 
+def messages(corpus):
+    return sorted(path for path in pathlib.Path(corpus).glob("*/*") if path.suffix != ".json")
+
+
+def sized(corpus, folder):
+    """A corpus of its messages of 4 KiB."""
+    (into := pathlib.Path(folder, "good")).mkdir()
+    for number, path in enumerate(path for path in messages(corpus) if path.stat().st_size in SIZED):
+        (into / str(number)).write_bytes(path.read_bytes())
+    return folder
+
+
 def signed(corpus, key, folder):
     """A corpus of some of its messages."""
     (into := pathlib.Path(folder, "good")).mkdir()
-    for number, path in enumerate(sorted(path for path in pathlib.Path(corpus).glob("*/*") if path.suffix != ".json")[::SIGNED_ONE_OF]):
+    for number, path in enumerate(messages(corpus)[::SIGNED_ONE_OF]):
         text = b"".join(line + b"\r\n" for line in path.read_bytes().splitlines() if not line.startswith(b"From "))
         with contextlib.suppress(dkim.DKIMException):
             (into / str(number)).write_bytes(dkim.sign(text, b"key", b"signer.test", key) + text)
@@ -159,9 +174,15 @@ def main():
     arguments.add_argument("--loads", nargs="+", choices=LOADS, default=list(LOADS))
     options = arguments.parse_args()
     key = subprocess.run(["openssl", "genrsa", "-traditional", "2048"], capture_output=True, check=True).stdout
-    with name_server(key) as port, tempfile.TemporaryDirectory() as folder:
+    with name_server(key) as port:
         for load in options.loads:
-            compare(load, port, signed(options.corpus, key, folder) if load == "signed" else options.corpus, options)
+            with tempfile.TemporaryDirectory() as folder:
+                corpus = options.corpus
+                if load == "sized":
+                    corpus = sized(corpus, folder)
+                elif load == "signed":
+                    corpus = signed(corpus, key, folder)
+                compare(load, port, corpus, options)
 
 
 if __name__ == "__main__":

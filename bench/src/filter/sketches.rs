@@ -102,7 +102,7 @@ fn found(messages: &[(Message<'_>, bool)]) -> Vec<Row> {
         }
         rows.push(known.row(format!("  {does}"), "90 %"));
     }
-    rows.insert(0, all.row("copies of a mass mail that are known by the first, of all kinds", "97 %"));
+    rows.insert(0, all.row("copies of a mass mail known by the first, all kinds of text", "97 %"));
     rows
 }
 
@@ -140,18 +140,20 @@ fn is_copy(one: &Checksums, of: Checksums) -> bool {
     alone.find(one).is_some()
 }
 
-/// Whether two have half of their text in common, word for word: by all runs of three words, which no sketch has a say in.
-fn say_largely_the_same(one: &Message<'_>, other: &Message<'_>) -> bool {
+/// Whether half of both texts, and half of the shorter one, is the same word for word: by all runs of three words, which no sketch has
+/// a say in.
+fn have_half_in_common(one: &Message<'_>, other: &Message<'_>) -> (bool, bool) {
     let [one, other] = [one, other].map(|message| {
         let words = message.shown().flat_map(|text| text.split(|c: char| !c.is_alphabetic()));
         let words: Vec<String> = words.filter(|word| !word.is_empty()).map(str::to_lowercase).collect();
         words.windows(3).map(|run| run.join(" ")).collect::<HashSet<_>>()
     });
-    4 * one.intersection(&other).count() >= one.len() + other.len()
+    let common = one.intersection(&other).count();
+    (4 * common >= one.len() + other.len(), 2 * common >= one.len().min(other.len()))
 }
 
 /// Good mails that are taken for another: each is held against one by chance, against all spam, and against all before it.
-fn confused(messages: &[(Message<'_>, bool)]) -> [Row; 2] {
+fn confused(messages: &[(Message<'_>, bool)]) -> [Row; 3] {
     let good = messages.iter().filter(|(_, is_spam)| !is_spam).take(DIFFERENT);
     let good: Vec<_> = good.map(|(message, _)| (message, Checksums::of(message))).collect();
     let mut spam = Campaigns::default();
@@ -159,14 +161,17 @@ fn confused(messages: &[(Message<'_>, bool)]) -> [Row; 2] {
         spam.add(number, Checksums::of(message));
     }
     let (mut before, mut dice) = (Campaigns::default(), Dice::new(2));
-    let (mut by_chance, mut as_spam, mut alike, mut apart) = (0, 0, 0, 0);
+    let (mut by_chance, mut as_spam, mut alike, mut carried, mut apart) = (0, 0, 0, 0, 0);
     for (number, (message, one)) in (1u32..).zip(&good) {
         let other = good.get(dice.below(good.len())).filter(|(_, other)| !std::ptr::eq(other, one));
         by_chance += usize::from(other.is_some_and(|(_, other)| is_copy(one, other.clone())));
         as_spam += usize::from(spam.find(one).is_some());
         if let Some((first, _)) = before.find(one).and_then(|found| good.get(found.campaign as usize - 1)) {
-            alike += 1;
-            apart += usize::from(!say_largely_the_same(message, first));
+            match have_half_in_common(message, first) {
+                (true, _) => alike += 1,
+                (false, true) => carried += 1,
+                (false, false) => apart += 1,
+            }
         }
         before.add(number, one.clone());
     }
@@ -176,9 +181,10 @@ fn confused(messages: &[(Message<'_>, bool)]) -> [Row; 2] {
             format!("{by_chance} of {} pairs; {as_spam} beside all spam", good.len()),
             "0 of 3,000",
         ),
+        row("  beside all before them, with less than half of either in common", apart.to_string(), "0"),
         row(
-            "  beside all before them; of these, with less than half in common",
-            format!("{alike}; {apart}"),
+            "  not different: half of both is the same; half of the shorter",
+            format!("{alike}; {carried}"),
             "",
         ),
     ]

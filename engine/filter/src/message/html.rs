@@ -468,7 +468,7 @@ impl<'a> Iterator for Attributes<'a> {
 
 fn apply_style(frame: &mut Frame, style: &str) {
     // Of each property the last value holds.
-    let (mut is_left_out, mut is_clear, mut has_no_room, mut is_clipped) = (false, false, false, false);
+    let [mut is_left_out, mut is_clear, mut is_flat, mut is_narrow, mut is_clipped] = [false; 5];
     for (property, value) in style.split(';').filter_map(|rule| rule.split_once(':')) {
         let (property, value) = (property.trim(), value.trim());
         let is = |known: &str| property.eq_ignore_ascii_case(known);
@@ -486,13 +486,15 @@ fn apply_style(frame: &mut Frame, style: &str) {
             frame.is_tiny = value.split_ascii_whitespace().find_map(is_tiny).unwrap_or(frame.is_tiny);
         } else if is("opacity") {
             is_clear = is_zero();
-        } else if is("max-height") || is("max-width") {
-            has_no_room |= is_zero();
+        } else if is("max-height") {
+            is_flat = is_zero();
+        } else if is("max-width") {
+            is_narrow = is_zero();
         } else if is("overflow") {
             is_clipped = says("hidden");
         }
     }
-    frame.is_hidden |= is_left_out || is_clear || (has_no_room && is_clipped);
+    frame.is_hidden |= is_left_out || is_clear || ((is_flat || is_narrow) && is_clipped);
 }
 
 /// The number that a value begins with, and its unit; or a keyword.
@@ -640,10 +642,12 @@ mod tests {
             "<div style='font-size:0'><div style='font-size:4mm'>a",
             "<div style='font-size:0'><div style='font-size:calc(16px)'>a",
             "<p style='display:none;display:block'>a",
+            "<p style='max-height:0;overflow:hidden;max-height:9em'>a",
             "<p style='display:none'>x<p>a",
         ] {
             assert_eq!(seen(html), "a", "{html}");
         }
         assert_eq!(read(&format!("a{}b", " \n".repeat(40_000)), &mut Vec::new()).visible, "a \nb");
+        assert!(read(&format!("a{}b", "&nbsp;".repeat(40_000)), &mut Vec::new()).visible.len() < 9);
     }
 }

@@ -27,6 +27,11 @@ const FRAME: f32 = 1.8;
 /// Frequencies that differ by less are those of rounding.
 const SPREAD_MIN: f32 = 1000.0;
 
+/// How bright each colour looks.
+const RED: u32 = 2;
+const GREEN: u32 = 5;
+const BLUE: u32 = 1;
+
 type Line = [f32; SIDE];
 
 /// `None`: it has no form.
@@ -71,7 +76,7 @@ fn points_of(image: &RgbaImage) -> Vec<f32> {
     let (width, pixels) = (image.width() as usize, image.as_raw().as_chunks::<4>().0);
     let dark = |pixel: &[u8; 4]| {
         let [red, green, blue, cover] = pixel.map(u32::from);
-        (255 - (2 * red + 5 * green + blue) / 8) * cover
+        (255 - (RED * red + GREEN * green + BLUE * blue) / (RED + GREEN + BLUE)) * cover
     };
     let mut points = Vec::with_capacity(SIDE * SIDE);
     for rows in parts(image.height() as usize) {

@@ -15,6 +15,8 @@ const SIDE_MIN: u32 = 60;
 const SIDE_MAX: u32 = 6000;
 /// Memory that decoding may take.
 const DECODING_MAX_BYTES: u64 = 64 * 1024 * 1024;
+/// As many have room in that memory once more, with four bytes for each.
+const PIXELS_MAX: u64 = DECODING_MAX_BYTES / 4;
 /// Pixels times the passes over them: a progressive JPEG may ask for a hundred passes in a few bytes each.
 const WORK_MAX: u64 = 128_000_000;
 /// Beside a text, a picture with a shorter side is a logo or a banner.
@@ -32,6 +34,8 @@ const DIFFERENT_BITS: f32 = 20.0;
 /// Keys of a picture under which it is found again; each is made of this many of its bits.
 const KEYS: u64 = 16;
 const KEY_BITS: u64 = 12;
+/// Mixed into the number of a key, so that small numbers choose bits that have nothing to do with each other.
+const KEY_SALT: u64 = 16;
 
 /// What a picture looks like.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -46,7 +50,7 @@ fn reader_of(encoded: &[u8]) -> Option<ImageReader<Cursor<&[u8]>>> {
     Some(reader)
 }
 
-/// What decoding would take, as [`WORK_MAX`] counts it.
+/// What decoding would take, as [`WORK_MAX`] counts it. `None`: it is of no known kind, or too large.
 fn work_of(encoded: &[u8]) -> Option<u64> {
     const START_OF_SCAN: [u8; 2] = [0xff, 0xda];
     let reader = reader_of(encoded)?;
@@ -55,7 +59,8 @@ fn work_of(encoded: &[u8]) -> Option<u64> {
         _ => 1,
     };
     let (width, height) = reader.into_dimensions().ok()?;
-    Some((u64::from(width) * u64::from(height)).saturating_mul(passes as u64))
+    let pixels = u64::from(width) * u64::from(height);
+    (pixels <= PIXELS_MAX).then(|| pixels.saturating_mul(passes as u64))
 }
 
 /// It has pictures and hardly any text.
@@ -129,7 +134,8 @@ impl Picture {
     /// Keys of which alike pictures share one, nearly always.
     pub(super) fn keys(self) -> impl Iterator<Item = u32> {
         (0..KEYS).map(move |key| {
-            let bits = (0..KEY_BITS).map(|bit| super::mix(super::mix(key, KEYS), bit) % u64::from(u64::BITS));
+            let bits =
+                (0..KEY_BITS).map(|bit| super::mix(super::mix(key, KEY_SALT), bit) % u64::from(u64::BITS));
             let chosen = bits.fold(0, |all, bit| all << 1 | (self.0 >> bit & 1));
             super::short(super::mix(key, chosen))
         })
@@ -172,7 +178,10 @@ mod tests {
         let image = RgbImage::from_fn(400 + margin, 240 + margin, |x, y| {
             let (column, row) = (x.wrapping_sub(margin) / 8, y.wrapping_sub(margin) / 10);
             let sign = super::super::mix(u64::from(seed), u64::from(column) << 32 | u64::from(row));
-            let is_written = column < 46 && row < 20 && row % 2 == 0 && super::super::mix(sign, 0) % 3 > 0;
+            let is_written = column < 46
+                && row < 20
+                && row.is_multiple_of(2)
+                && !super::super::mix(sign, 0).is_multiple_of(3);
             Rgb([if is_written { 0 } else { 255 }; 3])
         });
         Picture::of(&encoded(&image, ImageFormat::Png))
@@ -206,6 +215,15 @@ mod tests {
         assert!(Picture::of(&picture).is_some());
         picture.extend([0xff, 0xda].repeat(200));
         assert_eq!((work_of(&picture), Picture::of(&picture)), (Some(201_000_000), None));
+    }
+
+    /// A grey one took four times the memory of its decoding once more.
+    #[test]
+    fn a_picture_of_very_many_pixels_is_not_decoded() {
+        let mut bytes = Cursor::new(Vec::new());
+        let grey = image::GrayImage::from_fn(4200, 4200, |x, y| image::Luma([u8::from(x > y / 2) * 255]));
+        grey.write_to(&mut bytes, ImageFormat::Png).unwrap();
+        assert_eq!(Picture::of(bytes.get_ref()), None);
     }
 
     #[test]

@@ -1,8 +1,8 @@
 //! Checksums of a message (F-2): one of its bytes, one of what it says, and a sketch that survives what senders vary.
 //!
-//! The sketch is a sample of what the text is made of: its words and pairs of words that follow one another, and where its
-//! links lead. Of two texts, those with the smallest hashes are the same choice from both, so a share of what two messages
-//! have in common can be told from the samples alone, also when one is much longer ([`Sketch::likeness`]).
+//! The sketch is a sample of what the text is made of: its words, pairs of words that follow one another, runs of the short words
+//! between them, and where its links lead. Of two texts, those with the smallest hashes are the same choice from both, so a
+//! share of what two messages have in common can be told from the samples alone, also when one is much longer ([`Sketch::likeness`]).
 
 mod campaigns;
 mod form;
@@ -10,6 +10,7 @@ mod frequencies;
 mod image;
 mod own;
 mod padding;
+mod token;
 mod words;
 
 pub use campaigns::{Campaigns, Found, How};
@@ -22,7 +23,8 @@ use crate::runs::chosen;
 use own::Lines;
 use serde::{Deserialize, Serialize};
 use std::fmt;
-use words::{Word, Words, mix};
+use token::{Word, mix};
+use words::{Wording, Words};
 
 /// Features of a sketch at most.
 pub const FEATURES_MAX: usize = 96;
@@ -34,19 +36,23 @@ const WORDS_MIN: usize = 16;
 const COMMON_MIN: usize = 6;
 /// With fewer features, all of both texts has to be alike, not only the smaller one.
 const SMALL: usize = 12;
+/// The same where both answer something: a few words of an answer are little beside the subject, which all of them have.
+const SMALL_ANSWER: usize = 24;
 /// Text of this likeness is the same mass mail.
 pub const ALIKE: f32 = 0.5;
 /// Messages of one conversation say largely the same, and so do short ones; only copies are this much alike as a whole.
 const ALIKE_AS_A_WHOLE: f32 = 0.9;
-/// How much less alike two texts are when they have next to nothing in common as a whole: padding hides no copy for that, but
-/// letters that share only their frame, or a quote, are none.
-const REST_COST: f32 = 0.05;
-/// More where they have few features in common, which chance may give: this by the root of their number.
-const CHANCE_COST: f32 = 0.7;
+/// How much less alike two texts are when they have next to nothing in common as a whole, by the root of the number of features that
+/// they share, as chance may give few. Padding hides no copy for that, but letters that share only their frame, or a quote, are none.
+const CHANCE_COST: f32 = 1.3;
 /// More where both answer something: people quote the same letters, and sign as they did before.
-const ANSWERS_COST: f32 = 0.25;
+const ANSWERS_COST: f32 = 0.35;
+/// One pair of words in so many counts: each word that is replaced breaks two.
+const PAIRS_SHARE: u64 = 2;
+/// Bonds that follow one another, to be a feature: fewer are in every text.
+const BONDS_OF_RUN: usize = 3;
 /// Of what stands below a text one feature in so many counts: footers make no two letters the same, yet hide no offer.
-const BELOW_SHARE: u32 = 4;
+const BELOW_SHARE: u32 = 2;
 /// `Fwd[99]:` and the like; the colon is not looked for further, whatever a subject holds.
 const ANSWER_SIGN_MAX_BYTES: usize = 12;
 /// Messages that one refers to, of which the last are kept.
@@ -135,7 +141,7 @@ pub struct Sketch {
     pub picture: Option<Picture>,
     /// Its identifier; copies may have the same.
     pub id: Option<u32>,
-    /// Those of messages that it answers.
+    /// Those of messages that it answers; its subject, where that alone says so.
     pub answers: Vec<u32>,
 }
 
@@ -172,13 +178,14 @@ impl Checksums {
         }
         let says_little = words.len() + below.len() < Picture::WORDS_MAX;
         let picture = says_little.then(|| Picture::largest(message)).flatten();
-        let mut words = words.finish();
-        let own = words.len();
-        words.extend(below.finish());
+        let (own, below) = (words.finish(), below.finish().words);
+        let sketch = Sketch { picture, ..Sketch::new(message, &own, &below) };
+        let mut words = own.words;
+        words.extend(below);
         Checksums {
             exact: Checksum::of(message.body()),
             content: content(message, words.get(of_subject..).unwrap_or_default(), subject),
-            sketch: Sketch { picture, ..Sketch::new(message, &words, own) },
+            sketch,
         }
     }
 }
@@ -253,18 +260,21 @@ fn short_of(text: &str) -> u32 {
     short(text.bytes().fold(1, |hash, byte| mix(hash, u64::from(byte))))
 }
 
-/// Features of a text, of what stands below it and of the sites that it leads to: words, and those that follow one another.
-fn sampled(words: &[Word], below: &[Word], links: &[Link]) -> (Vec<u32>, bool) {
-    let mut all = Vec::with_capacity(2 * words.len() + below.len() + links.len());
-    all.extend(features_of(words));
+/// Features of a text, of what stands below it and of the sites that it leads to.
+fn sampled(own: &Wording, below: &[Word], links: &[Link]) -> (Vec<u32>, bool) {
+    let mut all = Vec::with_capacity(2 * own.words.len() + own.bonds.len() + below.len() + links.len());
+    all.extend(features_of(&own.words));
+    let of_run = |run: &[Word; BONDS_OF_RUN]| short(run.iter().copied().fold(0, mix));
+    all.extend(own.bonds.array_windows().map(of_run));
     all.extend(features_of(below).filter(|feature| feature % BELOW_SHARE == 0));
     all.extend(links.iter().map(Link::site).filter(|site| !site.is_empty()).map(short_of));
     smallest(&all)
 }
 
+/// Words, and some pairs of them.
 fn features_of(words: &[Word]) -> impl Iterator<Item = u32> {
-    let pairs = words.iter().zip(words.get(1..).unwrap_or_default()).map(|(word, next)| mix(*word, *next));
-    words.iter().copied().chain(pairs).map(short)
+    let pairs = words.array_windows().map(|[word, next]| mix(*word, *next));
+    words.iter().copied().chain(pairs.filter(|pair| pair % PAIRS_SHARE == 0)).map(short)
 }
 
 /// A bit for each of some features that the others have too. Both ascend; which is ahead is no branch.
@@ -279,12 +289,16 @@ fn shared(own: &[u32], others: &[u32]) -> u128 {
 }
 
 impl Sketch {
-    /// Of the words, so many are of the text, and the others stand below it.
-    fn new(message: &Message<'_>, words: &[Word], own: usize) -> Sketch {
-        let (own, below) = words.split_at(own.min(words.len()));
+    fn new(message: &Message<'_>, own: &Wording, below: &[Word]) -> Sketch {
         let (features, is_sample) = sampled(own, below, message.links());
         let id = ids(message, "message-id").first().copied();
-        let answers = ["in-reply-to", "references"].into_iter().flat_map(|name| ids(message, name)).collect();
+        let mut answers: Vec<u32> =
+            ["in-reply-to", "references"].into_iter().flat_map(|name| ids(message, name)).collect();
+        if let (subject, true) = plain_subject(message.subject())
+            && answers.is_empty()
+        {
+            answers.push(short_of(subject));
+        }
         Sketch { features, is_sample, picture: None, id, answers }
     }
 
@@ -343,8 +357,9 @@ impl Sketch {
             return 0.0;
         }
         let whole = share(2 * count, own.len() + others.len());
-        let is_small = self.features.len().min(other.features.len()) < SMALL;
-        if is_small || self.is_conversation_with(other) {
+        let are_answers = !self.answers.is_empty() && !other.answers.is_empty();
+        let (small, of_answers) = if are_answers { (SMALL_ANSWER, ANSWERS_COST) } else { (SMALL, 0.0) };
+        if self.features.len().min(other.features.len()) < small || self.is_conversation_with(other) {
             return if whole >= ALIKE_AS_A_WHOLE { whole } else { whole * ALIKE };
         }
         let mut common = 0.0;
@@ -353,8 +368,7 @@ impl Sketch {
         }
         let total = |features: &[u32]| features.iter().map(weight).sum::<f32>();
         let of_smaller = common / total(own).min(total(others)).max(f32::EPSILON);
-        let of_answers = if self.answers.is_empty() || other.answers.is_empty() { 0.0 } else { ANSWERS_COST };
-        let cost = REST_COST + CHANCE_COST * share(1, count).sqrt() + of_answers;
+        let cost = CHANCE_COST * share(1, count).sqrt() + of_answers;
         (of_smaller - cost * (1.0 - whole)).clamp(0.0, 1.0)
     }
 

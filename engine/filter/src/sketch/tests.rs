@@ -58,6 +58,45 @@ fn the_first_copy_may_be_padded_too() {
     assert!(is_copy(&padded("ra"), &padded("mu")));
 }
 
+/// Of copies in which other words were replaced than in the first, a fifth were not known.
+#[test]
+fn the_first_copy_may_have_synonyms_too() {
+    let spun = |first: usize, by: &str| {
+        let mut long = 0;
+        let words = TEXT.split_whitespace().chain(ANSWER.split_whitespace()).map(|word| {
+            long += usize::from(word.len() > 4);
+            if word.len() > 4 && long % 4 == first { format!("{by}{word}") } else { word.to_owned() }
+        });
+        sums("", &words.collect::<Vec<_>>().join(" "))
+    };
+    assert!(is_copy(&spun(0, "ra"), &spun(2, "mu")));
+}
+
+/// With so many features that both have, and so many of its own.
+fn sharing(common: u32, own: std::ops::Range<u32>) -> Sketch {
+    Sketch { features: (0..common).chain(own).collect(), ..Sketch::default() }
+}
+
+#[test]
+fn two_answers_need_more_in_common() {
+    let (one, other) = (sharing(30, 100..110), sharing(30, 200..266));
+    let likeness = |answers: [&[u32]; 2]| {
+        let [one, other] = [(&one, answers[0]), (&other, answers[1])]
+            .map(|(sketch, answers)| Sketch { answers: answers.to_vec(), ..sketch.clone() });
+        one.likeness_by(&other, |_| 1.0)
+    };
+    assert!(likeness([&[], &[]]) >= ALIKE && likeness([&[7], &[]]) >= ALIKE);
+    assert!(likeness([&[7], &[8]]) < ALIKE);
+}
+
+#[test]
+fn text_or_picture_is_enough() {
+    let with = |sketch: Sketch, look: u64| Sketch { picture: Some(Picture(look)), ..sketch };
+    let is_like = |other: Sketch| with(sharing(15, 0..0), 0).likeness_by(&other, |_| 1.0) >= ALIKE;
+    assert!(is_like(with(sharing(15, 0..0), u64::MAX)) && is_like(with(sharing(0, 100..115), 1)));
+    assert!(!is_like(with(sharing(0, 100..115), u64::MAX)));
+}
+
 /// Names have no short words between them, as padding has none.
 #[test]
 fn other_names_under_one_introduction_are_no_copy() {
@@ -123,6 +162,17 @@ fn short_answers_to_one_message_are_no_copies() {
         sums("In-Reply-To: <0@example.org>\r\n", &text)
     };
     assert!(is_copy(&forged("Have a look at this."), &forged("What do you think?")));
+}
+
+/// A word or two under a long subject were taken for a copy of each other answer.
+#[test]
+fn the_subject_makes_no_two_answers_the_same() {
+    let answer = |own: &str| {
+        let subject = "Re: Plans for moving the annual garden party to another weekend during early autumn";
+        let bytes = format!("Subject: {subject}\r\n\r\n{own}\r\n");
+        Checksums::of(&Message::read(bytes.as_bytes(), true))
+    };
+    assert!(!is_copy(&answer("Agreed."), &answer("Sunday suits everybody here, weather permitting.")));
 }
 
 /// Issues of a list that say little within a large frame were taken for one another.

@@ -1,27 +1,14 @@
-//! The words of a text that say what it is about: what varies between copies of one mass mail is left out.
+//! The words of a text that say what it is about, and those that bind them: what varies between copies of one mass mail is left out.
 //!
-//! Left out are short and frequent words, numbers, addresses, links, and tokens that look drawn by chance. Letters and the
-//! signs that stand for them (`v1agra`, `ca$h`) are one; words that are spelled out (`v i a g r a`, `v.i.a.g.r.a`) are joined.
-//! Padding is left out too, as [`super::padding`] knows it.
+//! Left out are numbers, addresses, links, and tokens that look drawn by chance. Words that are spelled out (`v i a g r a`,
+//! `v.i.a.g.r.a`) are joined. Padding is left out too, as [`super::padding`] knows it.
 
-use super::own::TEXT_MAX_BYTES;
 use super::padding::Rows;
+use super::token::{FREQUENT_WORDS, Frequent, Sign, Token, Word, mix, sign_of};
 use crate::fold::{Folded, fold};
-use crate::runs::{WIDTH, alphanumeric, among, between, numbers, runs, sixteen};
-use std::hint::select_unpredictable;
+use crate::runs::{alphanumeric, among, runs, sixteen};
 use std::ops::Range;
-use std::sync::LazyLock;
-use wide::u8x16;
 
-/// A word, by its hash.
-pub(crate) type Word = u64;
-
-/// Letters of a word at least.
-const LETTERS_MIN: u64 = 3;
-/// Longer ones are no words.
-const LETTERS_MAX: u64 = 24;
-/// Digits that may stand for letters within a word.
-const DIGITS_MAX: u64 = 2;
 /// Letters that stand alone and follow one another, to be a word that is spelled out.
 const SPELLED_MIN: u64 = 4;
 
@@ -34,201 +21,19 @@ const USUAL: usize = 512;
 /// Mixed into words that are quoted.
 const QUOTED: u64 = b'>' as u64;
 
-const MULTIPLIER: u64 = 0x9e37_79b9_7f4a_7c15;
-
-/// Mixes a value into a hash.
-pub(crate) const fn mix(hash: u64, value: u64) -> u64 {
-    let mixed = (hash ^ value).wrapping_mul(MULTIPLIER);
-    mixed ^ mixed >> 32
-}
-
-/// Words that every text has.
-const FREQUENT: &str = "the and you your for are with that this from have not will can our all but was they has its any been \
-    their more who when what which out about would there them one get his her she him were than then also into only some here \
-    how just may use other these those please click email mail message list send unsubscribe http www html com net org \
-    der die das und ist nicht ein eine mit von den dem des auf sich fur les des une est pour dans que vous nous par sur pas \
-    los las una por con para del che non per sono con een het van niet";
-
-/// The hashes of [`FREQUENT`], in lines that have room for all of theirs.
-struct Frequent([[Word; FREQUENT_OF_LINE]; FREQUENT_LINES]);
-const FREQUENT_LINES: usize = 1 << u8::BITS;
-const FREQUENT_OF_LINE: usize = 3;
-
-static FREQUENT_WORDS: LazyLock<Frequent> = LazyLock::new(|| {
-    let mut lines = [[0; FREQUENT_OF_LINE]; FREQUENT_LINES];
-    for word in FREQUENT.split_whitespace() {
-        let mut token = Token::default();
-        word.bytes().for_each(|byte| token.push(sign(byte)));
-        if let Some([first, second, third]) = lines.get_mut(Frequent::line(token.word())) {
-            (*first, *second, *third) = (token.word(), *first, *second);
-        }
-    }
-    Frequent(lines)
-});
-
-impl Frequent {
-    fn line(word: Word) -> usize {
-        let [highest, ..] = word.to_be_bytes();
-        usize::from(highest)
-    }
-
-    #[inline]
-    fn contains(&self, word: Word) -> bool {
-        self.0
-            .get(Frequent::line(word))
-            .is_some_and(|line| line.iter().fold(false, |has, known| has | (*known == word)))
-    }
-}
-
-/// What an ASCII character is within a word: the letter that it stands for in the lowest byte, above it what it adds to
-/// [`Token::counts`], and one of the marks below. 0: it ends a word.
-type Sign = u64;
-/// Where the counts of vowels and of digits stand; that of all letters is before them.
-const VOWELS: u32 = COUNT_BITS;
-const DIGITS: u32 = 2 * COUNT_BITS;
-const LETTER: Sign = 1 << 8;
-const VOWEL: Sign = LETTER | LETTER << VOWELS;
-const DIGIT: Sign = LETTER | LETTER << DIGITS;
-const CONSONANT: Sign = LETTER | 1 << 62;
-/// It does not count (`don't`).
-const PASSED: Sign = 1 << 63;
-
-/// Of each count of a token: no text that is read has as many letters.
-const COUNT_BITS: u32 = 18;
-const _: () = assert!(TEXT_MAX_BYTES < 1 << COUNT_BITS);
-
-/// Signs that stand for letters are those letters; `i` and `l` are one.
-const fn sign(byte: u8) -> Sign {
-    let (kind, letter) = match byte.to_ascii_lowercase() {
-        b'\'' | b'`' => (PASSED, 0),
-        b'0' => (DIGIT, b'o'),
-        b'1' => (DIGIT, b'l'),
-        b'3' => (DIGIT, b'e'),
-        b'4' => (DIGIT, b'a'),
-        b'5' => (DIGIT, b's'),
-        b'7' => (DIGIT, b't'),
-        digit @ (b'2' | b'6' | b'8' | b'9') => (DIGIT, digit),
-        b'@' => (VOWEL, b'a'),
-        b'i' => (VOWEL, b'l'),
-        b'$' => (CONSONANT, b's'),
-        b'|' => (CONSONANT, b'l'),
-        vowel @ (b'a' | b'e' | b'o' | b'u' | b'y') => (VOWEL, vowel),
-        letter @ b'a'..=b'z' => (CONSONANT, letter),
-        _ => (0, 0),
-    };
-    kind | letter as Sign
-}
-
-static SIGNS: [Sign; 256] = {
-    let mut signs = [0; 256];
-    let mut byte = 0u8;
-    while byte < 128 {
-        #[expect(clippy::indexing_slicing, reason = "within the length; const code has no other way")]
-        {
-            signs[byte as usize] = sign(byte);
-        }
-        byte += 1;
-    }
-    signs
-};
-
-/// A word that is being read.
-#[derive(Clone, Copy, Default)]
-struct Token {
-    hash: u64,
-    /// Letters that are not in the hash yet.
-    pending: u64,
-    /// Letters of all kinds, vowels and digits, [`COUNT_BITS`] for each.
-    counts: u64,
-    /// A bit for each letter that is no digit, the last lowest: whether it is a consonant.
-    consonants: u64,
-    /// It has letters of another alphabet, for which these rules do not hold.
-    is_foreign: bool,
-}
-
-impl Token {
-    /// What [`Token::push`] makes of the first of these bytes, if they are letters alone, as most words are.
-    #[inline]
-    fn of_letters(bytes: u8x16, length: usize) -> Option<Token> {
-        let (small, all) = (bytes | u8x16::splat(0x20), (1 << length.min(WIDTH + 1)) - 1);
-        if between(small, b'a', b'z').to_bitmask() & all != all {
-            return None;
-        }
-        let vowels = among(small, b"aeiouy").to_bitmask() & all;
-        let letters = small + (among(small, b"i") & u8x16::splat(b'l' - b'i'));
-        let [first, second] = numbers(letters, length).map(u64::swap_bytes);
-        Some(Token {
-            hash: select_unpredictable(length > 8, mix(0, first), 0),
-            pending: select_unpredictable(length > 8, second, first) >> (8 * (length.wrapping_neg() % 8)),
-            // Nobody asks how many vowels there are, or from which end consonants are counted.
-            counts: length as u64 | u64::from(vowels != 0) << VOWELS,
-            consonants: u64::from(all & !vowels),
-            is_foreign: false,
-        })
-    }
-
-    /// Adds a letter or digit.
-    #[inline]
-    fn push(&mut self, sign: Sign) {
-        if sign & PASSED != 0 {
-            return;
-        }
-        if self.counts & 7 == 0 {
-            self.hash = mix(self.hash, self.pending);
-            self.pending = 0;
-        }
-        self.pending = self.pending << 8 | sign & 0xff;
-        let is_digit = sign >> (8 + DIGITS) & 1;
-        self.consonants = self.consonants << (1 - is_digit) | sign >> 62;
-        // No count reaches the next: COUNT_BITS.
-        self.counts = self.counts.wrapping_add(sign << 2 >> 10);
-    }
-
-    fn push_foreign(&mut self, letter: char) {
-        self.hash = mix(self.hash, u64::from(u32::from(letter)));
-        (self.counts, self.is_foreign) = (self.counts.wrapping_add(1), true);
-    }
-
-    fn count(&self, at: u32) -> u64 {
-        self.counts >> at & ((1 << COUNT_BITS) - 1)
-    }
-
-    fn length(&self) -> u64 {
-        self.count(0)
-    }
-
-    fn word(&self) -> Word {
-        mix(self.hash, self.pending)
-    }
-
-    /// No branch: nobody could foretell it.
-    #[inline]
-    fn is_word(&self) -> bool {
-        let (length, digits) = (self.length(), self.count(DIGITS));
-        let has_vowel = self.count(VOWELS) > 0;
-        let is_spoken = self.is_foreign | (!self.is_jumble() & (has_vowel | (length <= 4)));
-        (LETTERS_MIN..=LETTERS_MAX).contains(&length)
-            & (length > 2 * digits)
-            & (digits <= DIGITS_MAX)
-            & is_spoken
-    }
-
-    /// Sentences have such between their words; tables and logs have numbers.
-    #[inline]
-    fn binds(&self) -> bool {
-        (self.length() < LETTERS_MIN) | (self.length() == self.count(DIGITS))
-    }
-
-    /// It has six consonants that follow one another.
-    fn is_jumble(&self) -> bool {
-        let two = self.consonants & self.consonants >> 1;
-        two & two >> 2 & two >> 4 != 0
-    }
+/// What texts are made of, in order.
+#[derive(Debug, Default, PartialEq)]
+pub(crate) struct Wording {
+    /// Those that say something.
+    pub(crate) words: Vec<Word>,
+    /// The short and the frequent ones between them. They stay when the others are replaced by synonyms.
+    pub(crate) bonds: Vec<Word>,
 }
 
 /// Gathers the words of texts.
 pub(crate) struct Words {
     found: Vec<Word>,
+    bonds: Vec<Word>,
     padding: Vec<Word>,
     rows: Rows,
     token: Token,
@@ -243,10 +48,11 @@ pub(crate) struct Words {
 }
 
 impl Words {
-    /// At most `max` words are gathered.
+    /// At most `max` words of each kind are gathered.
     pub(crate) fn new(max: usize) -> Words {
         Words {
             found: Vec::with_capacity(max.min(USUAL)),
+            bonds: Vec::with_capacity(max.min(USUAL)),
             padding: Vec::new(),
             rows: Rows::default(),
             token: Token::default(),
@@ -311,16 +117,17 @@ impl Words {
 
     /// Adds those of a text that somebody else wrote: they are other words than the same ones of its author.
     pub(crate) fn read_quoted(&mut self, text: &str) {
-        let own = self.found.len();
+        let (words, bonds) = (self.found.len(), self.bonds.len());
         self.read(text);
-        self.found.iter_mut().skip(own).for_each(|word| *word = mix(*word, QUOTED));
+        let quoted = self.found.iter_mut().skip(words).chain(self.bonds.iter_mut().skip(bonds));
+        quoted.for_each(|word| *word = mix(*word, QUOTED));
     }
 
     /// ASCII, sign by sign.
     fn plain(&mut self, piece: &[u8]) {
         let mut token = self.token;
         for byte in piece {
-            let sign = SIGNS.get(usize::from(*byte)).copied().unwrap_or_default();
+            let sign = sign_of(*byte);
             if sign != 0 {
                 if token.length() == 0 {
                     self.first = sign;
@@ -340,13 +147,13 @@ impl Words {
         self.found.len()
     }
 
-    /// The words in order.
-    pub(crate) fn finish(mut self) -> Vec<Word> {
+    /// All that was found.
+    pub(crate) fn finish(mut self) -> Wording {
         if self.found.len() < BESIDE_PADDING_MIN {
             self.found.append(&mut self.padding);
             self.found.truncate(self.max);
         }
-        self.found
+        Wording { words: self.found, bonds: self.bonds }
     }
 
     fn piece(&mut self, piece: &str) {
@@ -402,6 +209,9 @@ impl Words {
         let is_kept = token.is_word() & !is_frequent & (count < self.max);
         self.found.push(word);
         self.found.truncate(count + usize::from(is_kept));
+        let bonds = self.bonds.len();
+        self.bonds.push(word);
+        self.bonds.truncate(bonds + usize::from((is_frequent | token.is_short()) & (bonds < self.max)));
         self.rows.end_if(is_frequent | token.binds(), self.found.len());
     }
 
@@ -409,7 +219,7 @@ impl Words {
     fn end_spelled(&mut self) {
         if self.spelled.length() > 0 {
             let spelled = std::mem::take(&mut self.spelled);
-            if spelled.length() >= SPELLED_MIN && spelled.count(VOWELS) > 0 {
+            if spelled.length() >= SPELLED_MIN && spelled.has_vowel() {
                 self.add(spelled.word());
             }
         }
@@ -445,10 +255,21 @@ fn parts_no_words(character: char) -> bool {
 mod tests {
     use super::*;
 
-    fn words(text: &str) -> Vec<Word> {
+    fn wording(text: &str) -> Wording {
         let mut words = Words::new(1000);
         words.read(text);
         words.finish()
+    }
+
+    fn words(text: &str) -> Vec<Word> {
+        wording(text).words
+    }
+
+    #[test]
+    fn bonds_stay_when_words_are_replaced() {
+        let bonds = wording("Order 12 of the bottles to get one free").bonds;
+        assert_eq!(bonds.len(), 5);
+        assert_eq!(wording("Buy 30 OF THE large flasks x7 to get one gratis").bonds, bonds);
     }
 
     proptest::proptest! {
@@ -464,11 +285,6 @@ mod tests {
             fast.gather(&text);
             assert_eq!(fast.finish(), slow.finish());
         }
-    }
-
-    #[test]
-    fn all_frequent_words_have_room() {
-        assert!(words(FREQUENT).is_empty());
     }
 
     #[test]
