@@ -21,6 +21,8 @@ pub(super) enum Kind {
     Synonyms,
     Padding,
     Several,
+    AnyWord,
+    Sentences,
 }
 
 /// All of them, with what they do.
@@ -35,10 +37,24 @@ pub(super) const KINDS: [(Kind, &str); 13] = [
     (Kind::Boundaries, "another structure with other boundaries"),
     (Kind::ZeroWidth, "signs without width"),
     (Kind::LookAlikes, "letters that look alike"),
-    (Kind::Synonyms, "every fifth word replaced by another"),
+    (Kind::Synonyms, "every fifth word of four letters or more replaced"),
     (Kind::Padding, "40 to 240 random words at the end"),
     (Kind::Several, "three or four of these at once"),
 ];
+
+/// Ways that are known to hide many copies. They have no goal.
+pub(super) const HARDER: [(Kind, &str); 2] = [
+    (Kind::AnyWord, "harder: every seventh word replaced, the short ones too"),
+    (Kind::Sentences, "harder: 40 to 240 words of good mail at the end"),
+];
+
+/// What copies are varied with.
+pub(super) struct Stock {
+    /// Each once.
+    pub(super) words: Vec<String>,
+    /// As they follow one another in good mail.
+    pub(super) prose: Vec<String>,
+}
 
 struct Draft {
     /// Fields that tell which message it is and what it answers.
@@ -57,8 +73,8 @@ enum Encoding {
     QuotedPrintable,
 }
 
-/// A copy of a message, varied. `words`: to take random ones from.
-pub(super) fn copy(of: &Message<'_>, kind: Kind, words: &[String], dice: &mut Dice) -> Vec<u8> {
+/// A copy of a message, varied.
+pub(super) fn copy(of: &Message<'_>, kind: Kind, stock: &Stock, dice: &mut Dice) -> Vec<u8> {
     let shown = of.texts().iter().filter(|text| text.is_shown);
     let (ids, answers) = identity(of, dice);
     let mut draft = Draft {
@@ -74,10 +90,10 @@ pub(super) fn copy(of: &Message<'_>, kind: Kind, words: &[String], dice: &mut Di
             KINDS.iter().map(|(kind, _)| *kind).filter(|kind| *kind != Kind::Several).collect();
         for _ in 0..3 + dice.below(2) {
             let kind = left.swap_remove(dice.below(left.len()));
-            draft.vary(kind, words, dice);
+            draft.vary(kind, stock, dice);
         }
     } else {
-        draft.vary(kind, words, dice);
+        draft.vary(kind, stock, dice);
     }
     draft.write(dice)
 }
@@ -153,12 +169,12 @@ fn alike(letter: char) -> &'static [char] {
 }
 
 impl Draft {
-    fn vary(&mut self, kind: Kind, words: &[String], dice: &mut Dice) {
+    fn vary(&mut self, kind: Kind, Stock { words, prose }: &Stock, dice: &mut Dice) {
         match kind {
             Kind::Names => self.address_somebody(words, dice),
             Kind::Words => self.insert(10, dice, |dice| pick(words, dice).to_owned()),
             Kind::Tokens => {
-                self.insert(5, dice, |dice| token(4 + dice.below(12), dice));
+                self.insert(5, dice, |dice| token(2 + dice.below(14), dice));
                 self.subject.push_str(&format!(" {}", token(9, dice)));
             }
             Kind::Comments => self.break_words(dice),
@@ -180,21 +196,31 @@ impl Draft {
                 let other = alike.get(dice.below(alike.len().max(1))).filter(|_| chance(20, dice));
                 out.push(other.copied().unwrap_or(letter));
             }),
-            Kind::Synonyms => {
-                self.text = edited(&self.text, self.is_page, |word, out| {
-                    let is_word = word.len() > 3 && word.bytes().all(|byte| byte.is_ascii_alphabetic());
-                    out.push_str(if is_word && chance(20, dice) { pick(words, dice) } else { word });
-                });
-            }
+            Kind::Synonyms => self.replace(20, 4, words, dice),
+            Kind::AnyWord => self.replace(14, 1, words, dice),
             Kind::Padding => {
                 let padding: Vec<&str> = (0..40 + dice.below(200)).map(|_| pick(words, dice)).collect();
-                let padding = padding.join(" ");
-                let written =
-                    if self.is_page { format!("<p>{padding}</p>") } else { format!("\n\n{padding}\n") };
-                self.text.push_str(&written);
+                self.pad(&padding.join(" "));
+            }
+            Kind::Sentences => {
+                let start = dice.below(prose.len().saturating_sub(240));
+                self.pad(&prose.get(start..start + 40 + dice.below(200)).unwrap_or(prose).join(" "));
             }
             Kind::Several => {}
         }
+    }
+
+    /// So many of a hundred words that are long enough.
+    fn replace(&mut self, percent: usize, letters_min: usize, words: &[String], dice: &mut Dice) {
+        self.text = edited(&self.text, self.is_page, |word, out| {
+            let is_word = word.len() >= letters_min && word.bytes().all(|byte| byte.is_ascii_alphabetic());
+            out.push_str(if is_word && chance(percent, dice) { pick(words, dice) } else { word });
+        });
+    }
+
+    fn pad(&mut self, padding: &str) {
+        let written = if self.is_page { format!("<p>{padding}</p>") } else { format!("\n\n{padding}\n") };
+        self.text.push_str(&written);
     }
 
     fn address_somebody(&mut self, words: &[String], dice: &mut Dice) {

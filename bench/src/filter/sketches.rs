@@ -1,6 +1,6 @@
 //! Checksums and sketches: copies that are found, different mails that are confused, time and memory.
 
-use super::copies::{KINDS, copy};
+use super::copies::{HARDER, KINDS, Stock, copy};
 use super::pictures::{Noise, drawn};
 use super::{Letter, Row, cpu, each, row, share};
 use crate::message::Dice;
@@ -44,15 +44,15 @@ pub(super) fn measure(letters: &[Letter], campaigns: u32) -> Vec<Row> {
     rows
 }
 
-fn vocabulary(messages: &[(Message<'_>, bool)]) -> Vec<String> {
-    let good = messages.iter().filter(|(_, is_spam)| !is_spam).flat_map(|(message, _)| message.shown());
-    let words = good.flat_map(|text| text.split(|c: char| !c.is_ascii_alphabetic()));
-    words
-        .filter(|word| (4..12).contains(&word.len()))
-        .map(str::to_lowercase)
-        .collect::<BTreeSet<_>>()
-        .into_iter()
-        .collect()
+fn stock(messages: &[(Message<'_>, bool)]) -> Stock {
+    let good = || messages.iter().filter(|(_, is_spam)| !is_spam).flat_map(|(message, _)| message.shown());
+    let words = good().flat_map(|text| text.split(|c: char| !c.is_ascii_alphabetic()));
+    let words: BTreeSet<String> =
+        words.filter(|word| (4..12).contains(&word.len())).map(str::to_lowercase).collect();
+    let prose = good()
+        .flat_map(str::split_whitespace)
+        .filter(|word| word.bytes().all(|byte| byte.is_ascii_alphabetic()));
+    Stock { words: words.into_iter().collect(), prose: prose.map(str::to_owned).collect() }
 }
 
 /// Copies that are known by the spam that they were made of, and by another copy that was varied as much.
@@ -86,21 +86,24 @@ fn found(messages: &[(Message<'_>, bool)]) -> Vec<Row> {
     for (number, (message, _)) in (1u32..).zip(messages) {
         campaigns.add(number, Checksums::of(message));
     }
-    let (words, mut dice) = (vocabulary(messages), Dice::new(1));
+    let (stock, mut dice) = (stock(messages), Dice::new(1));
     let spam: Vec<&Message<'_>> =
         messages.iter().filter(|(_, is_spam)| *is_spam).map(|(message, _)| message).collect();
     let (mut rows, mut all) = (Vec::new(), Known::default());
-    for (kind, does) in KINDS {
+    for (kind, does) in KINDS.into_iter().chain(HARDER) {
+        let has_goal = !HARDER.contains(&(kind, does));
         let mut known = Known::default();
         for original in (0..ORIGINALS.min(spam.len())).filter_map(|at| spam.get(at * 7 % spam.len())) {
-            let [one, another] = [(); 2].map(|()| checksums(&copy(original, kind, &words, &mut dice)));
+            let [one, another] = [(); 2].map(|()| checksums(&copy(original, kind, &stock, &mut dice)));
             // By its own first copy too: the corpus has others of many a spam.
             let by_original = campaigns.find(&one).is_some() && is_copy(&one, Checksums::of(original));
             let by_copy = is_copy(&one, another);
             known.add(by_original, by_copy);
-            all.add(by_original, by_copy);
+            if has_goal {
+                all.add(by_original, by_copy);
+            }
         }
-        rows.push(known.row(format!("  {does}"), "90 %"));
+        rows.push(known.row(format!("  {does}"), if has_goal { "90 %" } else { "" }));
     }
     rows.insert(0, all.row("copies of a mass mail known by the first, all kinds of text", "97 %"));
     rows
@@ -149,7 +152,7 @@ fn have_half_in_common(one: &Message<'_>, other: &Message<'_>) -> (bool, bool) {
         words.windows(3).map(|run| run.join(" ")).collect::<HashSet<_>>()
     });
     let common = one.intersection(&other).count();
-    (4 * common >= one.len() + other.len(), 2 * common >= one.len().min(other.len()))
+    (4 * common >= (one.len() + other.len()).max(1), 2 * common >= one.len().min(other.len()).max(1))
 }
 
 /// Good mails that are taken for another: each is held against one by chance, against all spam, and against all before it.
@@ -183,7 +186,7 @@ fn confused(messages: &[(Message<'_>, bool)]) -> [Row; 3] {
         ),
         row("  beside all before them, with less than half of either in common", apart.to_string(), "0"),
         row(
-            "  not different: half of both is the same; half of the shorter",
+            "  with half of both the same; with half of the shorter alone",
             format!("{alike}; {carried}"),
             "",
         ),

@@ -1,6 +1,6 @@
 //! Checksums of a message (F-2): one of its bytes, one of what it says, and a sketch that survives what senders vary.
 //!
-//! The sketch is a sample of what the text is made of: its words, pairs of words that follow one another, runs of the short words
+//! The sketch is a sample of what the text is made of: its words, pairs of words that follow one another, runs of the frequent words
 //! between them, and where its links lead. Of two texts, those with the smallest hashes are the same choice from both, so a
 //! share of what two messages have in common can be told from the samples alone, also when one is much longer ([`Sketch::likeness`]).
 
@@ -36,8 +36,6 @@ const WORDS_MIN: usize = 16;
 const COMMON_MIN: usize = 6;
 /// With fewer features, all of both texts has to be alike, not only the smaller one.
 const SMALL: usize = 12;
-/// The same where both answer something: a few words of an answer are little beside the subject, which all of them have.
-const SMALL_ANSWER: usize = 24;
 /// Text of this likeness is the same mass mail.
 pub const ALIKE: f32 = 0.5;
 /// Messages of one conversation say largely the same, and so do short ones; only copies are this much alike as a whole.
@@ -46,12 +44,13 @@ const ALIKE_AS_A_WHOLE: f32 = 0.9;
 /// they share, as chance may give few. Padding hides no copy for that, but letters that share only their frame, or a quote, are none.
 const CHANCE_COST: f32 = 1.3;
 /// More where both answer something: people quote the same letters, and sign as they did before.
-const ANSWERS_COST: f32 = 0.35;
+const ANSWERS_COST: f32 = 0.25;
 /// One pair of words in so many counts: each word that is replaced breaks two.
 const PAIRS_SHARE: u64 = 2;
 /// Bonds that follow one another, to be a feature: fewer are in every text.
 const BONDS_OF_RUN: usize = 3;
-/// Of what stands below a text one feature in so many counts: footers make no two letters the same, yet hide no offer.
+/// Of what stands below a text one feature in so many counts: footers make no two letters the same, and a greeting
+/// above it hides no offer.
 const BELOW_SHARE: u32 = 2;
 /// `Fwd[99]:` and the like; the colon is not looked for further, whatever a subject holds.
 const ANSWER_SIGN_MAX_BYTES: usize = 12;
@@ -357,9 +356,8 @@ impl Sketch {
             return 0.0;
         }
         let whole = share(2 * count, own.len() + others.len());
-        let are_answers = !self.answers.is_empty() && !other.answers.is_empty();
-        let (small, of_answers) = if are_answers { (SMALL_ANSWER, ANSWERS_COST) } else { (SMALL, 0.0) };
-        if self.features.len().min(other.features.len()) < small || self.is_conversation_with(other) {
+        let is_small = self.features.len().min(other.features.len()) < SMALL;
+        if is_small || self.is_conversation_with(other) {
             return if whole >= ALIKE_AS_A_WHOLE { whole } else { whole * ALIKE };
         }
         let mut common = 0.0;
@@ -368,6 +366,7 @@ impl Sketch {
         }
         let total = |features: &[u32]| features.iter().map(weight).sum::<f32>();
         let of_smaller = common / total(own).min(total(others)).max(f32::EPSILON);
+        let of_answers = if self.answers.is_empty() || other.answers.is_empty() { 0.0 } else { ANSWERS_COST };
         let cost = CHANCE_COST * share(1, count).sqrt() + of_answers;
         (of_smaller - cost * (1.0 - whole)).clamp(0.0, 1.0)
     }

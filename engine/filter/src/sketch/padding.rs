@@ -1,14 +1,15 @@
 //! Words drawn by chance, which make each copy of a mass mail another. They are known by what they lack: the short words that bind a
-//! sentence in any language, and the commas and line ends that part a list.
+//! sentence, the stops that end one in languages with few of those, and the commas and line ends that part a list.
 
 use std::hint::select_unpredictable;
 use std::ops::Range;
 
 /// So many words in a row with nothing that binds them are no sentence.
-const WORDS_MIN: usize = 16;
+const WORDS_MIN: usize = 24;
 /// A list has no more words than this from one of [`PARTING`] to the next, in the mean.
 const ENTRY_WORDS_MAX: usize = 4;
 const PARTING: &[u8] = b",;\n";
+const STOPS: &[u8] = b".!?";
 
 /// A place in a text, by the words that were found before it, and by bytes.
 #[derive(Clone, Copy, Default)]
@@ -54,8 +55,9 @@ impl Rows {
         self.end_if(true, words);
         self.long.into_iter().rev().filter_map(|Range { start, end }| {
             let written = text.as_bytes().get(start.bytes..end.bytes)?;
-            let entries = written.iter().filter(|byte| PARTING.contains(byte)).count();
-            Some(start.words..end.words).filter(|words| words.len() > entries * ENTRY_WORDS_MAX)
+            let count = |signs: &[u8]| written.iter().filter(|byte| signs.contains(byte)).count();
+            let parted_max = (count(PARTING) * ENTRY_WORDS_MAX).max(count(STOPS) * WORDS_MIN);
+            Some(start.words..end.words).filter(|words| words.len() > parted_max)
         })
     }
 }

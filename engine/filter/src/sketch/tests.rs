@@ -172,7 +172,23 @@ fn the_subject_makes_no_two_answers_the_same() {
         let bytes = format!("Subject: {subject}\r\n\r\n{own}\r\n");
         Checksums::of(&Message::read(bytes.as_bytes(), true))
     };
-    assert!(!is_copy(&answer("Agreed."), &answer("Sunday suits everybody here, weather permitting.")));
+    assert!(!is_copy(&answer("Agreed."), &answer(ANSWER)));
+}
+
+/// Random letters counted as the short words of a sentence do, and small answers had to be alike as a whole.
+#[test]
+fn short_tokens_and_the_sign_of_an_answer_hide_no_copy() {
+    let with_tokens = |by: char| {
+        let tokens = ('a'..='z').flat_map(|letter| [format!("{by}{letter} "), format!("{letter}{by} ")]);
+        sums("", &format!("{TEXT} {}", tokens.collect::<String>()))
+    };
+    assert!(is_copy(&with_tokens('q'), &with_tokens('x')));
+    let parcel = |name: &str| {
+        let text = "your parcel is held at our depot. Pay the small customs fee today to release it.";
+        let bytes = format!("Subject: Re: Delivery notice\r\n\r\nDear {name}, {text}\r\n");
+        Checksums::of(&Message::read(bytes.as_bytes(), true))
+    };
+    assert!(is_copy(&parcel("Walrus Orchard"), &parcel("Cinema Harbour")));
 }
 
 /// Issues of a list that say little within a large frame were taken for one another.

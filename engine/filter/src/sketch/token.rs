@@ -30,7 +30,8 @@ const FREQUENT: &str = "the and you your for are with that this from have not wi
     their more who when what which out about would there them one get his her she him were than then also into only some here \
     how just may use other these those please click email mail message list send unsubscribe http www html com net org \
     der die das und ist nicht ein eine mit von den dem des auf sich fur les des une est pour dans que vous nous par sur pas \
-    los las una por con para del che non per sono con een het van niet";
+    los las una por con para del che non per sono con een het van niet \
+    of to in is it be as at so we he by or on do if me my up an go no us am de la le en et un du el se es lo al im zu er di da te op";
 
 /// The hashes of [`FREQUENT`], in lines that have room for all of theirs.
 pub(super) struct Frequent([[Word; FREQUENT_OF_LINE]; FREQUENT_LINES]);
@@ -133,6 +134,8 @@ pub(super) struct Token {
     consonants: u64,
     /// It has letters of another alphabet, for which these rules do not hold.
     is_foreign: bool,
+    /// They are syllables, or have lost their vowels as marks: two are a word.
+    is_syllabic: bool,
 }
 
 impl Token {
@@ -153,6 +156,7 @@ impl Token {
             counts: length as u64 | u64::from(vowels != 0) << VOWELS,
             consonants: u64::from(all & !vowels),
             is_foreign: false,
+            is_syllabic: false,
         })
     }
 
@@ -176,6 +180,8 @@ impl Token {
     pub(super) fn push_foreign(&mut self, letter: char) {
         self.hash = mix(self.hash, u64::from(u32::from(letter)));
         (self.counts, self.is_foreign) = (self.counts.wrapping_add(1), true);
+        // The scripts of India and Sri Lanka, and Hangul.
+        self.is_syllabic |= matches!(letter, '\u{900}'..='\u{dff}' | '\u{ac00}'..='\u{d7a3}');
     }
 
     fn count(&self, at: u32) -> u64 {
@@ -200,7 +206,7 @@ impl Token {
     pub(super) fn is_word(&self) -> bool {
         let (length, digits) = (self.length(), self.count(DIGITS));
         let is_spoken = self.is_foreign | (!self.is_jumble() & (self.has_vowel() | (length <= 4)));
-        (LETTERS_MIN..=LETTERS_MAX).contains(&length)
+        (LETTERS_MIN - u64::from(self.is_syllabic)..=LETTERS_MAX).contains(&length)
             & (length > 2 * digits)
             & (digits <= DIGITS_MAX)
             & is_spoken
@@ -210,12 +216,6 @@ impl Token {
     #[inline]
     pub(super) fn binds(&self) -> bool {
         (self.length() < LETTERS_MIN) | (self.length() == self.count(DIGITS))
-    }
-
-    /// Letters that are too few for a word: `of`, `to`, `de`.
-    #[inline]
-    pub(super) fn is_short(&self) -> bool {
-        (self.length() < LETTERS_MIN) & (self.count(DIGITS) == 0)
     }
 
     /// It has six consonants that follow one another.

@@ -26,7 +26,7 @@ const QUOTED: u64 = b'>' as u64;
 pub(crate) struct Wording {
     /// Those that say something.
     pub(crate) words: Vec<Word>,
-    /// The short and the frequent ones between them. They stay when the others are replaced by synonyms.
+    /// The frequent ones between them. They stay when the others are replaced by synonyms.
     pub(crate) bonds: Vec<Word>,
 }
 
@@ -211,7 +211,7 @@ impl Words {
         self.found.truncate(count + usize::from(is_kept));
         let bonds = self.bonds.len();
         self.bonds.push(word);
-        self.bonds.truncate(bonds + usize::from((is_frequent | token.is_short()) & (bonds < self.max)));
+        self.bonds.truncate(bonds + usize::from(is_frequent & (bonds < self.max)));
         self.rows.end_if(is_frequent | token.binds(), self.found.len());
     }
 
@@ -269,7 +269,7 @@ mod tests {
     fn bonds_stay_when_words_are_replaced() {
         let bonds = wording("Order 12 of the bottles to get one free").bonds;
         assert_eq!(bonds.len(), 5);
-        assert_eq!(wording("Buy 30 OF THE large flasks x7 to get one gratis").bonds, bonds);
+        assert_eq!(wording("Buy 30 OF THE large flasks x7 qz to get one gratis").bonds, bonds);
     }
 
     proptest::proptest! {
@@ -315,6 +315,18 @@ mod tests {
             let listed = words(&format!("{sentence} {}", entry.repeat(25)));
             assert_eq!(listed.len(), words(sentence).len() + 50, "{entry}");
         }
+    }
+
+    /// Most of what such mail says was left out, and its signature decided.
+    #[test]
+    fn short_words_of_syllables_and_long_sentences_without_short_words_count() {
+        assert_eq!((words("내일 회의 자료").len(), words("कल बैठक होगी").len()), (3, 3));
+        let finnish = "Lähetämme huomenna tilaamanne varaosat Tampereen varastolta suoraan työmaallenne kuljetusliikkeen \
+            autolla ennen puoltapäivää sovitun aikataulun mukaisesti. ";
+        assert_eq!(
+            words(&format!("{}{}", finnish.repeat(3), "word a ".repeat(9))).len(),
+            3 * words(finnish).len() + 9
+        );
     }
 
     #[test]
