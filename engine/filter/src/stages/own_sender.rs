@@ -2,10 +2,8 @@
 
 use super::{Needs, Stage, points};
 use crate::evidence::Check;
-use crate::verdict::THRESHOLD;
+use crate::verdict::Effect;
 
-/// By default enough to be spam, whatever the rest says.
-const ALONE: f64 = THRESHOLD;
 /// Where it is not known who sent it: a printer sends to its owner in the owner's name.
 const IN_DOUBT: f64 = 2.5;
 
@@ -13,7 +11,7 @@ const IN_DOUBT: f64 = 2.5;
 pub(super) static STAGE: Stage = Stage {
     name: "own_sender",
     does: "looks for mail without a sender that is no notice, and for mail that says it comes from its recipient",
-    needs: Needs::Session,
+    needs: Needs::Dns,
     is_on: true,
     judge: |evidence| {
         let sender = evidence.sender;
@@ -27,17 +25,19 @@ pub(super) static STAGE: Stage = Stage {
                         .filter_map(|name| evidence.message.field(name));
                     fields.into_iter().any(|value| value.to_ascii_lowercase().contains(mark))
                 });
-            return if is_notice { None } else { points(ALONE, "it has no sender, but is no notice") };
+            return (!is_notice).then(|| (Effect::Deny, "it has no sender, but is no notice".to_owned()));
         }
-        let is_own = evidence.recipients.iter().any(|recipient| recipient.eq_ignore_ascii_case(sender));
+        if !evidence.recipients.iter().any(|recipient| recipient.eq_ignore_ascii_case(sender)) {
+            return None;
+        }
+        let says = "it says that it comes from its own recipient";
         let is_signed = evidence.message.has("dkim-signature");
-        let added = match evidence.looked.authentication.got() {
-            Some(found) if found.is_of_sender() => return None,
+        match evidence.looked.authentication.got() {
+            Some(found) if found.is_of_sender() => None,
             Some(found) if found.spf != Check::Unknown && (found.dkim != Check::Unknown || !is_signed) => {
-                ALONE
+                Some((Effect::Deny, says.to_owned()))
             }
-            _ => IN_DOUBT,
-        };
-        if is_own { points(added, "it says that it comes from its own recipient") } else { None }
+            _ => points(IN_DOUBT, says),
+        }
     },
 };
