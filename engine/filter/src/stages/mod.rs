@@ -25,10 +25,12 @@ mod standing;
 use crate::bayes::Judgement;
 use crate::evidence::Evidence;
 use crate::verdict::{DENY_LIST, Effect, Finding};
+use serde::Serialize;
 use std::sync::LazyLock;
 
 /// What a stage needs before it can judge.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "lowercase")]
 pub enum Needs {
     /// The session: addresses, names, the envelope.
     Session,

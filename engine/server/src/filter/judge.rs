@@ -1,4 +1,7 @@
 //! From a message that came to what the stages found. Asked once for a message, whatever its recipients want.
+//!
+//! Between its steps a message lets the others of its thread go on. Those that came together so take each step one after another, and
+//! find its code and tables in the processor's caches (`docs/decisions/029-steps-in-turn.md`). No lock is held meanwhile.
 
 use super::meters::{self, Run};
 use super::scan::Unscanned;
@@ -6,12 +9,13 @@ use super::{Filters, honeypot};
 use crate::engine::{Engine, now_ms};
 use bytes::Bytes;
 use estafette_directory::{FILE_ENTRY, FilterScope};
-use estafette_filter::bayes::Sample;
+use estafette_filter::bayes::{Judgement, Sample};
 use estafette_filter::evidence::{Answer, Authentication, Bulk, Looked, Remembered};
 use estafette_filter::facts::facts;
 use estafette_filter::fingerprints::denied_files;
 use estafette_filter::memory::First;
 use estafette_filter::network::{LINKS_MAX, Question, Seen, is_domain};
+use estafette_filter::rules::{Hit, Rules};
 use estafette_filter::signed::BodyHashes;
 use estafette_filter::sketch::{Checksums, counted_files};
 use estafette_filter::verdict::{Class, Finding, Terms, class_of};
@@ -21,6 +25,7 @@ use std::convert::Infallible;
 use std::net::IpAddr;
 use std::ops::Range;
 use std::time::Instant;
+use tokio::task::yield_now;
 
 const SUBJECT_MAX_CHARS: usize = 200;
 
@@ -106,6 +111,14 @@ pub(crate) struct Beginning {
     pub(super) authentication: Answer<Authentication>,
 }
 
+/// What is found in a message without asking anybody.
+struct Examined {
+    hits: Vec<Hit>,
+    checksums: Checksums,
+    sample: Option<Sample>,
+    bayes: Option<Judgement>,
+}
+
 /// By what a message is looked for in the nodes' memory.
 #[derive(Clone, Copy)]
 struct Known<'a> {
@@ -119,15 +132,11 @@ impl Engine {
     /// Has all stages judge a message. Takes no longer than the slowest of the time limits of DNS and scanner.
     pub(crate) async fn judge_message(&self, arrival: &Arrival<'_>) -> Judged {
         let began = Instant::now();
+        yield_now().await;
         let bytes = joined(&arrival.pieces);
         let message = Message::read(&bytes, arrival.is_whole);
-        let rules = self.filters.rules.load_full();
-        let mut run = Run::default();
-        let hits = run.timed("rules", || rules.hits(&message, &facts(&message)));
-        let checksums = run.timed(stages::BULK, || Checksums::of(&message));
-        let is_taught = self.filters.memory.read().lessons().is_ready();
-        let sample = is_taught.then(|| run.timed("bayes", || Sample::of(&message)));
-        let filters = &self.filters;
+        let (filters, rules, mut run) = (&self.filters, self.filters.rules.load_full(), Run::default());
+        let Examined { hits, checksums, sample, bayes } = filters.examine(&message, &rules, &mut run).await;
         let (looked, (virus, unscanned), pictures) = tokio::join!(
             filters.look(arrival, &message, &bytes),
             filters.scan_whole(arrival),
@@ -137,10 +146,13 @@ impl Engine {
         let proved = looked.authentication.got().and_then(|found| found.domain()).map(str::to_owned);
         let author = author_of(&message);
         let known = Known { arrival, message: &message, author: &author, checksums: &checksums };
-        let (mut remembered, firsts) = filters.remember(known, sample.as_ref(), proved.as_deref(), &mut run);
+        yield_now().await;
+        let (mut remembered, firsts) = filters.remember(known, proved.as_deref(), &mut run);
+        remembered.bayes = bayes;
         if arrival.is_whole {
             remembered.denied_files = Answer::Got(run.timed("fingerprints", || self.denied_files(&bytes)));
         }
+        yield_now().await;
         let evidence = Evidence {
             client: arrival.client,
             hello: arrival.hello,
@@ -155,6 +167,7 @@ impl Engine {
         let findings = run.judge(&evidence);
         let suspicion = suspicion(&evidence, &findings, filters);
         meters::judged_in(began.elapsed());
+        yield_now().await;
         let mut judged = Judged {
             findings,
             sample,
@@ -199,6 +212,20 @@ impl Engine {
 }
 
 impl Filters {
+    async fn examine(&self, message: &Message<'_>, rules: &Rules, run: &mut Run) -> Examined {
+        yield_now().await;
+        let hits = run.timed("rules", || rules.hits(message, &facts(message)));
+        yield_now().await;
+        let checksums = run.timed(stages::BULK, || Checksums::of(message));
+        yield_now().await;
+        let is_taught = self.memory.read().lessons().is_ready();
+        let sample = is_taught.then(|| run.timed("bayes", || Sample::of(message)));
+        yield_now().await;
+        let bayes = run.timed("bayes", || self.memory.read().lessons().judge(sample.as_ref()?));
+        yield_now().await;
+        Examined { hits, checksums, sample, bayes }
+    }
+
     /// One whose rest is still to come is scanned when it is there, as `whole` has it.
     async fn scan_whole(&self, arrival: &Arrival<'_>) -> (Answer<Option<String>>, Option<Unscanned>) {
         if !arrival.is_whole {
@@ -285,14 +312,8 @@ impl Filters {
         )
     }
 
-    /// What the nodes remember of a message and of who sent it, and what it is a copy of.
-    fn remember(
-        &self,
-        known: Known<'_>,
-        sample: Option<&Sample>,
-        proved: Option<&str>,
-        run: &mut Run,
-    ) -> (Remembered, Firsts) {
+    /// What the nodes remember of a message and of who sent it, and what it is a copy of. Asked last: others count meanwhile.
+    fn remember(&self, known: Known<'_>, proved: Option<&str>, run: &mut Run) -> (Remembered, Firsts) {
         let Known { arrival, message, author, checksums } = known;
         let (mut remembered, firsts) = run.timed(stages::BULK, || self.copies(arrival, message, checksums));
         remembered.fell_for_honeypot = run.timed(honeypot::STAGE, || self.has_fallen(arrival.client));
@@ -301,7 +322,6 @@ impl Filters {
         remembered.was_proved = memory.standing(&claimed).is_some_and(|standing| !standing.is_doubtful());
         let bad = message.files().iter().filter(|file| memory.is_bad_file(&file.checksum()));
         remembered.bad_files = run.timed("marked", || bad.map(name_of).collect());
-        remembered.bayes = run.timed("bayes", || memory.lessons().judge(sample?));
         remembered.is_marked = run.timed("marked", || memory.is_bad_file(&checksums.of_author(author)));
         remembered.standing = run.timed("standing", || memory.standing(proved?));
         (remembered, firsts)

@@ -12,7 +12,7 @@ use super::output::text;
 use super::{CliError, Context};
 use clap::Subcommand;
 use estafette_filter::rules::SHIPPED;
-use estafette_filter::stages::{ELSEWHERE, STAGES};
+use estafette_filter::stages::{ELSEWHERE, Needs, STAGES};
 use serde_json::json;
 use std::io::Write;
 
@@ -68,13 +68,19 @@ impl FilterCommand {
 }
 
 fn stages(context: &Context) -> Result<(), CliError> {
-    let own = STAGES.iter().map(|stage| (stage.name, stage.does, stage.is_on));
-    let all = ELSEWHERE.iter().map(|(name, does)| (*name, *does, true)).chain(own);
-    let items: Vec<_> =
-        all.map(|(name, does, is_on)| json!({ "name": name, "does": does, "on": is_on })).collect();
+    let own = STAGES.iter().map(|stage| (stage.name, stage.does, stage.is_on, stage.needs));
+    let all = ELSEWHERE.iter().map(|(name, does)| (*name, *does, true, Needs::Session)).chain(own);
+    let items: Vec<_> = all
+        .map(|(name, does, is_on, needs)| json!({ "name": name, "does": does, "on": is_on, "needs": needs }))
+        .collect();
     context.output.list(
         &items,
-        &[("STAGE", |v| text(v, "name")), ("ON", |v| text(v, "on")), ("WHAT IT DOES", |v| text(v, "does"))],
+        &[
+            ("STAGE", |v| text(v, "name")),
+            ("ON", |v| text(v, "on")),
+            ("NEEDS", |v| text(v, "needs")),
+            ("WHAT IT DOES", |v| text(v, "does")),
+        ],
     )
 }
 
