@@ -12,6 +12,8 @@ import urllib.parse
 import urllib.request
 import wave
 
+import pytest
+
 import mail
 from nodes import Server
 from test_filter import ask, count, known_to_all, until
@@ -50,7 +52,8 @@ def fetch(url, answer=None):
         return error.code, error.read()
 
 
-def test_a_sender_releases_a_message(tmp_path, names):  # noqa: F811
+@pytest.mark.parametrize("allows", [True, False])
+def test_a_sender_releases_a_message(tmp_path, names, allows):  # noqa: F811
     relay = Relay()
     config = f"""
 [relay]
@@ -62,6 +65,7 @@ dns = ["127.0.0.1:{names.port}"]
 address_lists = []
 link_lists = ["links.test", "more.test"]
 release_url = "http://pages.test/"
+release_allows = {str(allows).lower()}
 """
     node = Server(tmp_path, accounts=3, config=config).start()
     try:
@@ -99,11 +103,12 @@ release_url = "http://pages.test/"
         status, page = fetch(url, letters.upper())
         assert status == 200, page
         assert count(node, account, "INBOX") == 1
-        # Once; and from now on the sender is wanted.
+        # Once; and from now on the sender is wanted, unless the provider says no.
         assert until(lambda: fetch(url)[0] == 404)
         known_to_all(node)
         send("ann@good.test", "the next offer")
-        until(lambda: count(node, account, "INBOX") == 2)
+        done = until(lambda: ask(node, "GET", "/traces?search=next")["items"])[0]["recipients"][0]["done"]
+        assert ("quarantine" in done, count(node, account, "INBOX")) == (not allows, 1 + allows), done
         # Of five messages that were kept back, one sender was told, once.
         assert len(relay.messages) == 1
     finally:

@@ -104,16 +104,28 @@ def test_a_sender_that_is_not_who_it_says(asking):
     assert any("wants it refused" in finding["says"] for finding in trace["findings"]), trace
 
 
-def test_a_forger_cannot_vouch_for_himself(asking, key):
-    """Any server that sealed a message (ARC) was believed, that of the forger too."""
+def vouched(node, account, key):
+    """The trace of a message of strict.test that good.test passes on, and vouches for (ARC)."""
     import dkim
     letter = LETTER.format(domain="strict.test", subject="sealed", number=1, text="Please pay this bill").encode()
     letter = b"Authentication-Results: mx.good.test; spf=pass smtp.mailfrom=strict.test; dmarc=pass header.from=strict.test\r\n" + letter
     letter = b"".join(dkim.arc_sign(letter, b"key", b"good.test", key[0], b"mx.good.test")) + letter
-    with mail.smtp(asking) as client:
+    with mail.smtp(node) as client:
         client.ehlo("mail.good.test")
-        client.sendmail("x@good.test", [asking.accounts[9]["address"]], letter)
-    trace = until(lambda: ask(asking, "GET", "/traces?search=sealed")["items"])[0]
+        client.sendmail("x@good.test", [account["address"]], letter)
+    return until(lambda: ask(node, "GET", "/traces?search=sealed")["items"])[0]
+
+
+def test_a_server_that_is_trusted_vouches_for_what_it_passes_on(new_server, names, key):
+    node = new_server(config=settings(names, 'arc_sealers = ["good.test"]'))
+    trace = vouched(node, node.accounts[1], key)
+    assert any("good.test vouches for it" in finding["says"] for finding in trace["findings"]), trace
+    assert count(node, node.accounts[1], "INBOX") == 1
+
+
+def test_a_forger_cannot_vouch_for_himself(asking, key):
+    """Any server that sealed a message (ARC) was believed, that of the forger too."""
+    trace = vouched(asking, asking.accounts[9], key)
     assert any("wants it refused" in finding["says"] for finding in trace["findings"]), trace
     with mail.imap(asking, asking.accounts[9]) as reader:
         assert b"arc=pass" in mail.bodies(reader, "Junk")[0]

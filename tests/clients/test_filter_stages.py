@@ -15,7 +15,7 @@ import pytest
 import mail
 import test_relay
 from nodes import Node, Server
-from test_filter import CONFIG, PITCH, ask, count, png, run, send, until
+from test_filter import CONFIG, PITCH, ask, count, known_to_all, png, run, send, until
 from test_filter_policies import SPAM, policy
 from test_filter_senders import settings
 from test_large import memory_kib
@@ -96,6 +96,8 @@ HOSTILE = {
     "nested-parts": (lambda: nested_parts(10_000), True),
     "nested-parts-large": (lambda: nested_parts(100_000), True),
     "nested-messages": (lambda: [b"Content-Type: message/rfc822\r\n\r\n" * 20_000], True),
+    # One line of 10 MB once it is decoded: SMTP takes none as it is.
+    "long-line-large": (lambda: [part("text/html", "quoted-printable", (b"<a href x " * 7 + b"=\r\n") * 150_000)], True),
     "nested-archives": (nested_archives, False),
     "broken-encodings": (broken_encodings, True),
     "broken-charsets": (broken_charsets, True),
@@ -233,8 +235,18 @@ def test_aliases_that_lead_elsewhere_count_as_recipients(new_server):
     assert "not sent on, but put into the Junk folder of the domain's administrator" in node.command("trace", last["address"]).stdout
 
 
+def found_from(node, address, hello="mail.sender.test", sender="a@sender.test"):
+    """What each stage says of a message from a public address, which a balancer names: others are not asked about."""
+    with smtplib.SMTP(local_hostname=hello) as client:
+        client.sock = socket.create_connection(node.address("smtp"), timeout=30)
+        client.send(PROXY_TCP4 + socket.inet_aton(address) + socket.inet_aton("127.0.0.1") + b"\x40\0\0\x19")
+        client.getreply()
+        client.sendmail(sender, [node.accounts[1]["address"]], f"Subject: {(subject := next(SUBJECTS))}\n\ntext\n")
+    return {finding["stage"]: finding["says"] for finding in trace_of(node, subject)["findings"]}
+
+
 def test_half_of_the_lists_have_to_know_a_client(tmp_path):
-    """F-4. Only public addresses are asked about, so a balancer names them."""
+    """F-4."""
     from zones import Zones
     listed = "".join(f"{client}.2.0.192.{name}.test. 60 IN A 127.0.0.2\n" for client, name in ((1, "a"), (2, "a"), (2, "c")))
     with Zones(listed) as names:
@@ -242,18 +254,51 @@ def test_half_of_the_lists_have_to_know_a_client(tmp_path):
         node = Node(tmp_path, config='proxy_from = ["127.0.0.1"]\n' + lists).start()
 
         def said_of(address):
-            with smtplib.SMTP() as client:
-                client.sock = socket.create_connection(node.address("smtp"), timeout=30)
-                client.send(PROXY_TCP4 + socket.inet_aton(address) + socket.inet_aton("127.0.0.1") + b"\x40\0\0\x19")
-                client.getreply()
-                client.sendmail("a@sender.test", [node.accounts[1]["address"]], f"Subject: {(subject := next(SUBJECTS))}\n\ntext\n")
-            return [finding["says"] for finding in trace_of(node, subject)["findings"] if finding["stage"] == "address_lists"]
+            return [says for stage, says in found_from(node, address).items() if stage == "address_lists"]
 
         try:
             assert said_of("192.0.2.1") == []
             assert said_of("192.0.2.2") == ["2 of 4 lists have the client's address: a.test, c.test"]
         finally:
             node.stop()
+
+
+def test_a_client_without_a_name_a_false_hello_and_a_sender_without_mail_add_points(tmp_path):
+    """F-7, F-8 and F-9."""
+    from zones import Zones
+    zone = """
+1.2.0.192.in-addr.arpa. 60 IN PTR mail.named.test.
+mail.named.test.        60 IN A 192.0.2.1
+named.test.             60 IN MX 10 mail.named.test.
+closed.test.            60 IN MX 0 .
+"""
+    with Zones(zone) as names:
+        node = Node(tmp_path, config='proxy_from = ["127.0.0.1"]\n' + settings(names, "")).start()
+
+        def found(address="192.0.2.1", hello="mail.named.test", sender="a@named.test"):
+            return {stage: says for stage, says in found_from(node, address, hello, sender).items() if stage in ("client_name", "hello", "no_mail")}
+
+        try:
+            assert found() == {}
+            assert found(address="192.0.2.2") == {"client_name": "the client's address 192.0.2.2 has no name"}
+            assert found(hello="mail.other.test") == {"hello": "the client calls itself mail.other.test, but its address is mail.named.test"}
+            for sender in ("a@closed.test", "a@nowhere.test"):
+                assert found(sender=sender) == {"no_mail": f"no answer can reach {sender}: its domain takes no mail"}
+        finally:
+            node.stop()
+
+
+def test_no_sender_or_the_recipient_as_the_sender_decides_alone(new_server):
+    """F-16 and F-17. They had just enough points, so anything that spoke for the message let it pass."""
+    node = new_server(config=CONFIG)
+    person = node.accounts[1]
+    ask(node, "PATCH", f"/accounts/{person['username']}/filter", {"threshold": 15.0})
+    known_to_all(node)
+    for sender, says in (("", "it has no sender, but is no notice"), (person["address"], "it says that it comes from its own recipient")):
+        is_junk, found = judged(node, person, "See you at lunch", sender=sender)
+        assert is_junk and found["own_sender"] == says
+    is_junk, found = judged(node, person, "I am away", sender="", extra="Auto-Submitted: auto-replied\r\n")
+    assert not is_junk and "own_sender" not in found
 
 
 def test_a_noisy_picture_is_counted_beside_any_text_and_stops_mail_once_people_complain(new_server):
