@@ -1,8 +1,8 @@
 //! From a message that came to what the stages found. Asked once for a message, whatever its recipients want.
 //!
-//! Between its steps a message lets the others of its thread go on. Those that came together so take each step one after another, and
-//! find its code and tables in the processor's caches (`docs/decisions/029-steps-in-turn.md`). No lock is held meanwhile.
+//! Between its steps a message lets the others of its thread go on, as `convoy` has it; no lock is held meanwhile.
 
+use super::convoy::Convoy;
 use super::meters::{self, Run};
 use super::scan::Unscanned;
 use super::{Filters, honeypot};
@@ -132,11 +132,13 @@ impl Engine {
     /// Has all stages judge a message. Takes no longer than the slowest of the time limits of DNS and scanner.
     pub(crate) async fn judge_message(&self, arrival: &Arrival<'_>) -> Judged {
         let began = Instant::now();
-        yield_now().await;
+        let convoy = Convoy::join().await;
         let bytes = joined(&arrival.pieces);
         let message = Message::read(&bytes, arrival.is_whole);
         let (filters, rules, mut run) = (&self.filters, self.filters.rules.load_full(), Run::default());
         let Examined { hits, checksums, sample, bayes } = filters.examine(&message, &rules, &mut run).await;
+        // Nobody waits for this one's name servers.
+        drop(convoy);
         let (looked, (virus, unscanned), pictures) = tokio::join!(
             filters.look(arrival, &message, &bytes),
             filters.scan_whole(arrival),
