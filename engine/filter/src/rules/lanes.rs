@@ -4,31 +4,31 @@
 //! than one. What reaches from one part into the next is found afterwards, by reading on from the end of a part until the state
 //! is the one that the next part's reader had there. Invariant: no byte is read more than three times.
 
-use regex_automata::hybrid::LazyStateID;
-use regex_automata::hybrid::dfa::{Cache, DFA};
-use regex_automata::{Input, PatternSet};
+use super::steps::{State, Steps};
+use regex_automata::PatternSet;
+use regex_automata::hybrid::dfa::DFA;
 
 /// Parts of a text.
 const LANES: usize = 4;
 /// Shorter parts are not worth it.
 const PART_MIN_BYTES: usize = 64;
 
-/// One search. The automaton must give up when its cache is full: to clear it would make the other readers' states void.
+/// One search.
 pub(super) struct Search<'a> {
     pub(super) automaton: &'a DFA,
-    pub(super) cache: &'a mut Cache,
+    pub(super) steps: &'a mut Steps,
     pub(super) found: &'a mut PatternSet,
 }
 
 impl Search<'_> {
-    /// Notes all patterns that a text has. `None`: the cache is full, and only some are noted.
+    /// Notes all patterns that a text has. `None`: it has met too many states, and only some are noted.
     pub(super) fn read(&mut self, text: &[u8]) -> Option<()> {
-        let (mut state, mut rest) = (self.start(text, 0)?, text);
+        let (mut state, mut rest) = (self.steps.start(self.automaton, text, 0)?, text);
         let length = text.len() / LANES;
         if length >= PART_MIN_BYTES {
             let (mut parts, mut starts) = ([text; LANES], [state; LANES]);
             for (part, start) in parts.iter_mut().zip(&mut starts) {
-                *start = self.start(text, text.len() - rest.len())?;
+                *start = self.steps.start(self.automaton, text, text.len() - rest.len())?;
                 (*part, rest) = rest.split_at_checked(length)?;
             }
             let ends = self.side_by_side(parts, starts)?;
@@ -39,22 +39,10 @@ impl Search<'_> {
         for byte in rest {
             state = self.step(state, *byte)?;
         }
-        let last = self.automaton.next_eoi_state(self.cache, state).ok()?;
-        if last.is_match() {
-            self.note(last);
-        }
-        Some(())
+        self.steps.end(self.automaton, state, self.found)
     }
 
-    fn start(&mut self, text: &[u8], at: usize) -> Option<LazyStateID> {
-        self.automaton.start_state_forward(self.cache, &Input::new(text).range(at..)).ok()
-    }
-
-    fn side_by_side(
-        &mut self,
-        parts: [&[u8]; LANES],
-        starts: [LazyStateID; LANES],
-    ) -> Option<[LazyStateID; LANES]> {
+    fn side_by_side(&mut self, parts: [&[u8]; LANES], starts: [State; LANES]) -> Option<[State; LANES]> {
         let ([first, second, third, fourth], [mut a, mut b, mut c, mut d]) = (parts, starts);
         for (((one, two), three), four) in first.iter().zip(second).zip(third).zip(fourth) {
             (a, b) = (self.step(a, *one)?, self.step(b, *two)?);
@@ -64,13 +52,7 @@ impl Search<'_> {
     }
 
     /// The state after a part for who comes with `state`, given where its own reader began and ended.
-    fn read_on(
-        &mut self,
-        mut state: LazyStateID,
-        part: &[u8],
-        mut own: LazyStateID,
-        end: LazyStateID,
-    ) -> Option<LazyStateID> {
+    fn read_on(&mut self, mut state: State, part: &[u8], mut own: State, end: State) -> Option<State> {
         for byte in part {
             if state == own {
                 return Some(end);
@@ -81,18 +63,7 @@ impl Search<'_> {
     }
 
     #[inline(always)]
-    fn step(&mut self, state: LazyStateID, byte: u8) -> Option<LazyStateID> {
-        let next = self.automaton.next_state(self.cache, state, byte).ok()?;
-        if next.is_match() {
-            self.note(next);
-        }
-        Some(next)
-    }
-
-    #[cold]
-    fn note(&mut self, state: LazyStateID) {
-        for at in 0..self.automaton.match_len(self.cache, state) {
-            self.found.insert(self.automaton.match_pattern(self.cache, state, at));
-        }
+    fn step(&mut self, state: State, byte: u8) -> Option<State> {
+        self.steps.known(state, byte).or_else(|| self.steps.ask(self.automaton, state, byte, self.found))
     }
 }

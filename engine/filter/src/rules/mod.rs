@@ -6,6 +6,7 @@
 
 mod lanes;
 mod patterns;
+mod steps;
 
 use crate::facts::FACTS;
 use crate::fold::push_folded;

@@ -2,7 +2,8 @@
 //! linear in its length.
 
 use super::lanes::Search;
-use regex_automata::hybrid::dfa::{Cache, DFA};
+use super::steps::Steps;
+use regex_automata::hybrid::dfa::DFA;
 use regex_automata::meta::{BuildError, Regex};
 use regex_automata::nfa::thompson::{self, WhichCaptures};
 use regex_automata::util::pool::Pool;
@@ -18,7 +19,7 @@ const AUTOMATON_MAX_BYTES: usize = 64 * 1024 * 1024;
 pub(super) struct Patterns {
     /// The quick way, which nearly all patterns allow, and the states that each thread has met on it.
     quick: Option<DFA>,
-    caches: Pool<Option<Cache>>,
+    steps: Pool<Option<Steps>>,
     /// The way that never fails.
     sure: Regex,
 }
@@ -55,15 +56,15 @@ impl Patterns {
         let plain = thompson::Config::new().which_captures(WhichCaptures::None);
         let quick =
             DFA::builder().configure(config).syntax(syntax).thompson(plain).build_many(&patterns).ok();
-        Ok(Patterns { quick, caches: Pool::new(|| None), sure })
+        Ok(Patterns { quick, steps: Pool::new(|| None), sure })
     }
 
     pub(super) fn find(&self, text: &[u8]) -> Found {
         let mut found = PatternSet::new(self.sure.pattern_len());
         if let Some(automaton) = &self.quick {
-            let mut kept = self.caches.get();
-            let cache = kept.get_or_insert_with(|| automaton.create_cache());
-            if (Search { automaton, cache, found: &mut found }).read(text).is_some() {
+            let mut kept = self.steps.get();
+            let steps = kept.get_or_insert_with(|| Steps::new(automaton));
+            if (Search { automaton, steps, found: &mut found }).read(text).is_some() {
                 return Found(found);
             }
             *kept = None;
