@@ -1,7 +1,13 @@
 //! Logistic regression over the sequences of bytes that a message has.
 //!
-//! Weights are whole numbers, so that steps can be added in any order and taken back.
+//! Weights are whole numbers, so that steps can be added in any order and taken back. Messages are judged by the same rounded to
+//! a byte each: thousands are looked up by chance, and a table of four times the size would not stay in a processor's cache.
 
+use std::hint::select_unpredictable;
+use std::sync::LazyLock;
+
+/// Bytes of a sequence.
+const GRAM_BYTES: usize = 4;
 /// Sequences are known by this many bits; those that share them share a weight. More caught no more spam, and were slower to fetch.
 pub(super) const BITS: u32 = 18;
 const WEIGHTS: usize = 1 << BITS;
@@ -16,34 +22,117 @@ const REPEATS_MAX: usize = 2;
 /// Errors below this are none.
 const ERROR_MIN: f32 = 0.005;
 
+/// The sequences of a header or of a text: one ends with each of its bytes.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Sequences {
+    /// Makes those of a text others than the same ones of a header.
+    is_text: bool,
+    /// After as many zeros as the first needs.
+    bytes: Vec<u8>,
+    /// Bytes that may still come.
+    room: usize,
+}
+
+impl Sequences {
+    /// Of so many bytes at most.
+    pub(super) fn new(is_text: bool, room: usize) -> Sequences {
+        let mut bytes = Vec::with_capacity(GRAM_BYTES - 1 + room);
+        bytes.resize(GRAM_BYTES - 1, 0);
+        Sequences { is_text, bytes, room }
+    }
+
+    /// Goes on with these bytes, as far as there is room.
+    pub(super) fn add(&mut self, bytes: &[u8]) {
+        let bytes = bytes.get(..self.room).unwrap_or(bytes);
+        self.bytes.extend_from_slice(bytes);
+        self.room -= bytes.len();
+    }
+
+    /// Folds the places of their weights, each with whether it comes for the first time: which nobody can foretell.
+    #[inline(always)]
+    fn fold<T>(&self, first: T, mut next: impl FnMut(T, usize, bool) -> T) -> T {
+        let (mut seen, beside) = ([0u64; WEIGHTS / 64], u64::from(self.is_text) << (8 * GRAM_BYTES));
+        self.bytes.array_windows::<GRAM_BYTES>().fold(first, |so_far, gram| {
+            let mixed = (u64::from(u32::from_be_bytes(*gram)) | beside).wrapping_mul(0x9e37_79b9_7f4a_7c15);
+            let place = (mixed >> (64 - BITS)) as usize;
+            let bit = 1 << (place % 64);
+            let bits = seen.get_mut(place / 64).map(|bits| std::mem::replace(bits, *bits | bit));
+            next(so_far, place, bits.is_some_and(|bits| bits & bit == 0))
+        })
+    }
+
+    /// The places of their weights, each once.
+    pub(super) fn places(&self) -> Vec<usize> {
+        let mut places = vec![0; self.bytes.len()];
+        let count = self.fold(0, |count: usize, place, is_new| {
+            places.get_mut(count).into_iter().for_each(|kept| *kept = place);
+            count + usize::from(is_new)
+        });
+        places.truncate(count);
+        places
+    }
+}
+
+/// A weight with its sign, the place of its highest bit and the three bits after that: wrong by a sixteenth at most, unless it is
+/// next to nothing or more than [`ROUNDED`] has.
+fn rounded(weight: i32) -> u8 {
+    let units = weight.unsigned_abs() >> UNIT_BITS;
+    let shift = (units | 8).ilog2() - 3;
+    let code = 8 * shift + ((units + (1 << shift >> 1)) >> shift);
+    u8::from(weight < 0) << 7 | u8::try_from(code).unwrap_or(u8::MAX).min(127)
+}
+
+/// Bits of a weight that are lost in any case.
+const UNIT_BITS: u32 = 4;
+
+/// The weights that [`rounded`] stands for: up to nearly four times [`ONE`].
+static ROUNDED: LazyLock<[i32; 256]> = LazyLock::new(|| {
+    std::array::from_fn(|code| {
+        let size = i32::try_from(code % 128).unwrap_or_default();
+        let shift = (size / 8 - 1).max(0);
+        let weight = (size - 8 * shift) << shift << UNIT_BITS;
+        if code < 128 { weight } else { -weight }
+    })
+});
+
 #[derive(Clone, Debug)]
 pub(super) struct Grams {
-    pub(super) weights: Vec<i32>,
+    weights: Vec<i32>,
+    rounded: Vec<u8>,
 }
 
 impl Default for Grams {
     fn default() -> Grams {
-        Grams { weights: vec![0; WEIGHTS] }
+        Grams { weights: vec![0; WEIGHTS], rounded: vec![0; WEIGHTS] }
     }
 }
 
+#[expect(clippy::cast_precision_loss, reason = "thousands at most")]
+fn scale(count: usize) -> f32 {
+    LENGTH / (count.max(1) as f32).sqrt()
+}
+
+#[expect(clippy::cast_precision_loss, reason = "a score needs no more than the first digits")]
+fn score(sum: i64, count: usize) -> f32 {
+    sum as f32 / ONE * scale(count)
+}
+
 impl Grams {
-    fn scale(grams: &[u32]) -> f32 {
-        #[expect(clippy::cast_precision_loss, reason = "thousands at most")]
-        let count = grams.len().max(1) as f32;
-        LENGTH / count.sqrt()
-    }
-
-    fn sum(&self, grams: &[u32]) -> i64 {
-        let weight = |gram: &u32| usize::try_from(*gram).ok().and_then(|at| self.weights.get(at)).copied();
-        grams.iter().filter_map(weight).map(i64::from).sum()
-    }
-
     /// The logarithm of the odds that it is spam.
-    pub(super) fn score(&self, grams: &[u32]) -> f32 {
-        #[expect(clippy::cast_precision_loss, reason = "a score needs no more than the first digits")]
-        let sum = self.sum(grams) as f32;
-        sum / ONE * Grams::scale(grams)
+    pub(super) fn score(&self, sequences: &Sequences) -> f32 {
+        let (Some(rounded), weights) = (self.rounded.first_chunk::<WEIGHTS>(), &*ROUNDED) else { return 0.0 };
+        let (sum, count) = sequences.fold((0i64, 0usize), |(sum, count), place, is_new| {
+            let weight = rounded
+                .get(place)
+                .and_then(|code| weights.get(usize::from(*code)))
+                .copied()
+                .map_or(0, i64::from);
+            (
+                sum.wrapping_add(select_unpredictable(is_new, weight, 0)),
+                count.wrapping_add(usize::from(is_new)),
+            )
+        });
+        score(sum, count)
     }
 
     /// By how much to move the weights of a message.
@@ -52,9 +141,10 @@ impl Grams {
         clippy::cast_precision_loss,
         reason = "far smaller than the type"
     )]
-    pub(super) fn step(&self, grams: &[u32], is_spam: bool) -> i32 {
-        let (scale, wanted) = (Grams::scale(grams), if is_spam { 1.0 } else { 0.0 });
-        let (mut score, mut step) = (self.score(grams), 0.0);
+    pub(super) fn step(&self, places: &[usize], is_spam: bool) -> i32 {
+        let (scale, wanted) = (scale(places.len()), if is_spam { 1.0 } else { 0.0 });
+        let sum = places.iter().filter_map(|place| self.weights.get(*place)).copied().map(i64::from).sum();
+        let (mut score, mut step) = (score(sum, places.len()), 0.0);
         for _ in 0..REPEATS_MAX {
             let error = wanted - 1.0 / (1.0 + (-score).exp());
             if error.abs() < ERROR_MIN {
@@ -62,16 +152,40 @@ impl Grams {
             }
             let moved = error * RATE * scale;
             step += moved;
-            score += moved * grams.len() as f32 * scale;
+            score += moved * places.len() as f32 * scale;
         }
         (step * ONE) as i32
     }
 
-    pub(super) fn add(&mut self, grams: &[u32], step: i32) {
-        for gram in grams {
-            if let Some(weight) = usize::try_from(*gram).ok().and_then(|at| self.weights.get_mut(at)) {
-                *weight = weight.saturating_add(step);
-            }
+    pub(super) fn add(&mut self, places: &[usize], step: i32) {
+        for place in places {
+            self.add_at(*place, step);
+        }
+    }
+
+    /// `None`: there is no such place.
+    pub(super) fn add_at(&mut self, place: usize, step: i32) -> Option<()> {
+        let weight = self.weights.get_mut(place)?;
+        *weight = weight.saturating_add(step);
+        *self.rounded.get_mut(place)? = rounded(*weight);
+        Some(())
+    }
+
+    pub(super) fn weights(&self) -> &[i32] {
+        &self.weights
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    proptest::proptest! {
+        #[test]
+        fn a_rounded_weight_is_near_the_exact_one(weight: i32, smaller in 0..31) {
+            let (weight, most) = (weight >> smaller, ROUNDED[127]);
+            let error = ROUNDED[usize::from(rounded(weight))] - weight.clamp(-most, most);
+            assert!(error.abs() <= weight.clamp(-most, most).abs() / 16 + (1 << UNIT_BITS), "{weight}: {error}");
         }
     }
 }

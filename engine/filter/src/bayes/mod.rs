@@ -63,6 +63,12 @@ impl Personal {
         Lesson { is_spam, steps: [0; 2] }
     }
 
+    /// What the account makes of a message that the model has judged so.
+    pub fn judge(&self, sample: &Sample, of_all: &Judgement) -> Judgement {
+        let [header, text] = of_all.scores;
+        Judgement::new([header + self.score(&sample.header), text + self.score(&sample.text)])
+    }
+
     /// What it adds to the score of a header or a text.
     fn score(&self, part: &Part) -> f32 {
         let (spam, good) = self.0.learned();
@@ -94,9 +100,20 @@ pub struct Judgement {
     pub probability: f64,
     /// Its text says so more than its header.
     pub is_by_text: bool,
+    /// Of its header and of its text.
+    scores: [f32; 2],
 }
 
 impl Judgement {
+    fn new(scores @ [header, text]: [f32; 2]) -> Judgement {
+        let against_even = header + text - EVEN;
+        Judgement {
+            probability: 1.0 / (1.0 + f64::from(-against_even / SCALE).exp()),
+            is_by_text: if against_even > 0.0 { text > header } else { text < header },
+            scores,
+        }
+    }
+
     /// On the scale of [`LEVELS`].
     pub fn points(&self) -> f64 {
         self.probability * 10.0
@@ -117,32 +134,17 @@ impl Model {
 
     /// Judges a message.
     pub fn judge(&self, sample: &Sample) -> Judgement {
-        self.judge_by(sample, |_| 0.0)
-    }
-
-    /// Judges a message for an account that has taught something itself.
-    pub fn judge_with(&self, sample: &Sample, personal: &Personal) -> Judgement {
-        self.judge_by(sample, |part| personal.score(part))
-    }
-
-    fn judge_by(&self, sample: &Sample, own: impl Fn(&Part) -> f32) -> Judgement {
-        let score = |part: &Part, share| {
-            self.grams.score(&part.grams) + share * self.words.score(&part.words) + own(part)
-        };
-        let header = score(&sample.header, HEADER_WORDS_SHARE);
-        let text = score(&sample.text, TEXT_WORDS_SHARE);
-        let against_even = header + text - EVEN;
-        Judgement {
-            probability: 1.0 / (1.0 + f64::from(-against_even / SCALE).exp()),
-            is_by_text: if against_even > 0.0 { text > header } else { text < header },
-        }
+        let score =
+            |part: &Part, share| self.grams.score(&part.grams) + share * self.words.score(&part.words);
+        Judgement::new([score(&sample.header, HEADER_WORDS_SHARE), score(&sample.text, TEXT_WORDS_SHARE)])
     }
 
     /// Learns a message. The lesson is what [`Model::forget`] needs.
     pub fn learn(&mut self, sample: &Sample, is_spam: bool) -> Lesson {
         let steps = sample.parts().map(|part| {
-            let step = self.grams.step(&part.grams, is_spam);
-            self.grams.add(&part.grams, step);
+            let places = part.grams.places();
+            let step = self.grams.step(&places, is_spam);
+            self.grams.add(&places, step);
             step
         });
         self.words.learn(sample, is_spam);
@@ -152,7 +154,7 @@ impl Model {
     /// Takes back a message that was learned.
     pub fn forget(&mut self, sample: &Sample, lesson: Lesson) {
         for (part, step) in sample.parts().into_iter().zip(lesson.steps) {
-            self.grams.add(&part.grams, step.saturating_neg());
+            self.grams.add(&part.grams.places(), step.saturating_neg());
         }
         self.words.forget(sample, lesson.is_spam);
     }
@@ -190,12 +192,12 @@ mod tests {
         let (letter, spam) = (sample(usual, "see you at lunch"), sample(usual, "buy cheap pills"));
         let (model, mut personal) = (Model::default(), Personal::default());
         personal.learn(&spam, true);
-        assert_eq!(model.judge_with(&letter, &personal), model.judge(&letter));
+        assert_eq!(personal.judge(&letter, &model.judge(&letter)), model.judge(&letter));
         for _ in 0..PERSONAL_MIN {
             personal.learn(&spam, true);
             personal.learn(&letter, false);
         }
-        let judged = |sample| model.judge_with(sample, &personal).probability;
+        let judged = |sample| personal.judge(sample, &model.judge(sample)).probability;
         assert!(
             judged(&spam) > model.judge(&spam).probability
                 && judged(&letter) < model.judge(&letter).probability

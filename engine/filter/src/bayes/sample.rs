@@ -1,9 +1,9 @@
 //! What the judge looks at of a message.
 
-use super::grams;
+use super::grams::{self, Sequences};
 use crate::message::{Link, Message, Text};
 use crate::runs::{WIDTH, alphanumeric, among, numbers, runs, sixteen};
-use estafette_mime::{decode_words, fields};
+use estafette_mime::{Field, decode_words, fields};
 use memchr::memchr;
 use serde::{Deserialize, Serialize};
 use std::hint::select_unpredictable;
@@ -15,8 +15,6 @@ const TEXT_MAX_BYTES: usize = 8000;
 /// Of those, bytes whose sequences count.
 const GRAMS_OF_HEADER: usize = 2000;
 const GRAMS_OF_TEXT: usize = 2500;
-/// Bytes of a sequence.
-const GRAM_BYTES: u32 = 4;
 /// Bytes of a word.
 const WORD_MIN_BYTES: usize = 2;
 const WORD_MAX_BYTES: usize = 30;
@@ -71,29 +69,37 @@ impl Excerpt {
                 break;
             }
         }
-        Excerpt { header: telling_fields(message), texts }
+        let mut header = Vec::new();
+        within_limit(telling_fields(message))
+            .for_each(|(field, length)| header.extend_from_slice(start(field.raw(), length)));
+        Excerpt { header, texts }
     }
 }
 
-fn telling_fields(message: &Message<'_>) -> Vec<u8> {
-    let mut header = Vec::with_capacity(HEADER_MAX_BYTES);
-    for field in message.all_fields() {
+fn telling_fields<'a>(message: &'a Message<'_>) -> impl Iterator<Item = &'a Field<'a>> {
+    message.all_fields().iter().filter(|field| {
         let name = field.name();
         let first = name.first().map(u8::to_ascii_lowercase);
-        let is_passed = |passed: &str| {
+        !PASSED_FIELDS.iter().any(|passed| {
             passed.bytes().next() == first
-                && name.get(..passed.len()).is_some_and(|name| name.eq_ignore_ascii_case(passed.as_bytes()))
-        };
-        if PASSED_FIELDS.iter().any(|passed| is_passed(passed)) {
-            continue;
-        }
-        header.extend_from_slice(field.raw());
-        if header.len() >= HEADER_MAX_BYTES {
-            header.truncate(HEADER_MAX_BYTES);
-            break;
-        }
-    }
-    header
+                && start(name, passed.len()).eq_ignore_ascii_case(passed.as_bytes())
+        })
+    })
+}
+
+/// Fields up to [`HEADER_MAX_BYTES`], each with how many of its bytes are within them.
+fn within_limit<'a>(
+    fields: impl Iterator<Item = &'a Field<'a>>,
+) -> impl Iterator<Item = (&'a Field<'a>, usize)> {
+    fields.scan(HEADER_MAX_BYTES, |room, field| {
+        let length = field.raw.len().min(*room);
+        *room -= length;
+        (length > 0).then_some((field, length))
+    })
+}
+
+fn start(bytes: &[u8], limit: usize) -> &[u8] {
+    bytes.get(..limit).unwrap_or(bytes)
 }
 
 /// What a message has. Its header and its text are judged apart.
@@ -103,10 +109,11 @@ pub struct Sample {
     pub(super) text: Part,
 }
 
-/// What one of them has, each once.
+/// What one of them has.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Part {
-    pub(super) grams: Vec<u32>,
+    pub(super) grams: Sequences,
+    /// Each once.
     pub(super) words: Vec<u64>,
 }
 
@@ -117,28 +124,23 @@ impl Sample {
         // Of an attached page only what it says.
         let pages = message.pages().map(|page| (page.visible.as_str(), page.visible.as_str()));
         let texts = message.texts().iter().map(written_and_seen).chain(pages);
-        Sample::new(&telling_fields(message), texts, hosts)
+        Sample {
+            header: Part::of_header(message.header(), telling_fields(message)),
+            text: Part::of_texts(texts, hosts),
+        }
     }
 
     /// Of what was kept of a message.
     pub fn of_excerpt(excerpt: &Excerpt) -> Sample {
         let read = excerpt.texts.iter().map(|(is_page, source)| Text::read(source.clone(), *is_page));
         let (texts, links): (Vec<Text>, Vec<Vec<Link>>) = read.unzip();
-        let sample = Sample::new(
-            &excerpt.header,
-            texts.iter().map(written_and_seen),
-            links.iter().flatten().map(Link::host),
-        );
+        let fields: Vec<Field<'_>> = fields(&excerpt.header).collect();
+        let sample = Sample {
+            header: Part::of_header(&excerpt.header, fields.iter()),
+            text: Part::of_texts(texts.iter().map(written_and_seen), links.iter().flatten().map(Link::host)),
+        };
         // It is kept for long, and a copy has no room to spare.
         sample.clone()
-    }
-
-    fn new<'a>(
-        header: &[u8],
-        texts: impl Iterator<Item = (&'a str, &'a str)>,
-        hosts: impl Iterator<Item = &'a str>,
-    ) -> Sample {
-        Sample { header: Part::of_header(header), text: Part::of_texts(texts, hosts) }
     }
 
     pub(super) fn parts(&self) -> [&Part; 2] {
@@ -147,48 +149,44 @@ impl Sample {
 }
 
 impl Part {
-    fn of(mut grams: Vec<u32>, mut words: Vec<u64>) -> Part {
-        keep_once(&mut grams, |gram| gram as usize);
-        keep_once(&mut words, |word| (word >> (64 - KNOWN_BITS)) as usize);
+    fn of(grams: Sequences, mut words: Vec<u64>) -> Part {
+        keep_once(&mut words);
         words.truncate(WORDS_MAX);
         Part { grams, words }
     }
 
-    fn of_header(header: &[u8]) -> Part {
-        let (mut grams, mut words) = (Grams::default(), WordReader::default());
-        grams.read(start(header, GRAMS_OF_HEADER));
-        words.header(header);
-        Part::of(grams.found, words.found)
+    /// Of some fields of a header block.
+    fn of_header<'a>(block: &[u8], fields: impl Iterator<Item = &'a Field<'a>>) -> Part {
+        let (mut grams, mut words) = (Sequences::new(false, GRAMS_OF_HEADER), WordReader::default());
+        for (field, length) in within_limit(fields) {
+            grams.add(start(field.raw(), length));
+            words.field(block, field, field.raw.start + length);
+        }
+        Part::of(grams, words.found)
     }
 
     fn of_texts<'a>(
         texts: impl Iterator<Item = (&'a str, &'a str)>,
         hosts: impl Iterator<Item = &'a str>,
     ) -> Part {
-        let (mut grams, mut words) = (Grams { place: TEXT, ..Grams::default() }, WordReader::default());
+        let (mut grams, mut words) = (Sequences::new(true, GRAMS_OF_TEXT), WordReader::default());
         let mut last = "";
         hosts
             .filter(|host| std::mem::replace(&mut last, *host) != *host)
             .for_each(|host| words.read(LINK, host.as_bytes(), host.len(), false));
-        let (mut grams_room, mut room) = (GRAMS_OF_TEXT, TEXT_MAX_BYTES);
+        let mut room = TEXT_MAX_BYTES;
         for (source, seen) in texts {
-            let read = start(source.as_bytes(), grams_room);
-            grams.read(read);
-            grams_room -= read.len();
+            grams.add(source.as_bytes());
             words.read(0, seen.as_bytes(), seen.len().min(room), true);
             room = room.saturating_sub(source.len());
         }
-        Part::of(grams.found, words.found)
+        Part::of(grams, words.found)
     }
 }
 
 /// A text as it was written, and as people see it.
 fn written_and_seen(text: &Text) -> (&str, &str) {
     (&text.source, text.visible())
-}
-
-fn start(bytes: &[u8], limit: usize) -> &[u8] {
-    bytes.get(..limit).unwrap_or(bytes)
 }
 
 /// Bits by which a feature is known from the others. Two that share them are taken for one, which loses one in a
@@ -199,20 +197,22 @@ const KNOWN_BITS: u32 = grams::BITS;
 const GROUP: usize = 8;
 
 /// Keeps the first of features that are known by the same [`KNOWN_BITS`].
-fn keep_once<T: Copy>(features: &mut Vec<T>, known_by: impl Fn(T) -> usize) {
+fn keep_once(features: &mut Vec<u64>) {
     let mut seen = [0u64; 1 << (KNOWN_BITS - 6)];
     let Some(first) = features.first().copied() else { return };
     features.resize(features.len().next_multiple_of(GROUP), first);
     let (mut at, mut kept) = (0, 0);
-    while let Some(group) = features.get(at..).and_then(<[T]>::first_chunk::<GROUP>).copied() {
+    while let Some(group) = features.get(at..).and_then(<[u64]>::first_chunk::<GROUP>).copied() {
         let mut are_new = [false; GROUP];
         for (feature, is_new) in group.into_iter().zip(&mut are_new) {
-            let known_by = known_by(feature) % (1 << KNOWN_BITS);
+            let known_by = (feature >> (64 - KNOWN_BITS)) as usize;
             if let Some(bits) = seen.get_mut(known_by / 64) {
                 (*is_new, *bits) = (*bits >> (known_by % 64) & 1 == 0, *bits | 1 << (known_by % 64));
             }
         }
-        let Some(places) = features.get_mut(kept..).and_then(<[T]>::first_chunk_mut::<GROUP>) else { break };
+        let Some(places) = features.get_mut(kept..).and_then(<[u64]>::first_chunk_mut::<GROUP>) else {
+            break;
+        };
         let mut new = 0;
         for (feature, is_new) in group.into_iter().zip(are_new) {
             if let Some(place) = places.get_mut(new % GROUP) {
@@ -223,31 +223,6 @@ fn keep_once<T: Copy>(features: &mut Vec<T>, known_by: impl Fn(T) -> usize) {
         (at, kept) = (at + GROUP, kept + new);
     }
     features.truncate(kept);
-}
-
-/// Beside a sequence of a text, so that it is another than the same one of a header.
-const TEXT: u64 = 1 << (8 * GRAM_BYTES);
-
-/// Reads sequences of bytes.
-#[derive(Default)]
-struct Grams {
-    place: u64,
-    window: u64,
-    found: Vec<u32>,
-}
-
-impl Grams {
-    fn read(&mut self, bytes: &[u8]) {
-        const WINDOW: u64 = (1 << (8 * GRAM_BYTES)) - 1;
-        let (mut window, place) = (self.window, self.place);
-        self.found.reserve(bytes.len() + GROUP);
-        self.found.extend(bytes.iter().map(|byte| {
-            window = (window << 8 | u64::from(*byte)) & WINDOW;
-            let mixed = (window | place).wrapping_mul(0x9e37_79b9_7f4a_7c15);
-            u32::try_from(mixed >> (64 - grams::BITS)).unwrap_or_default()
-        }));
-        self.window = window;
-    }
 }
 
 /// Where a word stood, so that it is told from the same word elsewhere; 0: in the text.
@@ -323,22 +298,21 @@ impl WordReader {
         }
     }
 
-    fn header(&mut self, block: &[u8]) {
-        for field in fields(block) {
-            let name = hash(HEADER, block, field.name.clone());
-            let decoded;
-            // What is folded need not be joined to find its words, and most has nothing to decode.
-            let (text, length) = match field.value() {
-                plain if plain.is_ascii() && memchr(b'?', plain).is_none() => {
-                    (block.get(field.value.start..).unwrap_or_default(), plain.len())
-                }
-                value => {
-                    decoded = decode_words(value, HEADER_MAX_BYTES);
-                    (decoded.as_bytes(), decoded.len())
-                }
-            };
-            self.read(name, text, length, field.is("subject"));
-        }
+    /// Of a field of a block, as far as it lies before `end`.
+    fn field(&mut self, block: &[u8], field: &Field<'_>, end: usize) {
+        let name = hash(HEADER, block, field.name.start..field.name.end.min(end));
+        let decoded;
+        // What is folded need not be joined to find its words, and most has nothing to decode.
+        let (text, length) = match start(field.value(), end.saturating_sub(field.value.start)) {
+            plain if plain.is_ascii() && memchr(b'?', plain).is_none() => {
+                (block.get(field.value.start..).unwrap_or_default(), plain.len())
+            }
+            value => {
+                decoded = decode_words(value, HEADER_MAX_BYTES);
+                (decoded.as_bytes(), decoded.len())
+            }
+        };
+        self.read(name, text, length, field.is("subject"));
     }
 }
 
@@ -369,11 +343,22 @@ mod tests {
     }
 
     #[test]
+    fn a_long_header_is_cut_alike_for_both() {
+        for length in HEADER_MAX_BYTES - 40..HEADER_MAX_BYTES {
+            let letter =
+                format!("Date: now\r\nTo: {}\r\nSubject: some more words\r\n\r\n", "a".repeat(length));
+            let message = Message::read(letter.as_bytes(), true);
+            assert_eq!(Sample::of(&message), Sample::of_excerpt(&Excerpt::of(&message)));
+        }
+    }
+
+    #[test]
     fn each_feature_is_kept_once() {
-        let grams = (0u32..2003).chain(0..3000);
         let words = (0u64..2003).chain(0..20_000).map(|feature| feature << (64 - KNOWN_BITS));
-        let part = Part::of(grams.clone().collect(), words.clone().collect());
-        assert_eq!(part.grams, grams.skip(2003).collect::<Vec<_>>());
+        let mut grams = Sequences::new(true, 9);
+        [b"abcab", b"cabcd"].iter().for_each(|piece| grams.add(*piece));
+        let part = Part::of(grams, words.clone().collect());
+        assert_eq!(part.grams.places().len(), ["a", "ab", "abc", "abca", "bcab", "cabc"].len());
         assert_eq!(part.words, words.skip(2003).take(WORDS_MAX).collect::<Vec<_>>());
     }
 }

@@ -27,7 +27,7 @@ impl Model {
         let mut out = HEAD.to_vec();
         out.extend_from_slice(&self.words.spam.to_le_bytes());
         out.extend_from_slice(&self.words.good.to_le_bytes());
-        let weights = || (0u32..).zip(&self.grams.weights).filter(|(_, weight)| **weight != 0);
+        let weights = || (0u32..).zip(self.grams.weights()).filter(|(_, weight)| **weight != 0);
         out.extend_from_slice(&u32::try_from(weights().count()).unwrap_or(u32::MAX).to_le_bytes());
         for (at, weight) in weights() {
             out.extend_from_slice(&at.to_le_bytes());
@@ -58,8 +58,8 @@ impl Model {
         for _ in 0..u32::from_le_bytes(take(&mut rest)?) {
             let at =
                 usize::try_from(u32::from_le_bytes(take(&mut rest)?)).map_err(|_| StateError::Damaged)?;
-            let weight = model.grams.weights.get_mut(at >> more_bits).ok_or(StateError::Damaged)?;
-            *weight = weight.saturating_add(i32::from_le_bytes(take(&mut rest)?));
+            let weight = i32::from_le_bytes(take(&mut rest)?);
+            model.grams.add_at(at >> more_bits, weight).ok_or(StateError::Damaged)?;
         }
         while !rest.is_empty() {
             let at =
@@ -108,7 +108,7 @@ mod tests {
     fn version_2_is_read() {
         let numbers = [5u32, 6, 2, 0xf_fffc, 10, 0xf_ffff, 20].map(u32::to_le_bytes);
         let model = Model::decode(&[&HEAD_2, numbers.as_flattened()].concat()).unwrap();
-        assert_eq!((model.learned(), model.grams.weights.last()), ((5, 6), Some(&30)));
+        assert_eq!((model.learned(), model.grams.weights().last()), ((5, 6), Some(&30)));
     }
 
     #[test]

@@ -18,9 +18,6 @@ const BELIEF: f32 = 0.52;
 const BELIEF_WEIGHT: f32 = 0.0178;
 /// How far from even a word has to be to count.
 const TELLING_MIN: f32 = 0.45;
-/// Where one kind of mail has a word at most this many times as often as the other, the word is not so far from even: most are
-/// known by this, without a division.
-const EVEN_FROM: u64 = 16;
 /// Words whose lines are fetched at once: each has a bit.
 const FETCHED: usize = u64::BITS as usize;
 /// The words that count.
@@ -171,36 +168,37 @@ impl Words {
         self.lines.get(line).map_or((0, 0), |line| line.counts(tag))
     }
 
-    /// A word of these counts may be telling.
-    fn is_uneven(&self, (in_spam, in_good): (u16, u16)) -> bool {
-        let (spam, good) = (u64::from(self.spam.max(1)), u64::from(self.good.max(1)));
-        let (of_spam, of_good) = (u64::from(in_spam) * good, u64::from(in_good) * spam);
-        EVEN_FROM * of_spam.min(of_good) < of_spam.max(of_good)
-    }
-
-    /// The share of spam among messages with such a word.
-    fn share(&self, (in_spam, in_good): (u16, u16)) -> f32 {
+    /// The shares of spam among messages with words of these counts; even for a word that was in none.
+    fn shares(&self, in_spam: [f32; FETCHED], in_good: [f32; FETCHED]) -> [f32; FETCHED] {
         #[expect(clippy::cast_precision_loss, reason = "a share needs no more than the first digits")]
         let (spam, good) = (self.spam.max(1) as f32, self.good.max(1) as f32);
-        let count = f32::from(in_spam) + f32::from(in_good);
-        let (in_spam, in_good) = (f32::from(in_spam) / spam, f32::from(in_good) / good);
-        (BELIEF_WEIGHT * BELIEF + count * in_spam / (in_spam + in_good)) / (BELIEF_WEIGHT + count)
+        let mut shares = in_spam;
+        for (share, in_good) in shares.iter_mut().zip(in_good) {
+            let (count, of_spam) = (*share + in_good, *share * good);
+            let of_both = (of_spam + in_good * spam).max(1.0);
+            *share =
+                (BELIEF_WEIGHT * BELIEF * of_both + count * of_spam) / ((BELIEF_WEIGHT + count) * of_both);
+        }
+        shares
     }
 
     /// The joined logarithms of the odds of the most telling words.
     pub(super) fn score(&self, words: &[u64]) -> f32 {
         let far = |share: f32| (share - 0.5).abs();
         let mut telling = Vec::with_capacity(words.len());
+        // Each step is done for many words without a branch, which the processor does for several at once.
         for words in words.chunks(FETCHED) {
             self.fetch(words);
-            // Which may be telling is no branch, so that the processor goes on to the next meanwhile.
-            let uneven = words
-                .iter()
-                .rev()
-                .fold(0, |bits, word| bits << 1 | u64::from(self.is_uneven(self.counts(*word))));
-            telling.extend(chosen(words, uneven).map(|word| self.share(self.counts(*word))));
+            let (mut in_spam, mut in_good) = ([0.0; FETCHED], [0.0; FETCHED]);
+            for ((word, in_spam), in_good) in words.iter().zip(&mut in_spam).zip(&mut in_good) {
+                let (spam, good) = self.counts(*word);
+                (*in_spam, *in_good) = (f32::from(spam), f32::from(good));
+            }
+            let shares = self.shares(in_spam, in_good);
+            let are_telling =
+                shares.iter().rev().fold(0, |bits, share| bits << 1 | u64::from(far(*share) > TELLING_MIN));
+            chosen(&shares, are_telling).for_each(|share| telling.push(*share));
         }
-        telling.retain(|share| far(*share) > TELLING_MIN);
         if telling.len() > TELLING_MAX {
             // Numbers above zero are in the order of their bits.
             telling.select_nth_unstable_by_key(TELLING_MAX, |share| {

@@ -85,10 +85,9 @@ impl LessonTable {
         self.model.is_ready().then(|| self.model.judge(sample))
     }
 
-    /// The same for an account that has taught it what it thinks itself.
-    pub fn judge_for(&self, account: u64, sample: &Sample) -> Option<Judgement> {
-        let personal = self.personal.get(&account)?;
-        Some(self.model.judge_with(sample, personal))
+    /// What becomes of that for an account that has taught it what it thinks itself.
+    pub fn judge_for(&self, account: u64, sample: &Sample, of_all: &Judgement) -> Option<Judgement> {
+        Some(self.personal.get(&account)?.judge(sample, of_all))
     }
 
     /// Somebody has marked a message like this already.

@@ -99,7 +99,7 @@ pub struct Limits {
     pub bulk_recipients: u32,
     /// Within this time.
     pub bulk_window_ms: u64,
-    /// Campaigns that are kept; past it the oldest go.
+    /// Campaigns that are kept; past it the oldest go, those that began together at once.
     pub campaigns_max: u32,
     /// How long triplets are trusted after their last message.
     pub grey_trusted_ms: u64,
@@ -200,7 +200,7 @@ impl Memory {
                 Note::Fell(client) => self.people.fell(time_ms, client, rows),
                 Note::Wrote(correspondence) => self.people.wrote(time_ms, correspondence, rows),
                 Note::Domain(note) => self.people.domain(time_ms, note, rows),
-                Note::Came(copy) => self.campaigns.came(time_ms, copy, &limits, rows),
+                Note::Came(copy) => self.campaigns.came(time_ms, copy, &limits),
                 Note::Moved(copies) => traces::moved(time_ms, copies, rows),
                 Note::Settled(campaign) => self.campaigns.settled(campaign, |_| true),
                 Note::Recalled(Condemned { campaign, copies }) => {
@@ -216,7 +216,7 @@ impl Memory {
                 Note::Released(notice) => self.notices.released(&notice, rows),
             }
         }
-        self.campaigns.write(rows);
+        self.campaigns.write(time_ms, rows);
     }
 
     fn marked(&mut self, time_ms: u64, mark: Mark, limits: &Limits, rows: &mut dyn Rows) {

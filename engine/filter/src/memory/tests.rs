@@ -9,7 +9,16 @@ use std::ops::Range;
 const NOW: u64 = 1_800_000_000_000;
 
 #[derive(Default)]
-struct Table(BTreeMap<Vec<u8>, Vec<u8>>);
+pub(super) struct Table(pub(super) BTreeMap<Vec<u8>, Vec<u8>>);
+
+impl Table {
+    pub(super) fn load(&self) -> Memory {
+        let scan = |range: Range<Vec<u8>>, visit: &mut Visit<'_>| {
+            self.0.range(range).try_for_each(|(key, value)| visit(key, value))
+        };
+        Memory::load(&scan).unwrap()
+    }
+}
 
 impl Rows for Table {
     fn put(&mut self, key: Vec<u8>, value: Vec<u8>) {
@@ -46,13 +55,7 @@ impl Bench {
 
     /// The same from its rows.
     fn again(&self) -> Memory {
-        let scan = |range: Range<Vec<u8>>, visit: &mut Visit<'_>| {
-            self.rows.0.range(range).try_for_each(|(key, value)| visit(key, value))
-        };
-        match Memory::load(&scan) {
-            Ok(memory) => memory,
-            Err(error) => panic!("{error}"),
-        }
+        self.rows.load()
     }
 }
 
@@ -155,10 +158,8 @@ fn marks_teach_and_are_forgotten() {
     for memory in [&bench.memory, &bench.again()] {
         assert_eq!(memory.lessons().learned(), (25, 25));
         assert!(memory.lessons().judge(&sample).is_some_and(|judged| judged.probability > 0.8));
-        assert!(
-            memory.lessons().judge_for(7, &sample).is_some()
-                && memory.lessons().judge_for(8, &sample).is_none()
-        );
+        let is_own = |account| memory.lessons().judge_for(account, &sample, &Default::default()).is_some();
+        assert!(is_own(7) && !is_own(8));
     }
     bench.note(vec![Note::Reset(Scope::Account(7)), Note::Reset(Scope::Cluster)]);
     assert_eq!((bench.memory.lessons().learned(), bench.rows.0.len()), ((0, 0), 0));

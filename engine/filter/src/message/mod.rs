@@ -43,6 +43,8 @@ pub struct Message<'a> {
     bytes: &'a [u8],
     header: &'a [u8],
     fields: Vec<Field<'a>>,
+    /// The [`name_bit`] of each: most fields that are asked for are not there.
+    names: u128,
     subject: String,
     authors: OnceLock<Vec<String>>,
     texts: Vec<Text>,
@@ -154,6 +156,7 @@ impl<'a> Message<'a> {
         let mut message = Message {
             bytes: seen,
             header,
+            names: seen_fields.iter().fold(0, |bits, field| bits | name_bit(field.name())),
             fields: seen_fields,
             subject: String::new(),
             authors: OnceLock::new(),
@@ -250,7 +253,8 @@ impl<'a> Message<'a> {
 
     /// All fields of a name as they stand.
     pub fn raw_fields(&self, name: &str) -> impl Iterator<Item = &Field<'a>> {
-        self.fields.iter().filter(move |field| field.is(name))
+        let fields = if self.names & name_bit(name.as_bytes()) == 0 { &[] } else { self.fields.as_slice() };
+        fields.iter().filter(move |field| field.is(name))
     }
 
     /// The addresses of its authors in lower case, read as DMARC reads them: lists must not believe another one than was checked.
@@ -305,6 +309,12 @@ impl<'a> Message<'a> {
     pub fn is_cut(&self) -> bool {
         self.is_cut
     }
+}
+
+/// One bit for the name of a field, whatever its case; few others have the same.
+fn name_bit(name: &[u8]) -> u128 {
+    let first = name.first().map_or(0, |first| usize::from(first.to_ascii_lowercase()));
+    1 << ((first + 11 * name.len()) % u128::BITS as usize)
 }
 
 /// Those of a field that some reader takes for `From`: white space within its name does not count for all.

@@ -1,8 +1,8 @@
 //! From a message that came to what the stages found. Asked once for a message, whatever its recipients want.
 //!
-//! Between its steps a message lets the others of its thread go on, as `convoy` has it; no lock is held meanwhile.
+//! Between its steps a message lets the others of its thread go on: they take each step one after another, while its code and tables
+//! are in the processor's caches (`docs/decisions/029-steps-in-turn.md`). No lock is held meanwhile.
 
-use super::convoy::Convoy;
 use super::meters::{self, Run};
 use super::scan::Unscanned;
 use super::{Filters, honeypot};
@@ -47,7 +47,7 @@ pub(crate) struct Arrival<'a> {
 pub(crate) struct Judged {
     pub(crate) findings: Vec<Finding>,
     /// `None`: the statistical judge has not learned enough to look at it.
-    pub(crate) sample: Option<Sample>,
+    pub(super) bayes: Option<(Sample, Judgement)>,
     pub(super) firsts: Firsts,
     pub(super) suspicion: Suspicion,
     /// The domain that is proved to have sent it.
@@ -132,13 +132,11 @@ impl Engine {
     /// Has all stages judge a message. Takes no longer than the slowest of the time limits of DNS and scanner.
     pub(crate) async fn judge_message(&self, arrival: &Arrival<'_>) -> Judged {
         let began = Instant::now();
-        let convoy = Convoy::join().await;
+        yield_now().await;
         let bytes = joined(&arrival.pieces);
         let message = Message::read(&bytes, arrival.is_whole);
         let (filters, rules, mut run) = (&self.filters, self.filters.rules.load_full(), Run::default());
         let Examined { hits, checksums, sample, bayes } = filters.examine(&message, &rules, &mut run).await;
-        // Nobody waits for this one's name servers.
-        drop(convoy);
         let (looked, (virus, unscanned), pictures) = tokio::join!(
             filters.look(arrival, &message, &bytes),
             filters.scan_whole(arrival),
@@ -172,7 +170,7 @@ impl Engine {
         yield_now().await;
         let mut judged = Judged {
             findings,
-            sample,
+            bayes: sample.zip(bayes),
             firsts,
             suspicion,
             wanted_client: self.wanted_client(arrival.client),

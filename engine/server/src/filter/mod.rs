@@ -1,7 +1,6 @@
 //! The mail filter on this node: gathers what `estafette-filter` judges by, and does what it decides.
 //!
 //! - `judge`: from a message that came to what the stages found, and what is done for each recipient.
-//! - `convoy`: messages take its steps together.
 //! - `treat`: the recipients' terms: policies, lists, what they have taught.
 //! - `door`: who is refused, at connect or at RCPT.
 //! - `greylist`: unknown senders are put off once.
@@ -19,7 +18,6 @@
 //! Nothing that fails here loses or holds up mail beyond its time limit.
 
 mod clean;
-mod convoy;
 mod door;
 mod greylist;
 mod honeypot;

@@ -309,8 +309,8 @@ impl Engine {
 
     /// What the account has taught the statistical judge itself.
     fn let_judge(&self, findings: &mut [Finding], judged: &Judged, account: AccountId) {
-        let judge = |sample| self.filters.memory.read().lessons().judge_for(account.0, sample);
-        let Some(own) = judged.sample.as_ref().and_then(judge) else {
+        let Some((sample, of_all)) = &judged.bayes else { return };
+        let Some(own) = self.filters.memory.read().lessons().judge_for(account.0, sample, of_all) else {
             return;
         };
         if let Some(finding) = findings.iter_mut().find(|finding| finding.stage == "bayes") {

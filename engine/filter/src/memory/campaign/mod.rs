@@ -4,14 +4,17 @@
 //! first copies of one mail at the same time would begin two campaigns: one that is new is therefore held against those
 //! that began a moment before it in the log, in a way that is the same on all nodes.
 
-use super::rows::{Kind, Rows, Scan, decode, encode};
+mod stored;
+
+use super::Limits;
+use super::rows::Rows;
 use super::twins::Twins;
-use super::{Limits, MemoryError};
 use crate::evidence::Bulk;
 use crate::sketch::{Campaigns, Checksums, Found};
 use foldhash::fast::RandomState;
 use serde::{Deserialize, Deserializer, Serialize};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
+use stored::Stored;
 
 /// Campaigns that are removed for their age with one batch.
 const SWEPT_MAX: usize = 2000;
@@ -124,13 +127,21 @@ impl Count {
     }
 }
 
+#[derive(Debug)]
+struct Kept {
+    /// Its number in the index.
+    place: u32,
+    count: Count,
+    stored: Stored,
+}
+
 /// All campaigns that are kept.
 #[derive(Debug, Default)]
 pub struct CampaignTable {
     /// Finds the campaign of a message. Its numbers are those of `places`.
     index: Campaigns,
     places: HashMap<u32, u64, RandomState>,
-    counts: HashMap<u64, (u32, Count)>,
+    kept: HashMap<u64, Kept, RandomState>,
     next_place: u32,
     /// In the order in which they were last seen.
     by_age: BTreeSet<(u64, u64)>,
@@ -138,6 +149,8 @@ pub struct CampaignTable {
     unsettled: BTreeSet<u64>,
     /// Their counts are still to be written: once for all notes that are applied together.
     changed: BTreeSet<u64>,
+    /// The same for cohorts, by their times.
+    changed_cohorts: BTreeSet<u64>,
 }
 
 /// The number of a campaign: of its first copy.
@@ -157,7 +170,7 @@ impl CampaignTable {
     ) -> Option<(u64, Bulk)> {
         let Found { campaign, how } = self.index.find(checksums)?;
         let campaign = *self.places.get(&campaign)?;
-        let (_, count) = self.counts.get(&campaign)?;
+        let Kept { count, .. } = self.kept.get(&campaign)?;
         let since_ms = now_ms.saturating_sub(limits.bulk_window_ms);
         let is_new = |account: &&u64| count.recipients.get(account).is_none_or(|last_ms| *last_ms < since_ms);
         let new = accounts.iter().filter(is_new).count();
@@ -175,30 +188,30 @@ impl CampaignTable {
 
     /// How many are kept.
     pub fn len(&self) -> usize {
-        self.counts.len()
+        self.kept.len()
     }
 
     /// None is kept.
     pub fn is_empty(&self) -> bool {
-        self.counts.is_empty()
+        self.kept.is_empty()
     }
 
     /// Campaigns whose earlier copies are still to be moved.
     pub fn condemned(&self) -> Vec<Condemned> {
         let of = |campaign: &u64| {
-            let (_, count) = self.counts.get(campaign)?;
+            let Kept { count, .. } = self.kept.get(campaign)?;
             Some(Condemned { campaign: *campaign, copies: count.copies.clone() })
         };
         self.unsettled.iter().filter_map(of).collect()
     }
 
-    pub(super) fn came(&mut self, time_ms: u64, copy: Copy, limits: &Limits, rows: &mut dyn Rows) {
+    pub(super) fn came(&mut self, time_ms: u64, copy: Copy, limits: &Limits) {
         let campaign = match copy.of {
-            First::Known(campaign) if self.counts.contains_key(&campaign) => campaign,
+            First::Known(campaign) if self.kept.contains_key(&campaign) => campaign,
             First::Known(_) => return,
-            First::New(checksums) => self.begin(time_ms, *checksums, rows),
+            First::New(checksums) => self.begin(time_ms, *checksums),
         };
-        let Some((_, count)) = self.counts.get_mut(&campaign) else { return };
+        let Some(Kept { count, .. }) = self.kept.get_mut(&campaign) else { return };
         self.by_age.remove(&(count.last_ms, campaign));
         count.last_ms = time_ms;
         self.by_age.insert((time_ms, campaign));
@@ -224,7 +237,7 @@ impl CampaignTable {
 
     /// Somebody marked a copy as spam.
     pub(super) fn marked(&mut self, time_ms: u64, campaign: u64, by: u64, limits: &Limits) {
-        let Some((_, count)) = self.counts.get_mut(&campaign) else { return };
+        let Some(Kept { count, .. }) = self.kept.get_mut(&campaign) else { return };
         count.wanted_by.remove(&by);
         self.changed.insert(campaign);
         if count.marked_by.len() < MARKED_BY_MAX && count.marked_by.insert(by) {
@@ -234,7 +247,7 @@ impl CampaignTable {
 
     /// `is_suspect`: so is the copy that has just come.
     fn condemn_if_spam(&mut self, time_ms: u64, campaign: u64, is_suspect: bool, limits: &Limits) {
-        let Some((_, count)) = self.counts.get_mut(&campaign) else { return };
+        let Some(Kept { count, .. }) = self.kept.get_mut(&campaign) else { return };
         let since_ms = time_ms.saturating_sub(limits.bulk_window_ms);
         let is_bulk = count.recipients_since(since_ms) >= count.threshold(limits);
         let has_lost_credit = is_suspect && count.is_complained_of();
@@ -249,7 +262,7 @@ impl CampaignTable {
     }
 
     fn note_change(&mut self, campaign: u64) {
-        if self.counts.get(&campaign).is_some_and(|(_, count)| count.is_unsettled()) {
+        if self.kept.get(&campaign).is_some_and(|Kept { count, .. }| count.is_unsettled()) {
             self.unsettled.insert(campaign);
         } else {
             self.unsettled.remove(&campaign);
@@ -257,30 +270,20 @@ impl CampaignTable {
         self.changed.insert(campaign);
     }
 
-    /// Writes the counts that have changed.
-    pub(super) fn write(&mut self, rows: &mut dyn Rows) {
-        for campaign in std::mem::take(&mut self.changed) {
-            if let Some((_, count)) = self.counts.get(&campaign) {
-                rows.put(count_key(campaign), encode(count));
-            }
-        }
-    }
-
-    fn begin(&mut self, time_ms: u64, checksums: Checksums, rows: &mut dyn Rows) -> u64 {
+    fn begin(&mut self, time_ms: u64, checksums: Checksums) -> u64 {
         let campaign = number(&checksums);
-        if self.counts.contains_key(&campaign) {
+        if self.kept.contains_key(&campaign) {
             return campaign;
         }
         if let Some(twin) = self.twins.find(time_ms, &checksums.sketch) {
             return twin;
         }
-        let key = Kind::Campaign.key(&[&campaign.to_be_bytes()]);
-        rows.put(key, encode(&checksums));
-        self.enter(campaign, checksums, Count { first_ms: time_ms, last_ms: time_ms, ..Count::default() });
+        let count = Count { first_ms: time_ms, last_ms: time_ms, ..Count::default() };
+        self.enter(campaign, checksums, count, Stored::NotYet);
         campaign
     }
 
-    fn enter(&mut self, campaign: u64, checksums: Checksums, count: Count) {
+    fn enter(&mut self, campaign: u64, checksums: Checksums, count: Count, stored: Stored) {
         self.next_place = self.next_place.wrapping_add(1).max(1);
         self.places.insert(self.next_place, campaign);
         self.twins.add((count.first_ms, campaign), &checksums.sketch);
@@ -289,23 +292,22 @@ impl CampaignTable {
         if count.is_unsettled() {
             self.unsettled.insert(campaign);
         }
-        self.counts.insert(campaign, (self.next_place, count));
+        self.kept.insert(campaign, Kept { place: self.next_place, count, stored });
     }
 
     fn forget(&mut self, campaign: u64, rows: &mut dyn Rows) {
-        let Some((place, count)) = self.counts.remove(&campaign) else { return };
-        self.by_age.remove(&(count.last_ms, campaign));
+        let Some(kept) = self.kept.remove(&campaign) else { return };
+        self.by_age.remove(&(kept.count.last_ms, campaign));
         self.unsettled.remove(&campaign);
-        self.places.remove(&place);
-        self.index.remove(place);
-        self.twins.remove((count.first_ms, campaign));
-        rows.delete(Kind::Campaign.key(&[&campaign.to_be_bytes()]));
-        rows.delete(count_key(campaign));
+        self.places.remove(&kept.place);
+        self.index.remove(kept.place);
+        self.twins.remove((kept.count.first_ms, campaign));
+        self.erase(campaign, &kept, rows);
     }
 
     /// Forgets the copies that were looked at.
     pub(super) fn settled(&mut self, campaign: u64, is_done: impl Fn(&(u64, [u8; 16])) -> bool) {
-        if let Some((_, count)) = self.counts.get_mut(&campaign) {
+        if let Some(Kept { count, .. }) = self.kept.get_mut(&campaign) {
             count.copies.retain(|copy| !is_done(copy));
             self.note_change(campaign);
         }
@@ -313,7 +315,7 @@ impl CampaignTable {
 
     /// Somebody took a copy out of Junk.
     pub(super) fn wanted(&mut self, campaign: u64, by: u64) {
-        if let Some((_, count)) = self.counts.get_mut(&campaign) {
+        if let Some(Kept { count, .. }) = self.kept.get_mut(&campaign) {
             count.marked_by.remove(&by);
             if count.wanted_by.len() < MARKED_BY_MAX {
                 count.wanted_by.insert(by);
@@ -324,7 +326,7 @@ impl CampaignTable {
 
     /// Somebody does not say any more that it is spam, or that it is not.
     pub(super) fn unmarked(&mut self, campaign: u64, by: u64, was_spam: bool) {
-        let Some((_, count)) = self.counts.get_mut(&campaign) else { return };
+        let Some(Kept { count, .. }) = self.kept.get_mut(&campaign) else { return };
         let said = if was_spam { &mut count.marked_by } else { &mut count.wanted_by };
         if said.remove(&by) {
             self.changed.insert(campaign);
@@ -333,7 +335,7 @@ impl CampaignTable {
 
     /// Nor anything else of any campaign.
     pub(super) fn reset(&mut self, by: u64) {
-        for (campaign, (_, count)) in &mut self.counts {
+        for (campaign, Kept { count, .. }) in &mut self.kept {
             if count.marked_by.remove(&by) | count.wanted_by.remove(&by) {
                 self.changed.insert(*campaign);
             }
@@ -344,40 +346,20 @@ impl CampaignTable {
     pub(super) fn sweep(&mut self, time_ms: u64, limits: &Limits, rows: &mut dyn Rows) {
         let since_ms = time_ms.saturating_sub(limits.bulk_window_ms);
         let too_many =
-            self.counts.len().saturating_sub(usize::try_from(limits.campaigns_max).unwrap_or(usize::MAX));
-        let gone = self.by_age.iter().take(SWEPT_MAX).enumerate();
-        let gone = gone.take_while(|(at, (last_ms, _))| *last_ms < since_ms || *at < too_many);
-        // Else a node that reads the rows again would find other twins than one that has run on.
+            self.kept.len().saturating_sub(usize::try_from(limits.campaigns_max).unwrap_or(usize::MAX));
+        let oldest = || self.by_age.iter().take(SWEPT_MAX);
+        let gone =
+            oldest().enumerate().take_while(|(at, (last_ms, _))| *last_ms < since_ms || *at < too_many);
+        let staying_ms = oldest().nth(too_many).map(|(last_ms, _)| *last_ms).filter(|ms| *ms >= since_ms);
         let may_go = |campaign: &u64| {
-            self.counts
-                .get(campaign)
-                .is_none_or(|(_, count)| !self.twins.needs(time_ms, (count.first_ms, *campaign)))
+            self.kept.get(campaign).is_none_or(|Kept { count, stored, .. }| {
+                // Its row would be written again for each that goes.
+                let parts_cohort = *stored == Stored::InCohort && staying_ms == Some(count.last_ms);
+                // Else a node that reads the rows again would find other twins than one that has run on.
+                !parts_cohort && !self.twins.needs(time_ms, (count.first_ms, *campaign))
+            })
         };
         let gone: Vec<u64> = gone.map(|(_, (_, campaign))| *campaign).filter(may_go).collect();
         gone.into_iter().for_each(|campaign| self.forget(campaign, rows));
     }
-
-    pub(super) fn load(scan: &Scan<'_>) -> Result<CampaignTable, MemoryError> {
-        let mut counts: HashMap<u64, Count> = HashMap::new();
-        let campaign = |key: &[u8]| {
-            let number = key.get(1..).and_then(|number| number.try_into().ok()).map(u64::from_be_bytes);
-            number.ok_or_else(|| MemoryError::Row(key.to_vec()))
-        };
-        scan(Kind::Count.range(), &mut |key, value| {
-            counts.insert(campaign(key)?, decode(key, value)?);
-            Ok(())
-        })?;
-        let mut table = CampaignTable::default();
-        scan(Kind::Campaign.range(), &mut |key, value| {
-            let campaign = campaign(key)?;
-            let count = counts.remove(&campaign).unwrap_or_default();
-            table.enter(campaign, decode(key, value)?, count);
-            Ok(())
-        })?;
-        Ok(table)
-    }
-}
-
-fn count_key(campaign: u64) -> Vec<u8> {
-    Kind::Count.key(&[&campaign.to_be_bytes()])
 }

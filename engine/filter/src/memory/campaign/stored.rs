@@ -1,0 +1,183 @@
+//! Campaigns as rows. Most mail comes once and every node keeps all of it, so those that began together share one row, a cohort,
+//! and go together. One that changes afterwards gets two rows of its own: its checksums, and its count.
+//!
+//! Invariants: a campaign's own rows count before what a cohort says of it; no cohort has one that is forgotten; where a campaign
+//! lies follows from the log alone, and is found again by who reads the rows.
+
+use super::{CampaignTable, Count, Kept, number};
+use crate::memory::MemoryError;
+use crate::memory::rows::{Kind, Rows, Scan, decode, encode};
+use crate::sketch::Checksums;
+use std::collections::HashMap;
+
+/// Campaigns of a cohort, and recipients and copies of each: its row stays below a mebibyte.
+const COHORT_MAX: usize = 1024;
+const MEMBER_ENTRIES_MAX: usize = 8;
+/// After its time, tells the key of a cohort from that of a campaign.
+const COHORT: u8 = b'*';
+
+/// Where a campaign lies.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Stored {
+    /// It has begun with the notes that are being applied.
+    NotYet,
+    /// In the cohort of its time, as it began.
+    InCohort,
+    /// In rows of its own.
+    Alone,
+}
+
+impl CampaignTable {
+    /// Writes what has changed by notes of this time.
+    pub(in crate::memory) fn write(&mut self, time_ms: u64, rows: &mut dyn Rows) {
+        // The time of the log may stand still, and a cohort that grew would be written ever again.
+        let mut room = if self.cohort(time_ms).next().is_some() { 0 } else { COHORT_MAX };
+        for campaign in std::mem::take(&mut self.changed) {
+            let Some(Kept { place, count, stored }) = self.kept.get_mut(&campaign) else { continue };
+            if *stored == Stored::NotYet && count.entries() <= MEMBER_ENTRIES_MAX && room > 0 {
+                (*stored, room) = (Stored::InCohort, room - 1);
+                self.changed_cohorts.insert(time_ms);
+                continue;
+            }
+            if std::mem::replace(stored, Stored::Alone) != Stored::Alone
+                && let Some(checksums) = self.index.checksums(*place)
+            {
+                rows.put(key(Kind::Campaign, campaign), encode(checksums));
+            }
+            rows.put(key(Kind::Count, campaign), encode(count));
+        }
+        for time_ms in std::mem::take(&mut self.changed_cohorts) {
+            let key = Kind::Campaign.key(&[&time_ms.to_be_bytes(), &[COHORT]]);
+            let members = self
+                .cohort(time_ms)
+                .filter_map(|kept| Some((self.index.checksums(kept.place)?, &kept.count)));
+            match members.collect::<Vec<_>>() {
+                members if members.is_empty() => rows.delete(key),
+                members => rows.put(key, encode(&members)),
+            }
+        }
+    }
+
+    /// Takes one that is forgotten out of the rows; out of its cohort with the next [`CampaignTable::write`].
+    pub(super) fn erase(&mut self, campaign: u64, kept: &Kept, rows: &mut dyn Rows) {
+        self.changed_cohorts.insert(kept.count.first_ms);
+        if kept.stored == Stored::Alone {
+            rows.delete(key(Kind::Campaign, campaign));
+            rows.delete(key(Kind::Count, campaign));
+        }
+    }
+
+    fn cohort(&self, time_ms: u64) -> impl Iterator<Item = &Kept> {
+        let of_time = self.by_age.range((time_ms, 0)..=(time_ms, u64::MAX));
+        let kept = of_time.filter_map(|(_, campaign)| self.kept.get(campaign));
+        kept.filter(|kept| kept.stored == Stored::InCohort)
+    }
+
+    pub(in crate::memory) fn load(scan: &Scan<'_>) -> Result<CampaignTable, MemoryError> {
+        let mut counts: HashMap<u64, Count> = HashMap::new();
+        let campaign = |key: &[u8]| {
+            let number = key.get(1..).and_then(|number| number.try_into().ok()).map(u64::from_be_bytes);
+            number.ok_or_else(|| MemoryError::Row(key.to_vec()))
+        };
+        scan(Kind::Count.range(), &mut |key, value| {
+            counts.insert(campaign(key)?, decode(key, value)?);
+            Ok(())
+        })?;
+        let mut table = CampaignTable::default();
+        scan(Kind::Campaign.range(), &mut |key, value| {
+            if key.get(1 + size_of::<u64>()..) != Some(&[COHORT]) {
+                let campaign = campaign(key)?;
+                let count = counts.remove(&campaign).unwrap_or_default();
+                table.enter(campaign, decode(key, value)?, count, Stored::Alone);
+                return Ok(());
+            }
+            for (checksums, count) in decode::<Vec<(Checksums, Count)>>(key, value)? {
+                let campaign = number(&checksums);
+                if !counts.contains_key(&campaign) && !table.kept.contains_key(&campaign) {
+                    table.enter(campaign, checksums, count, Stored::InCohort);
+                }
+            }
+            Ok(())
+        })?;
+        Ok(table)
+    }
+}
+
+impl Count {
+    fn entries(&self) -> usize {
+        let marks = self.wanted_by.len() + self.marked_by.len();
+        self.recipients.len() + self.copies.len() + self.answered.len() + marks
+    }
+}
+
+fn key(kind: Kind, campaign: u64) -> Vec<u8> {
+    kind.key(&[&campaign.to_be_bytes()])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::memory::tests::Table;
+    use crate::memory::{Batch, Copy, First, Limits, Memory, Note};
+    use crate::sketch::{Checksum, Sketch};
+    use proptest::collection::vec;
+
+    fn apply(
+        memory: &mut Memory,
+        rows: &mut Table,
+        time_ms: u64,
+        mails: impl IntoIterator<Item = u32>,
+        max: u32,
+    ) {
+        let copy = |mail: u32| {
+            let exact = Checksum::of(&mail.to_le_bytes());
+            Note::Came(Copy {
+                of: First::New(Box::new(Checksums { exact, content: None, sketch: Sketch::default() })),
+                accounts: (0..=u64::from(mail % 3 * 2)).collect(),
+                message: [0; 16],
+                is_suspect: true,
+                also: Vec::new(),
+                stays_with: Vec::new(),
+            })
+        };
+        let limits = Limits { campaigns_max: max, bulk_window_ms: 9000, ..Limits::default() };
+        memory.apply(time_ms, Batch { limits, notes: mails.into_iter().map(copy).collect() }, rows);
+    }
+
+    #[test]
+    fn those_that_begin_together_have_one_row_and_go_together() {
+        let (mut memory, mut rows) = (Memory::default(), Table::default());
+        let mut counts = |time_ms, mails: std::ops::Range<u32>, max| {
+            apply(&mut memory, &mut rows, time_ms, mails.map(|mail| 3 * mail), max);
+            (memory.campaigns().len(), rows.0.len())
+        };
+        assert_eq!(counts(1, 0..1025, 2000), (1025, 3), "one is too many");
+        assert_eq!(counts(1, 2000..2001, 2000), (1026, 5), "the time stands still");
+        assert_eq!(counts(2000, 3000..3010, 2000), (1036, 6));
+        assert_eq!(counts(4000, 0..0, 10), (10, 1));
+        assert_eq!(counts(4001, 0..0, 1), (10, 1));
+        assert_eq!(counts(4002, 3000..3001, 10), (10, 3), "one comes again");
+        assert_eq!(counts(11_001, 0..0, 10), (1, 2));
+        assert_eq!(counts(14_000, 0..0, 10), (0, 0));
+    }
+
+    proptest::proptest! {
+        #[test]
+        fn a_node_that_reads_the_rows_again_goes_on_as_the_others(
+            batches in vec((0u64..5, vec(0u32..40, 0..12), 1u32..30), 1..25),
+        ) {
+            let (mut memory, mut rows, mut again, mut time_ms) = (Memory::default(), Table::default(), Table::default(), 0);
+            for (pause, mails, max) in batches {
+                time_ms += pause * 700;
+                apply(&mut memory, &mut rows, time_ms, mails.clone(), max);
+                apply(&mut again.load(), &mut again, time_ms, mails, max);
+                assert!(rows.0 == again.0);
+                let all = |memory: &Memory| {
+                    let kept = memory.campaigns().kept.iter();
+                    kept.map(|(campaign, kept)| (*campaign, (kept.count.clone(), kept.stored))).collect::<HashMap<_, _>>()
+                };
+                assert_eq!(all(&memory), all(&rows.load()));
+            }
+        }
+    }
+}
