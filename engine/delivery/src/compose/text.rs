@@ -100,13 +100,16 @@ impl Text {
 
     /// Takes out fields that only this server may add.
     pub fn remove_fields(&mut self, is_meant: impl Fn(&Field<'_>) -> bool) {
-        if !self.whole || !fields(&self.header).any(|field| is_meant(&field)) {
+        let mut meant = fields(&self.header).filter(|field| self.whole && is_meant(field)).peekable();
+        if meant.peek().is_none() {
             return;
         }
-        let mut header = BytesMut::with_capacity(self.header.len());
-        fields(&self.header)
-            .filter(|field| !is_meant(field))
-            .for_each(|field| header.extend_from_slice(field.raw()));
+        let (mut header, mut from) = (BytesMut::with_capacity(self.header.len()), 0);
+        for field in meant {
+            header.extend_from_slice(self.header.get(from..field.raw.start).unwrap_or_default());
+            from = field.raw.end;
+        }
+        header.extend_from_slice(self.header.get(from..).unwrap_or_default());
         self.header = header.freeze();
     }
 

@@ -178,7 +178,7 @@ impl Checksums {
         let says_little = words.len() + below.len() < Picture::WORDS_MAX;
         let picture = says_little.then(|| Picture::largest(message)).flatten();
         let (own, below) = (words.finish(), below.finish().words);
-        let sketch = Sketch { picture, ..Sketch::new(message, &own, &below) };
+        let sketch = Sketch { picture, ..Sketch::new(message, says_so.then_some(subject), &own, &below) };
         let mut words = own.words;
         words.extend(below);
         Checksums {
@@ -288,15 +288,14 @@ fn shared(own: &[u32], others: &[u32]) -> u128 {
 }
 
 impl Sketch {
-    fn new(message: &Message<'_>, own: &Wording, below: &[Word]) -> Sketch {
+    /// `answered`: the subject that it says it answers.
+    fn new(message: &Message<'_>, answered: Option<&str>, own: &Wording, below: &[Word]) -> Sketch {
         let (features, is_sample) = sampled(own, below, message.links());
         let id = ids(message, "message-id").first().copied();
         let mut answers: Vec<u32> =
             ["in-reply-to", "references"].into_iter().flat_map(|name| ids(message, name)).collect();
-        if let (subject, true) = plain_subject(message.subject())
-            && answers.is_empty()
-        {
-            answers.push(short_of(subject));
+        if answers.is_empty() {
+            answers.extend(answered.map(short_of));
         }
         Sketch { features, is_sample, picture: None, id, answers }
     }

@@ -30,11 +30,20 @@ pub(super) static STAGE: Stage = Stage {
         if !evidence.recipients.iter().any(|recipient| recipient.eq_ignore_ascii_case(sender)) {
             return None;
         }
-        let says = "it says that it comes from its own recipient";
+        // The verdict is for all: the others are not to lose a letter because it goes to its sender too.
+        let is_alone = evidence.recipients.iter().all(|recipient| recipient.eq_ignore_ascii_case(sender));
+        let says = match is_alone {
+            true => "it says that it comes from its own recipient",
+            false => "it says that it comes from one of its recipients",
+        };
         let is_signed = evidence.message.has("dkim-signature");
         match evidence.looked.authentication.got() {
             Some(found) if found.is_of_sender() => None,
-            Some(found) if found.spf != Check::Unknown && (found.dkim != Check::Unknown || !is_signed) => {
+            Some(found)
+                if is_alone
+                    && found.spf != Check::Unknown
+                    && (found.dkim != Check::Unknown || !is_signed) =>
+            {
                 Some((Effect::Deny, says.to_owned()))
             }
             _ => points(IN_DOUBT, says),
