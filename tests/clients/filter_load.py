@@ -160,10 +160,12 @@ def compare(load, port, real, options):
         assert any("findings_total" in name and "bayes" in name for name in metrics(with_all)), "the judge had no say"
         proved = metrics(with_all).get('estafette_filter_findings_total{stage="authentication",effect="for"}', 0)
         assert load != "signed" or proved > KNOWN, "the signatures do not hold"
+        known, new = (metrics(with_all).get(f'estafette_filter_campaign_lookups_total{{mail="{kind}"}}', 0) for kind in ("known", "new"))
     ratios = [filtered[0] / plain[0] for filtered, plain in zip(*found.values())]
     (rate, cpu), (most, least) = (map(statistics.median, zip(*turns)) for turns in found.values())
     print(f"{title}: {statistics.median(ratios):.0%} (median of {len(ratios)}, {min(ratios):.0%} to {max(ratios):.0%}); "
-          f"{rate:.0f} and {most:.0f} a second, {cpu:.2f} and {least:.2f} ms of a processor each", flush=True)
+          f"{rate:.0f} and {most:.0f} a second, {cpu:.2f} and {least:.2f} ms of a processor each; {known / (known + new):.0%} were copies",
+          flush=True)
 
 
 def main():

@@ -36,12 +36,12 @@ sturdy tables leave the factory this weekend at half their former price; visit t
 friends along. Delivery reaches every village of the valley."""
 
 
-def send(node, to, subject, text, sender="shop@sender.test", extra=""):
+def send(node, to, subject, text, sender="shop@sender.test", extra="", also=()):
     message = f"From: <{sender}>\r\nTo: <{to}>\r\nSubject: {subject}\r\nDate: Fri, 18 Dec 2026 10:00:00 +0000\r\n" \
               f"Message-ID: <{time.time_ns()}@sender.test>\r\n{extra}\r\n{text}\r\n"
     with mail.smtp(node) as client:
         client.ehlo("mail.sender.test")
-        client.sendmail(sender, [to], re.sub("\r?\n", "\r\n", message).encode())
+        client.sendmail(sender, [to, *also], re.sub("\r?\n", "\r\n", message).encode())
 
 
 def until(look, seconds=10):

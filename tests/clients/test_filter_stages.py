@@ -301,6 +301,15 @@ def test_no_sender_or_the_recipient_as_the_sender_decides_alone(new_server):
     assert not is_junk and "own_sender" not in found
 
 
+def test_a_copy_to_its_own_sender_does_not_stop_a_letter_for_the_others(new_server):
+    """F-17. Its verdict held for all recipients."""
+    node = new_server(config=CONFIG)
+    writer, reader = node.accounts[:2]
+    known_to_all(node)
+    is_junk, found = judged(node, reader, "See you at lunch", sender=writer["address"], also=[writer["address"]])
+    assert not is_junk and found["own_sender"] == "it says that it comes from one of its recipients"
+
+
 def test_a_noisy_picture_is_counted_beside_any_text_and_stops_mail_once_people_complain(new_server):
     """F-12. Twenty words hid it."""
     node, chance = new_server(accounts=6, config=CONFIG), random.Random(1)

@@ -70,7 +70,7 @@ impl CampaignTable {
     fn cohort(&self, time_ms: u64) -> impl Iterator<Item = &Kept> {
         let of_time = self.by_age.range((time_ms, 0)..=(time_ms, u64::MAX));
         let kept = of_time.filter_map(|(_, campaign)| self.kept.get(campaign));
-        kept.filter(|kept| kept.stored == Stored::InCohort)
+        kept.filter(move |kept| kept.stored == Stored::InCohort && kept.count.first_ms == time_ms)
     }
 
     pub(in crate::memory) fn load(scan: &Scan<'_>) -> Result<CampaignTable, MemoryError> {
@@ -159,6 +159,15 @@ mod tests {
         assert_eq!(counts(4002, 3000..3001, 10), (10, 3), "one comes again");
         assert_eq!(counts(11_001, 0..0, 10), (1, 2));
         assert_eq!(counts(14_000, 0..0, 10), (0, 0));
+    }
+
+    /// One that came again was taken for a cohort of that time, and all beside it got rows of their own.
+    #[test]
+    fn a_second_copy_keeps_no_others_out_of_their_cohort() {
+        let (mut memory, mut rows) = (Memory::default(), Table::default());
+        apply(&mut memory, &mut rows, 1, [0], 100);
+        apply(&mut memory, &mut rows, 2, [0, 3, 6, 9], 100);
+        assert_eq!(rows.0.len(), 4);
     }
 
     proptest::proptest! {
