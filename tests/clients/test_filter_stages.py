@@ -310,6 +310,18 @@ def test_a_copy_to_its_own_sender_does_not_stop_a_letter_for_the_others(new_serv
     assert not is_junk and found["own_sender"] == "it says that it comes from one of its recipients"
 
 
+def test_a_second_recipient_does_not_help_who_writes_in_the_name_of_the_first(new_server):
+    """F-17. With two recipients it gave some points to both, and decided for none."""
+    node = new_server(config=CONFIG)
+    victim, other = node.accounts[:2]
+    known_to_all(node)
+    send(node, other["address"], subject := next(SUBJECTS), "See you at lunch", sender=victim["address"], also=[victim["address"]])
+    outcomes = {outcome["address"]: outcome for outcome in trace_of(node, subject)["recipients"]}
+    own = outcomes[victim["address"]]
+    assert "Junk" in own["done"] and own["verdict"]["decided_by"] == own["own"]["stage"] == "own_sender"
+    assert outcomes[other["address"]]["done"] == "delivered to the inbox"
+
+
 def test_a_noisy_picture_is_counted_beside_any_text_and_stops_mail_once_people_complain(new_server):
     """F-12. Twenty words hid it."""
     node, chance = new_server(accounts=6, config=CONFIG), random.Random(1)

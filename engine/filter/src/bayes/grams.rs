@@ -73,25 +73,32 @@ impl Sequences {
     }
 }
 
-/// A weight with its sign, the place of its highest bit and the three bits after that: wrong by a sixteenth at most, unless it is
+/// Bits of a weight that are lost in any case.
+const UNIT_BITS: u32 = 4;
+/// Bits after the highest one that are kept, and the codes that there are for each place of the highest.
+const KEPT_BITS: u32 = 3;
+const CODES_OF_PLACE: u32 = 1 << KEPT_BITS;
+/// The bit of a code that makes it less than nothing.
+const SIGN: u8 = 1 << 7;
+
+/// A weight with its sign, the place of its highest bit and [`KEPT_BITS`]: wrong by a sixteenth at most, unless it is
 /// next to nothing or more than [`ROUNDED`] has.
 fn rounded(weight: i32) -> u8 {
     let units = weight.unsigned_abs() >> UNIT_BITS;
-    let shift = (units | 8).ilog2() - 3;
-    let code = 8 * shift + ((units + (1 << shift >> 1)) >> shift);
-    u8::from(weight < 0) << 7 | u8::try_from(code).unwrap_or(u8::MAX).min(127)
+    let shift = (units | CODES_OF_PLACE).ilog2() - KEPT_BITS;
+    let code = CODES_OF_PLACE * shift + ((units + (1 << shift >> 1)) >> shift);
+    let size = u8::try_from(code).unwrap_or(u8::MAX).min(!SIGN);
+    if weight < 0 { SIGN | size } else { size }
 }
-
-/// Bits of a weight that are lost in any case.
-const UNIT_BITS: u32 = 4;
 
 /// The weights that [`rounded`] stands for: up to nearly four times [`ONE`].
 static ROUNDED: LazyLock<[i32; 256]> = LazyLock::new(|| {
     std::array::from_fn(|code| {
-        let size = i32::try_from(code % 128).unwrap_or_default();
-        let shift = (size / 8 - 1).max(0);
-        let weight = (size - 8 * shift) << shift << UNIT_BITS;
-        if code < 128 { weight } else { -weight }
+        let code = u8::try_from(code).unwrap_or_default();
+        let size = u32::from(code & !SIGN);
+        let shift = (size / CODES_OF_PLACE).saturating_sub(1);
+        let weight = ((size - CODES_OF_PLACE * shift) << shift << UNIT_BITS).cast_signed();
+        if code & SIGN == 0 { weight } else { -weight }
     })
 });
 
@@ -183,7 +190,7 @@ mod tests {
     proptest::proptest! {
         #[test]
         fn a_rounded_weight_is_near_the_exact_one(weight: i32, smaller in 0..31) {
-            let (weight, most) = (weight >> smaller, ROUNDED[127]);
+            let (weight, most) = (weight >> smaller, ROUNDED[usize::from(!SIGN)]);
             let error = ROUNDED[usize::from(rounded(weight))] - weight.clamp(-most, most);
             assert!(error.abs() <= weight.clamp(-most, most).abs() / 16 + (1 << UNIT_BITS), "{weight}: {error}");
         }

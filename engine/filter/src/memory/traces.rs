@@ -56,7 +56,8 @@ pub struct Outcome {
     /// The accounts that it leads to.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub accounts: Vec<u64>,
-    /// What a stage found for this recipient in the place of what it found for all: by what the account has taught.
+    /// What a stage found for this recipient in the place of what it found for all: by what the account has taught, or
+    /// because the message comes in the recipient's name.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub own: Option<Finding>,
     /// What was decided.

@@ -313,8 +313,10 @@ impl<'a> Message<'a> {
 
 /// One bit for the name of a field, whatever its case; few others have the same.
 fn name_bit(name: &[u8]) -> u128 {
+    /// Shares no factor with the number of bits, so that names of one letter get other bits for each length.
+    const LENGTH_STRIDE: usize = 11;
     let first = name.first().map_or(0, |first| usize::from(first.to_ascii_lowercase()));
-    1 << ((first + 11 * name.len()) % u128::BITS as usize)
+    1 << ((first + LENGTH_STRIDE * name.len()) % u128::BITS as usize)
 }
 
 /// Those of a field that some reader takes for `From`: white space within its name does not count for all.

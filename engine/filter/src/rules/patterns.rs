@@ -100,6 +100,18 @@ pub(super) fn explained(error: &BuildError) -> String {
 mod tests {
     use super::*;
 
+    /// This pattern has a state for each way that the last 18 letters can be.
+    #[test]
+    fn more_states_than_can_be_numbered_hide_nothing() {
+        let patterns = Patterns::new(&["a[ab]{17}c".to_owned()], false).unwrap();
+        let letter = |at: u32| b'a' + (blake3::hash(&at.to_le_bytes()).as_bytes()[0] & 1);
+        let text: Vec<u8> = (0..200_000).map(letter).chain(*b"abbbbbbbbbbbbbbbbbc").collect();
+        assert!(patterns.find(&text).has_one(0..1));
+        assert!(patterns.steps.get().is_none(), "the table had room for all");
+        assert!(!patterns.find(b"abc").has_one(0..1));
+        assert!(patterns.steps.get().is_some(), "it is not begun anew");
+    }
+
     proptest::proptest! {
         #[test]
         fn parts_that_are_read_side_by_side_hide_nothing(text in "([ab ]{0,90}[x-z\né]){0,12}", is_tight: bool) {

@@ -30,7 +30,7 @@ pub(super) static STAGE: Stage = Stage {
         if !evidence.recipients.iter().any(|recipient| recipient.eq_ignore_ascii_case(sender)) {
             return None;
         }
-        // The verdict is for all: the others are not to lose a letter because it goes to its sender too.
+        // The others are not to lose a letter because it goes to its sender too, for whom there is `for_sender`.
         let is_alone = evidence.recipients.iter().all(|recipient| recipient.eq_ignore_ascii_case(sender));
         let says = match is_alone {
             true => "it says that it comes from its own recipient",

@@ -46,6 +46,8 @@ pub(crate) struct Arrival<'a> {
 /// What is known of a message once all stages have judged.
 pub(crate) struct Judged {
     pub(crate) findings: Vec<Finding>,
+    /// [`stages::for_sender`].
+    pub(super) for_sender: Option<Finding>,
     /// `None`: the statistical judge has not learned enough to look at it.
     pub(super) bayes: Option<(Sample, Judgement)>,
     pub(super) firsts: Firsts,
@@ -165,11 +167,13 @@ impl Engine {
             sealers: &filters.config.arc_sealers,
         };
         let findings = run.judge(&evidence);
-        let suspicion = suspicion(&evidence, &findings, filters);
+        let (suspicion, for_sender) =
+            (suspicion(&evidence, &findings, filters), stages::for_sender(&evidence));
         meters::judged_in(began.elapsed());
         yield_now().await;
         let mut judged = Judged {
             findings,
+            for_sender,
             bayes: sample.zip(bayes),
             firsts,
             suspicion,

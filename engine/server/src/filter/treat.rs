@@ -111,9 +111,9 @@ impl Whose {
 }
 
 impl Group {
-    /// What a stage says otherwise for them than for all.
+    /// What a stage says otherwise for them than for all. Of two it is the later: F-17, which decides alone.
     pub(crate) fn own_finding(&self, judged: &Judged) -> Option<&Finding> {
-        self.findings.iter().find(|finding| !judged.findings.contains(finding))
+        self.findings.iter().rfind(|finding| !judged.findings.contains(finding))
     }
 
     /// It lies in quarantine as spam, and its sender may be told. A virus stays there, and so does mail of senders that somebody does
@@ -235,9 +235,15 @@ impl Engine {
     }
 
     /// What is done for a recipient.
-    fn treat_one(&self, judged: &Judged, sender: &str, leads: &Leads) -> Group {
+    fn treat_one(&self, judged: &Judged, sender: &str, address: &str, leads: &Leads) -> Group {
         let whose = leads.whose;
         let mut findings = judged.findings.clone();
+        if let Some(own) = judged.for_sender.as_ref().filter(|_| address.eq_ignore_ascii_case(sender)) {
+            findings
+                .iter_mut()
+                .filter(|of_all| of_all.stage == own.stage)
+                .for_each(|of_all| of_all.clone_from(own));
+        }
         let terms = self.terms_with_lists(judged, sender, whose);
         if let Some(account) = whose.account() {
             self.let_judge(&mut findings, judged, account);
@@ -369,10 +375,16 @@ impl Engine {
     }
 
     /// Recipients by what is done for them.
-    pub(crate) fn treat(&self, judged: &Judged, sender: &str, recipients: &[Leads]) -> Vec<Group> {
+    pub(crate) fn treat(
+        &self,
+        judged: &Judged,
+        sender: &str,
+        addresses: &[String],
+        leads: &[Leads],
+    ) -> Vec<Group> {
         let mut groups: Vec<Group> = Vec::new();
-        for (place, leads) in recipients.iter().enumerate() {
-            let mut new = self.treat_one(judged, sender, leads);
+        for (place, (address, leads)) in addresses.iter().zip(leads).enumerate() {
+            let mut new = self.treat_one(judged, sender, address, leads);
             let same = groups.iter_mut().find(|group| {
                 (group.treatment, group.may_spread) == (new.treatment, new.may_spread)
                     && (&group.terms, &group.findings) == (&new.terms, &new.findings)

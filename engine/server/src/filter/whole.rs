@@ -54,6 +54,7 @@ impl Engine {
             sealers: &filters.config.arc_sealers,
         };
         stages::judge_whole(&evidence, &mut judged.findings);
+        judged.for_sender = stages::for_sender(&evidence);
         judged.suspicion = suspicion(&evidence, &judged.findings, filters);
     }
 }

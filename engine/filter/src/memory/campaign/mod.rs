@@ -347,19 +347,20 @@ impl CampaignTable {
         let since_ms = time_ms.saturating_sub(limits.bulk_window_ms);
         let too_many =
             self.kept.len().saturating_sub(usize::try_from(limits.campaigns_max).unwrap_or(usize::MAX));
-        let oldest = || self.by_age.iter().take(SWEPT_MAX);
-        let gone =
-            oldest().enumerate().take_while(|(at, (last_ms, _))| *last_ms < since_ms || *at < too_many);
-        let staying_ms = oldest().nth(too_many).map(|(last_ms, _)| *last_ms).filter(|ms| *ms >= since_ms);
-        let may_go = |campaign: &u64| {
-            self.kept.get(campaign).is_none_or(|Kept { count, stored, .. }| {
-                // Its row would be written again for each that goes.
-                let parts_cohort = *stored == Stored::InCohort && staying_ms == Some(count.last_ms);
-                // Else a node that reads the rows again would find other twins than one that has run on.
-                !parts_cohort && !self.twins.needs(time_ms, (count.first_ms, *campaign))
-            })
-        };
-        let gone: Vec<u64> = gone.map(|(_, (_, campaign))| *campaign).filter(may_go).collect();
+        let oldest = || self.by_age.iter().copied().take(SWEPT_MAX);
+        let due = oldest().take_while(|(last_ms, _)| *last_ms < since_ms).count().max(too_many);
+        let staying_ms = oldest().nth(too_many).map(|(last_ms, _)| last_ms).filter(|ms| *ms >= since_ms);
+        let mut gone: Vec<u64> = oldest().take(due).map(|(_, campaign)| campaign).collect();
+        gone.retain(|campaign| self.may_go(*campaign, time_ms, staying_ms));
         gone.into_iter().for_each(|campaign| self.forget(campaign, rows));
+    }
+
+    /// Of one that is due. `staying_ms`: when the oldest that is not was last seen.
+    fn may_go(&self, campaign: u64, time_ms: u64, staying_ms: Option<u64>) -> bool {
+        let Some(Kept { count, stored, .. }) = self.kept.get(&campaign) else { return true };
+        // Its row would be written again for each that goes.
+        let parts_cohort = *stored == Stored::InCohort && staying_ms == Some(count.last_ms);
+        // Else a node that reads the rows again would find other twins than one that has run on.
+        !parts_cohort && !self.twins.needs(time_ms, (count.first_ms, campaign))
     }
 }

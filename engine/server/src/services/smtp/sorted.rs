@@ -133,7 +133,7 @@ impl Head<'_> {
 
     /// Recipients by what is done for them, if the message is taken.
     fn groups(&self, judged: &Judged, sorted: &Sorted, id: &str) -> Result<Vec<Group>, Reply> {
-        let groups = self.engine.treat(judged, &sorted.sender, &sorted.leads);
+        let groups = self.engine.treat(judged, &sorted.sender, &sorted.addresses, &sorted.leads);
         self.engine.admit_unscanned(&self.caller(id), &sorted.addresses, judged, &groups)?;
         Ok(groups)
     }
