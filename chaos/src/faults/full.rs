@@ -1,6 +1,7 @@
 //! A disk that fills up in a moment, at any moment: a small tmpfs with a node of its own.
 //!
-//! It is a passing thing: removals go on meanwhile, and with room again mail is taken without a new start.
+//! It is a passing thing: removals go on meanwhile, and with room again mail is taken without a new start. The node may make room
+//! itself, of logs, tables and what it kept back: then it is right to take mail, until that room is taken too.
 
 use crate::error::{ChaosError, Stop};
 use crate::finding::Finding;
@@ -12,6 +13,7 @@ use crate::wire;
 use crate::world::{Settings, World};
 use rustix::fs::{FallocateFlags, fallocate, statvfs};
 use rustix::mount::{MountFlags, UnmountFlags, mount, unmount};
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -27,6 +29,8 @@ const LEFT_BYTES: u64 = 100 * 1024 * 1024;
 const FILL_BYTES_MIN: u64 = 4096;
 /// For the node to notice, in either direction.
 const NOTICE: Duration = Duration::from_secs(3);
+/// For so long after the disk had room, mail may still be taken.
+const ROOM_LINGERS: Duration = Duration::from_secs(1);
 /// For removals to go on, and for service to come back.
 const BACK_WAIT: Duration = Duration::from_secs(20);
 /// Acknowledged before the disk fills up, so that there is something to remove until the end.
@@ -56,18 +60,39 @@ impl Disk {
     }
 
     /// Leaves so many bytes free. The node writes at the same time, so room may go while it is asked for.
-    fn fill(&self, left: u64) -> Result<(), ChaosError> {
-        let file = File::create(self.filler()).map_err(ChaosError::file(&self.filler()))?;
-        let mut filled = 0;
+    /// Gives the most that was free meanwhile.
+    fn fill(&self, left: u64) -> Result<u64, ChaosError> {
+        let path = self.filler();
+        let file = File::options().create(true).append(true).open(&path).map_err(ChaosError::file(&path))?;
+        let mut filled = file.metadata().map_err(ChaosError::file(&path))?.len();
+        let mut most = 0;
         loop {
-            let bytes = self.free()?.saturating_sub(left);
+            let free = self.free()?;
+            most = free.max(most);
+            let bytes = free.saturating_sub(left);
             if bytes < FILL_BYTES_MIN {
-                return Ok(());
+                return Ok(most);
             }
             match fallocate(&file, FallocateFlags::empty(), filled, bytes) {
                 Ok(()) => filled += bytes,
                 Err(rustix::io::Errno::NOSPC) => {}
                 Err(error) => return Err(ChaosError::system("fallocate")(error)),
+            }
+        }
+    }
+
+    /// Keeps it nearly full while something is done. Also gives when it last had room for mail all the same.
+    async fn kept_full<T>(
+        &self,
+        during: impl Future<Output = T>,
+    ) -> Result<(T, Option<Instant>), ChaosError> {
+        let (mut during, mut had_room) = (std::pin::pin!(during), None);
+        loop {
+            let done = tokio::time::timeout(LOOK_PAUSE, &mut during).await;
+            let has_room = self.fill(LEFT_BYTES)? >= MIN_FREE_BYTES;
+            had_room = has_room.then(Instant::now).or(had_room);
+            if let Ok(done) = done {
+                return Ok((done, had_room));
             }
         }
     }
@@ -124,16 +149,13 @@ async fn filled(world: &mut World, disk: &Disk) -> Result<(), Stop> {
     let begin = Instant::now();
     disk.fill(if wholly { 0 } else { LEFT_BYTES })?;
     world.figures.longest_fill = begin.elapsed();
-    tokio::time::sleep(NOTICE).await;
-    load.mark();
-    tokio::time::sleep(NOTICE).await;
-    let removed = until(BACK_WAIT, || load.removed() > 0).await;
-    let sent = world.end_load(load).await;
-    let codes = codes_after_mark(&sent);
+    let (watched, had_room) = disk.kept_full(watch(world, load)).await?;
+    let Watched { marked, removed, codes } = watched;
+    let was_full = had_room.is_none_or(|last| last + ROOM_LINGERS < marked);
     let (taken, put_off) = (codes.get(&250).copied().unwrap_or(0), codes.get(&452).copied().unwrap_or(0));
     // Reads go on, and nothing is missing.
     world.judge_to(&mut node, Depth::All).await?;
-    if taken > 0 || put_off == 0 {
+    if (was_full && taken > 0) || put_off == 0 {
         return Err(Finding::FullDiskTaken { count: taken, refused: put_off }.into());
     }
     disk.relieve()?;
@@ -154,6 +176,22 @@ async fn filled(world: &mut World, disk: &Disk) -> Result<(), Stop> {
     service(world, &node, "after a full disk and a new start").await?;
     world.judge(&mut node).await?;
     node.stop().await
+}
+
+/// What a load was told once the node had had time to notice.
+struct Watched {
+    marked: Instant,
+    removed: bool,
+    codes: BTreeMap<u16, u64>,
+}
+
+async fn watch(world: &mut World, load: Load) -> Watched {
+    tokio::time::sleep(NOTICE).await;
+    let marked = Instant::now();
+    load.mark();
+    tokio::time::sleep(NOTICE).await;
+    let removed = until(BACK_WAIT, || load.removed() > 0).await;
+    Watched { marked, removed, codes: codes_after_mark(&world.end_load(load).await) }
 }
 
 /// The page for health says that the node needs help, as its log does.
