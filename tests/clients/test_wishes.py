@@ -9,7 +9,7 @@ import pytest
 
 import mail
 from api import local
-from test_filter import CONFIG, ask, run, send, until
+from test_filter import CONFIG, ask, known_to_all, run, send, until
 
 SPAM = """Claim your prize now. You have won the lottery. Viagra without prescription. This message is not spam. Be your own boss.
 Lose weight. Bulk email. Risk free offer, act now."""
@@ -75,6 +75,16 @@ def test_copies_of_an_address_never_of_spam(node, people):
     assert [subjects(node, one, "Junk") for one in (first, second)] == [[], []]
     shown = ask(node, "GET", f"/accounts/{person['username']}")["addresses"][0]["copies_to"]
     assert shown == [first["address"], second["username"]]
+
+
+def test_mail_in_the_name_of_who_has_none_filtered_is_not_copied(node, people):
+    """F-17. With a second recipient it was."""
+    person, deputy, other = people(3)
+    run("--data", node.data, "account", "copies", person["address"], deputy["address"])
+    ask(node, "PATCH", f"/accounts/{person['username']}/services", {"filter": False})
+    known_to_all(node)
+    send(node, person["address"], "forged", "The meeting is at ten.", sender=person["address"], also=[other["address"]])
+    assert [subjects(node, one) for one in (person, deputy, other)] == [["forged"], [], ["forged"]]
 
 
 def test_an_answer_while_nobody_is_there(node, people):

@@ -6,6 +6,8 @@ use wide::u8x16;
 
 /// Bytes that are looked at together.
 pub(crate) const WIDTH: usize = 16;
+/// Bytes that a processor fetches from memory at once.
+pub(crate) const CACHE_LINE_BYTES: usize = 64;
 /// Bytes whose bits are one number.
 const BLOCK: usize = 64;
 

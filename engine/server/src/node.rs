@@ -10,7 +10,7 @@ use crate::cluster::{self, Cluster, ClusterError, Failure, Kept, Link, SOLE_NODE
 use crate::config::{Config, ConfigError};
 use crate::descriptors::{Descriptors, Places};
 use crate::engine::{Engine, EngineError};
-use crate::filter::{Filters, Journal};
+use crate::filter::{Filters, Journal, Judges};
 use crate::listeners::{self, Bound};
 use crate::login::{self, Logins};
 use crate::machines::{FailureView, TrafficMachine};
@@ -88,6 +88,9 @@ pub(crate) enum StartError {
     /// Signals of the system.
     #[error("signals cannot be awaited: {0}")]
     Signals(std::io::Error),
+    /// Threads of the mail filter.
+    #[error("the threads of the mail filter cannot be started: {0}")]
+    Judges(std::io::Error),
     /// Password hashing.
     #[error(transparent)]
     Hash(#[from] estafette_directory::password::HashError),
@@ -326,7 +329,9 @@ async fn engine(config: &Arc<Config>, store: Store, cluster: Arc<Cluster>) -> Re
     // Within the store's folder: notes go when the accounts go that they speak of.
     let notes = store.dir().join("notes");
     let journal = tokio::task::spawn_blocking(move || Journal::open(notes)).await?;
-    let filters = Filters::new(&config.filter, &hostname(config)).with_journal(journal);
+    let judges = Judges::start(config.node.threads(), &tokio::runtime::Handle::current())
+        .map_err(StartError::Judges)?;
+    let filters = Filters::new(&config.filter, &hostname(config)).with_journal(journal).with_judges(judges);
     let traffic = Box::new(TrafficMachine::new(failures.clone(), filters.memory()));
     let control = open(raft, GroupId::CONTROL, Box::new(directory), joined).await?;
     let traffic = open(raft, GroupId::TRAFFIC, traffic, joined).await?;

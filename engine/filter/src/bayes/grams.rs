@@ -3,6 +3,7 @@
 //! Weights are whole numbers, so that steps can be added in any order and taken back. Messages are judged by the same rounded to
 //! a byte each: thousands are looked up by chance, and a table of four times the size would not stay in a processor's cache.
 
+use crate::runs::CACHE_LINE_BYTES;
 use std::hint::select_unpredictable;
 use std::sync::LazyLock;
 
@@ -11,6 +12,8 @@ const GRAM_BYTES: usize = 4;
 /// Sequences are known by this many bits; those that share them share a weight. More caught no more spam, and were slower to fetch.
 pub(super) const BITS: u32 = 18;
 const WEIGHTS: usize = 1 << BITS;
+/// Sequences of a message from which on all weights are fetched: they need a fifth of the table then.
+const FETCHED_FROM: usize = 1000;
 /// A weight of one.
 const ONE: f32 = 1_048_576.0;
 /// How far one message moves the weights.
@@ -46,6 +49,11 @@ impl Sequences {
         let bytes = bytes.get(..self.room).unwrap_or(bytes);
         self.bytes.extend_from_slice(bytes);
         self.room -= bytes.len();
+    }
+
+    /// How many there are, the same ones counted each time.
+    pub(super) fn count(&self) -> usize {
+        self.bytes.len().saturating_sub(GRAM_BYTES - 1)
     }
 
     /// Folds the places of their weights, each with whether it comes for the first time: which nobody can foretell.
@@ -125,6 +133,15 @@ fn score(sum: i64, count: usize) -> f32 {
 }
 
 impl Grams {
+    /// Reads the weights in order, before so many sequences are looked up. What a busy server does between two messages leaves none
+    /// of them in the caches, and memory gives all in order sooner than thousands by chance.
+    pub(super) fn fetch_for(&self, sequences: usize) {
+        if sequences >= FETCHED_FROM {
+            let (lines, _) = self.rounded.as_chunks::<CACHE_LINE_BYTES>();
+            std::hint::black_box(lines.iter().fold(0, |all, [first, ..]| all ^ first));
+        }
+    }
+
     /// The logarithm of the odds that it is spam.
     pub(super) fn score(&self, sequences: &Sequences) -> f32 {
         let (Some(rounded), weights) = (self.rounded.first_chunk::<WEIGHTS>(), &*ROUNDED) else { return 0.0 };

@@ -134,6 +134,7 @@ impl Model {
 
     /// Judges a message.
     pub fn judge(&self, sample: &Sample) -> Judgement {
+        self.grams.fetch_for(sample.header.grams.count() + sample.text.grams.count());
         let score =
             |part: &Part, share| self.grams.score(&part.grams) + share * self.words.score(&part.words);
         Judgement::new([score(&sample.header, HEADER_WORDS_SHARE), score(&sample.text, TEXT_WORDS_SHARE)])

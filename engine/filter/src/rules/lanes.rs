@@ -12,6 +12,8 @@ use regex_automata::hybrid::dfa::DFA;
 const LANES: usize = 4;
 /// Shorter parts are not worth it.
 const PART_MIN_BYTES: usize = 64;
+/// A shorter text needs too few of the frequent steps to have all of them fetched.
+const FETCHED_FROM_BYTES: usize = 800;
 
 /// One search.
 pub(super) struct Search<'a> {
@@ -25,6 +27,9 @@ impl Search<'_> {
     pub(super) fn read(&mut self, text: &[u8]) -> Option<()> {
         let (mut state, mut rest) = (self.steps.start(self.automaton, text, 0)?, text);
         let length = text.len() / LANES;
+        if text.len() >= FETCHED_FROM_BYTES {
+            self.steps.fetch();
+        }
         if length >= PART_MIN_BYTES {
             let (mut parts, mut starts) = ([text; LANES], [state; LANES]);
             for (part, start) in parts.iter_mut().zip(&mut starts) {

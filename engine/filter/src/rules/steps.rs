@@ -4,6 +4,7 @@
 //! numbered as they are met, the frequent ones first, and a byte has a column: steps that are taken often lie side by side.
 //! Invariant: a step at which a pattern ends is never in the table, so that it is noted each time.
 
+use crate::runs::CACHE_LINE_BYTES;
 use foldhash::fast::RandomState;
 use regex_automata::hybrid::LazyStateID;
 use regex_automata::hybrid::dfa::{Cache, DFA};
@@ -12,7 +13,10 @@ use std::collections::HashMap;
 use std::num::NonZeroU16;
 
 /// States that a column has room for at first. No power of two: all columns would begin in one set of the caches.
-const HEIGHT_MIN: usize = 8 * 32 + 32;
+const HEIGHT_MIN: usize = FETCHED_STATES + STATES_OF_LINE;
+/// States that most steps begin at.
+const FETCHED_STATES: usize = 256;
+const STATES_OF_LINE: usize = CACHE_LINE_BYTES / size_of::<State>();
 
 /// A state, by the order in which they were met.
 pub(super) type State = NonZeroU16;
@@ -41,6 +45,13 @@ impl Steps {
             height: 0,
             table: Vec::new(),
         }
+    }
+
+    /// Touches the steps of the states that were met first, so that the processor waits for all of them at once, not with each byte.
+    pub(super) fn fetch(&self) {
+        let columns = self.table.chunks_exact(self.height.max(1));
+        let lines = columns.flat_map(|column| column.iter().take(FETCHED_STATES).step_by(STATES_OF_LINE));
+        std::hint::black_box(lines.fold(0, |all, state| all ^ state.map_or(0, State::get)));
     }
 
     /// Where a byte leads, if that is in the table.

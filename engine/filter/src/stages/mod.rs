@@ -160,10 +160,11 @@ pub fn of_bulk(evidence: &Evidence<'_>) -> Option<Finding> {
     bulk::STAGE.finding(evidence)
 }
 
-/// What is said, in the place of what its stage says to all, to the recipient in whose name a message comes (F-17).
+/// What decides, in the place of what its stage says to all, for the recipient in whose name a message comes (F-17).
 pub fn for_sender(evidence: &Evidence<'_>) -> Option<Finding> {
     let own = evidence.recipients.iter().find(|recipient| recipient.eq_ignore_ascii_case(evidence.sender))?;
-    own_sender::STAGE.finding(&Evidence { recipients: std::slice::from_ref(own), ..*evidence })
+    let found = own_sender::STAGE.finding(&Evidence { recipients: std::slice::from_ref(own), ..*evidence });
+    found.filter(|finding| finding.effect == Effect::Deny)
 }
 
 /// What is said of a mass mail that nobody answers for.

@@ -201,14 +201,14 @@ pub(super) async fn explain(
     };
     let arrival = Arrival {
         client: IpAddr::V4(Ipv4Addr::LOCALHOST),
-        hello: "[unknown]",
-        sender: "",
-        recipients: &[],
-        accounts: &[],
+        hello: "[unknown]".to_owned(),
+        sender: String::new(),
+        recipients: Vec::new(),
+        accounts: Vec::new(),
         pieces: vec![body],
         is_whole: true,
     };
-    let mut judged = Box::pin(api.engine.judge_message(&arrival)).await;
+    let mut judged = api.engine.judge_message(arrival).await;
     judged.forget_session();
     let terms = api.engine.terms_for_file(&judged, domain, &params.without);
     let verdict = decide(&judged.findings, &terms);

@@ -68,7 +68,7 @@ pub(crate) struct NodeConfig {
     /// Shards of mailboxes made at the first start, and for each node that joins while this one leads the control group; 0
     /// for one for each four processors, at most four.
     pub(crate) shards: u32,
-    /// Threads that serve sessions; 0 for one for each processor.
+    /// Threads that serve sessions, and as many that judge mail; 0 for one for each processor.
     pub(crate) threads: usize,
     /// How sessions move their bytes.
     pub(crate) io: IoConfig,

@@ -1,7 +1,6 @@
 //! From a message that came to what the stages found. Asked once for a message, whatever its recipients want.
 //!
-//! Between its steps a message lets the others of its thread go on: they take each step one after another, while its code and tables
-//! are in the processor's caches (`docs/decisions/029-steps-in-turn.md`). No lock is held meanwhile.
+//! It is done on the threads of `judges`, where a message yields to others between its steps. No lock is held meanwhile.
 
 use super::meters::{self, Run};
 use super::scan::Unscanned;
@@ -24,20 +23,22 @@ use futures_util::stream;
 use std::convert::Infallible;
 use std::net::IpAddr;
 use std::ops::Range;
+use std::sync::Arc;
 use std::time::Instant;
 use tokio::task::yield_now;
+use tracing::Instrument;
 
 const SUBJECT_MAX_CHARS: usize = 200;
 
 /// A message as it came.
-pub(crate) struct Arrival<'a> {
+pub(crate) struct Arrival {
     pub(crate) client: IpAddr,
-    pub(crate) hello: &'a str,
+    pub(crate) hello: String,
     /// The envelope's sender; empty for notices.
-    pub(crate) sender: &'a str,
-    pub(crate) recipients: &'a [String],
+    pub(crate) sender: String,
+    pub(crate) recipients: Vec<String>,
     /// The accounts that they lead to.
-    pub(crate) accounts: &'a [u64],
+    pub(crate) accounts: Vec<u64>,
     /// The message, or its beginning.
     pub(crate) pieces: Vec<Bytes>,
     pub(crate) is_whole: bool,
@@ -124,7 +125,7 @@ struct Examined {
 /// By what a message is looked for in the nodes' memory.
 #[derive(Clone, Copy)]
 struct Known<'a> {
-    arrival: &'a Arrival<'a>,
+    arrival: &'a Arrival,
     message: &'a Message<'a>,
     author: &'a str,
     checksums: &'a Checksums,
@@ -132,9 +133,16 @@ struct Known<'a> {
 
 impl Engine {
     /// Has all stages judge a message. Takes no longer than the slowest of the time limits of DNS and scanner.
-    pub(crate) async fn judge_message(&self, arrival: &Arrival<'_>) -> Judged {
-        let began = Instant::now();
-        yield_now().await;
+    pub(crate) async fn judge_message(self: &Arc<Self>, arrival: Arrival) -> Box<Judged> {
+        let (engine, began) = (Arc::clone(self), Instant::now());
+        // In a box at once: it is large, and would be moved with each future around it.
+        let work = Box::pin(async move { Box::new(engine.judge_here(&arrival).await) });
+        let judged = self.filters.judges.run(work.in_current_span()).await;
+        meters::judged_in(began.elapsed());
+        judged
+    }
+
+    async fn judge_here(&self, arrival: &Arrival) -> Judged {
         let bytes = joined(&arrival.pieces);
         let message = Message::read(&bytes, arrival.is_whole);
         let (filters, rules, mut run) = (&self.filters, self.filters.rules.load_full(), Run::default());
@@ -157,9 +165,9 @@ impl Engine {
         yield_now().await;
         let evidence = Evidence {
             client: arrival.client,
-            hello: arrival.hello,
-            sender: arrival.sender,
-            recipients: arrival.recipients,
+            hello: &arrival.hello,
+            sender: &arrival.sender,
+            recipients: &arrival.recipients,
             message: &message,
             hits: &hits,
             looked: &looked,
@@ -169,7 +177,6 @@ impl Engine {
         let findings = run.judge(&evidence);
         let (suspicion, for_sender) =
             (suspicion(&evidence, &findings, filters), stages::for_sender(&evidence));
-        meters::judged_in(began.elapsed());
         yield_now().await;
         let mut judged = Judged {
             findings,
@@ -189,7 +196,7 @@ impl Engine {
             beginning: None,
         };
         let Looked { authentication, .. } = looked;
-        judged.note_sender(arrival.sender, &message, authentication.got());
+        judged.note_sender(&arrival.sender, &message, authentication.got());
         if !arrival.is_whole {
             judged.beginning =
                 Some(Beginning { header: message.header().to_vec(), remembered, authentication });
@@ -231,7 +238,7 @@ impl Filters {
     }
 
     /// One whose rest is still to come is scanned when it is there, as `whole` has it.
-    async fn scan_whole(&self, arrival: &Arrival<'_>) -> (Answer<Option<String>>, Option<Unscanned>) {
+    async fn scan_whole(&self, arrival: &Arrival) -> (Answer<Option<String>>, Option<Unscanned>) {
         if !arrival.is_whole {
             return (Answer::NotAsked, None);
         }
@@ -239,15 +246,15 @@ impl Filters {
         self.scan(stream::iter(arrival.pieces.iter().map(Ok)), size).await
     }
 
-    async fn look(&self, arrival: &Arrival<'_>, message: &Message<'_>, bytes: &[u8]) -> Looked {
+    async fn look(&self, arrival: &Arrival, message: &Message<'_>, bytes: &[u8]) -> Looked {
         let is_inside = self.config.allow_clients.contain(arrival.client);
         let Some(network) = self.network_for(is_inside) else { return Looked::default() };
         let links = sites_of(message);
         let claimed = (!arrival.is_whole).then(|| BodyHashes::claimed(message.header()));
         let question = Question {
             client: arrival.client,
-            hello: arrival.hello,
-            sender: arrival.sender,
+            hello: &arrival.hello,
+            sender: &arrival.sender,
             message: match &claimed {
                 Some(claimed) => Seen::Header(message.header(), claimed),
                 None => Seen::of(message, bytes),
@@ -268,7 +275,7 @@ impl Filters {
     /// How many got such a message, and what it and its attachments are copies of.
     fn copies(
         &self,
-        arrival: &Arrival<'_>,
+        arrival: &Arrival,
         message: &Message<'_>,
         checksums: &Checksums,
     ) -> (Remembered, Firsts) {
@@ -276,7 +283,7 @@ impl Filters {
         let now_ms = now_ms();
         let memory = self.memory.read();
         let find = |checksums: &Checksums| {
-            memory.campaigns().find(checksums, arrival.accounts, now_ms, &self.limits())
+            memory.campaigns().find(checksums, &arrival.accounts, now_ms, &self.limits())
         };
         let first_of = |checksums: &Checksums, found: Option<(u64, Bulk)>| {
             found.map_or_else(

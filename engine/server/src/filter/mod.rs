@@ -1,6 +1,7 @@
 //! The mail filter on this node: gathers what `estafette-filter` judges by, and does what it decides.
 //!
 //! - `judge`: from a message that came to what the stages found, and what is done for each recipient.
+//! - `judges`: the threads on which that is done.
 //! - `treat`: the recipients' terms: policies, lists, what they have taught.
 //! - `door`: who is refused, at connect or at RCPT.
 //! - `greylist`: unknown senders are put off once.
@@ -23,6 +24,7 @@ mod greylist;
 mod honeypot;
 mod journal;
 mod judge;
+mod judges;
 mod learn;
 mod meters;
 mod notices;
@@ -37,6 +39,7 @@ pub(crate) use door::Caller;
 pub(crate) use greylist::MailTransaction;
 pub(crate) use journal::Journal;
 pub(crate) use judge::{Arrival, Judged};
+pub(crate) use judges::Judges;
 pub(crate) use learn::{Marked, PROVED_FIELD};
 pub(crate) use meters::{count_finding, count_verdict, stage_seconds};
 pub(crate) use notices::{link_name, tell_senders};
@@ -72,6 +75,7 @@ pub(crate) struct Filters {
     hostname: String,
     memory: MemoryView,
     journal: Journal,
+    judges: Judges,
     /// Held while notes are proposed.
     sharing: tokio::sync::Mutex<()>,
     /// Since when the traffic group has not taken the page that is proposed.
@@ -96,6 +100,7 @@ impl Filters {
             hostname: hostname.to_owned(),
             memory: MemoryView::default(),
             journal: Journal::default(),
+            judges: Judges::default(),
             sharing: tokio::sync::Mutex::default(),
             unheard_since: Mutex::default(),
             fallen: Cache::new(honeypot::FALLEN_MAX),
@@ -114,6 +119,11 @@ impl Filters {
     /// Keeps what is noted there, until the others have it.
     pub(crate) fn with_journal(self, journal: Journal) -> Filters {
         Filters { journal, ..self }
+    }
+
+    /// Has messages judged on those threads.
+    pub(crate) fn with_judges(self, judges: Judges) -> Filters {
+        Filters { judges, ..self }
     }
 
     /// Tells the other nodes, soon.

@@ -245,12 +245,13 @@ impl Engine {
                 .for_each(|of_all| of_all.clone_from(own));
         }
         let terms = self.terms_with_lists(judged, sender, whose);
+        let services =
+            whose.account().and_then(|account| Some(self.directory.read().account(account)?.services));
+        let for_others = self.terms_for_others(judged, sender, whose, services);
+        let may_spread = for_others.is_none_or(|terms| class_of(&findings, &terms) == Class::Good);
         if let Some(account) = whose.account() {
             self.let_judge(&mut findings, judged, account);
         }
-        let services =
-            whose.account().and_then(|account| Some(self.directory.read().account(account)?.services));
-        let may_spread = self.may_spread(judged, sender, whose, services);
         if let Some(services) = services {
             findings.retain(|finding| counts_for(finding, services));
         }
@@ -268,19 +269,23 @@ impl Engine {
         Group { recipients: Vec::new(), treatment, terms, findings, verdict, may_spread, wants_scan }
     }
 
-    /// What an account lets pass by its own wish is judged for others by its domain's policy.
-    fn may_spread(&self, judged: &Judged, sender: &str, whose: Whose, services: Option<Services>) -> bool {
+    /// What an account lets pass by its own wish is judged for others by its domain's policy. `None`: it has no wish of its own.
+    fn terms_for_others(
+        &self,
+        judged: &Judged,
+        sender: &str,
+        whose: Whose,
+        services: Option<Services>,
+    ) -> Option<Terms> {
         let domain = {
-            let directory = self.directory.read();
-            let Some(account) = whose.account() else { return true };
+            let (directory, account) = (self.directory.read(), whose.account()?);
             let has_policy = directory.filter_policy(FilterScope::Account(account)).is_some();
             if services.is_none_or(|services| services.filter) && !has_policy {
-                return true;
+                return None;
             }
             directory.account(account).and_then(|account| account.domain)
         };
-        let terms = self.terms_with_lists(judged, sender, Whose::Domain(domain));
-        class_of(&judged.findings, &terms) == Class::Good
+        Some(self.terms_with_lists(judged, sender, Whose::Domain(domain)))
     }
 
     /// What a message would be for an address by what was found then, on the terms of today and without some stages.

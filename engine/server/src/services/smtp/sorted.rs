@@ -76,14 +76,14 @@ impl Head<'_> {
         sorted.accounts.dedup();
         let arrival = Arrival {
             client: self.peer.remote.ip().to_canonical(),
-            hello: &self.client.hello,
-            sender: &sorted.sender,
-            recipients: &sorted.addresses,
-            accounts: &sorted.accounts,
+            hello: self.client.hello.clone(),
+            sender: sorted.sender.clone(),
+            recipients: sorted.addresses.clone(),
+            accounts: sorted.accounts.clone(),
             pieces: text.pieces().cloned().collect(),
             is_whole,
         };
-        let judged = Box::pin(self.engine.judge_message(&arrival)).await;
+        let judged = self.engine.judge_message(arrival).await;
         let groups = self.groups(&judged, &sorted, id)?;
         if is_whole {
             sorted.parcels =
@@ -93,7 +93,7 @@ impl Head<'_> {
             sorted.parcels.push(Parcel { group: None, content: Content::Pieces(pieces) });
             sorted.header = Some(header);
         }
-        sorted.judged = Some(Box::new(judged));
+        sorted.judged = Some(judged);
         Ok(sorted)
     }
 
