@@ -57,8 +57,7 @@ fn crates_use_only_what_lies_below_them() {
         ("engine", &["engine", "mesh", "protocols", "raft", "storage"]),
         ("bench", &["engine", "mesh", "protocols", "raft", "storage"]),
         ("chaos", &["engine", "mesh", "protocols", "raft", "storage"]),
-        ("fuzz", &["engine", "mesh", "protocols", "raft", "storage"]),
-        ("tests", &[]),
+        ("tests", &["engine", "mesh", "protocols", "raft", "storage"]),
     ]);
     let uses = uses();
     assert!(uses.len() >= 14, "all crates are seen: {uses:?}");
@@ -120,7 +119,7 @@ fn unsafe_code_stands_in_the_reactor_alone() {
     sources(&root(), &mut files);
     // The fuzz targets are no part of the product; one of them counts what is allocated.
     let elsewhere = |path: &Path| {
-        !path.starts_with(root().join("engine/reactor")) && !path.starts_with(root().join("fuzz"))
+        !path.starts_with(root().join("engine/reactor")) && !path.starts_with(root().join("tests/fuzz"))
     };
     for path in files.iter().filter(|path| elsewhere(path) && !path.ends_with("house.rs")) {
         let text = std::fs::read_to_string(path).unwrap();

@@ -1,6 +1,6 @@
 //! Flags of messages: the system flags as bits, keywords by their number in the mailbox.
 
-use crate::codec::{Reader, Writer};
+use super::codec::{Reader, Writer};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 

@@ -3,8 +3,8 @@
 //! Each begins with a version byte; what an older version wrote stays readable for ever (the
 //! fixtures below and in `tests/fixtures`). Rows that every delivery writes are small: see the test of sizes.
 
-use crate::codec::{Reader, Writer};
-use crate::flags::{KeywordSet, SystemFlags};
+use super::codec::{Reader, Writer};
+use super::flags::{KeywordSet, SystemFlags};
 use estafette_storage::BodyHash;
 use estafette_types::{EmailId, MailboxId, ModSeq, Uid, UidValidity};
 use serde::{Deserialize, Serialize};

@@ -1,0 +1,39 @@
+//! Decodes mailbox rows as read from a damaged store. Each input either fails or survives a round
+//! trip. The row codecs are private, so this target compiles their source files.
+#![allow(dead_code)]
+
+#[path = "../../../../engine/mailbox/src/codec.rs"]
+mod codec;
+#[path = "../../../../engine/mailbox/src/flags.rs"]
+mod flags;
+#[path = "../../../../engine/mailbox/src/rows.rs"]
+mod rows;
+
+macro_rules! round_trip {
+    ($data:expr, $($row:ty),*) => {$(
+        if let Some(row) = <$row>::decode($data) {
+            assert_eq!(<$row>::decode(&row.encode()), Some(row));
+        }
+    )*};
+}
+
+pub(super) fn run(data: &[u8]) {
+    crate::bounded(64 * 1024 + 100 * data.len(), || {
+        round_trip!(
+            data,
+            rows::AccountRow,
+            rows::NameRow,
+            rows::MailboxRow,
+            rows::MessageRow,
+            rows::Delivered
+        );
+        round_trip!(data, flags::KeywordTable);
+        for base in [0, 2048, u32::MAX] {
+            let runs = |bytes: &[u8]| codec::Reader::new(bytes, 1).and_then(|reader| reader.runs(base));
+            if let Some(uids) = runs(data) {
+                let bytes = codec::Writer::new(1).runs(&uids, base).done();
+                assert_eq!(runs(&bytes), Some(uids));
+            }
+        }
+    });
+}

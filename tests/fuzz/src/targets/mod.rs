@@ -1,0 +1,59 @@
+//! The fuzz targets. Each module has a function `run`, which panics if a property is violated.
+//!
+//! To add a target, add its module here, list it in `TARGETS`, and put seeds into `seeds/NAME/`.
+
+mod directory_apply;
+mod directory_command_decode;
+mod filter_message;
+mod imap_command;
+mod imap_framer;
+mod imap_pattern;
+mod imap_session;
+mod imap_utf7;
+mod mailbox_apply;
+mod mailbox_command_decode;
+mod mailbox_rows;
+mod mesh_frame;
+mod mime_decode;
+mod mime_structure;
+mod mime_words;
+mod pop3_session;
+mod proxy_header;
+mod shard_apply;
+mod sieve_script;
+mod smtp_arguments;
+mod smtp_body;
+mod smtp_client_session;
+mod smtp_server_session;
+mod types_address;
+
+/// The body of a fuzz target.
+pub type Target = fn(&[u8]);
+
+/// Every target with its name, which is also the name of its seed folder and its dictionary.
+pub const TARGETS: &[(&str, Target)] = &[
+    ("directory_apply", directory_apply::run),
+    ("directory_command_decode", directory_command_decode::run),
+    ("filter_message", filter_message::run),
+    ("imap_command", imap_command::run),
+    ("imap_framer", imap_framer::run),
+    ("imap_pattern", imap_pattern::run),
+    ("imap_session", imap_session::run),
+    ("imap_utf7", imap_utf7::run),
+    ("mailbox_apply", mailbox_apply::run),
+    ("mailbox_command_decode", mailbox_command_decode::run),
+    ("mailbox_rows", mailbox_rows::run),
+    ("mesh_frame", mesh_frame::run),
+    ("mime_decode", mime_decode::run),
+    ("mime_structure", mime_structure::run),
+    ("mime_words", mime_words::run),
+    ("pop3_session", pop3_session::run),
+    ("proxy_header", proxy_header::run),
+    ("shard_apply", shard_apply::run),
+    ("sieve_script", sieve_script::run),
+    ("smtp_arguments", smtp_arguments::run),
+    ("smtp_body", smtp_body::run),
+    ("smtp_client_session", smtp_client_session::run),
+    ("smtp_server_session", smtp_server_session::run),
+    ("types_address", types_address::run),
+];

@@ -1,0 +1,32 @@
+//! Parses and runs Sieve scripts. A syntax error names a line of the script, and every valid script
+//! terminates with a deterministic result.
+
+use crate::{bounded, head};
+use estafette_sieve::{BodyPart, Mail, Script};
+
+const EXTENSIONS: &str = "require [\"body\", \"copy\", \"date\", \"encoded-character\", \"envelope\", \"fileinto\", \"imap4flags\", \
+    \"mailbox\", \"relational\", \"subaddress\", \"vacation\", \"vacation-seconds\", \"variables\"];\n";
+
+pub(super) fn run(data: &[u8]) {
+    let (settings, _, script) = head(data);
+    bounded(64 * 1024 * 1024 + 1000 * script.len(), || {
+        let script = EXTENSIONS.to_owned() + &String::from_utf8_lossy(script);
+        match script.parse::<Script>() {
+            Err(error) => assert!(error.line as usize <= script.split('\n').count(), "{error}"),
+            Ok(parsed) => {
+                let texts = |_: BodyPart| vec!["hello *?\\ world".repeat(usize::from(settings) % 100)];
+                let mail = Mail {
+                    header: b"From: \"A, B\" <a+b@x.example>\r\nTo: c@y.example\r\nSubject: [x] =?utf-8?q?=C3=A9?=\r\nDate: Fri, 15 Jan 2027 08:00:00 +0000\r\n\r\n",
+                    size: u64::from(settings),
+                    sender: "a@x.example",
+                    recipient: "c@y.example",
+                    now_ms: 1_800_000_000_000,
+                    texts: &texts,
+                };
+                let outcome = parsed.run(&mail);
+                assert_eq!(outcome, parsed.run(&mail));
+                assert!(outcome.problem.is_none() || outcome.actions.len() == 1);
+            }
+        }
+    });
+}
