@@ -1,16 +1,13 @@
 //! Several nodes with one group: what was answered is on all of them, whatever happens to one.
 #![allow(clippy::unwrap_used, clippy::panic, clippy::indexing_slicing)]
 
-mod counter;
-mod net;
-
 use std::time::Duration;
 
+use crate::counter::{LONG, command, propose_all, until, with_body};
+use crate::net::{self, HEARTBEAT_MS, Member, WAIT_MS, cluster, cluster_with, equal, leader, settings};
 use bytes::Bytes;
-use counter::{LONG, command, propose_all, until, with_body};
 use estafette_raft::{Error, NewBody, NodeId, Order};
 use estafette_storage::{Batch, BodyHash};
-use net::{HEARTBEAT_MS, Member, WAIT_MS, cluster, cluster_with, equal, leader, settings};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn any_node_takes_proposals_and_reads_what_it_wrote() {

@@ -2,15 +2,13 @@
 
 #![allow(clippy::unwrap_used, clippy::panic, clippy::indexing_slicing, clippy::print_stdout)]
 
-mod counter;
-
 use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader};
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use counter::*;
+use crate::counter::{self, *};
 use estafette_raft::{Class, Error, GroupId, Node, NodeId};
 use estafette_storage::{Batch, Family, Read};
 
@@ -58,7 +56,7 @@ fn a_killed_process_loses_nothing() {
     let mut acknowledged: Vec<u64> = Vec::new();
     for round in 0..rounds {
         let mut child = Command::new(std::env::current_exe().unwrap())
-            .args(["child", "--exact", "--ignored", "--nocapture"])
+            .args(["crash::child", "--exact", "--ignored", "--nocapture"])
             .env(FOLDER, folder.path())
             .env(FIRST, (round * 1_000_000).to_string())
             .stdout(Stdio::piped())

@@ -2,15 +2,13 @@
 
 #![allow(clippy::unwrap_used, clippy::panic, clippy::indexing_slicing, clippy::print_stdout)]
 
-mod counter;
-
 use std::path::Path;
 use std::process::Command;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
-use counter::*;
+use crate::counter::*;
 use estafette_raft::{Error, Group, Node};
 use estafette_storage::{Health, MIN_FREE_BYTES_MIN, Store};
 

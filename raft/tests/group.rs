@@ -2,14 +2,12 @@
 
 #![allow(clippy::unwrap_used, clippy::panic, clippy::indexing_slicing, clippy::print_stdout)]
 
-mod counter;
-
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use crate::counter::*;
 use bytes::Bytes;
-use counter::*;
 use estafette_raft::{Class, Error, GroupId, Node, NodeId, Proposal};
 use estafette_storage::{BodyHash, Direction, Family, Read, prefix_range};
 

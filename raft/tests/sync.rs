@@ -2,9 +2,7 @@
 
 #![allow(clippy::unwrap_used, clippy::panic, clippy::indexing_slicing, clippy::print_stdout)]
 
-mod counter;
-
-use counter::*;
+use crate::counter::*;
 use estafette_raft::Class;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

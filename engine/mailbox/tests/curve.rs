@@ -1,6 +1,6 @@
 //! How costs go with the size of a mailbox. Not run by default: it takes a while and only prints.
 //!
-//! `cargo test -p estafette-mailbox --test curve -- --ignored --nocapture`
+//! `deploy/test crate mailbox curve --run-ignored only --no-capture`
 
 #![allow(
     clippy::unwrap_used,

@@ -1,9 +1,6 @@
 //! The driver keeps the promises of `estafette_machine`, shown with a machine that echoes lines.
 #![allow(missing_docs, clippy::unwrap_used, clippy::expect_used, clippy::panic, clippy::indexing_slicing)]
 
-#[macro_use]
-mod both;
-
 use bytes::{Bytes, BytesMut};
 use estafette_machine::{Action, Actions, Machine, Now, Tls};
 use estafette_proxy::Addresses;

@@ -1,9 +1,6 @@
 //! Sessions that go on elsewhere, and sessions that come from elsewhere, on both drivers.
 #![allow(missing_docs, clippy::unwrap_used, clippy::expect_used, clippy::panic, clippy::indexing_slicing)]
 
-#[macro_use]
-mod both;
-
 use bytes::{Bytes, BytesMut};
 use estafette_machine::{Action, Actions, Machine, Now, Tls};
 use estafette_reactor::{

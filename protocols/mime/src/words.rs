@@ -232,8 +232,20 @@ mod tests {
 
     #[test]
     fn hostile_values_take_linear_time() {
+        use rustix::time::{ClockId, clock_gettime};
+        use std::time::Duration;
+
         for piece in ["=?", "=?a?q?", "=?utf-8?q??=", "=?utf-8?q?=?= ", "?=", "=?utf-8?b?"] {
-            let _ = decode_words(piece.repeat(200_000).as_bytes(), usize::MAX);
+            let cost = |count: usize| {
+                let input = piece.repeat(count);
+                let start = clock_gettime(ClockId::ThreadCPUTime);
+                std::hint::black_box(decode_words(input.as_bytes(), usize::MAX));
+                Duration::try_from(clock_gettime(ClockId::ThreadCPUTime) - start).unwrap()
+            };
+            // For 100 times the input, linear work costs 100 times as much and quadratic work
+            // 10,000 times. CPU time does not depend on how busy the machine is.
+            let (large, small) = (cost(200_000), cost(2_000));
+            assert!(large < 1000 * small, "{piece}: {small:?}, then {large:?}");
         }
     }
 }

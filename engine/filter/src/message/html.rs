@@ -606,6 +606,9 @@ mod tests {
 
     #[test]
     fn hostile_pages_take_linear_time() {
+        use rustix::time::{ClockId, clock_gettime};
+        use std::time::Duration;
+
         for piece in [
             "<",
             "<a b=\"",
@@ -619,7 +622,16 @@ mod tests {
             "<a href=x>",
             "<p style='",
         ] {
-            read(&piece.repeat(300_000), &mut Vec::new());
+            let cost = |count: usize| {
+                let input = piece.repeat(count);
+                let start = clock_gettime(ClockId::ThreadCPUTime);
+                std::hint::black_box(read(&input, &mut Vec::new()));
+                Duration::try_from(clock_gettime(ClockId::ThreadCPUTime) - start).unwrap()
+            };
+            // For 100 times the input, linear work costs 100 times as much and quadratic work
+            // 10,000 times. CPU time does not depend on how busy the machine is.
+            let (large, small) = (cost(300_000), cost(3_000));
+            assert!(large < 1000 * small, "{piece}: {small:?}, then {large:?}");
         }
     }
 

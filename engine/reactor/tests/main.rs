@@ -1,0 +1,8 @@
+//! The integration tests of the reactor, linked as one binary.
+
+#[macro_use]
+mod both;
+
+mod echo;
+mod handed;
+mod resumption;
