@@ -6,18 +6,30 @@ import shutil
 
 import pytest
 
+import tiers
 from alone import is_alone
 from clustered import ACCOUNTS, CONFIG
 from nodes import IO, NODES, PROGRAM, SEED, Cluster, Server  # noqa: F401 (tests take them from here)
+
+DIFFICULT_MAIL = pathlib.Path(__file__).parents[1] / "data" / "mail"
+
+
+def pytest_configure(config):
+    for name, meaning in tiers.MARKERS.items():
+        config.addinivalue_line("markers", f"{name}: {meaning}")
+    config.addinivalue_line("markers", "needs(*programs): fails if a program is not installed")
 
 
 def pytest_report_header():
     return f"nodes: {NODES}; which one is chosen: ESTAFETTE_TEST_SEED={SEED}"
 
 
+@pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(items):
-    """Leaves out what is about one node where there are several, and the other way round."""
+    """Applies the tiers before `-m` selects by them, and skips single-node tests on a cluster."""
     for item in items:
+        for name in tiers.markers_of(item.path.name, item.originalname):
+            item.add_marker(name)
         if NODES > 1 and (reason := is_alone(item)):
             item.add_marker(pytest.mark.skip(reason=f"of one node: {reason}"))
 
@@ -65,7 +77,7 @@ def beside(name, variable):
         return named
     program = pathlib.Path(shutil.which(PROGRAM) or PROGRAM).resolve().with_name(name)
     if not program.exists():
-        pytest.skip(f"there is no {program} ({variable})")
+        pytest.fail(f"{program} does not exist; build it or set {variable}")
     return str(program)
 
 
@@ -90,14 +102,22 @@ def cluster(shared_cluster):
     shared_cluster.settle()
 
 
-def needs(*programs):
-    missing = [program for program in programs if shutil.which(program) is None]
-    return pytest.mark.skipif(bool(missing), reason=f"not installed: {missing}")
+needs = pytest.mark.needs
+
+
+def pytest_runtest_setup(item):
+    programs = [program for mark in item.iter_markers("needs") for program in mark.args]
+    if missing := [program for program in programs if shutil.which(program) is None]:
+        pytest.fail(f"not installed: {missing}; deploy/test installs them", pytrace=False)
 
 
 @pytest.fixture(scope="session")
 def difficult_mail():
-    folder = pathlib.Path(os.environ.get("ESTAFETTE_TEST_MAIL", "../shared/mail")) / "mime"
-    if not folder.is_dir():
-        pytest.skip(f"there is no difficult mail in {folder} (ESTAFETTE_TEST_MAIL)")
-    return sorted(path for path in folder.rglob("*") if path.is_file())
+    """The paths of our own corpus, and of all files below ESTAFETTE_TEST_MAIL if that is set."""
+    found = sorted(DIFFICULT_MAIL.glob("*.eml"))
+    assert len(found) >= 40
+    if folder := os.environ.get("ESTAFETTE_TEST_MAIL"):
+        more = sorted(path for path in pathlib.Path(folder).rglob("*") if path.is_file())
+        assert more, f"ESTAFETTE_TEST_MAIL: there are no files in {folder}"
+        found += more
+    return found

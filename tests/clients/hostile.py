@@ -246,10 +246,6 @@ def log_in(wire, protocol, account):
     return wire
 
 
-def serves(server, listener):
-    return listener in server.ready["listeners"]
-
-
 def memory(server):
     """Resident bytes of the server; of several nodes, the mean."""
     def of(node):

@@ -69,4 +69,4 @@ def wait_for(check, what="it", seconds=WAIT_SECONDS_MAX):
         if result:
             return result
         assert time.monotonic() < end, f"{what} did not happen within {seconds} s"
-        time.sleep(0.05)
+        time.sleep(0.02)

@@ -4,6 +4,7 @@ With ESTAFETTE_TEST_NODES=3 every test gets a cluster of three and each connecti
 goes to a node of its own choice. Mail is served on 127.0.0.1, the mesh of node N listens on 127.0.0.N.
 """
 
+import contextlib
 import json
 import os
 import pathlib
@@ -31,8 +32,12 @@ LOOK_SECONDS = 1
 VOTERS_MAX = 3
 # Of the groups that all nodes have.
 CONTROL_VOTERS_MAX = 5
-# Below those from which the system takes ports for connections.
-MESH_PORTS = (20_000, 32_000)
+# Below the range from which the kernel assigns ephemeral ports.
+FIXED_PORTS = (21_000, 31_000)
+PORT_ATTEMPTS_MAX = 1000
+# Sockets whose names reserve ports against other test processes, until this process ends.
+RESERVATIONS = []
+CHEAP_HASH = "argon2_memory_kib = 64\nargon2_passes = 1\n"
 
 
 class Node:
@@ -57,7 +62,7 @@ class Node:
         if number is not None:
             host = f"127.0.0.{number}"
             lines += ["[cluster]", f'listen = "{host}:{free_port(host)}"', f'label = "node{number}"']
-        self.config_file.write_text("\n".join(lines) + "\n" + config)
+        self.config_file.write_text("\n".join(lines) + "\n" + with_cheap_hash(config))
         self.process = None
 
     @property
@@ -269,14 +274,39 @@ def is_whole(report, nodes):
         and all(good(group) for group in report["groups"])
 
 
+def with_cheap_hash(config):
+    """Adds the cheapest password hashing to settings that do not choose their own."""
+    if "argon2_" in config:
+        return config
+    if "[login]\n" in config:
+        return config.replace("[login]\n", "[login]\n" + CHEAP_HASH)
+    return config + "\n[login]\n" + CHEAP_HASH
+
+
+def free_offset(host, ports):
+    """Returns an offset at which all of `ports` are free, and reserves them.
+
+    The ports stay free while their server is down: the kernel does not assign them, and other
+    test processes cannot bind the abstract Unix sockets that are named after them.
+    """
+    for _ in range(PORT_ATTEMPTS_MAX):
+        offset = random.SystemRandom().randrange(*FIXED_PORTS)
+        with contextlib.ExitStack() as held:
+            try:
+                for port in ports:
+                    reservation = held.enter_context(socket.socket(socket.AF_UNIX))
+                    reservation.bind(f"\0estafette-test-port-{offset + port}")
+                    socket.create_server((host, offset + port)).close()
+            except OSError:
+                continue
+            RESERVATIONS.append(held.pop_all())
+            return offset
+    raise RuntimeError(f"no free port on {host} in {FIXED_PORTS}")
+
+
 def free_port(host):
-    """A port that no connection of anybody's takes while the node is away."""
-    while True:
-        try:
-            with socket.create_server((host, port := random.randrange(*MESH_PORTS))):
-                return port
-        except OSError:
-            continue
+    """Returns a reserved port; see `free_offset`."""
+    return free_offset(host, [0])
 
 
 Server = Cluster if NODES > 1 else Node

@@ -6,7 +6,6 @@ import json
 import os
 import pathlib
 import signal
-import socket
 import subprocess
 import time
 
@@ -19,7 +18,7 @@ from clustered import CONFIG, KEEPER_SECONDS_MAX, deliver, equal, found, group_o
 from conftest import needs
 from imap_talk import Talk
 from mail import wait_for
-from nodes import PROGRAM, Cluster
+from nodes import PROGRAM, Cluster, free_port
 from test_relay import Relay, queued, send, settings
 
 # The keeper has looked at who leads what by then.
@@ -155,8 +154,7 @@ def test_a_node_that_stays_away_is_replaced_and_used_again_when_it_is_back(new_c
 
 
 def test_another_node_sends_the_queue_of_one_that_stays_dead(new_cluster):
-    with socket.create_server(("127.0.0.1", 0)) as quiet:
-        port = quiet.getsockname()[1]
+    port = free_port("127.0.0.1")
     cluster = new_cluster(config=settings(port))
     far = [f"far{number}@elsewhere.test" for number in range(6)]
     account = [send(cluster, [address]) for address in far][0]

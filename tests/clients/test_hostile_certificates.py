@@ -9,7 +9,7 @@ import pytest
 
 import mail
 from conftest import Server, needs
-from hostile import CONFIG, DOORS, Wire, dial, healthy, serves
+from hostile import CONFIG, DOORS, Wire, dial, healthy
 
 pytestmark = needs("openssl")
 
@@ -67,7 +67,7 @@ def test_the_name_chooses_the_certificate(new_server, files):
     expected = {"mail.example.org": "first", "mail.example.net": "second", "IMAP.Example.NET": "second",
                 "any.example.com": "wild", "two.labels.example.com": "first", "example.com": "first",
                 "unknown.test": "first", None: "first"}
-    for listener in {listener for listener, _, tls in DOORS.values() if tls and serves(server, listener)}:
+    for listener in {listener for listener, _, tls in DOORS.values() if tls}:
         for name, stem in expected.items():
             assert shown(server, listener, name) == der(made[stem][0]), (listener, name)
     # A client that verifies is content.

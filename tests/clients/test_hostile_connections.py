@@ -17,7 +17,7 @@ import pytest
 import mail
 from conftest import Server
 from hostile import (ANSWER_SECONDS_MAX, COMMAND_SECONDS, CONFIG, DOORS, GREETING, LISTENERS, START_TLS, GoodClient,
-                     Wire, deliver, descriptors, dial, healthy, log_in, maildrop, memory, protocol_of, serves)
+                     Wire, deliver, descriptors, dial, healthy, log_in, maildrop, memory, protocol_of)
 
 # What the connections of a test may leave behind, or hold while they are open.
 MEMORY_GROWTH_MAX = 64 * 1024 * 1024
@@ -50,16 +50,12 @@ def unharmed(node, good):
 
 
 @pytest.fixture(params=DOORS)
-def door(request, node):
-    if not serves(node, DOORS[request.param][0]):
-        pytest.skip("this program does not listen there")
+def door(request):
     return request.param
 
 
 @pytest.fixture(params=LISTENERS)
-def listener(request, node):
-    if not serves(node, request.param):
-        pytest.skip("this program does not listen there")
+def listener(request):
     return request.param
 
 
@@ -147,8 +143,6 @@ def test_a_half_closed_reader_gets_the_whole_message(node, account):
             wire.end_sending()
             assert wire.rest().endswith(text[-100:] + b".\r\n")
     for door in ("imap+tls", "imaps"):
-        if not serves(node, "imaps"):
-            continue
         with log_in(dial(node, door), "imap", account) as wire:
             wire.send(b"a SELECT INBOX\r\nb FETCH 1 BODY.PEEK[]\r\n")
             wire.end_sending()
@@ -184,7 +178,7 @@ def test_slow_clients_are_sent_away(node):
             took = trickle(wire, b"NOOPNOOPNOOP" * 20, COMMAND_SECONDS + SLACK_SECONDS)
             results[door] = (took, wire.rest())
 
-    doors = [door for door in DOORS if serves(node, DOORS[door][0])]
+    doors = list(DOORS)
     threads = [threading.Thread(target=one, args=(door,)) for door in doors]
     for thread in threads:
         thread.start()
@@ -202,8 +196,6 @@ def test_slow_and_silent_handshakes_are_dropped(node):
     hello = client_hello()
     wires = []
     for listener in LISTENERS:
-        if not serves(node, listener):
-            continue
         for start in (b"", hello[:1], hello[:100], hello[:-1]):
             wire = Wire(node.address(listener))
             if not is_implicit(listener):
@@ -241,8 +233,6 @@ def test_clients_that_never_read_are_cut_off(node, account):
     wires = []
     for door in ("pop3s", "pop3+tls", "imaps", "imap+tls"):
         protocol = protocol_of(door)
-        if not serves(node, DOORS[door][0]):
-            continue
         for _ in range(10):
             wire = log_in(dial(node, door), protocol, account)
             wire.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
@@ -281,8 +271,6 @@ def client_hello():
 
 def test_plain_commands_on_tls_ports_close_the_session(node):
     for listener in ("submissions", "pop3s", "imaps"):
-        if not serves(node, listener):
-            continue
         for said in (b"EHLO a.test\r\n", b"USER a\r\n", b"a NOOP\r\n", b"GET / HTTP/1.1\r\n\r\n", b"\r\n", b"\0" * 500):
             with raw(node, listener) as wire:
                 wire.send(said)
@@ -294,7 +282,7 @@ def test_plain_commands_on_tls_ports_close_the_session(node):
 def test_tls_on_plain_ports_is_told_or_closed(node):
     hello = client_hello()
     for listener in LISTENERS:
-        if is_implicit(listener) or not serves(node, listener):
+        if is_implicit(listener):
             continue
         with raw(node, listener) as wire:
             assert wire.line().startswith(GREETING[protocol_behind(listener)])
@@ -334,8 +322,6 @@ def test_garbage_handshakes(node, listener):
 def test_nothing_said_before_the_handshake_counts_after_it(node, account, door):
     """STARTTLS injection: in the same segment, or between the answer and the ClientHello."""
     listener, protocol, _ = DOORS[door]
-    if not serves(node, listener):
-        pytest.skip("this program does not listen there")
     injected = {"smtp": b"EHLO injected.test\r\nMAIL FROM:<injected@b.test>\r\n", "lmtp": b"LHLO injected.test\r\n",
                 "pop3": b"CAPA\r\n", "imap": b"x NOOP\r\n"}[protocol]
     hello = {"smtp": b"EHLO a\r\n", "lmtp": b"LHLO a\r\n"}.get(protocol)
@@ -381,7 +367,7 @@ def test_nothing_said_before_the_handshake_counts_after_it(node, account, door):
 
 def test_a_second_handshake_is_refused(node):
     for door, (listener, protocol, tls) in DOORS.items():
-        if tls is not None and serves(node, listener):
+        if tls is not None:
             with dial(node, door) as wire:
                 got = wire.ask(START_TLS[protocol])
                 assert got.startswith((b"502", b"503", b"-ERR", b"t BAD", b"t NO")), (door, got)
@@ -391,8 +377,6 @@ def test_a_second_handshake_is_refused(node):
 def test_abandoned_handshakes(node):
     before = descriptors(node)
     for listener in ("submissions", "pop3s", "imaps"):
-        if not serves(node, listener):
-            continue
         for turn in range(100):
             wire = Wire(node.address(listener))
             wire.send(client_hello()[:None if turn % 2 else 50])
@@ -475,8 +459,4 @@ def test_metrics_tell_of_it(node):
         assert found
         return sum(map(float, found))
 
-    try:
-        urllib.request.urlopen(f"http://{host}:{port}/metrics", timeout=10)
-    except OSError as error:
-        pytest.skip(f"no metrics: {error}")
     mail.wait_for(lambda: open_sessions() < 20, "the end of all sessions")

@@ -7,7 +7,7 @@ import pytest
 
 from conftest import Server
 from hostile import (CONFIG, DOORS, MESSAGE_BYTES_MAX, GoodClient, deliver, dial, healthy, log_in, maildrop, memory,
-                     protocol_of, serves)
+                     protocol_of)
 
 # What many hostile sessions together may cost that have not logged in.
 MEMORY_BEFORE_LOGIN_MAX = 32 * 1024 * 1024
@@ -38,9 +38,7 @@ def unharmed(node, good):
 
 
 @pytest.fixture(params=DOORS)
-def door(request, node):
-    if not serves(node, DOORS[request.param][0]):
-        pytest.skip("this program does not listen there")
+def door(request):
     return request.param
 
 
@@ -203,8 +201,6 @@ def test_lines_of_ten_megabytes(node, door):
 
 
 def test_a_long_line_of_an_open_imap_session(node):
-    if not serves(node, "imaps"):
-        pytest.skip("no IMAP")
     with log_in(dial(node, "imaps"), "imap", node.accounts[2]) as wire:
         wire.send(b"a SEARCH TEXT " + b"x" * LONG_LINE_BYTES + b"\r\n")
         assert wire.reply().startswith((b"a BAD", b"* BAD"))

@@ -6,7 +6,7 @@ import time
 
 import mail
 from conftest import NODES
-from hostile import CONFIG, DOORS, Wire, dial, healthy, log_in, protocol_of, serves, try_login
+from hostile import CONFIG, Wire, dial, healthy, log_in, protocol_of, try_login
 
 # Measurements of each kind, and how far apart their medians may be.
 SAMPLES = 21
@@ -14,6 +14,8 @@ RATIO_MAX = 1.5
 # A machine that is busy may need another try; a difference that is there shows each time.
 ATTEMPTS = 4
 OTHER_ADDRESS = "127.0.0.2"
+# The product's default cost, for tests in which password checks must overlap.
+COSTLY_HASH = "argon2_memory_kib = 19456\nargon2_passes = 2\n"
 # By when each node knows of the failures that others counted; what comes meanwhile, each limits for itself.
 SHARED_SECONDS = 1
 
@@ -29,9 +31,7 @@ argon2_passes = 1
 """
 
 
-def tls_doors(server):
-    names = ("submission+tls", "submissions", "pop3+tls", "pop3s", "imap+tls", "imaps")
-    return [door for door in names if serves(server, DOORS[door][0])]
+TLS_DOORS = ("submission+tls", "submissions", "pop3+tls", "pop3s", "imap+tls", "imaps")
 
 
 def attempt(server, door, name, password, source=None):
@@ -66,20 +66,18 @@ def test_no_login_without_tls(new_server):
             assert wire.ask(command.encode() + b"\r\n").startswith(b"-ERR")
         assert try_login(wire, "pop3", name, password).startswith(b"-ERR")
         assert wire.ask(b"STAT\r\n").startswith(b"-ERR")
-    if serves(server, "imap"):
-        with dial(server, "imap") as wire:
-            assert try_login(wire, "imap", name, password).startswith(b"l NO [PRIVACYREQUIRED]")
-            wire.send(f"a LOGIN {name} {password}\r\n".encode())
-            assert wire.tagged(b"a").startswith(b"a NO [PRIVACYREQUIRED]")
-            wire.send(b"c CAPABILITY\r\n")
-            capabilities = wire.line()
-            assert b"LOGINDISABLED" in capabilities and b"AUTH=" not in capabilities
+    with dial(server, "imap") as wire:
+        assert try_login(wire, "imap", name, password).startswith(b"l NO [PRIVACYREQUIRED]")
+        wire.send(f"a LOGIN {name} {password}\r\n".encode())
+        assert wire.tagged(b"a").startswith(b"a NO [PRIVACYREQUIRED]")
+        wire.send(b"c CAPABILITY\r\n")
+        capabilities = wire.line()
+        assert b"LOGINDISABLED" in capabilities and b"AUTH=" not in capabilities
     # A listener's setting allows it.
     lax = new_server(config=CONFIG + "allow_plaintext = true\n", accounts=2)
     account = lax.accounts[1]
     for door in ("submission", "pop3", "imap"):
-        if serves(lax, DOORS[door][0]):
-            log_in(dial(lax, door), protocol_of(door), account).close()
+        log_in(dial(lax, door), protocol_of(door), account).close()
 
 
 def test_failures_slow_down_and_success_does_not(new_server):
@@ -87,7 +85,7 @@ def test_failures_slow_down_and_success_does_not(new_server):
     account = server.accounts[1]
     took = []
     for turn in range(5):
-        answer, seconds = attempt(server, tls_doors(server)[turn % 4], account["username"], "wrong")
+        answer, seconds = attempt(server, TLS_DOORS[turn % 4], account["username"], "wrong")
         assert is_wrong(answer), answer
         took.append(seconds)
     for seconds, least in zip(took, (0.1, 0.2, 0.4, 0.8, 0.8)):
@@ -104,11 +102,11 @@ def test_failures_are_limited_by_address(new_server):
     account = server.accounts[1]
     for turn in range(6):
         # All protocols and all names count together.
-        answer, _ = attempt(server, tls_doors(server)[turn % 4], f"guess{turn}", "wrong")
+        answer, _ = attempt(server, TLS_DOORS[turn % 4], f"guess{turn}", "wrong")
         assert is_wrong(answer), (turn, answer)
     if NODES > 1:
         time.sleep(SHARED_SECONDS)
-    for door in tls_doors(server):
+    for door in TLS_DOORS:
         answer, _ = attempt(server, door, account["username"], account["password"])
         assert is_limited(answer), "the right password is not even looked at"
         answer, _ = attempt(server, door, account["username"], account["password"], OTHER_ADDRESS)
@@ -138,7 +136,7 @@ def test_guesses_at_the_same_time_are_limited_too(new_server):
     """The limit holds for what is asked at once, before the first failure is known."""
     limit, sessions = 10, 80
     limits = f"failure_delay_ms = 1\nfailure_delay_max_ms = 1\nfailures_per_address = {limit}\n"
-    server = new_server(config="\n[login]\n" + limits, accounts=2)
+    server = new_server(config="\n[login]\n" + COSTLY_HASH + limits, accounts=2)
     wires = [dial(server, "pop3s") for _ in range(sessions)]
     for wire in wires:
         wire.send(f"USER {server.accounts[1]['username']}\r\nPASS wrong\r\n".encode())
@@ -154,7 +152,7 @@ def test_guesses_at_the_same_time_are_limited_too(new_server):
 
 def test_a_session_ends_after_three_failures(new_server):
     server = new_server(config=CONFIG, accounts=2)
-    for door in tls_doors(server):
+    for door in TLS_DOORS:
         with dial(server, door) as wire:
             for _ in range(3):
                 assert is_wrong(try_login(wire, protocol_of(door), server.accounts[1]["username"], "wrong"))
@@ -167,8 +165,6 @@ def test_odd_names_and_passwords(new_server):
     names = ("a" * 5000, "@", "@demo.test", "user1@", known + "@demo.test", known.upper() + " ", "x\ty", "ü@ü.test",
              "user1@demo.test\u0000", "%s%n", "../../etc/passwd", "' OR 1=1 --", "\u202e", "*")
     for door in ("submissions", "pop3s", "imaps"):
-        if not serves(server, DOORS[door][0]):
-            continue
         for name in names:
             for password in ("wrong", "p" * 3000, "\u00fc\u0301", " "):
                 answer, _ = attempt(server, door, name, password)
@@ -200,8 +196,6 @@ failures_per_address = 1000000
     account = server.accounts[1]
     names = (account["username"], account["address"], "nobody", "nobody@demo.test", "nobody@elsewhere.test", "@@")
     for door in ("submissions", "pop3s", "imaps"):
-        if not serves(server, DOORS[door][0]):
-            continue
         for number in range(ATTEMPTS):
             found = medians(server, door, names)
             if max(found.values()) < RATIO_MAX * min(found.values()):
@@ -214,13 +208,11 @@ def test_sessions_are_limited_by_address(new_server):
     wires = [dial(server, "smtp", greet=False) for _ in range(6)]
     refusals = {"smtp": b"421 4.7.0", "submission": b"421 4.7.0", "lmtp": b"421 4.7.0", "pop3": b"-ERR", "imap": b"* BYE"}
     for listener, refusal in refusals.items():
-        if serves(server, listener):
-            with Wire(server.address(listener)) as wire:
-                assert wire.rest().startswith(refusal), listener
+        with Wire(server.address(listener)) as wire:
+            assert wire.rest().startswith(refusal), listener
     for listener in ("submissions", "pop3s", "imaps"):
-        if serves(server, listener):
-            with Wire(server.address(listener)) as wire:
-                assert wire.rest() == b"", "no handshake for one too many"
+        with Wire(server.address(listener)) as wire:
+            assert wire.rest() == b"", "no handshake for one too many"
     others = [dial(server, "smtp", source=OTHER_ADDRESS) for _ in range(3)]
     with Wire(server.address("smtp"), source=OTHER_ADDRESS) as wire:
         assert wire.rest().startswith(b"421 4.3.2")
@@ -237,7 +229,7 @@ def test_sessions_are_limited_by_address(new_server):
 
 def test_many_failures_do_not_hold_up_a_login(new_server):
     """While one address guesses with all its might, another one logs in."""
-    server = new_server(accounts=2, config="\n[login]\nfailure_delay_ms = 1\nfailure_delay_max_ms = 1\n")
+    server = new_server(accounts=2, config=f"\n[login]\n{COSTLY_HASH}failure_delay_ms = 1\nfailure_delay_max_ms = 1\n")
     account = server.accounts[1]
     stop = threading.Event()
 

@@ -10,7 +10,7 @@ import pytest
 import mail
 from conftest import Server
 from hostile import (ANSWER_SECONDS_MAX, CONFIG, HEADER_BYTES_MAX, MESSAGE_BYTES_MAX, SWALLOW_BYTES, GoodClient,
-                     deliver, dial, healthy, log_in, maildrop, memory, serves)
+                     deliver, dial, healthy, log_in, maildrop, memory)
 
 # What all hostile messages of this file together may cost, caches of the store included.
 MEMORY_GROWTH_MAX = 400 * 1024 * 1024
@@ -222,8 +222,7 @@ def test_hostile_structures_are_kept_and_shown(node, account, name):
     began = time.monotonic()
     assert deliver(node, account, message).startswith(b"250")
     assert maildrop(node, account) == [message]
-    if serves(node, "imaps"):
-        look_at(node, account, message)
+    look_at(node, account, message)
     assert time.monotonic() - began < ANSWER_SECONDS_MAX
 
 
@@ -262,8 +261,6 @@ def test_a_mailbox_of_hostile_messages_is_served(node, account):
     for message in messages:
         assert deliver(node, account, message).startswith(b"250")
     assert sorted(maildrop(node, account)) == sorted(messages)
-    if not serves(node, "imaps"):
-        return
     clients = [mail.imap(node, account) for _ in range(4)]
     for client in clients:
         client.select("INBOX", readonly=True)
@@ -273,8 +270,6 @@ def test_a_mailbox_of_hostile_messages_is_served(node, account):
 
 
 def test_hostile_messages_by_append(node, account):
-    if not serves(node, "imaps"):
-        pytest.skip("no IMAP")
     client = mail.imap(node, account)
     client.sock.settimeout(ANSWER_SECONDS_MAX)
     for make in HOSTILE.values():

@@ -18,8 +18,8 @@ import pytest
 
 import mail
 from conftest import IO, PROGRAM, Server, needs
-from nodes import START_SECONDS_MAX
-from hostile import CONFIG, DOORS, Wire, deliver, descriptors, dial, healthy, log_in, maildrop, serves
+from nodes import START_SECONDS_MAX, free_offset
+from hostile import CONFIG, DOORS, Wire, deliver, descriptors, dial, healthy, log_in, maildrop
 
 DEFAULT_PORTS = {"smtp": 25, "submission": 587, "submissions": 465, "lmtp": 24, "imap": 143, "imaps": 993,
                  "pop3": 110, "pop3s": 995, "http": 80}
@@ -63,34 +63,23 @@ def plain(tmp_path):
     server.stop()
 
 
-def free_offset():
-    for _ in range(50):
-        offset = random.randrange(20_000, 60_000)
-        try:
-            for port in DEFAULT_PORTS.values():
-                with socket.socket() as probe:
-                    probe.bind(("127.0.0.1", offset + port))
-            return offset
-        except OSError:
-            continue
-    pytest.skip("no free ports")
-
-
-def test_ipv6_loopback(plain):
-    if not socket.has_ipv6:
-        pytest.skip("no IPv6")
+def has_ipv6():
     try:
         socket.create_server(("::1", 0), family=socket.AF_INET6).close()
     except OSError:
-        pytest.skip("no IPv6")
+        return False
+    return True
+
+
+@pytest.mark.skipif(not has_ipv6(), reason="this machine has no IPv6")
+def test_ipv6_loopback(plain):
     plain.config_file.write_text(listen("[::1]:0") + CONFIG)
     start(plain, "--config", str(plain.config_file), "--demo", "--demo-accounts", "2")
     assert all(re.fullmatch(r"\[::1\]:\d+", address) for address in plain.ready["listeners"].values())
     account = plain.accounts[1]
     for door in DOORS:
-        if serves(plain, DOORS[door][0]):
-            with dial(plain, door) as wire:
-                assert wire.goes_on(DOORS[door][1])
+        with dial(plain, door) as wire:
+            assert wire.goes_on(DOORS[door][1])
     assert deliver(plain, account, b"Subject: six\r\n\r\n").startswith(b"250")
     assert maildrop(plain, account) == [b"Subject: six\r\n\r\n"]
 
@@ -102,19 +91,15 @@ def test_all_addresses_means_both_families(plain):
     _, port = plain.address("smtp")
     with Wire(("127.0.0.1", port)) as wire:
         assert wire.line().startswith(b"220")
-    if socket.has_ipv6:
-        try:
-            six = Wire(("::1", port))
-        except OSError:
-            return
-        with six:
+    if has_ipv6():
+        with Wire(("::1", port)) as six:
             assert six.line().startswith(b"220")
 
 
 def test_an_offset_moves_all_default_ports(plain):
-    offset = free_offset()
+    offset = free_offset("127.0.0.1", DEFAULT_PORTS.values())
     start(plain, "--demo", "--port-offset", str(offset))
-    expected = {name: f"127.0.0.1:{port + offset}" for name, port in DEFAULT_PORTS.items() if serves(plain, name)}
+    expected = {name: f"127.0.0.1:{port + offset}" for name, port in DEFAULT_PORTS.items()}
     assert plain.ready["listeners"] == expected
     with dial(plain, "smtp+tls") as wire:
         assert wire.goes_on("smtp")
@@ -165,7 +150,7 @@ def test_the_ready_file_says_all(plain):
     ready = plain.ready
     assert set(ready) == {"listeners", "admin", "demo", "ca", "io", "pid"}
     assert ready["pid"] == plain.process.pid and ready["io"] in (("uring",) if IO == "uring" else ("epoll", "uring"))
-    assert set(ready["listeners"]) <= set(DEFAULT_PORTS) and set(ready["listeners"]) >= {"smtp", "lmtp", "pop3s", "http"}
+    assert set(ready["listeners"]) == set(DEFAULT_PORTS)
     assert ready["admin"]["user"] == "admin" and len(ready["admin"]["password"]) >= 16
     assert ready["demo"]["domain"] == plain.domain and len(plain.accounts) == 3
     assert "BEGIN CERTIFICATE" in pathlib.Path(ready["ca"]).read_text()
@@ -252,14 +237,12 @@ def test_anyone_may_run_it_on_high_ports():
 @pytest.mark.parametrize("how", [signal.SIGTERM, signal.SIGINT])
 def test_open_sessions_are_told_of_the_end(new_server, how):
     server = new_server(config=CONFIG, accounts=4)
-    wires = {door: dial(server, door) for door in DOORS if serves(server, DOORS[door][0])}
+    wires = {door: dial(server, door) for door in DOORS}
     expected = {"smtp": b"421 4.3.2", "lmtp": b"421 4.3.2", "pop3": b"-ERR [SYS/TEMP]", "imap": b"* BYE"}
-    idle = None
-    if serves(server, "imaps"):
-        idle = log_in(dial(server, "imaps"), "imap", server.accounts[1])
-        idle.send(b"s SELECT INBOX\r\nx IDLE\r\n")
-        idle.tagged(b"s")
-        assert idle.line().startswith(b"+")
+    idle = log_in(dial(server, "imaps"), "imap", server.accounts[1])
+    idle.send(b"s SELECT INBOX\r\nx IDLE\r\n")
+    idle.tagged(b"s")
+    assert idle.line().startswith(b"+")
     reader = log_in(dial(server, "pop3s"), "pop3", server.accounts[1])
     silent = socket.create_connection(server.address("pop3s"))
     began = time.monotonic()
@@ -269,11 +252,9 @@ def test_open_sessions_are_told_of_the_end(new_server, how):
         assert told.startswith(expected[DOORS[door][1]]), (door, told)
         wire.close()
     assert reader.rest().startswith(b"-ERR")
-    if idle:
-        assert idle.rest().startswith(b"* BYE")
+    assert idle.rest().startswith(b"* BYE")
     for wire in (reader, idle):
-        if wire:
-            wire.close()
+        wire.close()
     silent.close()
     assert server.process.wait(20) == 0
     assert time.monotonic() - began < STOP_SECONDS_MAX

@@ -262,10 +262,17 @@ def test_the_corpus_comes_back_as_it_was_delivered(server, spam_assassin):  # no
     assert [n for n, (got, message) in enumerate(zip(found, messages)) if not came_in(got, message)] == []
 
 
-def test_mail_comes_back_as_it_was_appended(server, spam_assassin, difficult_mail):  # noqa: F811
-    """To the bit, bare CR and LF and missing line ends too."""
-    messages = [message for _, message in spam_assassin[::7]]
-    messages += [message for path in difficult_mail for message in (path.read_bytes(), crlf(path.read_bytes()))]
+def test_the_corpus_comes_back_as_it_was_appended(server, spam_assassin):  # noqa: F811
+    assert_appended_unchanged(server, [message for _, message in spam_assassin[::7]])
+
+
+def test_difficult_mail_comes_back_as_it_was_appended(server, difficult_mail):
+    messages = [path.read_bytes() for path in difficult_mail]
+    assert_appended_unchanged(server, messages + [crlf(message) for message in messages])
+
+
+def assert_appended_unchanged(server, messages):
+    """APPEND keeps every byte, including bare CR and LF and a missing final line end."""
     messages = [message for message in messages if message and b"\0" not in message]
 
     def work(account, part):

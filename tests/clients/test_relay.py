@@ -9,6 +9,7 @@ import mail
 import pytest
 from clock import Clock
 from conftest import NODES, needs
+from nodes import free_port
 
 # Another node that leads the shard now waits until who had the item cannot be sending it any more.
 RESTART_SECONDS_MAX = 20 if NODES == 1 else 100
@@ -126,9 +127,7 @@ def test_what_fails_for_now_is_tried_again_and_what_fails_is_returned(new_server
 
 
 def test_the_queue_outlives_a_kill(new_server):
-    quiet = socket.create_server(("127.0.0.1", 0))
-    port = quiet.getsockname()[1]
-    quiet.close()
+    port = free_port("127.0.0.1")
     server = new_server(config=settings(port))
     send(server, ["far@elsewhere.test"])
     server.kill()
@@ -175,9 +174,7 @@ def test_a_stop_waits_for_the_answer_to_what_was_sent(new_server):
 
 
 def test_old_mail_comes_back(new_server):
-    quiet = socket.create_server(("127.0.0.1", 0))
-    port = quiet.getsockname()[1]
-    quiet.close()
+    port = free_port("127.0.0.1")
     server = new_server(config=settings(port, "lifetime_seconds = 2\ndelay_notice_seconds = 1"))
     account = send(server, ["far@elsewhere.test"])
     notices = mail.wait_for(

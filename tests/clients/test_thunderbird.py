@@ -144,7 +144,7 @@ def kept_to_the_bit(server, reader, messages):
 
 def test_difficult_mail_is_kept_to_the_bit(server, reader, difficult_mail):
     messages = [message for path in difficult_mail if (message := on_the_wire(path.read_bytes())) is not None]
-    assert len(messages) > 100
+    assert len(messages) > 0.75 * len(difficult_mail)
     kept_to_the_bit(server, reader, messages)
 
 

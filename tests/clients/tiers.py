@@ -1,0 +1,84 @@
+"""Assigns every client test to a tier. `deploy/test` selects tests by these markers."""
+
+import functools
+import pathlib
+
+import pytest
+
+TIERS = {"default", "full", "long"}
+MARKERS = {
+    "default": "runs in every tier",
+    "full": "runs in the tiers full and long",
+    "long": "runs only in the tier long",
+    "serial": "measures memory or time, so no other test runs beside it",
+    "cluster": "starts a cluster of its own, so it is not repeated for each I/O driver",
+    "smoke": "the default tier repeats it on epoll and on three nodes",
+    "three_nodes": "the tiers full and long repeat it on three nodes",
+    "five_nodes": "the tiers full and long repeat it on five nodes",
+}
+
+# The markers of each file. An entry for a single test function replaces that of its file.
+TESTS = {
+    "test_cli.py": "default three_nodes five_nodes",
+    "test_cluster.py": "default cluster",
+    "test_cluster_away.py": "full cluster",
+    "test_cluster_damage.py": "full cluster",
+    "test_cluster_fetch.py": "full cluster",
+    "test_cluster_filter.py": "full cluster",
+    "test_cluster_members.py": "full cluster",
+    "test_cluster_move.py": "full cluster",
+    "test_cluster_spread.py": "full cluster",
+    "test_cluster_upkeep.py": "full cluster",
+    "test_durability.py": "full",
+    "test_durability.py::test_three_nodes": "full cluster serial",
+    "test_filter.py": "default",
+    "test_filter_clamd.py": "long",
+    "test_filter_door.py": "default",
+    "test_filter_forgers.py": "default",
+    "test_filter_large.py": "default",
+    "test_filter_memory.py": "default",
+    "test_filter_policies.py": "default five_nodes",
+    "test_filter_release.py": "default five_nodes",
+    "test_filter_senders.py": "default",
+    "test_filter_stages.py": "default",
+    "test_hostile_certificates.py": "default",
+    "test_hostile_connections.py": "default",
+    "test_hostile_input.py": "default",
+    "test_hostile_logins.py": "default",
+    "test_hostile_messages.py": "default",
+    "test_hostile_start.py": "default",
+    "test_imap.py": "default three_nodes",
+    "test_imap_corpus.py": "default",
+    "test_imap_corpus.py::test_the_corpus_comes_back_as_it_was_appended": "long",
+    "test_imap_corpus.py::test_the_corpus_comes_back_as_it_was_delivered": "long",
+    "test_imap_corpus.py::test_the_corpus_is_shown_as_dovecot_shows_it": "long",
+    "test_inbox.py": "default three_nodes",
+    "test_large.py": "full serial",
+    "test_programs.py": "default three_nodes",
+    "test_python.py": "default smoke three_nodes",
+    "test_relay.py": "default three_nodes",
+    "test_soak.py": "long serial",
+    "test_thunderbird.py": "long",
+    "test_wishes.py": "default five_nodes",
+}
+
+
+@functools.cache
+def check():
+    """Fails if an entry names no existing test, or does not name exactly one tier."""
+    for name, markers in TESTS.items():
+        file, _, function = name.partition("::")
+        path = pathlib.Path(__file__).with_name(file)
+        if not path.exists() or (function and f"def {function}(" not in path.read_text()):
+            raise pytest.UsageError(f"tiers.py lists {name}, which does not exist")
+        if len(TIERS.intersection(markers.split())) != 1:
+            raise pytest.UsageError(f"tiers.py must give {name} exactly one of {sorted(TIERS)}")
+
+
+def markers_of(file, function):
+    """Returns the marker names of a test function, and fails if it has no tier."""
+    check()
+    markers = TESTS.get(f"{file}::{function}") or TESTS.get(file)
+    if not markers:
+        raise pytest.UsageError(f"{file} has no tier; add it to tests/clients/tiers.py")
+    return markers.split()
