@@ -137,7 +137,7 @@ impl Cut {
     }
 }
 
-fn run(config: &Arc<ClientConfig>, input: &[u8], mut cut: Cut, end: u8) -> Report {
+fn converse(config: &Arc<ClientConfig>, input: &[u8], mut cut: Cut, end: u8) -> Report {
     let client = Client::new(Arc::clone(config));
     let (mails, report) = (mails().into(), Report::default());
     let mut run = Run { client, mails, open: None, securing: false, report };
@@ -172,7 +172,7 @@ pub(super) fn run(data: &[u8]) {
     let (settings, rng, input) = head(data);
     let config = Arc::new(config(settings));
     let end = settings >> 6;
-    let run = |cut| run(&config, input, cut, end);
+    let run = |cut| converse(&config, input, cut, end);
     bounded(MEMORY + 200 * input.len(), || {
         let lines = run(Cut::Lines);
         assert_eq!(run(Cut::WithinLines(rng.clone())), lines);
