@@ -14,6 +14,7 @@ mod body;
 mod codec;
 mod content;
 mod cursor;
+pub mod date;
 mod envelope;
 mod fields;
 mod file_name;

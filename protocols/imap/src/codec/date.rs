@@ -6,27 +6,21 @@ use std::fmt;
 const MONTHS: [&str; 12] =
     ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
 const SECONDS_OF_DAY: i64 = 86_400;
+/// The Julian day number of 1970-01-01.
+const EPOCH_JULIAN_DAY: i64 = 2_440_588;
+/// The first day of the year 0 and the last day of the year 9999, in days since 1970-01-01.
+const DAYS_MIN: i64 = -719_528;
+const DAYS_MAX: i64 = 2_932_896;
 
 /// `date-text = date-day "-" date-month "-" date-year`: a day that exists, of the years 0 to 9999.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Date {
-    year: u16,
-    month: u8,
-    day: u8,
-}
+pub struct Date(time::Date);
 
 impl Date {
     /// `None` when there is no such day.
     pub fn new(year: u16, month: u8, day: u8) -> Option<Date> {
-        let leap = year.is_multiple_of(4) && (!year.is_multiple_of(100) || year.is_multiple_of(400));
-        let length = match month {
-            1 | 3 | 5 | 7 | 8 | 10 | 12 => 31,
-            4 | 6 | 9 | 11 => 30,
-            2 if leap => 29,
-            2 => 28,
-            _ => return None,
-        };
-        ((1..=length).contains(&day) && year <= 9999).then_some(Date { year, month, day })
+        let date = time::Date::from_calendar_date(year.into(), month.try_into().ok()?, day).ok()?;
+        (year <= 9999).then_some(Date(date))
     }
 
     /// Reads `1-Feb-1994` or `01-Feb-1994`.
@@ -43,40 +37,24 @@ impl Date {
 
     /// Days since 1970-01-01; negative before.
     pub fn days_since_epoch(self) -> i64 {
-        // Years begin in March, so that the leap day is the last of its year.
-        let early = i64::from(self.month <= 2);
-        let year = i64::from(self.year) - early;
-        let era = year.div_euclid(400);
-        let year_of_era = year.rem_euclid(400);
-        let month = i64::from(self.month) + 12 * early - 3;
-        let day_of_year = (153 * month + 2) / 5 + i64::from(self.day) - 1;
-        let day_of_era = year_of_era * 365 + year_of_era / 4 - year_of_era / 100 + day_of_year;
-        era * 146_097 + day_of_era - 719_468
+        i64::from(self.0.to_julian_day()) - EPOCH_JULIAN_DAY
     }
 
     /// The day that is so many days after 1970-01-01, held within the years 0 to 9999.
     pub fn from_days(days: i64) -> Date {
-        let days = days.clamp(-719_528, 2_932_896) + 719_468;
-        let era = days.div_euclid(146_097);
-        let day_of_era = days.rem_euclid(146_097);
-        let year_of_era = (day_of_era - day_of_era / 1460 + day_of_era / 36_524 - day_of_era / 146_096) / 365;
-        let day_of_year = day_of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
-        let march_month = (5 * day_of_year + 2) / 153;
-        let day = day_of_year - (153 * march_month + 2) / 5 + 1;
-        let month = if march_month < 10 { march_month + 3 } else { march_month - 9 };
-        let year = year_of_era + era * 400 + i64::from(month <= 2);
-        let small = |n: i64| u8::try_from(n).unwrap_or(1);
-        Date { year: u16::try_from(year).unwrap_or(0), month: small(month), day: small(day) }
+        let julian_day = i32::try_from(days.clamp(DAYS_MIN, DAYS_MAX) + EPOCH_JULIAN_DAY);
+        let date = julian_day.ok().and_then(|day| time::Date::from_julian_day(day).ok());
+        Date(date.unwrap_or(time::Date::MAX))
     }
 
     fn month_name(self) -> &'static str {
-        MONTHS.get(usize::from(self.month).wrapping_sub(1)).copied().unwrap_or("Jan")
+        MONTHS.get(usize::from(u8::from(self.0.month())) - 1).copied().unwrap_or("Jan")
     }
 }
 
 impl fmt::Display for Date {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}-{}-{:04}", self.day, self.month_name(), self.year)
+        write!(f, "{}-{}-{:04}", self.0.day(), self.month_name(), self.0.year())
     }
 }
 
@@ -135,7 +113,7 @@ impl fmt::Display for DateTime {
         let (hour, minute, second) = (second / 3600, second / 60 % 60, second % 60);
         let sign = if self.zone_minutes < 0 { '-' } else { '+' };
         let zone = self.zone_minutes.unsigned_abs();
-        write!(f, "{:2}-{}-{:04} ", date.day, date.month_name(), date.year)?;
+        write!(f, "{:2}-{}-{:04} ", date.0.day(), date.month_name(), date.0.year())?;
         write!(f, "{hour:02}:{minute:02}:{second:02} {sign}{:02}{:02}", zone / 60, zone % 60)
     }
 }
@@ -162,12 +140,13 @@ mod tests {
         for days in -150_000..150_000 {
             let date = Date::from_days(days);
             assert_eq!(date.days_since_epoch(), days);
-            assert_eq!(Date::new(date.year, date.month, date.day), Some(date));
+            let year = u16::try_from(date.0.year()).unwrap();
+            assert_eq!(Date::new(year, date.0.month().into(), date.0.day()), Some(date));
         }
         assert_eq!(Date::from_days(0), Date::new(1970, 1, 1).unwrap());
         assert_eq!(Date::from_days(19_782), Date::new(2024, 2, 29).unwrap());
-        assert_eq!(Date::from_days(i64::MIN).year, 0);
-        assert_eq!(Date::from_days(i64::MAX).year, 9999);
+        assert_eq!(Date::from_days(i64::MIN).0.year(), 0);
+        assert_eq!(Date::from_days(i64::MAX).0.year(), 9999);
     }
 
     #[test]

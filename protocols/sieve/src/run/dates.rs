@@ -17,9 +17,7 @@ pub(super) fn now(now_ms: u64, zone: Zone, part: DatePart) -> Option<String> {
 /// A part of the date that a field tells: all of it, or what stands behind its last semicolon, as in `Received`.
 pub(super) fn of_field(value: &str, zone: Zone, part: DatePart) -> Option<String> {
     let date = value.rsplit_once(';').map_or(value, |(_, date)| date);
-    // A comment behind it tells the zone's name.
-    let date = date.split_once('(').map_or(date, |(date, _)| date).trim();
-    shown(OffsetDateTime::parse(date, &Rfc2822).ok()?, zone, part)
+    shown(estafette_mime::date::parse(date.as_bytes())?, zone, part)
 }
 
 fn shown(date: OffsetDateTime, zone: Zone, part: DatePart) -> Option<String> {
