@@ -1,8 +1,8 @@
 //! What a session asks of the engine, and what it may be answered.
 
 use bytes::Bytes;
+use estafette_sasl::Secret;
 use estafette_types::{AccountId, Uid, UidSet, UidValidity};
-use std::fmt;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -15,16 +15,6 @@ pub enum Mechanism {
     Plain,
     /// AUTH LOGIN (no standard).
     Login,
-}
-
-/// A password; it never shows in a log.
-#[derive(Clone, PartialEq, Eq)]
-pub struct Secret(pub String);
-
-impl fmt::Debug for Secret {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("Secret(…)")
-    }
 }
 
 /// A question to the engine.

@@ -21,7 +21,8 @@ mod session;
 mod stuffing;
 mod surrogate;
 
-pub use ask::{Answer, Ask, Failure, Mechanism, Refusal, Secret, Snapshot};
+pub use ask::{Answer, Ask, Failure, Mechanism, Refusal, Snapshot};
 pub use command::Error;
 pub use config::Config;
+pub use estafette_sasl::Secret;
 pub use session::Session;

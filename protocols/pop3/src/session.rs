@@ -16,8 +16,8 @@ use crate::maildrop::Maildrop;
 use crate::{Answer, Ask, Config, Error, Failure};
 use bytes::{Buf, Bytes, BytesMut};
 use estafette_machine::{Action, Actions, Machine, Now, Tls};
+use estafette_sasl::Exchange;
 use estafette_types::AccountId;
-use login::Exchange;
 use sending::{Listing, Reading};
 use std::sync::Arc;
 

@@ -11,9 +11,8 @@ pub mod client;
 pub mod codec;
 mod error;
 mod reply;
-mod secret;
 pub mod server;
 
 pub use error::Error;
+pub use estafette_sasl::Secret;
 pub use reply::{REPLY_LINES_MAX, REPLY_TEXT_MAX, Reply, ReplyClass};
-pub use secret::Secret;

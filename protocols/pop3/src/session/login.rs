@@ -4,31 +4,8 @@ use super::{Out, Question, Session, State, code};
 use crate::command::Command;
 use crate::maildrop::Maildrop;
 use crate::{Answer, Ask, Failure, Mechanism, Refusal, Secret};
-use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
 use estafette_machine::Action;
-
-/// Where an AUTH command stands.
-#[derive(Debug)]
-pub(super) enum Exchange {
-    /// The PLAIN message is awaited.
-    Plain,
-    /// The name of LOGIN is awaited.
-    LoginName,
-    /// The password of LOGIN is awaited.
-    LoginPassword(String),
-}
-
-impl Exchange {
-    /// The challenge: empty, or `Username:` and `Password:` in base64, as clients of LOGIN await them.
-    fn challenge(&self) -> &'static str {
-        match self {
-            Exchange::Plain => "",
-            Exchange::LoginName => "VXNlcm5hbWU6",
-            Exchange::LoginPassword(_) => "UGFzc3dvcmQ6",
-        }
-    }
-}
+use estafette_sasl::{self as sasl, Credentials, Exchange, Step};
 
 impl Session {
     pub(super) fn authorization(&mut self, command: Command, out: &mut Out) {
@@ -59,9 +36,10 @@ impl Session {
                 self.say("+OK now the password", out);
             }
             Command::Pass(password) => match std::mem::replace(&mut self.state, State::Authorization(None)) {
-                State::Authorization(Some(name)) => {
-                    self.login(Mechanism::UserPass, "", &name, &password.0, out)
-                }
+                State::Authorization(Some(name)) => match Credentials::new("", &name, &password.0) {
+                    Ok(credentials) => self.login(Mechanism::UserPass, credentials, out),
+                    Err(_) => self.auth_malformed(out),
+                },
                 _ => self.say("-ERR USER comes first", out),
             },
             Command::Auth(Some((mechanism, initial))) => self.auth(&mechanism, initial, out),
@@ -70,45 +48,35 @@ impl Session {
     }
 
     fn auth(&mut self, mechanism: &str, initial: Option<Secret>, out: &mut Out) {
-        let exchange = match mechanism {
-            "PLAIN" => Exchange::Plain,
-            "LOGIN" => Exchange::LoginName,
-            _ => return self.say("-ERR unknown mechanism", out),
+        let Some(mechanism) = sasl::Mechanism::from_name(mechanism) else {
+            return self.say("-ERR unknown mechanism", out);
         };
-        match initial {
-            None => self.challenge(exchange, out),
-            // RFC 5034 §4: an initial response of no bytes.
-            Some(Secret(text)) if text == "=" => self.exchange(exchange, b"", out),
-            Some(Secret(text)) => self.exchange(exchange, text.as_bytes(), out),
-        }
+        self.state = State::Authorization(None);
+        let initial = initial.as_ref().map(|Secret(text)| text.as_bytes());
+        self.advance_auth(Exchange::start(mechanism, initial), out);
     }
 
-    fn challenge(&mut self, exchange: Exchange, out: &mut Out) {
-        let challenge = exchange.challenge();
-        self.state = State::Exchange(exchange);
-        self.say(&format!("+ {challenge}"), out);
-    }
-
-    /// The client's response, in base64.
+    /// Handles the line that answers a challenge.
     pub(super) fn exchange(&mut self, exchange: Exchange, line: &[u8], out: &mut Out) {
         self.state = State::Authorization(None);
-        if line == b"*" {
-            return self.say("-ERR AUTH cancelled", out);
-        }
-        let text = STANDARD.decode(line).ok().and_then(|bytes| String::from_utf8(bytes).ok());
-        let Some(text) = text else { return self.auth_malformed(out) };
-        match exchange {
-            Exchange::Plain => {
-                let mut words = text.split('\0');
-                match (words.next(), words.next(), words.next(), words.next()) {
-                    (Some(authzid), Some(authcid), Some(password), None) => {
-                        self.login(Mechanism::Plain, authzid, authcid, password, out);
-                    }
-                    _ => self.auth_malformed(out),
-                }
+        self.advance_auth(exchange.respond(line), out);
+    }
+
+    fn advance_auth(&mut self, step: Result<Step, sasl::Error>, out: &mut Out) {
+        match step {
+            Ok(Step::Challenge(exchange)) => {
+                let challenge = exchange.challenge();
+                self.state = State::Exchange(exchange);
+                self.say(&format!("+ {challenge}"), out);
             }
-            Exchange::LoginName => self.challenge(Exchange::LoginPassword(text), out),
-            Exchange::LoginPassword(name) => self.login(Mechanism::Login, "", &name, &text, out),
+            Ok(Step::Verify(sasl::Mechanism::Plain, credentials)) => {
+                self.login(Mechanism::Plain, credentials, out)
+            }
+            Ok(Step::Verify(sasl::Mechanism::Login, credentials)) => {
+                self.login(Mechanism::Login, credentials, out)
+            }
+            Err(sasl::Error::Cancelled) => self.say("-ERR AUTH cancelled", out),
+            Err(sasl::Error::Base64 | sasl::Error::Malformed) => self.auth_malformed(out),
         }
     }
 
@@ -120,17 +88,9 @@ impl Session {
         }
     }
 
-    fn login(&mut self, mechanism: Mechanism, authzid: &str, authcid: &str, password: &str, out: &mut Out) {
-        if authcid.is_empty() || password.is_empty() || authcid.contains('\0') || password.contains('\0') {
-            return self.auth_malformed(out);
-        }
-        let ask = Ask::Authenticate {
-            mechanism,
-            authzid: authzid.to_owned(),
-            authcid: authcid.to_owned(),
-            password: Secret(password.to_owned()),
-        };
-        self.ask(Question::Login, ask, out);
+    fn login(&mut self, mechanism: Mechanism, credentials: Credentials, out: &mut Out) {
+        let Credentials { authzid, authcid, password } = credentials;
+        self.ask(Question::Login, Ask::Authenticate { mechanism, authzid, authcid, password }, out);
     }
 
     pub(super) fn login_answered(&mut self, answer: Answer, out: &mut Out) {

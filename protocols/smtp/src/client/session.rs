@@ -6,9 +6,8 @@ use super::outgoing::{Looked, Outcome, Outgoing, Unfit};
 use super::sending::{Next, Sending, out_of_place};
 use crate::codec::ReplyReader;
 use crate::{Reply, ReplyClass, Secret};
-use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
 use bytes::{Bytes, BytesMut};
+use estafette_sasl::{Credentials, encode_response};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -290,11 +289,11 @@ impl Client {
             return self.fail(Reply::new(454, (4, 7, 0), "no login is sent without TLS"));
         }
         if self.server.auth_plain {
-            let response = STANDARD.encode(format!("\0{}\0{}", login.username, login.password.0));
-            self.command(format!("AUTH PLAIN {response}\r\n"));
+            let credentials =
+                Credentials { authzid: String::new(), authcid: login.username, password: login.password };
+            self.command(format!("AUTH PLAIN {}\r\n", credentials.to_plain_response().0));
         } else if self.server.auth_login {
-            let encoded = |text: &str| Secret(STANDARD.encode(text));
-            let responses = vec![encoded(&login.password.0), encoded(&login.username)];
+            let responses = vec![encode_response(&login.password.0), encode_response(&login.username)];
             self.phase = Phase::Login(responses);
             self.command("AUTH LOGIN\r\n");
         } else {

@@ -7,14 +7,7 @@ use estafette_types::{AccountId, Envelope, Recipient, Username};
 use std::fmt;
 use std::sync::Arc;
 
-/// A SASL mechanism (RFC 4616; LOGIN has no standard).
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Mechanism {
-    /// PLAIN
-    Plain,
-    /// LOGIN
-    Login,
-}
+pub use estafette_sasl::Mechanism;
 
 /// Who has logged in.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -4,6 +4,7 @@ use super::config::PART_BYTES;
 use crate::Reply;
 use crate::codec::Receiver;
 use estafette_machine::Deposit;
+use estafette_sasl::Exchange;
 use estafette_types::{Envelope, Recipient};
 use std::sync::Arc;
 
@@ -26,17 +27,6 @@ pub(super) enum Phase {
     Securing,
     /// All is over.
     Closed,
-}
-
-/// Where AUTH is.
-#[derive(Debug)]
-pub(super) enum Exchange {
-    /// PLAIN: the one response.
-    Plain,
-    /// LOGIN: the user name.
-    LoginName,
-    /// LOGIN: the password of this user.
-    LoginPassword(String),
 }
 
 /// A BDAT chunk on its way.

@@ -13,10 +13,9 @@ use super::chars;
 use super::command::{Authenticate, Command, CommandBody, Enable, Secret, TAG_MAX, Tag};
 use super::fault::{CommandError, Fault};
 use super::framer::Frame;
-use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use cursor::{Cursor, Parsed};
+use estafette_sasl as sasl;
 
 /// How many fields an ID command may have (RFC 2971 §3.3).
 pub const ID_FIELDS_MAX: usize = 30;
@@ -41,16 +40,16 @@ pub fn command(frame: &Frame, dialect: Dialect) -> Result<Command, CommandError>
 /// Reads a line that answers a challenge of AUTHENTICATE: `base64`, or `*`, which gives `None` and
 /// cancels (RFC 9051 §6.2.2).
 pub fn authenticate_response(line: &[u8]) -> Result<Option<Secret>, Fault> {
-    if line == b"*" { Ok(None) } else { base64(line).map(Some) }
+    match sasl::decode_response(line) {
+        Ok(response) => Ok(Some(Secret(Bytes::from(response)))),
+        Err(sasl::Error::Cancelled) => Ok(None),
+        Err(_) => Err(Fault::Base64),
+    }
 }
 
 /// Whether a line ends IDLE (RFC 9051 §6.3.13).
 pub fn is_done(line: &[u8]) -> bool {
     line.trim_ascii_end().eq_ignore_ascii_case(b"DONE")
-}
-
-fn base64(text: &[u8]) -> Parsed<Secret> {
-    STANDARD.decode(text).map(|bytes| Secret(Bytes::from(bytes))).map_err(|_| Fault::Base64)
 }
 
 fn tag(cursor: &mut Cursor<'_>) -> Parsed<Tag> {
@@ -160,8 +159,8 @@ fn authenticate(cursor: &mut Cursor<'_>) -> Parsed<CommandBody> {
     if cursor.more() {
         cursor.space()?;
         let text = cursor.word(|b| b != b' ', "an initial response")?;
-        let text = if text == "=" { "" } else { text };
-        initial_response = Some(base64(text.as_bytes())?);
+        let response = sasl::decode_initial_response(text.as_bytes()).map_err(|_| Fault::Base64)?;
+        initial_response = Some(Secret(Bytes::from(response)));
     }
     Ok(CommandBody::Authenticate(Authenticate { mechanism, initial_response }))
 }

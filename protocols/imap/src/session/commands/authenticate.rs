@@ -6,7 +6,7 @@ use super::login;
 use crate::codec::command::{Authenticate, Secret, Tag};
 use crate::codec::parse;
 use crate::codec::response::Code;
-use bytes::Bytes;
+use estafette_sasl::Credentials;
 
 pub(super) fn start(core: &mut Core, tag: Tag, what: Authenticate) -> Next {
     if what.mechanism != "PLAIN" {
@@ -30,16 +30,9 @@ pub(super) fn answered_line(core: &mut Core, tag: Tag, line: &[u8]) -> Next {
     }
 }
 
-/// `message = [authzid] NUL authcid NUL passwd`
 fn plain(core: &mut Core, tag: Tag, message: &[u8]) -> Next {
-    let mut parts = message.split(|byte| *byte == 0).map(std::str::from_utf8);
-    match (parts.next(), parts.next(), parts.next(), parts.next()) {
-        (Some(Ok(authorization)), Some(Ok(user)), Some(Ok(password)), None)
-            if !user.is_empty() && !password.is_empty() =>
-        {
-            let password = Secret(Bytes::copy_from_slice(password.as_bytes()));
-            login::prove(core, tag, Mechanism::Plain, authorization, user, password)
-        }
-        _ => Outcome::bad("Not a message of PLAIN").of(tag),
-    }
+    let Ok(Credentials { authzid, authcid, password }) = Credentials::from_plain(message) else {
+        return Outcome::bad("Not a message of PLAIN").of(tag);
+    };
+    login::prove(core, tag, Mechanism::Plain, &authzid, &authcid, Secret(password.0.into()))
 }

@@ -1,0 +1,145 @@
+//! The server side of an exchange of challenges and responses.
+//!
+//! Each response consumes the [`Exchange`], so an exchange cannot continue after it has ended.
+//! PLAIN ends after one response and LOGIN after at most two.
+
+use crate::{Credentials, Error, decode_initial_response, decode_response};
+
+/// A SASL mechanism that this crate implements.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Mechanism {
+    /// PLAIN (RFC 4616): both identities and the password in one response.
+    Plain,
+    /// LOGIN: the user name and the password in separate responses. It was never standardised, but
+    /// some clients support nothing else.
+    Login,
+}
+
+impl Mechanism {
+    /// Looks up a mechanism by its name, ignoring case. Returns `None` if it is not supported.
+    pub fn from_name(name: &str) -> Option<Mechanism> {
+        [("PLAIN", Mechanism::Plain), ("LOGIN", Mechanism::Login)]
+            .into_iter()
+            .find_map(|(known, mechanism)| name.eq_ignore_ascii_case(known).then_some(mechanism))
+    }
+}
+
+/// An exchange that is waiting for the client's next response.
+#[derive(Debug, PartialEq, Eq)]
+pub struct Exchange(Awaiting);
+
+#[derive(Debug, PartialEq, Eq)]
+enum Awaiting {
+    PlainMessage,
+    LoginName,
+    LoginPassword { name: String },
+}
+
+/// The action that the server takes next.
+#[derive(Debug, PartialEq, Eq)]
+pub enum Step {
+    /// Send [`Exchange::challenge`], and pass the next line to [`Exchange::respond`].
+    Challenge(Exchange),
+    /// Verify the credentials. The exchange has ended.
+    Verify(Mechanism, Credentials),
+}
+
+impl Exchange {
+    /// Starts an exchange. `initial_response` is the command's optional argument, still in base64.
+    ///
+    /// # Errors
+    /// Any [`Error`], if the initial response is `*`, is not base64, or is malformed.
+    pub fn start(mechanism: Mechanism, initial_response: Option<&[u8]>) -> Result<Step, Error> {
+        let exchange = Exchange(match mechanism {
+            Mechanism::Plain => Awaiting::PlainMessage,
+            Mechanism::Login => Awaiting::LoginName,
+        });
+        match initial_response {
+            None => Ok(Step::Challenge(exchange)),
+            Some(argument) => exchange.advance(&decode_initial_response(argument)?),
+        }
+    }
+
+    /// Returns the challenge in base64. It is empty for PLAIN. For LOGIN it is `Username:` or
+    /// `Password:`, because some clients compare the text.
+    pub fn challenge(&self) -> &'static str {
+        match self.0 {
+            Awaiting::PlainMessage => "",
+            Awaiting::LoginName => "VXNlcm5hbWU6",
+            Awaiting::LoginPassword { .. } => "UGFzc3dvcmQ6",
+        }
+    }
+
+    /// Processes the client's response: one line of base64 without the line ending.
+    ///
+    /// # Errors
+    /// Any [`Error`], if the line is `*`, is not base64, or is malformed.
+    pub fn respond(self, line: &[u8]) -> Result<Step, Error> {
+        self.advance(&decode_response(line)?)
+    }
+
+    fn advance(self, response: &[u8]) -> Result<Step, Error> {
+        let text = || str::from_utf8(response).map_err(|_| Error::Malformed);
+        Ok(match self.0 {
+            Awaiting::PlainMessage => Step::Verify(Mechanism::Plain, Credentials::from_plain(response)?),
+            Awaiting::LoginName => {
+                Step::Challenge(Exchange(Awaiting::LoginPassword { name: text()?.to_owned() }))
+            }
+            Awaiting::LoginPassword { name } => {
+                Step::Verify(Mechanism::Login, Credentials::new("", &name, text()?)?)
+            }
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Checks that the step is the expected challenge, and answers it.
+    fn answer(step: Result<Step, Error>, challenge: &str, line: &str) -> Result<Step, Error> {
+        let Ok(Step::Challenge(exchange)) = step else { panic!("not a challenge: {step:?}") };
+        assert_eq!(decode_response(exchange.challenge().as_bytes()).unwrap(), challenge.as_bytes());
+        exchange.respond(line.as_bytes())
+    }
+
+    fn verify(mechanism: Mechanism) -> Result<Step, Error> {
+        Ok(Step::Verify(mechanism, Credentials::new("", "test", "1234").unwrap()))
+    }
+
+    #[test]
+    fn mechanism_names_ignore_case() {
+        assert_eq!(Mechanism::from_name("plain"), Some(Mechanism::Plain));
+        assert_eq!(Mechanism::from_name("Login"), Some(Mechanism::Login));
+        assert_eq!(Mechanism::from_name("CRAM-MD5"), None);
+    }
+
+    #[test]
+    fn plain_works_with_and_without_an_initial_response() {
+        let start = |initial| Exchange::start(Mechanism::Plain, initial);
+        assert_eq!(start(Some(b"AHRlc3QAMTIzNA==")), verify(Mechanism::Plain));
+        assert_eq!(answer(start(None), "", "AHRlc3QAMTIzNA=="), verify(Mechanism::Plain));
+        assert_eq!(start(Some(b"=")), Err(Error::Malformed));
+    }
+
+    #[test]
+    fn login_asks_for_the_name_and_then_the_password() {
+        let named = answer(Exchange::start(Mechanism::Login, None), "Username:", "dGVzdA==");
+        assert_eq!(named, Exchange::start(Mechanism::Login, Some(b"dGVzdA==")));
+        assert_eq!(answer(named, "Password:", "MTIzNA=="), verify(Mechanism::Login));
+    }
+
+    #[test]
+    fn login_fails_on_a_bad_response() {
+        for (name, password, error) in [
+            ("dGVzdA==", "*", Error::Cancelled),
+            ("dGVzdA==", "!", Error::Base64),
+            ("dGVzdA==", "", Error::Malformed),
+            ("dGVzdA==", "/w==", Error::Malformed),
+            ("=", "MTIzNA==", Error::Malformed),
+        ] {
+            let named = Exchange::start(Mechanism::Login, Some(name.as_bytes()));
+            assert_eq!(answer(named, "Password:", password), Err(error), "{name} {password}");
+        }
+    }
+}
