@@ -2,8 +2,8 @@
 
 use crate::bayes::Judgement;
 use crate::memory::Standing;
-use crate::message::Message;
 use crate::rules::Hit;
+use estafette_message::Message;
 use std::net::IpAddr;
 
 /// An answer from elsewhere: from DNS or a scanner.

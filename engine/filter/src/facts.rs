@@ -3,7 +3,7 @@
 //!
 //! A fact is true or not and costs little. To add one, add a line to [`FACTS`]. Must not: ask the network, remember anything.
 
-use crate::message::{Link, LinkKind, Message, site};
+use estafette_message::{HtmlStats, Link, LinkKind, Message, registrable_domain};
 
 /// A property of messages.
 #[derive(Debug)]
@@ -79,14 +79,14 @@ pub static FACTS: [Fact; 40] = [
     fact("PAGE_ONLY", 0.4, "it has a page and no plain text", |v| {
         !v.message.texts().is_empty() && v.message.texts().iter().all(|text| text.is_page())
     }),
-    fact("HIDDEN_TEXT", 1.5, "it has text that nobody can see", |v| v.look(|look| look.hidden_bytes) > 40),
+    fact("HIDDEN_TEXT", 1.5, "it has text that nobody can see", |v| v.html(|stats| stats.hidden_bytes) > 40),
     fact("BROKEN_WORDS", 1.8, "tags or comments break up its words", |v| {
-        v.look(|look| look.broken_words) > 5
+        v.html(|stats| stats.broken_words) > 5
     }),
-    fact("SCRIPT", 1.0, "its page has a script", |v| v.look(|look| look.scripts) > 0),
-    fact("FORM", 0.4, "its page has a form", |v| v.look(|look| look.forms) > 0),
+    fact("SCRIPT", 1.0, "its page has a script", |v| v.html(|stats| stats.scripts) > 0),
+    fact("FORM", 0.4, "its page has a form", |v| v.html(|stats| stats.forms) > 0),
     fact("IMAGES_ONLY", 0.8, "it shows images and hardly any text", |v| {
-        v.look(|look| look.images) > 0 && v.text_bytes < 200
+        v.html(|stats| stats.images) > 0 && v.text_bytes < 200
     }),
     fact("MASKED_LINK", 1.5, "a link says one address and leads to another", |v| {
         v.message.links().iter().any(|link| link.is_masked())
@@ -123,8 +123,8 @@ impl View<'_> {
         !self.message.has(name)
     }
 
-    fn look(&self, count: impl Fn(&crate::message::Look) -> usize) -> usize {
-        self.message.texts().iter().map(|text| count(&text.look)).sum()
+    fn html(&self, count: impl Fn(&HtmlStats) -> usize) -> usize {
+        self.message.texts().iter().map(|text| count(&text.stats)).sum()
     }
 
     fn anchors(&self) -> impl Iterator<Item = &Link> {
@@ -149,7 +149,7 @@ pub fn facts(message: &Message<'_>) -> Vec<usize> {
 fn site_of(field: &str) -> String {
     let domain = field.rsplit('@').next().filter(|_| field.contains('@')).unwrap_or_default();
     let end = domain.find(|c: char| !c.is_alphanumeric() && !matches!(c, '.' | '-')).unwrap_or(domain.len());
-    site(&domain.get(..end).unwrap_or_default().to_ascii_lowercase()).to_owned()
+    registrable_domain(&domain.get(..end).unwrap_or_default().to_ascii_lowercase()).to_owned()
 }
 
 /// More than half of its letters are capitals, and there are some.

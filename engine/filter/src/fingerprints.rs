@@ -2,8 +2,8 @@
 //!
 //! A message is read twice, in pieces: for where its parts lie, then for what they hold. Must not: keep an attachment in memory.
 
-use crate::message::{FILES_MAX, name_of};
 use bytes::Bytes;
+use estafette_message::{FILES_MAX, display_name};
 use estafette_mime::{BodyDecoder, Kind, Part, Scanner};
 use sha2::{Digest as _, Sha256};
 use std::ops::Range;
@@ -30,7 +30,7 @@ pub fn denied_files<E>(
     let mut found = Vec::new();
     for part in scanner.finish().parts().iter().filter(|part| part.kind == Kind::Single) {
         if denied.contains(&sha256(part, &mut window)?) {
-            found.push(name_of(part));
+            found.push(display_name(part));
         }
         if found.len() == FILES_MAX {
             break;

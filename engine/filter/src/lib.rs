@@ -16,7 +16,6 @@ pub mod facts;
 pub mod fingerprints;
 mod fold;
 pub mod memory;
-mod message;
 pub mod network;
 pub mod pictures;
 pub mod rules;
@@ -26,8 +25,5 @@ pub mod sketch;
 pub mod stages;
 pub mod verdict;
 
+pub use estafette_message::{Attachment as File, Link, Message, READ_MAX_BYTES};
 pub use evidence::Evidence;
-pub use message::{
-    FILES_MAX, File, LINKS_MAX, Link, LinkKind, Look, Message, READ_MAX_BYTES, TEXT_MAX_BYTES, TEXTS_MAX,
-    Text,
-};

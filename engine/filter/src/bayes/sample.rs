@@ -1,8 +1,8 @@
 //! What the judge looks at of a message.
 
 use super::grams::{self, Sequences};
-use crate::message::{Link, Message, Text};
 use crate::runs::{WIDTH, alphanumeric, among, numbers, runs, sixteen};
+use estafette_message::{Link, Message, TextPart};
 use estafette_mime::{Field, decode_words, fields};
 use memchr::memchr;
 use serde::{Deserialize, Serialize};
@@ -132,8 +132,8 @@ impl Sample {
 
     /// Of what was kept of a message.
     pub fn of_excerpt(excerpt: &Excerpt) -> Sample {
-        let read = excerpt.texts.iter().map(|(is_page, source)| Text::read(source.clone(), *is_page));
-        let (texts, links): (Vec<Text>, Vec<Vec<Link>>) = read.unzip();
+        let read = excerpt.texts.iter().map(|(is_page, source)| TextPart::read(source.clone(), *is_page));
+        let (texts, links): (Vec<TextPart>, Vec<Vec<Link>>) = read.unzip();
         let fields: Vec<Field<'_>> = fields(&excerpt.header).collect();
         let sample = Sample {
             header: Part::of_header(&excerpt.header, fields.iter()),
@@ -185,7 +185,7 @@ impl Part {
 }
 
 /// A text as it was written, and as people see it.
-fn written_and_seen(text: &Text) -> (&str, &str) {
+fn written_and_seen(text: &TextPart) -> (&str, &str) {
     (&text.source, text.visible())
 }
 

@@ -1,8 +1,8 @@
 //! The memory as the traffic group drives it: rows and what is read from them again agree.
 
 use super::*;
-use crate::message::Message;
 use crate::sketch::Checksums;
+use estafette_message::Message;
 use std::collections::BTreeMap;
 use std::ops::Range;
 

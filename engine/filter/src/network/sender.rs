@@ -5,7 +5,7 @@
 
 use super::{LATE, Network, Question, Seen};
 use crate::evidence::{Answer, Authentication, Check, Wish};
-use crate::message::Message;
+use estafette_message::Message;
 use futures_util::future::{join_all, join3};
 use mail_auth::common::headers::HeaderWriter;
 use mail_auth::dmarc::Policy;

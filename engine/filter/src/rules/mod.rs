@@ -10,7 +10,7 @@ mod steps;
 
 use crate::facts::FACTS;
 use crate::fold::push_folded;
-use crate::message::{Message, TEXT_MAX_BYTES};
+use estafette_message::{Message, TEXT_MAX_BYTES};
 use patterns::{Found, Patterns};
 use serde::Deserialize;
 use std::collections::{HashMap, HashSet};

@@ -2,7 +2,7 @@
 //! worked out by [`super::form`].
 
 use super::form::form_of;
-use crate::message::{File, Message};
+use estafette_message::{Attachment, Message};
 use image::{ImageFormat, ImageReader, Limits};
 use serde::{Deserialize, Serialize};
 use std::io::Cursor;
@@ -66,7 +66,7 @@ fn work_of(encoded: &[u8]) -> Option<u64> {
 /// It has pictures and hardly any text.
 fn speaks_by_pictures(message: &Message<'_>) -> bool {
     let mut words = message.shown().flat_map(str::split_whitespace);
-    message.files().iter().any(File::is_image) && words.nth(Picture::WORDS_MAX - 1).is_none()
+    message.files().iter().any(Attachment::is_image) && words.nth(Picture::WORDS_MAX - 1).is_none()
 }
 
 /// The largest picture of a message that has hardly any text, as it was sent.
@@ -82,7 +82,7 @@ pub(crate) fn is_passed_over(message: &Message<'_>) -> bool {
 }
 
 /// The largest picture that may be what a message is about, whatever is written around it, and what it looks like.
-pub(super) fn telling<'m, 'a>(message: &'m Message<'a>) -> Option<(&'m File<'a>, Option<Picture>)> {
+pub(super) fn telling<'m, 'a>(message: &'m Message<'a>) -> Option<(&'m Attachment<'a>, Option<Picture>)> {
     largest_files(message).find_map(|file| {
         let encoded = file.data(BYTES_MAX);
         let (width, height) = reader_of(&encoded)?.into_dimensions().ok()?;
@@ -93,8 +93,8 @@ pub(super) fn telling<'m, 'a>(message: &'m Message<'a>) -> Option<(&'m File<'a>,
     })
 }
 
-fn largest_files<'m, 'a>(message: &'m Message<'a>) -> impl Iterator<Item = &'m File<'a>> {
-    let mut files: Vec<&File<'_>> = message.files().iter().filter(|file| file.is_image()).collect();
+fn largest_files<'m, 'a>(message: &'m Message<'a>) -> impl Iterator<Item = &'m Attachment<'a>> {
+    let mut files: Vec<&Attachment<'_>> = message.files().iter().filter(|file| file.is_image()).collect();
     files.retain(|file| (BYTES_MIN..=BYTES_MAX).contains(&file.encoded_bytes()));
     files.sort_by_key(|file| std::cmp::Reverse(file.encoded_bytes()));
     files.into_iter().take(TRIED_MAX)

@@ -18,8 +18,8 @@ pub use frequencies::Frequencies;
 pub(crate) use image::is_passed_over;
 pub use image::{Picture, instead_of_text};
 
-use crate::message::{File, Link, Message, Page};
 use crate::runs::chosen;
+use estafette_message::{Attachment, HtmlAttachment, Link, Message};
 use own::Lines;
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -79,6 +79,11 @@ impl Checksum {
         Checksum::cut(&blake3::hash(bytes))
     }
 
+    /// Returns the checksum of an attachment's decoded content.
+    pub fn of_attachment(attachment: &Attachment<'_>) -> Checksum {
+        Checksum::cut(attachment.hash())
+    }
+
     fn cut(hash: &blake3::Hash) -> Checksum {
         Checksum(hash.as_bytes().first_chunk().copied().unwrap_or([0; 20]))
     }
@@ -95,7 +100,7 @@ const COUNTED_MIN_BYTES: usize = 512;
 pub fn counted_files<'m, 'a>(
     message: &'m Message<'a>,
     own: &Checksums,
-) -> impl Iterator<Item = (&'m File<'a>, Checksums)> + use<'m, 'a> {
+) -> impl Iterator<Item = (&'m Attachment<'a>, Checksums)> + use<'m, 'a> {
     const ADDED: [&str; 9] = [
         "image/",
         "message/",
@@ -107,7 +112,7 @@ pub fn counted_files<'m, 'a>(
         "application/pkcs7",
         "application/x-pkcs7",
     ];
-    let is_own = |file: &&File<'_>| {
+    let is_own = |file: &&Attachment<'_>| {
         let is_added = ADDED.iter().any(|added| file.media_type.starts_with(added));
         !is_added && file.encoded_bytes() >= COUNTED_MIN_BYTES
     };
@@ -115,7 +120,9 @@ pub fn counted_files<'m, 'a>(
     let files = files.map(|file| (file, file.page.as_ref().map(Sketch::of_page).unwrap_or_default()));
     let picture = own.sketch.picture.is_none().then(|| image::telling(message)).flatten();
     let all = files.chain(picture.map(|(file, picture)| (file, Sketch { picture, ..Sketch::default() })));
-    all.map(|(file, sketch)| (file, Checksums { exact: file.checksum(), content: None, sketch }))
+    all.map(|(file, sketch)| {
+        (file, Checksums { exact: Checksum::of_attachment(file), content: None, sketch })
+    })
 }
 
 /// All checksums of a message.
@@ -208,7 +215,7 @@ fn content(message: &Message<'_>, words: &[Word], subject: &str) -> Option<Check
         add(subject.as_bytes());
     }
     for file in message.files() {
-        add(&file.checksum().0);
+        add(&Checksum::of_attachment(file).0);
     }
     let hash = hasher.finalize();
     (!is_empty).then(|| Checksum::cut(&hash))
@@ -300,7 +307,7 @@ impl Sketch {
         Sketch { features, is_sample, picture: None, id, answers }
     }
 
-    fn of_page(page: &Page) -> Sketch {
+    fn of_page(page: &HtmlAttachment) -> Sketch {
         let mut words = Words::new(WORDS_MAX);
         words.read(own::beginning(&page.visible));
         let (features, is_sample) = sampled(&words.finish(), &[], &page.links);

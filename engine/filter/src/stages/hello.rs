@@ -1,7 +1,7 @@
 //! F-8: what the client calls itself, and what its address is called.
 
 use super::{Needs, Stage, points};
-use crate::message::site;
+use estafette_message::registrable_domain;
 
 /// See the module.
 pub(super) static STAGE: Stage = Stage {
@@ -18,7 +18,7 @@ pub(super) static STAGE: Stage = Stage {
             return points(0.8, format!("the client calls itself {hello:?}, which is no full name"));
         }
         let names = evidence.looked.names.got().filter(|names| !names.is_empty())?;
-        let agrees = names.iter().any(|name| site(name) == site(&hello));
+        let agrees = names.iter().any(|name| registrable_domain(name) == registrable_domain(&hello));
         if agrees {
             None
         } else {

@@ -16,7 +16,7 @@ use estafette_filter::memory::First;
 use estafette_filter::network::{LINKS_MAX, Question, Seen, is_domain};
 use estafette_filter::rules::{Hit, Rules};
 use estafette_filter::signed::BodyHashes;
-use estafette_filter::sketch::{Checksums, counted_files};
+use estafette_filter::sketch::{Checksum, Checksums, counted_files};
 use estafette_filter::verdict::{Class, Finding, Terms, class_of};
 use estafette_filter::{Evidence, File, Link, Message, READ_MAX_BYTES, stages};
 use futures_util::stream;
@@ -331,7 +331,7 @@ impl Filters {
         let memory = self.memory.read();
         let claimed = arrival.sender.rsplit('@').next().unwrap_or_default().to_ascii_lowercase();
         remembered.was_proved = memory.standing(&claimed).is_some_and(|standing| !standing.is_doubtful());
-        let bad = message.files().iter().filter(|file| memory.is_bad_file(&file.checksum()));
+        let bad = message.files().iter().filter(|file| memory.is_bad_file(&Checksum::of_attachment(file)));
         remembered.bad_files = run.timed("marked", || bad.map(name_of).collect());
         remembered.is_marked = run.timed("marked", || memory.is_bad_file(&checksums.of_author(author)));
         remembered.standing = run.timed("standing", || memory.standing(proved?));

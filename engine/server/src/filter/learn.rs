@@ -148,7 +148,7 @@ impl Engine {
         // Pictures are the logos of many, and small files are alike by chance.
         let is_telling =
             |file: &&File<'_>| !file.is_image() && file.encoded_bytes() >= TELLING_FILE_MIN_BYTES;
-        let files = message.files().iter().filter(is_telling).map(File::checksum);
+        let files = message.files().iter().filter(is_telling).map(Checksum::of_attachment);
         let marked_whole = checksums.of_author(&author_of(&message));
         // From a header without an end, forged fields were not taken off.
         let is_endless = message.header().len() >= READ_MAX_BYTES;

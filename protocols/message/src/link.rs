@@ -1,56 +1,56 @@
-//! Links: of a page those it has, of plain text those that mail programs make of it.
+//! Links: the URLs in HTML attributes, and those that mail clients recognise in plain text.
 
-use super::LINKS_MAX;
+use crate::{LINKS_MAX, registrable_domain};
 use std::ops::Range;
 
-/// Bytes of a target that are kept.
+/// The length at which a URL is truncated, in bytes.
 const TARGET_MAX_BYTES: usize = 1024;
 
-/// What a link is for.
+/// The way in which a mail client uses a URL.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LinkKind {
-    /// People follow it.
+    /// The reader can click it.
     Anchor,
-    /// An image is fetched from there.
+    /// The client loads an image from it.
     Image,
-    /// A form is sent there.
+    /// The client submits a form to it.
     Form,
 }
 
-/// A place that a message leads to.
+/// A URL that occurs in a message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Link {
-    /// What it is for.
+    /// The way in which the URL is used.
     pub kind: LinkKind,
-    /// `http://x.example/path`, cut when it is very long.
+    /// The URL, up to 1,024 bytes. The scheme and the host are in lower case.
     pub target: String,
-    /// What people see of it, when that is an address too.
+    /// The text of the anchor in lower case, if that text looks like a URL itself.
     pub shown: Option<String>,
-    /// Where host and site stand in the target: many stages ask for them.
+    /// The positions of the host and its registrable domain in `target`, computed once.
     host: Range<usize>,
     site: Range<usize>,
 }
 
 impl Link {
-    /// The host it leads to, in lower case; empty when there is none (`mailto:`, `#top`).
+    /// Returns the host in lower case, or an empty string if there is none (`mailto:`, `#top`).
     pub fn host(&self) -> &str {
         self.target.get(self.host.clone()).unwrap_or_default()
     }
 
-    /// The owner of that host, as a rule: `example.com` of `www.example.com`.
+    /// Returns the [`registrable_domain`] of the host: `example.com` for `www.example.com`.
     pub fn site(&self) -> &str {
         self.target.get(self.site.clone()).unwrap_or_default()
     }
 
-    /// It says one host and leads to another.
+    /// Returns whether the text of the anchor names a different site than its target does.
     pub fn is_masked(&self) -> bool {
         let shown = self.shown.as_deref().map(host).unwrap_or_default();
-        !shown.is_empty() && site(shown) != self.site()
+        !shown.is_empty() && registrable_domain(shown) != self.site()
     }
 }
 
-/// Keeps a link unless there are too many.
-pub(super) fn keep(links: &mut Vec<Link>, kind: LinkKind, target: &str) -> Option<usize> {
+/// Appends a link and returns its index, unless the target is empty or [`LINKS_MAX`] is reached.
+pub(crate) fn keep(links: &mut Vec<Link>, kind: LinkKind, target: &str) -> Option<usize> {
     let target = target.trim();
     if links.len() >= LINKS_MAX || target.is_empty() {
         return None;
@@ -65,13 +65,14 @@ pub(super) fn keep(links: &mut Vec<Link>, kind: LinkKind, target: &str) -> Optio
     target.get_mut(..host_end)?.make_ascii_lowercase();
     let host = host(&target);
     let start = if host.is_empty() { 0 } else { host.as_ptr().addr() - target.as_ptr().addr() };
-    let end = start + host.len();
-    links.push(Link { kind, shown: None, host: start..end, site: end - site(host).len()..end, target });
+    let site_end = start + host.trim_end_matches('.').len();
+    let site = site_end - registrable_domain(host).len()..site_end;
+    links.push(Link { kind, shown: None, host: start..start + host.len(), site, target });
     links.len().checked_sub(1)
 }
 
-/// The host of an address: between `://` and the next `/`, without a name before `@` and a port.
-pub(crate) fn host(target: &str) -> &str {
+/// Returns the host of a URL, without the user information and the port (RFC 3986 §3.2).
+fn host(target: &str) -> &str {
     let colon = memchr::memchr(b':', target.as_bytes());
     let parts = colon.and_then(|at| Some((target.get(..at)?, target.get(at..)?.strip_prefix("://")?)));
     let Some((scheme, rest)) = parts else {
@@ -90,24 +91,8 @@ pub(crate) fn host(target: &str) -> &str {
     host.split(':').next().unwrap_or_default().trim_end_matches('.')
 }
 
-/// Second-level names under which others have theirs, as in `example.co.uk`.
-const SHARED_LEVELS: [&str; 9] = ["co", "com", "org", "net", "gov", "edu", "ac", "or", "ne"];
-
-/// What belongs to one owner of a host, as a rule: `a.b.example.co.uk` is `example.co.uk`.
-pub(crate) fn site(host: &str) -> &str {
-    if host.bytes().all(|b| b.is_ascii_digit() || b == b'.') {
-        return host;
-    }
-    let mut dots = host.rmatch_indices('.').map(|(at, _)| at);
-    let (Some(last), Some(second)) = (dots.next(), dots.next()) else { return host };
-    let label = host.get(second.saturating_add(1)..last).unwrap_or_default();
-    let is_country = host.len().saturating_sub(last) == 3;
-    let start = if is_country && SHARED_LEVELS.contains(&label) { dots.next() } else { Some(second) };
-    start.and_then(|at| host.get(at.saturating_add(1)..)).unwrap_or(host)
-}
-
-/// Finds the links of plain text.
-pub(super) fn find(text: &str, links: &mut Vec<Link>) {
+/// Appends the links that a mail client would recognise in plain text.
+pub(crate) fn find(text: &str, links: &mut Vec<Link>) {
     let mut rest = text;
     while links.len() < LINKS_MAX {
         let Some(at) = next_start(rest) else { return };
@@ -121,7 +106,7 @@ pub(super) fn find(text: &str, links: &mut Vec<Link>) {
     }
 }
 
-/// Where `http://`, `https://` or `www.` begins.
+/// Returns the offset of the first `http://`, `https://`, `ftp://` or `www.`.
 fn next_start(text: &str) -> Option<usize> {
     let bytes = text.as_bytes();
     let mut from = 0;
@@ -166,17 +151,17 @@ mod tests {
     }
 
     #[test]
-    fn owners_of_hosts() {
-        for (host, owner) in [
-            ("a.b.example.com", "example.com"),
-            ("example.com", "example.com"),
-            ("www.example.co.uk", "example.co.uk"),
-            ("www.example.de", "example.de"),
-            ("192.0.2.1", "192.0.2.1"),
-            ("localhost", "localhost"),
-            ("", ""),
+    fn a_link_is_masked_if_its_text_names_another_site() {
+        for (target, shown, is_masked) in [
+            ("https://bbb.gouv.fr/", "https://aaa.gouv.fr", true),
+            ("https://login.aaa.gouv.fr/", "www.aaa.gouv.fr", false),
+            ("www.aaa.gouv.fr./x", "www.aaa.gouv.fr", false),
+            ("https://bbb.github.io/", "https://aaa.github.io", true),
         ] {
-            assert_eq!(site(host), owner);
+            let mut links = Vec::new();
+            keep(&mut links, LinkKind::Anchor, target);
+            links[0].shown = Some(shown.to_owned());
+            assert_eq!(links[0].is_masked(), is_masked, "{target}");
         }
     }
 }

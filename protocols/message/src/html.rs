@@ -1,49 +1,51 @@
-//! A page as people see it: tags, comments, styles and what is hidden are taken off.
+//! Reduces HTML to the text that a reader sees, without markup, comments and hidden text.
 //!
-//! No parser of documents: one pass over the bytes that keeps only elements that change how their text looks. Invariants:
-//! every byte is looked at a bounded number of times; at most [`FRAMES_MAX`] elements are open. Tags that stand within words
-//! (`V<b></b>iagra`) do not break them. Style sheets and scripts are not followed.
+//! No document tree is built. One pass over the bytes tracks only the elements that change the
+//! visibility of their text. Inline tags do not split a word, so `V<b></b>iagra` is one word. Style
+//! sheets and scripts are not evaluated.
+//!
+//! Every byte is examined a bounded number of times, and at most [`FRAMES_MAX`] elements are open.
 
-use super::link::{self, Link, LinkKind};
-use super::references::{decoded, push_decoded};
+use crate::entities;
+use crate::link::{self, Link, LinkKind};
 use memchr::{memchr, memchr_iter, memchr3, memmem};
 
-/// Open elements with a look of their own that are known at once; the look of others within is not told apart.
+/// The nesting depth of styled elements that is tracked. Deeper elements inherit their style.
 const FRAMES_MAX: usize = 64;
-/// How far two colours (sums of differences of red, green and blue) may be apart for text to be invisible.
+/// Text is invisible if its RGB components differ from the background by at most this sum.
 const SAME_COLOUR_MAX: u32 = 48;
-/// Text of this many pixels or points is not read by people.
+/// Text below this font size, in pixels or points, is unreadable.
 const TINY_MAX: f32 = 2.0;
-/// How much of a link's text is kept to see whether it names another host.
+/// The longest anchor text that is compared with the target of its link, in bytes.
 const SHOWN_MAX_BYTES: usize = 200;
-/// From here on white space, which a page does not show, could push text out of what stages read.
+/// From this size on, white space is collapsed, so that padding cannot push text past a scan limit.
 const SQUEEZED_FROM_BYTES: usize = 16 * 1024;
 
-/// What is notable of how a page looks.
+/// Counts of the HTML features that matter to a spam filter.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Look {
-    /// Bytes of text that nobody sees: hidden, tiny, or in the colour of what is behind.
+pub struct HtmlStats {
+    /// The bytes of text that are hidden, tiny, or in the colour of the background.
     pub hidden_bytes: usize,
-    /// Comments.
+    /// The number of comments.
     pub comments: usize,
-    /// Tags and comments within words.
+    /// The number of comments that directly follow a visible letter, and so may split a word.
     pub broken_words: usize,
-    /// Images.
+    /// The number of `img` elements.
     pub images: usize,
-    /// Scripts.
+    /// The number of `script` elements.
     pub scripts: usize,
-    /// Forms.
+    /// The number of `form` elements.
     pub forms: usize,
 }
 
-/// A page that was read.
+/// The visible text of a document, and the counts of its markup.
 #[derive(Debug, Default)]
-pub(super) struct Page {
-    pub(super) visible: String,
-    pub(super) look: Look,
+pub(crate) struct Rendered {
+    pub(crate) visible: String,
+    pub(crate) stats: HtmlStats,
 }
 
-/// A name of a tag: its first eight bytes in lower case.
+/// The first eight bytes of a tag name in lower case, packed for fast comparison.
 type Name = u64;
 
 const fn name(text: &str) -> Name {
@@ -58,7 +60,7 @@ const fn name(text: &str) -> Name {
     out
 }
 
-/// Elements whose text is on lines or in places of its own.
+/// Elements that separate their text from the surrounding text.
 const BLOCKS: [Name; 34] = [
     name("br"),
     name("p"),
@@ -95,7 +97,7 @@ const BLOCKS: [Name; 34] = [
     name("footer"),
     name("title"),
 ];
-/// Elements whose content is no markup and not shown.
+/// Elements whose content is neither parsed as markup nor displayed.
 const RAW: [Name; 4] = [name("script"), name("style"), name("title"), name("noembed")];
 /// Elements that never have content.
 const VOID: [Name; 8] = [
@@ -119,36 +121,38 @@ const SCRIPT: Name = name("script");
 const TABLE: Name = name("table");
 const CELLS: [Name; 2] = [name("td"), name("th")];
 const ROW: Name = name("tr");
-/// Each ends the one before it, which needs no end tag.
+/// Elements that the next start tag of the same name closes implicitly.
 const ENDED_BY_NEXT: [Name; 2] = [name("p"), name("li")];
 
-/// A colour, when it is known.
+/// A colour as red, green and blue, or `None` if it is unknown.
 type Colour = Option<(u8, u8, u8)>;
 const BLACK: Colour = Some((0, 0, 0));
 const WHITE: Colour = Some((255, 255, 255));
 
-/// An open element that changes how its text looks.
+/// An open element that changes the style of its text.
 #[derive(Clone, Copy)]
 struct Frame {
     name: Name,
-    /// Elements of the same name within it that are no frames themselves.
+    /// The number of open descendants with the same name that have no frame of their own.
     nested: u32,
-    /// Tables around it.
+    /// The number of enclosing tables.
     tables: u32,
     is_hidden: bool,
-    /// Unlike that, an element within can undo these: layouts set a size of 0 around columns of text.
+    /// A descendant can reset this flag and the next one. Layouts often set a font size of 0 on
+    /// the container of their columns.
     is_tiny: bool,
     is_invisible: bool,
     colour: Colour,
-    behind: Colour,
+    background: Colour,
 }
 
 impl Frame {
     fn is_seen(&self) -> bool {
-        let is_blended = match (self.colour, self.behind) {
-            (Some(text), Some(behind)) => {
+        let is_blended = match (self.colour, self.background) {
+            (Some(text), Some(background)) => {
                 let apart = |a: u8, b: u8| u32::from(a.abs_diff(b));
-                apart(text.0, behind.0) + apart(text.1, behind.1) + apart(text.2, behind.2) <= SAME_COLOUR_MAX
+                apart(text.0, background.0) + apart(text.1, background.1) + apart(text.2, background.2)
+                    <= SAME_COLOUR_MAX
             }
             _ => false,
         };
@@ -159,23 +163,23 @@ impl Frame {
 struct Reader<'a, 'l> {
     html: &'a str,
     at: usize,
-    page: Page,
+    page: Rendered,
     links: &'l mut Vec<Link>,
-    /// The link that is open, and where its text begins.
+    /// The index of the open anchor in `links`, and the offset of its text in the visible text.
     open_link: Option<(usize, usize)>,
     frames: Vec<Frame>,
     tables: u32,
     is_seen: bool,
-    /// Quotes that are known not to come any more, so that none is searched for twice.
+    /// Whether the rest of the input is known to lack `'` or `"`. This keeps the search linear.
     no_quote: [bool; 2],
 }
 
-/// Reads a page; its links are added to `links`.
-pub(super) fn read(html: &str, links: &mut Vec<Link>) -> Page {
+/// Renders a document and appends its links to `links`.
+pub(crate) fn read(html: &str, links: &mut Vec<Link>) -> Rendered {
     let mut reader = Reader {
         html,
         at: 0,
-        page: Page::default(),
+        page: Rendered::default(),
         links,
         open_link: None,
         frames: Vec::new(),
@@ -192,7 +196,7 @@ pub(super) fn read(html: &str, links: &mut Vec<Link>) -> Page {
     reader.page
 }
 
-/// Leaves of white space that follows one another a space and a line end at most.
+/// Collapses each run of white space to at most one space and one line break.
 fn squeeze(text: &mut String) {
     let mut last = ' ';
     text.retain(|sign| {
@@ -211,7 +215,7 @@ impl<'a> Reader<'a, '_> {
         self.at = self.at.saturating_add(bytes).min(self.html.len());
     }
 
-    /// Reads the text before the next tag and the tag. False at the end.
+    /// Consumes the text up to the next tag, and that tag. Returns `false` at the end of the input.
     fn step(&mut self) -> bool {
         let rest = self.rest();
         let Some(at) = memchr(b'<', rest.as_bytes()) else {
@@ -223,9 +227,9 @@ impl<'a> Reader<'a, '_> {
         let tag = self.rest();
         match tag.as_bytes().get(1) {
             Some(b'!') if tag.starts_with("<!--") => {
-                self.page.look.comments += 1;
+                self.page.stats.comments += 1;
                 self.note_break();
-                // `<!-->` is a whole comment; one that does not end hides all that follows.
+                // `<!-->` is a complete comment. An unterminated comment hides all that follows.
                 let ends_it = |at: &usize| {
                     let before = tag.get(..*at).unwrap_or_default();
                     before.ends_with("--") || before.get(4..).is_some_and(|text| text.ends_with("--!"))
@@ -254,7 +258,7 @@ impl<'a> Reader<'a, '_> {
         true
     }
 
-    /// Where the `>` of a start tag is: not within the quotes of a value.
+    /// Returns the offset of the `>` that ends a start tag, skipping quoted attribute values.
     fn tag_end(&mut self, tag: &str) -> usize {
         let bytes = tag.as_bytes();
         let mut from = 1;
@@ -282,16 +286,16 @@ impl<'a> Reader<'a, '_> {
             return;
         }
         if !self.is_seen {
-            self.page.look.hidden_bytes += text.trim().len();
+            self.page.stats.hidden_bytes += text.trim().len();
             return;
         }
-        push_decoded(text, &mut self.page.visible);
+        entities::push_text(text, &mut self.page.visible);
     }
 
-    /// A tag or comment here would stand within a word.
+    /// Counts a comment that directly follows a visible letter.
     fn note_break(&mut self) {
         let after = self.page.visible.as_bytes().last().is_some_and(u8::is_ascii_alphabetic);
-        self.page.look.broken_words += usize::from(after && self.is_seen);
+        self.page.stats.broken_words += usize::from(after && self.is_seen);
     }
 
     fn start_tag(&mut self, tag: &str) {
@@ -307,13 +311,13 @@ impl<'a> Reader<'a, '_> {
             self.close(|frame| (frame.name, frame.tables) == (name, tables));
         }
         if RAW.contains(&name) {
-            self.page.look.scripts += usize::from(name == SCRIPT);
+            self.page.stats.scripts += usize::from(name == SCRIPT);
             return self.skip_raw(name);
         }
         self.tables = self.tables.saturating_add(u32::from(name == TABLE));
         match name {
-            IMG => self.page.look.images += 1,
-            FORM => self.page.look.forms += 1,
+            IMG => self.page.stats.images += 1,
+            FORM => self.page.stats.forms += 1,
             A => self.end_link(),
             _ => {}
         }
@@ -337,7 +341,7 @@ impl<'a> Reader<'a, '_> {
             is_tiny: false,
             is_invisible: false,
             colour: BLACK,
-            behind: WHITE,
+            background: WHITE,
         });
         let mut frame = Frame { name, nested: 0, tables: self.tables, ..around };
         for (attribute, value) in Attributes(rest) {
@@ -347,25 +351,26 @@ impl<'a> Reader<'a, '_> {
             } else if is("color") || (name == BODY && is("text")) {
                 frame.colour = colour(value);
             } else if is("bgcolor") {
-                frame.behind = colour(value);
+                frame.background = colour(value);
             } else if is("background") {
-                frame.behind = None;
+                frame.background = None;
             } else if is("size") && name == FONT {
                 frame.is_tiny &= !around.is_tiny;
             } else if is("hidden") {
                 frame.is_hidden = true;
             } else if is("href") && (name == A || name == AREA) {
-                let kept = link::keep(self.links, LinkKind::Anchor, &decoded(value));
+                let kept = link::keep(self.links, LinkKind::Anchor, &entities::attribute(value));
                 self.open_link = kept.filter(|_| name == A).map(|kept| (kept, self.page.visible.len()));
             } else if is("src") && name == IMG {
-                link::keep(self.links, LinkKind::Image, &decoded(value));
+                link::keep(self.links, LinkKind::Image, &entities::attribute(value));
             } else if is("action") && name == FORM {
-                link::keep(self.links, LinkKind::Form, &decoded(value));
+                link::keep(self.links, LinkKind::Form, &entities::attribute(value));
             }
         }
-        let look =
-            |frame: &Frame| (frame.is_hidden, frame.is_tiny, frame.is_invisible, frame.colour, frame.behind);
-        if look(&frame) != look(&around) && !VOID.contains(&name) && self.frames.len() < FRAMES_MAX {
+        let style = |frame: &Frame| {
+            (frame.is_hidden, frame.is_tiny, frame.is_invisible, frame.colour, frame.background)
+        };
+        if style(&frame) != style(&around) && !VOID.contains(&name) && self.frames.len() < FRAMES_MAX {
             self.frames.push(frame);
             self.is_seen = frame.is_seen();
         }
@@ -394,7 +399,7 @@ impl<'a> Reader<'a, '_> {
         }
     }
 
-    /// A new cell or row ends those before it in the same table, which often have no end tag.
+    /// A new cell or row closes the previous one in the same table, because end tags are optional.
     fn close_cells(&mut self, name: Name) {
         let tables = self.tables;
         self.close(|frame| {
@@ -402,15 +407,15 @@ impl<'a> Reader<'a, '_> {
         });
     }
 
-    /// Closes the outermost element that is meant, and all within.
-    fn close(&mut self, is_meant: impl Fn(&Frame) -> bool) {
-        if let Some(at) = self.frames.iter().position(is_meant) {
+    /// Closes the outermost element that matches the predicate, and its descendants.
+    fn close(&mut self, matches: impl Fn(&Frame) -> bool) {
+        if let Some(at) = self.frames.iter().position(matches) {
             self.frames.truncate(at);
             self.is_seen = self.frames.last().is_none_or(Frame::is_seen);
         }
     }
 
-    /// Goes to the end tag of an element whose content is no markup.
+    /// Skips to the end tag of an element in [`RAW`].
     fn skip_raw(&mut self, name: Name) {
         let bytes = self.rest().as_bytes();
         let end = memmem::find_iter(bytes, b"</")
@@ -432,7 +437,7 @@ impl<'a> Reader<'a, '_> {
     }
 }
 
-/// The name that a tag begins with, and what is after it.
+/// Splits the content of a tag into its name and its attributes.
 fn name_of(tag: &str) -> (Name, &str) {
     let end = tag
         .bytes()
@@ -441,7 +446,7 @@ fn name_of(tag: &str) -> (Name, &str) {
     (name(tag.get(..end).unwrap_or_default()), tag.get(end..).unwrap_or_default())
 }
 
-/// `name="value"`, `name='value'`, `name=value` and `name`, in order.
+/// Iterates over attributes of the forms `name="value"`, `name='value'`, `name=value` and `name`.
 struct Attributes<'a>(&'a str);
 
 impl<'a> Iterator for Attributes<'a> {
@@ -467,7 +472,7 @@ impl<'a> Iterator for Attributes<'a> {
 }
 
 fn apply_style(frame: &mut Frame, style: &str) {
-    // Of each property the last value holds.
+    // If a property is repeated, its last value applies.
     let [mut is_left_out, mut is_clear, mut is_flat, mut is_narrow, mut is_clipped] = [false; 5];
     for (property, value) in style.split(';').filter_map(|rule| rule.split_once(':')) {
         let (property, value) = (property.trim(), value.trim());
@@ -477,7 +482,7 @@ fn apply_style(frame: &mut Frame, style: &str) {
         if is("color") {
             frame.colour = colour(value);
         } else if is("background-color") || is("background") || is("background-image") {
-            frame.behind = colour(value);
+            frame.background = colour(value);
         } else if is("display") {
             is_left_out = says("none");
         } else if is("visibility") {
@@ -497,14 +502,14 @@ fn apply_style(frame: &mut Frame, style: &str) {
     frame.is_hidden |= is_left_out || is_clear || ((is_flat || is_narrow) && is_clipped);
 }
 
-/// The number that a value begins with, and its unit; or a keyword.
+/// Splits a CSS value into its number and its unit. A keyword is returned as a unit without number.
 fn measure(value: &str) -> (Option<f32>, &str) {
     let unit = value.trim_start_matches(|c: char| c.is_ascii_digit() || c == '.');
     let number = value.strip_suffix(unit).and_then(|number| number.parse().ok());
     (number, unit.split(['!', '/']).next().unwrap_or(unit))
 }
 
-/// Of a size of letters. `None`: it is none, or follows that of the element around.
+/// Returns whether a font size is unreadably small, or `None` if it is invalid or relative.
 fn is_tiny(size: &str) -> Option<bool> {
     const RELATIVE: [&str; 4] = ["em", "ex", "ch", "%"];
     const KEYWORDS: [&str; 9] =
@@ -520,7 +525,7 @@ fn is_tiny(size: &str) -> Option<bool> {
     }
 }
 
-/// `#fff`, `#ffffff`, `ffffff`, `rgb(255, 255, 255)`, or one of the names that hide text.
+/// Parses `#fff`, `#ffffff`, `ffffff`, `rgb(255, 255, 255)`, and the names used to hide text.
 fn colour(value: &str) -> Colour {
     let value = value.trim();
     let digits = value.strip_prefix('#').unwrap_or(value);
@@ -590,7 +595,7 @@ mod tests {
         ] {
             assert_eq!(seen(html), text, "{html}");
         }
-        assert_eq!(read("<b hidden>four</b>", &mut Vec::new()).look.hidden_bytes, 4);
+        assert_eq!(read("<b hidden>four</b>", &mut Vec::new()).stats.hidden_bytes, 4);
     }
 
     #[test]
@@ -635,7 +640,7 @@ mod tests {
         }
     }
 
-    /// The first is how many newsletters are laid out: none of their text was read.
+    /// The first case is the usual layout of a newsletter.
     #[test]
     fn what_only_seems_to_be_hidden() {
         for html in [
