@@ -19,6 +19,7 @@ mod mime_structure;
 mod mime_words;
 mod pop3_session;
 mod proxy_header;
+mod sasl_exchange;
 mod shard_apply;
 mod sieve_script;
 mod smtp_arguments;
@@ -49,6 +50,7 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("mime_words", mime_words::run),
     ("pop3_session", pop3_session::run),
     ("proxy_header", proxy_header::run),
+    ("sasl_exchange", sasl_exchange::run),
     ("shard_apply", shard_apply::run),
     ("sieve_script", sieve_script::run),
     ("smtp_arguments", smtp_arguments::run),
