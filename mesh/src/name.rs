@@ -22,18 +22,16 @@ impl ClusterId {
     /// Reads what [`Display`](fmt::Display) writes.
     #[must_use]
     pub fn parse(text: &str) -> Option<ClusterId> {
-        let is_hex = |c: u8| c.is_ascii_digit() || (b'a'..=b'f').contains(&c);
-        if text.len() != 32 || !text.bytes().all(is_hex) {
-            return None;
-        }
-        u128::from_str_radix(text, 16).ok().map(|number| ClusterId(number.to_be_bytes()))
+        let id: [u8; 16] = hex::FromHex::from_hex(text).ok()?;
+        // Names are compared as text, so only the lower-case spelling is valid.
+        (hex::encode(id) == text).then_some(ClusterId(id))
     }
 }
 
 /// 32 digits of lower hexadecimal.
 impl fmt::Display for ClusterId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{:032x}", u128::from_be_bytes(self.0))
+        f.write_str(&hex::encode(self.0))
     }
 }
 

@@ -91,7 +91,10 @@ pub enum MachineError {
     #[error(transparent)]
     Storage(#[from] estafette_storage::Error),
     /// A row that the machine wrote does not decode.
-    #[error("row {} of {family:?} cannot be understood: damaged, or written by a newer version", hex(key))]
+    #[error(
+        "row {} of {family:?} cannot be understood: damaged, or written by a newer version",
+        hex::encode(key)
+    )]
     BadRow {
         /// Where the row is.
         family: Family,
@@ -110,14 +113,6 @@ pub enum MachineError {
     /// The machine panicked, which is a mistake in the program.
     #[error("the program made a mistake while it applied the command (panic)")]
     Panicked,
-}
-
-fn hex(key: &[u8]) -> String {
-    use std::fmt::Write as _;
-    key.iter().fold(String::with_capacity(key.len() * 2), |mut text, byte| {
-        let _ = write!(text, "{byte:02x}");
-        text
-    })
 }
 
 /// What is proposed to a group: one command for its machine, and the message bodies that it names.

@@ -268,5 +268,5 @@ impl Directory {
 }
 
 pub(crate) fn token_name(secret_hash: &[u8; 32]) -> String {
-    secret_hash.iter().take(4).map(|byte| format!("{byte:02x}")).collect()
+    hex::encode(&secret_hash[..4])
 }

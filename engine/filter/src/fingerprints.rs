@@ -53,7 +53,7 @@ where
     })?;
     decoder.end(&mut decoded);
     hash.update(&decoded);
-    Ok(hash.finalize().iter().map(|byte| format!("{byte:02x}")).collect())
+    Ok(hex::encode(hash.finalize()))
 }
 
 /// The piece that was read last: parts follow each other, so that thousands of small ones are read together.
@@ -129,9 +129,7 @@ mod tests {
             "Content-Type: multipart/mixed; boundary=b\r\n\r\n--b\r\nContent-Type: a/b; name=first\r\n\
              Content-Transfer-Encoding: base64\r\n\r\n{filling}--b\r\nContent-Type: c/d\r\n\r\n{content}\r\n--b--\r\n"
         );
-        let hash = |content: &str| {
-            Sha256::digest(content).iter().map(|byte| format!("{byte:02x}")).collect::<String>()
-        };
+        let hash = |content: &str| hex::encode(Sha256::digest(content));
         assert_eq!(found(message.as_bytes(), &hash(&"spam".repeat(200_000))), ["first"]);
         assert_eq!(found(message.as_bytes(), &hash(&content)), ["c/d"]);
         assert!(found(message.as_bytes(), &hash("spam")).is_empty());

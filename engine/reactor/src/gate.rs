@@ -119,15 +119,9 @@ impl Drop for Pass {
 
 /// The unit in which addresses are counted: one IPv4 address, one IPv6 /64.
 fn network(address: IpAddr) -> IpAddr {
-    match address {
-        IpAddr::V4(_) => address,
-        IpAddr::V6(six) => match six.to_ipv4_mapped() {
-            Some(four) => IpAddr::V4(four),
-            None => {
-                let prefix = u128::from(six) & !u128::from(u64::MAX);
-                IpAddr::V6(prefix.into())
-            }
-        },
+    match address.to_canonical() {
+        IpAddr::V6(six) => ipnet::Ipv6Net::new_assert(six, 64).network().into(),
+        four @ IpAddr::V4(_) => four,
     }
 }
 

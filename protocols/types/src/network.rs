@@ -3,19 +3,19 @@
 //! An IPv4 address that an IPv6 socket shows as `::ffff:192.0.2.1` is the IPv4 address. So `::/0` holds all of
 //! IPv6 and nothing of IPv4.
 
+use ipnet::IpNet;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::net::IpAddr;
 use std::str::FromStr;
 
-/// A network: what has the first bits in common.
+/// The length of `::ffff:0:0/96`, under which IPv6 embeds IPv4 addresses (RFC 4291 §2.5.5.2).
+const IPV4_MAPPED_PREFIX_BITS: u8 = 96;
+
+/// An IP network in CIDR notation (RFC 4632 §3.1). The host bits of its address are zero.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
-pub struct Network {
-    /// The bits behind the prefix are zero.
-    address: IpAddr,
-    prefix_bits: u32,
-}
+pub struct Network(IpNet);
 
 /// Why a text is no network.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -34,64 +34,34 @@ pub enum NetworkError {
 }
 
 impl Network {
-    /// Reads one.
+    /// Parses `192.0.2.0/24` or `2001:db8::/32`. A bare address is a network of that one address.
     ///
     /// # Errors
-    /// [`NetworkError`].
+    /// [`NetworkError::Form`] for invalid syntax, and [`NetworkError::Host`] if host bits are set.
     pub fn parse(text: &str) -> Result<Network, NetworkError> {
         let form = || NetworkError::Form(text.to_owned());
-        let (address, length) = match text.split_once('/') {
-            Some((address, length)) => (address, Some(length)),
-            None => (text, None),
-        };
-        let written: IpAddr = address.parse().map_err(|_| form())?;
-        let width = width(written);
-        let prefix_bits = match length {
-            None => width,
-            Some(digits) if digits.bytes().all(|byte| byte.is_ascii_digit()) && digits.len() <= 3 => {
-                digits.parse().ok().filter(|bits| *bits <= width).ok_or_else(form)?
+        // `std` parses the address, because it rejects ambiguous octets such as `010`.
+        let address: IpAddr = text.split('/').next().unwrap_or(text).parse().map_err(|_| form())?;
+        let written =
+            if text.contains('/') { text.parse().map_err(|_| form())? } else { IpNet::from(address) };
+        let net = match address.to_canonical() {
+            four @ IpAddr::V4(_) if address.is_ipv6() => {
+                let prefix_bits =
+                    written.prefix_len().checked_sub(IPV4_MAPPED_PREFIX_BITS).ok_or_else(form)?;
+                IpNet::new(four, prefix_bits).map_err(|_| form())?
             }
-            Some(_) => return Err(form()),
+            _ => written,
         };
-        // Some of IPv4, written as IPv6.
-        let (address, prefix_bits) = match written.to_canonical() {
-            four @ IpAddr::V4(_) if written.is_ipv6() => {
-                if prefix_bits < 96 {
-                    return Err(form());
-                }
-                (four, prefix_bits - 96)
-            }
-            address => (address, prefix_bits),
-        };
-        let network = Network { address: masked(address, prefix_bits), prefix_bits };
-        if network.address != address {
+        let network = Network(net.trunc());
+        if network.0 != net {
             return Err(NetworkError::Host { given: text.to_owned(), network });
         }
         Ok(network)
     }
 
-    /// Whether an address is in it.
+    /// Returns whether the network contains an address. An IPv4-mapped address counts as IPv4.
     pub fn contains(&self, address: IpAddr) -> bool {
-        let address = address.to_canonical();
-        address.is_ipv4() == self.address.is_ipv4() && masked(address, self.prefix_bits) == self.address
-    }
-}
-
-fn width(address: IpAddr) -> u32 {
-    if address.is_ipv4() { 32 } else { 128 }
-}
-
-/// The first bits alone.
-fn masked(address: IpAddr, bits: u32) -> IpAddr {
-    match address {
-        IpAddr::V4(four) => {
-            let mask = u32::MAX.checked_shl(32 - bits.min(32)).unwrap_or(0);
-            IpAddr::V4((u32::from(four) & mask).into())
-        }
-        IpAddr::V6(six) => {
-            let mask = u128::MAX.checked_shl(128 - bits.min(128)).unwrap_or(0);
-            IpAddr::V6((u128::from(six) & mask).into())
-        }
+        self.0.contains(&address.to_canonical())
     }
 }
 
@@ -104,7 +74,7 @@ impl FromStr for Network {
 
 impl fmt::Display for Network {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}/{}", self.address, self.prefix_bits)
+        self.0.fmt(f)
     }
 }
 
@@ -201,6 +171,7 @@ mod tests {
             "192.0.2.0/33",
             "192.0.2.0/+8",
             "192.0.2/24",
+            "010.0.0.0/8",
             "192.0.2.0/24/8",
             "*",
             "::/129",

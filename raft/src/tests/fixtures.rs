@@ -22,18 +22,6 @@ use crate::{Node, NodeId};
 const ROWS: &str = include_str!("fixtures/rows_1.hex");
 const SNAPSHOT: &str = include_str!("fixtures/snapshot_1.hex");
 
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().fold(String::new(), |mut text, byte| {
-        let _ = write!(text, "{byte:02x}");
-        text
-    })
-}
-
-fn unhex(text: &str) -> Vec<u8> {
-    let digits: Vec<char> = text.chars().collect();
-    digits.chunks(2).map(|pair| u8::from_str_radix(&pair.iter().collect::<String>(), 16).unwrap()).collect()
-}
-
 fn id(term: u64, index: u64) -> LogId {
     log_id(term, 1, index)
 }
@@ -74,13 +62,14 @@ fn dump(store: &Store) -> String {
     for family in [Family::RaftLog, Family::RaftMeta] {
         for row in store.scan(family, Vec::new()..Vec::new(), Direction::Forward).unwrap() {
             let row = row.unwrap();
-            writeln!(lines, "{} {} {}", family.name(), hex(&row.key), hex(&row.value)).unwrap();
+            writeln!(lines, "{} {} {}", family.name(), hex::encode(&row.key), hex::encode(&row.value))
+                .unwrap();
         }
     }
     for row in store.scan(Family::BlobRef, Vec::new()..Vec::new(), Direction::Forward).unwrap() {
         let key = row.unwrap().key;
         if key.len() > 36 {
-            writeln!(lines, "hold {}", hex(&key[32..])).unwrap();
+            writeln!(lines, "hold {}", hex::encode(&key[32..])).unwrap();
         }
     }
     lines
@@ -103,7 +92,7 @@ async fn rows_are_read_as_ever() {
     for line in ROWS.lines().filter(|line| !line.starts_with("hold")) {
         let [name, key, value] = line.splitn(3, ' ').collect::<Vec<_>>().try_into().unwrap();
         let family = Family::ALL.into_iter().find(|family| family.name() == name).unwrap();
-        batch.put(family, unhex(key), unhex(value));
+        batch.put(family, hex::decode(key).unwrap(), hex::decode(value).unwrap());
     }
     store.apply_batch(batch).unwrap();
 
@@ -131,7 +120,7 @@ async fn rows_are_read_as_ever() {
     assert_eq!(codec::decode_log_id(&row(Meta::Durable)).unwrap(), id(2, 300));
     // A row is of version 1 or it is not read.
     for line in ROWS.lines().filter(|line| line.starts_with("raft_log")) {
-        let mut newer = unhex(line.rsplit(' ').next().unwrap());
+        let mut newer = hex::decode(line.rsplit(' ').next().unwrap()).unwrap();
         newer[0] = 2;
         assert!(codec::decode_entry(1, &newer).is_err() && codec::decode_entry_id(1, &newer).is_err());
     }
@@ -177,11 +166,11 @@ async fn a_snapshot_is_written_and_read_as_ever() {
     batch.put(Family::Row, Counter::key(7, 1 << 60), [2; 44]);
     store.apply_batch(batch).unwrap();
     let path = snapshot::write(&from.path().join("snapshots"), GROUP, &state(&store).rows()).unwrap();
-    let now = hex(&std::fs::read(path).unwrap());
+    let now = hex::encode(std::fs::read(path).unwrap());
     assert_eq!(now, SNAPSHOT.trim(), "the snapshot now");
 
     let path = to.path().join("received");
-    std::fs::write(&path, unhex(SNAPSHOT.trim())).unwrap();
+    std::fs::write(&path, hex::decode(SNAPSHOT.trim()).unwrap()).unwrap();
     let reader = snapshot::Reader::open(&path, GROUP).unwrap();
     assert_eq!(reader.applied, applied());
     let other = counter::store(to.path());

@@ -24,18 +24,6 @@ const CANDIDATE_MS: u64 = 1_700_000_000_123;
 /// Values up to this length stand in the fixture as they are, longer ones by length and hash.
 const WHOLE_BYTES: usize = 100;
 
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().fold(String::new(), |mut text, byte| {
-        let _ = write!(text, "{byte:02x}");
-        text
-    })
-}
-
-fn unhex(text: &str) -> Vec<u8> {
-    let digits: Vec<char> = text.chars().collect();
-    digits.chunks(2).map(|pair| u8::from_str_radix(&pair.iter().collect::<String>(), 16).unwrap()).collect()
-}
-
 fn letter() -> Vec<Bytes> {
     vec![Bytes::from_static(b"Subject: fixture\r\n\r\nhello\r\n")]
 }
@@ -73,11 +61,11 @@ fn dump(store: &Store) -> String {
         for row in database.db().iterator_cf(handle, IteratorMode::Start) {
             let (key, value) = row.unwrap();
             let value = if value.len() <= WHOLE_BYTES {
-                hex(&value)
+                hex::encode(&value)
             } else {
                 format!("{} bytes {}", value.len(), BodyHash::of(&[Bytes::from(value)]))
             };
-            writeln!(lines, "{name} {} {value}", hex(&key)).unwrap();
+            writeln!(lines, "{name} {} {value}", hex::encode(&key)).unwrap();
         }
     }
     lines
@@ -91,8 +79,8 @@ fn planted(dir: &std::path::Path, rows: &str) -> Store {
         let [name, key, value] = line.splitn(3, ' ').collect::<Vec<_>>().try_into().unwrap();
         let family = Family::ALL.into_iter().find(|family| family.name() == name);
         let handle = family.map_or(database.own(), |family| database.handle(family));
-        let value = if value.contains("bytes") { large()[0].to_vec() } else { unhex(value) };
-        database.db().put_cf(handle, unhex(key), value).unwrap();
+        let value = if value.contains("bytes") { large()[0].to_vec() } else { hex::decode(value).unwrap() };
+        database.db().put_cf(handle, hex::decode(key).unwrap(), value).unwrap();
     }
     store
 }
@@ -135,7 +123,7 @@ fn rows_are_read_as_ever() {
     let done = store.collect(10).unwrap();
     assert_eq!((done.examined, done.bodies), (1, 0));
     // A row is of version 1 or it is not read.
-    let mut newer = unhex(&hex(&count::encode(1)));
+    let mut newer = hex::decode(hex::encode(count::encode(1))).unwrap();
     newer[0] = 2;
     assert_eq!(count::decode(&newer), None);
     drop(store);
@@ -229,11 +217,11 @@ fn the_watermark_is_written_and_read_as_ever() {
     let written = std::fs::read(&path).unwrap();
     let slot = &written[64 * 1024..];
     let end = slot.len() - slot.iter().rev().take_while(|byte| **byte == 0).count();
-    let now = hex(&slot[..end]);
+    let now = hex::encode(&slot[..end]);
     assert_eq!(now, WATERMARK.trim(), "the watermark now");
 
     let mut planted = vec![0; 128 * 1024];
-    let bytes = unhex(WATERMARK.trim());
+    let bytes = hex::decode(WATERMARK.trim()).unwrap();
     planted[64 * 1024..64 * 1024 + bytes.len()].copy_from_slice(&bytes);
     std::fs::write(&path, planted).unwrap();
     assert_eq!(WatermarkFile::open(&path).unwrap().1, watermark);

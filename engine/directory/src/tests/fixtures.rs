@@ -25,17 +25,6 @@ const ROWS: &str = include_str!("fixtures/rows_1.hex");
 const COMMANDS: &str = include_str!("fixtures/commands_1.hex");
 const RESPONSES: &str = include_str!("fixtures/responses_1.hex");
 
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
-}
-
-fn unhex(text: &str) -> Vec<u8> {
-    text.as_bytes()
-        .chunks(2)
-        .map(|pair| u8::from_str_radix(std::str::from_utf8(pair).unwrap(), 16).unwrap())
-        .collect()
-}
-
 /// The lines of a file, each in columns.
 fn lines(file: &str) -> Vec<Vec<&str>> {
     file.lines().map(|line| line.split(' ').collect()).collect()
@@ -257,20 +246,21 @@ fn rows() {
     let records = [records(), records_of_cluster()].concat();
     let record_rows = records.iter().map(|record| record.row().unwrap());
     let made: Vec<_> = record_rows.chain(entries.iter().map(|entry| audit_row(entry).unwrap())).collect();
-    let made: Vec<_> = made.iter().map(|(key, value)| format!("{} {}", hex(key), hex(value))).collect();
+    let made: Vec<_> =
+        made.iter().map(|(key, value)| format!("{} {}", hex::encode(key), hex::encode(value))).collect();
     same(&made, ROWS);
     for (number, line) in lines(ROWS).into_iter().enumerate() {
-        let (key, value) = (unhex(line[0]), unhex(line[1]));
+        let (key, value) = (hex::decode(line[0]).unwrap(), hex::decode(line[1]).unwrap());
         match records.get(number) {
             Some(record) => assert_eq!(Record::read(&key, &value).unwrap().as_ref(), Some(record)),
             None => assert_eq!(read_audit(&value).unwrap(), entries[number - records.len()]),
         }
     }
     // Every kind of row is there: records, the audit (10), records of the cluster.
-    let kinds: HashSet<u8> = lines(ROWS).iter().map(|line| unhex(line[0])[1]).collect();
+    let kinds: HashSet<u8> = lines(ROWS).iter().map(|line| hex::decode(line[0]).unwrap()[1]).collect();
     assert_eq!(kinds, (1..=21).collect());
     let removed = RecordName::DomainAlias(name("example.test"));
-    assert!(lines(ROWS).iter().any(|line| unhex(line[0]) == removed.key()));
+    assert!(lines(ROWS).iter().any(|line| hex::decode(line[0]).unwrap() == removed.key()));
 }
 
 fn origins() -> [Origin; 4] {
@@ -446,10 +436,11 @@ fn commands() {
         .zip(from)
         .map(|(change, (actor, origin))| Command { actor: *actor, origin, change })
         .collect();
-    let line = |command: &Command| format!("{} {}", command.change.code(), hex(&command.encode().unwrap()));
+    let line =
+        |command: &Command| format!("{} {}", command.change.code(), hex::encode(command.encode().unwrap()));
     same(&commands.iter().map(line).collect::<Vec<_>>(), COMMANDS);
     for (line, command) in lines(COMMANDS).iter().zip(&commands) {
-        assert_eq!(Command::decode(&unhex(line[1])).unwrap(), *command, "{}", line[0]);
+        assert_eq!(Command::decode(&hex::decode(line[1]).unwrap()).unwrap(), *command, "{}", line[0]);
     }
 }
 
@@ -541,10 +532,10 @@ fn responses() {
     let all: Vec<Applied> = replies.into_iter().map(Ok).chain(refusals.into_iter().map(Err)).collect();
     let line = |applied: &Applied| {
         let word = applied.as_ref().map_or_else(Refusal::code, |_| "done");
-        format!("{word} {}", hex(&Reply::encode_applied(applied).unwrap()))
+        format!("{word} {}", hex::encode(Reply::encode_applied(applied).unwrap()))
     };
     same(&all.iter().map(line).collect::<Vec<_>>(), RESPONSES);
     for (line, applied) in lines(RESPONSES).iter().zip(&all) {
-        assert_eq!(Reply::decode_applied(&unhex(line[1])).unwrap(), *applied, "{}", line[0]);
+        assert_eq!(Reply::decode_applied(&hex::decode(line[1]).unwrap()).unwrap(), *applied, "{}", line[0]);
     }
 }
