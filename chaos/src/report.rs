@@ -6,12 +6,15 @@ use crate::finding::Finding;
 use crate::head::Head;
 use crate::load::Tally;
 use crate::oracle::Counts;
+use comfy_table::{CellAlignment, Table, presets};
 use serde::Serialize;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::path::PathBuf;
+use std::time::Duration;
 
-const HEADS: [&str; 10] = [
+const HEADER: [&str; 11] = [
+    "fault",
     "rounds",
     "messages",
     "acknowl.",
@@ -23,6 +26,14 @@ const HEADS: [&str; 10] = [
     "taken",
     "errors",
 ];
+
+/// Returns an empty table in Markdown style. All columns but the first are aligned to the right.
+pub(crate) fn table(header: &[&str]) -> Table {
+    let mut table = Table::new();
+    table.load_style(presets::ASCII_MARKDOWN).set_header(header);
+    table.column_iter_mut().skip(1).for_each(|column| column.set_cell_alignment(CellAlignment::Right));
+    table
+}
 
 /// The report of a run.
 #[derive(Debug, Default, Serialize)]
@@ -73,15 +84,20 @@ pub(crate) struct OfFault {
 }
 
 impl Report {
+    /// Returns the length of the run for display, such as `1h 5m`.
+    pub(crate) fn duration(&self) -> humantime::FormattedDuration {
+        humantime::format_duration(Duration::from_secs(self.seconds))
+    }
+
     fn of_cluster(&self, f: &mut fmt::Formatter<'_>, cluster: &ClusterReport) -> fmt::Result {
         write!(f, "{cluster}")?;
         let (told, compared) = (self.told, self.compared);
         writeln!(
             f,
-            "{} rounds in {} s, seed {}; {} acknowledged, {} put off, {} unanswered, {} removed, {} flags stored; \
+            "{} rounds in {}, seed {}; {} acknowledged, {} put off, {} unanswered, {} removed, {} flags stored; \
              last comparison: {} acknowledged, {} unsure there, {} unsure not there",
             self.rounds,
-            self.seconds,
+            self.duration(),
             self.seed,
             told.acknowledged,
             told.put_off,
@@ -101,14 +117,14 @@ impl Report {
     }
 
     fn of_node(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.table(f)?;
+        self.faults(f)?;
         let c = self.compared;
         writeln!(
             f,
-            "{} rounds in {} s, seed {}; {} starts, the longest {} ms; last comparison: {} acknowledged, {} \
+            "{} rounds in {}, seed {}; {} starts, the longest {} ms; last comparison: {} acknowledged, {} \
              unsure there, {} unsure not there; check: {}",
             self.rounds,
-            self.seconds,
+            self.duration(),
             self.seed,
             self.starts,
             self.longest_start_ms,
@@ -119,16 +135,13 @@ impl Report {
         )
     }
 
-    /// A line for each kind of fault.
-    fn table(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let line = |f: &mut fmt::Formatter<'_>, name: &str, cells: [&str; 10]| {
-            write!(f, "{name:<11}")?;
-            cells.iter().try_for_each(|cell| write!(f, " {cell:>10}"))
-        };
-        line(f, "fault", HEADS)?;
-        writeln!(f)?;
+    /// Writes a row for each kind of fault, followed by the remarks on them.
+    fn faults(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut table = table(&HEADER);
+        let mut remarks = Vec::new();
         for (fault, of) in &self.faults {
             let name = clap::ValueEnum::to_possible_value(fault).map(|value| value.get_name().to_owned());
+            let name = name.unwrap_or_default();
             let told = of.told;
             let cells = [
                 of.rounds,
@@ -143,16 +156,17 @@ impl Report {
                 of.errors_told,
             ]
             .map(|number| number.to_string());
-            line(f, &name.unwrap_or_default(), cells.each_ref().map(String::as_str))?;
             if let Some(why) = of.why_skipped {
-                write!(f, "   {} skipped: {why}", of.skipped)?;
+                remarks.push(format!("{name}: {} skipped: {why}", of.skipped));
             }
             if of.service_restarts > 0 {
-                write!(f, "   {} times only a new start brought service back", of.service_restarts)?;
+                remarks
+                    .push(format!("{name}: {} times only a restart restored service", of.service_restarts));
             }
-            writeln!(f)?;
+            table.add_row([name].into_iter().chain(cells));
         }
-        Ok(())
+        writeln!(f, "{table}")?;
+        remarks.iter().try_for_each(|remark| writeln!(f, "{remark}"))
     }
 }
 

@@ -8,6 +8,7 @@ use crate::error::BenchError;
 use crate::load::{Ingest, Mail, Protocol, Span, Target};
 use crate::process::Meter;
 use crate::report::text::number;
+use bytesize::ByteSize;
 use indicatif::ProgressBar;
 use serde::Serialize;
 use std::fmt;
@@ -142,7 +143,7 @@ async fn fill(gib: f64, nodes: &Nodes, bar: &ProgressBar) -> Result<(u64, u64), 
     let total = (gib.max(0.0) * f64::from(1 << 30)) as usize;
     let (mut bytes, mut messages) = (0, 0);
     for (size, percent) in SIZES {
-        bar.set_message(format!("wipe: fill with messages of {} KiB", size / 1024));
+        bar.set_message(format!("wipe: fill with messages of {}", ByteSize(size as u64)));
         let mail = Mail {
             protocol: Protocol::Lmtp,
             target: Target::default(),
@@ -198,25 +199,25 @@ fn size(folder: &Path) -> u64 {
 
 impl fmt::Display for Wipe {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mb = |bytes: u64| number(bytes as f64 / 1e6);
+        let size = |bytes: u64| ByteSize(bytes).display().si();
         writeln!(
             f,
-            "a node that lost {} MB of mail in {} messages (which took {} s to deliver)",
-            mb(self.bytes),
+            "a node that lost {} of mail in {} messages (which took {} s to deliver)",
+            size(self.bytes),
             self.messages,
             number(self.fill_seconds)
         )?;
         writeln!(
             f,
             "  joined after {} s, serves after {} s, has all and votes after {} s: {} MB/s, {} bodies by \
-             themselves; its files {} MB, another's {} MB",
+             themselves; its files {}, another's {}",
             number(self.joined_seconds),
             number(self.serving_seconds),
             number(self.whole_seconds),
             number(self.mb_per_second),
             number(self.bodies_fetched),
-            mb(self.folder_bytes),
-            mb(self.other_folder_bytes)
+            size(self.folder_bytes),
+            size(self.other_folder_bytes)
         )?;
         let times = |times: Option<Times>| times.map_or("-".to_owned(), |times| times.to_string());
         writeln!(f, "  deliveries by the others before: {}", times(self.before))?;

@@ -57,10 +57,9 @@ impl Filter {
         )];
         rows.extend(judge::measure(&letters, self.splits));
         rows.extend(sketches::measure(&letters, self.campaigns));
-        let mut out = std::io::stdout().lock();
-        for Row { measure, measured, goal } in &rows {
-            writeln!(out, "{measure:<66} {measured:<38} {goal}")?;
-        }
+        let mut table = crate::report::text::table(&["measure", "measured", "goal"], []);
+        table.add_rows(rows.iter().map(|row| [&row.measure, &row.measured, &row.goal]));
+        writeln!(std::io::stdout(), "{table}")?;
         if let Some(path) = &self.json {
             std::fs::write(path, serde_json::to_vec_pretty(&rows).map_err(BenchError::Json)?)?;
         }

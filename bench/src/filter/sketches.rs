@@ -212,14 +212,14 @@ fn kept(messages: &[(Message<'_>, bool)], count: u32) -> Vec<Row> {
         other.content = Some(other.exact);
         campaigns.add(number, other);
     }
-    let memory = resident().saturating_sub(before) / (1 << 20);
+    let memory = bytesize::ByteSize(resident().saturating_sub(before));
     let began = cpu();
     for original in &originals {
         std::hint::black_box(campaigns.find(original));
     }
     let time: Duration = each(cpu() - began, originals.len());
     vec![
-        row(format!("memory of {count} campaigns"), format!("{memory} MiB"), ""),
+        row(format!("memory of {count} campaigns"), memory.to_string(), ""),
         row("finding the campaign of a message among them", format!("{time:?}"), ""),
     ]
 }

@@ -139,14 +139,13 @@ fn count(case: &Case, size: usize) -> Result<Count, BenchError> {
 }
 
 fn print(counts: &[Count]) -> Result<(), BenchError> {
-    let mut out = std::io::stdout().lock();
-    writeln!(out, "{:<34} {:>10} {:>14} {:>10}", "case", "bytes", "instructions", "per byte")?;
+    let mut table = crate::report::text::table(&["case", "bytes", "instructions", "per byte"], 1..4);
     for count in counts {
         let bytes = count.bytes.map_or("-".to_owned(), |bytes| bytes.to_string());
         let each = count.instructions_per_byte.map_or("-".to_owned(), |each| format!("{each:.3}"));
-        writeln!(out, "{:<34} {bytes:>10} {:>14.0} {each:>10}", count.case, count.instructions)?;
+        table.add_row([count.case.clone(), bytes, format!("{:.0}", count.instructions), each]);
     }
-    Ok(())
+    Ok(writeln!(std::io::stdout(), "{table}")?)
 }
 
 #[cfg(test)]

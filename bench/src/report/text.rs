@@ -2,6 +2,7 @@
 
 use super::{Figures, Report, Row, Spread, distinct, spread};
 use crate::error::BenchError;
+use comfy_table::{CellAlignment, Table, presets};
 use std::io::Write;
 
 /// A column: its name, and the figure it shows.
@@ -24,65 +25,71 @@ pub(crate) fn print(report: &Report) -> Result<(), BenchError> {
     let head = &report.head;
     writeln!(out, "{}, commit {}; {}", head.date, head.commit, head.programs.join(", "))?;
     writeln!(out, "{}\n", head.machine)?;
-    loads(&mut out, report)?;
-    writeln!(out)?;
-    goals(&mut out, &report.rows)?;
+    writeln!(out, "{}\n\n{}", loads(report), goals(&report.rows))?;
     for failure in &report.failures {
         writeln!(out, "round {}, {}, {}: {}", failure.round, failure.server, failure.load, failure.why)?;
     }
     Ok(())
 }
 
-/// Every load on every server: medians.
-fn loads(out: &mut impl Write, report: &Report) -> Result<(), BenchError> {
-    write!(out, "{:<26} {:<17}", "load", "server")?;
-    for (name, _) in COLUMNS {
-        write!(out, " {name:>9}")?;
+/// Returns an empty table in Markdown style. The columns in `numeric` are aligned to the right.
+pub(crate) fn table(header: &[&str], numeric: impl IntoIterator<Item = usize>) -> Table {
+    let mut table = Table::new();
+    table.load_style(presets::ASCII_MARKDOWN).set_header(header);
+    for index in numeric {
+        if let Some(column) = table.column_mut(index) {
+            column.set_cell_alignment(CellAlignment::Right);
+        }
     }
-    writeln!(out, "   spread")?;
+    table
+}
+
+/// Returns the medians of every load on every server.
+fn loads(report: &Report) -> Table {
+    let header = [&["load", "server"][..], &COLUMNS.map(|(name, _)| name), &["spread", "resumed"]].concat();
+    let mut table = table(&header, 2..header.len());
+    let percent = |share: f64| format!("{:.0} %", share * 100.0);
     let servers = distinct(&report.measurements, |one| &one.server);
     for load in distinct(&report.measurements, |one| &one.load) {
         for server in &servers {
             let of = |figure: fn(&Figures) -> Option<f64>| spread(&report.measurements, server, load, figure);
             let Some(first) = of(|figures| figures.per_second.or(figures.session_kib)) else { continue };
-            write!(out, "{load:<26} {server:<17}")?;
-            for (_, figure) in COLUMNS {
-                write!(out, " {:>9}", of(figure).map_or(String::new(), |spread| number(spread.median)))?;
-            }
-            write!(out, " {:>7.0}%", first.relative() * 100.0)?;
-            match of(|figures| figures.resumed_share) {
-                Some(share) => writeln!(out, "  {:.0} % resumed", share.median * 100.0)?,
-                None => writeln!(out)?,
-            }
+            let mut cells = vec![load.to_owned(), (*server).to_owned()];
+            cells.extend(
+                COLUMNS.map(|(_, figure)| of(figure).map_or(String::new(), |one| number(one.median))),
+            );
+            cells.push(percent(first.relative()));
+            cells.extend(of(|figures| figures.resumed_share).map(|share| percent(share.median)));
+            table.add_row(cells);
         }
     }
-    Ok(())
+    table
 }
 
-/// The goals and what was reached.
-fn goals(out: &mut impl Write, rows: &[Row]) -> Result<(), BenchError> {
-    writeln!(
-        out,
-        "{:<26} {:<26} {:>9} {:<15} {:<17} {:>9} {:>22} {:>12} verdict",
-        "measure", "load", "ours", "", "beside", "theirs", "times better (range)", "wanted"
-    )?;
+/// Returns the goals with their results.
+fn goals(rows: &[Row]) -> Table {
+    let header =
+        ["measure", "load", "ours", "unit", "beside", "theirs", "times better (range)", "wanted", "verdict"];
+    let mut table = table(&header, [2, 5, 6, 7]);
     for row in rows.iter().filter(|row| row.is_shown()) {
-        let middle = |spread: &Option<Spread>| spread.map_or("-".to_owned(), |spread| number(spread.median));
-        writeln!(
-            out,
-            "{:<26} {:<26} {:>9} {:<15} {:<17} {:>9} {:>22} {:>12} {}",
-            row.measure,
-            row.load,
-            middle(&row.ours),
+        table.add_row([
+            row.measure.as_str(),
+            &row.load,
+            &median(row.ours.as_ref()),
             row.figure.unit(),
-            row.peer,
-            middle(&row.theirs),
-            times(row.times),
-            row.wanted.to_string(),
-            row.verdict.word()
-        )?;
+            &row.peer,
+            &median(row.theirs.as_ref()),
+            &times(row.times),
+            &row.wanted.to_string(),
+            row.verdict.word(),
+        ]);
     }
-    Ok(())
+    table
+}
+
+/// Formats the median, or `-` if the figure was not measured.
+pub(super) fn median(spread: Option<&Spread>) -> String {
+    spread.map_or("-".to_owned(), |spread| number(spread.median))
 }
 
 /// A ratio with the outermost of its rounds.
@@ -126,6 +133,13 @@ mod tests {
     fn numbers_have_as_many_digits_as_say_something() {
         let shown = [1_234_567.8, 999.6, 100.0, 12.34, 1.234, 0.01234, -1500.0, 0.0].map(number);
         assert_eq!(shown, ["1,234,568", "1,000", "100", "12.3", "1.23", "0.012", "-1,500", "0.000"]);
+    }
+
+    #[test]
+    fn numeric_columns_are_aligned_to_the_right() {
+        let mut table = table(&["load", "per s"], [1]);
+        table.add_row(["a", "12"]);
+        assert_eq!(table.to_string(), "| load | per s |\n|------|-------|\n| a    |    12 |");
     }
 
     #[test]

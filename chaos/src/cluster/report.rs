@@ -124,23 +124,12 @@ impl ClusterReport {
 
 impl fmt::Display for ClusterReport {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(
-            f,
-            "{:<14} {:>7} {:>7} {:>12} {:>12} {:>12}",
-            "fault", "rounds", "alone", "gap p50 ms", "p99", "longest"
-        )?;
+        let mut table = crate::report::table(&["fault", "rounds", "alone", "gap p50 ms", "p99", "longest"]);
         for (fault, of) in &self.faults {
-            writeln!(
-                f,
-                "{:<14} {:>7} {:>7} {:>12} {:>12} {:>12}",
-                name(*fault),
-                of.rounds,
-                of.alone,
-                of.alone_gap_p50_ms,
-                of.alone_gap_p99_ms,
-                of.gap_max_ms
-            )?;
+            let cells = [of.rounds, of.alone, of.alone_gap_p50_ms, of.alone_gap_p99_ms, of.gap_max_ms];
+            table.add_row([name(*fault)].into_iter().chain(cells.map(|cell| cell.to_string())));
         }
+        writeln!(f, "{table}")?;
         writeln!(
             f,
             "{} nodes; without service for at most {} ms (p50), {} ms (p99), {} ms (longest) of an account in a \
