@@ -94,7 +94,7 @@ release_allows = {str(allows).lower()}
         url = "http://%s:%d" % node.address("http") + link
 
         status, page = fetch(url)
-        assert status == 200 and b"an &lt;b&gt;offer&lt;/b&gt;" in page
+        assert status == 200 and b"an &#60;b&#62;offer&#60;/b&#62;" in page
         assert fetch(url + "/picture")[1].startswith(b"\x89PNG")
         assert fetch(url, "aaaaa")[0] == 422
         assert fetch(url[:-4] + "0000")[0] == 404

@@ -6,9 +6,9 @@
 
 use crate::flags::Flags;
 use crate::key::Kind;
-use crate::name::MailboxName;
 use crate::rows::{Delivered, MessageRow, MoveId, SpecialUse};
 use estafette_storage::BodyHash;
+use estafette_types::MailboxName;
 use estafette_types::{AccountId, MailboxId, ModSeq, ShardId, Uid, UidSet, UidValidity};
 use serde::{Deserialize, Serialize};
 

@@ -1,13 +1,11 @@
 //! Flags of messages: the system flags as bits, keywords by their number in the mailbox.
 
 use super::codec::{Reader, Writer};
+use estafette_types::{Keyword, KeywordError};
 use serde::{Deserialize, Serialize};
-use std::fmt;
 
 /// The most keywords of a mailbox.
 pub const KEYWORDS_MAX: usize = 128;
-/// The longest keyword in bytes.
-pub const KEYWORD_MAX_BYTES: usize = 100;
 
 /// System flags of a message as bits (RFC 9051 §2.3.2).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Default, Serialize, Deserialize)]
@@ -60,57 +58,6 @@ impl SystemFlags {
     #[must_use]
     pub const fn without(self, flags: SystemFlags) -> SystemFlags {
         SystemFlags(self.0 & !flags.0)
-    }
-}
-
-/// A keyword: an atom that does not begin with `\` (RFC 9051 `flag-keyword`). Compared without case.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-#[serde(try_from = "String", into = "String")]
-pub struct Keyword(String);
-
-/// The text is no keyword: empty, too long, or has characters that an atom must not have.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("a keyword is an atom of 1 to 100 characters")]
-pub struct KeywordError;
-
-impl Keyword {
-    /// Checks a text.
-    pub fn parse(text: &str) -> Result<Keyword, KeywordError> {
-        let atom = |b: u8| b.is_ascii_graphic() && !b"(){%*\"\\]".contains(&b);
-        let good = (1..=KEYWORD_MAX_BYTES).contains(&text.len()) && text.bytes().all(atom);
-        if good { Ok(Keyword(text.to_owned())) } else { Err(KeywordError) }
-    }
-
-    /// The text, in the case in which it was first used in its mailbox.
-    pub fn as_str(&self) -> &str {
-        &self.0
-    }
-}
-
-impl PartialEq for Keyword {
-    fn eq(&self, other: &Keyword) -> bool {
-        self.0.eq_ignore_ascii_case(&other.0)
-    }
-}
-
-impl Eq for Keyword {}
-
-impl fmt::Display for Keyword {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
-    }
-}
-
-impl TryFrom<String> for Keyword {
-    type Error = KeywordError;
-    fn try_from(text: String) -> Result<Keyword, KeywordError> {
-        Keyword::parse(&text)
-    }
-}
-
-impl From<Keyword> for String {
-    fn from(keyword: Keyword) -> String {
-        keyword.0
     }
 }
 
@@ -230,7 +177,7 @@ impl KeywordTable {
 
     pub(crate) fn encode(&self) -> Vec<u8> {
         let writer = Writer::new(1).number(self.0.len() as u64);
-        self.0.iter().fold(writer, |writer, keyword| writer.text(&keyword.0)).done()
+        self.0.iter().fold(writer, |writer, keyword| writer.text(keyword.as_str())).done()
     }
 
     pub(crate) fn decode(bytes: &[u8]) -> Option<KeywordTable> {

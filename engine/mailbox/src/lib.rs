@@ -25,7 +25,6 @@ mod error;
 mod flags;
 mod key;
 mod maildrops;
-mod name;
 pub mod read;
 mod rows;
 mod structure;
@@ -42,12 +41,13 @@ pub use command::{
     REQUEST_REMEMBERED_MS, Refusal, RequestId, Response, SUBSCRIPTIONS_MAX, Target, WORK_MAX,
 };
 pub use error::{Error, HexKey};
-pub use flags::{
-    Flags, KEYWORD_MAX_BYTES, KEYWORDS_MAX, Keyword, KeywordError, KeywordSet, KeywordTable, SystemFlags,
+pub use estafette_types::{
+    KEYWORD_MAX_BYTES, Keyword, KeywordError, LEVEL_MAX_BYTES, LEVELS_MAX, MailboxName, NAME_MAX_BYTES,
+    NameError, SEPARATOR,
 };
+pub use flags::{Flags, KEYWORDS_MAX, KeywordSet, KeywordTable, SystemFlags};
 pub use key::{AccountRef, MailboxRef, shard_range};
 pub use maildrops::{MAILDROPS_BYTES, Maildrop, Maildrops};
-pub use name::{LEVEL_MAX_BYTES, LEVELS_MAX, MailboxName, NAME_MAX_BYTES, NameError, SEPARATOR};
 pub use rows::{AccountRow, AccountState, Delivered, MailboxRow, MessageRow, MoveId, NameRow, SpecialUse};
 pub use structure::{STRUCTURES_BYTES, Structures};
 pub use transfer::{Batch, Transfer};

@@ -4,8 +4,8 @@
 mod api;
 mod background;
 mod bootstrap;
-mod cli;
 mod cluster;
+mod commands;
 mod config;
 mod descriptors;
 mod engine;
@@ -27,5 +27,5 @@ mod trouble;
 static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 
 fn main() -> std::process::ExitCode {
-    cli::main()
+    commands::main()
 }

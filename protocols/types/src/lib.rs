@@ -7,6 +7,8 @@
 mod address;
 mod envelope;
 mod ids;
+mod keyword;
+mod mailbox_name;
 mod network;
 mod status;
 mod uid_set;
@@ -16,6 +18,8 @@ pub use envelope::{BodyType, DsnNotify, DsnReturn, Envelope, ForwardPath, Recipi
 pub use ids::{
     AccountId, DomainId, EmailId, MailboxId, ModSeq, ShardId, Uid, UidValidity, Username, UsernameError,
 };
+pub use keyword::{KEYWORD_MAX_BYTES, Keyword, KeywordError};
+pub use mailbox_name::{LEVEL_MAX_BYTES, LEVELS_MAX, MailboxName, NAME_MAX_BYTES, NameError, SEPARATOR};
 pub use network::{Network, NetworkError, Networks};
 pub use status::{EnhancedStatus, StatusClass};
 pub use uid_set::UidSet;

@@ -6,10 +6,10 @@ use crate::block::{self, blocks, span};
 use crate::command::{DeliveryId, Imported, NewMessage, Refusal, Response, Target, WORK_MAX};
 use crate::flags::{KeywordSet, SystemFlags};
 use crate::key::Kind;
-use crate::name::MailboxName;
 use crate::read::Message;
 use crate::rows::{Delivered, MessageRow, NameRow, SpecialUse};
 use estafette_storage::BodyHash;
+use estafette_types::MailboxName;
 use estafette_types::{EmailId, MailboxId, Uid, UidSet};
 
 /// A message on its way in.

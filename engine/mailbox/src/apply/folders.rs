@@ -6,11 +6,11 @@ use super::purge::purge_mailbox;
 use super::{Stop, Work};
 use crate::command::{MAILBOXES_MAX, Refusal, Response, SUBSCRIPTIONS_MAX, WORK_MAX};
 use crate::key::{Kind, MailboxRef, after};
-use crate::name::{MailboxName, SEPARATOR};
 use crate::read;
 use crate::rows::{MailboxRow, NameRow, SpecialUse};
 use crate::watch::News;
 use estafette_types::{MailboxId, UidValidity};
+use estafette_types::{MailboxName, SEPARATOR};
 use std::num::NonZeroU32;
 
 /// [`WORK_MAX`] as a number of UIDs.

@@ -6,10 +6,10 @@ use crate::apply::FOR_EVER;
 use crate::command::Response;
 use crate::error::Error;
 use crate::key::{AccountRef, Kind, Parsed};
-use crate::name::MailboxName;
 use crate::rows::{AccountRow, AccountState, Delivered, NameRow};
 use estafette_storage::{BodyHash, Read};
 use estafette_types::MailboxId;
+use estafette_types::MailboxName;
 use std::collections::{BTreeMap, BTreeSet};
 
 pub(super) struct AccountCheck {

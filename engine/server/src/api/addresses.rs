@@ -1,28 +1,22 @@
-//! `/accounts/{account}/addresses/{address}`
+//! Handlers for `/accounts/{account}/addresses/{address}`.
 
 use super::caller::Caller;
-use super::extract::{self, Input, Named};
-use super::{Api, Failure, accounts};
+use super::extract::{self, JsonBody, PathParams};
+use super::{Api, ApiError, accounts};
 use axum::Json;
 use axum::extract::State;
+use estafette_api_types as wire;
 use estafette_directory::{Change, Refusal};
 use estafette_types::{AccountId, Address, LocalPart};
-use serde::Deserialize;
-use serde_json::Value;
 
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(super) struct Switch {
-    enabled: bool,
-}
-
-/// The account, and the name before the `@`; what follows it must be the account's own domain.
+/// Resolves the account and the local part of an address. If the address includes a domain, it must
+/// be the account's own.
 pub(super) fn find(
     api: &Api,
     caller: Caller,
     account: &str,
     text: &str,
-) -> Result<(AccountId, LocalPart), Failure> {
+) -> Result<(AccountId, LocalPart), ApiError> {
     let directory = api.directory();
     let account = caller.account(&directory, account)?;
     let local = extract::local_part("address", text)?;
@@ -38,31 +32,31 @@ pub(super) fn find(
 pub(super) async fn add(
     State(api): State<Api>,
     caller: Caller,
-    Named((account, address)): Named<(String, String)>,
-) -> Result<Json<Value>, Failure> {
+    PathParams((account, address)): PathParams<(String, String)>,
+) -> Result<Json<wire::AccountDetails>, ApiError> {
     let (account, local) = find(&api, caller, &account, &address)?;
     api.engine.change(caller.actor, caller.origin, Change::AddAddress { account, local }).await?;
-    accounts::shown(&api, account).await.map(Json)
+    accounts::details(&api, account).await.map(Json)
 }
 
 pub(super) async fn enable(
     State(api): State<Api>,
     caller: Caller,
-    Named((account, address)): Named<(String, String)>,
-    Input(Switch { enabled }): Input<Switch>,
-) -> Result<Json<Value>, Failure> {
+    PathParams((account, address)): PathParams<(String, String)>,
+    JsonBody(wire::AddressUpdate { enabled }): JsonBody<wire::AddressUpdate>,
+) -> Result<Json<wire::AccountDetails>, ApiError> {
     let (account, local) = find(&api, caller, &account, &address)?;
     let change = Change::EnableAddress { account, local, enabled };
     api.engine.change(caller.actor, caller.origin, change).await?;
-    accounts::shown(&api, account).await.map(Json)
+    accounts::details(&api, account).await.map(Json)
 }
 
 pub(super) async fn remove(
     State(api): State<Api>,
     caller: Caller,
-    Named((account, address)): Named<(String, String)>,
-) -> Result<Json<Value>, Failure> {
+    PathParams((account, address)): PathParams<(String, String)>,
+) -> Result<Json<wire::AccountDetails>, ApiError> {
     let (account, local) = find(&api, caller, &account, &address)?;
     api.engine.change(caller.actor, caller.origin, Change::RemoveAddress { account, local }).await?;
-    accounts::shown(&api, account).await.map(Json)
+    accounts::details(&api, account).await.map(Json)
 }

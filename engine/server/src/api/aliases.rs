@@ -1,71 +1,48 @@
-//! `/aliases`
+//! Handlers for `/aliases`.
 
 use super::caller::Caller;
-use super::extract::{self, Input, ListParams, Named, Params};
-use super::{Api, Failure};
+use super::extract::{self, JsonBody, PathParams, QueryParams};
+use super::{Api, ApiError, convert};
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
-use estafette_directory::{
-    AliasId, AliasInfo, AliasOptions, Change, Directory, NewAlias, Page, Refusal, Reply,
-};
-use serde::Deserialize;
-use serde_json::{Value, json};
+use estafette_api_types as wire;
+use estafette_directory::{AliasId, AliasOptions, Change, Directory, NewAlias, Refusal, Reply};
 
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(super) struct AliasInput {
-    address: String,
-    #[serde(default)]
-    destinations: Vec<String>,
-    #[serde(default)]
-    options: AliasOptions,
-}
-
-/// What is not named stays; `add` and `remove` change the list, `destinations` replaces it before.
-#[derive(Default, Deserialize)]
-#[serde(default, deny_unknown_fields)]
-pub(super) struct AliasChange {
-    destinations: Option<Vec<String>>,
-    add: Vec<String>,
-    remove: Vec<String>,
-    deliver_locally: Option<bool>,
-    bounce: Option<bool>,
-    everyone: Option<bool>,
-}
-
-fn info(directory: &Directory, id: AliasId) -> Result<AliasInfo, Failure> {
-    Ok(directory.alias_info(directory.alias(id).ok_or(Refusal::UnknownAlias)?))
+fn info(directory: &Directory, id: AliasId) -> Result<wire::Alias, ApiError> {
+    Ok(convert::alias(directory.alias_info(directory.alias(id).ok_or(Refusal::UnknownAlias)?)))
 }
 
 pub(super) async fn list(
     State(api): State<Api>,
     caller: Caller,
-    Params(params): Params<ListParams>,
-) -> Result<Json<Page<AliasInfo>>, Failure> {
+    QueryParams(params): QueryParams<wire::ListQuery>,
+) -> Result<Json<wire::Page<wire::Alias>>, ApiError> {
     let Some(name) = &params.domain else {
-        return Err(Failure::field("domain", "say of which domain"));
+        return Err(ApiError::field("domain", "say of which domain"));
     };
     let directory = api.directory();
     let domain = caller.domain(&directory, name)?.id;
-    Ok(Json(directory.alias_list(domain, &params.search, params.after.map(AliasId), params.limit())))
+    let page =
+        directory.alias_list(domain, &params.search, params.after.map(AliasId), extract::page_limit(&params));
+    Ok(Json(convert::page(page, convert::alias)))
 }
 
 pub(super) async fn show(
     State(api): State<Api>,
     caller: Caller,
-    Named(name): Named<String>,
-) -> Result<Json<AliasInfo>, Failure> {
+    PathParams(name): PathParams<String>,
+) -> Result<Json<wire::Alias>, ApiError> {
     let directory = api.directory();
     let alias = caller.alias(&directory, &name)?;
-    Ok(Json(directory.alias_info(&alias)))
+    Ok(Json(convert::alias(directory.alias_info(&alias))))
 }
 
 pub(super) async fn create(
     State(api): State<Api>,
     caller: Caller,
-    Input(input): Input<AliasInput>,
-) -> Result<(StatusCode, Json<AliasInfo>), Failure> {
+    JsonBody(input): JsonBody<wire::NewAlias>,
+) -> Result<(StatusCode, Json<wire::Alias>), ApiError> {
     let address = extract::address("address", &input.address)?;
     let new = {
         let directory = api.directory();
@@ -73,20 +50,24 @@ pub(super) async fn create(
             domain: caller.domain(&directory, address.domain.as_str())?.id,
             local: address.local,
             destinations: extract::destinations(&directory, &input.destinations)?,
-            options: input.options,
+            options: AliasOptions {
+                deliver_locally: input.options.deliver_locally,
+                bounce: input.options.bounce,
+                everyone: input.options.everyone,
+            },
         }
     };
     let reply = api.engine.change(caller.actor, caller.origin, Change::CreateAlias(new)).await?;
-    let Reply::Alias(id) = reply else { return Err(Failure::Unexpected) };
+    let Reply::Alias(id) = reply else { return Err(ApiError::Unexpected) };
     Ok((StatusCode::CREATED, Json(info(&api.directory(), id)?)))
 }
 
 pub(super) async fn change(
     State(api): State<Api>,
     caller: Caller,
-    Named(name): Named<String>,
-    Input(input): Input<AliasChange>,
-) -> Result<Json<AliasInfo>, Failure> {
+    PathParams(name): PathParams<String>,
+    JsonBody(input): JsonBody<wire::AliasUpdate>,
+) -> Result<Json<wire::Alias>, ApiError> {
     let (alias, change) = {
         let directory = api.directory();
         let alias = caller.alias(&directory, &name)?;
@@ -115,9 +96,9 @@ pub(super) async fn change(
 pub(super) async fn delete(
     State(api): State<Api>,
     caller: Caller,
-    Named(name): Named<String>,
-) -> Result<Json<Value>, Failure> {
+    PathParams(name): PathParams<String>,
+) -> Result<Json<wire::Empty>, ApiError> {
     let alias = caller.alias(&api.directory(), &name)?.id;
     api.engine.change(caller.actor, caller.origin, Change::DeleteAlias { alias }).await?;
-    Ok(Json(json!({})))
+    Ok(Json(wire::Empty {}))
 }

@@ -1,53 +1,46 @@
-//! `/audit`: who changed what, when, from where; the newest first.
+//! The handler for `/audit`, the log of directory changes, newest first.
 
 use super::caller::Caller;
-use super::extract::Params;
-use super::{Api, Failure};
+use super::extract::QueryParams;
+use super::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
+use estafette_api_types as wire;
 use estafette_directory::{AUDIT_PAGE_MAX, AuditEntry, AuditQuery, Origin, StoreRows, audit};
-use serde::Deserialize;
-use serde_json::{Value, json};
 
-#[derive(Default, Deserialize)]
-#[serde(default, deny_unknown_fields)]
-pub(super) struct AuditParams {
-    domain: Option<String>,
-    from_ms: u64,
-    /// Of the last entry of the page before, with `before_sequence`.
-    before_ms: Option<u64>,
-    before_sequence: Option<u64>,
-    limit: Option<usize>,
-}
-
-fn shown(entry: AuditEntry) -> Value {
+fn to_wire(entry: AuditEntry) -> wire::AuditEntry {
     let origin = match entry.origin {
         Origin::Internal => "internal".to_owned(),
         Origin::LocalSocket => "local".to_owned(),
         Origin::Client(address) => address.to_string(),
     };
-    json!({
-        "time_ms": entry.time_ms,
-        "sequence": entry.sequence,
-        "actor": entry.actor,
-        "origin": origin,
-        "action": entry.action,
-        "object": entry.object,
-        "fields": entry.fields,
-    })
+    let fields = entry.fields.into_iter().map(|field| wire::AuditField {
+        name: field.name,
+        before: field.before,
+        after: field.after,
+    });
+    wire::AuditEntry {
+        time_ms: entry.time_ms,
+        sequence: entry.sequence,
+        actor: entry.actor,
+        origin,
+        action: entry.action,
+        object: entry.object,
+        fields: fields.collect(),
+    }
 }
 
 pub(super) async fn list(
     State(api): State<Api>,
     caller: Caller,
-    Params(params): Params<AuditParams>,
-) -> Result<Json<Value>, Failure> {
+    QueryParams(params): QueryParams<wire::AuditQuery>,
+) -> Result<Json<wire::Page<wire::AuditEntry>>, ApiError> {
     let domain = {
         let directory = api.directory();
         match &params.domain {
             Some(name) => Some(caller.domain(&directory, name)?.id),
             None => {
-                caller.need_operator(&directory)?;
+                caller.require_operator(&directory)?;
                 None
             }
         }
@@ -58,6 +51,6 @@ pub(super) async fn list(
     let store = api.engine.store.clone();
     let entries = tokio::task::spawn_blocking(move || audit(&StoreRows(&store.view()), &query)).await??;
     let more = entries.len() == limit;
-    let items: Vec<Value> = entries.into_iter().map(shown).collect();
-    Ok(Json(json!({ "items": items, "more": more })))
+    let items = entries.into_iter().map(to_wire).collect();
+    Ok(Json(wire::Page { items, more }))
 }

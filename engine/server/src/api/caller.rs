@@ -1,9 +1,10 @@
-//! Who asks, and what they may see.
+//! Authentication of API requests, and the rules for what a caller may see.
 //!
-//! The console and operators see everything, administrators their domains and those below, owners
-//! themselves. Whoever may not see everything is not told whether a name exists (403, never 404).
+//! The control socket and operators see everything, domain administrators their domains and
+//! subdomains, and owners their own account. Only operators learn whether a name exists: all others
+//! get 403 where an operator would get 404.
 
-use super::{Access, Api, Failure};
+use super::{Access, Api, ApiError};
 use crate::login::Outcome;
 use axum::extract::{ConnectInfo, FromRequestParts};
 use axum::http::request::Parts;
@@ -17,10 +18,10 @@ use serde::{Deserialize, Serialize};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 
-/// The longest Authorization header that is looked at: name and password, encoded.
+/// The maximum length of an `Authorization` header.
 const AUTHORIZATION_MAX_BYTES: usize = 2048;
 
-/// Who asks, and from where.
+/// The authenticated author of a request, and its origin.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Caller {
     pub(super) actor: Actor,
@@ -28,9 +29,9 @@ pub(crate) struct Caller {
 }
 
 impl FromRequestParts<Api> for Caller {
-    type Rejection = Failure;
-    async fn from_request_parts(parts: &mut Parts, api: &Api) -> Result<Caller, Failure> {
-        // Known already.
+    type Rejection = ApiError;
+    async fn from_request_parts(parts: &mut Parts, api: &Api) -> Result<Caller, ApiError> {
+        // The proxy middleware or another node has authenticated the request already.
         if let Some(caller) = parts.extensions.get::<Caller>() {
             return Ok(*caller);
         }
@@ -44,10 +45,10 @@ impl FromRequestParts<Api> for Caller {
             Outcome::Welcome(account) => {
                 Ok(Caller { actor: Actor::Account(account.id), origin: Origin::Client(from) })
             }
-            Outcome::Wrong => Err(Failure::WrongLogin),
-            Outcome::Barred => Err(Failure::Barred),
-            Outcome::TooMany => Err(Failure::TooManyFailures),
-            Outcome::Later => Err(Failure::LoginLater),
+            Outcome::Wrong => Err(ApiError::WrongLogin),
+            Outcome::Barred => Err(ApiError::AccountDisabled),
+            Outcome::TooMany => Err(ApiError::TooManyFailures),
+            Outcome::Later => Err(ApiError::LoginLater),
         }
     }
 }
@@ -57,28 +58,29 @@ fn client(parts: &Parts) -> IpAddr {
     info.map_or(IpAddr::V4(Ipv4Addr::UNSPECIFIED), |info| info.0.ip().to_canonical())
 }
 
-/// Browsers add remembered credentials to what pages of other sites send; they say so in this header.
-fn refuse_other_sites(parts: &Parts) -> Result<(), Failure> {
+/// Prevents cross-site request forgery. Browsers attach cached credentials to requests from other
+/// sites, but mark such requests with `Sec-Fetch-Site`.
+fn refuse_other_sites(parts: &Parts) -> Result<(), ApiError> {
     let safe = matches!(parts.method, Method::GET | Method::HEAD);
     let site = parts.headers.get("sec-fetch-site").map(|value| value.as_bytes());
     match site {
         Some(b"same-origin" | b"none") | None => Ok(()),
         Some(_) if safe => Ok(()),
-        Some(_) => Err(Failure::OtherSite),
+        Some(_) => Err(ApiError::OtherSite),
     }
 }
 
-/// RFC 7617.
-pub(super) fn credentials(parts: &Parts) -> Result<(String, String), Failure> {
-    let value = parts.headers.get(header::AUTHORIZATION).ok_or(Failure::LoginNeeded)?;
-    let text = value.to_str().map_err(|_| Failure::LoginNeeded)?;
-    let (scheme, encoded) = text.split_once(' ').ok_or(Failure::LoginNeeded)?;
+/// Extracts the username and password of Basic authentication (RFC 7617 §2).
+pub(super) fn credentials(parts: &Parts) -> Result<(String, String), ApiError> {
+    let value = parts.headers.get(header::AUTHORIZATION).ok_or(ApiError::LoginNeeded)?;
+    let text = value.to_str().map_err(|_| ApiError::LoginNeeded)?;
+    let (scheme, encoded) = text.split_once(' ').ok_or(ApiError::LoginNeeded)?;
     if !scheme.eq_ignore_ascii_case("basic") || text.len() > AUTHORIZATION_MAX_BYTES {
-        return Err(Failure::LoginNeeded);
+        return Err(ApiError::LoginNeeded);
     }
-    let bytes = BASE64_STANDARD.decode(encoded.trim()).map_err(|_| Failure::LoginNeeded)?;
-    let pair = String::from_utf8(bytes).map_err(|_| Failure::LoginNeeded)?;
-    let (name, password) = pair.split_once(':').ok_or(Failure::LoginNeeded)?;
+    let bytes = BASE64_STANDARD.decode(encoded.trim()).map_err(|_| ApiError::LoginNeeded)?;
+    let pair = String::from_utf8(bytes).map_err(|_| ApiError::LoginNeeded)?;
+    let (name, password) = pair.split_once(':').ok_or(ApiError::LoginNeeded)?;
     Ok((name.to_owned(), password.to_owned()))
 }
 
@@ -102,12 +104,12 @@ impl Caller {
         self.role(directory) == Role::Operator
     }
 
-    pub(super) fn need_operator(self, directory: &Directory) -> Result<(), Refusal> {
+    pub(super) fn require_operator(self, directory: &Directory) -> Result<(), Refusal> {
         if self.is_operator(directory) { Ok(()) } else { Err(Refusal::NotAllowed) }
     }
 
-    /// Refuses owners.
-    pub(super) fn need_administrator(self, directory: &Directory) -> Result<(), Refusal> {
+    /// Requires a domain administrator or an operator.
+    pub(super) fn require_administrator(self, directory: &Directory) -> Result<(), Refusal> {
         if self.role(directory) == Role::Owner { Err(Refusal::NotAllowed) } else { Ok(()) }
     }
 
@@ -118,8 +120,9 @@ impl Caller {
         }
     }
 
-    /// Whether a change is the caller's to make: asked before costly work; the change itself is checked again.
-    pub(super) fn need_right(self, directory: &Directory, change: &Change) -> Result<(), Refusal> {
+    /// Checks the permission for a change before expensive work such as password hashing. The
+    /// directory checks it again when the change is applied.
+    pub(super) fn require_permission(self, directory: &Directory, change: &Change) -> Result<(), Refusal> {
         match self.actor {
             Actor::System | Actor::Console => Ok(()),
             Actor::Account(id) => directory.allowed(id, change),
@@ -132,25 +135,25 @@ impl Caller {
             || account.domain.is_some_and(|domain| self.administers(directory, domain))
     }
 
-    /// What is unknown is not told from what is not allowed, but to operators.
+    /// Chooses the error for a name that is unknown or invisible to the caller.
     fn absent(self, directory: &Directory, unknown: Refusal) -> Refusal {
         if self.is_operator(directory) { unknown } else { Refusal::NotAllowed }
     }
 
-    /// A plan by its name.
+    /// Finds a plan by name.
     pub(super) fn plan(self, directory: &Directory, name: &str) -> Result<Plan, Refusal> {
-        self.need_administrator(directory)?;
+        self.require_administrator(directory)?;
         directory.plan_named(name).cloned().ok_or(Refusal::UnknownPlan)
     }
 
-    /// A domain by any of its names.
+    /// Finds a visible domain by its name or a domain alias.
     pub(super) fn domain(self, directory: &Directory, name: &str) -> Result<Arc<HostedDomain>, Refusal> {
         let found = Domain::parse(name).ok().and_then(|name| directory.domain_named(&name));
         let visible = found.filter(|domain| self.administers(directory, domain.id));
         visible.cloned().ok_or_else(|| self.absent(directory, Refusal::UnknownDomain))
     }
 
-    /// An account by its username or one of its addresses.
+    /// Finds a visible account by its username or an address.
     pub(super) fn account(self, directory: &Directory, name: &str) -> Result<Arc<Account>, Refusal> {
         let found = if name.contains('@') {
             Address::parse(name).ok().and_then(|address| directory.account_at(&address))
@@ -161,7 +164,7 @@ impl Caller {
         visible.cloned().ok_or_else(|| self.absent(directory, Refusal::UnknownAccount))
     }
 
-    /// An alias by its address.
+    /// Finds a visible alias by its address.
     pub(super) fn alias(self, directory: &Directory, name: &str) -> Result<Arc<Alias>, Refusal> {
         let found = Address::parse(name).ok().and_then(|address| directory.alias_at(&address));
         let visible = found.filter(|alias| self.administers(directory, alias.domain));

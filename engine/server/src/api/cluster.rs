@@ -1,115 +1,161 @@
-//! `/cluster`: its nodes and groups, how it begins, who joins and leaves.
+//! Handlers for `/cluster`: status, initialization, join tokens, nodes and settings.
 
 use super::caller::Caller;
-use super::extract::{Input, Named};
-use super::{Api, Failure};
+use super::extract::{JsonBody, PathParams};
+use super::{Api, ApiError};
 use crate::cluster::{Comparison, Report, TOKEN_VALID_MS};
 use axum::Json;
 use axum::extract::State;
+use estafette_api_types as wire;
 use estafette_directory::{Change, NodeChange, NodeState};
 use estafette_raft::NodeId;
-use serde::Deserialize;
-use serde_json::{Value, json};
 use std::time::Duration;
 
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(super) struct TokenInput {
-    /// How long it can be used.
-    #[serde(default = "valid_ms")]
-    valid_ms: u64,
-    /// The label of the node that joins with it.
-    #[serde(default)]
-    label: Option<String>,
+fn cluster_status(report: Report) -> wire::ClusterStatus {
+    let nodes = report.nodes.into_iter().map(|node| wire::ClusterNode {
+        id: node.id.0,
+        address: node.address,
+        zone: node.label,
+        state: node.state,
+        reachable: node.reachable,
+        problem: node.problem,
+        round_trip_us: node.round_trip_us,
+        protocol: node.protocol,
+        safe_to_stop: node.safe_to_stop,
+        advice: node.advice,
+    });
+    let groups = report.groups.into_iter().map(|group| {
+        let members = group.members.iter().map(|member| wire::Replica {
+            node: member.node.0,
+            votes: member.votes,
+            lag: member.lag,
+        });
+        wire::ClusterGroup {
+            group: group.group,
+            leader: group.leader.map(|node| node.0),
+            applied: group.applied,
+            members: members.collect(),
+        }
+    });
+    let migrations = report.moves.into_iter().map(|migration| wire::Migration {
+        account: migration.account,
+        username: migration.username,
+        from: migration.from.0,
+        to: migration.to.0,
+        begun_ms: migration.begun_ms,
+        phase: migration.phase.to_owned(),
+        problem: migration.problem,
+        sent: migration.sent,
+        messages: migration.messages,
+        bytes: migration.bytes,
+    });
+    wire::ClusterStatus {
+        cluster: report.cluster,
+        node: report.node.0,
+        nodes: nodes.collect(),
+        groups: groups.collect(),
+        migrations: migrations.collect(),
+        migration_rate_kib: report.move_rate_kib,
+    }
 }
 
-fn valid_ms() -> u64 {
-    TOKEN_VALID_MS
+fn group_comparison(comparison: Comparison) -> wire::GroupComparison {
+    let replicas = comparison.replicas.into_iter().map(|sum| wire::ReplicaChecksum {
+        node: sum.node.0,
+        index: sum.index,
+        rows: sum.rows,
+        hash: sum.hash,
+    });
+    wire::GroupComparison {
+        group: comparison.group,
+        verdict: comparison.verdict.to_owned(),
+        replicas: replicas.collect(),
+    }
 }
 
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(super) struct NodeInput {
-    address: Option<String>,
-    label: Option<String>,
-    state: Option<NodeState>,
+fn node_state(state: wire::NodeState) -> NodeState {
+    match state {
+        wire::NodeState::Active => NodeState::Active,
+        wire::NodeState::Leaving => NodeState::Leaving,
+        wire::NodeState::Dead => NodeState::Dead,
+    }
 }
 
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(super) struct SettingsInput {
-    replicas: Option<u8>,
-    replace_after_ms: Option<u64>,
-    move_rate_kib: Option<u32>,
+pub(super) async fn show(
+    State(api): State<Api>,
+    caller: Caller,
+) -> Result<Json<wire::ClusterStatus>, ApiError> {
+    caller.require_operator(&api.directory())?;
+    Ok(Json(cluster_status(Report::make(&api.engine).await)))
 }
 
-pub(super) async fn show(State(api): State<Api>, caller: Caller) -> Result<Json<Report>, Failure> {
-    caller.need_operator(&api.directory())?;
-    Ok(Json(Report::make(&api.engine).await))
+pub(super) async fn compare(
+    State(api): State<Api>,
+    caller: Caller,
+) -> Result<Json<wire::Comparison>, ApiError> {
+    caller.require_operator(&api.directory())?;
+    let groups = Comparison::make(&api.engine).await;
+    Ok(Json(wire::Comparison { groups: groups.into_iter().map(group_comparison).collect() }))
 }
 
-pub(super) async fn compare(State(api): State<Api>, caller: Caller) -> Result<Json<Value>, Failure> {
-    caller.need_operator(&api.directory())?;
-    Ok(Json(json!({ "groups": Comparison::make(&api.engine).await })))
-}
-
-pub(super) async fn found(State(api): State<Api>, caller: Caller) -> Result<Json<Value>, Failure> {
-    caller.need_operator(&api.directory())?;
+pub(super) async fn init(State(api): State<Api>, caller: Caller) -> Result<Json<wire::NodeRef>, ApiError> {
+    caller.require_operator(&api.directory())?;
     api.engine.cluster.found(&api.engine, caller.actor, caller.origin).await?;
-    Ok(Json(json!({ "node": api.engine.cluster.id() })))
+    Ok(Json(wire::NodeRef { node: api.engine.cluster.id().0 }))
 }
 
 pub(super) async fn token(
     State(api): State<Api>,
     caller: Caller,
-    Input(input): Input<TokenInput>,
-) -> Result<Json<Value>, Failure> {
-    caller.need_operator(&api.directory())?;
-    let valid = Duration::from_millis(input.valid_ms);
+    JsonBody(input): JsonBody<wire::NewJoinToken>,
+) -> Result<Json<wire::JoinToken>, ApiError> {
+    caller.require_operator(&api.directory())?;
+    let valid_ms = input.valid_ms.unwrap_or(TOKEN_VALID_MS);
+    let valid = Duration::from_millis(valid_ms);
     let cluster = &api.engine.cluster;
-    let token = cluster.token(&api.engine, caller.actor, caller.origin, valid, input.label).await?;
-    Ok(Json(json!({ "token": token.text(), "valid_ms": input.valid_ms })))
+    let token = cluster.token(&api.engine, caller.actor, caller.origin, valid, input.zone).await?;
+    Ok(Json(wire::JoinToken { token: token.text().to_string(), valid_ms }))
 }
 
 pub(super) async fn change_node(
     State(api): State<Api>,
     caller: Caller,
-    Named(node): Named<u64>,
-    Input(input): Input<NodeInput>,
-) -> Result<Json<Value>, Failure> {
-    caller.need_operator(&api.directory())?;
+    PathParams(node): PathParams<u64>,
+    JsonBody(input): JsonBody<wire::NodeUpdate>,
+) -> Result<Json<wire::Empty>, ApiError> {
+    caller.require_operator(&api.directory())?;
     let changes = [
         input.address.map(NodeChange::Address),
-        input.label.map(NodeChange::Label),
-        input.state.map(NodeChange::State),
+        input.zone.map(NodeChange::Label),
+        input.state.map(node_state).map(NodeChange::State),
     ];
     for change in changes.into_iter().flatten() {
         let change = Change::ChangeNode { node: NodeId(node), change };
         api.engine.change(caller.actor, caller.origin, change).await?;
     }
-    Ok(Json(json!({})))
+    Ok(Json(wire::Empty {}))
 }
 
 pub(super) async fn remove_node(
     State(api): State<Api>,
     caller: Caller,
-    Named(node): Named<u64>,
-) -> Result<Json<Value>, Failure> {
-    caller.need_operator(&api.directory())?;
+    PathParams(node): PathParams<u64>,
+) -> Result<Json<wire::Empty>, ApiError> {
+    caller.require_operator(&api.directory())?;
     let change = Change::RemoveNode { node: NodeId(node) };
     api.engine.change(caller.actor, caller.origin, change).await?;
-    Ok(Json(json!({})))
+    Ok(Json(wire::Empty {}))
 }
 
 pub(super) async fn set(
     State(api): State<Api>,
     caller: Caller,
-    Input(input): Input<SettingsInput>,
-) -> Result<Json<Value>, Failure> {
+    JsonBody(input): JsonBody<wire::ClusterUpdate>,
+) -> Result<Json<wire::Empty>, ApiError> {
     let mut changes = Vec::new();
     {
         let directory = api.directory();
-        caller.need_operator(&directory)?;
+        caller.require_operator(&directory)?;
         if input.replicas.is_some() || input.replace_after_ms.is_some() {
             let present = directory.cluster().ok_or(estafette_directory::Refusal::NoCluster)?;
             changes.push(Change::SetClusterSettings {
@@ -118,9 +164,9 @@ pub(super) async fn set(
             });
         }
     }
-    changes.extend(input.move_rate_kib.map(|kib_per_second| Change::SetMoveRate { kib_per_second }));
+    changes.extend(input.migration_rate_kib.map(|kib_per_second| Change::SetMoveRate { kib_per_second }));
     for change in changes {
         api.engine.change(caller.actor, caller.origin, change).await?;
     }
-    Ok(Json(json!({})))
+    Ok(Json(wire::Empty {}))
 }

@@ -1,101 +1,44 @@
-//! `/domains`: domains, their other names, catch-all, administrator.
+//! Handlers for `/domains`, including domain aliases and the catch-all address.
 
 use super::caller::Caller;
-use super::extract::{self, Confirmation, Input, ListParams, Named, Params, QuotaInput, present};
-use super::passwords::{Names, PasswordInput};
-use super::{Api, Failure, accounts, removal};
+use super::extract::{self, JsonBody, PathParams, QueryParams};
+use super::passwords::Names;
+use super::{Api, ApiError, accounts, convert, purge};
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
+use estafette_api_types as wire;
 use estafette_directory::{
     Administrator, CatchAll, Change, DEFAULT_ADDRESSES, Directory, DomainChange, DomainInfo, HostedDomain,
-    NewAccount, NewDomain, PAGE_MAX, Page, Refusal, Reply, Role, Standing,
+    NewAccount, NewDomain, PAGE_MAX, Page, Refusal, Reply, Standing,
 };
 use estafette_types::{Address, Domain, DomainId, LocalPart, ShardId};
-use serde::Deserialize;
-use serde_json::{Value, json};
 
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(super) struct DomainInput {
-    name: String,
-    prefix: Option<String>,
-    plan: Option<String>,
-    subdomain_of: Option<String>,
-    #[serde(default)]
-    description: String,
-    contact: Option<String>,
-    default_quota_bytes: Option<u64>,
-    /// Made with the domain, unless `administrator` names an account.
-    #[serde(default)]
-    new_administrator: NewAdministrator,
-    administrator: Option<String>,
-}
-
-#[derive(Deserialize)]
-#[serde(default, deny_unknown_fields)]
-struct NewAdministrator {
-    local: String,
-    real_name: String,
-    quota: Option<QuotaInput>,
-    #[serde(deserialize_with = "present")]
-    password: PasswordInput,
-    role: Role,
-}
-
-impl Default for NewAdministrator {
-    fn default() -> NewAdministrator {
-        NewAdministrator {
-            local: "admin".to_owned(),
-            real_name: String::new(),
-            quota: None,
-            password: None,
-            role: Role::DomainAdministrator,
-        }
-    }
-}
-
-#[derive(Default, Deserialize)]
-#[serde(default, deny_unknown_fields)]
-pub(super) struct DomainChangeInput {
-    description: Option<String>,
-    #[serde(deserialize_with = "present")]
-    contact: Option<Option<String>>,
-    default_quota_bytes: Option<u64>,
-    plan: Option<String>,
-    suspended: Option<bool>,
-    administrator: Option<String>,
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(super) struct CatchAllInput {
-    to: String,
-}
-
-fn domain_name(text: &str) -> Result<Domain, Failure> {
-    Domain::parse(text).map_err(|error| Failure::field("name", format!("'{text}': {error}")))
+fn domain_name(text: &str) -> Result<Domain, ApiError> {
+    Domain::parse(text).map_err(|error| ApiError::field("name", format!("'{text}': {error}")))
 }
 
 pub(super) async fn list(
     State(api): State<Api>,
     caller: Caller,
-    Params(params): Params<ListParams>,
-) -> Result<Json<Page<DomainInfo>>, Failure> {
+    QueryParams(params): QueryParams<wire::ListQuery>,
+) -> Result<Json<wire::Page<wire::Domain>>, ApiError> {
     let directory = api.directory();
-    caller.need_administrator(&directory)?;
+    caller.require_administrator(&directory)?;
     let after = params.after.map(DomainId);
-    if caller.is_operator(&directory) {
-        return Ok(Json(directory.domain_list(&params.search, after, params.limit())));
-    }
-    Ok(Json(own_domains(&directory, caller, &params, after)))
+    let page = if caller.is_operator(&directory) {
+        directory.domain_list(&params.search, after, extract::page_limit(&params))
+    } else {
+        own_domains(&directory, caller, &params, after)
+    };
+    Ok(Json(convert::page(page, convert::domain)))
 }
 
-/// What an administrator sees of the list.
+/// Lists the domains that a domain administrator manages.
 fn own_domains(
     directory: &Directory,
     caller: Caller,
-    params: &ListParams,
+    params: &wire::ListQuery,
     mut after: Option<DomainId>,
 ) -> Page<DomainInfo> {
     let mut items = Vec::new();
@@ -103,90 +46,85 @@ fn own_domains(
         let page = directory.domain_list(&params.search, after, PAGE_MAX);
         after = page.items.last().map(|last| DomainId(last.id));
         items.extend(page.items.into_iter().filter(|item| caller.administers(directory, DomainId(item.id))));
-        if !page.more || items.len() > params.limit() {
-            let more = items.len() > params.limit();
-            items.truncate(params.limit());
+        if !page.more || items.len() > extract::page_limit(params) {
+            let more = items.len() > extract::page_limit(params);
+            items.truncate(extract::page_limit(params));
             return Page { items, more };
         }
     }
 }
 
-/// A domain with its use of the plan, and where its default addresses lead.
-fn shown(directory: &Directory, domain: DomainId) -> Result<Value, Failure> {
+/// Returns a domain with its use of the plan and its default addresses.
+fn details(directory: &Directory, domain: DomainId) -> Result<wire::DomainDetails, ApiError> {
     let summary = directory.domain_summary(domain).ok_or(Refusal::UnknownDomain)?;
     let record = directory.domain(domain).ok_or(Refusal::UnknownDomain)?;
-    let mut value = serde_json::to_value(&summary).map_err(|_| Failure::Unexpected)?;
-    let defaults: Vec<Value> =
-        DEFAULT_ADDRESSES.iter().filter_map(|name| default_address(directory, record, name)).collect();
-    if let Value::Object(fields) = &mut value {
-        fields.insert("default_addresses".to_owned(), defaults.into());
-    }
-    Ok(value)
+    let defaults = DEFAULT_ADDRESSES.iter().filter_map(|name| default_address(directory, record, name));
+    Ok(convert::domain_details(summary, defaults.collect()))
 }
 
-fn default_address(directory: &Directory, domain: &HostedDomain, name: &str) -> Option<Value> {
+fn default_address(directory: &Directory, domain: &HostedDomain, name: &str) -> Option<wire::DefaultAddress> {
     let address = Address { local: LocalPart::parse(name).ok()?, domain: domain.name.clone() };
     let alias = directory.alias_at(&address).map(|alias| directory.alias_info(alias).destinations);
     let account = directory.account_at(&address).map(|account| account.username.to_string());
     let leads_to: Vec<String> = account.into_iter().chain(alias.into_iter().flatten()).collect();
-    Some(json!({ "address": address.to_string(), "leads_to": leads_to }))
+    Some(wire::DefaultAddress { address: address.to_string(), leads_to })
 }
 
 pub(super) async fn show(
     State(api): State<Api>,
     caller: Caller,
-    Named(name): Named<String>,
-) -> Result<Json<Value>, Failure> {
+    PathParams(name): PathParams<String>,
+) -> Result<Json<wire::DomainDetails>, ApiError> {
     let directory = api.directory();
     let domain = caller.domain(&directory, &name)?.id;
-    shown(&directory, domain).map(Json)
+    details(&directory, domain).map(Json)
 }
 
-fn standing(directory: &Directory, caller: Caller, input: &DomainInput) -> Result<Standing, Failure> {
+fn standing(directory: &Directory, caller: Caller, input: &wire::NewDomain) -> Result<Standing, ApiError> {
     match (&input.plan, &input.subdomain_of) {
         (Some(plan), None) => Ok(Standing::Plan(caller.plan(directory, plan)?.id)),
         (None, Some(of)) => Ok(Standing::Subdomain { of: caller.domain(directory, of)?.id }),
-        (None, None) => Err(Failure::field("plan", "name a plan, or the domain above in 'subdomain_of'")),
-        (Some(_), Some(_)) => Err(Failure::field("plan", "a sub-domain has no plan of its own")),
+        (None, None) => Err(ApiError::field("plan", "name a plan, or the domain above in 'subdomain_of'")),
+        (Some(_), Some(_)) => Err(ApiError::field("plan", "a sub-domain has no plan of its own")),
     }
 }
 
-/// The administrator that is made along with a domain, and its password if one was made too.
+/// Prepares the administrator account of a new domain. Also returns its password, if generated.
 async fn new_administrator(
     api: &Api,
     caller: Caller,
     domain: &Domain,
     prefix: Option<&str>,
-    new: NewAdministrator,
+    new: wire::NewAdministrator,
     shard: ShardId,
-) -> Result<(Administrator, Option<String>), Failure> {
-    caller.need_operator(&api.directory())?;
+) -> Result<(Administrator, Option<String>), ApiError> {
+    caller.require_operator(&api.directory())?;
     let local = extract::local_part("new_administrator.local", &new.local)?;
     let names = Names { username: None, prefix, addresses: vec![format!("{local}@{domain}")] };
-    let ready = api.password(new.password, names).await?;
+    let password = api.password(new.password, names).await?;
     let account = NewAccount {
         local,
         real_name: new.real_name,
-        quota: new.quota.map(Into::into).unwrap_or_default(),
-        password_hash: ready.hash,
-        role: new.role,
+        quota: new.quota.map(convert::quota).unwrap_or_default(),
+        password_hash: password.hash,
+        role: convert::role(new.role),
         shard,
     };
-    Ok((Administrator::New(account), ready.shown))
+    Ok((Administrator::New(account), password.generated))
 }
 
 pub(super) async fn create(
     State(api): State<Api>,
     caller: Caller,
-    Input(input): Input<DomainInput>,
-) -> Result<(StatusCode, Json<Value>), Failure> {
+    JsonBody(input): JsonBody<wire::NewDomain>,
+) -> Result<(StatusCode, Json<wire::CreatedDomain>), ApiError> {
     let name = domain_name(&input.name)?;
     let contact = input.contact.as_deref().map(|text| extract::address("contact", text)).transpose()?;
     let (standing, shard) = {
         let directory = api.directory();
-        caller.need_administrator(&directory)?;
+        caller.require_administrator(&directory)?;
         let standing = standing(&directory, caller, &input)?;
-        (standing, directory.emptiest_shard().ok_or(Failure::NotReady)?)
+        (standing, directory.emptiest_shard().ok_or(ApiError::NotReady)?)
     };
     let (administrator, password) = match &input.administrator {
         Some(account) => (Administrator::Existing(caller.account(&api.directory(), account)?.id), None),
@@ -205,22 +143,19 @@ pub(super) async fn create(
         administrator,
     };
     let reply = api.engine.change(caller.actor, caller.origin, Change::CreateDomain(new)).await?;
-    let Reply::Domain { id, administrator, username } = reply else { return Err(Failure::Unexpected) };
+    let Reply::Domain { id, administrator, username } = reply else { return Err(ApiError::Unexpected) };
     accounts::ensure_mailboxes(&api, administrator).await;
-    let mut value = shown(&api.directory(), id)?;
-    if let Value::Object(fields) = &mut value {
-        let shown = json!({ "username": username.as_str(), "password": password });
-        fields.insert("administrator".to_owned(), shown);
-    }
-    Ok((StatusCode::CREATED, Json(value)))
+    let details = details(&api.directory(), id)?;
+    let administrator = wire::Credentials { username: username.to_string(), password };
+    Ok((StatusCode::CREATED, Json(wire::CreatedDomain { details, administrator })))
 }
 
 pub(super) async fn change(
     State(api): State<Api>,
     caller: Caller,
-    Named(name): Named<String>,
-    Input(input): Input<DomainChangeInput>,
-) -> Result<Json<Value>, Failure> {
+    PathParams(name): PathParams<String>,
+    JsonBody(input): JsonBody<wire::DomainUpdate>,
+) -> Result<Json<wire::DomainDetails>, ApiError> {
     let contact = match input.contact {
         Some(Some(text)) => Some(Some(extract::address("contact", &text)?)),
         Some(None) => Some(None),
@@ -242,42 +177,42 @@ pub(super) async fn change(
         (domain, change)
     };
     api.engine.change(caller.actor, caller.origin, Change::ChangeDomain { domain, change }).await?;
-    shown(&api.directory(), domain).map(Json)
+    details(&api.directory(), domain).map(Json)
 }
 
 pub(super) async fn delete(
     State(api): State<Api>,
     caller: Caller,
-    Named(name): Named<String>,
-    Params(confirmation): Params<Confirmation>,
-) -> Result<Json<Value>, Failure> {
+    PathParams(name): PathParams<String>,
+    QueryParams(confirmation): QueryParams<wire::ConfirmQuery>,
+) -> Result<Json<wire::Deletion>, ApiError> {
     let domain = caller.domain(&api.directory(), &name)?;
     let change = Change::DeleteDomain { domain: domain.id };
-    caller.need_right(&api.directory(), &change)?;
-    confirmation.check(domain.name.as_str())?;
+    caller.require_permission(&api.directory(), &change)?;
+    extract::confirm(&confirmation, domain.name.as_str())?;
     let reply = api.engine.change(caller.actor, caller.origin, change).await?;
-    let Reply::Removed(removed) = reply else { return Err(Failure::Unexpected) };
+    let Reply::Removed(removed) = reply else { return Err(ApiError::Unexpected) };
     let accounts = removed.len();
-    let purged = removal::purge(&api.engine, removed).await;
-    Ok(Json(json!({ "accounts": accounts, "purged": purged })))
+    let purged = purge::mailboxes(&api.engine, removed).await;
+    Ok(Json(wire::Deletion { accounts, purged }))
 }
 
 pub(super) async fn add_name(
     State(api): State<Api>,
     caller: Caller,
-    Named((domain, name)): Named<(String, String)>,
-) -> Result<Json<Value>, Failure> {
+    PathParams((domain, name)): PathParams<(String, String)>,
+) -> Result<Json<wire::DomainDetails>, ApiError> {
     let name = domain_name(&name)?;
     let domain = caller.domain(&api.directory(), &domain)?.id;
     api.engine.change(caller.actor, caller.origin, Change::AddDomainAlias { domain, name }).await?;
-    shown(&api.directory(), domain).map(Json)
+    details(&api.directory(), domain).map(Json)
 }
 
 pub(super) async fn remove_name(
     State(api): State<Api>,
     caller: Caller,
-    Named((domain, name)): Named<(String, String)>,
-) -> Result<Json<Value>, Failure> {
+    PathParams((domain, name)): PathParams<(String, String)>,
+) -> Result<Json<wire::DomainDetails>, ApiError> {
     let name = domain_name(&name)?;
     let domain = {
         let directory = api.directory();
@@ -288,11 +223,16 @@ pub(super) async fn remove_name(
         domain
     };
     api.engine.change(caller.actor, caller.origin, Change::RemoveDomainAlias { name }).await?;
-    shown(&api.directory(), domain).map(Json)
+    details(&api.directory(), domain).map(Json)
 }
 
-/// An account by its username or address, or an alias of the domain by its address.
-fn catch_all(directory: &Directory, caller: Caller, domain: DomainId, to: &str) -> Result<CatchAll, Failure> {
+/// Resolves a catch-all target: an account by username or address, or an alias of the domain.
+fn catch_all(
+    directory: &Directory,
+    caller: Caller,
+    domain: DomainId,
+    to: &str,
+) -> Result<CatchAll, ApiError> {
     let alias = Address::parse(to).ok().and_then(|address| directory.alias_at(&address));
     let account = caller.account(directory, to);
     match (account, alias.filter(|alias| alias.domain == domain)) {
@@ -305,24 +245,24 @@ fn catch_all(directory: &Directory, caller: Caller, domain: DomainId, to: &str) 
 pub(super) async fn set_catch_all(
     State(api): State<Api>,
     caller: Caller,
-    Named(name): Named<String>,
-    Input(input): Input<CatchAllInput>,
-) -> Result<Json<Value>, Failure> {
+    PathParams(name): PathParams<String>,
+    JsonBody(input): JsonBody<wire::CatchAll>,
+) -> Result<Json<wire::DomainDetails>, ApiError> {
     let (domain, to) = {
         let directory = api.directory();
         let domain = caller.domain(&directory, &name)?.id;
         (domain, catch_all(&directory, caller, domain, &input.to)?)
     };
     api.engine.change(caller.actor, caller.origin, Change::SetCatchAll { domain, to: Some(to) }).await?;
-    shown(&api.directory(), domain).map(Json)
+    details(&api.directory(), domain).map(Json)
 }
 
-pub(super) async fn no_catch_all(
+pub(super) async fn remove_catch_all(
     State(api): State<Api>,
     caller: Caller,
-    Named(name): Named<String>,
-) -> Result<Json<Value>, Failure> {
+    PathParams(name): PathParams<String>,
+) -> Result<Json<wire::DomainDetails>, ApiError> {
     let domain = caller.domain(&api.directory(), &name)?.id;
     api.engine.change(caller.actor, caller.origin, Change::SetCatchAll { domain, to: None }).await?;
-    shown(&api.directory(), domain).map(Json)
+    details(&api.directory(), domain).map(Json)
 }

@@ -1,73 +1,34 @@
-//! `/accounts/{account}/messages`: mail from elsewhere, once each.
+//! Handlers for `/accounts/{account}/messages`, which import messages.
 //!
-//! A message comes with an identifier that the account never forgets, so sending it again adds nothing. A batch is
-//! added in its order, all or none.
+//! The account remembers the import ID of every message permanently, so a repeated request adds
+//! nothing. A batch is applied atomically and in order.
 
 use super::caller::Caller;
-use super::extract::{Named, Params};
-use super::{Api, Failure, IMPORT_ROOM_KIB};
+use super::extract::{PathParams, QueryParams};
+use super::{Api, ApiError, IMPORT_BUDGET_KIB};
 use axum::Json;
 use axum::body::Body;
 use axum::extract::{Request, State};
 use axum::http::{HeaderMap, header};
-use bytes::{Buf, Bytes};
+use bytes::Bytes;
+use estafette_api_types as wire;
+use estafette_api_types::batch;
 use estafette_directory::Refusal;
 use estafette_mailbox::{AccountRef, Action, DeliveryId, Flags, Imported, MailboxName, NewMessage, Response};
 use estafette_raft::NewBody;
 use estafette_storage::BodyHash;
 use http_body_util::{BodyExt, LengthLimitError, Limited};
-use serde::Deserialize;
-use serde_json::{Value, json};
 use std::time::Duration;
 use tokio::sync::SemaphorePermit;
 
-/// Messages of one batch.
-pub(super) const BATCH_MESSAGES_MAX: usize = 256;
-/// Bytes of a batch beside those of one largest message.
+/// The amount by which a batch may exceed the maximum size of one message.
 const BATCH_MORE_BYTES: u64 = 8 * 1024 * 1024;
-/// The line before each message of a batch.
-const BATCH_LINE_MAX_BYTES: usize = 64 * 1024;
-/// For a body to come whole.
+/// The timeout for receiving a body.
 const BODY_TIMEOUT: Duration = Duration::from_secs(300);
-/// Flags and keywords of one message.
+/// The maximum number of flags and keywords of one message. Further ones are ignored.
 const FLAGS_MAX: usize = 256;
 
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(super) struct OneParams {
-    #[serde(default = "inbox")]
-    mailbox: String,
-    /// Parted by spaces.
-    #[serde(default)]
-    flags: String,
-    date_ms: Option<i64>,
-    /// 32 hexadecimal digits.
-    id: String,
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(super) struct BatchParams {
-    #[serde(default = "inbox")]
-    mailbox: String,
-}
-
-/// The line before a message of a batch.
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct BatchLine {
-    id: String,
-    #[serde(default)]
-    flags: Vec<String>,
-    date_ms: Option<i64>,
-    size: u64,
-}
-
-fn inbox() -> String {
-    "INBOX".to_owned()
-}
-
-/// The most bytes of a batch.
+/// The maximum size of a batch.
 pub(super) fn batch_max_bytes(api: &Api) -> u64 {
     api.engine.config.smtp.message_max_bytes.saturating_add(BATCH_MORE_BYTES)
 }
@@ -75,51 +36,50 @@ pub(super) fn batch_max_bytes(api: &Api) -> u64 {
 pub(super) async fn one(
     State(api): State<Api>,
     caller: Caller,
-    Named(account): Named<String>,
-    Params(params): Params<OneParams>,
+    PathParams(account): PathParams<String>,
+    QueryParams(params): QueryParams<wire::ImportQuery>,
     request: Request,
-) -> Result<Json<Value>, Failure> {
+) -> Result<Json<wire::ImportedMessage>, ApiError> {
     let (at, quota) = target(&api, caller, &account)?;
     let name = MailboxName::parse(&params.mailbox)?;
     let id = import_id(&params.id)?;
     let flags = flags(params.flags.split(' ').filter(|flag| !flag.is_empty()))?;
     let limit = api.engine.config.smtp.message_max_bytes;
-    let (body, _room) = body(&api, request, "message/rfc822", limit).await?;
+    let (body, _permit) = body(&api, request, "message/rfc822", limit).await?;
     let message = Message { id, flags, date_ms: params.date_ms, body };
     let imported = import(&api, at, name, quota, vec![message]).await?;
-    imported.first().map(shown).map(Json).ok_or(Failure::Unexpected)
+    imported.first().map(to_wire).map(Json).ok_or(ApiError::Unexpected)
 }
 
 pub(super) async fn batch(
     State(api): State<Api>,
     caller: Caller,
-    Named(account): Named<String>,
-    Params(params): Params<BatchParams>,
+    PathParams(account): PathParams<String>,
+    QueryParams(params): QueryParams<wire::BatchQuery>,
     request: Request,
-) -> Result<Json<Value>, Failure> {
+) -> Result<Json<wire::ImportedBatch>, ApiError> {
     let (at, quota) = target(&api, caller, &account)?;
     let name = MailboxName::parse(&params.mailbox)?;
-    let kind = "application/x-estafette-messages";
-    let (body, _room) = body(&api, request, kind, batch_max_bytes(&api)).await?;
+    let (body, _permit) = body(&api, request, batch::MEDIA_TYPE, batch_max_bytes(&api)).await?;
     let messages = parse_batch(body, api.engine.config.smtp.message_max_bytes)?;
     let imported = import(&api, at, name, quota, messages).await?;
-    Ok(Json(json!({ "items": imported.iter().map(shown).collect::<Vec<_>>() })))
+    Ok(Json(wire::ImportedBatch { items: imported.iter().map(to_wire).collect() }))
 }
 
-fn shown(imported: &Imported) -> Value {
-    json!({
-        "uid": imported.delivered.uid.value(),
-        "uid_validity": imported.delivered.uid_validity.0.get(),
-        "duplicate": imported.duplicate,
-    })
+fn to_wire(imported: &Imported) -> wire::ImportedMessage {
+    wire::ImportedMessage {
+        uid: imported.delivered.uid.value(),
+        uid_validity: imported.delivered.uid_validity.0.get(),
+        duplicate: imported.duplicate,
+    }
 }
 
-/// The account whose mailboxes take the messages, and its quota.
-fn target(api: &Api, caller: Caller, name: &str) -> Result<(AccountRef, Option<u64>), Failure> {
+/// Returns the location and the quota of the target account.
+fn target(api: &Api, caller: Caller, name: &str) -> Result<(AccountRef, Option<u64>), ApiError> {
     let account = caller.account(&api.directory(), name)?;
     let shard = account.shard.filter(|_| account.services.mailbox).ok_or(Refusal::NoMailbox)?;
     if !api.engine.takes_mail() {
-        return Err(Failure::DiskFull);
+        return Err(ApiError::DiskFull);
     }
     Ok((AccountRef { shard, account: account.id }, account.quota_bytes))
 }
@@ -137,7 +97,7 @@ async fn import(
     name: MailboxName,
     quota: Option<u64>,
     messages: Vec<Message>,
-) -> Result<Vec<Imported>, Failure> {
+) -> Result<Vec<Imported>, ApiError> {
     let mut bodies: Vec<NewBody> = Vec::with_capacity(messages.len());
     let mut list = Vec::with_capacity(messages.len());
     for Message { id, flags, date_ms, body } in messages {
@@ -157,86 +117,68 @@ async fn import(
             Ok(imported)
         }
         Response::Refused(refusal) => Err(refusal.into()),
-        _ => Err(Failure::Unexpected),
+        _ => Err(ApiError::Unexpected),
     }
 }
 
-/// The whole body, when it is of the right kind and not too large. All bodies share one room until they are stored.
+/// Buffers the body after checking its type and size. The permit counts it against the memory
+/// budget of all imports, and must be held until the messages are stored.
 async fn body<'a>(
     api: &'a Api,
     request: Request,
     kind: &'static str,
     limit: u64,
-) -> Result<(Bytes, SemaphorePermit<'a>), Failure> {
+) -> Result<(Bytes, SemaphorePermit<'a>), ApiError> {
     let announced = announced(request.headers(), kind, limit)?;
-    let room = usize::try_from(announced / 1024).unwrap_or(usize::MAX).clamp(1, IMPORT_ROOM_KIB);
-    let room = u32::try_from(room).unwrap_or(u32::MAX);
-    let room = api.import_room.acquire_many(room).await.map_err(|_| Failure::Unexpected)?;
-    Ok((collect(request.into_body(), limit).await?, room))
+    let permit = usize::try_from(announced / 1024).unwrap_or(usize::MAX).clamp(1, IMPORT_BUDGET_KIB);
+    let permit = u32::try_from(permit).unwrap_or(u32::MAX);
+    let permit = api.import_budget.acquire_many(permit).await.map_err(|_| ApiError::Unexpected)?;
+    Ok((collect(request.into_body(), limit).await?, permit))
 }
 
-/// The length that the header announces; the limit when it announces none.
-fn announced(headers: &HeaderMap, kind: &'static str, limit: u64) -> Result<u64, Failure> {
+/// Returns the `Content-Length`, or `limit` if there is none.
+fn announced(headers: &HeaderMap, kind: &'static str, limit: u64) -> Result<u64, ApiError> {
     let text = |name| headers.get(name).and_then(|value| value.to_str().ok());
     let given = text(header::CONTENT_TYPE).unwrap_or_default();
     if !given.get(..kind.len()).is_some_and(|start| start.eq_ignore_ascii_case(kind)) {
-        return Err(Failure::ContentType { wanted: kind });
+        return Err(ApiError::ContentType { wanted: kind });
     }
     let length = text(header::CONTENT_LENGTH).and_then(|text| text.parse().ok()).unwrap_or(limit);
-    if length > limit { Err(Failure::TooLarge { limit }) } else { Ok(length) }
+    if length > limit { Err(ApiError::TooLarge { limit }) } else { Ok(length) }
 }
 
-async fn collect(body: Body, limit: u64) -> Result<Bytes, Failure> {
+async fn collect(body: Body, limit: u64) -> Result<Bytes, ApiError> {
     let limited = Limited::new(body, usize::try_from(limit).unwrap_or(usize::MAX));
     match tokio::time::timeout(BODY_TIMEOUT, limited.collect()).await {
         Ok(Ok(collected)) => Ok(collected.to_bytes()),
-        Ok(Err(error)) if error.is::<LengthLimitError>() => Err(Failure::TooLarge { limit }),
-        Ok(Err(_)) | Err(_) => Err(Failure::BodyBroken),
+        Ok(Err(error)) if error.is::<LengthLimitError>() => Err(ApiError::TooLarge { limit }),
+        Ok(Err(_)) | Err(_) => Err(ApiError::BodyBroken),
     }
 }
 
-pub(super) fn parse_batch(mut body: Bytes, message_max: u64) -> Result<Vec<Message>, Failure> {
-    let mut messages = Vec::new();
-    while !body.is_empty() {
-        if messages.len() == BATCH_MESSAGES_MAX {
-            return Err(Failure::field("batch", format!("more than {BATCH_MESSAGES_MAX} messages")));
-        }
-        let end = body.iter().take(BATCH_LINE_MAX_BYTES).position(|byte| *byte == b'\n');
-        let line = body.split_to(end.ok_or_else(|| Failure::field("batch", "a line that does not end"))?);
-        body.advance(1);
-        let line: BatchLine =
-            serde_json::from_slice(&line).map_err(|error| Failure::field("batch", error))?;
-        if line.size > message_max {
-            return Err(Failure::TooLarge { limit: message_max });
-        }
-        let size = usize::try_from(line.size).unwrap_or(usize::MAX);
-        if size > body.len() {
-            return Err(Failure::field("batch", "ends within a message"));
-        }
-        messages.push(Message {
-            id: import_id(&line.id)?,
-            flags: flags(line.flags.iter().map(String::as_str))?,
-            date_ms: line.date_ms,
-            body: body.split_to(size),
-        });
-    }
-    Ok(messages)
+pub(super) fn parse_batch(body: Bytes, message_max: u64) -> Result<Vec<Message>, ApiError> {
+    let message = |(header, body): (wire::BatchHeader, Bytes)| {
+        Ok(Message {
+            id: import_id(&header.id)?,
+            flags: flags(header.flags.iter().map(String::as_str))?,
+            date_ms: header.date_ms,
+            body,
+        })
+    };
+    batch::parse(body, message_max)?.into_iter().map(message).collect()
 }
 
-pub(super) fn import_id(text: &str) -> Result<DeliveryId, Failure> {
-    let bad = || Failure::field("id", "must be 32 hexadecimal digits");
-    if text.len() != 32 || !text.bytes().all(|byte| byte.is_ascii_hexdigit()) {
-        return Err(bad());
-    }
-    let number = u128::from_str_radix(text, 16).map_err(|_| bad())?;
-    Ok(DeliveryId { message: number.to_be_bytes(), recipient: 0 })
+pub(super) fn import_id(text: &str) -> Result<DeliveryId, ApiError> {
+    let message =
+        hex::FromHex::from_hex(text).map_err(|_| ApiError::field("id", "must be 32 hexadecimal digits"))?;
+    Ok(DeliveryId { message, recipient: 0 })
 }
 
-/// `\Recent` is nobody's to set and passed over (RFC 3501 §2.3.2).
-pub(super) fn flags<'a>(names: impl Iterator<Item = &'a str>) -> Result<Flags, Failure> {
+/// Parses flags and keywords. `\Recent` cannot be set and is ignored (RFC 3501 §2.3.2).
+pub(super) fn flags<'a>(names: impl Iterator<Item = &'a str>) -> Result<Flags, ApiError> {
     let mut flags = Flags::default();
     for name in names.take(FLAGS_MAX).filter(|name| !name.eq_ignore_ascii_case("\\Recent")) {
-        flags.add(name).map_err(|error| Failure::field("flags", format!("'{name}': {error}")))?;
+        flags.add(name).map_err(|error| ApiError::field("flags", format!("'{name}': {error}")))?;
     }
     Ok(flags)
 }

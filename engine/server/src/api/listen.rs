@@ -1,14 +1,17 @@
-//! Serves the API on the local socket, on the network and to other nodes: HTTP/1.1, so many connections, slow ones are closed.
+//! Serves the API over HTTP/1.1 on the control socket, on a TCP listener, and on streams from other
+//! nodes.
 //!
-//! The tasks end when they are aborted, and their connections with them.
+//! Each listener bounds its connections and closes those that are slow to send a header. Aborting a
+//! listener's task also closes its connections.
 
-use super::lent::Back;
-use super::{Access, Caller, health, local, router};
+use super::drain::Drain;
+use super::{Access, Caller, health, router, socket};
 use crate::engine::Engine;
 use crate::node::StartError;
 use axum::Router;
 use axum::extract::ConnectInfo;
 use axum::response::Response;
+use estafette_api_types as wire;
 use hyper::Request;
 use hyper::body::Incoming;
 use hyper::header::EXPECT;
@@ -28,56 +31,56 @@ use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use tower_service::Service;
 
-/// Connections at the same time on one listener.
+/// The maximum number of concurrent connections on one listener.
 const CONNECTIONS_MAX: usize = 256;
-/// For the header of the next request to come.
-const HEADER_TIMEOUT: Duration = Duration::from_secs(60);
-/// The header of a request.
+/// The timeout for receiving the header of the next request.
+const HEADER_TIMEOUT: Duration = Duration::peer_secs(60);
+/// The maximum size of a request header.
 const HEADER_MAX_BYTES: usize = 64 * 1024;
-/// Pause after a connection could not be taken, for example for want of descriptors.
-const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
+/// The backoff after `accept` fails, for example for lack of file descriptors.
+const ACCEPT_BACKOFF: Duration = Duration::peer_millis(100);
 
-/// Serves the local socket in the data folder.
+/// Serves the control socket in the data directory.
 pub(crate) fn serve_local(
     engine: &Arc<Engine>,
     data: &Path,
     tasks: &mut JoinSet<()>,
 ) -> Result<(), StartError> {
-    let path = local::socket_path(data);
-    let listener = local::listen(data).map_err(|source| StartError::File { path, source })?;
+    let path = wire::socket::socket_path(data);
+    let listener = socket::listen(data).map_err(|source| StartError::File { path, source })?;
     let router = router(Arc::clone(engine), Access::LocalSocket);
     tasks.spawn(health::upkeep());
     tasks.spawn(async move {
-        serve(|| async { Ok((listener.accept().await?.0, From::Here)) }, router).await;
+        serve(|| async { Ok((listener.accept().await?.0, Peer::Local)) }, router).await;
     });
     Ok(())
 }
 
-/// Serves a listener of the network.
+/// Serves a TCP listener, on which requests must authenticate.
 pub(crate) fn serve_network(engine: &Arc<Engine>, listener: TcpListener, tasks: &mut JoinSet<()>) {
     let router = router(Arc::clone(engine), Access::Network);
     tasks.spawn(async move {
         let accept = || async {
             let (stream, address) = listener.accept().await?;
             stream.set_nodelay(true)?;
-            Ok((stream, From::Client(address)))
+            Ok((stream, Peer::Client(address)))
         };
         serve(accept, router).await;
     });
 }
 
-/// Answers what another node hands on for somebody, on a stream of its own.
+/// Serves a request that another node proxies on behalf of `caller`.
 pub(crate) async fn serve_node<S>(stream: S, caller: Option<Caller>, router: Router)
 where
     S: AsyncRead + AsyncWrite + Send + Unpin + 'static,
 {
-    connection(stream, From::Node(caller), router).await;
+    connection(stream, Peer::Node(caller), router).await;
 }
 
-/// Where requests come from.
+/// The other end of a connection.
 #[derive(Clone, Copy)]
-enum From {
-    Here,
+enum Peer {
+    Local,
     Client(SocketAddr),
     Node(Option<Caller>),
 }
@@ -85,34 +88,34 @@ enum From {
 async fn serve<S, F, A>(accept: F, router: Router)
 where
     S: AsyncRead + AsyncWrite + Send + Unpin + 'static,
-    A: Future<Output = io::Result<(S, From)>>,
+    A: Future<Output = io::Result<(S, Peer)>>,
     F: Fn() -> A,
 {
-    let places = Arc::new(Semaphore::new(CONNECTIONS_MAX));
+    let permits = Arc::new(Semaphore::new(CONNECTIONS_MAX));
     let mut connections = JoinSet::new();
-    while let Ok(place) = Arc::clone(&places).acquire_owned().await {
+    while let Ok(permit) = Arc::clone(&permits).acquire_owned().await {
         while connections.try_join_next().is_some() {}
         match accept().await {
-            Ok((stream, from)) => {
+            Ok((stream, peer)) => {
                 let router = router.clone();
                 connections.spawn(async move {
-                    connection(stream, from, router).await;
-                    drop(place);
+                    connection(stream, peer, router).await;
+                    drop(permit);
                 });
             }
             Err(error) => {
                 tracing::warn!(%error, "a connection to the API could not be taken");
-                tokio::time::sleep(ACCEPT_PAUSE).await;
+                tokio::time::sleep(ACCEPT_BACKOFF).await;
             }
         }
     }
 }
 
-async fn connection<S>(stream: S, from: From, router: Router)
+async fn connection<S>(stream: S, peer: Peer, router: Router)
 where
     S: AsyncRead + AsyncWrite + Send + Unpin + 'static,
 {
-    let service = service_fn(move |request| answer(request, from, router.clone()));
+    let service = service_fn(move |request| handle(request, peer, router.clone()));
     let mut builder = Builder::new();
     builder.timer(TokioTimer::new()).header_read_timeout(HEADER_TIMEOUT).max_buf_size(HEADER_MAX_BYTES);
     if let Err(error) = builder.serve_connection(TokioIo::new(stream), service).await {
@@ -120,16 +123,16 @@ where
     }
 }
 
-async fn answer(request: Request<Incoming>, from: From, mut router: Router) -> Result<Response, Infallible> {
-    let waits = request.headers().contains_key(EXPECT);
-    let back = Back::default();
-    let mut request = request.map(|body| back.lend(body));
-    match from {
-        From::Client(address) => drop(request.extensions_mut().insert(ConnectInfo(address))),
-        From::Node(Some(caller)) => drop(request.extensions_mut().insert(caller)),
-        From::Node(None) | From::Here => {}
+async fn handle(request: Request<Incoming>, peer: Peer, mut router: Router) -> Result<Response, Infallible> {
+    let expects_continue = request.headers().contains_key(EXPECT);
+    let drain = Drain::default();
+    let mut request = request.map(|body| drain.wrap(body));
+    match peer {
+        Peer::Client(address) => drop(request.extensions_mut().insert(ConnectInfo(address))),
+        Peer::Node(Some(caller)) => drop(request.extensions_mut().insert(caller)),
+        Peer::Node(None) | Peer::Local => {}
     }
     let response = router.call(request).await?;
-    back.discard(waits).await;
+    drain.discard(expects_continue).await;
     Ok(response)
 }

@@ -1,42 +1,54 @@
-//! `/accounts/{account}/mailboxes`: names, counters and use, as they are now.
+//! The handler for `/accounts/{account}/mailboxes`, and the lookup of an account's shard.
 
 use super::caller::Caller;
-use super::extract::Named;
-use super::{Api, Failure};
+use super::extract::PathParams;
+use super::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
+use estafette_api_types as wire;
 use estafette_mailbox::AccountRef;
 use estafette_types::AccountId;
-use serde_json::{Value, json};
 
-/// The account's mailboxes, here and as new as any.
-pub(super) async fn home(api: &Api, account: AccountId) -> Result<AccountRef, Failure> {
-    let at = api.engine.account_ref(account).ok_or(Failure::NoSuchItem)?;
+/// Locates the account's mailboxes on this node, after a read barrier on their shard.
+pub(super) async fn locate(api: &Api, account: AccountId) -> Result<AccountRef, ApiError> {
+    let at = api.engine.account_ref(account).ok_or(ApiError::NoSuchItem)?;
     Ok(api.engine.fresh(at).await?)
 }
 
-/// The same of the account of this name, if the caller may see it.
-pub(super) async fn home_of(api: &Api, caller: Caller, name: &str) -> Result<AccountRef, Failure> {
+/// Locates the mailboxes of the named account as [`locate`] does, if the caller may see it.
+pub(super) async fn locate_named(api: &Api, caller: Caller, name: &str) -> Result<AccountRef, ApiError> {
     let account = caller.account(&api.directory(), name)?.id;
-    home(api, account).await
+    locate(api, account).await
 }
 
 pub(super) async fn list(
     State(api): State<Api>,
     caller: Caller,
-    Named(name): Named<String>,
-) -> Result<Json<Value>, Failure> {
+    PathParams(name): PathParams<String>,
+) -> Result<Json<wire::MailboxList>, ApiError> {
     let account = caller.account(&api.directory(), &name)?;
     let (items, (bytes, messages)) = match api.engine.account_ref(account.id) {
         Some(at) => api.engine.mailboxes(at).await?,
         None => (Vec::new(), (0, 0)),
     };
-    Ok(Json(json!({
-        "username": account.username.as_str(),
-        "items": items,
-        "more": false,
-        "used_bytes": bytes,
-        "messages": messages,
-        "quota_bytes": account.quota_bytes,
-    })))
+    let items = items.into_iter().map(|mailbox| wire::Mailbox {
+        name: mailbox.name,
+        special_use: mailbox.special_use,
+        subscribed: mailbox.subscribed,
+        selectable: mailbox.selectable,
+        messages: mailbox.messages,
+        unseen: mailbox.unseen,
+        bytes: mailbox.bytes,
+        uid_validity: mailbox.uid_validity,
+        uid_next: mailbox.uid_next,
+        highest_modseq: mailbox.highest_modseq,
+    });
+    Ok(Json(wire::MailboxList {
+        username: account.username.to_string(),
+        items: items.collect(),
+        more: false,
+        used_bytes: bytes,
+        messages,
+        quota_bytes: account.quota_bytes,
+    }))
 }

@@ -1,49 +1,52 @@
-//! The HTTP API: what the command line speaks over the local socket, and pages and programs over HTTP.
+//! The HTTP API, served on the control socket and on the `http` listener.
 //!
-//! JSON under `/api/v1`, described in `docs/api.md`. Every change goes through [`Engine::change`], which asks the
-//! directory for the caller's rights; what a caller may *see* is decided in [`caller`].
-//! Answers hold no passwords but those made a moment before, and no hashes.
+//! `docs/api.md` describes the endpoints, and `estafette-api-types` defines their bodies. Handlers
+//! import that crate as `wire`, because many of its names also exist in the directory.
 //!
-//! Must not: decide what the directory decides, or keep state of its own.
+//! Every change goes through [`Engine::change`], where the directory checks the caller's
+//! permissions. The `caller` module decides only what a caller may read. Responses never contain
+//! password hashes, and contain a password only when the request generated it. The API keeps no
+//! durable state.
 
 mod accounts;
 mod addresses;
 mod aliases;
+mod attachments;
 mod audit;
-mod away;
 mod caller;
 mod cluster;
+mod convert;
 mod domains;
+mod drain;
+mod error;
 mod extract;
-mod failure;
-mod files;
 mod filter;
 mod health;
 mod import;
-mod lent;
 mod listen;
-mod local;
 mod mailboxes;
-mod moves;
+mod migrations;
 mod operators;
 mod passwords;
 mod plans;
+mod proxy;
+mod purge;
 mod quarantine;
 mod queue;
 mod release;
-mod removal;
 mod services;
+mod socket;
 mod status;
 mod traces;
-mod wishes;
+mod user_rules;
 
 #[cfg(test)]
 mod tests;
 
 pub(crate) use caller::Caller;
+pub(crate) use convert::explanation;
 pub(crate) use health::recorder;
 pub(crate) use listen::{serve_local, serve_network, serve_node};
-pub(crate) use local::{connect, socket_path};
 
 use crate::engine::{Engine, now_ms};
 use axum::Router;
@@ -51,32 +54,33 @@ use axum::extract::{DefaultBodyLimit, Request, State};
 use axum::middleware::{self, Next};
 use axum::response::Response;
 use axum::routing::{delete, get, patch, post, put};
+use error::ApiError;
+use estafette_api_types as wire;
 use estafette_delivery::files::FILE_MAX_BYTES;
 use estafette_directory::Directory;
-use failure::Failure;
 use parking_lot::RwLockReadGuard;
 use std::sync::Arc;
 use tokio::sync::Semaphore;
 
-/// The largest body of a request that is no message.
+/// The maximum size of a request body other than a message or an attachment.
 const JSON_MAX_BYTES: usize = 1024 * 1024;
-/// Password hashes that are made at the same time; each takes some 20 MiB.
-const HASHES_AT_ONCE: usize = 2;
-/// Messages on their way in, together, in KiB.
-const IMPORT_ROOM_KIB: usize = 256 * 1024;
+/// The maximum number of concurrent password hashes. Each needs about 20 MiB.
+const CONCURRENT_HASHES_MAX: usize = 2;
+/// The memory budget for the bodies of all imports in progress, in KiB.
+const IMPORT_BUDGET_KIB: usize = 256 * 1024;
 
-/// How a request has come.
+/// The way by which requests reach a router, which determines how they are authenticated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Access {
-    /// By the socket in the data folder, which only its owner can open: everything is allowed.
+    /// The control socket. Only the owner of the data directory can open it, and may do everything.
     LocalSocket,
-    /// By the `http` listener: a login is needed.
+    /// The `http` listener, which requires a login.
     Network,
-    /// By another node, which says who asks.
+    /// A stream from another node, which has authenticated the caller.
     OtherNode,
 }
 
-/// What all handlers share; a cheap handle.
+/// A cheaply cloned handle to the state that all handlers share.
 #[derive(Clone)]
 pub(crate) struct Api(Arc<Shared>);
 
@@ -85,10 +89,10 @@ pub(crate) struct Shared {
     access: Access,
     started_ms: u64,
     hashes: Semaphore,
-    import_room: Semaphore,
-    /// Pictures and sounds for outsiders.
-    drawing: Semaphore,
-    tries: release::Tries,
+    import_budget: Semaphore,
+    /// Limits the rendering of CAPTCHAs.
+    captcha_rendering: Semaphore,
+    attempts: release::Attempts,
 }
 
 impl std::ops::Deref for Api {
@@ -99,41 +103,40 @@ impl std::ops::Deref for Api {
 }
 
 impl Shared {
-    /// The directory as it is now; must not be held over a wait.
+    /// Locks the local replica of the directory. The guard must not be held across an await.
     fn directory(&self) -> RwLockReadGuard<'_, Directory> {
         self.engine.directory.read()
     }
 }
 
-/// All paths. Requests of [`Access::Network`] need the client's address as
-/// [`axum::extract::ConnectInfo`], as
-/// [`serve_network`] puts it there.
+/// Builds the router of all endpoints. With [`Access::Network`], each request must carry the
+/// client's address as [`axum::extract::ConnectInfo`], which [`serve_network`] adds.
 pub(crate) fn router(engine: Arc<Engine>, access: Access) -> Router {
     let api = Api(Arc::new(Shared {
         engine,
         access,
         started_ms: now_ms(),
-        hashes: Semaphore::new(HASHES_AT_ONCE),
-        import_room: Semaphore::new(IMPORT_ROOM_KIB),
-        drawing: Semaphore::new(1),
-        tries: release::Tries::default(),
+        hashes: Semaphore::new(CONCURRENT_HASHES_MAX),
+        import_budget: Semaphore::new(IMPORT_BUDGET_KIB),
+        captcha_rendering: Semaphore::new(1),
+        attempts: release::Attempts::default(),
     }));
     Router::new()
-        .nest("/api/v1", directory_paths(&api).merge(node_paths()))
+        .nest(wire::BASE_PATH, directory_paths(&api).merge(node_paths()))
         .route("/release/{notice}", get(release::show).post(release::release))
         .route("/release/{notice}/picture", get(release::picture))
         .route("/release/{notice}/letter/{place}", get(release::letter))
         .route("/metrics", get(health::metrics))
         .route("/health/live", get(health::live))
         .route("/health/ready", get(health::ready))
-        .fallback(async || Failure::NoSuchPath)
-        .method_not_allowed_fallback(async || Failure::NoSuchMethod)
+        .fallback(async || ApiError::NoSuchPath)
+        .method_not_allowed_fallback(async || ApiError::NoSuchMethod)
         .layer(DefaultBodyLimit::max(JSON_MAX_BYTES))
         .with_state(api)
 }
 
-/// What the directory says is no older than what any node told before, and so are the refusals of changes.
-async fn fresh(State(api): State<Api>, request: Request, next: Next) -> Result<Response, Failure> {
+/// Middleware that makes reads of the directory linearizable, including the checks before a change.
+async fn read_barrier(State(api): State<Api>, request: Request, next: Next) -> Result<Response, ApiError> {
     api.engine.fresh_directory().await?;
     Ok(next.run(request).await)
 }
@@ -145,71 +148,68 @@ fn directory_paths(api: &Api) -> Router<Api> {
         .route("/domains", get(domains::list).post(domains::create))
         .route("/domains/{domain}", get(domains::show).patch(domains::change).delete(domains::delete))
         .route("/domains/{domain}/names/{name}", put(domains::add_name).delete(domains::remove_name))
-        .route("/domains/{domain}/catch-all", put(domains::set_catch_all).delete(domains::no_catch_all))
+        .route("/domains/{domain}/catch-all", put(domains::set_catch_all).delete(domains::remove_catch_all))
         .route("/operators", get(operators::list).post(operators::create))
         .route("/me", get(accounts::me))
         .route("/accounts", get(accounts::list).post(accounts::create))
         .route("/accounts/{account}", get(accounts::show).patch(accounts::change).delete(accounts::delete))
-        .route("/accounts/{account}/password", put(accounts::set_password).delete(accounts::no_password))
+        .route("/accounts/{account}/password", put(accounts::set_password).delete(accounts::remove_password))
         .route(
             "/accounts/{account}/addresses/{address}",
             put(addresses::add).patch(addresses::enable).delete(addresses::remove),
         )
-        .route("/accounts/{account}/addresses/{address}/copies", put(wishes::set_copies))
-        .route("/accounts/{account}/responders", get(wishes::list_responders))
+        .route("/accounts/{account}/addresses/{address}/copies", put(user_rules::set_bcc))
+        .route("/accounts/{account}/responders", get(user_rules::list_auto_replies))
         .route(
             "/accounts/{account}/responders/{name}",
-            put(wishes::set_responder).delete(wishes::no_responder),
+            put(user_rules::set_auto_reply).delete(user_rules::remove_auto_reply),
         )
         .route(
             "/accounts/{account}/rules",
-            get(wishes::show_rules).put(wishes::set_rules).delete(wishes::no_rules),
+            get(user_rules::show_sieve).put(user_rules::set_sieve).delete(user_rules::remove_sieve),
         )
         .route("/accounts/{account}/services", patch(services::change))
-        .route(
-            "/accounts/{account}/redirection",
-            put(services::set_redirection).delete(services::no_redirection),
-        )
+        .route("/accounts/{account}/redirection", put(services::set_forward).delete(services::remove_forward))
         .route("/accounts/{account}/members", patch(services::change_members))
         .route("/aliases", get(aliases::list).post(aliases::create))
         .route("/aliases/{alias}", get(aliases::show).patch(aliases::change).delete(aliases::delete))
         .route("/audit", get(audit::list))
         .route("/filter", get(filter::show).patch(filter::change))
-        .route("/filter/lessons", delete(filter::forget_cluster_lessons))
+        .route("/filter/lessons", delete(filter::reset_cluster_training))
         .route("/filter/explain", post(filter::explain))
         .route("/domains/{domain}/filter", get(filter::show_domain).patch(filter::change_domain))
         .route("/accounts/{account}/filter", get(filter::show_account).patch(filter::change_account))
-        .route("/accounts/{account}/filter/lessons", delete(filter::forget_lessons))
+        .route("/accounts/{account}/filter/lessons", delete(filter::reset_account_training))
         .route("/traces", get(traces::list))
         .route("/accounts/{account}/mailboxes", get(mailboxes::list))
         .route("/accounts/{account}/messages", post(import::one))
         .route("/accounts/{account}/messages/batch", post(import::batch))
         .merge(mailbox_paths(api))
-        .route_layer(middleware::from_fn_with_state(api.clone(), fresh))
+        .route_layer(middleware::from_fn_with_state(api.clone(), read_barrier))
 }
 
-/// What is read from the rows of an account's mailboxes.
+/// The endpoints that read an account's mailboxes, and are therefore proxied to its shard.
 fn mailbox_paths(api: &Api) -> Router<Api> {
     Router::new()
-        .route("/accounts/{account}/files", get(files::list))
-        .route("/accounts/{account}/files/{name}", put(files::put).delete(files::delete))
+        .route("/accounts/{account}/files", get(attachments::list))
+        .route("/accounts/{account}/files/{name}", put(attachments::put).delete(attachments::delete))
         .route("/accounts/{account}/quarantine", get(quarantine::list))
         .route("/accounts/{account}/quarantine/{id}/release", post(quarantine::release))
-        .route_layer(middleware::from_fn_with_state(api.clone(), away::at_home))
+        .route_layer(middleware::from_fn_with_state(api.clone(), proxy::to_shard_host))
         .route_layer(DefaultBodyLimit::max(FILE_MAX_BYTES))
 }
 
-/// What an operator may want to see of a node that reaches no others.
+/// The endpoints without a read barrier, so that an operator can inspect a node that has no quorum.
 fn node_paths() -> Router<Api> {
     Router::new()
         .route("/queue", get(queue::list))
         .route("/queue/{id}", get(queue::show).delete(queue::cancel))
         .route("/queue/{id}/retry", post(queue::retry))
-        .route("/cluster", get(cluster::show).post(cluster::found).patch(cluster::set))
+        .route("/cluster", get(cluster::show).post(cluster::init).patch(cluster::set))
         .route("/cluster/comparison", get(cluster::compare))
-        .route("/cluster/moves", post(moves::begin))
-        .route("/cluster/moves/{account}", delete(moves::abandon))
-        .route("/cluster/rebalance", post(moves::rebalance))
+        .route("/cluster/moves", post(migrations::start))
+        .route("/cluster/moves/{account}", delete(migrations::abort))
+        .route("/cluster/rebalance", post(migrations::rebalance))
         .route("/cluster/tokens", post(cluster::token))
         .route("/cluster/nodes/{node}", patch(cluster::change_node).delete(cluster::remove_node))
         .route("/limits", get(status::limits))

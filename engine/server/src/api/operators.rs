@@ -1,46 +1,42 @@
-//! `/operators`: those who may do everything, with a mailbox or without.
+//! Handlers for `/operators`, the accounts that may manage everything.
 
 use super::caller::Caller;
-use super::extract::{Input, present};
-use super::passwords::{Names, PasswordInput};
-use super::{Api, Failure};
+use super::extract::JsonBody;
+use super::passwords::Names;
+use super::{Api, ApiError, convert};
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
+use estafette_api_types as wire;
 use estafette_directory::{Change, Refusal, Reply};
 use estafette_types::Username;
-use serde::Deserialize;
-use serde_json::{Value, json};
 
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(super) struct OperatorInput {
-    username: String,
-    #[serde(default)]
-    real_name: String,
-    #[serde(default, deserialize_with = "present")]
-    password: PasswordInput,
-}
-
-pub(super) async fn list(State(api): State<Api>, caller: Caller) -> Result<Json<Value>, Failure> {
+pub(super) async fn list(
+    State(api): State<Api>,
+    caller: Caller,
+) -> Result<Json<wire::Page<wire::Account>>, ApiError> {
     let directory = api.directory();
-    caller.need_operator(&directory)?;
-    Ok(Json(json!({ "items": directory.operator_list(), "more": false })))
+    caller.require_operator(&directory)?;
+    Ok(Json(wire::Page::complete(directory.operator_list().into_iter().map(convert::account).collect())))
 }
 
 pub(super) async fn create(
     State(api): State<Api>,
     caller: Caller,
-    Input(input): Input<OperatorInput>,
-) -> Result<(StatusCode, Json<Value>), Failure> {
-    caller.need_operator(&api.directory())?;
-    let username = Username::parse(&input.username).map_err(|error| Failure::field("username", error))?;
+    JsonBody(input): JsonBody<wire::NewOperator>,
+) -> Result<(StatusCode, Json<wire::CreatedOperator>), ApiError> {
+    caller.require_operator(&api.directory())?;
+    let username = Username::parse(&input.username).map_err(|error| ApiError::field("username", error))?;
     let names = Names { username: Some(&username), prefix: None, addresses: Vec::new() };
-    let ready = api.password(input.password, names).await?;
-    let change = Change::CreateOperator { username, real_name: input.real_name, password_hash: ready.hash };
+    let password = api.password(input.password, names).await?;
+    let change =
+        Change::CreateOperator { username, real_name: input.real_name, password_hash: password.hash };
     let reply = api.engine.change(caller.actor, caller.origin, change).await?;
-    let Reply::Account { id, .. } = reply else { return Err(Failure::Unexpected) };
+    let Reply::Account { id, .. } = reply else { return Err(ApiError::Unexpected) };
     let directory = api.directory();
     let account = directory.account_info(directory.account(id).ok_or(Refusal::UnknownAccount)?);
-    Ok((StatusCode::CREATED, Json(json!({ "account": account, "password": ready.shown }))))
+    Ok((
+        StatusCode::CREATED,
+        Json(wire::CreatedOperator { account: convert::account(account), password: password.generated }),
+    ))
 }

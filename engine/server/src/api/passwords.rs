@@ -1,44 +1,49 @@
-//! Passwords on their way in: the rules, then the hash, on a thread that may block.
+//! Checks new passwords against the policy and hashes them on a blocking thread.
 
-use super::{Api, Failure};
+use super::{Api, ApiError};
 use estafette_directory::password::{PasswordHash, PasswordProblem, check_rules, random};
 use estafette_types::Username;
 
-/// What a request says about a password.
-pub(super) type PasswordInput = Option<Option<String>>;
+/// The password field of a request: omitted, `null` or a string.
+type PasswordInput = Option<Option<String>>;
 
-/// A password made ready to be set.
-pub(super) struct Ready {
-    /// `None`: nobody logs in.
+/// A password that is ready to be stored.
+pub(super) struct NewPassword {
+    /// The hash, or `None` for an account without a password.
     pub(super) hash: Option<PasswordHash>,
-    /// One that was made here, to be shown once.
-    pub(super) shown: Option<String>,
+    /// The generated password, which the response reveals once.
+    pub(super) generated: Option<String>,
 }
 
-/// Whom a password is for; it must not be one of these names.
+/// The names of an account, none of which may be its password.
 pub(super) struct Names<'a> {
     pub(super) username: Option<&'a Username>,
-    /// Of the domain, when the username is not known yet.
+    /// The username prefix of the domain, for an account that has no username yet.
     pub(super) prefix: Option<&'a str>,
     pub(super) addresses: Vec<String>,
 }
 
 impl Api {
-    /// Nothing said: one is made; null: none; a text: that one, if it keeps the rules.
-    pub(super) async fn password(&self, input: PasswordInput, names: Names<'_>) -> Result<Ready, Failure> {
-        let (password, made) = match input {
-            Some(None) => return Ok(Ready { hash: None, shown: None }),
+    /// Hashes the given password if it meets the policy. If the field was omitted, a password is
+    /// generated; if it was `null`, none is set.
+    pub(super) async fn password(
+        &self,
+        input: PasswordInput,
+        names: Names<'_>,
+    ) -> Result<NewPassword, ApiError> {
+        let (password, is_generated) = match input {
+            Some(None) => return Ok(NewPassword { hash: None, generated: None }),
             Some(Some(given)) => {
                 check(&given, &names)?;
                 (given, false)
             }
             None => (random()?, true),
         };
-        let shown = made.then(|| password.clone());
+        let generated = is_generated.then(|| password.clone());
         let hasher = self.engine.logins.hasher();
-        let _place = self.hashes.acquire().await.map_err(|_| Failure::Unexpected)?;
+        let _permit = self.hashes.acquire().await.map_err(|_| ApiError::Unexpected)?;
         let hash = tokio::task::spawn_blocking(move || hasher.hash(&password)).await??;
-        Ok(Ready { hash: Some(hash), shown })
+        Ok(NewPassword { hash: Some(hash), generated })
     }
 }
 

@@ -1,32 +1,14 @@
-//! `/queue`: mail for other servers that waits.
+//! Handlers for `/queue`, the messages that wait for delivery.
 
 use super::caller::Caller;
-use super::extract::{Named, Params};
-use super::{Api, Failure, Shared};
+use super::extract::{PathParams, QueryParams};
+use super::{Api, ApiError, Shared};
 use crate::engine::EngineError;
 use axum::Json;
 use axum::extract::State;
+use estafette_api_types as wire;
 use estafette_delivery::queue::{ItemId, ItemInfo, ItemKey, PAGE_MAX, QueueHandle};
 use estafette_types::ShardId;
-use serde::Deserialize;
-use serde_json::{Value, json};
-
-#[derive(Default, Deserialize)]
-#[serde(default, deny_unknown_fields)]
-pub(super) struct QueueParams {
-    /// Only those whose sender or recipients have this text in them.
-    search: String,
-    /// Only those after this one.
-    after: Option<String>,
-    limit: Option<usize>,
-}
-
-#[derive(Default, Deserialize)]
-#[serde(default, deny_unknown_fields)]
-pub(super) struct CancelParams {
-    /// Tell the sender.
-    notice: bool,
-}
 
 impl Shared {
     pub(super) fn queue(&self) -> QueueHandle {
@@ -34,8 +16,28 @@ impl Shared {
     }
 }
 
-fn key(text: &str) -> Result<ItemKey, Failure> {
-    text.parse().map_err(|error| Failure::field("id", error))
+fn key(text: &str) -> Result<ItemKey, ApiError> {
+    text.parse().map_err(|error| ApiError::field("id", error))
+}
+
+fn to_wire(item: ItemInfo) -> wire::QueueEntry {
+    let recipients = item.recipients.into_iter().map(|recipient| wire::QueueRecipient {
+        address: recipient.address,
+        account: recipient.account,
+        state: recipient.state,
+        last_reply: recipient.last_reply,
+        last_attempt_ms: recipient.last_attempt_ms,
+    });
+    wire::QueueEntry {
+        id: item.id,
+        sender: item.sender,
+        submitter: item.submitter,
+        size: item.size,
+        created_ms: item.created_ms,
+        attempts: item.attempts,
+        next_ms: item.next_ms,
+        recipients: recipients.collect(),
+    }
 }
 
 fn matches(item: &ItemInfo, search: &str) -> bool {
@@ -46,9 +48,9 @@ fn matches(item: &ItemInfo, search: &str) -> bool {
 pub(super) async fn list(
     State(api): State<Api>,
     caller: Caller,
-    Params(params): Params<QueueParams>,
-) -> Result<Json<Value>, Failure> {
-    caller.need_operator(&api.directory())?;
+    QueryParams(params): QueryParams<wire::QueueQuery>,
+) -> Result<Json<wire::QueuePage>, ApiError> {
+    caller.require_operator(&api.directory())?;
     let after = params.after.as_deref().map(key).transpose()?;
     let limit = params.limit.unwrap_or(PAGE_MAX).clamp(1, PAGE_MAX);
     let search = params.search.to_lowercase();
@@ -59,8 +61,8 @@ pub(super) async fn list(
         let after = after.filter(|after| after.shard == shard).map(|after| after.id);
         match of_shard(&api, shard, after, &search, limit + 1 - items.len()).await {
             Ok(more) => items.extend(more),
-            // An operator sees what there is where other nodes are not reached.
-            Err(error) if error.is_passing() => missing.push(shard),
+            // The entries of reachable shards are still useful during a partition.
+            Err(error) if error.is_passing() => missing.push(shard.0),
             Err(error) => return Err(error.into()),
         }
         if items.len() > limit {
@@ -69,10 +71,14 @@ pub(super) async fn list(
     }
     let more = items.len() > limit;
     items.truncate(limit);
-    Ok(Json(json!({ "items": items, "more": more, "missing_shards": missing })))
+    Ok(Json(wire::QueuePage {
+        items: items.into_iter().map(to_wire).collect(),
+        more,
+        missing_shards: missing,
+    }))
 }
 
-/// Up to `limit` items of a shard that fit.
+/// Returns up to `limit` matching entries of one shard.
 async fn of_shard(
     api: &Api,
     shard: ShardId,
@@ -97,33 +103,33 @@ async fn of_shard(
 pub(super) async fn show(
     State(api): State<Api>,
     caller: Caller,
-    Named(id): Named<String>,
-) -> Result<Json<ItemInfo>, Failure> {
-    caller.need_operator(&api.directory())?;
-    api.engine.queue_item(key(&id)?).await?.map(Json).ok_or(Failure::NoSuchItem)
+    PathParams(id): PathParams<String>,
+) -> Result<Json<wire::QueueEntry>, ApiError> {
+    caller.require_operator(&api.directory())?;
+    api.engine.queue_item(key(&id)?).await?.map(to_wire).map(Json).ok_or(ApiError::NoSuchItem)
 }
 
 pub(super) async fn retry(
     State(api): State<Api>,
     caller: Caller,
-    Named(id): Named<String>,
-) -> Result<Json<Value>, Failure> {
-    caller.need_operator(&api.directory())?;
+    PathParams(id): PathParams<String>,
+) -> Result<Json<wire::Empty>, ApiError> {
+    caller.require_operator(&api.directory())?;
     match api.queue().retry(key(&id)?).await? {
-        true => Ok(Json(json!({}))),
-        false => Err(Failure::NoSuchItem),
+        true => Ok(Json(wire::Empty {})),
+        false => Err(ApiError::NoSuchItem),
     }
 }
 
 pub(super) async fn cancel(
     State(api): State<Api>,
     caller: Caller,
-    Named(id): Named<String>,
-    Params(params): Params<CancelParams>,
-) -> Result<Json<Value>, Failure> {
-    caller.need_operator(&api.directory())?;
+    PathParams(id): PathParams<String>,
+    QueryParams(params): QueryParams<wire::CancelQuery>,
+) -> Result<Json<wire::Empty>, ApiError> {
+    caller.require_operator(&api.directory())?;
     match api.queue().cancel(key(&id)?, params.notice).await? {
-        true => Ok(Json(json!({}))),
-        false => Err(Failure::NoSuchItem),
+        true => Ok(Json(wire::Empty {})),
+        false => Err(ApiError::NoSuchItem),
     }
 }

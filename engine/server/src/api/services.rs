@@ -1,48 +1,19 @@
-//! `/accounts/{account}/services`, `…/redirection`, `…/members`
+//! Handlers for the services, the forwarding and the group members of an account.
 
 use super::caller::Caller;
-use super::extract::{self, Input, Named};
-use super::{Api, Failure, accounts};
+use super::extract::{self, JsonBody, PathParams};
+use super::{Api, ApiError, accounts};
 use axum::Json;
 use axum::extract::State;
+use estafette_api_types as wire;
 use estafette_directory::{Change, Redirection, Services};
-use serde::Deserialize;
-use serde_json::Value;
-
-/// Services to switch; what is not named stays.
-#[derive(Default, Deserialize)]
-#[serde(default, deny_unknown_fields)]
-pub(super) struct ServicesInput {
-    mailbox: Option<bool>,
-    redirect: Option<bool>,
-    group: Option<bool>,
-    autoresponders: Option<bool>,
-    filter: Option<bool>,
-    antivirus: Option<bool>,
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(super) struct RedirectionInput {
-    to: Vec<String>,
-    #[serde(default)]
-    keep_copy: bool,
-}
-
-#[derive(Default, Deserialize)]
-#[serde(default, deny_unknown_fields)]
-pub(super) struct MembersInput {
-    add: Vec<String>,
-    remove: Vec<String>,
-    keep_copy: Option<bool>,
-}
 
 pub(super) async fn change(
     State(api): State<Api>,
     caller: Caller,
-    Named(name): Named<String>,
-    Input(input): Input<ServicesInput>,
-) -> Result<Json<Value>, Failure> {
+    PathParams(name): PathParams<String>,
+    JsonBody(input): JsonBody<wire::ServicesUpdate>,
+) -> Result<Json<wire::AccountDetails>, ApiError> {
     let account = caller.account(&api.directory(), &name)?;
     let before = account.services;
     let services = Services {
@@ -55,15 +26,15 @@ pub(super) async fn change(
     };
     let change = Change::SetServices { account: account.id, services };
     api.engine.change(caller.actor, caller.origin, change).await?;
-    accounts::shown(&api, account.id).await.map(Json)
+    accounts::details(&api, account.id).await.map(Json)
 }
 
-pub(super) async fn set_redirection(
+pub(super) async fn set_forward(
     State(api): State<Api>,
     caller: Caller,
-    Named(name): Named<String>,
-    Input(input): Input<RedirectionInput>,
-) -> Result<Json<Value>, Failure> {
+    PathParams(name): PathParams<String>,
+    JsonBody(input): JsonBody<wire::Forward>,
+) -> Result<Json<wire::AccountDetails>, ApiError> {
     let (account, to) = {
         let directory = api.directory();
         (caller.account(&directory, &name)?.id, extract::destinations(&directory, &input.to)?)
@@ -71,26 +42,26 @@ pub(super) async fn set_redirection(
     let redirection = Some(Redirection { to, keep_copy: input.keep_copy });
     let change = Change::SetRedirection { account, redirection };
     api.engine.change(caller.actor, caller.origin, change).await?;
-    accounts::shown(&api, account).await.map(Json)
+    accounts::details(&api, account).await.map(Json)
 }
 
-pub(super) async fn no_redirection(
+pub(super) async fn remove_forward(
     State(api): State<Api>,
     caller: Caller,
-    Named(name): Named<String>,
-) -> Result<Json<Value>, Failure> {
+    PathParams(name): PathParams<String>,
+) -> Result<Json<wire::AccountDetails>, ApiError> {
     let account = caller.account(&api.directory(), &name)?.id;
     let change = Change::SetRedirection { account, redirection: None };
     api.engine.change(caller.actor, caller.origin, change).await?;
-    accounts::shown(&api, account).await.map(Json)
+    accounts::details(&api, account).await.map(Json)
 }
 
 pub(super) async fn change_members(
     State(api): State<Api>,
     caller: Caller,
-    Named(name): Named<String>,
-    Input(input): Input<MembersInput>,
-) -> Result<Json<Value>, Failure> {
+    PathParams(name): PathParams<String>,
+    JsonBody(input): JsonBody<wire::MembersUpdate>,
+) -> Result<Json<wire::AccountDetails>, ApiError> {
     let (group, add, remove) = {
         let directory = api.directory();
         let add = extract::destinations(&directory, &input.add)?;
@@ -98,5 +69,5 @@ pub(super) async fn change_members(
     };
     let change = Change::ChangeMembers { group, add, remove, keep_copy: input.keep_copy };
     api.engine.change(caller.actor, caller.origin, change).await?;
-    accounts::shown(&api, group).await.map(Json)
+    accounts::details(&api, group).await.map(Json)
 }

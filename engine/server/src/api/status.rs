@@ -1,17 +1,17 @@
-//! `/status`: the node, its groups, its disk; `/limits`: what a client has to keep to.
+//! Handlers for `/status` and `/limits`.
 
 use super::caller::Caller;
-use super::{Api, Failure, Shared, import};
+use super::{Api, ApiError, Shared, import};
 use crate::engine::now_ms;
 use axum::Json;
 use axum::extract::State;
+use estafette_api_types as wire;
 use estafette_delivery::queue::Counters;
 use estafette_raft::Status;
 use estafette_storage::Health;
-use serde_json::{Value, json};
 
 impl Shared {
-    /// All groups of the node with what they are for.
+    /// Returns the name and status of every Raft group on this node.
     pub(super) fn groups(&self) -> Vec<(String, Status)> {
         let engine = &self.engine;
         let mut groups = vec![
@@ -25,42 +25,40 @@ impl Shared {
         }
         groups
     }
-}
 
-impl Shared {
-    /// True if every group works and has a leader.
-    pub(super) fn is_led(&self) -> bool {
-        // Who is cut off still knows the leaders of before.
+    /// Whether every group is running and has a leader.
+    pub(super) fn has_leaders(&self) -> bool {
+        // A partitioned node still remembers the previous leaders.
         !self.engine.cluster.is_cut_off()
             && self.groups().iter().all(|(_, status)| status.running && status.leader.is_some())
     }
 }
 
-fn group(name: &str, status: &Status) -> Value {
-    json!({
-        "name": name,
-        "running": status.running,
-        "leader": status.leader.map(|node| node.0),
-        "leads": status.leads,
-        "term": status.term,
-        "last": status.last,
-        "applied": status.applied,
-        "snapshot": status.snapshot,
-        "purged": status.purged,
-        "voters": status.voters,
-    })
-}
-
-fn word(health: Health) -> &'static str {
-    match health {
-        Health::Good => "good",
-        Health::Full => "full",
-        Health::Failed => "failed",
+fn group(name: &str, status: &Status) -> wire::GroupStatus {
+    wire::GroupStatus {
+        name: name.to_owned(),
+        running: status.running,
+        leader: status.leader.map(|node| node.0),
+        is_leader: status.leads,
+        term: status.term,
+        last: status.last,
+        applied: status.applied,
+        snapshot: status.snapshot,
+        purged: status.purged,
+        voters: status.voters,
     }
 }
 
-/// What is in the queues of all shards, but of those of which nobody answers.
-async fn queued(api: &Api) -> Result<Counters, Failure> {
+fn store_health(health: Health) -> wire::StoreHealth {
+    match health {
+        Health::Good => wire::StoreHealth::Good,
+        Health::Full => wire::StoreHealth::Full,
+        Health::Failed => wire::StoreHealth::Failed,
+    }
+}
+
+/// Sums the queue counters of all reachable shards.
+async fn queued(api: &Api) -> Result<Counters, ApiError> {
     let shards = api.directory().shards().to_vec();
     let asked = shards.into_iter().map(|shard| api.engine.queue_count(shard));
     let mut sum = Counters::default();
@@ -74,52 +72,53 @@ async fn queued(api: &Api) -> Result<Counters, Failure> {
     Ok(sum)
 }
 
-pub(super) async fn status(State(api): State<Api>, caller: Caller) -> Result<Json<Value>, Failure> {
+pub(super) async fn status(
+    State(api): State<Api>,
+    caller: Caller,
+) -> Result<Json<wire::NodeStatus>, ApiError> {
     let (counts, shards) = {
         let directory = api.directory();
-        caller.need_operator(&directory)?;
-        let shards: Vec<Value> = directory
+        caller.require_operator(&directory)?;
+        let shards = directory
             .shards()
             .iter()
-            .map(|shard| json!({ "shard": shard.0, "accounts": directory.shard_load(*shard) }))
+            .map(|shard| wire::ShardLoad { shard: shard.0, accounts: directory.shard_load(*shard) })
             .collect();
         (directory.counts(), shards)
     };
     let queued = queued(&api).await?;
-    let groups: Vec<Value> = api.groups().iter().map(|(name, status)| group(name, status)).collect();
+    let groups = api.groups().iter().map(|(name, status)| group(name, status)).collect();
     let folder = api.engine.store.dir().to_owned();
     let disk = tokio::task::spawn_blocking(move || rustix::fs::statvfs(&folder)).await?.ok();
-    let disk = disk.map(|disk| {
-        json!({
-            "free_bytes": disk.f_bavail.saturating_mul(disk.f_frsize),
-            "total_bytes": disk.f_blocks.saturating_mul(disk.f_frsize),
-            "keep_free_bytes": api.engine.config.storage.min_free_bytes,
-        })
+    let disk = disk.map(|disk| wire::DiskSpace {
+        free_bytes: disk.f_bavail.saturating_mul(disk.f_frsize),
+        total_bytes: disk.f_blocks.saturating_mul(disk.f_frsize),
+        keep_free_bytes: api.engine.config.storage.min_free_bytes,
     });
-    Ok(Json(json!({
-        "version": env!("CARGO_PKG_VERSION"),
-        "hostname": &*api.engine.hostname,
-        "pid": std::process::id(),
-        "started_ms": api.started_ms,
-        "uptime_seconds": now_ms().saturating_sub(api.started_ms) / 1000,
-        "health": word(api.engine.store.health()),
-        "takes_mail": api.is_led() && api.engine.takes_mail(),
-        "domains": counts.0,
-        "accounts": counts.1,
-        "aliases": counts.2,
-        "queue": queued.items,
-        "queue_recipients": queued.recipients,
-        "queue_bytes": queued.bytes,
-        "groups": groups,
-        "shards": shards,
-        "disk": disk,
-    })))
+    Ok(Json(wire::NodeStatus {
+        version: env!("CARGO_PKG_VERSION").to_owned(),
+        hostname: api.engine.hostname.to_string(),
+        pid: std::process::id(),
+        started_ms: api.started_ms,
+        uptime_seconds: now_ms().saturating_sub(api.started_ms) / 1000,
+        health: store_health(api.engine.store.health()),
+        accepts_mail: api.has_leaders() && api.engine.takes_mail(),
+        domains: counts.0,
+        accounts: counts.1,
+        aliases: counts.2,
+        queue: queued.items,
+        queue_recipients: queued.recipients,
+        queue_bytes: queued.bytes,
+        groups,
+        shards,
+        disk,
+    }))
 }
 
-pub(super) async fn limits(State(api): State<Api>, _caller: Caller) -> Json<Value> {
-    Json(json!({
-        "message_max_bytes": api.engine.config.smtp.message_max_bytes,
-        "batch_max_messages": import::BATCH_MESSAGES_MAX,
-        "batch_max_bytes": import::batch_max_bytes(&api),
-    }))
+pub(super) async fn limits(State(api): State<Api>, _caller: Caller) -> Json<wire::Limits> {
+    Json(wire::Limits {
+        message_max_bytes: api.engine.config.smtp.message_max_bytes,
+        batch_max_messages: wire::batch::MESSAGES_MAX,
+        batch_max_bytes: import::batch_max_bytes(&api),
+    })
 }

@@ -1,24 +1,26 @@
-//! What is taken out of requests. The handlers themselves are tested with the real program, in `tests/clients`.
+//! Tests of request parsing and error mapping. `tests/clients` tests the handlers through the real
+//! program.
 
-use super::Failure;
+use super::ApiError;
 use super::caller::credentials;
-use super::extract::{Confirmation, QuotaInput, local_part, present};
-use super::import::{BATCH_MESSAGES_MAX, flags, import_id, parse_batch};
+use super::extract::{confirm, local_part};
+use super::import::{flags, import_id, parse_batch};
 use axum::http::Request;
 use axum::response::IntoResponse;
 use bytes::Bytes;
+use estafette_api_types as wire;
+use estafette_api_types::batch::MESSAGES_MAX;
 use estafette_directory::{QuotaChoice, Refusal};
 use estafette_mailbox::SystemFlags;
-use serde::Deserialize;
 
 const ID: &str = "00112233445566778899aabbccddeeff";
 
-fn batch(text: impl Into<Bytes>) -> Result<Vec<usize>, Failure> {
+fn batch(text: impl Into<Bytes>) -> Result<Vec<usize>, ApiError> {
     parse_batch(text.into(), 100).map(|messages| messages.iter().map(|message| message.body.len()).collect())
 }
 
 #[test]
-fn batches_are_parted_by_their_sizes() {
+fn batches_are_split_by_their_sizes() {
     let text = format!(
         "{{\"id\":\"{ID}\",\"size\":3}}\na\nb{{\"id\":\"{ID}\",\"flags\":[\"\\\\Seen\"],\"date_ms\":-1,\"size\":0}}\n"
     );
@@ -38,12 +40,12 @@ fn bad_batches_are_refused() {
         line("\"size\":1").trim_end().to_owned(),
         "x".repeat(200_000),
         line("\"size\":18446744073709551615"),
-        line("\"size\":0").repeat(BATCH_MESSAGES_MAX + 1),
+        line("\"size\":0").repeat(MESSAGES_MAX + 1),
     ] {
         assert!(batch(text.clone()).is_err(), "{}", &text[..text.len().min(100)]);
     }
-    assert!(matches!(batch(line("\"size\":101") + &"x".repeat(101)), Err(Failure::TooLarge { limit: 100 })));
-    assert_eq!(batch(line("\"size\":0").repeat(BATCH_MESSAGES_MAX)).unwrap().len(), BATCH_MESSAGES_MAX);
+    assert!(matches!(batch(line("\"size\":101") + &"x".repeat(101)), Err(ApiError::TooLarge { limit: 100 })));
+    assert_eq!(batch(line("\"size\":0").repeat(MESSAGES_MAX)).unwrap().len(), MESSAGES_MAX);
 }
 
 #[test]
@@ -99,7 +101,7 @@ fn credentials_of_the_header() {
 
 #[test]
 fn values_have_their_forms() {
-    let quota = |text: &str| serde_json::from_str::<QuotaInput>(text).map(QuotaChoice::from).ok();
+    let quota = |text: &str| serde_json::from_str::<wire::Quota>(text).map(super::convert::quota).ok();
     assert_eq!(quota("5"), Some(QuotaChoice::Bytes(5)));
     assert_eq!(quota("\"unlimited\""), Some(QuotaChoice::Unlimited));
     assert_eq!(quota("\"default\""), Some(QuotaChoice::Default));
@@ -110,26 +112,9 @@ fn values_have_their_forms() {
     );
 }
 
-#[derive(Default, Deserialize)]
-#[serde(default)]
-struct Field {
-    #[serde(deserialize_with = "present")]
-    value: Option<Option<u8>>,
-}
-
-#[test]
-fn null_is_told_from_nothing() {
-    let read = |text: &str| serde_json::from_str::<Field>(text).unwrap().value;
-    assert_eq!(
-        (read("{}"), read("{\"value\":null}"), read("{\"value\":1}")),
-        (None, Some(None), Some(Some(1)))
-    );
-}
-
 #[test]
 fn deletions_need_the_name() {
-    let confirmation =
-        |text: &str| serde_json::from_str::<Confirmation>(text).unwrap().check("ex0001").is_ok();
+    let confirmation = |text: &str| confirm(&serde_json::from_str(text).unwrap(), "ex0001").is_ok();
     assert!(confirmation("{\"confirm\":\"EX0001\"}"));
     assert!(!confirmation("{}") && !confirmation("{\"confirm\":\"ex0002\"}"));
 }
@@ -137,19 +122,19 @@ fn deletions_need_the_name() {
 #[test]
 fn failures_have_their_status() {
     for (failure, status) in [
-        (Failure::from(Refusal::NotAllowed), 403),
-        (Failure::from(Refusal::UnknownAlias), 404),
-        (Failure::from(Refusal::LastOperator), 409),
-        (Failure::from(Refusal::NoDestinations), 422),
-        (Failure::from(estafette_mailbox::Refusal::OverQuota), 422),
-        (Failure::from(estafette_delivery::Error::NoShard(estafette_types::ShardId(1))), 503),
-        (Failure::from(estafette_delivery::Error::Raft(estafette_raft::Error::Full)), 503),
-        (Failure::from(estafette_mailbox::Error::Version(9)), 500),
-        (Failure::TooManyFailures, 429),
+        (ApiError::from(Refusal::NotAllowed), 403),
+        (ApiError::from(Refusal::UnknownAlias), 404),
+        (ApiError::from(Refusal::LastOperator), 409),
+        (ApiError::from(Refusal::NoDestinations), 422),
+        (ApiError::from(estafette_mailbox::Refusal::OverQuota), 422),
+        (ApiError::from(estafette_delivery::Error::NoShard(estafette_types::ShardId(1))), 503),
+        (ApiError::from(estafette_delivery::Error::Raft(estafette_raft::Error::Full)), 503),
+        (ApiError::from(estafette_mailbox::Error::Version(9)), 500),
+        (ApiError::TooManyFailures, 429),
     ] {
         let words = failure.to_string();
         assert_eq!(failure.into_response().status().as_u16(), status, "{words}");
     }
-    let challenge = Failure::LoginNeeded.into_response();
+    let challenge = ApiError::LoginNeeded.into_response();
     assert!(challenge.headers().contains_key("www-authenticate"));
 }

@@ -1,0 +1,249 @@
+//! Accounts and operators: `/accounts`, `/me` and `/operators`.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// The permissions of a login.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum Role {
+    /// May manage its own account.
+    Owner,
+    /// May manage its domain and the subdomains of that domain.
+    DomainAdministrator,
+    /// May manage everything.
+    Operator,
+}
+
+impl Role {
+    /// The name of the role in JSON.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Role::Owner => "owner",
+            Role::DomainAdministrator => "domain-administrator",
+            Role::Operator => "operator",
+        }
+    }
+}
+
+/// A requested quota: a number of bytes, `"default"` or `"unlimited"`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(untagged)]
+pub enum Quota {
+    /// A number of bytes.
+    Bytes(u64),
+    /// A quota that is given by name.
+    Named(NamedQuota),
+}
+
+/// A quota that is not a number.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum NamedQuota {
+    /// The default quota of the domain.
+    Default,
+    /// No limit.
+    Unlimited,
+}
+
+/// The services that are enabled for an account.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct Services {
+    /// Mail is stored. Without this service the account only forwards.
+    pub mailbox: bool,
+    /// Mail is forwarded.
+    pub redirect: bool,
+    /// Mail is distributed to the members of the group.
+    pub group: bool,
+    /// Auto-replies are sent.
+    pub autoresponders: bool,
+    /// Mail is scanned for spam.
+    pub filter: bool,
+    /// Mail is scanned for viruses.
+    pub antivirus: bool,
+}
+
+/// An address of an account.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct AccountAddress {
+    /// The full address.
+    pub address: String,
+    /// Whether mail to it is accepted.
+    pub enabled: bool,
+    /// The usernames and addresses that receive a Bcc of its incoming mail.
+    pub copies_to: Vec<String>,
+}
+
+/// An account. It never includes the password or its hash.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct Account {
+    /// The identifier.
+    pub id: u64,
+    /// The login name.
+    pub username: String,
+    /// The domain; `null` for an operator without a mailbox.
+    pub domain: Option<String>,
+    /// The addresses, starting with the primary one.
+    pub addresses: Vec<AccountAddress>,
+    /// The person's name.
+    pub real_name: String,
+    /// The quota in bytes; `null` means unlimited.
+    pub quota_bytes: Option<u64>,
+    /// The permissions of the login.
+    pub role: Role,
+    /// The enabled services.
+    pub services: Services,
+    /// Whether logins are rejected. Mail is still accepted.
+    pub disabled: bool,
+    /// Whether delegates are denied access.
+    pub locked: bool,
+    /// Whether a password is set.
+    pub has_password: bool,
+    /// The shard that stores its mailboxes.
+    pub shard: Option<u32>,
+    /// The usernames and addresses to which mail is forwarded.
+    pub redirect_to: Vec<String>,
+    /// Whether forwarded mail is also stored.
+    pub redirect_keeps_copy: bool,
+    /// The members, if the account is a group.
+    pub members: Vec<String>,
+    /// The time of creation, in milliseconds since the Unix epoch.
+    pub created_ms: u64,
+    /// The time of the last password change, in milliseconds since the Unix epoch, or 0.
+    pub password_ms: u64,
+}
+
+/// An account with its storage use. The counts are `null` if its shard is unreachable.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct AccountDetails {
+    /// The account.
+    #[serde(flatten)]
+    pub account: Account,
+    /// The total size of its messages, in bytes.
+    pub used_bytes: Option<u64>,
+    /// The number of its messages.
+    pub messages: Option<u64>,
+}
+
+/// The body of `POST /accounts`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NewAccount {
+    /// The primary address, which determines the domain.
+    pub address: String,
+    /// The person's name.
+    #[serde(default)]
+    pub real_name: String,
+    /// The quota. By default the domain's default quota applies.
+    pub quota: Option<Quota>,
+    /// The password. If omitted, one is generated; `null` sets none.
+    #[serde(default, deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
+    pub password: Option<Option<String>>,
+    /// The role. The default is `owner`.
+    pub role: Option<Role>,
+}
+
+/// The response to `POST /accounts`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct CreatedAccount {
+    /// The new account.
+    pub account: AccountDetails,
+    /// The password, if it was generated. It cannot be retrieved later.
+    pub password: Option<String>,
+}
+
+/// The body of `PATCH /accounts/{account}`. Omitted fields are unchanged.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct AccountUpdate {
+    /// The person's name.
+    pub real_name: Option<String>,
+    /// The quota.
+    pub quota: Option<Quota>,
+    /// The permissions of the login.
+    pub role: Option<Role>,
+    /// Whether logins are rejected.
+    pub disabled: Option<bool>,
+    /// Whether delegates are denied access.
+    pub locked: Option<bool>,
+    /// The address of the account that becomes its primary address.
+    pub primary: Option<String>,
+}
+
+/// The body of `PUT /accounts/{account}/password`.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct NewPassword {
+    /// The password. If omitted or `null`, one is generated.
+    pub password: Option<String>,
+}
+
+/// A login whose password has just been set.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct Credentials {
+    /// The login name.
+    pub username: String,
+    /// The password, if it was generated. It cannot be retrieved later.
+    pub password: Option<String>,
+}
+
+/// The body of `PATCH /accounts/{account}/addresses/{address}`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct AddressUpdate {
+    /// Whether mail to the address is accepted.
+    pub enabled: bool,
+}
+
+/// The body of `PATCH /accounts/{account}/services`. Omitted services are unchanged.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct ServicesUpdate {
+    /// Mail is stored.
+    pub mailbox: Option<bool>,
+    /// Mail is forwarded.
+    pub redirect: Option<bool>,
+    /// Mail is distributed to the members of the group.
+    pub group: Option<bool>,
+    /// Auto-replies are sent.
+    pub autoresponders: Option<bool>,
+    /// Mail is scanned for spam.
+    pub filter: Option<bool>,
+    /// Mail is scanned for viruses.
+    pub antivirus: Option<bool>,
+}
+
+/// The body of `PATCH /accounts/{account}/members`.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct MembersUpdate {
+    /// The usernames and addresses to add to the group.
+    pub add: Vec<String>,
+    /// The usernames and addresses to remove from the group.
+    pub remove: Vec<String>,
+    /// Whether mail is also stored in the group's own mailbox.
+    pub keep_copy: Option<bool>,
+}
+
+/// The body of `POST /operators`, which creates an operator without a mailbox.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NewOperator {
+    /// The login name. It must not end with a digit.
+    pub username: String,
+    /// The person's name.
+    #[serde(default)]
+    pub real_name: String,
+    /// The password. If omitted, one is generated; `null` sets none.
+    #[serde(default, deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
+    pub password: Option<Option<String>>,
+}
+
+/// The response to `POST /operators`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct CreatedOperator {
+    /// The new account.
+    pub account: Account,
+    /// The password, if it was generated. It cannot be retrieved later.
+    pub password: Option<String>,
+}

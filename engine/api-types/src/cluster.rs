@@ -1,0 +1,259 @@
+//! Cluster membership, replica status and account migrations: `/cluster`.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// The state of the cluster, as seen by the responding node.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct ClusterStatus {
+    /// The cluster ID as 32 hexadecimal digits; `null` for a standalone node.
+    pub cluster: Option<String>,
+    /// The responding node.
+    pub node: u64,
+    /// All members.
+    pub nodes: Vec<ClusterNode>,
+    /// All Raft groups.
+    pub groups: Vec<ClusterGroup>,
+    /// The migrations in progress, oldest first.
+    #[serde(rename = "moves")]
+    pub migrations: Vec<Migration>,
+    /// The rate limit of migrations, in KiB per second.
+    #[serde(rename = "move_rate_kib")]
+    pub migration_rate_kib: u32,
+}
+
+/// A member of the cluster.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct ClusterNode {
+    /// The node ID.
+    pub id: u64,
+    /// The address at which other nodes connect to it.
+    pub address: String,
+    /// The failure domain, such as a rack.
+    #[serde(rename = "label")]
+    pub zone: String,
+    /// `active`, `leaving` or `dead`; or `failed` or `full` if its store cannot be written.
+    pub state: String,
+    /// Whether the responding node can reach it.
+    pub reachable: bool,
+    /// The last connection error.
+    pub problem: Option<String>,
+    /// The round-trip time in microseconds.
+    pub round_trip_us: Option<u64>,
+    /// The negotiated version of the mesh protocol.
+    pub protocol: Option<u16>,
+    /// Whether every group keeps a quorum without this node.
+    pub safe_to_stop: bool,
+    /// The reason for `safe_to_stop`, in words.
+    pub advice: String,
+}
+
+/// A Raft group, as reported by its leader.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct ClusterGroup {
+    /// The name: `control`, `traffic` or `shard-N`.
+    pub group: String,
+    /// The node ID of the leader.
+    pub leader: Option<u64>,
+    /// The index of the last applied log entry.
+    pub applied: Option<u64>,
+    /// The replicas. The list is empty if no leader responds.
+    pub members: Vec<Replica>,
+}
+
+/// A member of a Raft group.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct Replica {
+    /// The node ID.
+    pub node: u64,
+    /// True for a voter, false for a learner.
+    pub votes: bool,
+    /// The number of log entries that it lacks, if known.
+    pub lag: Option<u64>,
+}
+
+/// An account that is being migrated to another shard.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct Migration {
+    /// The `id` of the account.
+    pub account: u64,
+    /// The login name of the account.
+    pub username: String,
+    /// The source shard.
+    pub from: u32,
+    /// The target shard.
+    pub to: u32,
+    /// The start time, in milliseconds since the Unix epoch.
+    pub begun_ms: u64,
+    /// `waiting`, `sending` or `closing` (the cutover); `not known here` on a node that does not
+    /// host both shards.
+    pub phase: String,
+    /// The last error. Only the leader of the control group knows it.
+    pub problem: Option<String>,
+    /// The number of batches that were copied.
+    pub sent: u64,
+    /// The number of messages in the account.
+    pub messages: u64,
+    /// The total size of these messages.
+    pub bytes: u64,
+}
+
+/// The response to `GET /cluster/comparison`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct Comparison {
+    /// One result for each Raft group.
+    pub groups: Vec<GroupComparison>,
+}
+
+/// The result of comparing the replicas of a group by checksum.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct GroupComparison {
+    /// The name of the group.
+    pub group: String,
+    /// `equal` or `different`; `not known` if a replica does not respond or the replicas were never
+    /// seen at the same log index.
+    pub verdict: String,
+    /// The checksum of each replica.
+    pub replicas: Vec<ReplicaChecksum>,
+}
+
+/// The checksum of a replica. The values are `null` if it does not respond.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct ReplicaChecksum {
+    /// The node ID.
+    pub node: u64,
+    /// The log index at which the checksum was computed.
+    pub index: Option<u64>,
+    /// The number of rows.
+    pub rows: Option<u64>,
+    /// The checksum in hexadecimal.
+    pub hash: Option<String>,
+}
+
+/// Identifies a node, for example in the response to `POST /cluster`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct NodeRef {
+    /// The node ID.
+    pub node: u64,
+}
+
+/// The body of `PATCH /cluster`. Omitted fields are unchanged.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct ClusterUpdate {
+    /// The number of replicas of each shard.
+    pub replicas: Option<u8>,
+    /// The time after which an unreachable node is replaced, in milliseconds.
+    pub replace_after_ms: Option<u64>,
+    /// The rate limit of migrations, in KiB per second.
+    #[serde(rename = "move_rate_kib")]
+    pub migration_rate_kib: Option<u32>,
+}
+
+/// The body of `POST /cluster/tokens`.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct NewJoinToken {
+    /// The lifetime of the token in milliseconds. The default is 24 hours.
+    pub valid_ms: Option<u64>,
+    /// The failure domain of the node that joins with the token.
+    #[serde(rename = "label")]
+    pub zone: Option<String>,
+}
+
+/// A secret that admits one node to the cluster.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct JoinToken {
+    /// The argument for `estafette cluster join`.
+    pub token: String,
+    /// The lifetime in milliseconds.
+    pub valid_ms: u64,
+}
+
+/// Determines whether replicas are placed on a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum NodeState {
+    /// The node receives replicas.
+    Active,
+    /// The node is being drained of its replicas.
+    Leaving,
+    /// The node is considered lost, and its replicas are rebuilt elsewhere.
+    Dead,
+}
+
+/// The body of `PATCH /cluster/nodes/{node}`. Omitted fields are unchanged.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct NodeUpdate {
+    /// The address at which other nodes connect to it.
+    pub address: Option<String>,
+    /// The failure domain, such as a rack.
+    #[serde(rename = "label")]
+    pub zone: Option<String>,
+    /// The new state.
+    pub state: Option<NodeState>,
+}
+
+/// The body of `POST /cluster/moves`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NewMigration {
+    /// The username or an address of the account.
+    pub account: String,
+    /// The target shard. The default is the other shard with the fewest accounts.
+    pub to: Option<u32>,
+}
+
+/// The response to `POST /cluster/moves`. [`ClusterStatus`] shows the progress.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct StartedMigration {
+    /// The account, as named in the request.
+    pub account: String,
+    /// The source shard.
+    pub from: u32,
+    /// The target shard.
+    pub to: u32,
+}
+
+/// The response to `DELETE /cluster/moves/{account}`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct AbortedMigration {
+    /// The account, as named in the request.
+    pub account: String,
+    /// The shard in which the account stays.
+    pub shard: u32,
+}
+
+/// The body of `POST /cluster/rebalance`.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct RebalanceRequest {
+    /// Plans the migrations without starting them.
+    pub dry_run: bool,
+    /// The shards to drain.
+    pub without: Vec<u32>,
+}
+
+/// The response to `POST /cluster/rebalance`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct RebalancePlan {
+    /// The migrations that were started, or would be in a dry run.
+    #[serde(rename = "moves")]
+    pub migrations: Vec<PlannedMigration>,
+    /// Whether this was a dry run.
+    pub dry_run: bool,
+}
+
+/// One migration of a [`RebalancePlan`].
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct PlannedMigration {
+    /// The login name of the account.
+    pub account: String,
+    /// The source shard.
+    pub from: u32,
+    /// The target shard.
+    pub to: u32,
+    /// The total size of its messages.
+    pub bytes: u64,
+}

@@ -1,0 +1,316 @@
+//! The spam filter: policies, explanations, message traces and the quarantine.
+
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+use utoipa::{IntoParams, ToSchema};
+
+/// The disposition of a message that is classified as spam.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum SpamAction {
+    /// Deliver it to the Junk mailbox.
+    Junk,
+    /// Hold it in the quarantine, from which it can be released.
+    Quarantine,
+    /// Deliver it with a tag in the subject.
+    Tag,
+    /// Discard it. Only an account's own policy may choose this.
+    Delete,
+}
+
+impl SpamAction {
+    /// All actions.
+    pub const ALL: [SpamAction; 4] =
+        [SpamAction::Junk, SpamAction::Quarantine, SpamAction::Tag, SpamAction::Delete];
+
+    /// The name of the action in JSON.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            SpamAction::Junk => "junk",
+            SpamAction::Quarantine => "quarantine",
+            SpamAction::Tag => "tag",
+            SpamAction::Delete => "delete",
+        }
+    }
+}
+
+/// The filter policy of the cluster, a domain or an account. A setting of `null` is inherited from
+/// the enclosing scope.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct FilterPolicy {
+    /// The disposition of spam.
+    pub mode: Option<SpamAction>,
+    /// The score at which a message is spam.
+    pub threshold: Option<f64>,
+    /// The sensitivity of the Bayes classifier, from 1 (strict) to 7 (lenient).
+    pub level: Option<u8>,
+    /// The stages that this scope enables or disables.
+    pub stages: BTreeMap<String, bool>,
+    /// The allowlist: addresses, domains and patterns with `*`.
+    pub allow: BTreeSet<String>,
+    /// The denylist, in the same form.
+    pub deny: BTreeSet<String>,
+    /// The settings after inheritance.
+    #[serde(rename = "in_force")]
+    pub effective: EffectivePolicy,
+}
+
+/// The filter settings that apply after inheritance.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct EffectivePolicy {
+    /// The disposition of spam.
+    pub mode: SpamAction,
+    /// The score at which a message is spam.
+    pub threshold: f64,
+    /// The sensitivity of the Bayes classifier, from 1 (strict) to 7 (lenient).
+    pub level: u8,
+    /// The stages that any enclosing scope, or this one, enables or disables.
+    pub stages: BTreeMap<String, bool>,
+}
+
+/// The body of `PATCH` on a filter policy. Omitted fields are unchanged; `null` restores
+/// inheritance.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct FilterPolicyUpdate {
+    /// The disposition of spam.
+    #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
+    pub mode: Option<Option<SpamAction>>,
+    /// The score at which a message is spam. It is rounded to one decimal.
+    #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
+    pub threshold: Option<Option<f64>>,
+    /// The sensitivity of the Bayes classifier. It is rounded to an integer.
+    #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
+    pub level: Option<Option<f64>>,
+    /// The stages to enable, disable or inherit.
+    pub stages: BTreeMap<String, Option<bool>>,
+    /// The senders to add to the allowlist.
+    pub allow: Vec<String>,
+    /// The senders to add to the denylist.
+    pub deny: Vec<String>,
+    /// The senders to remove from both lists.
+    pub unlist: Vec<String>,
+}
+
+/// The classification of a message.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum Class {
+    /// Ham.
+    Good,
+    /// Spam.
+    Spam,
+    /// Malware.
+    Virus,
+}
+
+impl Class {
+    /// The name of the class in JSON.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Class::Good => "good",
+            Class::Spam => "spam",
+            Class::Virus => "virus",
+        }
+    }
+}
+
+/// The influence of one stage on the verdict.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case", tag = "effect", content = "points")]
+pub enum Effect {
+    /// The stage does not influence the verdict.
+    Nothing,
+    /// The stage adds to the score. A negative value indicates ham.
+    Points(f64),
+    /// The message is ham, regardless of later stages.
+    Allow,
+    /// The message is spam, regardless of later stages.
+    Deny,
+    /// The message contains a virus. No allowlist overrides this.
+    Virus,
+    /// The stage failed or timed out, and adds nothing.
+    Failed,
+}
+
+/// The options of `POST /filter/explain`, whose body is a message.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, IntoParams)]
+#[serde(default, deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub struct ExplainQuery {
+    /// Applies the policy of this domain instead of the cluster's.
+    pub domain: Option<String>,
+    /// The stages to ignore, separated by commas.
+    pub without: String,
+}
+
+/// The filter's verdict on a message, with the result of each stage.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct Explanation {
+    /// The classification.
+    pub verdict: Class,
+    /// The spam score.
+    #[serde(rename = "points")]
+    pub score: f64,
+    /// The score at which a message is spam.
+    pub threshold: f64,
+    /// The reason for the verdict, in one sentence.
+    #[serde(rename = "because")]
+    pub reason: String,
+    /// The results of the enabled stages.
+    pub stages: Vec<StageScore>,
+    /// Set by the command line when it scanned the message without a server.
+    #[serde(rename = "asked", default, skip_serializing_if = "Option::is_none")]
+    pub note: Option<String>,
+}
+
+/// The result of one stage in an [`Explanation`].
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct StageScore {
+    /// The name of the stage.
+    pub name: String,
+    /// The contribution to the score under the applied policy.
+    #[serde(rename = "points")]
+    pub score: f64,
+    /// The result before the policy was applied.
+    pub effect: Effect,
+    /// The result in words.
+    #[serde(rename = "says")]
+    pub description: String,
+}
+
+/// Selects message traces, which are ordered from newest to oldest.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, IntoParams)]
+#[serde(default, deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub struct TraceQuery {
+    /// A queue ID, a client IP address, or part of an address, `Message-ID` or subject.
+    pub search: String,
+    /// Omits messages from this time on, in milliseconds since the Unix epoch.
+    pub before_ms: Option<u64>,
+    /// The `next` cursor of the previous page.
+    pub from: Option<String>,
+    /// The maximum number of traces. The default is 100 and the upper bound 1,000.
+    pub limit: Option<usize>,
+    /// Stages, separated by commas. Adds the verdicts that would result without them.
+    pub without: String,
+}
+
+/// One page of traces. Each request scans a bounded number of messages, so a page can be empty
+/// although more follow.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct TracePage {
+    /// The traces of this page.
+    pub items: Vec<Trace>,
+    /// Whether further pages follow.
+    pub more: bool,
+    /// The cursor to pass as `from` for the next page.
+    pub next: Option<String>,
+}
+
+/// The record of how an incoming message was filtered and delivered.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct Trace {
+    /// The queue ID, as in the log and the `Received` header.
+    pub id: String,
+    /// The time of arrival, in milliseconds since the Unix epoch.
+    pub time_ms: u64,
+    /// The node that received the message.
+    pub node: u64,
+    /// The client's IP address and HELO name.
+    pub client: String,
+    /// The envelope sender.
+    pub sender: String,
+    /// The subject, possibly truncated.
+    pub subject: String,
+    /// The `Message-ID` header.
+    pub message_id: String,
+    /// The size in bytes.
+    pub size: u64,
+    /// The results of the stages.
+    #[serde(rename = "findings")]
+    pub results: Vec<StageResult>,
+    /// The recipients that the caller may see.
+    pub recipients: Vec<TraceRecipient>,
+    /// The verdicts without the stages named in the query, if it named any.
+    #[serde(rename = "otherwise", default, skip_serializing_if = "Option::is_none")]
+    pub what_if: Option<Vec<WhatIf>>,
+}
+
+/// The result of one stage in a [`Trace`].
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct StageResult {
+    /// The name of the stage.
+    pub stage: String,
+    /// The influence on the verdict.
+    #[serde(flatten)]
+    pub effect: Effect,
+    /// The result in words.
+    #[serde(rename = "says")]
+    pub description: String,
+}
+
+/// The outcome of a message for one recipient.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct TraceRecipient {
+    /// The envelope address.
+    pub address: String,
+    /// A stage result for this recipient alone, which replaces the shared one.
+    #[serde(rename = "own", default, skip_serializing_if = "Option::is_none")]
+    pub recipient_result: Option<StageResult>,
+    /// The verdict under the recipient's policy.
+    pub verdict: Verdict,
+    /// The action taken, such as `delivered to the inbox`.
+    #[serde(rename = "done")]
+    pub disposition: String,
+}
+
+/// The classification of a message for one recipient.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct Verdict {
+    /// The classification.
+    pub class: Class,
+    /// The spam score.
+    #[serde(rename = "points")]
+    pub score: f64,
+    /// The score at which a message is spam.
+    pub threshold: f64,
+    /// The stage that decided, if the score did not.
+    pub decided_by: Option<String>,
+    /// The reason for the verdict, in one sentence.
+    #[serde(rename = "because")]
+    pub reason: String,
+}
+
+/// The verdict that a recipient's current policy would give without certain stages.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct WhatIf {
+    /// The envelope address.
+    pub address: String,
+    /// The hypothetical verdict.
+    pub verdict: Verdict,
+}
+
+/// A message in an account's quarantine.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct QuarantinedMessage {
+    /// The identifier with which it is released.
+    pub id: u32,
+    /// The time of arrival, in milliseconds since the Unix epoch.
+    pub time_ms: u64,
+    /// The size in bytes.
+    pub size: u64,
+    /// The `From` header.
+    pub from: Option<String>,
+    /// The `Subject` header.
+    pub subject: Option<String>,
+    /// The `X-Spam-Status` header.
+    pub status: Option<String>,
+}
+
+/// The form with which a sender releases a quarantined message: `POST /release/{notice}`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct ReleaseForm {
+    /// The solution of the CAPTCHA. Case and white space are ignored.
+    pub letters: String,
+}

@@ -1,0 +1,76 @@
+//! The requests, queries and responses of the HTTP API, shared by the server and its clients.
+//!
+//! These types are the wire format that `docs/api.md` describes. Their doc comments become the
+//! descriptions of the OpenAPI schemas. The following conventions hold throughout:
+//!
+//! - Request bodies and queries reject unknown fields. Responses accept them, so that a client can
+//!   read the responses of a newer server.
+//! - A field of type `Option<Option<T>>` distinguishes an omitted value (`None`) from an explicit
+//!   `null` (`Some(None)`).
+//! - Values are plain strings and numbers. The server validates them, so this crate depends on no
+//!   other crate of the engine.
+#![forbid(unsafe_code)]
+
+mod account;
+mod alias;
+mod audit;
+pub mod batch;
+mod cluster;
+mod domain;
+mod error;
+mod filter;
+mod import;
+mod list;
+mod mailbox;
+mod plan;
+mod queue;
+pub mod socket;
+mod status;
+mod user_rules;
+
+#[cfg(test)]
+mod tests;
+
+pub use account::{
+    Account, AccountAddress, AccountDetails, AccountUpdate, AddressUpdate, CreatedAccount, CreatedOperator,
+    Credentials, MembersUpdate, NamedQuota, NewAccount, NewOperator, NewPassword, Quota, Role, Services,
+    ServicesUpdate,
+};
+pub use alias::{Alias, AliasOptions, AliasUpdate, NewAlias};
+pub use audit::{AuditEntry, AuditField, AuditQuery};
+pub use cluster::{
+    AbortedMigration, ClusterGroup, ClusterNode, ClusterStatus, ClusterUpdate, Comparison, GroupComparison,
+    JoinToken, Migration, NewJoinToken, NewMigration, NodeRef, NodeState, NodeUpdate, PlannedMigration,
+    RebalancePlan, RebalanceRequest, Replica, ReplicaChecksum, StartedMigration,
+};
+pub use domain::{
+    CatchAll, CreatedDomain, DefaultAddress, Domain, DomainDetails, DomainUpdate, NewAdministrator,
+    NewDomain, PlanUsage,
+};
+pub use error::ErrorBody;
+pub use filter::{
+    Class, Effect, EffectivePolicy, ExplainQuery, Explanation, FilterPolicy, FilterPolicyUpdate,
+    QuarantinedMessage, ReleaseForm, SpamAction, StageResult, StageScore, Trace, TracePage, TraceQuery,
+    TraceRecipient, Verdict, WhatIf,
+};
+pub use import::{BatchHeader, BatchQuery, ImportQuery, ImportedBatch, ImportedMessage};
+pub use list::{ConfirmQuery, Deletion, Empty, ListQuery, Page};
+pub use mailbox::{Mailbox, MailboxList};
+pub use plan::{NewPlan, Plan, PlanUpdate};
+pub use queue::{CancelQuery, QueueEntry, QueuePage, QueueQuery, QueueRecipient};
+pub use status::{DiskSpace, GroupStatus, Limits, Liveness, NodeStatus, Readiness, ShardLoad, StoreHealth};
+pub use user_rules::{Attachment, AutoReply, Bcc, Forward, NewAutoReply, SieveScript};
+
+use serde::{Deserialize, Deserializer};
+
+/// The prefix of all paths except `/metrics`, `/health` and `/release`.
+pub const BASE_PATH: &str = "/api/v1";
+
+/// Deserializes `null` as `Some(None)`. An omitted field takes its default, which is `None`.
+fn nullable<'de, D, T>(deserializer: D) -> Result<Option<Option<T>>, D::Error>
+where
+    D: Deserializer<'de>,
+    T: Deserialize<'de>,
+{
+    Option::deserialize(deserializer).map(Some)
+}

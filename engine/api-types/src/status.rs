@@ -1,0 +1,139 @@
+//! The state of one node: `/status`, `/limits` and `/health`.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// The response to `GET /status`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct NodeStatus {
+    /// The version of the program.
+    pub version: String,
+    /// The host name that the node announces to clients.
+    pub hostname: String,
+    /// The process ID.
+    pub pid: u32,
+    /// The start time, in milliseconds since the Unix epoch.
+    pub started_ms: u64,
+    /// The time since the start.
+    pub uptime_seconds: u64,
+    /// The state of the store.
+    pub health: StoreHealth,
+    /// Whether incoming mail is accepted.
+    #[serde(rename = "takes_mail")]
+    pub accepts_mail: bool,
+    /// The number of domains.
+    pub domains: usize,
+    /// The number of accounts.
+    pub accounts: usize,
+    /// The number of aliases.
+    pub aliases: usize,
+    /// The number of queued messages in all reachable shards.
+    pub queue: u64,
+    /// The number of their pending recipients.
+    pub queue_recipients: u64,
+    /// Their total size.
+    pub queue_bytes: u64,
+    /// The Raft groups of this node.
+    pub groups: Vec<GroupStatus>,
+    /// All shards of the cluster.
+    pub shards: Vec<ShardLoad>,
+    /// The file system of the store; `null` if it cannot be queried.
+    pub disk: Option<DiskSpace>,
+}
+
+/// The state of a node's store.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum StoreHealth {
+    /// The store accepts writes.
+    Good,
+    /// The disk is full. Reads still work.
+    Full,
+    /// A write failed or the database is damaged.
+    Failed,
+}
+
+impl StoreHealth {
+    /// The name of the state in JSON.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            StoreHealth::Good => "good",
+            StoreHealth::Full => "full",
+            StoreHealth::Failed => "failed",
+        }
+    }
+}
+
+/// A Raft group, as seen by the responding node.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct GroupStatus {
+    /// `control`, `traffic` or `shard N`.
+    pub name: String,
+    /// Whether the group is operating.
+    pub running: bool,
+    /// The node ID of the leader.
+    pub leader: Option<u64>,
+    /// Whether the responding node is the leader.
+    #[serde(rename = "leads")]
+    pub is_leader: bool,
+    /// The current term.
+    pub term: u64,
+    /// The index of the last log entry.
+    pub last: Option<u64>,
+    /// The index of the last applied entry.
+    pub applied: Option<u64>,
+    /// The index of the last snapshot.
+    pub snapshot: Option<u64>,
+    /// The index up to which the log was purged.
+    pub purged: Option<u64>,
+    /// The number of voters.
+    pub voters: usize,
+}
+
+/// The number of accounts in a shard.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct ShardLoad {
+    /// The shard number.
+    pub shard: u32,
+    /// The number of accounts.
+    pub accounts: u64,
+}
+
+/// The capacity of a file system.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct DiskSpace {
+    /// The space that is available to the server.
+    pub free_bytes: u64,
+    /// The size of the file system.
+    pub total_bytes: u64,
+    /// The reserve. Mail is deferred while less space is free.
+    pub keep_free_bytes: u64,
+}
+
+/// The response to `GET /limits`: the bounds that an importing client must observe.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct Limits {
+    /// The maximum size of a message.
+    pub message_max_bytes: u64,
+    /// The maximum number of messages in a batch.
+    pub batch_max_messages: usize,
+    /// The maximum size of a batch, including its header lines.
+    pub batch_max_bytes: u64,
+}
+
+/// The response to `GET /health/live`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct Liveness {
+    /// Always true.
+    pub live: bool,
+}
+
+/// The response to `GET /health/ready`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct Readiness {
+    /// Whether all groups have a leader and the store has not failed.
+    pub ready: bool,
+    /// Whether incoming mail is accepted, which also requires free disk space.
+    #[serde(rename = "takes_mail")]
+    pub accepts_mail: bool,
+}

@@ -1,0 +1,343 @@
+//! `estafette account`: creates, shows, changes and deletes accounts.
+
+use crate::account_settings::{AddressCommand, Members, Redirect, Services};
+use crate::client::{Client, escape, with_query};
+use crate::output::{Column, bytes, joined, limit, optional, set_flags, timestamp, yes_no};
+use crate::user_rules::{AutoReplyCommand, Copies, FileCommand, Rules};
+use crate::{CliError, Context};
+use crate::{confirm, password_from_stdin, units, with_password};
+use clap::{Args, Subcommand, ValueEnum};
+use estafette_api_types as wire;
+
+/// The permissions of a login.
+#[derive(Clone, Copy, Debug, ValueEnum)]
+pub enum Role {
+    /// May manage its own account
+    Owner,
+    /// May manage its domain and the subdomains
+    DomainAdministrator,
+    /// May manage everything
+    Operator,
+}
+
+impl From<Role> for wire::Role {
+    fn from(role: Role) -> wire::Role {
+        match role {
+            Role::Owner => wire::Role::Owner,
+            Role::DomainAdministrator => wire::Role::DomainAdministrator,
+            Role::Operator => wire::Role::Operator,
+        }
+    }
+}
+
+#[derive(Debug, Subcommand)]
+pub enum AccountCommand {
+    /// Create an account; a password is generated and shown once
+    Create(Create),
+    /// List accounts
+    List {
+        /// List only the accounts of this domain
+        #[arg(long)]
+        domain: Option<String>,
+        /// List only accounts whose username, addresses or name contain this text
+        #[arg(long, default_value = "")]
+        search: String,
+    },
+    /// Show an account
+    Show(AccountArgument),
+    /// Change an account; omitted options are unchanged
+    Change(Change),
+    /// Delete an account with all its mail
+    Delete {
+        #[command(flatten)]
+        account: AccountArgument,
+        /// Repeat the username to skip the prompt
+        #[arg(long, value_name = "USERNAME")]
+        confirm: Option<String>,
+    },
+    /// Set a password; by default one is generated and shown
+    Password {
+        #[command(flatten)]
+        account: AccountArgument,
+        /// Read the password from standard input
+        #[arg(long)]
+        stdin: bool,
+        /// Remove the password, which prevents logins
+        #[arg(long, conflicts_with = "stdin")]
+        none: bool,
+    },
+    /// Reject logins; mail is still accepted
+    Disable(AccountArgument),
+    /// Allow logins again
+    Enable(AccountArgument),
+    /// Deny access to delegates
+    Lock(AccountArgument),
+    /// Allow access to delegates again
+    Unlock(AccountArgument),
+    /// Manage the addresses of an account
+    #[command(subcommand)]
+    Address(AddressCommand),
+    /// Forward the account's mail
+    Redirect(Redirect),
+    /// Enable or disable services
+    Services(Services),
+    /// Set the quota
+    Quota {
+        #[command(flatten)]
+        account: AccountArgument,
+        /// A size, 'default' or 'unlimited'
+        #[arg(value_parser = units::quota)]
+        quota: wire::Quota,
+    },
+    /// Show or change the members of a group
+    Members(Members),
+    /// Send a Bcc of an address's incoming mail, except spam
+    Copies(Copies),
+    /// Manage auto-replies, such as vacation replies
+    #[command(subcommand)]
+    Responder(AutoReplyCommand),
+    /// Show or set the Sieve script
+    Rules(Rules),
+    /// Manage the files that auto-replies can attach
+    #[command(subcommand)]
+    File(FileCommand),
+}
+
+/// The account that a command acts on.
+#[derive(Args, Debug)]
+pub struct AccountArgument {
+    /// Username or address
+    pub(super) account: String,
+}
+
+#[derive(Args, Debug)]
+pub struct Create {
+    /// The primary address
+    address: String,
+    /// The person's name
+    #[arg(long, default_value = "")]
+    name: String,
+    /// A size, 'default' or 'unlimited'
+    #[arg(long, default_value = "default", value_parser = units::quota)]
+    quota: wire::Quota,
+    /// The permissions of the login
+    #[arg(long, value_enum, default_value = "owner")]
+    role: Role,
+    /// Read the password from standard input
+    #[arg(long)]
+    password_stdin: bool,
+    /// Set no password, which prevents logins
+    #[arg(long, conflicts_with = "password_stdin")]
+    no_password: bool,
+}
+
+#[derive(Args, Debug)]
+pub struct Change {
+    #[command(flatten)]
+    account: AccountArgument,
+    /// The person's name
+    #[arg(long)]
+    name: Option<String>,
+    /// The permissions of the login
+    #[arg(long, value_enum)]
+    role: Option<Role>,
+    /// Make this address of the account the primary one
+    #[arg(long, value_name = "ADDRESS")]
+    primary: Option<String>,
+}
+
+const COLUMNS: [Column<wire::AccountDetails>; 7] = [
+    ("USERNAME", |v| v.account.username.clone()),
+    ("ADDRESS", |v| optional(v.account.addresses.first().map(|primary| &primary.address))),
+    ("NAME", |v| v.account.real_name.clone()),
+    ("USED", |v| optional(v.used_bytes.map(bytes))),
+    ("QUOTA", |v| limit(v.account.quota_bytes.map(bytes))),
+    ("ROLE", |v| v.account.role.as_str().to_owned()),
+    ("STATE", state),
+];
+
+pub(super) const FIELDS: [Column<wire::AccountDetails>; 16] = [
+    ("username", |v| v.account.username.clone()),
+    ("domain", |v| optional(v.account.domain.as_ref())),
+    ("addresses", addresses),
+    ("name", |v| v.account.real_name.clone()),
+    ("role", |v| v.account.role.as_str().to_owned()),
+    ("state", state),
+    ("used", |v| optional(v.used_bytes.map(bytes))),
+    ("quota", |v| limit(v.account.quota_bytes.map(bytes))),
+    ("messages", |v| optional(v.messages)),
+    ("services", services),
+    ("sent on to", |v| joined(&v.account.redirect_to)),
+    ("keeps a copy", |v| {
+        optional(v.account.redirect_to.first().map(|_| yes_no(v.account.redirect_keeps_copy)))
+    }),
+    ("members", |v| joined(&v.account.members)),
+    ("shard", |v| optional(v.account.shard)),
+    ("created", |v| timestamp(v.account.created_ms)),
+    ("password set", |v| timestamp(v.account.password_ms)),
+];
+
+fn addresses(details: &wire::AccountDetails) -> String {
+    joined(details.account.addresses.iter().map(|address| {
+        let off = if address.enabled { "" } else { " (off)" };
+        match address.copies_to.as_slice() {
+            [] => format!("{}{off}", address.address),
+            bcc => format!("{}{off} (copies to {})", address.address, joined(bcc)),
+        }
+    }))
+}
+
+fn state(details: &wire::AccountDetails) -> String {
+    let account = &details.account;
+    set_flags(&[
+        (account.disabled, "disabled"),
+        (account.locked, "locked"),
+        (!account.has_password, "no password"),
+    ])
+}
+
+fn services(details: &wire::AccountDetails) -> String {
+    let services = details.account.services;
+    set_flags(&[
+        (services.antivirus, "antivirus"),
+        (services.autoresponders, "autoresponders"),
+        (services.filter, "filter"),
+        (services.group, "group"),
+        (services.mailbox, "mailbox"),
+        (services.redirect, "redirect"),
+    ])
+}
+
+impl AccountArgument {
+    pub(super) fn path(&self) -> String {
+        format!("/accounts/{}", escape(&self.account))
+    }
+}
+
+impl AccountCommand {
+    pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
+        let mut client = context.client().await?;
+        let client = &mut client;
+        let disabled = |value| wire::AccountUpdate { disabled: Some(value), ..Default::default() };
+        let locked = |value| wire::AccountUpdate { locked: Some(value), ..Default::default() };
+        match self {
+            AccountCommand::Create(create) => create.run(context, client).await,
+            AccountCommand::List { domain, search } => {
+                let id = |details: &wire::AccountDetails| details.account.id;
+                context.output.list(&client.list("/accounts", domain, &search, id).await?, &COLUMNS)
+            }
+            AccountCommand::Show(one) => context.output.fields(&client.get(&one.path()).await?, &FIELDS),
+            AccountCommand::Change(change) => change.run(context, client).await,
+            AccountCommand::Delete { account, confirm } => delete(context, client, &account, confirm).await,
+            AccountCommand::Password { account, stdin, none } => {
+                password(context, client, &account, stdin, none).await
+            }
+            AccountCommand::Disable(one) => {
+                patch(context, client, &one, disabled(true), "may not log in any more").await
+            }
+            AccountCommand::Enable(one) => {
+                patch(context, client, &one, disabled(false), "may log in again").await
+            }
+            AccountCommand::Lock(one) => {
+                patch(context, client, &one, locked(true), "is closed to delegates").await
+            }
+            AccountCommand::Unlock(one) => {
+                patch(context, client, &one, locked(false), "is open to delegates again").await
+            }
+            AccountCommand::Quota { account, quota } => {
+                let update = wire::AccountUpdate { quota: Some(quota), ..Default::default() };
+                patch(context, client, &account, update, "has another quota").await
+            }
+            AccountCommand::Address(command) => command.run(context, client).await,
+            AccountCommand::Redirect(redirect) => redirect.run(context, client).await,
+            AccountCommand::Services(services) => services.run(context, client).await,
+            AccountCommand::Members(members) => members.run(context, client).await,
+            AccountCommand::Copies(copies) => copies.run(context, client).await,
+            AccountCommand::Responder(command) => command.run(context, client).await,
+            AccountCommand::Rules(rules) => rules.run(context, client).await,
+            AccountCommand::File(command) => command.run(context, client).await,
+        }
+    }
+}
+
+async fn patch(
+    context: &Context,
+    client: &mut Client,
+    one: &AccountArgument,
+    update: wire::AccountUpdate,
+    sentence: &str,
+) -> Result<(), CliError> {
+    let details: wire::AccountDetails = client.patch(&one.path(), &update).await?;
+    context.output.done(&details, &format!("{} {sentence}", details.account.username))
+}
+
+impl Create {
+    async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+        let given = password_from_stdin(self.password_stdin)?;
+        let body = wire::NewAccount {
+            address: self.address,
+            real_name: self.name,
+            quota: Some(self.quota),
+            password: if self.no_password { Some(None) } else { given.map(Some) },
+            role: Some(self.role.into()),
+        };
+        let created: wire::CreatedAccount = client.post("/accounts", &body).await?;
+        let (username, password) =
+            (&created.account.account.username, with_password(created.password.as_deref()));
+        context.output.done(&created, &format!("account {username} created for {}{password}", body.address))
+    }
+}
+
+impl Change {
+    async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+        let update = wire::AccountUpdate {
+            real_name: self.name,
+            role: self.role.map(Into::into),
+            primary: self.primary,
+            ..Default::default()
+        };
+        patch(context, client, &self.account, update, "changed").await
+    }
+}
+
+async fn delete(
+    context: &Context,
+    client: &mut Client,
+    one: &AccountArgument,
+    confirmed: Option<String>,
+) -> Result<(), CliError> {
+    let details: wire::AccountDetails = client.get(&one.path()).await?;
+    let username = &details.account.username;
+    let what = format!(
+        "the account {username} ({}) with {} messages ({})",
+        addresses(&details),
+        optional(details.messages),
+        bytes(details.used_bytes.unwrap_or(0))
+    );
+    confirm::confirm(username, &what, confirmed)?;
+    let query = wire::ConfirmQuery { confirm: username.clone() };
+    let path = with_query(&format!("/accounts/{}", escape(username)), &query)?;
+    let deletion: wire::Deletion = client.delete(&path).await?;
+    context.output.done(&deletion, &format!("deleted {what}"))
+}
+
+async fn password(
+    context: &Context,
+    client: &mut Client,
+    one: &AccountArgument,
+    stdin: bool,
+    none: bool,
+) -> Result<(), CliError> {
+    let path = format!("{}/password", one.path());
+    if none {
+        let details: wire::AccountDetails = client.delete(&path).await?;
+        return context.output.done(&details, &format!("{} has no password now", details.account.username));
+    }
+    let body = wire::NewPassword { password: password_from_stdin(stdin)? };
+    let login: wire::Credentials = client.put(&path, &body).await?;
+    let sentence = match &login.password {
+        Some(generated) => format!("{} has the new password {generated}", login.username),
+        None => format!("{} has a new password", login.username),
+    };
+    context.output.done(&login, &sentence)
+}

@@ -1,0 +1,158 @@
+//! `estafette account address`, `redirect`, `services` and `members`.
+
+use crate::account::{AccountArgument, FIELDS};
+use crate::client::{Client, escape};
+use crate::output::{joined, optional, print_json};
+use crate::units::yes_or_no;
+use crate::{CliError, Context};
+use clap::{Args, Subcommand, ValueEnum};
+use estafette_api_types as wire;
+use hyper::Method;
+
+#[derive(Debug, Subcommand)]
+pub enum AddressCommand {
+    /// Add an address to an account
+    Add(AddressOf),
+    /// Remove an address
+    Remove(AddressOf),
+    /// Reject mail to an address, but keep it reserved
+    Disable(AddressOf),
+    /// Accept mail to an address again
+    Enable(AddressOf),
+}
+
+#[derive(Args, Debug)]
+pub struct AddressOf {
+    #[command(flatten)]
+    account: AccountArgument,
+    /// The address
+    address: String,
+}
+
+#[derive(Args, Debug)]
+pub struct Redirect {
+    #[command(flatten)]
+    account: AccountArgument,
+    /// The destinations: usernames and addresses
+    #[arg(required_unless_present = "none")]
+    to: Vec<String>,
+    /// Keep a copy in the mailbox
+    #[arg(long)]
+    keep_copy: bool,
+    /// Stop forwarding
+    #[arg(long, conflicts_with_all = ["to", "keep_copy"])]
+    none: bool,
+}
+
+#[derive(Args, Debug)]
+pub struct Services {
+    #[command(flatten)]
+    account: AccountArgument,
+    /// The services to enable
+    #[arg(long, value_enum, value_delimiter = ',')]
+    on: Vec<Service>,
+    /// The services to disable
+    #[arg(long, value_enum, value_delimiter = ',')]
+    off: Vec<Service>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, ValueEnum)]
+enum Service {
+    /// Store mail
+    Mailbox,
+    /// Forward mail
+    Redirect,
+    /// Distribute mail to the members
+    Group,
+    /// Send auto-replies
+    Autoresponders,
+    /// Scan mail for spam
+    Filter,
+    /// Scan mail for viruses
+    Antivirus,
+}
+
+#[derive(Args, Debug)]
+pub struct Members {
+    #[command(flatten)]
+    account: AccountArgument,
+    /// The members to add: usernames and addresses
+    #[arg(long, value_delimiter = ',', value_name = "MEMBER")]
+    add: Vec<String>,
+    /// The members to remove
+    #[arg(long, value_delimiter = ',', value_name = "MEMBER")]
+    remove: Vec<String>,
+    /// Keep a copy in the group's own mailbox
+    #[arg(long, value_name = "yes|no", value_parser = yes_or_no)]
+    keep_copy: Option<bool>,
+}
+
+impl AddressCommand {
+    pub(super) async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+        let (Self::Add(of) | Self::Remove(of) | Self::Disable(of) | Self::Enable(of)) = &self;
+        let path = format!("{}/addresses/{}", of.account.path(), escape(&of.address));
+        let update = |enabled| wire::AddressUpdate { enabled };
+        let (details, what): (wire::AccountDetails, _) = match &self {
+            Self::Add(_) => (client.call(Method::PUT, &path).await?, "added"),
+            Self::Remove(_) => (client.delete(&path).await?, "removed"),
+            Self::Disable(_) => (client.patch(&path, &update(false)).await?, "switched off"),
+            Self::Enable(_) => (client.patch(&path, &update(true)).await?, "switched on"),
+        };
+        context.output.done(&details, &format!("{}: address {} {what}", details.account.username, of.address))
+    }
+}
+
+impl Redirect {
+    pub(super) async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+        let path = format!("{}/redirection", self.account.path());
+        if self.none {
+            let details: wire::AccountDetails = client.delete(&path).await?;
+            return context
+                .output
+                .done(&details, &format!("mail of {} stays here", details.account.username));
+        }
+        let body = wire::Forward { to: self.to, keep_copy: self.keep_copy };
+        let details: wire::AccountDetails = client.put(&path, &body).await?;
+        let (username, to) = (&details.account.username, joined(&details.account.redirect_to));
+        let copy = if self.keep_copy { ", a copy is kept" } else { "" };
+        context.output.done(&details, &format!("mail of {username} goes on to {to}{copy}"))
+    }
+}
+
+impl Services {
+    pub(super) async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+        if let Some(both) = self.off.iter().find(|service| self.on.contains(service)) {
+            let name = optional(both.to_possible_value().as_ref().map(|value| value.get_name()));
+            return Err(CliError::argument("--off", format!("{name} is switched on too")));
+        }
+        let state = |service| {
+            let is_on = self.on.contains(&service);
+            (is_on || self.off.contains(&service)).then_some(is_on)
+        };
+        let update = wire::ServicesUpdate {
+            mailbox: state(Service::Mailbox),
+            redirect: state(Service::Redirect),
+            group: state(Service::Group),
+            autoresponders: state(Service::Autoresponders),
+            filter: state(Service::Filter),
+            antivirus: state(Service::Antivirus),
+        };
+        let path = format!("{}/services", self.account.path());
+        context.output.fields(&client.patch(&path, &update).await?, &FIELDS)
+    }
+}
+
+impl Members {
+    pub(super) async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+        let update = wire::MembersUpdate { add: self.add, remove: self.remove, keep_copy: self.keep_copy };
+        let details: wire::AccountDetails = if update == wire::MembersUpdate::default() {
+            client.get(&self.account.path()).await?
+        } else {
+            client.patch(&format!("{}/members", self.account.path()), &update).await?
+        };
+        if context.output.is_json() {
+            return print_json(&details.account.members);
+        }
+        details.account.members.iter().try_for_each(|member| context.output.line(member))
+    }
+}

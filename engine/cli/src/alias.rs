@@ -1,0 +1,127 @@
+//! `estafette alias`: manages aliases.
+
+use crate::client::escape;
+use crate::output::{Column, joined, set_flags, yes_no};
+use crate::units::yes_or_no;
+use crate::{CliError, Context};
+use clap::{Args, Subcommand};
+use estafette_api_types as wire;
+
+#[derive(Debug, Subcommand)]
+pub enum AliasCommand {
+    /// Create an alias
+    Create {
+        /// The address of the alias
+        address: String,
+        /// The destinations: usernames and addresses
+        destinations: Vec<String>,
+        #[command(flatten)]
+        options: Options,
+    },
+    /// List the aliases of one domain or of all domains
+    List {
+        /// The domain
+        #[arg(long)]
+        domain: Option<String>,
+        /// List only aliases whose address or destinations contain this text
+        #[arg(long, default_value = "")]
+        search: String,
+    },
+    /// Change an alias; omitted options are unchanged
+    Change {
+        /// The address of the alias
+        address: String,
+        /// Replace the destinations
+        #[arg(long, value_delimiter = ',', value_name = "DESTINATION")]
+        to: Vec<String>,
+        /// Add destinations
+        #[arg(long, value_delimiter = ',', value_name = "DESTINATION")]
+        add: Vec<String>,
+        /// Remove destinations
+        #[arg(long, value_delimiter = ',', value_name = "DESTINATION")]
+        remove: Vec<String>,
+        #[command(flatten)]
+        options: Options,
+    },
+    /// Delete an alias
+    Delete {
+        /// The address of the alias
+        address: String,
+    },
+}
+
+#[derive(Args, Debug)]
+pub struct Options {
+    /// Also deliver to the account that has this address
+    #[arg(long, value_name = "yes|no", value_parser = yes_or_no)]
+    deliver_locally: Option<bool>,
+    /// Reject mail to the alias
+    #[arg(long, value_name = "yes|no", value_parser = yes_or_no)]
+    bounce: Option<bool>,
+    /// Also deliver to every account of the domain
+    #[arg(long, value_name = "yes|no", value_parser = yes_or_no)]
+    everyone: Option<bool>,
+}
+
+const COLUMNS: [Column<wire::Alias>; 4] = [
+    ("ADDRESS", |v| v.address.clone()),
+    ("DESTINATIONS", |v| joined(&v.destinations)),
+    ("OPTIONS", options),
+    ("DEFAULT", |v| yes_no(v.default)),
+];
+
+fn options(alias: &wire::Alias) -> String {
+    let wire::AliasOptions { deliver_locally, bounce, everyone } = alias.options;
+    set_flags(&[(bounce, "bounce"), (deliver_locally, "deliver-locally"), (everyone, "everyone")])
+}
+
+impl AliasCommand {
+    pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
+        let mut client = context.client().await?;
+        let path = |address: &str| format!("/aliases/{}", escape(address));
+        let print = |address: &str, alias: wire::Alias| {
+            context.output.done(&alias, &format!("{address} leads to {}", joined(&alias.destinations)))
+        };
+        match self {
+            AliasCommand::Create { address, destinations, options } => {
+                let options = wire::AliasOptions {
+                    deliver_locally: options.deliver_locally.unwrap_or_default(),
+                    bounce: options.bounce.unwrap_or_default(),
+                    everyone: options.everyone.unwrap_or_default(),
+                };
+                let body = wire::NewAlias { address, destinations, options };
+                print(&body.address, client.post("/aliases", &body).await?)
+            }
+            AliasCommand::List { domain, search } => {
+                let domains = match domain {
+                    Some(domain) => vec![domain],
+                    None => {
+                        let all =
+                            client.list("/domains", None, "", |domain: &wire::Domain| domain.id).await?;
+                        all.into_iter().map(|domain| domain.name).collect()
+                    }
+                };
+                let mut items = Vec::new();
+                for domain in domains {
+                    items.extend(
+                        client
+                            .list("/aliases", Some(domain), &search, |alias: &wire::Alias| alias.id)
+                            .await?,
+                    );
+                }
+                context.output.list(&items, &COLUMNS)
+            }
+            AliasCommand::Change { address, to, add, remove, options } => {
+                let Options { deliver_locally, bounce, everyone } = options;
+                let destinations = (!to.is_empty()).then_some(to);
+                let update =
+                    wire::AliasUpdate { destinations, add, remove, deliver_locally, bounce, everyone };
+                print(&address, client.patch(&path(&address), &update).await?)
+            }
+            AliasCommand::Delete { address } => {
+                let response: wire::Empty = client.delete(&path(&address)).await?;
+                context.output.done(&response, &format!("alias {address} deleted"))
+            }
+        }
+    }
+}

@@ -1,0 +1,163 @@
+//! A typed HTTP client for the control socket. All paths are relative to `/api/v1`.
+
+use crate::CliError;
+use bytes::Bytes;
+use estafette_api_types as wire;
+use estafette_api_types::socket::{SOCKET_NAME, SocketDirectory, socket_path};
+use http_body_util::{BodyExt, Full, Limited};
+use hyper::client::conn::http1::{SendRequest, handshake};
+use hyper::{Method, Request};
+use hyper_util::rt::TokioIo;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use std::path::{Path, PathBuf};
+use tokio::net::UnixStream;
+
+/// The maximum size of a response.
+const RESPONSE_MAX_BYTES: usize = 256 * 1024 * 1024;
+/// The number of entries to request per page.
+pub(crate) const PAGE: usize = 1000;
+
+const JSON: &str = "application/json";
+
+/// A connection to the server.
+pub(crate) struct Client {
+    data: PathBuf,
+    sender: SendRequest<Full<Bytes>>,
+}
+
+impl Client {
+    /// Connects to the server that runs on the data directory.
+    pub(crate) async fn connect(data: &Path) -> Result<Client, CliError> {
+        let sender = Self::open(data).await?;
+        Ok(Client { data: data.to_owned(), sender })
+    }
+
+    async fn open(data: &Path) -> Result<SendRequest<Full<Bytes>>, CliError> {
+        let absent = |source| CliError::NotRunning { socket: socket_path(data), source };
+        let directory = SocketDirectory::open(data).map_err(absent)?;
+        let stream = UnixStream::connect(directory.join(SOCKET_NAME)).await.map_err(absent)?;
+        let (sender, connection) = handshake(TokioIo::new(stream)).await.map_err(CliError::Connection)?;
+        tokio::spawn(connection);
+        Ok(sender)
+    }
+
+    pub(crate) async fn get<T: DeserializeOwned>(&mut self, path: &str) -> Result<T, CliError> {
+        self.call(Method::GET, path).await
+    }
+
+    pub(crate) async fn delete<T: DeserializeOwned>(&mut self, path: &str) -> Result<T, CliError> {
+        self.call(Method::DELETE, path).await
+    }
+
+    pub(crate) async fn post<T: DeserializeOwned>(
+        &mut self,
+        path: &str,
+        body: &impl Serialize,
+    ) -> Result<T, CliError> {
+        self.send(Method::POST, path, JSON, to_json(body)?).await
+    }
+
+    pub(crate) async fn put<T: DeserializeOwned>(
+        &mut self,
+        path: &str,
+        body: &impl Serialize,
+    ) -> Result<T, CliError> {
+        self.send(Method::PUT, path, JSON, to_json(body)?).await
+    }
+
+    pub(crate) async fn patch<T: DeserializeOwned>(
+        &mut self,
+        path: &str,
+        body: &impl Serialize,
+    ) -> Result<T, CliError> {
+        self.send(Method::PATCH, path, JSON, to_json(body)?).await
+    }
+
+    /// Sends a request without a body.
+    pub(crate) async fn call<T: DeserializeOwned>(
+        &mut self,
+        method: Method,
+        path: &str,
+    ) -> Result<T, CliError> {
+        self.send(method, path, "application/octet-stream", Bytes::new()).await
+    }
+
+    /// Fetches all pages of a list. `id` returns the cursor that follows an entry.
+    pub(crate) async fn list<T: DeserializeOwned>(
+        &mut self,
+        path: &str,
+        domain: Option<String>,
+        search: &str,
+        id: fn(&T) -> u64,
+    ) -> Result<Vec<T>, CliError> {
+        let mut query = wire::ListQuery { domain, search: search.to_owned(), after: None, limit: Some(PAGE) };
+        let mut items = Vec::new();
+        loop {
+            let page: wire::Page<T> = self.get(&with_query(path, &query)?).await?;
+            query.after = page.items.last().map(id);
+            items.extend(page.items);
+            if !page.more || query.after.is_none() {
+                return Ok(items);
+            }
+        }
+    }
+
+    /// Sends a request with an arbitrary body, reconnecting first if the server closed the
+    /// connection.
+    pub(crate) async fn send<T: DeserializeOwned>(
+        &mut self,
+        method: Method,
+        path: &str,
+        content_type: &str,
+        body: Bytes,
+    ) -> Result<T, CliError> {
+        if self.sender.is_closed() {
+            self.sender = Self::open(&self.data).await?;
+        }
+        let request = Request::builder()
+            .method(method)
+            .uri(format!("{}{path}", wire::BASE_PATH))
+            .header("host", "localhost")
+            .header("content-type", content_type)
+            .body(Full::new(body))
+            .map_err(|error| CliError::argument("the request cannot be sent", error))?;
+        self.sender.ready().await.map_err(CliError::Connection)?;
+        let response = self.sender.send_request(request).await.map_err(CliError::Connection)?;
+        let status = response.status();
+        let body = Limited::new(response.into_body(), RESPONSE_MAX_BYTES);
+        let collected = body.collect().await.map_err(|error| match error.downcast::<hyper::Error>() {
+            Ok(error) => CliError::Connection(*error),
+            // The response exceeds the size limit.
+            Err(_) => CliError::InvalidResponse,
+        });
+        let bytes = collected?.to_bytes();
+        if status.is_success() {
+            return serde_json::from_slice(&bytes).map_err(|_| CliError::InvalidResponse);
+        }
+        let wire::ErrorBody { code, message } = serde_json::from_slice(&bytes).unwrap_or_else(|_| {
+            wire::ErrorBody { code: status.as_u16().to_string(), message: status.to_string() }
+        });
+        Err(CliError::Refused { code, message })
+    }
+}
+
+fn to_json(body: &impl Serialize) -> Result<Bytes, CliError> {
+    serde_json::to_vec(body)
+        .map(Bytes::from)
+        .map_err(|error| CliError::argument("the request cannot be sent", error))
+}
+
+/// Appends a query string to a path.
+pub(crate) fn with_query(path: &str, query: &impl Serialize) -> Result<String, CliError> {
+    let query = serde_urlencoded::to_string(query)
+        .map_err(|error| CliError::argument("the request cannot be sent", error))?;
+    Ok(format!("{path}?{query}"))
+}
+
+/// Percent-encodes a path segment, leaving only the unreserved characters (RFC 3986 §2.3).
+pub(crate) fn escape(text: &str) -> String {
+    const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
+    utf8_percent_encode(text, RESERVED).to_string()
+}

@@ -1,0 +1,261 @@
+//! `estafette cluster`: manages the cluster through a running node.
+
+use crate::client::Client;
+use crate::output::{Column, joined, optional, print_json, yes_no};
+use crate::{CliError, Context, block_on, migration, units};
+use clap::Subcommand;
+use estafette_api_types as wire;
+use hyper::Method;
+use std::path::Path;
+use std::time::Duration;
+
+/// The polling interval while a node is leaving.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The subcommands of `estafette cluster` that need a running server.
+#[derive(Debug, Subcommand)]
+pub enum ClusterCommand {
+    /// Create a cluster from this node, and print a join token
+    Init,
+    /// Print a token that lets one node join
+    Token {
+        /// The lifetime of the token: hours, or a duration such as 30m
+        #[arg(long, default_value = "24", value_parser = units::hours, value_name = "HOURS")]
+        valid: u64,
+        /// The zone (failure domain) of the node that joins
+        #[arg(long)]
+        label: Option<String>,
+    },
+    /// Show the state of the cluster, and which nodes are safe to stop
+    Status,
+    /// Compare the replicas of all Raft groups by checksum
+    Compare,
+    /// Remove a node from the cluster, and wait until its replicas have moved
+    Leave {
+        /// The node ID [default: this node]
+        node: Option<u64>,
+        /// Do not wait
+        #[arg(long)]
+        no_wait: bool,
+    },
+    /// Migrate an account to another shard while it is in use, and wait for completion
+    Move {
+        /// The username of the account
+        account: String,
+        /// The target shard [default: the one with the fewest accounts]
+        #[arg(long)]
+        to: Option<u32>,
+        /// Abort a migration in progress; the account stays in its shard
+        #[arg(long, conflicts_with = "to")]
+        abandon: bool,
+        /// Do not wait
+        #[arg(long)]
+        no_wait: bool,
+    },
+    /// Migrate accounts until the shards are balanced
+    Rebalance {
+        /// Only show the planned migrations
+        #[arg(long)]
+        dry_run: bool,
+        /// Drain this shard; can be repeated
+        #[arg(long, value_name = "SHARD")]
+        without: Vec<u32>,
+    },
+    /// Change the settings of the cluster
+    Set {
+        /// The number of replicas of each shard
+        #[arg(long)]
+        replicas: Option<u8>,
+        /// The time after which a dead node is replaced: minutes, or a duration such as 90s
+        #[arg(long, value_parser = units::minutes)]
+        replace_after: Option<u64>,
+        /// The rate limit of migrations in KiB per second
+        #[arg(long, value_name = "KIB")]
+        move_rate: Option<u32>,
+    },
+}
+
+const NODES: [Column<wire::ClusterNode>; 6] = [
+    ("NODE", |v| v.id.to_string()),
+    ("ADDRESS", |v| v.address.clone()),
+    ("LABEL", |v| v.zone.clone()),
+    ("STATE", |v| v.state.clone()),
+    ("REACHED", |v| yes_no(v.reachable)),
+    ("MAY BE STOPPED NOW", |v| v.advice.clone()),
+];
+
+const GROUPS: [Column<wire::ClusterGroup>; 4] = [
+    ("GROUP", |v| v.group.clone()),
+    ("LEADER", |v| optional(v.leader)),
+    ("APPLIED", |v| optional(v.applied)),
+    ("REPLICAS (BEHIND)", replicas),
+];
+
+const COMPARISONS: [Column<wire::GroupComparison>; 3] = [
+    ("GROUP", |v| v.group.clone()),
+    ("REPLICAS", |v| v.verdict.clone()),
+    ("ROWS", |v| optional(v.replicas.first().and_then(|replica| replica.rows))),
+];
+
+fn replicas(group: &wire::ClusterGroup) -> String {
+    joined(group.members.iter().map(|wire::Replica { node, votes, lag }| {
+        let learner = if *votes { "" } else { ", learns" };
+        match lag {
+            Some(0) => format!("{node}{learner}"),
+            Some(lag) => format!("{node} ({lag}{learner})"),
+            None => format!("{node} (not known{learner})"),
+        }
+    }))
+}
+
+impl ClusterCommand {
+    /// Runs the command. `was_removed` tells whether a data directory records that its node was
+    /// removed from the cluster, which `leave` checks when the local server exits.
+    ///
+    /// # Errors
+    /// Fails if the server is unreachable or rejects a request, or if `compare` finds differences.
+    pub fn run(self, context: &Context, was_removed: fn(&Path) -> bool) -> Result<(), CliError> {
+        block_on(async {
+            let client = &mut context.client().await?;
+            match self {
+                ClusterCommand::Init => {
+                    let _: wire::NodeRef = client.call(Method::POST, "/cluster").await?;
+                    token(context, client, wire::NewJoinToken::default()).await
+                }
+                ClusterCommand::Token { valid, label } => {
+                    token(context, client, wire::NewJoinToken { valid_ms: Some(valid), zone: label }).await
+                }
+                ClusterCommand::Status => status(context, client).await,
+                ClusterCommand::Compare => compare(context, client).await,
+                ClusterCommand::Leave { node, no_wait } => {
+                    leave(context, client, node, no_wait, was_removed).await
+                }
+                ClusterCommand::Move { account, abandon: true, .. } => {
+                    migration::abort(context, client, &account).await
+                }
+                ClusterCommand::Move { account, to, no_wait, .. } => {
+                    migration::start(context, client, wire::NewMigration { account, to }, no_wait).await
+                }
+                ClusterCommand::Rebalance { dry_run, without } => {
+                    migration::rebalance(context, client, wire::RebalanceRequest { dry_run, without }).await
+                }
+                ClusterCommand::Set { replicas, replace_after, move_rate } => {
+                    let update = wire::ClusterUpdate {
+                        replicas,
+                        replace_after_ms: replace_after,
+                        migration_rate_kib: move_rate,
+                    };
+                    let response: wire::Empty = client.patch("/cluster", &update).await?;
+                    context.output.done(&response, "changed")
+                }
+            }
+        })
+    }
+}
+
+async fn token(context: &Context, client: &mut Client, body: wire::NewJoinToken) -> Result<(), CliError> {
+    let token: wire::JoinToken = client.post("/cluster/tokens", &body).await?;
+    context.output.done(&token, &token.token)
+}
+
+async fn compare(context: &Context, client: &mut Client) -> Result<(), CliError> {
+    let wire::Comparison { groups } = client.get("/cluster/comparison").await?;
+    context.output.list(&groups, &COMPARISONS)?;
+    match groups.iter().filter(|group| group.verdict == "different").count() {
+        0 => Ok(()),
+        count => Err(CliError::Damaged { count: count as u64 }),
+    }
+}
+
+async fn status(context: &Context, client: &mut Client) -> Result<(), CliError> {
+    let status: wire::ClusterStatus = client.get("/cluster").await?;
+    if context.output.is_json() {
+        return print_json(&status);
+    }
+    if status.cluster.is_none() {
+        context.output.line("This node is alone. `estafette cluster init` makes a cluster of it.")?;
+    } else {
+        context.output.list(&status.nodes, &NODES)?;
+        context.output.line("")?;
+    }
+    context.output.list(&status.groups, &GROUPS)?;
+    if !status.migrations.is_empty() {
+        context.output.line("")?;
+        context.output.list(&status.migrations, &migration::IN_PROGRESS)?;
+    }
+    Ok(())
+}
+
+/// Interprets a poll of the node that is itself leaving; `None` means that it has left. A removed
+/// node records that fact and exits, so a lost connection alone proves nothing.
+fn poll_of_leaving_node<T>(
+    response: Result<T, CliError>,
+    was_removed: impl Fn() -> bool,
+) -> Result<Option<T>, CliError> {
+    match response {
+        Err(CliError::NotRunning { .. } | CliError::Connection(_)) if was_removed() => Ok(None),
+        Err(CliError::NotRunning { .. } | CliError::Connection(_)) => Err(CliError::StoppedLeaving),
+        response => response.map(Some),
+    }
+}
+
+/// With fewer nodes, a quorum needs all of them.
+const NODES_SAFE_MIN: usize = 3;
+const TOO_FEW: &str =
+    ". Fewer than three nodes stay: until another joins, no mail is taken while one of them is away";
+
+async fn leave(
+    context: &Context,
+    client: &mut Client,
+    node: Option<u64>,
+    no_wait: bool,
+    was_removed: fn(&Path) -> bool,
+) -> Result<(), CliError> {
+    let before: wire::ClusterStatus = client.get("/cluster").await?;
+    let node = node.unwrap_or(before.node);
+    let remaining = before.nodes.iter().filter(|other| other.id != node).count();
+    let warning = if remaining < NODES_SAFE_MIN { TOO_FEW } else { "" };
+    let update = wire::NodeUpdate { state: Some(wire::NodeState::Leaving), ..Default::default() };
+    let _: wire::Empty = client.patch(&format!("/cluster/nodes/{node}"), &update).await?;
+    if no_wait {
+        return context.output.done(&wire::NodeRef { node }, &format!("node {node} is leaving{warning}"));
+    }
+    let mut reported = None;
+    loop {
+        tokio::time::sleep(POLL_INTERVAL).await;
+        let response = client.get::<wire::ClusterStatus>("/cluster").await;
+        let status = if node == before.node {
+            poll_of_leaving_node(response, || was_removed(&context.data))?
+        } else {
+            Some(response?)
+        };
+        let Some(status) = status.filter(|status| status.nodes.iter().any(|other| other.id == node)) else {
+            let sentence =
+                format!("node {node} has left; it can be stopped and its data folder removed{warning}");
+            return context.output.done(&wire::NodeRef { node }, &sentence);
+        };
+        let is_hosted = |group: &&wire::ClusterGroup| group.members.iter().any(|member| member.node == node);
+        let left = status.groups.iter().filter(is_hosted).count();
+        if reported.replace(left) != Some(left) {
+            context.output.line(&format!("{left} groups are still on node {node}"))?;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_lost_connection_means_that_the_node_has_left_only_where_it_says_so() {
+        let lost = || {
+            let source = std::io::ErrorKind::ConnectionRefused.into();
+            Err::<u8, _>(CliError::NotRunning { socket: "/d/control".into(), source })
+        };
+        assert_eq!(poll_of_leaving_node(lost(), || true).unwrap(), None);
+        assert!(matches!(poll_of_leaving_node(lost(), || false), Err(CliError::StoppedLeaving)));
+        let unreadable = poll_of_leaving_node::<u8>(Err(CliError::InvalidResponse), || true);
+        assert!(matches!(unreadable, Err(CliError::InvalidResponse)));
+        assert_eq!(poll_of_leaving_node(Ok(1), || true).unwrap(), Some(1));
+    }
+}

@@ -1,0 +1,283 @@
+//! `estafette domain`: manages domains.
+
+use crate::client::{Client, escape, with_query};
+use crate::output::{Column, bytes, joined, optional, timestamp, yes_no};
+use crate::{CliError, Context, confirm, password_from_stdin, units, with_password};
+use clap::{Args, Subcommand};
+use estafette_api_types as wire;
+use hyper::Method;
+
+#[derive(Debug, Subcommand)]
+pub enum DomainCommand {
+    /// Create a domain with its administrator account and its default addresses
+    Create(Box<Create>),
+    /// List domains
+    List {
+        /// List only domains whose names or description contain this text
+        #[arg(long, default_value = "")]
+        search: String,
+    },
+    /// Show a domain, its use of the plan, and its default addresses
+    Show {
+        /// The name of the domain
+        name: String,
+    },
+    /// Change a domain; omitted options are unchanged
+    Change(Change),
+    /// Delete a domain with all its accounts and their mail
+    Delete {
+        /// The name of the domain
+        name: String,
+        /// Repeat the name to skip the prompt
+        #[arg(long, value_name = "NAME")]
+        confirm: Option<String>,
+    },
+    /// Reject all mail and logins for a domain
+    Suspend {
+        /// The name of the domain
+        name: String,
+    },
+    /// End the suspension of a domain
+    Resume {
+        /// The name of the domain
+        name: String,
+    },
+    /// Manage domain aliases
+    #[command(subcommand)]
+    Alias(DomainAliasCommand),
+    /// Set the recipient of mail to unknown addresses
+    CatchAll {
+        /// The name of the domain
+        name: String,
+        /// An account or an alias
+        #[arg(required_unless_present = "none")]
+        to: Option<String>,
+        /// Reject mail to unknown addresses
+        #[arg(long, conflicts_with = "to")]
+        none: bool,
+    },
+}
+
+#[derive(Args, Debug)]
+pub struct Create {
+    /// The name of the domain
+    name: String,
+    /// The plan; a subdomain has none
+    #[arg(long, required_unless_present = "subdomain_of", conflicts_with = "subdomain_of")]
+    plan: Option<String>,
+    /// Create it as a subdomain that shares this domain's plan
+    #[arg(long, value_name = "DOMAIN")]
+    subdomain_of: Option<String>,
+    /// The prefix of usernames [default: derived from the name]
+    #[arg(long)]
+    prefix: Option<String>,
+    /// Free text
+    #[arg(long, default_value = "")]
+    description: String,
+    /// The contact address
+    #[arg(long, value_name = "ADDRESS")]
+    contact: Option<String>,
+    /// The quota of accounts that are created without one
+    #[arg(long, value_name = "SIZE", value_parser = units::size)]
+    default_quota: Option<u64>,
+    /// Use this account of the parent domain as the administrator of a subdomain
+    #[arg(long, value_name = "ACCOUNT", conflicts_with_all = ["administrator_address", "administrator_name"])]
+    administrator: Option<String>,
+    /// The local part of the new administrator's address
+    #[arg(long, value_name = "NAME", default_value = "admin")]
+    administrator_address: String,
+    /// The administrator's real name
+    #[arg(long, value_name = "TEXT", default_value = "")]
+    administrator_name: String,
+    /// The administrator's quota: a size, 'default' or 'unlimited'
+    #[arg(long, value_name = "SIZE", default_value = "default", value_parser = units::quota)]
+    administrator_quota: wire::Quota,
+    /// Read the administrator's password from standard input instead of generating one
+    #[arg(long)]
+    password_stdin: bool,
+}
+
+#[derive(Args, Debug)]
+pub struct Change {
+    /// The name of the domain
+    name: String,
+    /// Free text
+    #[arg(long)]
+    description: Option<String>,
+    /// The contact address; an empty value removes it
+    #[arg(long, value_name = "ADDRESS")]
+    contact: Option<String>,
+    /// The quota of accounts that are created without one
+    #[arg(long, value_name = "SIZE", value_parser = units::size)]
+    default_quota: Option<u64>,
+    /// The new plan
+    #[arg(long)]
+    plan: Option<String>,
+    /// The new administrator; the default addresses follow
+    #[arg(long, value_name = "ACCOUNT")]
+    administrator: Option<String>,
+}
+
+#[derive(Debug, Subcommand)]
+pub enum DomainAliasCommand {
+    /// Add a domain alias
+    Add {
+        /// The domain
+        name: String,
+        /// The domain alias
+        alias: String,
+    },
+    /// Remove a domain alias
+    Remove {
+        /// The domain
+        name: String,
+        /// The domain alias
+        alias: String,
+    },
+}
+
+const COLUMNS: [Column<wire::Domain>; 7] = [
+    ("NAME", |v| v.name.clone()),
+    ("PREFIX", |v| v.prefix.clone()),
+    ("PLAN", |v| v.plan.clone()),
+    ("SUB-DOMAIN OF", |v| optional(v.subdomain_of.as_ref())),
+    ("ADMINISTRATOR", |v| v.administrator.clone()),
+    ("SUSPENDED", |v| yes_no(v.suspended)),
+    ("DESCRIPTION", |v| v.description.clone()),
+];
+
+const FIELDS: [Column<wire::DomainDetails>; 16] = [
+    ("name", |v| v.domain.name.clone()),
+    ("other names", |v| joined(&v.domain.aliases)),
+    ("prefix", |v| v.domain.prefix.clone()),
+    ("plan", |v| v.domain.plan.clone()),
+    ("sub-domain of", |v| optional(v.domain.subdomain_of.as_ref())),
+    ("description", |v| v.domain.description.clone()),
+    ("contact", |v| optional(v.domain.contact.as_ref())),
+    ("default quota", |v| bytes(v.domain.default_quota_bytes)),
+    ("administrator", |v| v.domain.administrator.clone()),
+    ("suspended", |v| yes_no(v.domain.suspended)),
+    ("catch-all", |v| optional(v.domain.catch_all.as_ref())),
+    ("created", |v| timestamp(v.domain.created_ms)),
+    ("mailboxes", |v| usage(v.mailboxes, |count| count.to_string())),
+    ("storage", |v| usage(v.storage_bytes, bytes)),
+    ("sub-domains", |v| usage(v.subdomains, |count| count.to_string())),
+    ("default addresses", default_addresses),
+];
+
+fn usage(usage: wire::PlanUsage, render: fn(u64) -> String) -> String {
+    match usage.allowed {
+        Some(allowed) => format!("{} of {}", render(usage.used), render(allowed)),
+        None => format!("{}, without limit", render(usage.used)),
+    }
+}
+
+fn default_addresses(details: &wire::DomainDetails) -> String {
+    let route =
+        |default: &wire::DefaultAddress| format!("{} → {}", default.address, joined(&default.leads_to));
+    details.default_addresses.iter().map(route).collect::<Vec<_>>().join("; ")
+}
+
+fn path(name: &str) -> String {
+    format!("/domains/{}", escape(name))
+}
+
+impl DomainCommand {
+    pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
+        let mut client = context.client().await?;
+        let suspended = |value| wire::DomainUpdate { suspended: Some(value), ..Default::default() };
+        let alias_path = |name: &str, alias: &str| format!("{}/names/{}", path(name), escape(alias));
+        let (details, sentence): (wire::DomainDetails, String) = match self {
+            DomainCommand::Create(create) => return create.run(context, &mut client).await,
+            DomainCommand::List { search } => {
+                let items = client.list("/domains", None, &search, |domain: &wire::Domain| domain.id).await?;
+                return context.output.list(&items, &COLUMNS);
+            }
+            DomainCommand::Show { name } => {
+                return context.output.fields(&client.get(&path(&name)).await?, &FIELDS);
+            }
+            DomainCommand::Delete { name, confirm } => {
+                return delete(context, &mut client, &name, confirm).await;
+            }
+            DomainCommand::Change(change) => {
+                let update = wire::DomainUpdate {
+                    description: change.description,
+                    contact: change.contact.map(|contact| (!contact.is_empty()).then_some(contact)),
+                    default_quota_bytes: change.default_quota,
+                    plan: change.plan,
+                    suspended: None,
+                    administrator: change.administrator,
+                };
+                (client.patch(&path(&change.name), &update).await?, format!("{} changed", change.name))
+            }
+            DomainCommand::Suspend { name } => {
+                (client.patch(&path(&name), &suspended(true)).await?, format!("{name} suspended"))
+            }
+            DomainCommand::Resume { name } => {
+                (client.patch(&path(&name), &suspended(false)).await?, format!("{name} is in service again"))
+            }
+            DomainCommand::Alias(DomainAliasCommand::Add { name, alias }) => (
+                client.call(Method::PUT, &alias_path(&name, &alias)).await?,
+                format!("{alias} is now another name of {name}"),
+            ),
+            DomainCommand::Alias(DomainAliasCommand::Remove { name, alias }) => (
+                client.delete(&alias_path(&name, &alias)).await?,
+                format!("{alias} is no longer a name of {name}"),
+            ),
+            DomainCommand::CatchAll { name, to, none: _ } => {
+                let path = format!("{}/catch-all", path(&name));
+                let sentence =
+                    format!("mail to other names of {name} goes to {}", to.as_deref().unwrap_or("nobody"));
+                match to {
+                    Some(to) => (client.put(&path, &wire::CatchAll { to }).await?, sentence),
+                    None => (client.delete(&path).await?, sentence),
+                }
+            }
+        };
+        context.output.done(&details, &sentence)
+    }
+}
+
+impl Create {
+    async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+        let new_administrator = wire::NewAdministrator {
+            local: self.administrator_address,
+            real_name: self.administrator_name,
+            quota: Some(self.administrator_quota),
+            password: password_from_stdin(self.password_stdin && self.administrator.is_none())?.map(Some),
+            ..Default::default()
+        };
+        let body = wire::NewDomain {
+            name: self.name,
+            prefix: self.prefix,
+            plan: self.plan,
+            subdomain_of: self.subdomain_of,
+            description: self.description,
+            contact: self.contact,
+            default_quota_bytes: self.default_quota,
+            new_administrator,
+            administrator: self.administrator,
+        };
+        let created: wire::CreatedDomain = client.post("/domains", &body).await?;
+        let wire::Credentials { username, password } = &created.administrator;
+        let (name, password) = (&body.name, with_password(password.as_deref()));
+        context
+            .output
+            .done(&created, &format!("domain {name} created; its administrator is {username}{password}"))
+    }
+}
+
+async fn delete(
+    context: &Context,
+    client: &mut Client,
+    name: &str,
+    confirmed: Option<String>,
+) -> Result<(), CliError> {
+    let wire::DomainDetails { domain, accounts, aliases, .. } = client.get(&path(name)).await?;
+    let name = domain.name;
+    let what = format!("the domain {name} with {accounts} accounts, all their mail, and {aliases} aliases");
+    confirm::confirm(&name, &what, confirmed)?;
+    let path = with_query(&path(&name), &wire::ConfirmQuery { confirm: name })?;
+    let deletion: wire::Deletion = client.delete(&path).await?;
+    context.output.done(&deletion, &format!("deleted {what}"))
+}

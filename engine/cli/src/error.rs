@@ -1,0 +1,93 @@
+//! The errors of client commands.
+
+use std::path::PathBuf;
+
+/// The reason why a command failed.
+#[derive(Debug, thiserror::Error)]
+pub enum CliError {
+    /// No server listens on the socket.
+    #[error("no server answers on {socket} ({source}); start it with `estafette serve`, or name its folder with --data", socket = socket.display())]
+    NotRunning {
+        /// The path of the control socket.
+        socket: PathBuf,
+        /// The error from connecting.
+        source: std::io::Error,
+    },
+    /// The connection to the server broke.
+    #[error("the connection to the server broke: {0}")]
+    Connection(hyper::Error),
+    /// The response is too large or not of the expected type.
+    #[error("the server's answer cannot be read; is it of another version?")]
+    InvalidResponse,
+    /// The server rejected the request.
+    #[error("{message}")]
+    Refused {
+        /// The error code of the API.
+        code: String,
+        /// The server's explanation.
+        message: String,
+    },
+    /// An argument is invalid.
+    #[error("{what}: {reason}")]
+    Argument {
+        /// The name of the argument.
+        what: &'static str,
+        /// What is wrong with it.
+        reason: String,
+    },
+    /// The connection to a leaving node was lost, and the node left no record of its removal.
+    #[error(
+        "the server stopped, and it is not known whether the node has left: start it again, or ask another node"
+    )]
+    StoppedLeaving,
+    /// A file cannot be read.
+    #[error("{path}: {source}", path = path.display())]
+    File {
+        /// The file.
+        path: PathBuf,
+        /// The underlying error.
+        source: std::io::Error,
+    },
+    /// Standard input or output failed.
+    #[error("the output cannot be written: {0}")]
+    Output(#[from] std::io::Error),
+    /// Neither the options nor the environment name a data directory.
+    #[error("name the data folder with --data")]
+    NoDataDirectory,
+    /// The async runtime cannot be created.
+    #[error("the program cannot start its runtime: {0}")]
+    Runtime(std::io::Error),
+    /// A deletion was not confirmed.
+    #[error("nothing was deleted; repeat the name with --confirm {name}")]
+    Unconfirmed {
+        /// The name that must be repeated.
+        name: String,
+    },
+    /// The source of an import is not in the stated format.
+    #[error("{path}: {reason}", path = path.display())]
+    Source {
+        /// The file or folder.
+        path: PathBuf,
+        /// What is wrong with it.
+        reason: &'static str,
+    },
+    /// An import skipped some messages.
+    #[error("{count} messages or folders were not imported")]
+    Incomplete {
+        /// The number of skipped messages and folders.
+        count: u64,
+    },
+    /// A consistency check found differences or damage.
+    #[error("{count} faults were found")]
+    Damaged {
+        /// The number of problems.
+        count: u64,
+    },
+}
+
+impl CliError {
+    /// Creates a [`CliError::Argument`].
+    pub fn argument(what: &'static str, reason: impl ToString) -> CliError {
+        CliError::Argument { what, reason: reason.to_string() }
+    }
+}

@@ -1,0 +1,59 @@
+//! The subcommands of `estafette filter` that use a running server.
+
+mod explain;
+mod policy;
+mod quarantine;
+
+pub use explain::ExplainArguments;
+pub(crate) use explain::print_stage;
+
+use crate::client::escape;
+use crate::{CliError, Context, block_on};
+use clap::Subcommand;
+use estafette_api_types as wire;
+
+/// The subcommands of `estafette filter` that need a running server.
+#[derive(Debug, Subcommand)]
+pub enum FilterCommand {
+    /// Show or change the filter policy of a domain, an account or the whole server
+    Policy(policy::PolicyArguments),
+    /// Manage quarantined messages
+    #[command(subcommand)]
+    Quarantine(quarantine::QuarantineCommand),
+    /// Delete the training data of an account
+    Reset {
+        /// Username or address
+        #[arg(required_unless_present = "cluster")]
+        account: Option<String>,
+        /// Delete the training data of the shared Bayes classifier instead
+        #[arg(long, conflicts_with = "account")]
+        cluster: bool,
+    },
+}
+
+impl FilterCommand {
+    /// Runs the command.
+    ///
+    /// # Errors
+    /// Fails if an argument is invalid, or if the server is unreachable or rejects the request.
+    pub fn run(self, context: &Context) -> Result<(), CliError> {
+        block_on(async {
+            match self {
+                FilterCommand::Policy(arguments) => arguments.run(context).await,
+                FilterCommand::Quarantine(command) => command.run(context).await,
+                FilterCommand::Reset { account, .. } => reset(context, account).await,
+            }
+        })
+    }
+}
+
+async fn reset(context: &Context, account: Option<String>) -> Result<(), CliError> {
+    let (owner, what) = match account {
+        Some(account) => {
+            (format!("/accounts/{}", escape(&account)), format!("{account} has taught the filter"))
+        }
+        None => (String::new(), "the statistical judge has learned for everybody".to_owned()),
+    };
+    let response: wire::Empty = context.client().await?.delete(&format!("{owner}/filter/lessons")).await?;
+    context.output.done(&response, &format!("what {what} is forgotten"))
+}

@@ -1,0 +1,170 @@
+//! The client commands of `estafette`, which call the HTTP API of a running server through its
+//! control socket.
+//!
+//! The program composes [`Command`], [`ClusterCommand`] and [`FilterCommand`] with its local
+//! commands into one command tree. Results go to standard output as tables and sentences, or as
+//! JSON with `--json`. Doc comments on commands and arguments are their `--help` text.
+#![forbid(unsafe_code)]
+
+mod account;
+mod account_settings;
+mod alias;
+mod audit;
+mod client;
+mod cluster;
+mod confirm;
+mod domain;
+mod error;
+mod filter;
+mod import;
+mod mailbox;
+mod migration;
+mod operator;
+pub mod output;
+pub mod paths;
+mod plan;
+mod queue;
+mod status;
+mod trace;
+mod units;
+mod user_rules;
+
+pub use cluster::ClusterCommand;
+pub use error::CliError;
+pub use filter::{ExplainArguments, FilterCommand};
+
+use clap::{Args, Subcommand};
+use client::Client;
+use output::Output;
+use std::io::{BufRead, Read};
+use std::path::PathBuf;
+
+/// The maximum length of a password line on standard input.
+const PASSWORD_LINE_MAX_BYTES: u64 = 1024;
+
+/// The options that every command accepts.
+#[derive(Args, Debug)]
+pub struct GlobalOptions {
+    /// The data directory of the server [default: ~/.local/share/estafette]
+    #[arg(long, global = true, env = "ESTAFETTE_DATA", value_name = "DIR")]
+    pub data: Option<PathBuf>,
+    /// Print JSON
+    #[arg(long, global = true)]
+    pub json: bool,
+}
+
+/// The top-level commands that only need a running server.
+#[derive(Debug, Subcommand)]
+pub enum Command {
+    /// Manage plans, which limit the resources of domains
+    #[command(subcommand)]
+    Plan(plan::PlanCommand),
+    /// Manage domains
+    #[command(subcommand)]
+    Domain(domain::DomainCommand),
+    /// Manage accounts
+    #[command(subcommand)]
+    Account(account::AccountCommand),
+    /// Manage aliases, which expand to other recipients
+    #[command(subcommand)]
+    Alias(alias::AliasCommand),
+    /// Manage operators, who have all permissions
+    #[command(subcommand)]
+    Operator(operator::OperatorCommand),
+    /// Inspect the mailboxes of an account
+    #[command(subcommand)]
+    Mailbox(mailbox::MailboxCommand),
+    /// Manage the delivery queue
+    #[command(subcommand)]
+    Queue(queue::QueueCommand),
+    /// Import mail into an account
+    ///
+    /// Messages are stored unchanged, except that a bare LF becomes CRLF. An interrupted import can
+    /// be repeated. A message is recognized by its mailbox, its content and its position among
+    /// identical messages, and is never added twice, even if it was deleted in the meantime.
+    #[command(subcommand)]
+    Import(import::ImportCommand),
+    /// Show the audit log of changes
+    Audit(audit::AuditArguments),
+    /// Show the server's status
+    Status,
+    /// Show how a message was filtered and delivered
+    Trace(trace::TraceArguments),
+}
+
+impl Command {
+    /// Runs the command. The calling thread must not be inside a tokio runtime.
+    ///
+    /// # Errors
+    /// Fails if the server is unreachable or rejects a request, or if input or output fails.
+    pub fn run(self, context: &Context) -> Result<(), CliError> {
+        block_on(async {
+            match self {
+                Command::Plan(command) => command.run(context).await,
+                Command::Domain(command) => command.run(context).await,
+                Command::Account(command) => command.run(context).await,
+                Command::Alias(command) => command.run(context).await,
+                Command::Operator(command) => command.run(context).await,
+                Command::Mailbox(command) => command.run(context).await,
+                Command::Queue(command) => command.run(context).await,
+                Command::Import(command) => command.run(context).await,
+                Command::Audit(arguments) => arguments.run(context).await,
+                Command::Status => status::run(context).await,
+                Command::Trace(arguments) => arguments.run(context).await,
+            }
+        })
+    }
+}
+
+/// The environment in which a command runs.
+#[derive(Debug)]
+pub struct Context {
+    /// The data directory, which contains the control socket.
+    pub data: PathBuf,
+    /// The destination and format of results.
+    pub output: Output,
+}
+
+impl Context {
+    /// Resolves the global options. The default data directory follows the XDG Base Directory
+    /// Specification.
+    ///
+    /// # Errors
+    /// Fails if neither the options nor the environment name a directory.
+    pub fn new(options: GlobalOptions) -> Result<Context, CliError> {
+        let variable =
+            |name: &str| std::env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
+        let share = || variable("XDG_DATA_HOME").or_else(|| Some(variable("HOME")?.join(".local/share")));
+        let data =
+            options.data.or_else(|| Some(share()?.join("estafette"))).ok_or(CliError::NoDataDirectory)?;
+        Ok(Context { data, output: Output::new(options.json) })
+    }
+
+    async fn client(&self) -> Result<Client, CliError> {
+        Client::connect(&self.data).await
+    }
+}
+
+/// Runs a future on a new single-threaded runtime.
+///
+/// # Errors
+/// Fails if the runtime cannot be created or the future fails.
+pub fn block_on<T, E: From<CliError>>(work: impl Future<Output = Result<T, E>>) -> Result<T, E> {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+    runtime.map_err(CliError::Runtime)?.block_on(work)
+}
+
+/// Reads a password from the first line of standard input, if `wanted`.
+fn password_from_stdin(wanted: bool) -> Result<Option<String>, CliError> {
+    if !wanted {
+        return Ok(None);
+    }
+    let mut line = String::new();
+    std::io::stdin().lock().take(PASSWORD_LINE_MAX_BYTES).read_line(&mut line)?;
+    Ok(Some(line.trim_end_matches(['\r', '\n']).to_owned()))
+}
+
+/// Returns the end of a sentence that reveals a generated password, or nothing if none was generated.
+fn with_password(generated: Option<&str>) -> String {
+    generated.map_or_else(String::new, |password| format!(" with the password {password}"))
+}

@@ -1,0 +1,40 @@
+//! `estafette mailbox`: inspects the mailboxes of an account.
+
+use crate::client::escape;
+use crate::output::{Column, bytes, limit, optional, print_json, yes_no};
+use crate::{CliError, Context};
+use clap::Subcommand;
+use estafette_api_types as wire;
+
+#[derive(Debug, Subcommand)]
+pub enum MailboxCommand {
+    /// List the mailboxes of an account with their message counts and sizes
+    List {
+        /// Username or address
+        account: String,
+    },
+}
+
+const COLUMNS: [Column<wire::Mailbox>; 6] = [
+    ("NAME", |v| v.name.clone()),
+    ("USE", |v| optional(v.special_use.as_ref())),
+    ("MESSAGES", |v| optional(v.selectable.then_some(v.messages))),
+    ("UNSEEN", |v| optional(v.selectable.then_some(v.unseen))),
+    ("SIZE", |v| bytes(v.bytes)),
+    ("SUBSCRIBED", |v| yes_no(v.subscribed)),
+];
+
+impl MailboxCommand {
+    pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
+        let mut client = context.client().await?;
+        let MailboxCommand::List { account } = self;
+        let list: wire::MailboxList =
+            client.get(&format!("/accounts/{}/mailboxes", escape(&account))).await?;
+        if context.output.is_json() {
+            return print_json(&list);
+        }
+        context.output.list(&list.items, &COLUMNS)?;
+        let (used, quota) = (bytes(list.used_bytes), limit(list.quota_bytes.map(bytes)));
+        context.output.line(&format!("{} messages, {used} of {quota}", list.messages))
+    }
+}

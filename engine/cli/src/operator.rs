@@ -1,0 +1,51 @@
+//! `estafette operator`: manages operators.
+
+use crate::output::{Column, optional, yes_no};
+use crate::{CliError, Context, password_from_stdin, with_password};
+use clap::Subcommand;
+use estafette_api_types as wire;
+
+#[derive(Debug, Subcommand)]
+pub enum OperatorCommand {
+    /// Create an operator without a mailbox; a password is generated and shown once
+    Create {
+        /// The login name, which must not end with a digit
+        username: String,
+        /// The person's name
+        #[arg(long, default_value = "")]
+        name: String,
+        /// Read the password from standard input
+        #[arg(long)]
+        password_stdin: bool,
+    },
+    /// List all operators
+    List,
+}
+
+const COLUMNS: [Column<wire::Account>; 4] = [
+    ("USERNAME", |v| v.username.clone()),
+    ("DOMAIN", |v| optional(v.domain.as_ref())),
+    ("NAME", |v| v.real_name.clone()),
+    ("DISABLED", |v| yes_no(v.disabled)),
+];
+
+impl OperatorCommand {
+    pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
+        let mut client = context.client().await?;
+        match self {
+            OperatorCommand::Create { username, name, password_stdin } => {
+                let password = password_from_stdin(password_stdin)?.map(Some);
+                let body = wire::NewOperator { username, real_name: name, password };
+                let created: wire::CreatedOperator = client.post("/operators", &body).await?;
+                let password = with_password(created.password.as_deref());
+                context
+                    .output
+                    .done(&created, &format!("operator {} created{password}", created.account.username))
+            }
+            OperatorCommand::List => {
+                let page: wire::Page<wire::Account> = client.get("/operators").await?;
+                context.output.list(&page.items, &COLUMNS)
+            }
+        }
+    }
+}

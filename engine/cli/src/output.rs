@@ -1,0 +1,168 @@
+//! Prints results, as tables and sentences or as JSON.
+//!
+//! Subjects, names and SMTP replies come from untrusted sources, so all text output is sanitized
+//! before it reaches the terminal.
+
+use crate::CliError;
+use bytesize::ByteSize;
+use comfy_table::{Table, presets};
+use serde::Serialize;
+use std::io::Write;
+use time::OffsetDateTime;
+use time::macros::format_description;
+
+/// Writes results to standard output in the selected format.
+#[derive(Clone, Copy, Debug)]
+pub struct Output {
+    json: bool,
+}
+
+/// The heading of a table column, and the function that renders its cell for an entry.
+pub type Column<T> = (&'static str, fn(&T) -> String);
+
+impl Output {
+    pub(crate) fn new(json: bool) -> Output {
+        Output { json }
+    }
+
+    /// Whether `--json` was given.
+    pub fn is_json(self) -> bool {
+        self.json
+    }
+
+    /// Prints a table, or a JSON array.
+    ///
+    /// # Errors
+    /// Fails if standard output cannot be written.
+    pub fn list<T: Serialize>(self, items: &[T], columns: &[Column<T>]) -> Result<(), CliError> {
+        if self.json {
+            return print_json(&items);
+        }
+        let header = columns.iter().map(|(name, _)| (*name).to_owned()).collect();
+        let rows = items.iter().map(|item| columns.iter().map(|(_, cell)| sanitize(&cell(item))).collect());
+        print_lines(&table(std::iter::once(header).chain(rows)))
+    }
+
+    /// Prints one line for each field that is not empty, or a JSON object.
+    pub(crate) fn fields<T: Serialize>(self, value: &T, fields: &[Column<T>]) -> Result<(), CliError> {
+        if self.json {
+            return print_json(value);
+        }
+        let cells =
+            fields.iter().map(|(name, cell)| (*name, cell(value))).filter(|(_, text)| !text.is_empty());
+        print_lines(&table(cells.map(|(name, text)| vec![name.to_owned(), sanitize(&text)])))
+    }
+
+    /// Prints `sentence`, or `value` as JSON.
+    ///
+    /// # Errors
+    /// Fails if standard output cannot be written.
+    pub fn done(self, value: &impl Serialize, sentence: &str) -> Result<(), CliError> {
+        if self.json { print_json(value) } else { self.line(sentence) }
+    }
+
+    /// Prints an additional line, which JSON output omits.
+    ///
+    /// # Errors
+    /// Fails if standard output cannot be written.
+    pub fn line(self, text: &str) -> Result<(), CliError> {
+        if self.json { Ok(()) } else { print_lines(&[sanitize(text)]) }
+    }
+}
+
+pub(crate) fn print_json(value: &impl Serialize) -> Result<(), CliError> {
+    let mut out = std::io::stdout().lock();
+    serde_json::to_writer_pretty(&mut out, value).map_err(std::io::Error::from)?;
+    Ok(writeln!(out)?)
+}
+
+fn print_lines(lines: &[String]) -> Result<(), CliError> {
+    let mut out = std::io::stdout().lock();
+    Ok(lines.iter().try_for_each(|line| writeln!(out, "{line}"))?)
+}
+
+/// Lays out rows without borders, with two spaces between columns.
+fn table(rows: impl IntoIterator<Item = Vec<String>>) -> Vec<String> {
+    let mut table = Table::new();
+    table.load_style(presets::NOTHING).add_rows(rows);
+    for column in table.column_iter_mut() {
+        column.set_padding((0, 2));
+    }
+    table.lines().map(|line| line.trim_end().to_owned()).collect()
+}
+
+/// Replaces control characters and bidirectional overrides.
+fn sanitize(text: &str) -> String {
+    let is_unsafe = |c: char| {
+        c.is_control()
+            || matches!(c, '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
+    };
+    text.chars().map(|c| if is_unsafe(c) { '\u{fffd}' } else { c }).collect()
+}
+
+/// Renders a boolean as `yes` or `no`.
+pub fn yes_no(value: bool) -> String {
+    if value { "yes" } else { "no" }.to_owned()
+}
+
+/// Renders an absent value as an empty cell.
+pub(crate) fn optional(value: Option<impl ToString>) -> String {
+    value.map_or_else(String::new, |value| value.to_string())
+}
+
+/// Renders an absent limit as `unlimited`.
+pub(crate) fn limit(value: Option<impl ToString>) -> String {
+    value.map_or_else(|| "unlimited".to_owned(), |value| value.to_string())
+}
+
+/// Renders a size in binary units.
+pub(crate) fn bytes(bytes: u64) -> String {
+    ByteSize(bytes).display().iec().to_string()
+}
+
+pub(crate) fn joined(items: impl IntoIterator<Item = impl ToString>) -> String {
+    items.into_iter().map(|item| item.to_string()).collect::<Vec<_>>().join(", ")
+}
+
+/// Lists the names of the flags that are set.
+pub(crate) fn set_flags(flags: &[(bool, &str)]) -> String {
+    joined(flags.iter().filter(|(is_set, _)| *is_set).map(|(_, name)| name))
+}
+
+/// Renders milliseconds since the Unix epoch in UTC. Zero, which means never, gives an empty cell.
+pub(crate) fn timestamp(ms: u64) -> String {
+    let format = format_description!("[year]-[month]-[day] [hour]:[minute]:[second]");
+    let seconds = i64::try_from(ms / 1000).ok().filter(|_| ms > 0);
+    optional(
+        seconds.and_then(|seconds| OffsetDateTime::from_unix_timestamp(seconds).ok()?.format(format).ok()),
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn columns_are_aligned_and_texts_are_clean() {
+        let row = |cells: [&str; 2]| cells.map(str::to_owned).to_vec();
+        assert_eq!(table([row(["NAME", "X"]), row(["a", "ü"])]), ["NAME  X", "a     ü"]);
+        assert_eq!(table([row(["台北", "1"]), row(["abcd", ""])]), ["台北  1", "abcd"]);
+        assert_eq!(sanitize("a\x1b[31m\u{202e}b\n"), "a\u{fffd}[31m\u{fffd}b\u{fffd}");
+    }
+
+    #[test]
+    fn fields_become_texts() {
+        assert_eq!(joined(["x", "1"]), "x, 1");
+        assert_eq!(optional(None::<u64>), "");
+        assert_eq!(limit(None::<u64>), "unlimited");
+        assert_eq!(timestamp(0), "");
+        assert_eq!(timestamp(86_400_000), "1970-01-02 00:00:00");
+    }
+
+    #[test]
+    fn bytes_are_shown_in_the_largest_unit() {
+        assert_eq!(bytes(1023), "1023 B");
+        assert_eq!(bytes(1536), "1.5 KiB");
+        assert_eq!(bytes(3 << 30), "3.0 GiB");
+    }
+}

@@ -1,0 +1,100 @@
+//! `estafette plan`: manages plans.
+
+use crate::client::escape;
+use crate::output::{Column, bytes, limit};
+use crate::units::{self, Limit};
+use crate::{CliError, Context};
+use clap::{Args, Subcommand};
+use estafette_api_types as wire;
+
+#[derive(Debug, Subcommand)]
+pub enum PlanCommand {
+    /// Create a plan; omitted limits are unlimited
+    Create {
+        /// The name of the plan
+        name: String,
+        #[command(flatten)]
+        limits: Limits,
+    },
+    /// List the plans
+    List,
+    /// Change a plan; omitted options are unchanged
+    Change {
+        /// The name of the plan
+        name: String,
+        /// The new name
+        #[arg(long)]
+        rename: Option<String>,
+        #[command(flatten)]
+        limits: Limits,
+    },
+    /// Delete a plan that no domain uses
+    Delete {
+        /// The name of the plan
+        name: String,
+    },
+}
+
+#[derive(Args, Debug)]
+pub struct Limits {
+    /// Sum of the quotas: a size or 'unlimited'
+    #[arg(long, value_name = "SIZE", value_parser = units::size_limit)]
+    storage: Option<Limit<u64>>,
+    /// Number of mailboxes, or 'unlimited'
+    #[arg(long, value_name = "N", value_parser = units::count_limit)]
+    mailboxes: Option<Limit<u32>>,
+    /// Number of sub-domains, or 'unlimited'
+    #[arg(long, value_name = "N", value_parser = units::count_limit)]
+    subdomains: Option<Limit<u32>>,
+    /// Number of aliases, or 'unlimited'
+    #[arg(long, value_name = "N", value_parser = units::count_limit)]
+    aliases: Option<Limit<u32>>,
+}
+
+const COLUMNS: [Column<wire::Plan>; 6] = [
+    ("NAME", |v| v.name.clone()),
+    ("STORAGE", |v| limit(v.storage_bytes.map(bytes))),
+    ("MAILBOXES", |v| limit(v.mailboxes)),
+    ("SUB-DOMAINS", |v| limit(v.subdomains)),
+    ("ALIASES", |v| limit(v.aliases)),
+    ("DOMAINS", |v| v.domains.to_string()),
+];
+
+impl PlanCommand {
+    pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
+        let mut client = context.client().await?;
+        let path = |name: &str| format!("/plans/{}", escape(name));
+        match self {
+            PlanCommand::Create { name, limits } => {
+                let body = wire::NewPlan {
+                    name,
+                    storage_bytes: limits.storage.and_then(|limit| limit.0),
+                    mailboxes: limits.mailboxes.and_then(|limit| limit.0),
+                    subdomains: limits.subdomains.and_then(|limit| limit.0),
+                    aliases: limits.aliases.and_then(|limit| limit.0),
+                };
+                let plan: wire::Plan = client.post("/plans", &body).await?;
+                context.output.done(&plan, &format!("plan {} created", body.name))
+            }
+            PlanCommand::List => {
+                let plans = client.list("/plans", None, "", |plan: &wire::Plan| plan.id.into()).await?;
+                context.output.list(&plans, &COLUMNS)
+            }
+            PlanCommand::Change { name, rename, limits } => {
+                let update = wire::PlanUpdate {
+                    name: rename,
+                    storage_bytes: limits.storage.map(|limit| limit.0),
+                    mailboxes: limits.mailboxes.map(|limit| limit.0),
+                    subdomains: limits.subdomains.map(|limit| limit.0),
+                    aliases: limits.aliases.map(|limit| limit.0),
+                };
+                let plan: wire::Plan = client.patch(&path(&name), &update).await?;
+                context.output.done(&plan, &format!("plan {} changed", plan.name))
+            }
+            PlanCommand::Delete { name } => {
+                let response: wire::Empty = client.delete(&path(&name)).await?;
+                context.output.done(&response, &format!("plan {name} deleted"))
+            }
+        }
+    }
+}

@@ -1,0 +1,48 @@
+//! `estafette status`: shows the state of the local node.
+
+use crate::output::{Column, bytes, joined, optional, timestamp, yes_no};
+use crate::{CliError, Context};
+use estafette_api_types as wire;
+
+const FIELDS: [Column<wire::NodeStatus>; 12] = [
+    ("host", |v| v.hostname.clone()),
+    ("version", |v| v.version.clone()),
+    ("process", |v| v.pid.to_string()),
+    ("started (UTC)", |v| timestamp(v.started_ms)),
+    ("store", |v| v.health.as_str().to_owned()),
+    ("takes mail", |v| yes_no(v.accepts_mail)),
+    ("domains", |v| v.domains.to_string()),
+    ("accounts", |v| v.accounts.to_string()),
+    ("aliases", |v| v.aliases.to_string()),
+    ("queue", |v| v.queue.to_string()),
+    ("disk", |v| optional(v.disk.as_ref().map(disk))),
+    ("accounts by shard", |v| {
+        joined(v.shards.iter().map(|load| format!("{}: {}", load.shard, load.accounts)))
+    }),
+];
+
+const GROUPS: [Column<wire::GroupStatus>; 8] = [
+    ("GROUP", |v| v.name.clone()),
+    ("RUNNING", |v| yes_no(v.running)),
+    ("LEADER", |v| optional(v.leader)),
+    ("TERM", |v| v.term.to_string()),
+    ("LAST", |v| optional(v.last)),
+    ("APPLIED", |v| optional(v.applied)),
+    ("SNAPSHOT", |v| optional(v.snapshot)),
+    ("VOTERS", |v| v.voters.to_string()),
+];
+
+fn disk(disk: &wire::DiskSpace) -> String {
+    let [free, total, reserve] = [disk.free_bytes, disk.total_bytes, disk.keep_free_bytes].map(bytes);
+    format!("{free} free of {total}; mail is taken while {reserve} are free")
+}
+
+pub(super) async fn run(context: &Context) -> Result<(), CliError> {
+    let status: wire::NodeStatus = context.client().await?.get("/status").await?;
+    context.output.fields(&status, &FIELDS)?;
+    if context.output.is_json() {
+        return Ok(());
+    }
+    context.output.line("")?;
+    context.output.list(&status.groups, &GROUPS)
+}

@@ -1,0 +1,44 @@
+//! `estafette cluster join`, which runs before the node's server exists.
+
+use super::CommandError;
+use crate::cluster::{self, JoinToken};
+use crate::config::Config;
+use clap::Subcommand;
+use estafette_api_types::NodeRef;
+use estafette_cli::{CliError, Context, block_on};
+use std::path::PathBuf;
+
+#[derive(Debug, Subcommand)]
+pub(super) enum ClusterCommand {
+    #[command(flatten)]
+    Client(estafette_cli::ClusterCommand),
+    /// Join a cluster with an empty data directory; start the server afterwards
+    Join {
+        /// The token that `cluster init` or `cluster token` printed on a member
+        token: String,
+        /// The settings file of this node
+        #[arg(long)]
+        config: Option<PathBuf>,
+    },
+}
+
+impl ClusterCommand {
+    pub(super) fn run(self, context: &Context) -> Result<(), CommandError> {
+        match self {
+            ClusterCommand::Client(command) => Ok(command.run(context, cluster::was_removed)?),
+            ClusterCommand::Join { token, config } => block_on(join(context, &token, config)),
+        }
+    }
+}
+
+async fn join(context: &Context, token: &str, config: Option<PathBuf>) -> Result<(), CommandError> {
+    let config = match &config {
+        Some(path) => Config::read(path).map_err(|error| CliError::argument("--config", error))?,
+        None => Config::default(),
+    };
+    let token = JoinToken::parse(token).map_err(|error| CliError::argument("the token", error))?;
+    let joined = cluster::join(&context.data, &config.cluster, &token).await?;
+    let (node, when) = (joined.node, if joined.already { "already" } else { "now" });
+    let sentence = format!("this is node {node} of the cluster {when}; start it with `estafette serve`");
+    Ok(context.output.done(&NodeRef { node: node.0 }, &sentence)?)
+}

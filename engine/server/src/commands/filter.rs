@@ -1,0 +1,74 @@
+//! `estafette filter`: combines the offline commands with those that use a running server.
+
+use super::filter_offline::{self, ClassifyArguments, LearnArguments, SketchArguments};
+use clap::Subcommand;
+use estafette_cli::output::{Column, yes_no};
+use estafette_cli::{CliError, Context, ExplainArguments};
+use estafette_filter::rules::SHIPPED;
+use estafette_filter::stages::{ELSEWHERE, Needs, STAGES, is_stage};
+use serde::Serialize;
+use std::io::Write;
+
+#[derive(Debug, Subcommand)]
+pub(super) enum FilterCommand {
+    /// Train a Bayes classifier in a state directory from message files; needs no server
+    Learn(LearnArguments),
+    /// Classify message files; needs no server
+    Classify(ClassifyArguments),
+    /// Print the fuzzy hashes of message files, and find near-duplicates; needs no server
+    Sketch(SketchArguments),
+    /// Show the verdict on a message and the result of each stage
+    Explain(ExplainArguments),
+    /// List the stages of the filter
+    Stages,
+    /// Print the built-in rules, as a starting point for a custom rules file
+    Rules,
+    #[command(flatten)]
+    Client(estafette_cli::FilterCommand),
+}
+
+impl FilterCommand {
+    pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
+        match self {
+            FilterCommand::Learn(arguments) => arguments.run(context),
+            FilterCommand::Classify(arguments) => arguments.run(context),
+            FilterCommand::Sketch(arguments) => arguments.run(context),
+            FilterCommand::Explain(arguments) => {
+                if let Some(unknown) = arguments.without.iter().find(|stage| !is_stage(stage)) {
+                    let reason = format!("there is no stage {unknown} (estafette filter stages)");
+                    return Err(CliError::argument("without", reason));
+                }
+                arguments.run(context, |message| filter_offline::explain(message, &arguments.without))
+            }
+            FilterCommand::Stages => list_stages(context),
+            FilterCommand::Rules => Ok(std::io::stdout().write_all(SHIPPED.as_bytes())?),
+            FilterCommand::Client(command) => command.run(context),
+        }
+    }
+}
+
+#[derive(Serialize)]
+struct StageRow {
+    name: &'static str,
+    does: &'static str,
+    on: bool,
+    needs: Needs,
+}
+
+fn list_stages(context: &Context) -> Result<(), CliError> {
+    const COLUMNS: [Column<StageRow>; 4] = [
+        ("STAGE", |v| v.name.to_owned()),
+        ("ON", |v| yes_no(v.on)),
+        ("NEEDS", |v| format!("{:?}", v.needs).to_lowercase()),
+        ("WHAT IT DOES", |v| v.does.to_owned()),
+    ];
+    let envelope =
+        ELSEWHERE.iter().map(|&(name, does)| StageRow { name, does, on: true, needs: Needs::Session });
+    let content = STAGES.iter().map(|stage| StageRow {
+        name: stage.name,
+        does: stage.does,
+        on: stage.is_on,
+        needs: stage.needs,
+    });
+    context.output.list(&envelope.chain(content).collect::<Vec<_>>(), &COLUMNS)
+}

@@ -1,0 +1,317 @@
+//! Trains, classifies and compares message files without a server. Only the stages that need no
+//! DNS, session or cluster state have any effect.
+
+use clap::Args;
+use estafette_api_types as wire;
+use estafette_cli::paths::{files, optional_stdin_paths, read};
+use estafette_cli::{CliError, Context};
+use estafette_filter::bayes::{Model, Sample};
+use estafette_filter::evidence::{Looked, Remembered};
+use estafette_filter::facts::facts;
+use estafette_filter::rules::Rules;
+use estafette_filter::sketch::{Campaigns, Checksums, How, counted_files};
+use estafette_filter::verdict::{Terms, decide};
+use estafette_filter::{Evidence, Message, stages};
+use serde::Serialize;
+use std::borrow::Cow;
+use std::io::{BufWriter, Write};
+use std::net::{IpAddr, Ipv4Addr};
+use std::path::{Path, PathBuf};
+
+/// The file in the state directory that holds the Bayes model.
+const STATE_FILE: &str = "bayes.state";
+
+#[derive(Args, Debug)]
+pub(super) struct LearnArguments {
+    /// The state directory; an existing model is trained further
+    #[arg(long, value_name = "DIR")]
+    state: PathBuf,
+    /// Spam: files or directories; if none follow, standard input lists them
+    #[arg(long, value_name = "PATHS", num_args = 0.., default_missing_value = "-")]
+    spam: Vec<PathBuf>,
+    /// Ham: files or directories
+    #[arg(long, value_name = "PATHS", num_args = 0.., default_missing_value = "-")]
+    ham: Vec<PathBuf>,
+}
+
+#[derive(Args, Debug)]
+pub(super) struct ClassifyArguments {
+    /// The state directory that `estafette filter learn` wrote
+    #[arg(long, value_name = "DIR")]
+    state: PathBuf,
+    /// Files or directories; if omitted, standard input lists them
+    paths: Vec<PathBuf>,
+}
+
+#[derive(Args, Debug)]
+pub(super) struct SketchArguments {
+    /// The reference messages: files or directories, ended by `--` or another option. If no other
+    /// paths are given at all, only the first is a reference
+    #[arg(long, value_name = "PATHS", num_args = 1..)]
+    reference: Vec<PathBuf>,
+    /// Files or directories; if omitted, standard input lists them
+    paths: Vec<PathBuf>,
+}
+
+fn load(folder: &Path) -> Result<Option<Model>, CliError> {
+    let path = folder.join(STATE_FILE);
+    if !path.exists() {
+        return Ok(None);
+    }
+    Model::decode(&read(&path)?).map(Some).map_err(|error| CliError::argument("state", error))
+}
+
+/// Interleaves spam and ham in proportion, because training on one class at a time biases the
+/// model.
+fn interleaved(spam: Vec<PathBuf>, ham: Vec<PathBuf>) -> Vec<(PathBuf, bool)> {
+    let place = |at: usize, of: usize| (at * 2 + 1) * 1_000_000 / (of.max(1) * 2);
+    let of = |files: Vec<PathBuf>, is_spam: bool| {
+        let count = files.len();
+        files.into_iter().enumerate().map(move |(at, file)| (place(at, count), file, is_spam))
+    };
+    let mut all: Vec<(usize, PathBuf, bool)> = of(spam, true).chain(of(ham, false)).collect();
+    all.sort_by_key(|(place, _, _)| *place);
+    all.into_iter().map(|(_, file, is_spam)| (file, is_spam)).collect()
+}
+
+/// Shuffles deterministically, because similar messages tend to be adjacent in a directory.
+fn shuffled(mut files: Vec<PathBuf>) -> Vec<PathBuf> {
+    files.sort_by_cached_key(|path| *blake3::hash(path.as_os_str().as_encoded_bytes()).as_bytes());
+    files
+}
+
+/// The JSON output of `learn`: the number of messages in the model.
+#[derive(Serialize)]
+struct Trained {
+    spam: u32,
+    good: u32,
+}
+
+impl LearnArguments {
+    pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
+        if self.spam.is_empty() && self.ham.is_empty() {
+            return Err(CliError::argument("paths", "name messages with --spam and --ham"));
+        }
+        let list = |paths: &[PathBuf]| if paths.is_empty() { Ok(Vec::new()) } else { files(paths) };
+        let (spam, ham) = (shuffled(list(&self.spam)?), shuffled(list(&self.ham)?));
+        let mut model = load(&self.state)?.unwrap_or_default();
+        for (path, is_spam) in interleaved(spam, ham) {
+            let bytes = read(&path)?;
+            model.learn(&Sample::of(&Message::read(&bytes, true)), is_spam);
+        }
+        let file = |source| CliError::File { path: self.state.clone(), source };
+        std::fs::create_dir_all(&self.state).map_err(file)?;
+        // The rename is atomic, so a concurrent reader sees the old model or the new one.
+        let (new, kept) = (self.state.join("bayes.new"), self.state.join(STATE_FILE));
+        std::fs::write(&new, model.encode()).and_then(|()| std::fs::rename(&new, kept)).map_err(file)?;
+        let (spam, good) = model.learned();
+        context
+            .output
+            .done(&Trained { spam, good }, &format!("learned so far: {spam} spam, {good} good messages"))
+    }
+}
+
+/// Scans a message. Also returns the Bayes probability, if the model has enough training data.
+fn scan(
+    bytes: &[u8],
+    rules: &Rules,
+    model: Option<&Model>,
+    terms: &Terms,
+) -> (wire::Explanation, Option<f64>) {
+    let message = Message::read(bytes, true);
+    let hits = rules.hits(&message, &facts(&message));
+    let bayes = model.filter(|model| model.is_ready()).map(|model| model.judge(&Sample::of(&message)));
+    let probability = bayes.as_ref().map(|judged| judged.probability);
+    let remembered = Remembered { bayes, ..Remembered::default() };
+    let sender = message.field("return-path").unwrap_or_default();
+    let evidence = Evidence {
+        client: IpAddr::V4(Ipv4Addr::UNSPECIFIED),
+        hello: "[unknown]",
+        sender: sender.trim_matches(['<', '>', ' ']),
+        recipients: &[],
+        message: &message,
+        hits: &hits,
+        looked: &Looked::default(),
+        remembered: &remembered,
+        sealers: &[],
+    };
+    let mut findings = stages::judge(&evidence);
+    if sender.is_empty() {
+        // Without a `Return-Path`, the file does not show whether the sender was null.
+        findings.retain(|finding| finding.stage != "own_sender");
+    }
+    (crate::api::explanation(decide(&findings, terms), &findings, terms), probability)
+}
+
+fn default_terms(without: &[String]) -> Terms {
+    Terms { off: [&stages::off_by_default(), without].concat(), ..Terms::default() }
+}
+
+/// Scans a message for `filter explain` when no server is running.
+pub(super) fn explain(message: &[u8], without: &[String]) -> Result<wire::Explanation, CliError> {
+    let rules = Rules::shipped().map_err(|error| CliError::argument("rules", error))?;
+    let (explanation, _) = scan(message, &rules, None, &default_terms(without));
+    let note = "no server runs here: only what the message itself says was looked at";
+    Ok(wire::Explanation { note: Some(note.to_owned()), ..explanation })
+}
+
+/// One line of the JSON output of `classify`.
+#[derive(Serialize)]
+struct ClassifyLine<'a> {
+    path: Cow<'a, str>,
+    points: f64,
+    spam_probability: Option<f64>,
+    verdict: wire::Class,
+    stages: Vec<wire::StageScore>,
+}
+
+impl ClassifyArguments {
+    pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
+        let model = load(&self.state)?.ok_or_else(|| {
+            CliError::argument("state", "nothing was learned there yet (estafette filter learn)")
+        })?;
+        let rules = Rules::shipped().map_err(|error| CliError::argument("rules", error))?;
+        let terms = default_terms(&[]);
+        let mut out = BufWriter::new(std::io::stdout().lock());
+        for path in files(&self.paths)? {
+            let (explanation, spam_probability) = scan(&read(&path)?, &rules, Some(&model), &terms);
+            let wire::Explanation { verdict, score: points, stages, .. } = explanation;
+            let path = path.to_string_lossy();
+            if context.output.is_json() {
+                let line = ClassifyLine { path, points, spam_probability, verdict, stages };
+                serde_json::to_writer(&mut out, &line).map_err(std::io::Error::from)?;
+                writeln!(out)?;
+            } else {
+                let percent =
+                    spam_probability.map_or_else(|| "-".to_owned(), |p| format!("{:.1} %", p * 100.0));
+                writeln!(out, "{}  {points:>5} points  {percent:>7}  {path}", verdict.as_str())?;
+            }
+        }
+        Ok(out.flush()?)
+    }
+}
+
+impl SketchArguments {
+    /// Returns the references and the paths to compare. `--reference A B` without other paths
+    /// compares B with A, unless standard input lists paths.
+    fn split_paths(self) -> Result<(Vec<PathBuf>, Vec<PathBuf>), CliError> {
+        let SketchArguments { reference, mut paths } = self;
+        if !paths.is_empty() || reference.len() < 2 {
+            return Ok((reference, paths));
+        }
+        if let Some(listed) = optional_stdin_paths()? {
+            return Ok((reference, listed));
+        }
+        let mut reference = reference;
+        paths.extend(reference.drain(1..));
+        Ok((reference, paths))
+    }
+
+    pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
+        let (reference, paths) = self.split_paths()?;
+        let references = if reference.is_empty() { Vec::new() } else { files(&reference)? };
+        let mut campaigns = Campaigns::default();
+        let count = u32::try_from(references.len()).unwrap_or(u32::MAX);
+        for (number, path) in (1u32..).zip(&references) {
+            let (own, pages) = checksums_of(path)?;
+            for (round, checksums) in (0u32..).zip(std::iter::once(own).chain(pages)) {
+                campaigns.add(number.saturating_add(count.saturating_mul(round)), checksums);
+            }
+        }
+        let mut out = BufWriter::new(std::io::stdout().lock());
+        for path in files(&paths)? {
+            let (checksums, pages) = checksums_of(&path)?;
+            let nearest = std::iter::once(&checksums)
+                .chain(&pages)
+                .map(|sums| Nearest::of(sums, &campaigns, &references));
+            let nearest =
+                nearest.max_by(|a, b| a.likeness.total_cmp(&b.likeness)).filter(|_| !references.is_empty());
+            if context.output.is_json() {
+                serde_json::to_writer(&mut out, &SketchLine::new(&path, &checksums, nearest))
+                    .map_err(std::io::Error::from)?;
+                writeln!(out)?;
+                continue;
+            }
+            let content = checksums.content.map_or_else(|| "-".to_owned(), |content| content.to_string());
+            write!(out, "{}  {content}  {}", checksums.exact, path.display())?;
+            if let Some(Nearest { r#match: Some(same), likeness, .. }) = nearest {
+                write!(out, "  copy of {same} ({:.0} %)", likeness * 100.0)?;
+            }
+            writeln!(out)?;
+        }
+        Ok(out.flush()?)
+    }
+}
+
+/// Returns the checksums of a message and those of its HTML and image attachments.
+fn checksums_of(path: &Path) -> Result<(Checksums, Vec<Checksums>), CliError> {
+    let bytes = read(path)?;
+    let message = Message::read(&bytes, true);
+    let own = Checksums::of(&message);
+    let seen = counted_files(&message, &own).filter(|(file, _)| file.page.is_some() || file.is_image());
+    Ok((own, seen.map(|(_, checksums)| checksums).collect()))
+}
+
+/// One line of the JSON output of `sketch`.
+#[derive(Serialize)]
+struct SketchLine<'a> {
+    path: Cow<'a, str>,
+    checksums: ChecksumTexts,
+    #[serde(flatten)]
+    nearest: Option<Nearest<'a>>,
+}
+
+#[derive(Serialize)]
+struct ChecksumTexts {
+    exact: String,
+    content: Option<String>,
+    sketch: String,
+}
+
+/// The reference that is most similar to a message.
+#[derive(Serialize)]
+struct Nearest<'a> {
+    /// The reference of which the message is a near-duplicate, if any.
+    r#match: Option<Cow<'a, str>>,
+    /// The similarity, from 0 to 1.
+    likeness: f64,
+    /// The most similar reference, even below the threshold.
+    nearest: Option<Cow<'a, str>>,
+    /// The kind of checksum that matched.
+    by: Option<&'static str>,
+}
+
+impl<'a> SketchLine<'a> {
+    fn new(path: &'a Path, checksums: &Checksums, nearest: Option<Nearest<'a>>) -> SketchLine<'a> {
+        let texts = ChecksumTexts {
+            exact: checksums.exact.to_string(),
+            content: checksums.content.map(|content| content.to_string()),
+            sketch: checksums.sketch.to_string(),
+        };
+        SketchLine { path: path.to_string_lossy(), checksums: texts, nearest }
+    }
+}
+
+impl<'a> Nearest<'a> {
+    fn of(checksums: &Checksums, campaigns: &Campaigns, references: &'a [PathBuf]) -> Nearest<'a> {
+        let found = campaigns.nearest(checksums);
+        let is_same = campaigns.find(checksums).is_some();
+        // Attachments are numbered after all messages, in the same order.
+        let place = |campaign: u32| {
+            let at = usize::try_from(campaign).ok()?.checked_sub(1)?;
+            references.get(at.checked_rem(references.len())?)
+        };
+        let nearest = found.and_then(|found| place(found.campaign)).map(|path| path.to_string_lossy());
+        let by = |how| match how {
+            How::Exact => "exact",
+            How::Content => "content",
+            How::Alike(_) => "sketch",
+        };
+        Nearest {
+            r#match: nearest.clone().filter(|_| is_same),
+            likeness: found.map_or(0.0, |found| (f64::from(found.how.likeness()) * 1000.0).round() / 1000.0),
+            nearest,
+            by: found.filter(|_| is_same).map(|found| by(found.how)),
+        }
+    }
+}

@@ -1,0 +1,123 @@
+//! The command tree of the program, and the commands that work without a running server. All other
+//! commands come from `estafette-cli`.
+//!
+//! The exit status is 0 on success, 1 on failure, 2 for invalid usage, and 3 if the server finds its
+//! data damaged.
+
+mod check;
+mod cluster;
+mod config;
+mod filter;
+mod filter_offline;
+mod serve;
+
+#[cfg(test)]
+mod tests;
+
+use clap::{CommandFactory, Parser, Subcommand};
+use estafette_cli::{CliError, Context, GlobalOptions};
+use std::io::{ErrorKind, Write};
+use std::path::PathBuf;
+use std::process::ExitCode;
+
+/// The exit status that tells a supervisor that restarting will not help.
+const EXIT_DAMAGED: u8 = 3;
+
+/// A clustered mail server for hosted domains.
+#[derive(Debug, Parser)]
+#[command(name = "estafette", version, disable_help_subcommand = true)]
+struct Cli {
+    #[command(flatten)]
+    options: GlobalOptions,
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    /// Run the server
+    Serve(serve::ServeArguments),
+    #[command(flatten)]
+    Client(estafette_cli::Command),
+    /// Manage the cluster
+    #[command(subcommand)]
+    Cluster(cluster::ClusterCommand),
+    /// Verify the stored data of a server that is not running
+    Check,
+    /// Manage, train and test the spam filter
+    #[command(subcommand)]
+    Filter(filter::FilterCommand),
+    /// Work with the settings file
+    #[command(subcommand)]
+    Config(config::ConfigCommand),
+    /// Print a completion script for a shell
+    Completions {
+        /// The shell
+        #[arg(value_enum)]
+        shell: clap_complete::Shell,
+    },
+}
+
+/// The reason why a command failed.
+#[derive(Debug, thiserror::Error)]
+enum CommandError {
+    #[error(transparent)]
+    Cli(#[from] CliError),
+    #[error(transparent)]
+    Cluster(#[from] crate::cluster::ClusterError),
+    #[error(transparent)]
+    Config(#[from] crate::config::ConfigError),
+    #[error(transparent)]
+    Start(#[from] crate::node::StartError),
+    #[error("a server runs on {}; stop it first, because a store in use cannot be checked", .0.display())]
+    Running(PathBuf),
+    #[error("{} holds no store", .0.display())]
+    NoStore(PathBuf),
+    #[error(transparent)]
+    Storage(#[from] estafette_storage::Error),
+    #[error(transparent)]
+    Directory(#[from] estafette_directory::Error),
+    #[error(transparent)]
+    Mailbox(#[from] estafette_mailbox::Error),
+    #[error(transparent)]
+    Queue(#[from] estafette_delivery::Error),
+}
+
+/// Parses the arguments of the process and runs the command.
+pub(crate) fn main() -> ExitCode {
+    match run(Cli::parse()) {
+        Ok(()) => ExitCode::SUCCESS,
+        // A reader such as `head` may close the pipe early.
+        Err(CommandError::Cli(CliError::Output(error))) if error.kind() == ErrorKind::BrokenPipe => {
+            ExitCode::SUCCESS
+        }
+        Err(error) => {
+            let _ = writeln!(std::io::stderr(), "error: {error}");
+            match error {
+                CommandError::Start(error) if error.is_damage() => ExitCode::from(EXIT_DAMAGED),
+                _ => ExitCode::FAILURE,
+            }
+        }
+    }
+}
+
+fn run(cli: Cli) -> Result<(), CommandError> {
+    let context = Context::new(cli.options)?;
+    match cli.command {
+        Command::Serve(arguments) => {
+            crate::api::recorder();
+            arguments.run(&context.data)
+        }
+        Command::Client(command) => Ok(command.run(&context)?),
+        Command::Cluster(command) => command.run(&context),
+        Command::Check => check::run(&context),
+        Command::Filter(command) => Ok(command.run(&context)?),
+        Command::Config(command) => command.run(&context),
+        Command::Completions { shell } => {
+            // The generator panics on a write error, so it writes to memory.
+            let mut script = Vec::new();
+            clap_complete::generate(shell, &mut Cli::command(), "estafette", &mut script);
+            Ok(std::io::stdout().write_all(&script).map_err(CliError::Output)?)
+        }
+    }
+}
