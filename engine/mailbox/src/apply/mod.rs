@@ -18,12 +18,12 @@ use crate::block;
 use crate::command::{Action, Command, Context, Refusal, Response, WORK_MAX};
 use crate::error::{Error, HexKey};
 use crate::flags::{KeywordSet, KeywordTable};
-use estafette_types::Keyword;
 use crate::key::{AccountRef, Kind, MailboxRef};
 use crate::read::{self, Message};
 use crate::rows::{AccountRow, AccountState, MailboxRow};
 use crate::watch::News;
 use delivery::period_of;
+use estafette_types::Keyword;
 
 pub use change::EXPUNGE_ROWS_MAX;
 pub(crate) use delivery::FOR_EVER;

@@ -34,11 +34,11 @@ use tower_service::Service;
 /// The maximum number of concurrent connections on one listener.
 const CONNECTIONS_MAX: usize = 256;
 /// The timeout for receiving the header of the next request.
-const HEADER_TIMEOUT: Duration = Duration::peer_secs(60);
+const HEADER_TIMEOUT: Duration = Duration::from_secs(60);
 /// The maximum size of a request header.
 const HEADER_MAX_BYTES: usize = 64 * 1024;
 /// The backoff after `accept` fails, for example for lack of file descriptors.
-const ACCEPT_BACKOFF: Duration = Duration::peer_millis(100);
+const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 
 /// Serves the control socket in the data directory.
 pub(crate) fn serve_local(

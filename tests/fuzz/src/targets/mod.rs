@@ -10,9 +10,12 @@ mod imap_framer;
 mod imap_pattern;
 mod imap_session;
 mod imap_utf7;
+mod import_batch;
 mod mailbox_apply;
 mod mailbox_command_decode;
 mod mailbox_rows;
+mod mailfile_maildir;
+mod mailfile_mbox;
 mod mesh_frame;
 mod mime_decode;
 mod mime_structure;
@@ -41,9 +44,12 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("imap_pattern", imap_pattern::run),
     ("imap_session", imap_session::run),
     ("imap_utf7", imap_utf7::run),
+    ("import_batch", import_batch::run),
     ("mailbox_apply", mailbox_apply::run),
     ("mailbox_command_decode", mailbox_command_decode::run),
     ("mailbox_rows", mailbox_rows::run),
+    ("mailfile_maildir", mailfile_maildir::run),
+    ("mailfile_mbox", mailfile_mbox::run),
     ("mesh_frame", mesh_frame::run),
     ("mime_decode", mime_decode::run),
     ("mime_structure", mime_structure::run),
