@@ -17,7 +17,7 @@ pub(crate) fn size(text: &str) -> Result<u64, String> {
     let number = text.strip_suffix(unit).unwrap_or_default();
     let (unit, decimals_max) = match unit.trim().to_ascii_lowercase().as_bytes() {
         [] | [b'b'] => ("B".to_owned(), 0),
-        [prefix @ (b'k' | b'm' | b'g' | b't'), rest @ ..] if matches!(rest, b"" | b"b" | b"ib") => {
+        [prefix] | [prefix, b'b'] | [prefix, b'i', b'b'] if b"kmgt".contains(prefix) => {
             (format!("{}iB", char::from(*prefix)), DECIMALS_MAX)
         }
         _ => return Err(invalid()),

@@ -16,7 +16,7 @@ use estafette_api_types as wire;
 #[derive(Debug, Subcommand)]
 pub enum FilterCommand {
     /// Show or change the filter policy of a domain, an account or the whole server
-    Policy(policy::PolicyArguments),
+    Policy(Box<policy::PolicyArguments>),
     /// Manage quarantined messages
     #[command(subcommand)]
     Quarantine(quarantine::QuarantineCommand),

@@ -77,9 +77,9 @@ pub(super) async fn list(
             id: message.uid.value(),
             time_ms: message.row.save_date_ms,
             size: message.row.size,
-            from: header.field("from").map(Into::into),
-            subject: header.field("subject").map(Into::into),
-            status: header.field("x-spam-status").map(Into::into),
+            from: header.field("from"),
+            subject: header.field("subject"),
+            status: header.field("x-spam-status"),
         });
     }
     Ok(Json(wire::Page { items, more: newest.len() < uids.len() }))
