@@ -17,6 +17,7 @@ extern crate self as estafette_raft;
 mod counter;
 
 mod blocking;
+mod client;
 mod codec;
 mod company;
 mod erase;
@@ -43,6 +44,7 @@ mod tests;
 mod transport;
 mod types;
 
+pub use client::{Deadline, Fault, FaultInjector, GroupClient, GroupRoute, Retry, Timeouts};
 pub use error::{Class, Error, SnapshotError};
 pub use estafette_storage::NewBody;
 pub use far::FarGroup;

@@ -67,7 +67,7 @@ pub use references::Rebuilt;
 pub use scrub::{Scrub, Scrubbed};
 pub use space::MIN_FREE_BYTES_MIN;
 pub use stage::Staging;
-pub use store::{Behind, Committing, Health, Settings, Store};
+pub use store::{Behind, Committing, Health, Settings, Store, now_ms};
 pub use stored::Body;
 pub use transaction::{Savepoint, Transaction};
 pub use verify::{PROBLEMS_MAX, Problem, Progress, Report};

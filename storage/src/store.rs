@@ -385,8 +385,8 @@ impl Read for Store {
 /// The folder's lock, held until the last reader of the database is gone.
 pub(crate) type FolderLock = Arc<File>;
 
-/// Wall-clock time, for the grace period alone.
-pub(crate) fn now_ms() -> u64 {
+/// Wall-clock time in milliseconds since 1970. It may step backwards and differ between nodes.
+pub fn now_ms() -> u64 {
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
 }

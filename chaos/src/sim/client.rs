@@ -6,12 +6,12 @@ use super::node::Live;
 use super::read;
 use crate::random::Random;
 use bytes::Bytes;
-use estafette_delivery::Error;
-use estafette_delivery::queue::{ItemId, ItemKey, NewItem, NewRecipient};
 use estafette_mailbox::{
     AccountRef, Action, DeliveryId, FlagChange, Flags, MailboxName, MailboxRef, NewMessage, Refusal,
     Response, SystemFlags, Target,
 };
+use estafette_mailstore::{Error, NewItem, NewRecipient};
+use estafette_queue::{ItemId, ItemKey};
 use estafette_raft::NewBody;
 use estafette_storage::BodyHash;
 use estafette_types::{Address, BodyType, ReversePath, ShardId, Uid, UidSet};

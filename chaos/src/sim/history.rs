@@ -4,8 +4,8 @@
 
 use super::breach::{Breach, Rule};
 use super::trace::Trace;
-use estafette_delivery::queue::ItemId;
 use estafette_mailbox::{AccountRef, MailboxRef, MailboxRow, SystemFlags};
+use estafette_queue::ItemId;
 use estafette_storage::BodyHash;
 use estafette_types::{ModSeq, Uid, UidValidity};
 use std::collections::BTreeMap;

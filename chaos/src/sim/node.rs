@@ -4,10 +4,10 @@ use super::disk::Disks;
 use super::network::{Network, Sender};
 use super::plan::Plan;
 use crate::random::Random;
-use estafette_delivery::queue::{QueueHandle, Wakeup};
-use estafette_delivery::{ShardMachine, Shards};
 use estafette_directory::{DirectoryMachine, View};
 use estafette_mailbox::Watchers;
+use estafette_mailstore::{QueueClient, ShardMachine, Shards};
+use estafette_queue::Wakeup;
 use estafette_raft::{Group, GroupId, Node, NodeId};
 use estafette_storage::{Batch, Committing, Store};
 use estafette_types::ShardId;
@@ -45,7 +45,7 @@ pub(super) struct Live {
     pub(super) control: Group,
     pub(super) view: View,
     pub(super) shards: Shards,
-    pub(super) queue: QueueHandle,
+    pub(super) queue: QueueClient,
     dead: watch::Sender<bool>,
     running: watch::Sender<bool>,
     /// The longest pause between two syncs, in microseconds.
@@ -105,7 +105,7 @@ impl Live {
         };
         let peers: Vec<NodeId> = (1..=plan.nodes).map(NodeId).collect();
         tokio::spawn(mend(store.clone(), Arc::downgrade(&raft), plan.shards(), peers, dead.subscribe()));
-        let queue = QueueHandle::new(shards.clone());
+        let queue = QueueClient::new(shards.clone());
         let folder = folder.to_owned();
         Ok(Live { id, life, folder, store, raft, control, view, shards, queue, dead, running, sync_us_max })
     }

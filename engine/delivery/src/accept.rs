@@ -11,13 +11,12 @@
 //! copied from or to.
 
 use crate::plan::{self, Mailbox, Owners, Plan};
-use crate::queue::{Errand, Filing, ItemId, NewItem, NewRecipient, QueueHandle};
-use crate::reach::Wait;
-use crate::wishes::Due;
-use crate::{Error, Homes, Shards};
+use crate::user_rules::Due;
 use estafette_directory::{MailboxTarget, Resolution, Targets, View};
 use estafette_mailbox::{AccountRef, Action, Command, DeliveryId, NewMessage, Refusal, Response, Target};
-use estafette_raft::NewBody;
+use estafette_mailstore::{AccountLocator, Error, NewItem, NewRecipient, QueueClient, Shards};
+use estafette_queue::{Filing, ItemId, LocalAction};
+use estafette_raft::{Deadline, NewBody};
 use estafette_storage::BodyHash;
 use estafette_types::{AccountId, DsnNotify, Envelope, ForwardPath, ShardId};
 use futures_util::future::join_all;
@@ -29,6 +28,8 @@ use std::sync::Arc;
 pub struct Incoming {
     /// MAIL and RCPT.
     pub envelope: Envelope,
+    /// The routes of the recipients in order, where the caller has them. Others are resolved here.
+    pub routes: Vec<Route>,
     /// The whole message as it will be stored, with the fields that were added.
     pub body: NewBody,
     /// Who submitted it, when it came from a login.
@@ -51,6 +52,7 @@ impl Incoming {
     pub fn own(envelope: Envelope, body: NewBody) -> Incoming {
         Incoming {
             envelope,
+            routes: Vec::new(),
             body,
             submitter: None,
             strict_quota: false,
@@ -80,6 +82,15 @@ impl Place {
             Place::Aside(target) => target.clone(),
         }
     }
+}
+
+/// The result of resolving a recipient. It can be reused until the directory changes.
+#[derive(Clone, Debug)]
+pub struct Route {
+    /// The mailboxes and remote addresses that the recipient leads to, or why it is rejected. Empty for
+    /// a recipient of another domain that may be relayed to.
+    pub targets: Result<Targets, Problem>,
+    revision: u64,
 }
 
 /// What became of a message.
@@ -150,8 +161,8 @@ impl Problem {
 /// Takes messages in.
 #[derive(Clone)]
 pub struct Acceptor {
-    homes: Homes,
-    queue: QueueHandle,
+    locator: AccountLocator,
+    queue: QueueClient,
 }
 
 /// On what terms a message is taken.
@@ -164,12 +175,12 @@ struct Terms {
     /// The shard whose queue takes what goes elsewhere.
     shard: Option<ShardId>,
     /// All of it is done by then.
-    wait: Wait,
+    wait: Deadline,
     place: Place,
 }
 
 /// A message under way, shared by all of its deliveries.
-struct Parcel<'a> {
+struct Job<'a> {
     part: u32,
     envelope: &'a Envelope,
     submitter: Option<AccountId>,
@@ -177,7 +188,7 @@ struct Parcel<'a> {
     terms: Terms,
 }
 
-impl Parcel<'_> {
+impl Job<'_> {
     fn delivery(&self, to: &Mailbox) -> Action {
         let (message, target) = (self.terms.message.0, self.terms.place.target());
         delivery(message, to.account, (self.body.hash(), self.body.len()), to.quota, &to.filing, &target)
@@ -189,32 +200,44 @@ type Delivered = (ShardId, Vec<Mailbox>, Result<Vec<Response>, Error>);
 
 impl Acceptor {
     /// For a node.
-    pub fn new(homes: Homes) -> Acceptor {
-        let queue = QueueHandle::new(homes.shards().clone());
-        Acceptor { homes, queue }
+    pub fn new(locator: AccountLocator) -> Acceptor {
+        let queue = QueueClient::new(locator.shards().clone());
+        Acceptor { locator, queue }
     }
 
-    pub(crate) fn homes(&self) -> &Homes {
-        &self.homes
+    /// Finds accounts.
+    pub fn locator(&self) -> &AccountLocator {
+        &self.locator
     }
 
-    pub(crate) fn directory(&self) -> &View {
-        self.homes.directory()
+    /// The local replica of the directory.
+    pub fn directory(&self) -> &View {
+        self.locator.directory()
     }
 
-    pub(crate) fn queue(&self) -> &QueueHandle {
+    /// The outbound queue.
+    pub fn queue(&self) -> &QueueClient {
         &self.queue
     }
 
-    pub(crate) fn shards(&self) -> &Shards {
-        self.homes.shards()
+    /// The Raft groups of all shards.
+    pub fn shards(&self) -> &Shards {
+        self.locator.shards()
     }
 
-    /// Where a recipient leads, or why nowhere. `relay`: mail for other domains is taken.
-    ///
-    /// # Errors
-    /// Why the recipient is to be refused at RCPT.
-    pub fn route(&self, path: &ForwardPath, relay: bool) -> Result<Targets, Problem> {
+    /// Resolves a recipient through aliases, groups and forwards. `relay` permits other domains.
+    pub fn resolve(&self, path: &ForwardPath, relay: bool) -> Route {
+        let revision = self.directory().revision();
+        Route { targets: self.targets(path, relay), revision }
+    }
+
+    /// Returns `known` if the directory has not changed since it was resolved, and resolves otherwise.
+    pub fn refresh(&self, known: Option<Route>, path: &ForwardPath, relay: bool) -> Route {
+        let current = known.filter(|route| route.revision == self.directory().revision());
+        current.unwrap_or_else(|| self.resolve(path, relay))
+    }
+
+    fn targets(&self, path: &ForwardPath, relay: bool) -> Result<Targets, Problem> {
         let directory = self.directory().read();
         let resolution = match path {
             ForwardPath::Postmaster => directory.resolve_postmaster(),
@@ -260,36 +283,36 @@ impl Acceptor {
         self.take(incoming, Terms { message, relay: true, quotas: false, shard, wait, place }).await.outcomes
     }
 
-    async fn take(&self, incoming: Incoming, terms: Terms) -> Accepted {
-        let mut plan = self.plan(&incoming, &terms);
-        self.heed(&incoming, &mut plan);
+    async fn take(&self, mut incoming: Incoming, terms: Terms) -> Accepted {
+        let mut plan = self.plan(&mut incoming, &terms);
+        self.apply_user_rules(&incoming, &mut plan);
         let Incoming { envelope, submitter, body, part, .. } = incoming;
-        let parcel = Parcel { part, envelope: &envelope, submitter, body, terms };
+        let job = Job { part, envelope: &envelope, submitter, body, terms };
         let mut mailboxes = std::mem::take(&mut plan.mailboxes);
-        if parcel.body.is_staged() {
-            self.leave_out_the_full(parcel.body.len(), &mut mailboxes, &mut plan);
+        if job.body.is_staged() {
+            self.leave_out_the_full(job.body.len(), &mut mailboxes, &mut plan);
         }
         plan.forget_refused(&mut mailboxes);
         let there: HashSet<AccountId> = mailboxes.values().flatten().map(|mailbox| mailbox.account).collect();
         let also =
             std::mem::take(&mut plan.also).into_iter().filter(|account| there.contains(account)).collect();
         let mut waiting = plan::waiting(&mut mailboxes);
-        let (mut failing, mut queued) = self.deliver_all(&parcel, mailboxes, &mut plan).await;
+        let (mut failing, mut queued) = self.deliver_all(&job, mailboxes, &mut plan).await;
         plan.forget_refused(&mut waiting);
         if !waiting.is_empty() {
-            let (more_failing, more_queued) = self.deliver_all(&parcel, waiting, &mut plan).await;
+            let (more_failing, more_queued) = self.deliver_all(&job, waiting, &mut plan).await;
             failing.extend(more_failing);
             queued.extend(more_queued);
             plan.forget_refused(&mut BTreeMap::new());
         }
         let queued: Vec<_> = std::mem::take(&mut plan.outside).into_iter().chain(queued).collect();
         if !queued.is_empty() {
-            self.enqueue(&parcel, queued, &failing, &mut plan).await;
+            self.enqueue(&job, queued, &failing, &mut plan).await;
         }
         let mut answers = std::mem::take(&mut plan.answers);
         answers.retain(|due| plan.problems.get(due.owner).is_some_and(Option::is_none));
         if !answers.is_empty() {
-            self.enqueue_answers(&parcel, answers).await;
+            self.enqueue_answers(&job, answers).await;
         }
         let outcome = |(problem, told): (Option<Problem>, Option<String>)| match (problem, told) {
             (Some(problem), _) => Outcome::Failed(problem),
@@ -299,12 +322,13 @@ impl Acceptor {
         Accepted { outcomes: plan.problems.into_iter().zip(plan.told).map(outcome).collect(), also }
     }
 
-    fn plan(&self, incoming: &Incoming, terms: &Terms) -> Plan {
+    fn plan(&self, incoming: &mut Incoming, terms: &Terms) -> Plan {
+        let mut routes = std::mem::take(&mut incoming.routes).into_iter();
         let recipients = &incoming.envelope.recipients;
         let strict = terms.quotas && incoming.strict_quota;
         let mut plan = Plan::new(recipients.len());
         for (index, recipient) in recipients.iter().enumerate() {
-            match self.route(&recipient.path, terms.relay) {
+            match self.refresh(routes.next(), &recipient.path, terms.relay).targets {
                 Ok(mut targets) => {
                     let is_elsewhere = targets.is_empty();
                     if !incoming.may_spread {
@@ -359,7 +383,7 @@ impl Acceptor {
             of_shard.retain(|mailbox| {
                 let at = AccountRef { shard: *shard, account: mailbox.account };
                 let full = mailbox.quota.is_some_and(|quota| {
-                    let used = estafette_mailbox::read::usage(self.homes.store(), at);
+                    let used = estafette_mailbox::read::usage(self.locator.store(), at);
                     used.is_ok_and(|(used, _)| used.saturating_add(size) > quota)
                 });
                 if full {
@@ -373,36 +397,35 @@ impl Acceptor {
 
     async fn deliver_all(
         &self,
-        parcel: &Parcel<'_>,
+        job: &Job<'_>,
         mailboxes: BTreeMap<ShardId, Vec<Mailbox>>,
         plan: &mut Plan,
     ) -> (Vec<ShardId>, Vec<(NewRecipient, Owners)>) {
-        let delivered = join_all(mailboxes.into_iter().map(|of_shard| self.deliver(parcel, of_shard))).await;
-        self.settle(parcel, delivered.into_iter().flatten().collect(), plan)
+        let delivered = join_all(mailboxes.into_iter().map(|of_shard| self.deliver(job, of_shard))).await;
+        self.settle(job, delivered.into_iter().flatten().collect(), plan)
     }
 
-    async fn deliver(&self, parcel: &Parcel<'_>, of_shard: (ShardId, Vec<Mailbox>)) -> Vec<Delivered> {
+    async fn deliver(&self, job: &Job<'_>, of_shard: (ShardId, Vec<Mailbox>)) -> Vec<Delivered> {
         let (shard, mailboxes) = of_shard;
         let commands =
-            mailboxes.iter().map(|mailbox| Command::new(mailbox.account, parcel.delivery(mailbox))).collect();
-        let bodies = vec![parcel.body.clone()];
-        let answers = match self.shards().deliveries(shard, commands, bodies, parcel.terms.wait).await {
+            mailboxes.iter().map(|mailbox| Command::new(mailbox.account, job.delivery(mailbox))).collect();
+        let bodies = vec![job.body.clone()];
+        let answers = match self.shards().deliveries(shard, commands, bodies, job.terms.wait).await {
             Ok(answers) => answers,
             Err(error) => return vec![(shard, mailboxes, Err(error))],
         };
         let is_moved = |(_, answer): &(Mailbox, Response)| *answer == Response::Refused(Refusal::Moved);
         let (moved, here): (Vec<_>, Vec<_>) = mailboxes.into_iter().zip(answers).partition(is_moved);
         let (mailboxes, answers) = here.into_iter().unzip();
-        let moved =
-            join_all(moved.into_iter().map(|(mailbox, _)| self.deliver_after(parcel, shard, mailbox)));
+        let moved = join_all(moved.into_iter().map(|(mailbox, _)| self.deliver_after(job, shard, mailbox)));
         std::iter::once((shard, mailboxes, Ok(answers))).chain(moved.await).collect()
     }
 
     /// Delivers to an account that is on its way to another shard.
-    async fn deliver_after(&self, parcel: &Parcel<'_>, shard: ShardId, mailbox: Mailbox) -> Delivered {
+    async fn deliver_after(&self, job: &Job<'_>, shard: ShardId, mailbox: Mailbox) -> Delivered {
         let at = AccountRef { shard, account: mailbox.account };
-        let (action, bodies) = (parcel.delivery(&mailbox), vec![parcel.body.clone()]);
-        let answer = self.homes.mailbox_within(at, action, bodies, parcel.terms.wait).await;
+        let (action, bodies) = (job.delivery(&mailbox), vec![job.body.clone()]);
+        let answer = self.locator.mailbox_within(at, action, bodies, job.terms.wait).await;
         (shard, vec![mailbox], answer.map(|(_, answer)| vec![answer]))
     }
 
@@ -410,7 +433,7 @@ impl Acceptor {
     /// has to take: those parts (DESIGN 3.5), and those of whom the sender wants to hear.
     fn settle(
         &self,
-        parcel: &Parcel<'_>,
+        job: &Job<'_>,
         delivered: Vec<Delivered>,
         plan: &mut Plan,
     ) -> (Vec<ShardId>, Vec<(NewRecipient, Owners)>) {
@@ -424,26 +447,25 @@ impl Acceptor {
                         let done = problem.is_none();
                         plan.settle(&mailbox.owners, problem);
                         metrics::counter!("estafette_deliveries_total").increment(1);
-                        tracing::debug!(message = %parcel.terms.message, account = mailbox.account.0, done, "delivery");
+                        tracing::debug!(message = %job.terms.message, account = mailbox.account.0, done, "delivery");
                         let is_first = mailbox.filing.copy == 0;
-                        let asks = |owner: &&usize| {
-                            done && is_first && plan::wants_success(parcel.envelope, **owner)
-                        };
+                        let asks =
+                            |owner: &&usize| done && is_first && plan::wants_success(job.envelope, **owner);
                         let asking = mailbox.owners.iter().find(asks);
                         let asking = asking.and_then(|owner| {
-                            plan::queued(mailbox, *owner, parcel.envelope, &parcel.terms.place, &directory)
+                            plan::queued(mailbox, *owner, job.envelope, &job.terms.place, &directory)
                         });
                         // Nobody's outcome hangs on it: the message is in its mailbox.
                         queued.extend(asking.map(|recipient| (recipient, Owners::new())));
                     }
                 }
-                Err(error) if error.is_of_the_shard() => {
-                    tracing::warn!(message = %parcel.terms.message, %shard, %error, "handed to the queue of another shard");
+                Err(error) if error.is_shard_unavailable() => {
+                    tracing::warn!(message = %job.terms.message, %shard, %error, "handed to the queue of another shard");
                     failing.push(shard);
                     for mailbox in mailboxes {
                         let first = mailbox.owners.first().copied().unwrap_or(0);
                         let recipient =
-                            plan::queued(&mailbox, first, parcel.envelope, &parcel.terms.place, &directory);
+                            plan::queued(&mailbox, first, job.envelope, &job.terms.place, &directory);
                         queued.extend(recipient.map(|recipient| (recipient, mailbox.owners)));
                     }
                 }
@@ -460,17 +482,17 @@ impl Acceptor {
 
     async fn enqueue(
         &self,
-        parcel: &Parcel<'_>,
+        job: &Job<'_>,
         queued: Vec<(NewRecipient, Owners)>,
         failing: &[ShardId],
         plan: &mut Plan,
     ) {
         let (recipients, owners): (Vec<_>, Vec<_>) = queued.into_iter().unzip();
-        let item = parcel.item(recipients);
-        let bodies = vec![parcel.body.clone()];
-        let result = self.queue.enqueue_past(item, bodies, failing, parcel.terms.wait).await;
+        let item = job.item(recipients);
+        let bodies = vec![job.body.clone()];
+        let result = self.queue.enqueue_past(item, bodies, failing, job.terms.wait).await;
         if let Err(error) = &result {
-            tracing::warn!(message = %parcel.terms.message, %error, "the queue could not take a message");
+            tracing::warn!(message = %job.terms.message, %error, "the queue could not take a message");
         }
         let problem = result.err().map(fault);
         for owners in owners {
@@ -479,7 +501,7 @@ impl Acceptor {
     }
 
     /// Leaves answers to the queue of the shard of who answers. The message itself is where it belongs.
-    async fn enqueue_answers(&self, parcel: &Parcel<'_>, answers: Vec<Due>) {
+    async fn enqueue_answers(&self, job: &Job<'_>, answers: Vec<Due>) {
         let mut by_account: BTreeMap<AccountId, Vec<NewRecipient>> = BTreeMap::new();
         for Due { account, address, answer, .. } in answers {
             by_account.entry(account).or_default().push(NewRecipient {
@@ -488,45 +510,45 @@ impl Acceptor {
                 notify: Some(DsnNotify::Never),
                 original: None,
                 forwarded: false,
-                errand: Some(Errand::Answer(Box::new(answer))),
+                errand: Some(LocalAction::Answer(Box::new(answer))),
             });
         }
         for (account, recipients) in by_account {
-            let id = parcel.terms.message.derived("answers", &[low(account)]);
+            let id = job.terms.message.derived("answers", &[low(account)]);
             let shard = self.directory().read().account(account).and_then(|account| account.shard);
-            let item = NewItem { message: id.0, shard, ..parcel.item(recipients) };
-            if let Err(error) = self.queue.enqueue(item, vec![parcel.body.clone()]).await {
-                tracing::warn!(message = %parcel.terms.message, %error, "an automatic answer is not sent");
+            let item = NewItem { message: id.0, shard, ..job.item(recipients) };
+            if let Err(error) = self.queue.enqueue(item, vec![job.body.clone()]).await {
+                tracing::warn!(message = %job.terms.message, %error, "an automatic answer is not sent");
             }
         }
     }
 }
 
-impl Parcel<'_> {
+impl Job<'_> {
     /// The message as an item of the queue.
     fn item(&self, recipients: Vec<NewRecipient>) -> NewItem {
-        let (parcel, envelope) = (self, self.envelope);
+        let (job, envelope) = (self, self.envelope);
         NewItem {
-            message: parcel.terms.message.0,
-            part: parcel.part,
-            shard: parcel.terms.shard,
+            message: job.terms.message.0,
+            part: job.part,
+            shard: job.terms.shard,
             reverse_path: envelope.reverse_path.clone(),
             recipients,
-            body: parcel.body.hash(),
-            size: parcel.body.len(),
+            body: job.body.hash(),
+            size: job.body.len(),
             body_type: envelope.body_type,
             smtputf8: envelope.smtputf8,
             require_tls: envelope.require_tls,
             dsn_return: envelope.dsn_return,
             dsn_envelope_id: envelope.dsn_envelope_id.clone(),
-            submitter: parcel.submitter,
+            submitter: job.submitter,
         }
     }
 }
 
 /// A delivery. Its name says the account, not a place among recipients, so it is the same
 /// whatever way leads there. `target`: where it is put if its filing does not say.
-pub(crate) fn delivery(
+pub fn delivery(
     message: [u8; 16],
     account: AccountId,
     (body, size): (BodyHash, u64),
@@ -556,7 +578,8 @@ fn low(account: AccountId) -> u32 {
     u32::try_from(account.0 & u64::from(u32::MAX)).unwrap_or(0)
 }
 
-pub(crate) fn problem(answer: &Response) -> Option<Problem> {
+/// Why a shard rejected a delivery; `None` if it succeeded.
+pub fn problem(answer: &Response) -> Option<Problem> {
     match answer {
         Response::Refused(Refusal::OverQuota) => Some(Problem::OverQuota),
         Response::Refused(Refusal::NoAccount) => Some(Problem::Unknown),

@@ -1,30 +1,34 @@
-//! From an accepted message to where it belongs: shards, routing, the queue for other servers, notices.
+//! Final delivery: routes an accepted message to mailboxes and to the outbound queue.
 //!
-//! - A message is answered for once every shard that it goes to has committed it.
-//! - What goes to other servers lies in the queue of a shard, replicated like mailboxes.
-//! - Nothing is dropped without a word: what cannot be sent is returned to its sender.
+//! [`Acceptor`] resolves recipients, applies their Sieve scripts and auto-replies ([`user_rules`]), and
+//! commits one proposal per shard. [`compose`] builds the headers that the server adds.
 //!
-//! Must not: speak to clients, decide about logins.
+//! Invariants:
+//! - A recipient succeeds only when every shard that it leads to has committed the message.
+//! - Delivery is idempotent: repeating it with the same message id adds nothing.
+//!
+//! This crate talks to no client and checks no login.
 #![forbid(unsafe_code)]
 
 mod accept;
-mod clock;
 pub mod compose;
-mod error;
-mod homes;
-mod intake;
-mod notice;
-pub mod outbound;
 mod plan;
-pub mod queue;
-mod reach;
-mod shard;
-mod wishes;
+pub mod user_rules;
 
-pub use accept::{Accepted, Acceptor, Incoming, Outcome, Place, Problem, delivery_id};
-pub use error::{AuthoritiesError, Error};
-pub use homes::{Homes, home, move_id};
-pub use intake::Intake;
-pub use reach::{Again, Mishap, Patience, Reach, Trouble, Wait};
-pub use shard::{ShardMachine, Shards};
-pub use wishes::files;
+pub use accept::{
+    Accepted, Acceptor, Incoming, Outcome, Place, Problem, Route, delivery, delivery_id, problem,
+};
+
+use estafette_types::{AccountId, Address};
+
+/// Hears of mail that users send to other servers.
+pub trait SentObserver: Send + Sync {
+    /// A remote server accepted a message that `account` submitted for `to`. Must not block.
+    fn sent(&self, account: AccountId, to: &Address);
+}
+
+impl std::fmt::Debug for dyn SentObserver {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("SentObserver")
+    }
+}

@@ -3,9 +3,10 @@
 //! A mailbox or address that several recipients lead to gets the message once.
 
 use crate::accept::{Place, Problem};
-use crate::queue::{Errand, Filing, NewRecipient};
-use crate::wishes::Due;
+use crate::user_rules::Due;
 use estafette_directory::{Directory, Targets};
+use estafette_mailstore::NewRecipient;
+use estafette_queue::{Filing, LocalAction};
 use estafette_types::{
     AccountId, Address, Domain, DsnNotify, Envelope, ForwardPath, LocalPart, Recipient, ReversePath, ShardId,
 };
@@ -236,7 +237,7 @@ pub(crate) fn queued(
         notify: recipient.notify,
         original: recipient.original.clone(),
         forwarded: false,
-        errand: Some(filing).filter(|filing| *filing != Filing::default()).map(Errand::File),
+        errand: Some(filing).filter(|filing| *filing != Filing::default()).map(LocalAction::File),
     })
 }
 

@@ -1,10 +1,11 @@
 //! The first contents of an empty node, and the demonstration domain.
 
-use crate::engine::{Engine, EngineError};
+use crate::config::Config;
 use crate::node::StartError;
+use estafette_api::Services;
 use estafette_directory::{
-    Actor, Administrator, Change, NewAccount, NewDomain, Origin, Plan, PlanFields, QuotaChoice, Reply, Role,
-    Standing, password,
+    Administrator, Change, NewAccount, NewDomain, Plan, PlanFields, QuotaChoice, Reply, Role, Standing,
+    password,
 };
 use estafette_types::{Domain, LocalPart, ShardId, Username};
 use serde::{Deserialize, Serialize};
@@ -50,43 +51,42 @@ impl Demo {
     }
 }
 
-async fn change(engine: &Engine, change: Change) -> Result<Reply, EngineError> {
-    engine.change(Actor::System, Origin::Internal, change).await
-}
-
 /// Makes shards, plans and the first operator where there are none yet. `Some` when it was made now.
-pub(crate) async fn first_contents(engine: &Engine) -> Result<Option<FirstOperator>, StartError> {
-    if engine.directory.read().shards().is_empty() {
-        let shards = (1..=engine.config.node.shards()).map(ShardId).collect();
-        change(engine, Change::SetShards { shards }).await?;
+pub(crate) async fn first_contents(
+    services: &Services,
+    config: &Config,
+) -> Result<Option<FirstOperator>, StartError> {
+    if services.peers.directory().read().shards().is_empty() {
+        let shards = (1..=config.node.shards()).map(ShardId).collect();
+        services.peers.system_change(Change::SetShards { shards }).await?;
     }
-    let mut settings = engine.directory.read().settings().clone();
-    let separator = engine.config.smtp.detail_separator.chars().next();
+    let mut settings = services.peers.directory().read().settings().clone();
+    let separator = config.smtp.detail_separator.chars().next();
     if settings.detail_separator != separator {
         settings.detail_separator = separator;
-        change(engine, Change::SetSettings(settings)).await?;
+        services.peers.system_change(Change::SetSettings(settings)).await?;
     }
-    if engine.directory.read().has_operator() {
+    if services.peers.directory().read().has_operator() {
         return Ok(None);
     }
     for fields in Plan::shipped() {
-        if engine.directory.read().plan_named(&fields.name).is_none() {
-            change(engine, Change::CreatePlan(fields)).await?;
+        if services.peers.directory().read().plan_named(&fields.name).is_none() {
+            services.peers.system_change(Change::CreatePlan(fields)).await?;
         }
     }
     let secret = password::random()?;
     let operator = Change::CreateOperator {
         username: Username::parse(OPERATOR)?,
         real_name: String::new(),
-        password_hash: Some(engine.logins.hasher().hash(&secret)?),
+        password_hash: Some(services.auth.hasher().hash(&secret)?),
     };
-    change(engine, operator).await?;
+    services.peers.system_change(operator).await?;
     Ok(Some(FirstOperator { user: OPERATOR.to_owned(), password: secret }))
 }
 
 /// Makes the demonstration domain with so many accounts, or adds what is missing.
 pub(crate) async fn demo(
-    engine: &Engine,
+    services: &Services,
     data: &Path,
     accounts: usize,
     made: Option<&FirstOperator>,
@@ -102,32 +102,34 @@ pub(crate) async fn demo(
         None => password::random()?,
     };
     if demo.accounts.len() < accounts {
-        grow(engine, &mut demo, accounts, &secret).await?;
+        grow(services, &mut demo, accounts, &secret).await?;
         write_secret(&path, &demo).map_err(|source| StartError::File { path, source })?;
     }
     Ok(demo)
 }
 
-async fn grow(engine: &Engine, demo: &mut Demo, accounts: usize, secret: &str) -> Result<(), StartError> {
-    let hash = engine.logins.hasher().hash(secret)?;
+async fn grow(services: &Services, demo: &mut Demo, accounts: usize, secret: &str) -> Result<(), StartError> {
+    let hash = services.auth.hasher().hash(secret)?;
     let name = Domain::parse(&demo.domain)?;
-    let known = engine.directory.read().domain_named(&name).map(|domain| domain.id);
+    let known = services.peers.directory().read().domain_named(&name).map(|domain| domain.id);
     let domain = match known {
         Some(domain) => domain,
-        None => make_domain(engine, name, &hash).await?,
+        None => make_domain(services, name, &hash).await?,
     };
     for number in demo.accounts.len() + 1..=accounts {
         let local = LocalPart::parse(&format!("user{number}"))?;
         let address = format!("{local}@{}", demo.domain);
-        let account = new_account(engine, local, &hash, Role::Owner);
-        let username = match change(engine, Change::CreateAccount { domain, account }).await {
+        let account = new_account(services, local, &hash, Role::Owner);
+        let username = match services.peers.system_change(Change::CreateAccount { domain, account }).await {
             Ok(Reply::Account { username, .. }) => username.to_string(),
             Ok(_) => continue,
             // Made before, by a start that ended before it could write it down.
-            Err(EngineError::Refused(_)) => match engine.directory.read().login(&address) {
-                Some(login) => login.account.username.to_string(),
-                None => continue,
-            },
+            Err(estafette_peers::Error::Refused(_)) => {
+                match services.peers.directory().read().login(&address) {
+                    Some(login) => login.account.username.to_string(),
+                    None => continue,
+                }
+            }
             Err(error) => return Err(error.into()),
         };
         demo.accounts.push(DemoAccount { username, address, password: secret.to_owned() });
@@ -135,23 +137,28 @@ async fn grow(engine: &Engine, demo: &mut Demo, accounts: usize, secret: &str) -
     Ok(())
 }
 
-fn new_account(engine: &Engine, local: LocalPart, hash: &password::PasswordHash, role: Role) -> NewAccount {
+fn new_account(
+    services: &Services,
+    local: LocalPart,
+    hash: &password::PasswordHash,
+    role: Role,
+) -> NewAccount {
     NewAccount {
         local,
         real_name: String::new(),
         quota: QuotaChoice::Unlimited,
         password_hash: Some(hash.clone()),
         role,
-        shard: engine.directory.read().emptiest_shard().unwrap_or(ShardId(1)),
+        shard: services.peers.directory().read().emptiest_shard().unwrap_or(ShardId(1)),
     }
 }
 
 async fn make_domain(
-    engine: &Engine,
+    services: &Services,
     name: Domain,
     hash: &password::PasswordHash,
 ) -> Result<estafette_types::DomainId, StartError> {
-    let known = engine.directory.read().plan_named(DEMO_PLAN).map(|plan| plan.id);
+    let known = services.peers.directory().read().plan_named(DEMO_PLAN).map(|plan| plan.id);
     let plan = match known {
         Some(plan) => plan,
         None => {
@@ -162,14 +169,14 @@ async fn make_domain(
                 subdomains: None,
                 aliases: None,
             };
-            match change(engine, Change::CreatePlan(fields)).await? {
+            match services.peers.system_change(Change::CreatePlan(fields)).await? {
                 Reply::Plan(plan) => plan,
                 _ => return Err(StartError::Answer),
             }
         }
     };
     let local = LocalPart::parse("administrator")?;
-    let administrator = Administrator::New(new_account(engine, local, hash, Role::DomainAdministrator));
+    let administrator = Administrator::New(new_account(services, local, hash, Role::DomainAdministrator));
     let domain = NewDomain {
         name,
         prefix: None,
@@ -179,7 +186,7 @@ async fn make_domain(
         default_quota_bytes: None,
         administrator,
     };
-    match change(engine, Change::CreateDomain(domain)).await? {
+    match services.peers.system_change(Change::CreateDomain(domain)).await? {
         Reply::Domain { id, .. } => Ok(id),
         _ => Err(StartError::Answer),
     }

@@ -132,6 +132,14 @@ impl FromIterator<Network> for Networks {
     }
 }
 
+/// The unit by which clients are counted: an IPv4 address, or the /64 of an IPv6 address.
+pub fn client_network(address: IpAddr) -> IpAddr {
+    match address.to_canonical() {
+        IpAddr::V6(six) => IpAddr::V6((u128::from(six) & !u128::from(u64::MAX)).into()),
+        four => four,
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

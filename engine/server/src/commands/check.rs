@@ -130,7 +130,7 @@ fn check_shard(
     for problem in mail.problems {
         report.add("mailbox", problem.key.to_string(), problem.what);
     }
-    let queue = estafette_delivery::queue::check(view, shard, &mut note)?;
+    let queue = estafette_queue::check(view, shard, &mut note)?;
     report.problem_count += queue.problem_count;
     for problem in queue.problems {
         report.add("queue", problem.key.to_string(), problem.what);

@@ -1,11 +1,11 @@
 //! `estafette cluster join`, which runs before the node's server exists.
 
 use super::CommandError;
-use crate::cluster::{self, JoinToken};
 use crate::config::Config;
 use clap::Subcommand;
 use estafette_api_types::NodeRef;
 use estafette_cli::{CliError, Context, block_on};
+use estafette_cluster::JoinToken;
 use std::path::PathBuf;
 
 #[derive(Debug, Subcommand)]
@@ -25,7 +25,7 @@ pub(super) enum ClusterCommand {
 impl ClusterCommand {
     pub(super) fn run(self, context: &Context) -> Result<(), CommandError> {
         match self {
-            ClusterCommand::Client(command) => Ok(command.run(context, cluster::was_removed)?),
+            ClusterCommand::Client(command) => Ok(command.run(context, estafette_peers::was_removed)?),
             ClusterCommand::Join { token, config } => block_on(join(context, &token, config)),
         }
     }
@@ -37,7 +37,7 @@ async fn join(context: &Context, token: &str, config: Option<PathBuf>) -> Result
         None => Config::default(),
     };
     let token = JoinToken::parse(token).map_err(|error| CliError::argument("the token", error))?;
-    let joined = cluster::join(&context.data, &config.cluster, &token).await?;
+    let joined = estafette_cluster::join(&context.data, &config.cluster, &token).await?;
     let (node, when) = (joined.node, if joined.already { "already" } else { "now" });
     let sentence = format!("this is node {node} of the cluster {when}; start it with `estafette serve`");
     Ok(context.output.done(&NodeRef { node: node.0 }, &sentence)?)

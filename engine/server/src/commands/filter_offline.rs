@@ -140,7 +140,7 @@ fn scan(
         // Without a `Return-Path`, the file does not show whether the sender was null.
         findings.retain(|finding| finding.stage != "own_sender");
     }
-    (crate::api::explanation(decide(&findings, terms), &findings, terms), probability)
+    (estafette_api::explanation(decide(&findings, terms), &findings, terms), probability)
 }
 
 fn default_terms(without: &[String]) -> Terms {

@@ -64,7 +64,7 @@ enum CommandError {
     #[error(transparent)]
     Cli(#[from] CliError),
     #[error(transparent)]
-    Cluster(#[from] crate::cluster::ClusterError),
+    Cluster(#[from] estafette_cluster::Error),
     #[error(transparent)]
     Config(#[from] crate::config::ConfigError),
     #[error(transparent)]
@@ -80,7 +80,7 @@ enum CommandError {
     #[error(transparent)]
     Mailbox(#[from] estafette_mailbox::Error),
     #[error(transparent)]
-    Queue(#[from] estafette_delivery::Error),
+    Queue(#[from] estafette_queue::Error),
 }
 
 /// Parses the arguments of the process and runs the command.
@@ -105,7 +105,7 @@ fn run(cli: Cli) -> Result<(), CommandError> {
     let context = Context::new(cli.options)?;
     match cli.command {
         Command::Serve(arguments) => {
-            crate::api::recorder();
+            estafette_api::recorder();
             arguments.run(&context.data)
         }
         Command::Client(command) => Ok(command.run(&context)?),

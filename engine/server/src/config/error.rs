@@ -28,11 +28,6 @@ pub(crate) enum ConfigError {
     #[error("a setting has a value of the wrong kind: {0}")]
     Value(String),
     /// A value out of range.
-    #[error("the setting '{key}' must be {wanted}")]
-    Range {
-        /// The key.
-        key: &'static str,
-        /// What it may be.
-        wanted: &'static str,
-    },
+    #[error(transparent)]
+    Range(#[from] estafette_types::OutOfRange),
 }

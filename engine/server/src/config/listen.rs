@@ -1,67 +1,14 @@
 //! Where each service listens.
 
 use super::ConfigError;
-use estafette_types::Networks;
+use estafette_types::{Endpoint, Networks, OutOfRange};
 use serde::{Deserialize, Serialize};
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr};
 
-/// An address to listen on: `*:25` (all addresses), `127.0.0.1:25`, `[::1]:25`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(try_from = "String", into = "String")]
-pub(crate) struct Endpoint {
-    /// `None` for all addresses, IPv4 and IPv6.
-    pub(crate) address: Option<IpAddr>,
-    /// 0 for any free port.
-    pub(crate) port: u16,
-}
-
-impl TryFrom<String> for Endpoint {
-    type Error = String;
-    fn try_from(text: String) -> Result<Endpoint, String> {
-        if let Some(port) = text.strip_prefix("*:").and_then(|port| port.parse().ok()) {
-            return Ok(Endpoint { address: None, port });
-        }
-        match text.parse::<SocketAddr>() {
-            Ok(socket) => Ok(Endpoint { address: Some(socket.ip()), port: socket.port() }),
-            Err(_) => Err(format!(
-                "'{text}' is no address to listen on; write '*:25', '192.0.2.1:25' or '[::1]:25'"
-            )),
-        }
-    }
-}
-
-impl From<Endpoint> for String {
-    fn from(endpoint: Endpoint) -> String {
-        match endpoint.address {
-            None => format!("*:{}", endpoint.port),
-            Some(address) => SocketAddr::new(address, endpoint.port).to_string(),
-        }
-    }
-}
-
-impl Endpoint {
-    const fn all(port: u16) -> Endpoint {
-        Endpoint { address: None, port }
-    }
-
-    const fn loopback(port: u16) -> Endpoint {
-        Endpoint { address: Some(IpAddr::V4(Ipv4Addr::LOCALHOST)), port }
-    }
-
-    /// The socket addresses to try, in order; the first that can be bound is taken.
-    pub(crate) fn candidates(self) -> Vec<SocketAddr> {
-        match self.address {
-            Some(address) => vec![SocketAddr::new(address, self.port)],
-            None => vec![
-                SocketAddr::new(Ipv6Addr::UNSPECIFIED.into(), self.port),
-                SocketAddr::new(Ipv4Addr::UNSPECIFIED.into(), self.port),
-            ],
-        }
-    }
-}
-
-const OFFSET_TOO_LARGE: ConfigError =
-    ConfigError::Range { key: "--port-offset", wanted: "so small that all ports stay below 65536" };
+const OFFSET_TOO_LARGE: ConfigError = ConfigError::Range(OutOfRange {
+    key: "--port-offset",
+    allowed: "so small that all ports stay below 65536",
+});
 
 /// Where each service listens; an empty list turns it off. And for whom others may speak.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -80,9 +27,9 @@ pub(crate) struct Listen {
     /// IMAP, TLS.
     pub(crate) imaps: Vec<Endpoint>,
     /// POP3, STLS.
-    pub pop3: Vec<Endpoint>,
+    pub(crate) pop3: Vec<Endpoint>,
     /// POP3, TLS.
-    pub pop3s: Vec<Endpoint>,
+    pub(crate) pop3s: Vec<Endpoint>,
     /// The HTTP API and `/metrics`, without TLS: keep it to trusted addresses.
     pub(crate) http: Vec<Endpoint>,
     /// Balancers in front: a connection from there, but to `http`, has to begin with a header of the PROXY

@@ -3,20 +3,21 @@
 //! Every setting has a default here and a comment in `deploy/estafette.example.toml`; a test holds
 //! the two together. A key that does not exist is an error that names the nearest one.
 
-mod cluster;
 mod error;
-mod filter;
 mod known;
 mod listen;
 
-pub(crate) use cluster::ClusterConfig;
 pub(crate) use error::ConfigError;
-pub(crate) use filter::FilterConfig;
-pub(crate) use listen::{Endpoint, Listen};
+pub(crate) use listen::Listen;
 
-use estafette_reactor::{Gate, GateLimits, Io, Wanted};
+use estafette_raft::{COMMIT_WAIT_MS_MAX, COMPANY_WAIT_MS_MAX};
+use estafette_reactor::{Gate, GateLimits, Io, Limits, Sessions, Threads, Wanted};
+use estafette_types::{OutOfRange, check_range};
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::sync::watch;
 
 /// All settings.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -31,25 +32,25 @@ pub(crate) struct Config {
     /// Limits of all sessions.
     pub(crate) sessions: SessionsConfig,
     /// Logins.
-    pub(crate) login: LoginConfig,
+    pub(crate) login: estafette_auth::Settings,
     /// SMTP, submission and LMTP.
-    pub(crate) smtp: SmtpConfig,
+    pub(crate) smtp: estafette_inbound::Settings,
     /// What is done about spam.
-    pub(crate) filter: FilterConfig,
+    pub(crate) filter: estafette_antispam::Settings,
     /// IMAP.
-    pub(crate) imap: ImapConfig,
+    pub(crate) imap: estafette_access::ImapSettings,
     /// POP3.
-    pub pop3: Pop3Config,
+    pub(crate) pop3: estafette_access::Pop3Settings,
     /// Where mail for other servers goes.
-    pub(crate) relay: RelayConfig,
+    pub(crate) relay: estafette_outbound::RelaySettings,
     /// The queue of mail for other servers.
-    pub(crate) queue: QueueConfig,
+    pub(crate) queue: estafette_outbound::QueueSettings,
     /// The database.
-    pub(crate) storage: StorageConfig,
+    pub(crate) storage: estafette_mailstore::Settings,
     /// Raft.
     pub(crate) raft: RaftConfig,
     /// Several nodes.
-    pub(crate) cluster: ClusterConfig,
+    pub(crate) cluster: estafette_peers::Settings,
     /// Logs.
     pub(crate) log: LogConfig,
 }
@@ -180,247 +181,19 @@ impl Default for SessionsConfig {
 }
 
 impl SessionsConfig {
-    /// Counts sessions by these limits.
-    pub(crate) fn gate(&self) -> Gate {
-        Gate::new(GateLimits { sessions: self.max, sessions_per_address: self.max_per_address })
-    }
-}
-
-/// Logins.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(default)]
-pub(crate) struct LoginConfig {
-    /// Allow passwords on connections without TLS.
-    pub(crate) allow_plaintext: bool,
-    /// Failed logins from one address within the window after which it is refused.
-    pub(crate) failures_per_address: u32,
-    /// The window in which failures count.
-    pub(crate) failure_window_seconds: u64,
-    /// The answer to a failed login is held back by this, doubled with each further failure.
-    pub(crate) failure_delay_ms: u64,
-    /// At most this.
-    pub(crate) failure_delay_max_ms: u64,
-    /// Passwords that may be checked at the same time; each check takes the memory below.
-    pub(crate) checks_at_once: usize,
-    /// How long a password that was right is known without another check; 0 turns that off.
-    pub(crate) cache_seconds: u64,
-    /// Accounts of which it is known.
-    pub(crate) cache_entries: usize,
-    /// Memory of one password hash (Argon2id).
-    pub argon2_memory_kib: u32,
-    /// Passes of one password hash.
-    pub argon2_passes: u32,
-}
-
-impl Default for LoginConfig {
-    fn default() -> Self {
-        LoginConfig {
-            allow_plaintext: false,
-            failures_per_address: 20,
-            failure_window_seconds: 900,
-            failure_delay_ms: 500,
-            failure_delay_max_ms: 8_000,
-            checks_at_once: 2,
-            cache_seconds: 300,
-            cache_entries: 100_000,
-            argon2_memory_kib: 19_456,
-            argon2_passes: 2,
-        }
-    }
-}
-
-/// SMTP, submission and LMTP.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(default)]
-pub(crate) struct SmtpConfig {
-    /// The largest message taken on any of the ports.
-    pub(crate) message_max_bytes: u64,
-    /// Recipients of one message.
-    pub(crate) recipients_max: usize,
-    /// Messages of one connection.
-    pub(crate) messages_max: usize,
-    /// The header of a message.
-    pub(crate) header_max_bytes: usize,
-    /// For a client to send its next command.
-    pub(crate) command_timeout_seconds: u64,
-    /// For a client to send the next part of a message.
-    pub(crate) data_timeout_seconds: u64,
-    /// Bytes a second with which a message has to come on the whole; the time-out comes on top.
-    pub(crate) data_rate_min: u32,
-    /// Hops (Received fields) after which a message is taken to loop.
-    pub(crate) hops_max: usize,
-    /// `user+detail@` reaches `user@`; the character between, empty for none.
-    pub(crate) detail_separator: String,
-}
-
-impl Default for SmtpConfig {
-    fn default() -> Self {
-        SmtpConfig {
-            message_max_bytes: 50 * 1024 * 1024,
-            recipients_max: 1_000,
-            messages_max: 10_000,
-            header_max_bytes: 1024 * 1024,
-            command_timeout_seconds: 300,
-            data_timeout_seconds: 300,
-            data_rate_min: 512,
-            hops_max: 50,
-            detail_separator: "+".to_owned(),
-        }
-    }
-}
-
-/// IMAP.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(default)]
-pub(crate) struct ImapConfig {
-    /// The largest message that APPEND takes.
-    pub(crate) append_max_bytes: u64,
-    /// A line of a command.
-    pub(crate) line_max_bytes: usize,
-    /// For a client to log in.
-    pub(crate) login_timeout_seconds: u64,
-    /// For a client to send its next command (RFC 9051 §5.4: at least 30 minutes).
-    pub(crate) idle_timeout_seconds: u64,
-}
-
-impl Default for ImapConfig {
-    fn default() -> Self {
-        ImapConfig {
-            append_max_bytes: 50 * 1024 * 1024,
-            line_max_bytes: 64 * 1024,
-            login_timeout_seconds: 60,
-            idle_timeout_seconds: 1_860,
-        }
-    }
-}
-
-/// POP3.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(default)]
-pub(crate) struct Pop3Config {
-    /// For a client to log in.
-    pub(crate) login_timeout_seconds: u64,
-    /// For a client to send its next command (RFC 1939 §3: at least 10 minutes).
-    pub(crate) idle_timeout_seconds: u64,
-}
-
-impl Default for Pop3Config {
-    fn default() -> Self {
-        Pop3Config { login_timeout_seconds: 60, idle_timeout_seconds: 600 }
-    }
-}
-
-/// Where mail for other servers goes.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(default)]
-pub(crate) struct RelayConfig {
-    /// `host:port` of the server that takes it; empty: it waits in the queue.
-    pub(crate) host: String,
-    /// `none`, `starttls` (if offered), `required` (STARTTLS) or `implicit`.
-    pub(crate) tls: RelayTls,
-    /// PEM file of the authorities trusted under `required` and `implicit`; empty: any certificate is taken.
-    pub(crate) ca: PathBuf,
-    /// Login name; empty for none.
-    pub(crate) username: String,
-    /// Password.
-    pub(crate) password: String,
-    /// Connections at the same time.
-    pub(crate) connections_max: usize,
-}
-
-/// How the relay is spoken to.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub(crate) enum RelayTls {
-    /// In plain.
-    None,
-    /// STARTTLS when it is offered.
-    #[default]
-    Starttls,
-    /// STARTTLS, or nothing is sent.
-    Required,
-    /// TLS from the first byte.
-    Implicit,
-}
-
-impl Default for RelayConfig {
-    fn default() -> Self {
-        RelayConfig {
-            host: String::new(),
-            tls: RelayTls::Starttls,
-            ca: PathBuf::new(),
-            username: String::new(),
-            password: String::new(),
-            connections_max: 20,
-        }
-    }
-}
-
-/// The queue of mail for other servers.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(default)]
-pub(crate) struct QueueConfig {
-    /// The pause after a first failed attempt; it doubles with each further one.
-    pub(crate) retry_first_seconds: u64,
-    /// The longest pause between two attempts.
-    pub(crate) retry_max_seconds: u64,
-    /// After this a message that could not be sent is returned to its sender.
-    pub(crate) lifetime_seconds: u64,
-    /// After this the sender is told that the message is late; 0 for never.
-    pub(crate) delay_notice_seconds: u64,
-}
-
-impl Default for QueueConfig {
-    fn default() -> Self {
-        QueueConfig {
-            retry_first_seconds: 60,
-            retry_max_seconds: 7_200,
-            lifetime_seconds: 5 * 86_400,
-            delay_notice_seconds: 4 * 3_600,
-        }
-    }
-}
-
-/// Who has found a body by its last name may still be about to name it again: that takes no longer.
-pub(crate) const COLLECT_AFTER_SECONDS_MIN: u64 = 5;
-
-/// The database.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(default)]
-pub(crate) struct StorageConfig {
-    /// Memory for what was read.
-    pub(crate) cache_bytes: usize,
-    /// Memory for the structures and envelopes of messages.
-    pub(crate) structures_cache_bytes: u64,
-    /// Memory for the UIDs of mailboxes.
-    pub(crate) uids_cache_bytes: u64,
-    /// Memory for the sizes of messages in maildrops.
-    pub(crate) maildrops_cache_bytes: u64,
-    /// With less room than this on the disk no new mail is taken (452). A half of it again is kept back from other
-    /// programs.
-    pub(crate) min_free_bytes: u64,
-    /// How long a body is kept that no message refers to any more.
-    pub(crate) collect_after_seconds: u64,
-    /// A message of this size or more is written to the disk while it comes, not gathered in memory.
-    pub(crate) stage_from_bytes: usize,
-    /// So much of all of those may be under way; past it the next are told to come again.
-    pub(crate) under_way_max_bytes: u64,
-    /// Bytes a second of all bodies that are read again and compared with their hashes; 0 for none.
-    pub(crate) scrub_bytes_per_second: u64,
-}
-
-impl Default for StorageConfig {
-    fn default() -> Self {
-        StorageConfig {
-            cache_bytes: 256 * 1024 * 1024,
-            structures_cache_bytes: estafette_mailbox::STRUCTURES_BYTES,
-            uids_cache_bytes: estafette_mailbox::UID_MAPS_BYTES,
-            maildrops_cache_bytes: estafette_mailbox::MAILDROPS_BYTES,
-            min_free_bytes: 256 * 1024 * 1024,
-            collect_after_seconds: 3_600,
-            stage_from_bytes: 1024 * 1024,
-            under_way_max_bytes: 16 << 30,
-            scrub_bytes_per_second: 1 << 20,
+    /// The resources that all listeners share.
+    pub(crate) fn share(&self, threads: Threads, stopping: watch::Receiver<bool>) -> Sessions {
+        let seconds = Duration::from_secs;
+        Sessions {
+            threads: Arc::new(threads),
+            gate: Gate::new(GateLimits { sessions: self.max, sessions_per_address: self.max_per_address }),
+            limits: Limits {
+                handshake_timeout: seconds(self.handshake_timeout_seconds),
+                write_timeout: seconds(self.write_timeout_seconds),
+                drain_timeout: seconds(self.drain_timeout_seconds),
+                linger: seconds(self.linger_seconds),
+            },
+            stopping,
         }
     }
 }
@@ -486,70 +259,26 @@ impl Config {
         Ok(config)
     }
 
-    fn validate(&self) -> Result<(), ConfigError> {
-        let range = |key, ok, wanted| if ok { Ok(()) } else { Err(ConfigError::Range { key, wanted }) };
-        range("node.shards", self.node.shards <= 256, "0 to 256")?;
-        range("smtp.recipients_max", self.smtp.recipients_max >= 100, "100 or more (RFC 5321 §4.5.3.1.8)")?;
-        range("smtp.message_max_bytes", self.smtp.message_max_bytes >= 65_536, "65536 or more")?;
-        range("imap.line_max_bytes", self.imap.line_max_bytes >= 8_192, "8192 or more (RFC 9051 §4)")?;
-        range("imap.idle_timeout_seconds", self.imap.idle_timeout_seconds >= 1, "1 or more")?;
-        range("login.checks_at_once", self.login.checks_at_once >= 1, "1 or more")?;
-        range("login.cache_seconds", self.login.cache_seconds <= 86_400, "0 to 86400")?;
-        range("login.cache_entries", self.login.cache_entries <= 10_000_000, "0 to 10000000")?;
-        range(
-            "login.argon2_memory_kib",
-            (8..=4_194_304).contains(&self.login.argon2_memory_kib),
-            "8 to 4194304",
-        )?;
-        range("login.argon2_passes", (1..=100).contains(&self.login.argon2_passes), "1 to 100")?;
-        range(
-            "storage.min_free_bytes",
-            self.storage.min_free_bytes >= estafette_storage::MIN_FREE_BYTES_MIN,
-            "134217728 (128 MiB) or more: what is under way when the disk fills up needs that much",
-        )?;
-        range(
-            "storage.collect_after_seconds",
-            self.storage.collect_after_seconds >= COLLECT_AFTER_SECONDS_MIN,
-            "5 or more: what is under way may still name a body that was just let go",
-        )?;
-        range(
-            "storage.stage_from_bytes",
-            (262_144..=67_108_864).contains(&self.storage.stage_from_bytes),
-            "262144 (256 KiB) to 67108864 (64 MiB)",
-        )?;
+    fn validate(&self) -> Result<(), OutOfRange> {
+        check_range("node.shards", self.node.shards <= 256, "0 to 256")?;
+        self.smtp.validate()?;
+        self.imap.validate()?;
+        self.login.validate()?;
+        self.storage.validate()?;
         let largest = self.smtp.message_max_bytes.max(self.imap.append_max_bytes);
-        range(
+        let has_room = self.storage.under_way_max_bytes / 2 >= largest;
+        check_range(
             "storage.under_way_max_bytes",
-            self.storage.under_way_max_bytes / 2 >= largest,
+            has_room,
             "twice the size of the largest message or more",
         )?;
-        range(
-            "raft.company_wait_ms",
-            self.raft.company_wait_ms <= estafette_raft::COMPANY_WAIT_MS_MAX,
-            "0 to 1000",
-        )?;
-        range(
-            "raft.commit_wait_ms",
-            self.raft.commit_wait_ms <= estafette_raft::COMMIT_WAIT_MS_MAX,
-            "0 to 100",
-        )?;
-        range("raft.recent_bytes", self.raft.recent_bytes <= 16 << 20, "0 to 16777216 (16 MiB)")?;
+        let raft = &self.raft;
+        check_range("raft.company_wait_ms", raft.company_wait_ms <= COMPANY_WAIT_MS_MAX, "0 to 1000")?;
+        check_range("raft.commit_wait_ms", raft.commit_wait_ms <= COMMIT_WAIT_MS_MAX, "0 to 100")?;
+        check_range("raft.recent_bytes", raft.recent_bytes <= 16 << 20, "0 to 16777216 (16 MiB)")?;
         self.filter.validate()?;
-        range("cluster.listen", self.cluster.listen.port > 0, "an address with a port of its own")?;
-        range(
-            "cluster.move_bytes_per_second",
-            self.cluster.move_bytes_per_second >= 65_536,
-            "65536 or more",
-        )?;
-        let patience = 1..=50_000;
-        range("cluster.fresh_timeout_ms", patience.contains(&self.cluster.fresh_timeout_ms), "1 to 50000")?;
-        range("cluster.write_timeout_ms", patience.contains(&self.cluster.write_timeout_ms), "1 to 50000")?;
-        range("queue.retry_first_seconds", self.queue.retry_first_seconds >= 1, "1 or more")?;
-        range(
-            "smtp.detail_separator",
-            self.smtp.detail_separator.chars().count() <= 1,
-            "one character or none",
-        )
+        self.cluster.validate()?;
+        self.queue.validate()
     }
 }
 

@@ -111,8 +111,13 @@ fn a_wait_for_company_is_bounded() {
 #[test]
 fn other_nodes_are_told_an_address_of_one_node() {
     let told = |listen: &str, advertise: &str| {
-        let listen = Endpoint::try_from(listen.to_owned()).unwrap();
-        ClusterConfig { listen, advertise: advertise.to_owned(), ..ClusterConfig::default() }.advertised()
+        let listen = estafette_types::Endpoint::try_from(listen.to_owned()).unwrap();
+        estafette_peers::Settings {
+            listen,
+            advertise: advertise.to_owned(),
+            ..estafette_peers::Settings::default()
+        }
+        .advertised()
     };
     for all in ["*:7400", "0.0.0.0:7400", "[::]:7400"] {
         assert_eq!(told(all, ""), Err(all.to_owned()));
@@ -120,5 +125,5 @@ fn other_nodes_are_told_an_address_of_one_node() {
         assert_eq!(told(all, "mx1.example.org:7400"), Ok("mx1.example.org:7400".to_owned()));
     }
     assert_eq!(told("[2001:db8::1]:7400", ""), Ok("[2001:db8::1]:7400".to_owned()));
-    assert_eq!(ClusterConfig::default().advertised(), Ok("127.0.0.1:7400".to_owned()));
+    assert_eq!(estafette_peers::Settings::default().advertised(), Ok("127.0.0.1:7400".to_owned()));
 }

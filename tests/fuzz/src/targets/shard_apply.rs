@@ -2,8 +2,9 @@
 //! other command leaves the mailbox and queue rows consistent.
 
 use crate::head;
-use estafette_delivery::{ShardMachine, queue};
 use estafette_mailbox::Watchers;
+use estafette_mailstore::ShardMachine;
+use estafette_queue as queue;
 use estafette_raft::{Context, Machine, MachineError};
 use estafette_storage::{BodyHash, Settings, Store};
 use estafette_types::ShardId;

@@ -1,0 +1,150 @@
+//! IMAP search criteria as a [`Query`] of the mail store (RFC 9051 §6.4.4).
+
+mod sent;
+
+use super::convert;
+use estafette_imap::codec::date::DateTime;
+use estafette_imap::session::{Criterion, Flags, Reach, SearchSubject, SystemFlags};
+use estafette_mailbox::MailboxRef;
+use estafette_mailstore::{Candidate, Depth, Error, Query, Snapshot};
+use estafette_types::{EmailId, ModSeq, Uid, UidSet};
+
+/// Up to this many candidates, reading their rows is cheaper than reading a set of the whole mailbox.
+const FEW_CANDIDATES: u32 = 512;
+/// Criteria that are looked at here; further ones are asked of each message.
+const CRITERIA_MAX: usize = 16;
+
+#[derive(Clone)]
+pub(super) struct ImapQuery(pub(super) Criterion);
+
+impl Query for ImapQuery {
+    fn depth(&self) -> Depth {
+        match self.0.reach() {
+            _ if self.0 == Criterion::Anything => Depth::Nothing,
+            Reach::Row => Depth::Row,
+            Reach::Header => Depth::Header(self.0.looks()),
+            Reach::Body => Depth::Body,
+        }
+    }
+
+    fn narrow(self, snapshot: &Snapshot<'_>, at: MailboxRef, among: UidSet) -> Result<(UidSet, Self), Error> {
+        narrow(snapshot, at, among, self.0).map(|(candidates, rest)| (candidates, ImapQuery(rest)))
+    }
+
+    fn matches(&mut self, candidate: &mut Candidate<'_>) -> Result<bool, Error> {
+        let flags = convert::message_flags(candidate.keywords(), candidate.message());
+        self.0.matches(&mut ImapCandidate { candidate, flags })
+    }
+}
+
+/// A candidate in the types of the IMAP session.
+struct ImapCandidate<'a, 'b> {
+    candidate: &'a mut Candidate<'b>,
+    flags: Flags,
+}
+
+impl SearchSubject for ImapCandidate<'_, '_> {
+    type Error = Error;
+
+    fn uid(&self) -> Uid {
+        self.candidate.message().uid
+    }
+
+    fn flags(&self) -> &Flags {
+        &self.flags
+    }
+
+    fn modseq(&self) -> ModSeq {
+        self.candidate.message().row.modseq
+    }
+
+    fn internal_date(&self) -> DateTime {
+        convert::date(self.candidate.message().row.internal_date_ms)
+    }
+
+    fn save_date(&self) -> Option<i64> {
+        i64::try_from(self.candidate.message().row.save_date_ms / 1000).ok()
+    }
+
+    fn size_bytes(&self) -> u64 {
+        self.candidate.message().row.size
+    }
+
+    fn email_id(&self) -> EmailId {
+        self.candidate.message().row.email
+    }
+
+    fn sent_day(&mut self) -> Result<Option<i64>, Error> {
+        let structure = self.candidate.structure()?;
+        Ok(structure.envelope().and_then(|envelope| envelope.date.as_deref()).and_then(sent::day))
+    }
+
+    fn header(&mut self, name: &str, found: &mut dyn FnMut(&str) -> bool) -> Result<bool, Error> {
+        self.candidate.header(name, found)
+    }
+
+    fn headers(&mut self, found: &mut dyn FnMut(&str) -> bool) -> Result<bool, Error> {
+        self.candidate.headers(found)
+    }
+
+    fn body(&mut self, found: &mut dyn FnMut(&str) -> bool) -> Result<bool, Error> {
+        self.candidate.body(found)
+    }
+}
+
+/// The messages of `among` that can still match, and what remains to be asked of each.
+fn narrow(
+    snapshot: &Snapshot<'_>,
+    at: MailboxRef,
+    among: UidSet,
+    criterion: Criterion,
+) -> Result<(UidSet, Criterion), Error> {
+    let criteria = match criterion {
+        Criterion::And(all) => all,
+        one => vec![one],
+    };
+    let (mut candidates, mut left) = (among, Vec::new());
+    for (index, one) in criteria.into_iter().enumerate() {
+        let narrowed = if index < CRITERIA_MAX { by_sets(snapshot, at, &candidates, &one)? } else { None };
+        match narrowed {
+            Some(narrowed) => candidates = narrowed,
+            None => left.push(one),
+        }
+    }
+    let criterion = match left.len() {
+        0 => Criterion::Anything,
+        1 => left.swap_remove(0),
+        _ => Criterion::And(left),
+    };
+    Ok((candidates, criterion))
+}
+
+/// Those of the candidates for which a criterion holds; `None` when sets alone do not tell. What is read for
+/// a set is as long as the mailbox makes it, so few candidates are rather judged by their own rows.
+fn by_sets(
+    snapshot: &Snapshot<'_>,
+    at: MailboxRef,
+    candidates: &UidSet,
+    criterion: &Criterion,
+) -> Result<Option<UidSet>, Error> {
+    let few = candidates.len() <= FEW_CANDIDATES;
+    Ok(match criterion {
+        Criterion::Anything => Some(candidates.clone()),
+        Criterion::Never => Some(UidSet::new()),
+        Criterion::Uids(uids) => Some(candidates.intersection(uids)),
+        Criterion::Flags(SystemFlags::DELETED) if !few => {
+            Some(candidates.intersection(&snapshot.deleted(at)?))
+        }
+        Criterion::ModSeqFrom(ModSeq(from)) => match from.checked_sub(1) {
+            None => Some(candidates.clone()),
+            Some(_) if few => None,
+            Some(before) => Some(candidates.intersection(&snapshot.changed_since(at, ModSeq(before))?)),
+        },
+        Criterion::Not(one)
+            if matches!(**one, Criterion::Uids(_) | Criterion::Flags(SystemFlags::DELETED)) =>
+        {
+            by_sets(snapshot, at, candidates, one)?.map(|holds| candidates.difference(&holds))
+        }
+        _ => None,
+    })
+}

@@ -1,0 +1,97 @@
+//! Mail access: serves IMAP and POP3 sessions, and proxies them to the node that holds their shard.
+//!
+//! The protocol crates parse and sequence commands, and `mailstore` implements them. This crate joins
+//! the two, and decides what a client is told about an error.
+#![forbid(unsafe_code)]
+
+mod imap;
+mod pop3;
+mod proxy;
+mod settings;
+
+pub use settings::{ImapSettings, Pop3Settings};
+
+use estafette_auth::Authenticator;
+use estafette_imap::codec::framer::Limits;
+use estafette_mailstore::MailStore;
+use estafette_mesh::BoxFuture;
+use estafette_peers::StreamService;
+use estafette_reactor::{Listener, Sessions};
+use futures_util::future::join_all;
+use imap::ImapProtocol;
+use pop3::Pop3Protocol;
+use proxy::ProxyAcceptor;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// What the IMAP and POP3 sessions of a node share.
+pub struct Access {
+    /// The `[imap]` settings.
+    pub imap: ImapSettings,
+    /// The `[pop3]` settings.
+    pub pop3: Pop3Settings,
+    /// The name in greetings.
+    pub hostname: Arc<str>,
+    /// The size in bytes from which an APPEND is spooled to disk.
+    pub spool_threshold: usize,
+    /// The mailboxes.
+    pub mail: Arc<MailStore>,
+    /// Checks logins.
+    pub auth: Arc<Authenticator>,
+}
+
+impl Access {
+    /// Serves IMAP on a listener. The future ends when the node stops and its sessions have drained.
+    pub fn serve_imap(self: &Arc<Self>, listener: Listener, sessions: &Sessions) -> BoxFuture<'static, ()> {
+        Box::pin(sessions.serve(self.imap_protocol(listener.implicit_tls), listener))
+    }
+
+    /// Serves POP3 on a listener, as [`Access::serve_imap`] does.
+    pub fn serve_pop3(self: &Arc<Self>, listener: Listener, sessions: &Sessions) -> BoxFuture<'static, ()> {
+        Box::pin(sessions.serve(self.pop3_protocol(listener.implicit_tls), listener))
+    }
+
+    /// Accepts the sessions that other nodes proxy here, until the node stops and they have drained.
+    pub fn serve_proxied(self: &Arc<Self>, sessions: &Sessions) -> BoxFuture<'static, ()> {
+        let (imap, imap_drained): (Vec<_>, Vec<_>) =
+            [false, true].map(|tls| sessions.adopter(self.imap_protocol(tls))).into_iter().unzip();
+        let (pop3, pop3_drained): (Vec<_>, Vec<_>) =
+            [false, true].map(|tls| sessions.adopter(self.pop3_protocol(tls))).into_iter().unzip();
+        let acceptor = Arc::new(ProxyAcceptor { access: Arc::clone(self), imap, pop3 });
+        self.mail.peers().network().handlers().register_stream(StreamService::MailSession, &acceptor);
+        Box::pin(async move {
+            tokio::join!(join_all(imap_drained), join_all(pop3_drained));
+            drop(acceptor);
+        })
+    }
+
+    fn imap_protocol(self: &Arc<Self>, implicit_tls: bool) -> ImapProtocol {
+        let mut limits = Limits::after_login(self.imap.append_max_bytes);
+        limits.line = self.imap.line_max_bytes;
+        limits.part_from = self.spool_threshold as u64;
+        let config = estafette_imap::session::Config {
+            host_name: self.hostname.to_string(),
+            starttls: !implicit_tls,
+            login_without_tls: self.auth.allows_plaintext(),
+            login_timeout: Duration::from_secs(self.imap.login_timeout_seconds),
+            idle_timeout: Duration::from_secs(self.imap.idle_timeout_seconds),
+            limits,
+            ..estafette_imap::session::Config::default()
+        };
+        let name = if implicit_tls { "imaps" } else { "imap" };
+        ImapProtocol { name, access: Arc::clone(self), config: Arc::new(config) }
+    }
+
+    fn pop3_protocol(self: &Arc<Self>, implicit_tls: bool) -> Pop3Protocol {
+        let config = estafette_pop3::Config {
+            greeting: format!("{} POP3 ready", self.hostname),
+            offer_stls: !implicit_tls,
+            require_tls_for_auth: !self.auth.allows_plaintext(),
+            login_timeout: Duration::from_secs(self.pop3.login_timeout_seconds),
+            idle_timeout: Duration::from_secs(self.pop3.idle_timeout_seconds),
+            ..estafette_pop3::Config::default()
+        };
+        let name = if implicit_tls { "pop3s" } else { "pop3" };
+        Pop3Protocol { name, access: Arc::clone(self), config: Arc::new(config) }
+    }
+}

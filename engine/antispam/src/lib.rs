@@ -1,0 +1,265 @@
+//! The spam filter's runtime: gathers evidence for the checks of `estafette-filter`, and acts on the result.
+//!
+//! - `envelope_checks`, `greylist` and `spamtrap` decide at connect and at RCPT.
+//! - `scan` runs all checks on a message, on the threads of `pool`. `rescan` completes the scan of a
+//!   large message, and `antivirus` calls clamd and the OCR program.
+//! - `policy` turns the result into a disposition for each recipient.
+//! - `feedback` trains the filter from users' spam and ham reports.
+//! - `journal` and `replicate` carry events to the shared-state group, whose machine is `state`.
+//! - `clawback`, `challenge` and `expiry` are background tasks on stored spam.
+//!
+//! Invariant: no failure here loses a message, or delays it beyond the check's timeout.
+#![forbid(unsafe_code)]
+
+mod antivirus;
+mod challenge;
+mod clawback;
+mod envelope_checks;
+mod expiry;
+mod feedback;
+mod greylist;
+mod journal;
+mod policy;
+mod pool;
+mod record;
+mod replicate;
+mod rescan;
+mod scan;
+mod settings;
+mod spamtrap;
+mod state;
+mod stats;
+
+pub use antivirus::Unscanned;
+pub use challenge::link_name;
+pub use envelope_checks::Caller;
+pub use feedback::{PROVED_FIELD, Report};
+pub use greylist::MailTransaction;
+pub use policy::{Disposition, Group, PolicyOwner, ResolvedRecipient};
+pub use record::Record;
+pub use scan::{ScanInput, ScanResult};
+pub use settings::Settings;
+pub use state::{StateMachine, StateView};
+pub use stats::stage_seconds;
+
+use arc_swap::ArcSwap;
+use estafette_delivery::{Acceptor, SentObserver};
+use estafette_directory::View;
+use estafette_filter::antivirus::Scanner;
+use estafette_filter::memory::{Correspondence, DAY_MS, Limits, Note};
+use estafette_filter::network::Network;
+use estafette_filter::pictures::Reader;
+use estafette_filter::rules::{RuleError, Rules};
+use estafette_mailstore::MailStore;
+use estafette_types::{AccountId, Address};
+use journal::Journal;
+use parking_lot::Mutex;
+use pool::WorkerPool;
+use quick_cache::sync::Cache;
+use std::net::IpAddr;
+use std::path::Path;
+use std::sync::{Arc, OnceLock};
+use std::time::{Duration, Instant, SystemTime};
+use tokio::runtime::Handle;
+use tokio::task::JoinSet;
+
+/// The interval between checks of the rules file for changes.
+const RULES_PAUSE: Duration = Duration::from_secs(5);
+const HOUR_MS: u64 = 3600 * 1000;
+
+/// The spam filter of one node.
+pub struct Antispam {
+    config: Settings,
+    hostname: String,
+    mail: Arc<MailStore>,
+    directory: View,
+    shared_state: estafette_raft::Group,
+    memory: StateView,
+    journal: Journal,
+    pool: WorkerPool,
+    /// Held while events are proposed.
+    sharing: tokio::sync::Mutex<()>,
+    /// Since when the oldest journal segment has been waiting for its commit.
+    unheard_since: Mutex<Option<Instant>>,
+    /// The last spamtrap hit of each client on this node, in ms since 1970.
+    fallen: Cache<IpAddr, u64>,
+    rules: ArcSwap<Rules>,
+    /// The DNS resolver, started on first use; `None` if the system has no name servers.
+    network: OnceLock<Option<Network>>,
+    scanner: Option<Scanner>,
+    reader: Option<Reader>,
+}
+
+impl Antispam {
+    /// Opens the event journal and starts `threads` scan threads. Blocks, and needs a tokio runtime.
+    ///
+    /// `memory` is the view of the [`StateMachine`] that runs in `shared_state`.
+    ///
+    /// # Errors
+    /// If a thread cannot be started.
+    pub fn new(
+        config: &Settings,
+        hostname: &str,
+        threads: usize,
+        mail: Arc<MailStore>,
+        shared_state: estafette_raft::Group,
+        memory: StateView,
+    ) -> std::io::Result<Arc<Antispam>> {
+        let rules = read_rules(&config.rules).unwrap_or_else(|error| {
+            tracing::error!(%error, "the rules of the mail filter cannot be used; those of the program are");
+            Rules::shipped().unwrap_or_default()
+        });
+        let antispam = Arc::new(Antispam {
+            config: config.clone(),
+            hostname: hostname.to_owned(),
+            directory: mail.directory().clone(),
+            // Inside the store's folder, so that events are removed with the accounts that they name.
+            journal: Journal::open(mail.store().dir().join("notes")),
+            mail,
+            shared_state,
+            memory,
+            pool: WorkerPool::start(threads, &Handle::current())?,
+            sharing: tokio::sync::Mutex::default(),
+            unheard_since: Mutex::default(),
+            fallen: Cache::new(spamtrap::FALLEN_MAX),
+            rules: ArcSwap::from_pointee(rules),
+            network: OnceLock::new(),
+            scanner: Scanner::parse(&config.antivirus),
+            reader: Reader::find(&config.pictures),
+        });
+        antispam.mail.observe(&antispam);
+        Ok(antispam)
+    }
+
+    /// Starts the background tasks. They run until `tasks` is aborted.
+    pub fn start(self: &Arc<Self>, acceptor: Acceptor, tasks: &mut JoinSet<()>) {
+        tasks.spawn(replicate::run(Arc::clone(self)));
+        tasks.spawn(clawback::run(Arc::clone(self)));
+        tasks.spawn(challenge::run(Arc::clone(self), acceptor));
+        tasks.spawn(reload_rules(Arc::clone(self)));
+        tasks.spawn(expiry::run(Arc::clone(self)));
+    }
+
+    /// The `[filter]` settings.
+    pub fn settings(&self) -> &Settings {
+        &self.config
+    }
+
+    /// The local replica of the shared state.
+    pub fn memory(&self) -> StateView {
+        Arc::clone(&self.memory)
+    }
+
+    /// Updates the gauges of the shared state.
+    #[expect(clippy::cast_precision_loss, reason = "metrics are floating point")]
+    pub fn record_metrics(&self) {
+        let memory = self.memory.read();
+        let (waiting, trusted) = memory.triplets();
+        let (spam, good) = memory.lessons().learned();
+        metrics::gauge!("estafette_filter_campaigns").set(memory.campaigns().len() as f64);
+        metrics::gauge!("estafette_greylist_entries", "state" => "waiting").set(waiting as f64);
+        metrics::gauge!("estafette_greylist_entries", "state" => "trusted").set(trusted as f64);
+        metrics::gauge!("estafette_filter_learned", "kind" => "spam").set(f64::from(spam));
+        metrics::gauge!("estafette_filter_learned", "kind" => "good").set(f64::from(good));
+    }
+
+    /// Tells the other nodes, soon.
+    pub fn note(&self, note: Note) {
+        self.note_all(vec![note]);
+    }
+
+    /// The same for all that is to be said of one message.
+    pub fn note_all(&self, notes: Vec<Note>) {
+        self.journal.write(notes);
+    }
+
+    /// Tells them when there is little else to tell.
+    fn note_refusal(&self, note: Note) {
+        if self.journal.is_crowded() {
+            return stats::count_lost(1);
+        }
+        self.note(note);
+    }
+
+    fn limits(&self) -> Limits {
+        Limits {
+            bulk_recipients: self.config.bulk_recipients,
+            bulk_window_ms: self.config.bulk_window_hours * HOUR_MS,
+            campaigns_max: self.config.campaigns_max,
+            grey_trusted_ms: self.config.greylist_trust_days * DAY_MS,
+            traces_ms: self.config.traces_days * DAY_MS,
+        }
+    }
+
+    fn network(&self) -> Option<&Network> {
+        let start = || {
+            let settings = estafette_filter::network::Settings {
+                servers: self.config.dns.clone(),
+                hostname: self.hostname.clone(),
+                address_lists: self.config.address_lists.clone(),
+                link_lists: self.config.link_lists.clone(),
+                within: Duration::from_millis(self.config.dns_timeout_ms),
+                waited: stats::waited,
+            };
+            let started = Network::new(settings);
+            started.map_err(|error| tracing::warn!(%error, "senders are not looked up")).ok()
+        };
+        self.network.get_or_init(start).as_ref()
+    }
+}
+
+fn read_rules(path: &Path) -> Result<Rules, RulesError> {
+    if path.as_os_str().is_empty() {
+        return Ok(Rules::shipped()?);
+    }
+    Ok(Rules::parse(&std::fs::read_to_string(path)?)?)
+}
+
+#[derive(Debug, thiserror::Error)]
+enum RulesError {
+    #[error("the file with the rules cannot be read: {0}")]
+    File(#[from] std::io::Error),
+    #[error(transparent)]
+    Rule(#[from] RuleError),
+}
+
+/// Reads the rules again when their file has changed, until the node stops.
+async fn reload_rules(antispam: Arc<Antispam>) {
+    let path = antispam.config.rules.clone();
+    if path.as_os_str().is_empty() {
+        return;
+    }
+    let changed = |path: &Path| {
+        std::fs::metadata(path).and_then(|file| file.modified()).unwrap_or(SystemTime::UNIX_EPOCH)
+    };
+    let mut last = changed(&path);
+    loop {
+        tokio::time::sleep(RULES_PAUSE).await;
+        let now = changed(&path);
+        if now == last {
+            continue;
+        }
+        last = now;
+        match read_rules(&path) {
+            Ok(rules) => {
+                antispam.rules.store(Arc::new(rules));
+                tracing::info!("new rules of the mail filter are in use");
+            }
+            Err(error) => tracing::error!(%error, "the rules changed but cannot be used; the old ones stay"),
+        }
+    }
+}
+
+/// Adds remote recipients to the sender's auto-allowlist, except those of the sender's own domain.
+impl SentObserver for Antispam {
+    fn sent(&self, account: AccountId, to: &Address) {
+        let is_own = {
+            let directory = self.directory.read();
+            let domain = directory.account(account).and_then(|account| account.domain);
+            domain.is_some() && directory.domain_named(&to.domain).map(|domain| domain.id) == domain
+        };
+        if !is_own {
+            self.note(Note::Wrote(Correspondence::new(account.0, &to.to_string())));
+        }
+    }
+}

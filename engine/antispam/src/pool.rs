@@ -1,0 +1,195 @@
+//! The threads on which messages are scan: one that takes long holds up no session, and whichever thread is free takes the next,
+//! however the sessions are divided (`docs/decisions/031-threads-that-judge.md`).
+//!
+//! A thread takes its share of the messages that wait. Where one yields, the next of them has its turn: so they take each step one after another,
+//! while its code and tables are in the processor's caches. One that has waited for others, as for name servers, has a deadline:
+//! its turn is the next of any thread.
+//!
+//! Invariant: no more wait than there are sessions and requests. What runs here must not sleep but by awaiting.
+
+use async_task::{Builder, Runnable, ScheduleInfo, WithInfo};
+use crossbeam_channel::{Receiver, Sender, select_biased, unbounded};
+use std::cell::RefCell;
+use std::collections::VecDeque;
+use std::io;
+use tokio::runtime::Handle;
+
+/// Messages that a thread takes at once; they wait for the slowest of them.
+const TAKEN_MAX: usize = 8;
+
+thread_local! {
+    /// What this thread has taken, in the order of its turns.
+    static TAKEN: RefCell<VecDeque<Runnable>> = RefCell::default();
+}
+
+/// The scan threads. They end when this is dropped.
+pub(crate) struct WorkerPool {
+    new: Sender<Runnable>,
+    woken: Sender<Runnable>,
+}
+
+/// One thread's end of the queues.
+#[derive(Clone)]
+struct Worker {
+    new: Receiver<Runnable>,
+    woken: Receiver<Runnable>,
+    threads: usize,
+}
+
+impl WorkerPool {
+    /// Starts `count` threads, whose tasks may use `runtime`.
+    ///
+    /// # Errors
+    /// If a thread cannot be started.
+    pub(crate) fn start(count: usize, runtime: &Handle) -> io::Result<WorkerPool> {
+        let ((new, new_tasks), (woken, woken_tasks)) = (unbounded(), unbounded());
+        let worker = Worker { new: new_tasks, woken: woken_tasks, threads: count.max(1) };
+        for number in 0..worker.threads {
+            let (worker, runtime) = (worker.clone(), runtime.clone());
+            std::thread::Builder::new().name(format!("scan-{number}")).spawn(move || {
+                let _context = runtime.enter();
+                while let Some(task) = worker.next() {
+                    task.run();
+                }
+            })?;
+        }
+        Ok(WorkerPool { new, woken })
+    }
+
+    /// Runs `work` on one of the threads. Dropping the future cancels it; a panic is propagated.
+    pub(crate) async fn run<T: Send + 'static>(&self, work: impl Future<Output = T> + Send + 'static) -> T {
+        let woken = self.woken.clone();
+        // A send fails only after the threads have ended; that drops the task.
+        let schedule = move |task, info: ScheduleInfo| match info.woken_while_running {
+            true => TAKEN.with_borrow_mut(|taken| taken.push_back(task)),
+            false => drop(woken.send(task)),
+        };
+        let (task, done) = Builder::new().propagate_panic(true).spawn(|()| work, WithInfo(schedule));
+        drop(self.new.send(task));
+        done.await
+    }
+}
+
+impl Worker {
+    /// The next task for this thread, waiting if there is none. `None` when the pool was dropped.
+    fn next(&self) -> Option<Runnable> {
+        self.woken.try_recv().ok().or_else(|| self.next_of_batch()).or_else(|| {
+            select_biased! {
+                recv(self.woken) -> task => task.ok(),
+                recv(self.new) -> task => task.ok(),
+            }
+        })
+    }
+
+    /// Takes this thread's share of the new tasks when its batch is finished or waiting.
+    fn next_of_batch(&self) -> Option<Runnable> {
+        TAKEN.with_borrow_mut(|taken| {
+            if taken.is_empty() {
+                taken.extend(self.new.try_iter().take(self.new.len().div_ceil(self.threads).min(TAKEN_MAX)));
+            }
+            taken.pop_front()
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use futures_util::FutureExt;
+    use futures_util::future::join_all;
+    use parking_lot::Mutex;
+    use std::panic::AssertUnwindSafe;
+    use std::sync::Arc;
+    use std::sync::mpsc;
+    use std::time::Duration;
+    use tokio::sync::oneshot;
+    use tokio::task::yield_now;
+
+    const LONG: Duration = Duration::from_secs(60);
+
+    fn pool(count: usize) -> WorkerPool {
+        WorkerPool::start(count, &Handle::current()).unwrap()
+    }
+
+    /// Gives some work to the threads, without waiting for it.
+    fn begun<F: Future>(work: F) -> impl Future<Output = F::Output> {
+        let mut work = Box::pin(futures_util::future::maybe_done(work));
+        work.as_mut().now_or_never();
+        async move {
+            work.as_mut().await;
+            work.as_mut().take_output().unwrap()
+        }
+    }
+
+    /// Keeps one thread busy until the sender is dropped.
+    fn busy(pool: &WorkerPool) -> (mpsc::Sender<()>, impl Future<Output = bool>) {
+        let ((release, released), (begin, began)) = (mpsc::channel(), mpsc::channel());
+        let work = begun(pool.run(async move {
+            begin.send(()).unwrap();
+            released.recv_timeout(LONG) == Err(mpsc::RecvTimeoutError::Disconnected)
+        }));
+        began.recv_timeout(LONG).unwrap();
+        (release, work)
+    }
+
+    #[tokio::test]
+    async fn work_that_takes_long_holds_up_neither_who_asked_nor_other_work() {
+        let pool = pool(2);
+        let (release, long) = busy(&pool);
+        pool.run(async { tokio::time::sleep(Duration::from_millis(1)).await }).await;
+        drop(release);
+        assert!(long.await);
+    }
+
+    #[tokio::test]
+    async fn steps_are_taken_in_turn_and_who_has_waited_goes_first() {
+        let (pool, steps) = (pool(1), Arc::new(Mutex::new(String::new())));
+        let ((answer, answered), noted) = (oneshot::channel(), Arc::clone(&steps));
+        let old = begun(pool.run(async move { answered.await.map(|step| noted.lock().push(step)) }));
+        // By the time of this one, the other waits for its answer.
+        let (release, _long) = busy(&pool);
+        let new = [['a', 'A'], ['b', 'B']].map(|[first, second]| {
+            let steps = Arc::clone(&steps);
+            begun(pool.run(async move {
+                steps.lock().push(first);
+                yield_now().await;
+                steps.lock().push(second);
+            }))
+        });
+        answer.send('!').unwrap();
+        drop(release);
+        join_all(new).await;
+        old.await.unwrap();
+        assert_eq!(*steps.lock(), "!abAB");
+    }
+
+    #[tokio::test]
+    async fn a_panic_is_of_who_asked_and_ends_no_thread() {
+        let pool = pool(1);
+        let panicked = AssertUnwindSafe(pool.run(async { panic!("planned") })).catch_unwind().await;
+        assert!(panicked.is_err());
+        assert_eq!(tokio::time::timeout(LONG, pool.run(async { 7 })).await, Ok(7));
+    }
+
+    #[tokio::test]
+    async fn work_that_nobody_waits_for_is_dropped_and_the_threads_end() {
+        let pool = pool(1);
+        let (held, dropped) = oneshot::channel::<()>();
+        drop(begun(pool.run(async move { (held, std::future::pending::<()>().await) })));
+        assert!(tokio::time::timeout(LONG, dropped).await.unwrap().is_err());
+        let probe = pool.woken.clone();
+        drop(pool);
+        // The receivers are dropped with the last thread.
+        let is_running = || {
+            let (task, handle) = async_task::spawn(async {}, |_| {});
+            handle.detach();
+            probe.send(task).is_ok()
+        };
+        let ended = async {
+            while is_running() {
+                tokio::time::sleep(Duration::from_millis(1)).await;
+            }
+        };
+        tokio::time::timeout(LONG, ended).await.unwrap();
+    }
+}

@@ -1,0 +1,212 @@
+//! Handlers for `/accounts`, account passwords and `/me`.
+
+use super::caller::Caller;
+use super::extract::{self, JsonBody, PathParams, QueryParams};
+use super::passwords::Names;
+use super::{Api, ApiError, convert, purge};
+use axum::Json;
+use axum::extract::State;
+use axum::http::StatusCode;
+use estafette_api_types as wire;
+use estafette_directory::{
+    Account, AccountChange, AccountInfo, Change, Directory, NewAccount, Page, Refusal, Reply,
+};
+use estafette_mailbox::{AccountRef, Action};
+use estafette_mailstore::Usage;
+use estafette_types::AccountId;
+use std::collections::BTreeMap;
+
+/// Returns an account with its current storage use.
+pub(super) async fn details(api: &Api, id: AccountId) -> Result<wire::AccountDetails, ApiError> {
+    let info = {
+        let directory = api.directory();
+        directory.account_info(directory.account(id).ok_or(Refusal::UnknownAccount)?)
+    };
+    with_usage(api, vec![info]).await.pop().ok_or(ApiError::Unexpected)
+}
+
+/// Adds the storage use of each account, which is unknown if its shard is unreachable.
+async fn with_usage(api: &Api, infos: Vec<AccountInfo>) -> Vec<wire::AccountDetails> {
+    let at: Vec<AccountRef> =
+        infos.iter().filter_map(|info| api.mail.account_ref(AccountId(info.id))).collect();
+    let known: BTreeMap<AccountId, Option<Usage>> =
+        at.iter().map(|at| at.account).zip(api.mail.usage(&at).await).collect();
+    let with_usage = |info: AccountInfo| {
+        let usage = known.get(&AccountId(info.id)).copied().unwrap_or(Some((0, 0)));
+        wire::AccountDetails {
+            account: convert::account(info),
+            used_bytes: usage.map(|(bytes, _)| bytes),
+            messages: usage.map(|(_, messages)| messages),
+        }
+    };
+    infos.into_iter().map(with_usage).collect()
+}
+
+pub(super) async fn me(
+    State(api): State<Api>,
+    caller: Caller,
+) -> Result<Json<wire::AccountDetails>, ApiError> {
+    let id = caller.own().ok_or(Refusal::UnknownAccount)?;
+    details(&api, id).await.map(Json)
+}
+
+pub(super) async fn list(
+    State(api): State<Api>,
+    caller: Caller,
+    QueryParams(params): QueryParams<wire::ListQuery>,
+) -> Result<Json<wire::Page<wire::AccountDetails>>, ApiError> {
+    let page = {
+        let directory = api.directory();
+        let after = params.after.map(AccountId);
+        match &params.domain {
+            Some(name) => {
+                let domain = caller.domain(&directory, name)?.id;
+                directory.account_list(domain, &params.search, after, extract::page_limit(&params))
+            }
+            None => all_accounts(&directory, caller, &params),
+        }
+    };
+    let items = with_usage(&api, page.items).await;
+    Ok(Json(wire::Page { items, more: page.more }))
+}
+
+/// Lists the accounts that the caller may see, over all domains.
+fn all_accounts(directory: &Directory, caller: Caller, params: &wire::ListQuery) -> Page<AccountInfo> {
+    let search = params.search.to_lowercase();
+    let matches = |account: &Account| {
+        account.username.as_str().contains(&search)
+            || account.real_name.to_lowercase().contains(&search)
+            || account.addresses.iter().any(|address| address.local.folded().contains(&search))
+    };
+    let operator = caller.is_operator(directory);
+    let visible = |account: &Account| {
+        operator
+            || caller.own() == Some(account.id)
+            || account.domain.is_some_and(|domain| caller.administers(directory, domain))
+    };
+    let after = params.after.map_or(0, |after| after.saturating_add(1));
+    let found = directory.all_accounts().filter(|account| account.id.0 >= after);
+    let mut ids: Vec<AccountId> =
+        found.filter(|account| matches(account) && visible(account)).map(|account| account.id).collect();
+    ids.sort_unstable();
+    let more = ids.len() > extract::page_limit(params);
+    ids.truncate(extract::page_limit(params));
+    let accounts = ids.into_iter().filter_map(|id| directory.account(id));
+    Page { items: accounts.map(|account| directory.account_info(account)).collect(), more }
+}
+
+pub(super) async fn show(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+) -> Result<Json<wire::AccountDetails>, ApiError> {
+    let id = caller.account(&api.directory(), &name)?.id;
+    details(&api, id).await.map(Json)
+}
+
+pub(super) async fn create(
+    State(api): State<Api>,
+    caller: Caller,
+    JsonBody(input): JsonBody<wire::NewAccount>,
+) -> Result<(StatusCode, Json<wire::CreatedAccount>), ApiError> {
+    let address = extract::address("address", &input.address)?;
+    let (domain, shard) = {
+        let directory = api.directory();
+        caller.require_administrator(&directory)?;
+        let domain = caller.domain(&directory, address.domain.as_str())?;
+        (domain, directory.emptiest_shard().ok_or(ApiError::NotReady)?)
+    };
+    let names = Names { username: None, prefix: Some(&domain.prefix), addresses: vec![address.to_string()] };
+    let password = api.password(input.password, names).await?;
+    let account = NewAccount {
+        local: address.local,
+        real_name: input.real_name,
+        quota: input.quota.map(convert::quota).unwrap_or_default(),
+        password_hash: password.hash,
+        role: convert::role(input.role.unwrap_or(wire::Role::Owner)),
+        shard,
+    };
+    let change = Change::CreateAccount { domain: domain.id, account };
+    let reply = api.peers.change(caller.actor, caller.origin, change).await?;
+    let Reply::Account { id, .. } = reply else { return Err(ApiError::Unexpected) };
+    ensure_mailboxes(&api, id).await;
+    let account = details(&api, id).await?;
+    Ok((StatusCode::CREATED, Json(wire::CreatedAccount { account, password: password.generated })))
+}
+
+/// Creates the default mailboxes of a new account. The first delivery would also create them, so a
+/// failure is only logged.
+pub(super) async fn ensure_mailboxes(api: &Api, account: AccountId) {
+    let Some(at) = api.mail.account_ref(account) else { return };
+    if let Err(error) = api.mail.execute(at, Action::Ensure, Vec::new()).await {
+        tracing::warn!(account = account.0, %error, "the mailboxes of a new account are not there yet");
+    }
+}
+
+pub(super) async fn change(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+    JsonBody(input): JsonBody<wire::AccountUpdate>,
+) -> Result<Json<wire::AccountDetails>, ApiError> {
+    let account = caller.account(&api.directory(), &name)?.id;
+    let primary = input.primary.map(|text| extract::local_part("primary", &text)).transpose()?;
+    let change = AccountChange {
+        real_name: input.real_name,
+        quota: input.quota.map(convert::quota),
+        role: input.role.map(convert::role),
+        disabled: input.disabled,
+        locked: input.locked,
+        primary,
+    };
+    api.peers.change(caller.actor, caller.origin, Change::ChangeAccount { account, change }).await?;
+    details(&api, account).await.map(Json)
+}
+
+pub(super) async fn delete(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+    QueryParams(confirmation): QueryParams<wire::ConfirmQuery>,
+) -> Result<Json<wire::Deletion>, ApiError> {
+    let account = caller.account(&api.directory(), &name)?;
+    let change = Change::DeleteAccount { account: account.id };
+    caller.require_permission(&api.directory(), &change)?;
+    extract::confirm(&confirmation, account.username.as_str())?;
+    let reply = api.peers.change(caller.actor, caller.origin, change).await?;
+    let Reply::Removed(removed) = reply else { return Err(ApiError::Unexpected) };
+    let purged = purge::mailboxes(&api.mail, removed).await;
+    Ok(Json(wire::Deletion { accounts: 1, purged }))
+}
+
+pub(super) async fn set_password(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+    JsonBody(input): JsonBody<wire::NewPassword>,
+) -> Result<Json<wire::Credentials>, ApiError> {
+    let (account, addresses) = {
+        let directory = api.directory();
+        let account = caller.account(&directory, &name)?;
+        let change = Change::SetPassword { account: account.id, password_hash: None };
+        caller.require_permission(&directory, &change)?;
+        let addresses = directory.account_info(&account).addresses;
+        (account, addresses.into_iter().map(|address| address.address).collect())
+    };
+    let names = Names { username: Some(&account.username), prefix: None, addresses };
+    let password = api.password(input.password.map(Some), names).await?;
+    let change = Change::SetPassword { account: account.id, password_hash: password.hash };
+    api.peers.change(caller.actor, caller.origin, change).await?;
+    Ok(Json(wire::Credentials { username: account.username.to_string(), password: password.generated }))
+}
+
+pub(super) async fn remove_password(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+) -> Result<Json<wire::AccountDetails>, ApiError> {
+    let account = caller.account(&api.directory(), &name)?.id;
+    let change = Change::SetPassword { account, password_hash: None };
+    api.peers.change(caller.actor, caller.origin, change).await?;
+    details(&api, account).await.map(Json)
+}

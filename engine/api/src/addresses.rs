@@ -1,0 +1,62 @@
+//! Handlers for `/accounts/{account}/addresses/{address}`.
+
+use super::caller::Caller;
+use super::extract::{self, JsonBody, PathParams};
+use super::{Api, ApiError, accounts};
+use axum::Json;
+use axum::extract::State;
+use estafette_api_types as wire;
+use estafette_directory::{Change, Refusal};
+use estafette_types::{AccountId, Address, LocalPart};
+
+/// Resolves the account and the local part of an address. If the address includes a domain, it must
+/// be the account's own.
+pub(super) fn find(
+    api: &Api,
+    caller: Caller,
+    account: &str,
+    text: &str,
+) -> Result<(AccountId, LocalPart), ApiError> {
+    let directory = api.directory();
+    let account = caller.account(&directory, account)?;
+    let local = extract::local_part("address", text)?;
+    if let Ok(Address { domain, .. }) = Address::parse(text) {
+        let home = directory.domain_named(&domain).map(|domain| domain.id);
+        if home.is_none() || home != account.domain {
+            return Err(Refusal::OtherDomain.into());
+        }
+    }
+    Ok((account.id, local))
+}
+
+pub(super) async fn add(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams((account, address)): PathParams<(String, String)>,
+) -> Result<Json<wire::AccountDetails>, ApiError> {
+    let (account, local) = find(&api, caller, &account, &address)?;
+    api.peers.change(caller.actor, caller.origin, Change::AddAddress { account, local }).await?;
+    accounts::details(&api, account).await.map(Json)
+}
+
+pub(super) async fn enable(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams((account, address)): PathParams<(String, String)>,
+    JsonBody(wire::AddressUpdate { enabled }): JsonBody<wire::AddressUpdate>,
+) -> Result<Json<wire::AccountDetails>, ApiError> {
+    let (account, local) = find(&api, caller, &account, &address)?;
+    let change = Change::EnableAddress { account, local, enabled };
+    api.peers.change(caller.actor, caller.origin, change).await?;
+    accounts::details(&api, account).await.map(Json)
+}
+
+pub(super) async fn remove(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams((account, address)): PathParams<(String, String)>,
+) -> Result<Json<wire::AccountDetails>, ApiError> {
+    let (account, local) = find(&api, caller, &account, &address)?;
+    api.peers.change(caller.actor, caller.origin, Change::RemoveAddress { account, local }).await?;
+    accounts::details(&api, account).await.map(Json)
+}

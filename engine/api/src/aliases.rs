@@ -1,0 +1,104 @@
+//! Handlers for `/aliases`.
+
+use super::caller::Caller;
+use super::extract::{self, JsonBody, PathParams, QueryParams};
+use super::{Api, ApiError, convert};
+use axum::Json;
+use axum::extract::State;
+use axum::http::StatusCode;
+use estafette_api_types as wire;
+use estafette_directory::{AliasId, AliasOptions, Change, Directory, NewAlias, Refusal, Reply};
+
+fn info(directory: &Directory, id: AliasId) -> Result<wire::Alias, ApiError> {
+    Ok(convert::alias(directory.alias_info(directory.alias(id).ok_or(Refusal::UnknownAlias)?)))
+}
+
+pub(super) async fn list(
+    State(api): State<Api>,
+    caller: Caller,
+    QueryParams(params): QueryParams<wire::ListQuery>,
+) -> Result<Json<wire::Page<wire::Alias>>, ApiError> {
+    let Some(name) = &params.domain else {
+        return Err(ApiError::field("domain", "say of which domain"));
+    };
+    let directory = api.directory();
+    let domain = caller.domain(&directory, name)?.id;
+    let page =
+        directory.alias_list(domain, &params.search, params.after.map(AliasId), extract::page_limit(&params));
+    Ok(Json(convert::page(page, convert::alias)))
+}
+
+pub(super) async fn show(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+) -> Result<Json<wire::Alias>, ApiError> {
+    let directory = api.directory();
+    let alias = caller.alias(&directory, &name)?;
+    Ok(Json(convert::alias(directory.alias_info(&alias))))
+}
+
+pub(super) async fn create(
+    State(api): State<Api>,
+    caller: Caller,
+    JsonBody(input): JsonBody<wire::NewAlias>,
+) -> Result<(StatusCode, Json<wire::Alias>), ApiError> {
+    let address = extract::address("address", &input.address)?;
+    let new = {
+        let directory = api.directory();
+        NewAlias {
+            domain: caller.domain(&directory, address.domain.as_str())?.id,
+            local: address.local,
+            destinations: extract::destinations(&directory, &input.destinations)?,
+            options: AliasOptions {
+                deliver_locally: input.options.deliver_locally,
+                bounce: input.options.bounce,
+                everyone: input.options.everyone,
+            },
+        }
+    };
+    let reply = api.peers.change(caller.actor, caller.origin, Change::CreateAlias(new)).await?;
+    let Reply::Alias(id) = reply else { return Err(ApiError::Unexpected) };
+    Ok((StatusCode::CREATED, Json(info(&api.directory(), id)?)))
+}
+
+pub(super) async fn change(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+    JsonBody(input): JsonBody<wire::AliasUpdate>,
+) -> Result<Json<wire::Alias>, ApiError> {
+    let (alias, change) = {
+        let directory = api.directory();
+        let alias = caller.alias(&directory, &name)?;
+        let mut destinations = match &input.destinations {
+            Some(texts) => extract::destinations(&directory, texts)?,
+            None => alias.destinations.clone(),
+        };
+        for destination in extract::destinations(&directory, &input.add)? {
+            if !destinations.contains(&destination) {
+                destinations.push(destination);
+            }
+        }
+        let remove = extract::destinations(&directory, &input.remove)?;
+        destinations.retain(|destination| !remove.contains(destination));
+        let options = AliasOptions {
+            deliver_locally: input.deliver_locally.unwrap_or(alias.options.deliver_locally),
+            bounce: input.bounce.unwrap_or(alias.options.bounce),
+            everyone: input.everyone.unwrap_or(alias.options.everyone),
+        };
+        (alias.id, Change::ChangeAlias { alias: alias.id, destinations, options })
+    };
+    api.peers.change(caller.actor, caller.origin, change).await?;
+    Ok(Json(info(&api.directory(), alias)?))
+}
+
+pub(super) async fn delete(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+) -> Result<Json<wire::Empty>, ApiError> {
+    let alias = caller.alias(&api.directory(), &name)?.id;
+    api.peers.change(caller.actor, caller.origin, Change::DeleteAlias { alias }).await?;
+    Ok(Json(wire::Empty {}))
+}

@@ -1,0 +1,108 @@
+//! Handlers for `/cluster`: status, initialization, join tokens, nodes and settings.
+
+use super::caller::Caller;
+use super::extract::{JsonBody, PathParams};
+use super::{Api, ApiError};
+use axum::Json;
+use axum::extract::State;
+use estafette_api_types as wire;
+use estafette_cluster::TOKEN_VALID_MS;
+use estafette_directory::{Change, NodeChange, NodeState};
+use estafette_raft::NodeId;
+use std::time::Duration;
+
+fn node_state(state: wire::NodeState) -> NodeState {
+    match state {
+        wire::NodeState::Active => NodeState::Active,
+        wire::NodeState::Leaving => NodeState::Leaving,
+        wire::NodeState::Dead => NodeState::Dead,
+    }
+}
+
+pub(super) async fn show(
+    State(api): State<Api>,
+    caller: Caller,
+) -> Result<Json<wire::ClusterStatus>, ApiError> {
+    caller.require_operator(&api.directory())?;
+    Ok(Json(api.cluster.status().await))
+}
+
+pub(super) async fn compare(
+    State(api): State<Api>,
+    caller: Caller,
+) -> Result<Json<wire::Comparison>, ApiError> {
+    caller.require_operator(&api.directory())?;
+    Ok(Json(wire::Comparison { groups: api.cluster.compare_replicas().await }))
+}
+
+pub(super) async fn init(State(api): State<Api>, caller: Caller) -> Result<Json<wire::NodeRef>, ApiError> {
+    caller.require_operator(&api.directory())?;
+    api.membership.init(caller.actor, caller.origin).await?;
+    Ok(Json(wire::NodeRef { node: api.peers.id().0 }))
+}
+
+pub(super) async fn token(
+    State(api): State<Api>,
+    caller: Caller,
+    JsonBody(input): JsonBody<wire::NewJoinToken>,
+) -> Result<Json<wire::JoinToken>, ApiError> {
+    caller.require_operator(&api.directory())?;
+    let valid_ms = input.valid_ms.unwrap_or(TOKEN_VALID_MS);
+    let valid = Duration::from_millis(valid_ms);
+    let token = api.membership.token(caller.actor, caller.origin, valid, input.zone).await?;
+    Ok(Json(wire::JoinToken { token: token.text().to_string(), valid_ms }))
+}
+
+pub(super) async fn change_node(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(node): PathParams<u64>,
+    JsonBody(input): JsonBody<wire::NodeUpdate>,
+) -> Result<Json<wire::Empty>, ApiError> {
+    caller.require_operator(&api.directory())?;
+    let changes = [
+        input.address.map(NodeChange::Address),
+        input.zone.map(NodeChange::Label),
+        input.state.map(node_state).map(NodeChange::State),
+    ];
+    for change in changes.into_iter().flatten() {
+        let change = Change::ChangeNode { node: NodeId(node), change };
+        api.peers.change(caller.actor, caller.origin, change).await?;
+    }
+    Ok(Json(wire::Empty {}))
+}
+
+pub(super) async fn remove_node(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(node): PathParams<u64>,
+) -> Result<Json<wire::Empty>, ApiError> {
+    caller.require_operator(&api.directory())?;
+    let change = Change::RemoveNode { node: NodeId(node) };
+    api.peers.change(caller.actor, caller.origin, change).await?;
+    Ok(Json(wire::Empty {}))
+}
+
+pub(super) async fn set(
+    State(api): State<Api>,
+    caller: Caller,
+    JsonBody(input): JsonBody<wire::ClusterUpdate>,
+) -> Result<Json<wire::Empty>, ApiError> {
+    let mut changes = Vec::new();
+    {
+        let directory = api.directory();
+        caller.require_operator(&directory)?;
+        if input.replicas.is_some() || input.replace_after_ms.is_some() {
+            let present = directory.cluster().ok_or(estafette_directory::Refusal::NoCluster)?;
+            changes.push(Change::SetClusterSettings {
+                replicas: input.replicas.unwrap_or(present.replicas),
+                replace_after_ms: input.replace_after_ms.unwrap_or(present.replace_after_ms),
+            });
+        }
+    }
+    changes.extend(input.migration_rate_kib.map(|kib_per_second| Change::SetMoveRate { kib_per_second }));
+    for change in changes {
+        api.peers.change(caller.actor, caller.origin, change).await?;
+    }
+    Ok(Json(wire::Empty {}))
+}

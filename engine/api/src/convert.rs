@@ -1,0 +1,225 @@
+//! Conversions between the types of the directory and the filter, and those of the wire format.
+//!
+//! The two sets are kept apart so that a change to a stored type cannot alter the API by accident.
+
+use estafette_api_types as wire;
+use estafette_directory::{
+    AccountInfo, AliasInfo, DomainInfo, DomainSummary, Page, PlanInfo, QuotaChoice, Role, SpamMode, UsageInfo,
+};
+use estafette_filter::memory::Trace;
+use estafette_filter::verdict::{Class, Effect, Finding, Terms, Verdict, points_of};
+
+pub(super) fn page<T, U>(page: Page<T>, convert: fn(T) -> U) -> wire::Page<U> {
+    wire::Page { items: page.items.into_iter().map(convert).collect(), more: page.more }
+}
+
+pub(super) fn plan(plan: PlanInfo) -> wire::Plan {
+    wire::Plan {
+        id: plan.id,
+        name: plan.name,
+        storage_bytes: plan.storage_bytes,
+        mailboxes: plan.mailboxes,
+        subdomains: plan.subdomains,
+        aliases: plan.aliases,
+        domains: plan.domains,
+    }
+}
+
+pub(super) fn domain(domain: DomainInfo) -> wire::Domain {
+    wire::Domain {
+        id: domain.id,
+        name: domain.name,
+        aliases: domain.aliases,
+        prefix: domain.prefix,
+        plan: domain.plan,
+        subdomain_of: domain.subdomain_of,
+        description: domain.description,
+        contact: domain.contact,
+        default_quota_bytes: domain.default_quota_bytes,
+        administrator: domain.administrator,
+        suspended: domain.suspended,
+        catch_all: domain.catch_all,
+        created_ms: domain.created_ms,
+        created_by: domain.created_by,
+    }
+}
+
+pub(super) fn domain_details(
+    summary: DomainSummary,
+    default_addresses: Vec<wire::DefaultAddress>,
+) -> wire::DomainDetails {
+    let usage = |UsageInfo { used, allowed, left }| wire::PlanUsage { used, allowed, left };
+    wire::DomainDetails {
+        domain: domain(summary.domain),
+        accounts: summary.accounts,
+        aliases: summary.aliases,
+        mailboxes: usage(summary.mailboxes),
+        storage_bytes: usage(summary.storage_bytes),
+        subdomains: usage(summary.subdomains),
+        plan_aliases: usage(summary.plan_aliases),
+        default_addresses,
+    }
+}
+
+pub(super) fn account(account: AccountInfo) -> wire::Account {
+    let addresses = account.addresses.into_iter().map(|address| wire::AccountAddress {
+        address: address.address,
+        enabled: address.enabled,
+        copies_to: address.copies_to,
+    });
+    wire::Account {
+        id: account.id,
+        username: account.username,
+        domain: account.domain,
+        addresses: addresses.collect(),
+        real_name: account.real_name,
+        quota_bytes: account.quota_bytes,
+        role: match account.role {
+            Role::Owner => wire::Role::Owner,
+            Role::DomainAdministrator => wire::Role::DomainAdministrator,
+            Role::Operator => wire::Role::Operator,
+        },
+        services: wire::Services {
+            mailbox: account.services.mailbox,
+            redirect: account.services.redirect,
+            group: account.services.group,
+            autoresponders: account.services.autoresponders,
+            filter: account.services.filter,
+            antivirus: account.services.antivirus,
+        },
+        disabled: account.disabled,
+        locked: account.locked,
+        has_password: account.has_password,
+        shard: account.shard,
+        redirect_to: account.redirect_to,
+        redirect_keeps_copy: account.redirect_keeps_copy,
+        members: account.members,
+        created_ms: account.created_ms,
+        password_ms: account.password_ms,
+    }
+}
+
+pub(super) fn alias(alias: AliasInfo) -> wire::Alias {
+    wire::Alias {
+        id: alias.id,
+        address: alias.address,
+        destinations: alias.destinations,
+        options: wire::AliasOptions {
+            deliver_locally: alias.options.deliver_locally,
+            bounce: alias.options.bounce,
+            everyone: alias.options.everyone,
+        },
+        default: alias.default,
+        created_ms: alias.created_ms,
+    }
+}
+
+pub(super) fn role(role: wire::Role) -> Role {
+    match role {
+        wire::Role::Owner => Role::Owner,
+        wire::Role::DomainAdministrator => Role::DomainAdministrator,
+        wire::Role::Operator => Role::Operator,
+    }
+}
+
+pub(super) fn quota(quota: wire::Quota) -> QuotaChoice {
+    match quota {
+        wire::Quota::Bytes(bytes) => QuotaChoice::Bytes(bytes),
+        wire::Quota::Named(wire::NamedQuota::Default) => QuotaChoice::Default,
+        wire::Quota::Named(wire::NamedQuota::Unlimited) => QuotaChoice::Unlimited,
+    }
+}
+
+pub(super) fn spam_mode(action: wire::SpamAction) -> SpamMode {
+    match action {
+        wire::SpamAction::Junk => SpamMode::Junk,
+        wire::SpamAction::Quarantine => SpamMode::Quarantine,
+        wire::SpamAction::Tag => SpamMode::Tag,
+        wire::SpamAction::Delete => SpamMode::Delete,
+    }
+}
+
+pub(super) fn spam_action(mode: SpamMode) -> wire::SpamAction {
+    match mode {
+        SpamMode::Junk => wire::SpamAction::Junk,
+        SpamMode::Quarantine => wire::SpamAction::Quarantine,
+        SpamMode::Tag => wire::SpamAction::Tag,
+        SpamMode::Delete => wire::SpamAction::Delete,
+    }
+}
+
+fn class(class: Class) -> wire::Class {
+    match class {
+        Class::Good => wire::Class::Good,
+        Class::Spam => wire::Class::Spam,
+        Class::Virus => wire::Class::Virus,
+    }
+}
+
+fn effect(effect: &Effect) -> wire::Effect {
+    match effect {
+        Effect::Points(score) => wire::Effect::Points(*score),
+        Effect::Nothing => wire::Effect::Nothing,
+        Effect::Allow => wire::Effect::Allow,
+        Effect::Deny => wire::Effect::Deny,
+        Effect::Virus => wire::Effect::Virus,
+        Effect::Failed => wire::Effect::Failed,
+    }
+}
+
+pub(super) fn verdict(verdict: Verdict) -> wire::Verdict {
+    wire::Verdict {
+        class: class(verdict.class),
+        score: verdict.points,
+        threshold: verdict.threshold,
+        decided_by: verdict.decided_by,
+        reason: verdict.because,
+    }
+}
+
+/// Describes a verdict together with the results of the stages that `terms` enables.
+pub fn explanation(verdict: Verdict, findings: &[Finding], terms: &Terms) -> wire::Explanation {
+    let enabled = findings.iter().filter(|finding| terms.counts(&finding.stage));
+    let stages = enabled.map(|finding| wire::StageScore {
+        name: finding.stage.clone(),
+        score: points_of(finding, terms),
+        effect: effect(&finding.effect),
+        description: finding.says.clone(),
+    });
+    wire::Explanation {
+        verdict: class(verdict.class),
+        score: verdict.points,
+        threshold: verdict.threshold,
+        reason: verdict.because,
+        stages: stages.collect(),
+        note: None,
+    }
+}
+
+/// Converts a trace. The delivery ID and the account IDs of recipients are internal and left out.
+pub(super) fn trace(trace: Trace, what_if: Option<Vec<wire::WhatIf>>) -> wire::Trace {
+    let result = |finding: Finding| wire::StageResult {
+        stage: finding.stage,
+        effect: effect(&finding.effect),
+        description: finding.says,
+    };
+    let recipients = trace.recipients.into_iter().map(|recipient| wire::TraceRecipient {
+        address: recipient.address,
+        recipient_result: recipient.own.map(result),
+        verdict: verdict(recipient.verdict),
+        disposition: recipient.done,
+    });
+    wire::Trace {
+        id: trace.id,
+        time_ms: trace.time_ms,
+        node: trace.node,
+        client: trace.client,
+        sender: trace.sender,
+        subject: trace.subject,
+        message_id: trace.message_id,
+        size: trace.size,
+        results: trace.findings.into_iter().map(result).collect(),
+        recipients: recipients.collect(),
+        what_if,
+    }
+}

@@ -1,0 +1,268 @@
+//! Handlers for `/domains`, including domain aliases and the catch-all address.
+
+use super::caller::Caller;
+use super::extract::{self, JsonBody, PathParams, QueryParams};
+use super::passwords::Names;
+use super::{Api, ApiError, accounts, convert, purge};
+use axum::Json;
+use axum::extract::State;
+use axum::http::StatusCode;
+use estafette_api_types as wire;
+use estafette_directory::{
+    Administrator, CatchAll, Change, DEFAULT_ADDRESSES, Directory, DomainChange, DomainInfo, HostedDomain,
+    NewAccount, NewDomain, PAGE_MAX, Page, Refusal, Reply, Standing,
+};
+use estafette_types::{Address, Domain, DomainId, LocalPart, ShardId};
+
+fn domain_name(text: &str) -> Result<Domain, ApiError> {
+    Domain::parse(text).map_err(|error| ApiError::field("name", format!("'{text}': {error}")))
+}
+
+pub(super) async fn list(
+    State(api): State<Api>,
+    caller: Caller,
+    QueryParams(params): QueryParams<wire::ListQuery>,
+) -> Result<Json<wire::Page<wire::Domain>>, ApiError> {
+    let directory = api.directory();
+    caller.require_administrator(&directory)?;
+    let after = params.after.map(DomainId);
+    let page = if caller.is_operator(&directory) {
+        directory.domain_list(&params.search, after, extract::page_limit(&params))
+    } else {
+        own_domains(&directory, caller, &params, after)
+    };
+    Ok(Json(convert::page(page, convert::domain)))
+}
+
+/// Lists the domains that a domain administrator manages.
+fn own_domains(
+    directory: &Directory,
+    caller: Caller,
+    params: &wire::ListQuery,
+    mut after: Option<DomainId>,
+) -> Page<DomainInfo> {
+    let mut items = Vec::new();
+    loop {
+        let page = directory.domain_list(&params.search, after, PAGE_MAX);
+        after = page.items.last().map(|last| DomainId(last.id));
+        items.extend(page.items.into_iter().filter(|item| caller.administers(directory, DomainId(item.id))));
+        if !page.more || items.len() > extract::page_limit(params) {
+            let more = items.len() > extract::page_limit(params);
+            items.truncate(extract::page_limit(params));
+            return Page { items, more };
+        }
+    }
+}
+
+/// Returns a domain with its use of the plan and its default addresses.
+fn details(directory: &Directory, domain: DomainId) -> Result<wire::DomainDetails, ApiError> {
+    let summary = directory.domain_summary(domain).ok_or(Refusal::UnknownDomain)?;
+    let record = directory.domain(domain).ok_or(Refusal::UnknownDomain)?;
+    let defaults = DEFAULT_ADDRESSES.iter().filter_map(|name| default_address(directory, record, name));
+    Ok(convert::domain_details(summary, defaults.collect()))
+}
+
+fn default_address(directory: &Directory, domain: &HostedDomain, name: &str) -> Option<wire::DefaultAddress> {
+    let address = Address { local: LocalPart::parse(name).ok()?, domain: domain.name.clone() };
+    let alias = directory.alias_at(&address).map(|alias| directory.alias_info(alias).destinations);
+    let account = directory.account_at(&address).map(|account| account.username.to_string());
+    let leads_to: Vec<String> = account.into_iter().chain(alias.into_iter().flatten()).collect();
+    Some(wire::DefaultAddress { address: address.to_string(), leads_to })
+}
+
+pub(super) async fn show(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+) -> Result<Json<wire::DomainDetails>, ApiError> {
+    let directory = api.directory();
+    let domain = caller.domain(&directory, &name)?.id;
+    details(&directory, domain).map(Json)
+}
+
+fn standing(directory: &Directory, caller: Caller, input: &wire::NewDomain) -> Result<Standing, ApiError> {
+    match (&input.plan, &input.subdomain_of) {
+        (Some(plan), None) => Ok(Standing::Plan(caller.plan(directory, plan)?.id)),
+        (None, Some(of)) => Ok(Standing::Subdomain { of: caller.domain(directory, of)?.id }),
+        (None, None) => Err(ApiError::field("plan", "name a plan, or the domain above in 'subdomain_of'")),
+        (Some(_), Some(_)) => Err(ApiError::field("plan", "a sub-domain has no plan of its own")),
+    }
+}
+
+/// Prepares the administrator account of a new domain. Also returns its password, if generated.
+async fn new_administrator(
+    api: &Api,
+    caller: Caller,
+    domain: &Domain,
+    prefix: Option<&str>,
+    new: wire::NewAdministrator,
+    shard: ShardId,
+) -> Result<(Administrator, Option<String>), ApiError> {
+    caller.require_operator(&api.directory())?;
+    let local = extract::local_part("new_administrator.local", &new.local)?;
+    let names = Names { username: None, prefix, addresses: vec![format!("{local}@{domain}")] };
+    let password = api.password(new.password, names).await?;
+    let account = NewAccount {
+        local,
+        real_name: new.real_name,
+        quota: new.quota.map(convert::quota).unwrap_or_default(),
+        password_hash: password.hash,
+        role: convert::role(new.role),
+        shard,
+    };
+    Ok((Administrator::New(account), password.generated))
+}
+
+pub(super) async fn create(
+    State(api): State<Api>,
+    caller: Caller,
+    JsonBody(input): JsonBody<wire::NewDomain>,
+) -> Result<(StatusCode, Json<wire::CreatedDomain>), ApiError> {
+    let name = domain_name(&input.name)?;
+    let contact = input.contact.as_deref().map(|text| extract::address("contact", text)).transpose()?;
+    let (standing, shard) = {
+        let directory = api.directory();
+        caller.require_administrator(&directory)?;
+        let standing = standing(&directory, caller, &input)?;
+        (standing, directory.emptiest_shard().ok_or(ApiError::NotReady)?)
+    };
+    let (administrator, password) = match &input.administrator {
+        Some(account) => (Administrator::Existing(caller.account(&api.directory(), account)?.id), None),
+        None => {
+            let prefix = input.prefix.as_deref();
+            new_administrator(&api, caller, &name, prefix, input.new_administrator, shard).await?
+        }
+    };
+    let new = NewDomain {
+        name,
+        prefix: input.prefix,
+        standing,
+        description: input.description,
+        contact,
+        default_quota_bytes: input.default_quota_bytes,
+        administrator,
+    };
+    let reply = api.peers.change(caller.actor, caller.origin, Change::CreateDomain(new)).await?;
+    let Reply::Domain { id, administrator, username } = reply else { return Err(ApiError::Unexpected) };
+    accounts::ensure_mailboxes(&api, administrator).await;
+    let details = details(&api.directory(), id)?;
+    let administrator = wire::Credentials { username: username.to_string(), password };
+    Ok((StatusCode::CREATED, Json(wire::CreatedDomain { details, administrator })))
+}
+
+pub(super) async fn change(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+    JsonBody(input): JsonBody<wire::DomainUpdate>,
+) -> Result<Json<wire::DomainDetails>, ApiError> {
+    let contact = match input.contact {
+        Some(Some(text)) => Some(Some(extract::address("contact", &text)?)),
+        Some(None) => Some(None),
+        None => None,
+    };
+    let (domain, change) = {
+        let directory = api.directory();
+        let domain = caller.domain(&directory, &name)?.id;
+        let plan = input.plan.map(|plan| caller.plan(&directory, &plan)).transpose()?;
+        let account = input.administrator.map(|account| caller.account(&directory, &account)).transpose()?;
+        let change = DomainChange {
+            description: input.description,
+            contact,
+            default_quota_bytes: input.default_quota_bytes,
+            plan: plan.map(|plan| plan.id),
+            suspended: input.suspended,
+            administrator: account.map(|account| account.id),
+        };
+        (domain, change)
+    };
+    api.peers.change(caller.actor, caller.origin, Change::ChangeDomain { domain, change }).await?;
+    details(&api.directory(), domain).map(Json)
+}
+
+pub(super) async fn delete(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+    QueryParams(confirmation): QueryParams<wire::ConfirmQuery>,
+) -> Result<Json<wire::Deletion>, ApiError> {
+    let domain = caller.domain(&api.directory(), &name)?;
+    let change = Change::DeleteDomain { domain: domain.id };
+    caller.require_permission(&api.directory(), &change)?;
+    extract::confirm(&confirmation, domain.name.as_str())?;
+    let reply = api.peers.change(caller.actor, caller.origin, change).await?;
+    let Reply::Removed(removed) = reply else { return Err(ApiError::Unexpected) };
+    let accounts = removed.len();
+    let purged = purge::mailboxes(&api.mail, removed).await;
+    Ok(Json(wire::Deletion { accounts, purged }))
+}
+
+pub(super) async fn add_name(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams((domain, name)): PathParams<(String, String)>,
+) -> Result<Json<wire::DomainDetails>, ApiError> {
+    let name = domain_name(&name)?;
+    let domain = caller.domain(&api.directory(), &domain)?.id;
+    api.peers.change(caller.actor, caller.origin, Change::AddDomainAlias { domain, name }).await?;
+    details(&api.directory(), domain).map(Json)
+}
+
+pub(super) async fn remove_name(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams((domain, name)): PathParams<(String, String)>,
+) -> Result<Json<wire::DomainDetails>, ApiError> {
+    let name = domain_name(&name)?;
+    let domain = {
+        let directory = api.directory();
+        let domain = caller.domain(&directory, &domain)?.id;
+        if directory.domain_named(&name).is_none_or(|found| found.id != domain) {
+            return Err(Refusal::UnknownDomain.into());
+        }
+        domain
+    };
+    api.peers.change(caller.actor, caller.origin, Change::RemoveDomainAlias { name }).await?;
+    details(&api.directory(), domain).map(Json)
+}
+
+/// Resolves a catch-all target: an account by username or address, or an alias of the domain.
+fn catch_all(
+    directory: &Directory,
+    caller: Caller,
+    domain: DomainId,
+    to: &str,
+) -> Result<CatchAll, ApiError> {
+    let alias = Address::parse(to).ok().and_then(|address| directory.alias_at(&address));
+    let account = caller.account(directory, to);
+    match (account, alias.filter(|alias| alias.domain == domain)) {
+        (Ok(account), _) => Ok(CatchAll::Account(account.id)),
+        (Err(_), Some(alias)) => Ok(CatchAll::Alias(alias.id)),
+        (Err(refusal), None) => Err(refusal.into()),
+    }
+}
+
+pub(super) async fn set_catch_all(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+    JsonBody(input): JsonBody<wire::CatchAll>,
+) -> Result<Json<wire::DomainDetails>, ApiError> {
+    let (domain, to) = {
+        let directory = api.directory();
+        let domain = caller.domain(&directory, &name)?.id;
+        (domain, catch_all(&directory, caller, domain, &input.to)?)
+    };
+    api.peers.change(caller.actor, caller.origin, Change::SetCatchAll { domain, to: Some(to) }).await?;
+    details(&api.directory(), domain).map(Json)
+}
+
+pub(super) async fn remove_catch_all(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+) -> Result<Json<wire::DomainDetails>, ApiError> {
+    let domain = caller.domain(&api.directory(), &name)?.id;
+    api.peers.change(caller.actor, caller.origin, Change::SetCatchAll { domain, to: None }).await?;
+    details(&api.directory(), domain).map(Json)
+}

@@ -1,0 +1,97 @@
+//! Extractors that reject malformed requests with the API's error body, and parsers for common
+//! values.
+
+use super::ApiError;
+use axum::Json;
+use axum::body::Bytes;
+use axum::extract::rejection::{BytesRejection, JsonRejection, PathRejection, QueryRejection};
+use axum::extract::{FromRequest, FromRequestParts, Path, Query, Request};
+use axum::http::StatusCode;
+use axum::http::request::Parts;
+use estafette_api_types as wire;
+use estafette_delivery::user_rules::files::FILE_MAX_BYTES;
+use estafette_directory::{Destination, Directory, PAGE_MAX, Refusal};
+use estafette_types::{Address, LocalPart};
+use serde::de::DeserializeOwned;
+use std::time::Duration;
+
+/// The timeout for receiving a JSON body.
+const BODY_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// A JSON request body.
+pub(super) struct JsonBody<T>(pub(super) T);
+
+impl<S: Send + Sync, T: DeserializeOwned> FromRequest<S> for JsonBody<T> {
+    type Rejection = ApiError;
+    async fn from_request(request: Request, state: &S) -> Result<JsonBody<T>, ApiError> {
+        let reading = tokio::time::timeout(BODY_TIMEOUT, Json::from_request(request, state));
+        let body: Result<Json<T>, JsonRejection> = reading.await.map_err(|_| ApiError::BodyBroken)?;
+        Ok(JsonBody(body?.0))
+    }
+}
+
+/// An uninterpreted request body, such as an uploaded file.
+pub(super) struct RawBody(pub(super) Bytes);
+
+impl<S: Send + Sync> FromRequest<S> for RawBody {
+    type Rejection = ApiError;
+    async fn from_request(request: Request, state: &S) -> Result<RawBody, ApiError> {
+        let too_large = |rejection: BytesRejection| match rejection.status() {
+            StatusCode::PAYLOAD_TOO_LARGE => ApiError::TooLarge { limit: FILE_MAX_BYTES as u64 },
+            _ => ApiError::BodyBroken,
+        };
+        Bytes::from_request(request, state).await.map(RawBody).map_err(too_large)
+    }
+}
+
+/// The query string.
+pub(super) struct QueryParams<T>(pub(super) T);
+
+impl<S: Send + Sync, T: DeserializeOwned> FromRequestParts<S> for QueryParams<T> {
+    type Rejection = ApiError;
+    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<QueryParams<T>, ApiError> {
+        let query: Result<Query<T>, QueryRejection> = Query::from_request_parts(parts, state).await;
+        Ok(QueryParams(query?.0))
+    }
+}
+
+/// The parameters of the path.
+pub(super) struct PathParams<T>(pub(super) T);
+
+impl<S: Send + Sync, T: DeserializeOwned + Send> FromRequestParts<S> for PathParams<T> {
+    type Rejection = ApiError;
+    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<PathParams<T>, ApiError> {
+        let path: Result<Path<T>, PathRejection> = Path::from_request_parts(parts, state).await;
+        Ok(PathParams(path?.0))
+    }
+}
+
+/// Returns the requested page size, within the directory's bounds.
+pub(super) fn page_limit(query: &wire::ListQuery) -> usize {
+    query.limit.unwrap_or(PAGE_MAX).clamp(1, PAGE_MAX)
+}
+
+/// Checks that the request repeats the name of the object to delete.
+pub(super) fn confirm(query: &wire::ConfirmQuery, name: &str) -> Result<(), ApiError> {
+    if query.confirm.eq_ignore_ascii_case(name) {
+        Ok(())
+    } else {
+        Err(ApiError::Unconfirmed { name: name.to_owned() })
+    }
+}
+
+pub(super) fn address(field: &'static str, text: &str) -> Result<Address, ApiError> {
+    Address::parse(text).map_err(|error| ApiError::field(field, format!("'{text}': {error}")))
+}
+
+/// Parses a local part, or a full address whose domain is then discarded.
+pub(super) fn local_part(field: &'static str, text: &str) -> Result<LocalPart, ApiError> {
+    if text.contains('@') {
+        return address(field, text).map(|address| address.local);
+    }
+    LocalPart::parse(text).map_err(|error| ApiError::field(field, format!("'{text}': {error}")))
+}
+
+pub(super) fn destinations(directory: &Directory, texts: &[String]) -> Result<Vec<Destination>, Refusal> {
+    texts.iter().map(|text| directory.destination(text)).collect()
+}

@@ -1,0 +1,103 @@
+//! Handlers for `/cluster/moves` and `/cluster/rebalance`, which start and abort account
+//! migrations. `GET /cluster` reports their progress.
+
+use super::caller::Caller;
+use super::extract::{JsonBody, PathParams};
+use super::{Api, ApiError};
+use axum::Json;
+use axum::extract::State;
+use estafette_api_types as wire;
+use estafette_cluster::plan_rebalance;
+use estafette_directory::{Change, Directory, Refusal};
+use estafette_mailbox::AccountRef;
+use estafette_types::{AccountId, ShardId};
+
+pub(super) async fn start(
+    State(api): State<Api>,
+    caller: Caller,
+    JsonBody(input): JsonBody<wire::NewMigration>,
+) -> Result<Json<wire::StartedMigration>, ApiError> {
+    api.peers.directory_barrier().await?;
+    let (account, from, to) = {
+        let directory = api.directory();
+        caller.require_operator(&directory)?;
+        let account = caller.account(&directory, &input.account)?;
+        let from = account.shard.ok_or(Refusal::NoMailbox)?;
+        let to = input.to.map(ShardId).or_else(|| emptiest_other(&directory, account.id, from));
+        let to = to.ok_or_else(|| ApiError::field("to", "there is no other shard"))?;
+        (account.id, from, to)
+    };
+    let change = Change::BeginMove { account, to };
+    api.peers.change(caller.actor, caller.origin, change).await?;
+    Ok(Json(wire::StartedMigration { account: input.account, from: from.0, to: to.0 }))
+}
+
+/// Returns the target of a migration in progress, or else the other shard with the fewest accounts.
+fn emptiest_other(directory: &Directory, account: AccountId, from: ShardId) -> Option<ShardId> {
+    let moving = directory.move_of(account).map(|moving| moving.to);
+    moving.or_else(|| directory.emptiest_shard_but(Some(from)))
+}
+
+pub(super) async fn abort(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+) -> Result<Json<wire::AbortedMigration>, ApiError> {
+    api.peers.directory_barrier().await?;
+    let moving = {
+        let directory = api.directory();
+        caller.require_operator(&directory)?;
+        let account = caller.account(&directory, &name)?;
+        *directory.move_of(account.id).ok_or(Refusal::NotMoving)?
+    };
+    api.peers.change(caller.actor, caller.origin, Change::AbandonMove(moving)).await?;
+    // The migration scheduler removes the partial copy from the target shard later.
+    let from = AccountRef { shard: moving.from, account: moving.account };
+    if let Err(error) = api.mail.locator().settle(from).await {
+        tracing::warn!(account = moving.account.0, %error, "the shard of an account cannot be reached now");
+    }
+    Ok(Json(wire::AbortedMigration { account: name, shard: moving.from.0 }))
+}
+
+pub(super) async fn rebalance(
+    State(api): State<Api>,
+    caller: Caller,
+    JsonBody(input): JsonBody<wire::RebalanceRequest>,
+) -> Result<Json<wire::RebalancePlan>, ApiError> {
+    api.peers.directory_barrier().await?;
+    caller.require_operator(&api.directory())?;
+    let without: Vec<ShardId> = input.without.into_iter().map(ShardId).collect();
+    {
+        let directory = api.directory();
+        let unknown = without.iter().find(|shard| !directory.shards().contains(shard));
+        if let Some(unknown) = unknown {
+            return Err(Refusal::UnknownShard { shard: unknown.0 }.into());
+        }
+        if directory.shards().iter().all(|shard| without.contains(shard)) {
+            let reason = "no shard is left that could hold accounts".to_owned();
+            return Err(ApiError::Field { field: "without", reason });
+        }
+    }
+    let planned = plan_rebalance(&api.mail, without).await;
+    let mut begun = Vec::new();
+    for one in planned {
+        if !input.dry_run {
+            let change = Change::BeginMove { account: one.id, to: one.to };
+            match api.peers.change(caller.actor, caller.origin, change).await {
+                Ok(_) => {}
+                // The limit on concurrent migrations is reached.
+                Err(estafette_peers::Error::Refused(Refusal::TooMany { .. })) => break,
+                // The account was deleted or is being migrated already.
+                Err(estafette_peers::Error::Refused(_)) => continue,
+                Err(error) => return Err(error.into()),
+            }
+        }
+        begun.push(wire::PlannedMigration {
+            account: one.account,
+            from: one.from.0,
+            to: one.to.0,
+            bytes: one.bytes,
+        });
+    }
+    Ok(Json(wire::RebalancePlan { migrations: begun, dry_run: input.dry_run }))
+}

@@ -1,0 +1,42 @@
+//! Handlers for `/operators`, the accounts that may manage everything.
+
+use super::caller::Caller;
+use super::extract::JsonBody;
+use super::passwords::Names;
+use super::{Api, ApiError, convert};
+use axum::Json;
+use axum::extract::State;
+use axum::http::StatusCode;
+use estafette_api_types as wire;
+use estafette_directory::{Change, Refusal, Reply};
+use estafette_types::Username;
+
+pub(super) async fn list(
+    State(api): State<Api>,
+    caller: Caller,
+) -> Result<Json<wire::Page<wire::Account>>, ApiError> {
+    let directory = api.directory();
+    caller.require_operator(&directory)?;
+    Ok(Json(wire::Page::complete(directory.operator_list().into_iter().map(convert::account).collect())))
+}
+
+pub(super) async fn create(
+    State(api): State<Api>,
+    caller: Caller,
+    JsonBody(input): JsonBody<wire::NewOperator>,
+) -> Result<(StatusCode, Json<wire::CreatedOperator>), ApiError> {
+    caller.require_operator(&api.directory())?;
+    let username = Username::parse(&input.username).map_err(|error| ApiError::field("username", error))?;
+    let names = Names { username: Some(&username), prefix: None, addresses: Vec::new() };
+    let password = api.password(input.password, names).await?;
+    let change =
+        Change::CreateOperator { username, real_name: input.real_name, password_hash: password.hash };
+    let reply = api.peers.change(caller.actor, caller.origin, change).await?;
+    let Reply::Account { id, .. } = reply else { return Err(ApiError::Unexpected) };
+    let directory = api.directory();
+    let account = directory.account_info(directory.account(id).ok_or(Refusal::UnknownAccount)?);
+    Ok((
+        StatusCode::CREATED,
+        Json(wire::CreatedOperator { account: convert::account(account), password: password.generated }),
+    ))
+}

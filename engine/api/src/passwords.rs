@@ -1,0 +1,61 @@
+//! Checks new passwords against the policy and hashes them on a blocking thread.
+
+use super::{Api, ApiError};
+use estafette_directory::password::{PasswordHash, PasswordProblem, check_rules, random};
+use estafette_types::Username;
+
+/// The password field of a request: omitted, `null` or a string.
+type PasswordInput = Option<Option<String>>;
+
+/// A password that is ready to be stored.
+pub(super) struct NewPassword {
+    /// The hash, or `None` for an account without a password.
+    pub(super) hash: Option<PasswordHash>,
+    /// The generated password, which the response reveals once.
+    pub(super) generated: Option<String>,
+}
+
+/// The names of an account, none of which may be its password.
+pub(super) struct Names<'a> {
+    pub(super) username: Option<&'a Username>,
+    /// The username prefix of the domain, for an account that has no username yet.
+    pub(super) prefix: Option<&'a str>,
+    pub(super) addresses: Vec<String>,
+}
+
+impl Api {
+    /// Hashes the given password if it meets the policy. If the field was omitted, a password is
+    /// generated; if it was `null`, none is set.
+    pub(super) async fn password(
+        &self,
+        input: PasswordInput,
+        names: Names<'_>,
+    ) -> Result<NewPassword, ApiError> {
+        let (password, is_generated) = match input {
+            Some(None) => return Ok(NewPassword { hash: None, generated: None }),
+            Some(Some(given)) => {
+                check(&given, &names)?;
+                (given, false)
+            }
+            None => (random()?, true),
+        };
+        let generated = is_generated.then(|| password.clone());
+        let hasher = self.auth.hasher();
+        let _permit = self.hashes.acquire().await.map_err(|_| ApiError::Unexpected)?;
+        let hash = tokio::task::spawn_blocking(move || hasher.hash(&password)).await??;
+        Ok(NewPassword { hash: Some(hash), generated })
+    }
+}
+
+fn check(password: &str, names: &Names<'_>) -> Result<(), PasswordProblem> {
+    let locals =
+        names.addresses.iter().filter_map(|address| address.rsplit_once('@')).map(|(local, _)| local);
+    let all: Vec<&str> = names.addresses.iter().map(String::as_str).chain(locals).collect();
+    check_rules(password, names.username, &all)?;
+    let lower = password.to_lowercase();
+    let number = names.prefix.and_then(|prefix| lower.strip_prefix(prefix));
+    match number {
+        Some(number) if number.bytes().all(|byte| byte.is_ascii_digit()) => Err(PasswordProblem::IsUsername),
+        _ => Ok(()),
+    }
+}

@@ -1,0 +1,243 @@
+//! The public page `/release/{notice}`, on which a sender solves a CAPTCHA to release a quarantined
+//! message.
+//!
+//! The solution is derived from the challenge's secret and the current time period, so every node
+//! can verify it without storing anything. Attempts are rate-limited. A release here does not train
+//! the classifier, because a spammer could otherwise poison it.
+
+use super::proxy::{forward, remote_location};
+use super::{Api, ApiError, mailboxes, quarantine};
+use askama::Template;
+use axum::Form;
+use axum::body::Body;
+use axum::extract::{Path, State};
+use axum::http::{HeaderName, Request, StatusCode, header};
+use axum::response::{Html, IntoResponse, Response};
+use captcha::Captcha;
+use captcha::filters::{Dots, Noise, Wave};
+use estafette_antispam::link_name;
+use estafette_api_types as wire;
+use estafette_directory::{Actor, Change, FilterChange, FilterScope, Origin};
+use estafette_filter::memory::{Note, Notice};
+use estafette_mailbox::AccountRef;
+use estafette_storage::now_ms;
+use estafette_types::AccountId;
+use parking_lot::Mutex;
+use std::collections::HashMap;
+
+/// Letters that are hard to confuse, both in print and when spoken. Sixteen divide a byte evenly.
+const ALPHABET: [char; 16] = ['a', 'b', 'd', 'e', 'f', 'g', 'h', 'k', 'm', 'n', 'p', 'r', 't', 'w', 'x', 'y'];
+const LETTERS: usize = 5;
+/// The lifetime of a CAPTCHA. Its solution is also accepted during the following period.
+const PERIOD_MS: u64 = 10 * 60 * 1000;
+/// The maximum number of attempts per challenge and period on one node.
+const ATTEMPTS_MAX: u32 = 10;
+
+/// The number of attempts for each challenge in the current period.
+#[derive(Default)]
+pub(super) struct Attempts(Mutex<(u64, HashMap<[u8; 16], u32>)>);
+
+impl Attempts {
+    fn may_try(&self, id: &[u8; 16], period: u64) -> bool {
+        let mut attempts = self.0.lock();
+        if attempts.0 != period {
+            *attempts = (period, HashMap::new());
+        }
+        let count = attempts.1.entry(*id).or_insert(0);
+        *count += 1;
+        *count <= ATTEMPTS_MAX
+    }
+}
+
+fn letters(notice: &Notice, period: u64) -> String {
+    let hash = blake3::keyed_hash(&notice.secret, &period.to_le_bytes());
+    let letter = |byte: &u8| ALPHABET.get(usize::from(byte % 16)).copied();
+    hash.as_bytes().iter().filter_map(letter).take(LETTERS).collect()
+}
+
+/// Returns the arrival time of the message and the challenge that a link names.
+fn find(api: &Api, name: &str) -> Option<(u64, Notice)> {
+    let id = hex::FromHex::from_hex(name).ok()?;
+    let memory = api.antispam.memory();
+    let memory = memory.read();
+    memory.notices().find(&id).map(|(came_ms, notice)| (came_ms, notice.clone()))
+}
+
+/// A page with one paragraph.
+#[derive(Template)]
+#[template(path = "message.html")]
+struct MessagePage<'a> {
+    title: &'a str,
+    text: &'a str,
+}
+
+/// The CAPTCHA form. The sender chose `subject` and `recipient`; the template escapes them.
+#[derive(Template)]
+#[template(path = "challenge.html")]
+struct ChallengePage<'a> {
+    title: &'a str,
+    link: &'a str,
+    recipient: &'a str,
+    subject: &'a str,
+    letter_count: usize,
+    was_wrong: bool,
+}
+
+fn page(status: StatusCode, template: &impl Template) -> Response {
+    const HEADERS: [(HeaderName, &str); 4] = [
+        (header::CACHE_CONTROL, "no-store"),
+        (header::REFERRER_POLICY, "no-referrer"),
+        (header::X_FRAME_OPTIONS, "DENY"),
+        (
+            header::CONTENT_SECURITY_POLICY,
+            "default-src 'none'; img-src 'self'; media-src 'self'; style-src 'unsafe-inline'; form-action 'self'",
+        ),
+    ];
+    match template.render() {
+        Ok(html) => (status, HEADERS, Html(html)).into_response(),
+        Err(_) => ApiError::Unexpected.into_response(),
+    }
+}
+
+fn message_page(status: StatusCode, title: &str, text: &str) -> Response {
+    page(status, &MessagePage { title, text })
+}
+
+fn gone() -> Response {
+    let text = "This message was released already, or is no longer kept.";
+    message_page(StatusCode::NOT_FOUND, "Nothing to release", text)
+}
+
+fn challenge(notice: &Notice, was_wrong: bool) -> Response {
+    let template = ChallengePage {
+        title: "Release your message",
+        link: &link_name(&notice.id),
+        recipient: &notice.recipient,
+        subject: &notice.subject,
+        letter_count: LETTERS,
+        was_wrong,
+    };
+    page(if was_wrong { StatusCode::UNPROCESSABLE_ENTITY } else { StatusCode::OK }, &template)
+}
+
+pub(super) async fn show(State(api): State<Api>, Path(name): Path<String>) -> Response {
+    find(&api, &name).map_or_else(gone, |(_, notice)| challenge(&notice, false))
+}
+
+pub(super) async fn release(
+    State(api): State<Api>,
+    Path(name): Path<String>,
+    Form(answer): Form<wire::ReleaseForm>,
+) -> Response {
+    let Some((came_ms, notice)) = find(&api, &name) else { return gone() };
+    let period = now_ms() / PERIOD_MS;
+    if !api.attempts.may_try(&notice.id, period) {
+        let text = "There were too many wrong answers. Please try again in ten minutes.";
+        return message_page(StatusCode::TOO_MANY_REQUESTS, "Please wait", text);
+    }
+    let given: String = answer.letters.to_lowercase().split_whitespace().collect();
+    if ![period, period.saturating_sub(1)].iter().any(|period| letters(&notice, *period) == given) {
+        return challenge(&notice, true);
+    }
+    let delivered = match remote_location(&api, AccountId(notice.account)) {
+        // The backend node verifies the solution again and renders the page.
+        Some(at) => match release_remotely(&api, at, &name, &given).await {
+            Ok(page) => return page,
+            Err(failure) => Err(failure),
+        },
+        None => deliver(&api, came_ms, &notice).await,
+    };
+    match delivered {
+        Ok(()) => {
+            let text = "Thank you: your message was delivered.";
+            message_page(StatusCode::OK, "Delivered", text)
+        }
+        Err(ApiError::NoSuchItem) => gone(),
+        Err(failure) => {
+            tracing::warn!(message = notice.trace, %failure, "a message could not be released by its sender");
+            let text = "The message cannot be delivered right now. Please try again later.";
+            message_page(StatusCode::SERVICE_UNAVAILABLE, "Please try again", text)
+        }
+    }
+}
+
+/// Forwards the correct solution to a node that hosts the recipient's shard.
+async fn release_remotely(
+    api: &Api,
+    at: AccountRef,
+    name: &str,
+    letters: &str,
+) -> Result<Response, ApiError> {
+    let request = Request::post(format!("/release/{name}"))
+        .header(header::CONTENT_TYPE, "application/x-www-form-urlencoded")
+        .body(Body::from(format!("letters={letters}")));
+    forward(api, None, at, request.map_err(|_| ApiError::Unexpected)?).await
+}
+
+async fn deliver(api: &Api, came_ms: u64, notice: &Notice) -> Result<(), ApiError> {
+    let account = AccountId(notice.account);
+    let at = mailboxes::locate(api, account).await?;
+    let uid = quarantine::find_by_queue_id(api, at, &notice.trace, came_ms)?;
+    quarantine::release_one(api, at, uid).await?;
+    api.antispam.note(Note::Released(notice.id));
+    metrics::counter!("estafette_filter_notices_total", "what" => "released").increment(1);
+    tracing::info!(message = notice.trace, sender = notice.sender, "released by its sender");
+    // In an allowlist, `*` is a wildcard that would match other senders.
+    if api.antispam.settings().release_allows && !notice.sender.contains('*') {
+        let change = FilterChange { allow: vec![notice.sender.clone()], ..FilterChange::default() };
+        let change = Change::ChangeFilter { scope: FilterScope::Account(account), change };
+        // The message is delivered already, so this failure is only logged.
+        if let Err(error) = api.peers.change(Actor::System, Origin::Internal, change).await {
+            tracing::warn!(%error, "the sender of a released message could not be allowlisted");
+        }
+    }
+    Ok(())
+}
+
+/// Renders an image or a sound on a blocking thread. Only one runs at a time, which bounds the CPU
+/// that unauthenticated clients can use.
+async fn render_media(
+    api: &Api,
+    name: &str,
+    kind: &'static str,
+    make: impl FnOnce(String) -> Option<Vec<u8>> + Send + 'static,
+) -> Response {
+    let Some((_, notice)) = find(api, name) else { return gone() };
+    let Ok(_turn) = api.captcha_rendering.acquire().await else { return gone() };
+    let letters = letters(&notice, now_ms() / PERIOD_MS);
+    match tokio::task::spawn_blocking(move || make(letters)).await {
+        Ok(Some(bytes)) => {
+            ([(header::CONTENT_TYPE, kind), (header::CACHE_CONTROL, "no-store")], bytes).into_response()
+        }
+        _ => gone(),
+    }
+}
+
+fn drawn(letters: &str) -> Captcha {
+    let mut captcha = Captcha::new();
+    for letter in letters.chars() {
+        captcha.set_chars(&[letter]).add_char();
+    }
+    captcha
+}
+
+pub(super) async fn picture(State(api): State<Api>, Path(name): Path<String>) -> Response {
+    let draw = |letters: String| {
+        drawn(&letters)
+            .apply_filter(Noise::new(0.1))
+            .apply_filter(Wave::new(2.0, 12.0).horizontal())
+            .apply_filter(Wave::new(2.0, 12.0).vertical())
+            .view(220, 120)
+            .apply_filter(Dots::new(6).max_radius(7).min_radius(3))
+            .as_png()
+    };
+    render_media(&api, &name, "image/png", draw).await
+}
+
+pub(super) async fn letter(State(api): State<Api>, Path((name, place)): Path<(String, usize)>) -> Response {
+    let speak = move |letters: String| {
+        let letter = letters.chars().nth(place.checked_sub(1)?)?;
+        drawn(&letter.to_string()).as_wav().pop().flatten()
+    };
+    render_media(&api, &name, "audio/wav", speak).await
+}

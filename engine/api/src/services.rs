@@ -1,0 +1,73 @@
+//! Handlers for the services, the forwarding and the group members of an account.
+
+use super::caller::Caller;
+use super::extract::{self, JsonBody, PathParams};
+use super::{Api, ApiError, accounts};
+use axum::Json;
+use axum::extract::State;
+use estafette_api_types as wire;
+use estafette_directory::{Change, Redirection, Services};
+
+pub(super) async fn change(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+    JsonBody(input): JsonBody<wire::ServicesUpdate>,
+) -> Result<Json<wire::AccountDetails>, ApiError> {
+    let account = caller.account(&api.directory(), &name)?;
+    let before = account.services;
+    let services = Services {
+        mailbox: input.mailbox.unwrap_or(before.mailbox),
+        redirect: input.redirect.unwrap_or(before.redirect),
+        group: input.group.unwrap_or(before.group),
+        autoresponders: input.autoresponders.unwrap_or(before.autoresponders),
+        filter: input.filter.unwrap_or(before.filter),
+        antivirus: input.antivirus.unwrap_or(before.antivirus),
+    };
+    let change = Change::SetServices { account: account.id, services };
+    api.peers.change(caller.actor, caller.origin, change).await?;
+    accounts::details(&api, account.id).await.map(Json)
+}
+
+pub(super) async fn set_forward(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+    JsonBody(input): JsonBody<wire::Forward>,
+) -> Result<Json<wire::AccountDetails>, ApiError> {
+    let (account, to) = {
+        let directory = api.directory();
+        (caller.account(&directory, &name)?.id, extract::destinations(&directory, &input.to)?)
+    };
+    let redirection = Some(Redirection { to, keep_copy: input.keep_copy });
+    let change = Change::SetRedirection { account, redirection };
+    api.peers.change(caller.actor, caller.origin, change).await?;
+    accounts::details(&api, account).await.map(Json)
+}
+
+pub(super) async fn remove_forward(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+) -> Result<Json<wire::AccountDetails>, ApiError> {
+    let account = caller.account(&api.directory(), &name)?.id;
+    let change = Change::SetRedirection { account, redirection: None };
+    api.peers.change(caller.actor, caller.origin, change).await?;
+    accounts::details(&api, account).await.map(Json)
+}
+
+pub(super) async fn change_members(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+    JsonBody(input): JsonBody<wire::MembersUpdate>,
+) -> Result<Json<wire::AccountDetails>, ApiError> {
+    let (group, add, remove) = {
+        let directory = api.directory();
+        let add = extract::destinations(&directory, &input.add)?;
+        (caller.account(&directory, &name)?.id, add, extract::destinations(&directory, &input.remove)?)
+    };
+    let change = Change::ChangeMembers { group, add, remove, keep_copy: input.keep_copy };
+    api.peers.change(caller.actor, caller.origin, change).await?;
+    accounts::details(&api, group).await.map(Json)
+}

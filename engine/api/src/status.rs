@@ -1,0 +1,123 @@
+//! Handlers for `/status` and `/limits`.
+
+use super::caller::Caller;
+use super::{Api, ApiError, Shared, import};
+use axum::Json;
+use axum::extract::State;
+use estafette_api_types as wire;
+use estafette_queue::Counters;
+use estafette_raft::Status;
+use estafette_storage::{Health, now_ms};
+
+impl Shared {
+    /// Returns the name and status of every Raft group on this node.
+    pub(super) fn groups(&self) -> Vec<(String, Status)> {
+        let services = &self.services;
+        let mut groups = vec![
+            ("control".to_owned(), services.peers.control().group().status()),
+            ("traffic".to_owned(), services.shared_state.status()),
+        ];
+        for shard in services.mail.shards().all() {
+            if let Ok(group) = services.mail.shards().group(shard) {
+                groups.push((format!("shard {shard}"), group.status()));
+            }
+        }
+        groups
+    }
+
+    /// Whether every group is running and has a leader.
+    pub(super) fn has_leaders(&self) -> bool {
+        // A partitioned node still remembers the previous leaders.
+        !self.peers.is_partitioned()
+            && self.groups().iter().all(|(_, status)| status.running && status.leader.is_some())
+    }
+}
+
+fn group(name: &str, status: &Status) -> wire::GroupStatus {
+    wire::GroupStatus {
+        name: name.to_owned(),
+        running: status.running,
+        leader: status.leader.map(|node| node.0),
+        is_leader: status.leads,
+        term: status.term,
+        last: status.last,
+        applied: status.applied,
+        snapshot: status.snapshot,
+        purged: status.purged,
+        voters: status.voters,
+    }
+}
+
+fn store_health(health: Health) -> wire::StoreHealth {
+    match health {
+        Health::Good => wire::StoreHealth::Good,
+        Health::Full => wire::StoreHealth::Full,
+        Health::Failed => wire::StoreHealth::Failed,
+    }
+}
+
+/// Sums the queue counters of all reachable shards.
+async fn queued(api: &Api) -> Result<Counters, ApiError> {
+    let shards = api.directory().shards().to_vec();
+    let asked = shards.into_iter().map(|shard| api.mail.queue_count(shard));
+    let mut sum = Counters::default();
+    for of_shard in futures_util::future::join_all(asked).await {
+        match of_shard {
+            Ok(of_shard) => sum.add_all(&of_shard),
+            Err(error) if error.is_transient() => {}
+            Err(error) => return Err(error.into()),
+        }
+    }
+    Ok(sum)
+}
+
+pub(super) async fn status(
+    State(api): State<Api>,
+    caller: Caller,
+) -> Result<Json<wire::NodeStatus>, ApiError> {
+    let (counts, shards) = {
+        let directory = api.directory();
+        caller.require_operator(&directory)?;
+        let shards = directory
+            .shards()
+            .iter()
+            .map(|shard| wire::ShardLoad { shard: shard.0, accounts: directory.shard_load(*shard) })
+            .collect();
+        (directory.counts(), shards)
+    };
+    let queued = queued(&api).await?;
+    let groups = api.groups().iter().map(|(name, status)| group(name, status)).collect();
+    let folder = api.mail.store().dir().to_owned();
+    let disk = tokio::task::spawn_blocking(move || rustix::fs::statvfs(&folder)).await?.ok();
+    let disk = disk.map(|disk| wire::DiskSpace {
+        free_bytes: disk.f_bavail.saturating_mul(disk.f_frsize),
+        total_bytes: disk.f_blocks.saturating_mul(disk.f_frsize),
+        keep_free_bytes: api.min_free_bytes,
+    });
+    Ok(Json(wire::NodeStatus {
+        version: env!("CARGO_PKG_VERSION").to_owned(),
+        hostname: api.hostname.to_string(),
+        pid: std::process::id(),
+        started_ms: api.started_ms,
+        uptime_seconds: now_ms().saturating_sub(api.started_ms) / 1000,
+        health: store_health(api.mail.store().health()),
+        accepts_mail: api.has_leaders() && api.mail.accepts_mail(),
+        domains: counts.0,
+        accounts: counts.1,
+        aliases: counts.2,
+        queue: queued.items,
+        queue_recipients: queued.recipients,
+        queue_bytes: queued.bytes,
+        groups,
+        shards,
+        disk,
+    }))
+}
+
+pub(super) async fn limits(State(api): State<Api>, _caller: Caller) -> Json<wire::Limits> {
+    Json(wire::Limits {
+        message_max_bytes: api.message_max_bytes,
+        batch_max_messages: wire::batch::MESSAGES_MAX,
+        batch_max_bytes: import::batch_max_bytes(&api),
+    })
+}

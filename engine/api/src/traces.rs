@@ -1,0 +1,170 @@
+//! The handler for `/traces`, the records of how messages were filtered and delivered.
+
+use super::caller::Caller;
+use super::extract::QueryParams;
+use super::{Api, ApiError, convert};
+use crate::Services;
+use axum::Json;
+use axum::extract::State;
+use estafette_api_types as wire;
+use estafette_filter::memory::{DAY_MS, Outcome, Trace, TraceKey};
+use estafette_filter::stages::{ELSEWHERE, is_stage};
+use estafette_filter::verdict::{DENY_LIST, Finding};
+use estafette_storage::{Direction, Family, Read, now_ms};
+use std::ops::Range;
+
+/// The maximum number of traces in a response.
+const LIMIT_MAX: usize = 1000;
+/// The maximum number of traces that one request scans. The response has a cursor to continue.
+const SCANNED_MAX: usize = 50_000;
+/// The texts that are added to a recipient's disposition and reason after retroactive junking.
+const JUNKED_LATER: (&str, &str) = (
+    ", and taken back from there later: it turned out to be mass spam and was put where the account's spam goes",
+    "many more people got the same mail, and its sender is not proved or was complained of",
+);
+const RELEASED: (&str, &str) = ("; it was released into the inbox later", "somebody asked for that");
+
+fn matches(trace: &Trace, search: &str) -> bool {
+    let has = |text: &str| text.to_lowercase().contains(search);
+    trace.id == search
+        || trace.client.split(' ').next() == Some(search)
+        || has(&trace.message_id)
+        || has(&trace.sender)
+        || has(&trace.subject)
+        || trace.recipients.iter().any(|recipient| has(&recipient.address))
+}
+
+/// Amends the dispositions of copies that were junked or released after delivery.
+fn amend_dispositions(
+    view: &impl Read,
+    trace: &mut Trace,
+    now_ms: u64,
+) -> Result<(), estafette_storage::Error> {
+    let days = (now_ms / DAY_MS).saturating_sub(trace.time_ms / DAY_MS);
+    let days = u32::try_from(days).unwrap_or(u32::MAX);
+    let names = trace.delivery.map(|name| (name, JUNKED_LATER)).into_iter();
+    for (name, (words, why)) in names.chain([(TraceKey::released(&trace.id), RELEASED)]) {
+        for days in 0..=days {
+            for row in view.scan(Family::Traffic, TraceKey::moved(trace, name, days), Direction::Forward)? {
+                let Some(account) = TraceKey::account(&row?.key) else { continue };
+                for recipient in trace.recipients.iter_mut().filter(|one| one.accounts.contains(&account)) {
+                    // An alias expands to several accounts, but needs the text only once.
+                    if !recipient.done.ends_with(words) {
+                        recipient.done.push_str(words);
+                        recipient.verdict.because =
+                            format!("{why} (when it came: {})", recipient.verdict.because);
+                    }
+                }
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Computes each recipient's verdict from the recorded stage results and the current policy,
+/// ignoring the stages in `without`.
+fn what_if(services: &Services, trace: &Trace, without: &[String]) -> Vec<wire::WhatIf> {
+    let verdict = |recipient: &Outcome| {
+        let then = &recipient.verdict;
+        // Decisions of the allowlist and the denylist are not recorded as stage results.
+        let by_list =
+            then.decided_by.as_deref().filter(|stage| ELSEWHERE.iter().any(|(name, _)| name == stage));
+        if by_list.is_some_and(|stage| !without.iter().any(|one| one == stage) || stage == DENY_LIST) {
+            return then.clone();
+        }
+        let as_then = |finding: &Finding| {
+            recipient.own.as_ref().filter(|own| own.stage == finding.stage).unwrap_or(finding).clone()
+        };
+        let findings: Vec<Finding> = trace.findings.iter().map(as_then).collect();
+        services.antispam.what_if(&recipient.address, &findings, then.threshold, without)
+    };
+    let to_wire = |recipient: &Outcome| wire::WhatIf {
+        address: recipient.address.clone(),
+        verdict: convert::verdict(verdict(recipient)),
+    };
+    trace.recipients.iter().map(to_wire).collect()
+}
+
+/// The part of the key range that a search has yet to scan.
+struct ScanRange {
+    rows: Range<Vec<u8>>,
+    /// The row in which the previous page ended, and the number of its traces that were scanned.
+    begun: Option<(Vec<u8>, usize)>,
+}
+
+/// Returns the newest matching traces that the caller may see, and a cursor if the scan is
+/// incomplete.
+fn search(
+    api: &Api,
+    caller: Caller,
+    params: &wire::TraceQuery,
+    ScanRange { rows, begun }: ScanRange,
+) -> Result<(Vec<Trace>, Option<String>), estafette_storage::Error> {
+    let limit = params.limit.unwrap_or(100).clamp(1, LIMIT_MAX);
+    let search = params.search.trim_matches(['<', '>', ' ']).to_lowercase();
+    let view = api.mail.store().view();
+    let (mut found, mut scanned) = (Vec::new(), 0);
+    for row in view.scan(Family::Traffic, rows, Direction::Backward)? {
+        let row = row?;
+        let seen = begun.as_ref().filter(|(key, _)| **key == *row.key).map_or(0, |(_, seen)| *seen);
+        for (seen, trace) in Trace::all_of(&row.value).into_iter().enumerate().skip(seen) {
+            if scanned == SCANNED_MAX || found.len() == limit {
+                return Ok((found, TraceKey::place(&row.key, seen)));
+            }
+            scanned += 1;
+            let is_wanted = |trace: &Trace| {
+                params.before_ms.is_none_or(|before_ms| trace.time_ms < before_ms) && matches(trace, &search)
+            };
+            let Some(mut trace) = trace.filter(is_wanted) else { continue };
+            let directory = api.directory();
+            if !caller.is_operator(&directory) {
+                trace.recipients.retain(|recipient| caller.account(&directory, &recipient.address).is_ok());
+                if trace.recipients.is_empty() {
+                    continue;
+                }
+            }
+            drop(directory);
+            amend_dispositions(&view, &mut trace, now_ms())?;
+            let is_the_one = trace.id == search;
+            found.push(trace);
+            if is_the_one {
+                return Ok((found, None));
+            }
+        }
+    }
+    Ok((found, None))
+}
+
+fn scan_range(services: &Services, params: &wire::TraceQuery) -> Result<ScanRange, ApiError> {
+    let newest_ms = now_ms().min(params.before_ms.unwrap_or(u64::MAX));
+    let kept_ms = services.antispam.settings().traces_days * DAY_MS;
+    let mut rows = TraceKey::days(newest_ms.saturating_sub(kept_ms), newest_ms + DAY_MS);
+    let at =
+        |place| TraceKey::at(place).ok_or_else(|| ApiError::field("from", "no answer gave this as `next`"));
+    let begun = params.from.as_deref().map(at).transpose()?;
+    if let Some((key, _)) = &begun {
+        // The range ends just after this row, so that the backward scan starts with it.
+        rows.end = [key, &[0][..]].concat().clamp(rows.start.clone(), rows.end);
+    }
+    Ok(ScanRange { rows, begun })
+}
+
+pub(super) async fn list(
+    State(api): State<Api>,
+    caller: Caller,
+    QueryParams(params): QueryParams<wire::TraceQuery>,
+) -> Result<Json<wire::TracePage>, ApiError> {
+    let without: Vec<String> =
+        params.without.split(',').filter(|stage| !stage.is_empty()).map(str::to_owned).collect();
+    if let Some(unknown) = without.iter().find(|stage| !is_stage(stage)) {
+        return Err(ApiError::field("without", format!("there is no stage {unknown}")));
+    }
+    let (rest, reader) = (scan_range(&api.services, &params)?, api.clone());
+    let searched = tokio::task::spawn_blocking(move || search(&reader, caller, &params, rest)).await;
+    let (found, next) = searched.map_err(|_| ApiError::Unexpected)??;
+    let items = found.into_iter().map(|trace| {
+        let what_if = (!without.is_empty()).then(|| what_if(&api.services, &trace, &without));
+        convert::trace(trace, what_if)
+    });
+    Ok(Json(wire::TracePage { items: items.collect(), more: next.is_some(), next }))
+}

@@ -1,0 +1,140 @@
+//! Handlers for an account's delivery rules: Bcc (`…/copies`), auto-replies (`…/responders`) and
+//! Sieve (`…/rules`).
+
+use super::addresses::find;
+use super::caller::Caller;
+use super::extract::{self, JsonBody, PathParams};
+use super::{Api, ApiError, accounts};
+use axum::Json;
+use axum::extract::State;
+use estafette_api_types as wire;
+use estafette_directory::{Change, Directory, Responder, Wishes};
+use estafette_sieve::Script;
+use estafette_types::AccountId;
+
+fn from_wire(input: wire::NewAutoReply, directory: &Directory) -> Result<Responder, ApiError> {
+    let defaults = Responder::default();
+    Ok(Responder {
+        enabled: input.enabled.unwrap_or(defaults.enabled),
+        from_ms: input.from_ms,
+        until_ms: input.until_ms,
+        words: input.words,
+        subject: input.subject,
+        reply_to: input.reply_to.as_deref().map(|text| extract::address("reply_to", text)).transpose()?,
+        text: input.text,
+        is_html: input.html,
+        files: input.files,
+        per_day: input.per_day.unwrap_or(defaults.per_day),
+        pause_ms: input.pause_ms.unwrap_or(defaults.pause_ms),
+        remembered: input.remembered.unwrap_or(defaults.remembered),
+        forward_to: input.forward_to.as_deref().map(|text| directory.destination(text)).transpose()?,
+    })
+}
+
+fn to_wire(directory: &Directory, name: &str, responder: &Responder) -> wire::AutoReply {
+    wire::AutoReply {
+        name: name.to_owned(),
+        enabled: responder.enabled,
+        from_ms: responder.from_ms,
+        until_ms: responder.until_ms,
+        words: responder.words.clone(),
+        subject: responder.subject.clone(),
+        reply_to: responder.reply_to.as_ref().map(ToString::to_string),
+        text: responder.text.clone(),
+        html: responder.is_html,
+        files: responder.files.clone(),
+        per_day: responder.per_day,
+        pause_ms: responder.pause_ms,
+        remembered: responder.remembered,
+        forward_to: responder.forward_to.as_ref().map(|to| directory.destination_name(to)),
+    }
+}
+
+fn auto_replies(api: &Api, account: AccountId) -> wire::Page<wire::AutoReply> {
+    let directory = api.directory();
+    let responders = directory.wishes(account).into_iter().flat_map(|wishes| &wishes.responders);
+    let items = responders.map(|(name, responder)| to_wire(&directory, name, responder)).collect();
+    wire::Page::complete(items)
+}
+
+pub(super) async fn set_bcc(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams((account, address)): PathParams<(String, String)>,
+    JsonBody(input): JsonBody<wire::Bcc>,
+) -> Result<Json<wire::AccountDetails>, ApiError> {
+    let (account, local) = find(&api, caller, &account, &address)?;
+    let to = extract::destinations(&api.directory(), &input.to)?;
+    api.peers.change(caller.actor, caller.origin, Change::SetCopies { account, local, to }).await?;
+    accounts::details(&api, account).await.map(Json)
+}
+
+pub(super) async fn list_auto_replies(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+) -> Result<Json<wire::Page<wire::AutoReply>>, ApiError> {
+    let account = caller.account(&api.directory(), &name)?.id;
+    Ok(Json(auto_replies(&api, account)))
+}
+
+pub(super) async fn set_auto_reply(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams((account, name)): PathParams<(String, String)>,
+    JsonBody(input): JsonBody<wire::NewAutoReply>,
+) -> Result<Json<wire::Page<wire::AutoReply>>, ApiError> {
+    let (account, responder) = {
+        let directory = api.directory();
+        (caller.account(&directory, &account)?.id, from_wire(input, &directory)?)
+    };
+    let change = Change::SetResponder { account, name, responder: Some(Box::new(responder)) };
+    api.peers.change(caller.actor, caller.origin, change).await?;
+    Ok(Json(auto_replies(&api, account)))
+}
+
+pub(super) async fn remove_auto_reply(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams((account, name)): PathParams<(String, String)>,
+) -> Result<Json<wire::Page<wire::AutoReply>>, ApiError> {
+    let account = caller.account(&api.directory(), &account)?.id;
+    let change = Change::SetResponder { account, name, responder: None };
+    api.peers.change(caller.actor, caller.origin, change).await?;
+    Ok(Json(auto_replies(&api, account)))
+}
+
+pub(super) async fn show_sieve(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+) -> Result<Json<wire::SieveScript>, ApiError> {
+    let directory = api.directory();
+    let account = caller.account(&directory, &name)?.id;
+    let rules = directory.wishes(account).and_then(|wishes: &Wishes| wishes.rules.as_ref());
+    Ok(Json(wire::SieveScript { rules: rules.map(|rules| rules.text().to_owned()) }))
+}
+
+/// Validates and stores the Sieve script that the body contains.
+pub(super) async fn set_sieve(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+    script: String,
+) -> Result<Json<wire::SieveScript>, ApiError> {
+    let account = caller.account(&api.directory(), &name)?.id;
+    script.parse::<Script>().map_err(|error| ApiError::field("rules", error))?;
+    let change = Change::SetRules { account, rules: Some(script.clone()) };
+    api.peers.change(caller.actor, caller.origin, change).await?;
+    Ok(Json(wire::SieveScript { rules: Some(script) }))
+}
+
+pub(super) async fn remove_sieve(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+) -> Result<Json<wire::SieveScript>, ApiError> {
+    let account = caller.account(&api.directory(), &name)?.id;
+    api.peers.change(caller.actor, caller.origin, Change::SetRules { account, rules: None }).await?;
+    Ok(Json(wire::SieveScript { rules: None }))
+}

@@ -1,0 +1,37 @@
+//! Errors of membership changes and of the controllers.
+
+use std::path::PathBuf;
+
+/// A failure of a cluster operation.
+#[derive(Debug, thiserror::Error)]
+pub enum Error {
+    /// The directory, the node's identity or the transport failed.
+    #[error(transparent)]
+    Peers(#[from] estafette_peers::Error),
+    /// A Raft group is unavailable or has failed.
+    #[error(transparent)]
+    Raft(#[from] estafette_raft::Error),
+    /// A key or certificate could not be made.
+    #[error(transparent)]
+    Mesh(#[from] estafette_mesh::Error),
+    /// The node is a member already.
+    #[error("this node belongs to a cluster already")]
+    Joined,
+    /// A node can join only with an empty data folder.
+    #[error("{} holds a node already; a node joins with an empty folder", .0.display())]
+    NotEmpty(PathBuf),
+    /// The text is not a join token, or is one of a newer version.
+    #[error("this is no join token that this version can read")]
+    Token,
+    /// The advertised address is a wildcard.
+    #[error(
+        "other nodes cannot connect to {0}: set `cluster.advertise` to the host and port at which they reach this node"
+    )]
+    Advertised(String),
+    /// No member accepted the join request.
+    #[error("the cluster did not take this node in: {0}")]
+    NotAdmitted(String),
+    /// The operating system's random number generator failed.
+    #[error("the system gives no random bytes")]
+    Random,
+}

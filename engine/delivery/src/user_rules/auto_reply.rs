@@ -1,0 +1,208 @@
+//! An automatic answer as a message (RFC 3834 §3, RFC 5230 §5).
+//!
+//! It has a null sender, so that nothing answers it, and what the other side wrote is cleaned before it stands in a field.
+
+use super::files::PoolFile;
+use crate::compose;
+use bytes::Bytes;
+use estafette_filter::Message;
+use estafette_queue::{AutoReply, TextKind};
+use estafette_types::{Address, BodyType, Envelope, ForwardPath, Recipient, ReversePath};
+use mail_builder::MessageBuilder;
+use mail_builder::headers::address::Address as Mailbox;
+use mail_builder::headers::date::Date;
+use mail_builder::headers::message_id::MessageId;
+use mail_builder::headers::raw::Raw;
+use mail_builder::mime::MimePart;
+
+/// Characters of a subject.
+const SUBJECT_MAX_CHARS: usize = 250;
+/// Identifiers of a conversation that are repeated: the first and the last of them.
+const REFERENCES_MAX: usize = 20;
+/// Characters of one.
+const REFERENCE_MAX: usize = 250;
+
+/// What an answer is made from.
+pub struct Facts<'a> {
+    /// Its text and options.
+    pub answer: &'a AutoReply,
+    /// Whose message it answers.
+    pub sender: &'a Address,
+    /// The address that was written to.
+    pub written_to: &'a Address,
+    /// Of the account.
+    pub real_name: &'a str,
+    /// The beginning of the message.
+    pub message: &'a Message<'a>,
+    /// With what they hold.
+    pub files: Vec<(PoolFile, Vec<u8>)>,
+    /// Its name.
+    pub name: &'a str,
+    /// This server's.
+    pub hostname: &'a str,
+    /// The time for its Date header, in ms since 1970.
+    pub now_ms: u64,
+}
+
+/// The answer, ready to be taken in.
+pub fn compose(facts: Facts<'_>) -> (Envelope, Vec<Bytes>) {
+    let Facts { answer, sender, written_to, real_name, message, .. } = &facts;
+    let from = answer.from.as_ref().unwrap_or(written_to).to_string();
+    let name = Some(real_name.trim()).filter(|name| !name.is_empty());
+    let seconds = i64::try_from(facts.now_ms / 1000).unwrap_or(0);
+    let mut builder = MessageBuilder::new()
+        .date(Date::new(seconds))
+        .from(Mailbox::new_address(name, from))
+        .to(Mailbox::new_address(None::<&str>, sender.to_string()))
+        .subject(subject(answer.subject.as_deref(), message))
+        .message_id(MessageId::new(format!("{}@{}", facts.name, facts.hostname)))
+        .header("Auto-Submitted", Raw::new("auto-replied"));
+    if let Some(reply_to) = &answer.reply_to {
+        builder = builder.reply_to(Mailbox::new_address(None::<&str>, reply_to.to_string()));
+    }
+    let (answered, references) = conversation(message);
+    if let Some(answered) = answered {
+        builder = builder
+            .in_reply_to(MessageId::new(answered))
+            .references(MessageId::new_list(references.into_iter()));
+    }
+    let text = answer.text.replace("\r\n", "\n");
+    builder = match answer.kind {
+        TextKind::Plain => builder.text_body(text),
+        TextKind::Html => builder.text_body(visible(&text)).html_body(text),
+        TextKind::Mime => match entity(&answer.text) {
+            Some(entity) => builder.body(MimePart::raw(entity)),
+            None => builder.text_body(text),
+        },
+    };
+    for (file, content) in &facts.files {
+        builder = builder.attachment(file.media_type.as_str(), file.name.as_str(), content.as_slice());
+    }
+    let mut text = Vec::new();
+    builder.serialize(&mut text);
+    let recipient = Recipient::new(ForwardPath::Address((*sender).clone()));
+    let envelope = Envelope {
+        body_type: if text.is_ascii() { BodyType::SevenBit } else { BodyType::EightBitMime },
+        smtputf8: sender.needs_smtputf8(),
+        ..Envelope::new(ReversePath::Null, vec![recipient])
+    };
+    (envelope, vec![compose::return_path(&ReversePath::Null), text.into()])
+}
+
+/// A MIME entity with the fields that are its own (RFC 2045 §3): who writes it writes no others. `None`: it has none.
+fn entity(text: &str) -> Option<String> {
+    let (header, body) = text.split_once("\r\n\r\n")?;
+    let header = format!("{header}\r\n");
+    let fields = estafette_mime::fields(header.as_bytes());
+    let is_own = |name: &[u8]| name.get(..8).is_some_and(|start| start.eq_ignore_ascii_case(b"content-"));
+    let own = fields.filter(|field| is_own(field.name())).map(|field| String::from_utf8_lossy(field.raw()));
+    let own: String = own.collect();
+    (!own.is_empty()).then(|| format!("{own}\r\n{body}"))
+}
+
+/// `Auto: …` unless there is one of its own (RFC 3834 §3.1.5).
+fn subject(own: Option<&str>, message: &Message<'_>) -> String {
+    let subject = match own.filter(|own| !own.trim().is_empty()) {
+        Some(own) => own.to_owned(),
+        None => format!("Auto: {}", message.field("subject").unwrap_or_default()),
+    };
+    subject.chars().filter(|c| !c.is_control()).take(SUBJECT_MAX_CHARS).collect::<String>().trim().to_owned()
+}
+
+/// The message's identifier, and those of its conversation (RFC 5322 §3.6.4), without their brackets.
+fn conversation(message: &Message<'_>) -> (Option<String>, Vec<String>) {
+    let ids = |name: &str| {
+        let field = message.field(name).unwrap_or_default();
+        let inner = field.split_ascii_whitespace().filter_map(|id| id.strip_prefix('<')?.strip_suffix('>'));
+        let is_plain =
+            |id: &&str| id.len() <= REFERENCE_MAX && id.bytes().all(|b| b.is_ascii_graphic() && b != b'<');
+        inner.filter(is_plain).map(str::to_owned).collect::<Vec<String>>()
+    };
+    let Some(answered) = ids("message-id").into_iter().next() else { return (None, Vec::new()) };
+    let mut references = ids("references");
+    if references.len() >= REFERENCES_MAX {
+        references.drain(1..references.len() + 2 - REFERENCES_MAX);
+    }
+    references.push(answered.clone());
+    (Some(answered), references)
+}
+
+/// What people see of a page, for programs that show none.
+fn visible(page: &str) -> String {
+    let bytes = format!("Content-Type: text/html; charset=utf-8\r\n\r\n{page}");
+    let message = Message::read(bytes.as_bytes(), true);
+    message.shown().collect::<Vec<_>>().join("\n").trim().to_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::user_rules::name_of;
+    use estafette_mailbox::AnswerLimits;
+    use mail_parser::MimeHeaders as _;
+
+    fn answer(kind: TextKind, text: &str) -> AutoReply {
+        let limits = AnswerLimits { per_day: 1, pause_ms: 0, remembered: 1 };
+        let (by, text) = (name_of(&["a"]), text.to_owned());
+        AutoReply { by, limits, from: None, reply_to: None, subject: None, text, kind, files: Vec::new() }
+    }
+
+    fn made(answer: &AutoReply, header: &str, files: Vec<(PoolFile, Vec<u8>)>) -> String {
+        let message = format!("{header}\r\ntext\r\n");
+        let address = |text: &str| Address::parse(text).unwrap();
+        let (envelope, pieces) = compose(Facts {
+            answer,
+            sender: &address("ann@y.example"),
+            written_to: &address("sales@x.example"),
+            real_name: "Bob \"B\" Ö",
+            message: &Message::read(message.as_bytes(), true),
+            files,
+            name: "1.2",
+            hostname: "mx.x.example",
+            now_ms: 1_800_000_000_000,
+        });
+        assert_eq!((envelope.reverse_path, envelope.recipients.len()), (ReversePath::Null, 1));
+        String::from_utf8(pieces.concat()).unwrap()
+    }
+
+    #[test]
+    fn an_answer_says_that_it_is_one_and_to_what() {
+        let header = "Subject: =?utf-8?q?Gr=C3=BC=C3=9Fe=0D=0ABcc:_x?=\r\nMessage-ID: <m@y.example>\r\nReferences: <a> <b\r\n";
+        let text = made(&answer(TextKind::Plain, "Fort jusqu'à lundi.\r\nBob"), header, Vec::new());
+        assert!(
+            text.starts_with("Return-Path: <>\r\n") && text.contains("Auto-Submitted: auto-replied\r\n"),
+            "{text}"
+        );
+        assert!(!text.contains("\nBcc") && text.contains("In-Reply-To: <m@y.example>\r\n"), "{text}");
+        let parsed = mail_parser::MessageParser::default().parse(text.as_bytes()).unwrap();
+        assert_eq!(parsed.subject(), Some("Auto: GrüßeBcc: x"));
+        assert_eq!(parsed.body_text(0).unwrap().replace("\r\n", "\n").trim(), "Fort jusqu'à lundi.\nBob");
+        let from = parsed.from().unwrap().first().unwrap();
+        assert_eq!((from.name(), from.address()), (Some("Bob \"B\" Ö"), Some("sales@x.example")));
+        assert_eq!(parsed.references().as_text_list().unwrap().len(), 2);
+    }
+
+    #[test]
+    fn pages_have_a_plain_text_and_files_go_with_it() {
+        let file = PoolFile::new("prix é.pdf", "application/pdf");
+        let page = answer(TextKind::Html, "<p>Back on <b>Monday</b></p>");
+        let text = made(&page, "Subject: a\r\n", vec![(file, b"%PDF".to_vec())]);
+        let parsed = mail_parser::MessageParser::default().parse(text.as_bytes()).unwrap();
+        assert_eq!(parsed.body_text(0).unwrap().trim(), "Back on Monday");
+        assert!(parsed.body_html(0).unwrap().contains("<b>Monday</b>"));
+        let attached = parsed.attachment(0).unwrap();
+        assert_eq!((attached.attachment_name(), attached.contents()), (Some("prix é.pdf"), &b"%PDF"[..]));
+    }
+
+    #[test]
+    fn a_mime_entity_is_taken_as_it_is() {
+        let entity =
+            "From: x@x.example\r\nContent-Type: text/plain; charset=utf-8\r\nBcc: y\r\n\r\nHello\r\n";
+        let entity = answer(TextKind::Mime, entity);
+        let text = made(&entity, "", Vec::new());
+        assert!(text.ends_with("Content-Type: text/plain; charset=utf-8\r\n\r\nHello\r\n"), "{text}");
+        assert!(text.contains("Subject: Auto:\r\n") && !text.contains("Bcc"), "{text}");
+        let text = made(&answer(TextKind::Mime, "Hello\r\n"), "", Vec::new());
+        assert!(text.contains("Content-Type: text/plain") && text.contains("\r\n\r\nHello"), "{text}");
+    }
+}

@@ -1,0 +1,168 @@
+//! Large messages, which are spooled to disk while they arrive.
+//!
+//! The header must be written before the filter has seen the whole message, so it is based on a scan of
+//! the beginning. Usually it stays right. If the rescan changes the result, or recipients differ, the
+//! message is copied under another header: at most four times, however many recipients it has
+//! (`docs/decisions/027-headers-of-large-mail.md`).
+
+use crate::pipeline::{Content, Pipeline, Transaction};
+use crate::replies;
+use bytes::Bytes;
+use estafette_antispam::{Disposition, Group, ScanResult};
+use estafette_delivery::compose::Text;
+use estafette_mailstore::{Error, Spool};
+use estafette_raft::NewBody;
+use estafette_smtp::Reply;
+
+/// Bytes that are copied at once.
+const COPY_BYTES: usize = 1024 * 1024;
+
+/// A message that is still arriving. Dropping it removes what was written.
+pub(crate) enum Partial {
+    /// Nothing is written before the header is complete.
+    Header(Vec<Bytes>),
+    Spooling(Box<Spool>, Option<Box<Prefix>>),
+}
+
+/// What is kept of the beginning of a filtered message.
+pub(crate) struct Prefix {
+    /// Taken by the rescan.
+    pub(crate) scan: Option<Box<ScanResult>>,
+    /// The header as it was received.
+    received: Text,
+    /// Return-Path and Received.
+    trace_headers: [Bytes; 2],
+    /// The whole header as it was spooled.
+    written: Bytes,
+}
+
+impl Pipeline<'_> {
+    /// Adds the next pieces of a message.
+    pub(crate) async fn spool(
+        &self,
+        partial: Partial,
+        pieces: Vec<Bytes>,
+        transaction: &Transaction,
+    ) -> Result<Partial, Reply> {
+        let (mut spool, prefix, pieces) = match partial {
+            Partial::Spooling(spool, prefix) => (spool, prefix, pieces),
+            Partial::Header(mut before) => {
+                before.extend(pieces);
+                let text = Text::split(before);
+                if text.is_open() {
+                    return Ok(Partial::Header(text.into_pieces()));
+                }
+                let spool = Spool::new(self.inbound.mail.store()).map_err(replies::of_error)?;
+                let (prefix, pieces) = self.begin(self.check_header(text)?, transaction).await?;
+                (Box::new(spool), prefix, pieces)
+            }
+        };
+        let spool = blocking(move || spool.push(&pieces).map(|()| spool)).await?;
+        Ok(Partial::Spooling(spool, prefix))
+    }
+
+    pub(crate) async fn finish_spooling(
+        &self,
+        partial: Partial,
+        rest: Vec<Bytes>,
+        transaction: &Transaction,
+    ) -> Result<Content, Reply> {
+        match self.spool(partial, rest, transaction).await? {
+            Partial::Spooling(spool, prefix) => {
+                Ok(Content::Spooled(blocking(move || spool.finish()).await?, prefix))
+            }
+            // The whole message is header.
+            Partial::Header(pieces) => self.check_header(Text::split(pieces)).map(Content::Memory),
+        }
+    }
+
+    /// Scans the beginning of a message, and returns it under the header for its first recipient.
+    async fn begin(
+        &self,
+        text: Text,
+        transaction: &Transaction,
+    ) -> Result<(Option<Box<Prefix>>, Vec<Bytes>), Reply> {
+        if !self.is_filtered() {
+            return Ok((None, text.under(self.trace_headers())));
+        }
+        let recipients = self.resolve_early(transaction);
+        let scan = self.scan_text(&text, &recipients, false).await;
+        let groups = self.apply_policies(&scan, &recipients)?;
+        let mut pieces = text.pieces();
+        // Copied, so that the receive buffer can be freed.
+        let received =
+            Text::split(Vec::from_iter(pieces.next().map(|header| Bytes::copy_from_slice(header))));
+        let mut prefix =
+            Prefix { scan: None, received, trace_headers: self.trace_headers(), written: Bytes::new() };
+        if let Some(first) = groups.first() {
+            prefix.written = self.header_for(first, &groups, &prefix, &scan);
+        }
+        let pieces = [prefix.written.clone()].into_iter().chain(pieces.cloned()).collect();
+        Ok((Some(Box::new(Prefix { scan: Some(scan), ..prefix })), pieces))
+    }
+
+    /// One blob for each group, with the header that the complete scan calls for.
+    pub(crate) async fn rewrite_headers(
+        &self,
+        blob: &NewBody,
+        prefix: &Prefix,
+        scan: &ScanResult,
+        groups: &[Group],
+    ) -> Result<Vec<NewBody>, Reply> {
+        let mut blobs: Vec<NewBody> = Vec::with_capacity(groups.len());
+        for group in groups {
+            if let Some((_, shared)) = groups.iter().zip(&blobs).find(|(other, _)| share_blob(other, group)) {
+                blobs.push(shared.clone());
+                continue;
+            }
+            let header = self.header_for(group, groups, prefix, scan);
+            let (store, blob, from) =
+                (self.inbound.mail.store().clone(), blob.clone(), prefix.written.len() as u64);
+            blobs.push(match header == prefix.written {
+                true => blob,
+                false => blocking(move || copy(Spool::new(&store)?, header, &blob, from)).await?,
+            });
+        }
+        Ok(blobs)
+    }
+
+    /// The header for `group` and for the groups that share its blob.
+    fn header_for(&self, group: &Group, all: &[Group], prefix: &Prefix, scan: &ScanResult) -> Bytes {
+        let is_private = all.iter().filter(|other| share_blob(other, group)).count() == 1;
+        let results = self.result_headers(scan, group, is_private);
+        let mut received = prefix.received.clone();
+        if group.disposition == Disposition::Tag {
+            received.tag_subject(&self.inbound.antispam.settings().tag);
+        }
+        prefix
+            .trace_headers
+            .iter()
+            .chain([&results])
+            .chain(received.pieces().next())
+            .flatten()
+            .copied()
+            .collect()
+    }
+}
+
+fn share_blob(one: &Group, other: &Group) -> bool {
+    let key = |group: &Group| (group.verdict.class, group.disposition == Disposition::Tag);
+    key(one) == key(other)
+}
+
+/// Writes `header`, and then `blob` from the offset `from`. Blocks.
+fn copy(mut into: Spool, header: Bytes, blob: &NewBody, from: u64) -> Result<NewBody, Error> {
+    metrics::counter!("estafette_filter_rewritten_total").increment(1);
+    into.push(&[header])?;
+    for start in (from..blob.len()).step_by(COPY_BYTES) {
+        into.push(&blob.read(start..start + COPY_BYTES as u64)?)?;
+    }
+    into.finish()
+}
+
+/// Runs disk I/O on a blocking thread. A panic there has been logged.
+async fn blocking<T: Send + 'static>(
+    work: impl FnOnce() -> Result<T, Error> + Send + 'static,
+) -> Result<T, Reply> {
+    tokio::task::spawn_blocking(work).await.map_err(|_| replies::temporary())?.map_err(replies::of_error)
+}

@@ -1,0 +1,86 @@
+//! Inbound mail: serves SMTP, submission and LMTP sessions.
+//!
+//! `session` decides on AUTH, MAIL and RCPT. Every message then passes the one function in `pipeline`:
+//! receive, resolve, scan, decide, add headers, deliver, record, reply. `large` spools a message to
+//! disk while it arrives, before it enters that pipeline.
+//!
+//! Invariant: 250 is sent only after the message is durable for every recipient that it covers.
+#![forbid(unsafe_code)]
+
+mod deliver;
+mod headers;
+mod large;
+mod pipeline;
+mod replies;
+mod session;
+mod settings;
+#[cfg(test)]
+mod tests;
+
+pub use estafette_smtp::server::Kind;
+pub use settings::Settings;
+
+use estafette_antispam::Antispam;
+use estafette_auth::Authenticator;
+use estafette_delivery::Acceptor;
+use estafette_mailstore::MailStore;
+use estafette_reactor::{Listener, Sessions};
+use estafette_smtp::server::{ServerConfig, TlsMode};
+use futures_util::future::BoxFuture;
+use session::SmtpProtocol;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// What the SMTP sessions of a node share.
+pub struct Inbound {
+    /// The `[smtp]` settings.
+    pub settings: Settings,
+    /// The name in greetings and in Received headers.
+    pub hostname: Arc<str>,
+    /// The size in bytes from which a message is spooled to disk.
+    pub spool_threshold: usize,
+    /// The mailboxes.
+    pub mail: Arc<MailStore>,
+    /// Checks logins.
+    pub auth: Arc<Authenticator>,
+    /// The spam filter.
+    pub antispam: Arc<Antispam>,
+    /// Resolves recipients and delivers.
+    pub acceptor: Acceptor,
+}
+
+impl Inbound {
+    /// Serves a listener. The future ends when the node stops and its sessions have drained.
+    pub fn serve(
+        self: &Arc<Self>,
+        kind: Kind,
+        listener: Listener,
+        sessions: &Sessions,
+    ) -> BoxFuture<'static, ()> {
+        Box::pin(sessions.serve(self.protocol(kind, listener.implicit_tls), listener))
+    }
+
+    fn protocol(self: &Arc<Self>, kind: Kind, implicit_tls: bool) -> SmtpProtocol {
+        let smtp = &self.settings;
+        let mut config = ServerConfig::new(kind, &*self.hostname);
+        config.tls = if implicit_tls { TlsMode::Implicit } else { TlsMode::StartTls };
+        config.require_tls_for_auth = !self.auth.allows_plaintext();
+        // REQUIRETLS needs a sender that verifies the next server's certificate by name.
+        config.offer_requiretls = false;
+        config.limits.recipients = smtp.recipients_max;
+        config.limits.mails = u32::try_from(smtp.messages_max).unwrap_or(u32::MAX);
+        config.limits.body.size = smtp.message_max_bytes;
+        config.limits.body.header = smtp.header_max_bytes as _;
+        config.limits.part_from = self.spool_threshold;
+        config.times.command = Duration::from_secs(smtp.command_timeout_seconds);
+        config.times.data = Duration::from_secs(smtp.data_timeout_seconds);
+        config.times.data_rate_min = smtp.data_rate_min;
+        let name = match kind {
+            Kind::Mx => "smtp",
+            Kind::Submission if implicit_tls => "submissions",
+            Kind::Submission => "submission",
+            Kind::Lmtp => "lmtp",
+        };
+        SmtpProtocol { name, inbound: Arc::clone(self), config: Arc::new(config) }
+    }
+}

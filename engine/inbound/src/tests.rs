@@ -1,0 +1,85 @@
+//! What other nodes know of senders and recipients, and this one does not.
+
+use crate::session::SmtpService;
+use crate::{Inbound, Kind, Settings};
+use estafette_antispam::{Antispam, StateMachine};
+use estafette_auth::{Authenticator, CredentialCache, FailureView};
+use estafette_delivery::Acceptor;
+use estafette_directory::{AliasOptions, Change, Destination, NewAlias};
+use estafette_raft::GroupId;
+use estafette_reactor::{Peer, Protocol, Service, SessionId};
+use estafette_smtp::server::{Answer, Ask, Peer as Client};
+use estafette_test_support::{Faults, Options, TestNode};
+use estafette_types::{Address, Envelope, ForwardPath, LocalPart, Recipient, ReversePath, ShardId};
+use std::sync::Arc;
+
+async fn service(node: &TestNode) -> SmtpService {
+    let (machine, mail) = (StateMachine::default(), Arc::clone(&node.mail));
+    let (state, group) = (machine.view(), node.open(GroupId::TRAFFIC, machine).await);
+    let login = estafette_auth::Settings { argon2_memory_kib: 8, ..Default::default() };
+    let cache = Arc::new(CredentialCache::new(&login).unwrap());
+    let filter = estafette_antispam::Settings::default();
+    let inbound = Arc::new(Inbound {
+        settings: Settings::default(),
+        hostname: "mail.example.org".into(),
+        spool_threshold: 1 << 20,
+        auth: Authenticator::new(
+            &login,
+            cache,
+            Arc::clone(&node.peers),
+            group.clone(),
+            FailureView::default(),
+        )
+        .unwrap(),
+        antispam: Antispam::new(&filter, "mail.example.org", 1, Arc::clone(&mail), group, state).unwrap(),
+        acceptor: Acceptor::new(mail.locator().clone()),
+        mail,
+    });
+    let address = "127.0.0.1:1".parse().unwrap();
+    let peer = Peer { session: SessionId(1), remote: address, local: address, implicit_tls: false };
+    inbound.protocol(Kind::Mx, false).open(peer).1
+}
+
+fn rcpt(to: &str) -> Ask {
+    let path = ForwardPath::Address(Address::parse(to).unwrap());
+    let envelope = Envelope::new(ReversePath::Null, Vec::new());
+    let recipient = Recipient::new(path);
+    Ask::Rcpt { recipient, envelope: Arc::new(envelope), peer: Arc::new(Client::default()) }
+}
+
+async fn said(service: &mut SmtpService, to: &str) -> String {
+    match service.answer(rcpt(to)).await {
+        Answer::Accepted => "accepted".to_owned(),
+        Answer::Refused(reply) => reply.to_string(),
+        other => panic!("{other:?}"),
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_recipient_of_which_only_others_know_is_taken() {
+    let faults = Arc::new(Faults::default());
+    let node =
+        TestNode::start(Options { control_faults: Some(Arc::clone(&faults)), ..Options::default() }).await;
+    let (domain, _) = node.create_example_domain(&[ShardId(1)]).await;
+    let mut service = service(&node).await;
+    assert_eq!(said(&mut service, "admin@example.org").await, "accepted");
+    assert_eq!(*faults.asked.lock(), 0, "who is known is not asked for");
+    let new = NewAlias {
+        domain,
+        local: LocalPart::parse("new").unwrap(),
+        destinations: vec![Destination::Address(Address::parse("admin@example.org").unwrap())],
+        options: AliasOptions::default(),
+    };
+    let peers = Arc::clone(&node.peers);
+    let elsewhere = async move {
+        peers.system_change(Change::CreateAlias(new)).await.unwrap();
+        Ok(())
+    };
+    *faults.news.lock() = Some(Box::pin(elsewhere));
+    assert_eq!(said(&mut service, "new@example.org").await, "accepted");
+    assert!(said(&mut service, "newer@example.org").await.starts_with("550 5.1.1"));
+    *faults.cut_off.lock() = true;
+    assert!(said(&mut service, "newer@example.org").await.starts_with("451 4.4.3"));
+    assert_eq!(said(&mut service, "new@example.org").await, "accepted");
+    node.stop().await;
+}

@@ -1,0 +1,162 @@
+//! The INBOX as a POP3 maildrop (RFC 1939): a fixed list of messages that are read and then deleted.
+
+use crate::settings::COLLECT_AFTER_SECONDS_MIN;
+use crate::{Error, MailStore};
+use bytes::Bytes;
+use estafette_mailbox::{AccountRef, Action, MailboxName, MailboxRef, Maildrop, Response, WORK_MAX, read};
+use estafette_storage::BodyHash;
+use estafette_types::{AccountId, Uid, UidSet, UidValidity};
+use std::collections::VecDeque;
+use std::ops::Range;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+/// Messages that are looked up together by a client that reads one after the other.
+const AHEAD_MAX: usize = 16;
+/// For so long what was looked up is taken to be there: far less than a body stays that nobody refers to.
+const AHEAD_VALID: Duration = Duration::from_secs(1);
+const _: () = assert!(AHEAD_VALID.as_secs() < COLLECT_AFTER_SECONDS_MIN);
+
+/// One client's access to a maildrop.
+pub struct MaildropSession {
+    mail: Arc<MailStore>,
+    inbox: Option<MailboxRef>,
+    /// The message whose start was read last. It can be read to its end even if it is expunged.
+    begun: Option<MessageRef>,
+    /// The last message of the maildrop.
+    last: Uid,
+    ahead: ReadAhead,
+}
+
+/// What of a message is needed to read it: its UID, its body and its size.
+type MessageRef = (Uid, BodyHash, u64);
+
+/// The messages that a client which reads one after the other will want next.
+struct ReadAhead {
+    since: Instant,
+    next: VecDeque<MessageRef>,
+}
+
+impl ReadAhead {
+    fn take(&mut self, uid: Uid) -> Option<MessageRef> {
+        if self.since.elapsed() > AHEAD_VALID {
+            self.next.clear();
+        }
+        while self.next.pop_front_if(|(next, ..)| *next < uid).is_some() {}
+        self.next.pop_front_if(|(next, ..)| *next == uid)
+    }
+}
+
+impl MaildropSession {
+    /// A session with no maildrop open.
+    pub fn new(mail: Arc<MailStore>) -> MaildropSession {
+        let ahead = ReadAhead { since: Instant::now(), next: VecDeque::new() };
+        MaildropSession { mail, inbox: None, begun: None, last: Uid::MAX, ahead }
+    }
+
+    /// Whether only other nodes serve the open maildrop now.
+    pub fn is_remote(&self) -> bool {
+        self.inbox.is_some_and(|inbox| self.mail.remote_location(inbox.owner()).is_some())
+    }
+
+    /// The maildrop as it is now; `None` for an account without mailboxes.
+    ///
+    /// # Errors
+    /// As [`MailStore::read_barrier`].
+    pub async fn open(&mut self, account: AccountId) -> Result<Option<(UidValidity, Arc<Maildrop>)>, Error> {
+        let Some(at) = self.mail.account_ref(account) else { return Ok(None) };
+        let at = self.mail.read_barrier(at).await?;
+        let found = match self.snapshot(at)? {
+            Some(found) => Some(found),
+            None => {
+                let (at, _) = self.mail.execute(at, Action::Ensure, Vec::new()).await?;
+                self.snapshot(at)?
+            }
+        };
+        Ok(found.map(|(inbox, uid_validity, maildrop)| {
+            self.inbox = Some(inbox);
+            self.last = maildrop.uids.last().unwrap_or(Uid::MAX);
+            (uid_validity, maildrop)
+        }))
+    }
+
+    fn snapshot(&self, at: AccountRef) -> Result<Option<(MailboxRef, UidValidity, Arc<Maildrop>)>, Error> {
+        let view = self.mail.store.view();
+        let Some((inbox, row)) = read::mailbox_by_name(&view, at, &MailboxName::inbox())? else {
+            return Ok(None);
+        };
+        let maildrop = self.mail.maildrops.read(&view, inbox, &row)?;
+        Ok(Some((inbox, row.uid_validity, maildrop)))
+    }
+
+    /// Reads a byte range of a message; `None` if the message is gone.
+    ///
+    /// # Errors
+    /// [`Error::Storage`] if its blob is damaged, or missing on all reachable nodes.
+    pub async fn read(&mut self, uid: Uid, range: Range<u64>) -> Result<Option<Vec<Bytes>>, Error> {
+        let begun = self.begun.filter(|(of, ..)| *of == uid && range.start > 0);
+        let found = match (begun, self.inbox) {
+            (Some(begun), _) => Some(begun),
+            (None, Some(inbox)) => match self.look_up(inbox, uid)? {
+                Some(found) => Some(found),
+                None => self.look_up_elsewhere(inbox, uid).await?,
+            },
+            (None, None) => None,
+        };
+        self.begun = found;
+        let Some((_, hash, size)) = found else { return Ok(None) };
+        let body = || self.mail.store.body_of(hash, size);
+        match body().read(range.clone()) {
+            // It is to come from another node.
+            Err(estafette_storage::Error::Missing { hash }) if self.mail.fetch_on_demand(hash).await => {
+                Ok(Some(body().read(range)?))
+            }
+            read => Ok(Some(read?)),
+        }
+    }
+
+    /// A message that is not found may be where the account has moved to.
+    async fn look_up_elsewhere(&mut self, inbox: MailboxRef, uid: Uid) -> Result<Option<MessageRef>, Error> {
+        let state = read::state(&self.mail.store, inbox.owner())?;
+        if !state.is_some_and(|(state, _)| state.is_elsewhere()) {
+            return Ok(None);
+        }
+        let inbox = self.mail.read_barrier(inbox.owner()).await?.mailbox(inbox.mailbox);
+        self.inbox = Some(inbox);
+        self.look_up(inbox, uid)
+    }
+
+    fn look_up(&mut self, inbox: MailboxRef, uid: Uid) -> Result<Option<MessageRef>, Error> {
+        if let Some(known) = self.ahead.take(uid) {
+            return Ok(Some(known));
+        }
+        self.ahead = ReadAhead { since: Instant::now(), next: VecDeque::new() };
+        if self.begun.is_none_or(|(last, ..)| last >= uid) {
+            let message = read::message(&self.mail.store, inbox, uid)?;
+            return Ok(message.map(|row| (uid, row.body, row.size)));
+        }
+        for message in read::messages(&self.mail.store, inbox, uid..=self.last)?.take(AHEAD_MAX) {
+            let message = message?;
+            self.ahead.next.push_back((message.uid, message.row.body, message.row.size));
+        }
+        Ok(self.ahead.take(uid))
+    }
+
+    /// Expunges messages.
+    ///
+    /// # Errors
+    /// As [`MailStore::execute`].
+    pub async fn delete(&self, uids: &UidSet) -> Result<(), Error> {
+        let Some(inbox) = self.inbox else { return Ok(()) };
+        let all: Vec<Uid> = uids.iter().collect();
+        for part in all.chunks(WORK_MAX) {
+            let uids = UidSet::from_runs(part.iter().map(|uid| (*uid, *uid)));
+            let action = Action::Expunge { mailbox: inbox.mailbox, uids, only_deleted: false };
+            let (_, answer) = self.mail.execute(inbox.owner(), action, Vec::new()).await?;
+            if let Response::Refused(refusal) = answer {
+                tracing::info!(%refusal, "messages could not be deleted");
+            }
+        }
+        Ok(())
+    }
+}

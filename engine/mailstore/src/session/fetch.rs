@@ -1,0 +1,211 @@
+//! Reads messages of the selected mailbox, in batches that fit a byte budget.
+//!
+//! No snapshot is needed: the rows come from one read, and blobs and structures never change.
+
+use super::snapshot::{keywords_after, require_present};
+use super::{AccountSession, INLINE_BYTES_MAX, blocking};
+use crate::{Error, MailStore};
+use bytes::Bytes;
+use estafette_mailbox::read::{self, Message};
+use estafette_mailbox::{KeywordTable, MailboxRef};
+use estafette_mime::{HeaderBlock, Structure};
+use estafette_storage::{Body, BodyHash};
+use estafette_types::{MailboxId, ModSeq, Uid, UidSet};
+use std::ops::Range;
+use std::sync::Arc;
+
+/// The most messages in one batch.
+const MESSAGES_MAX: u32 = 2048;
+/// The most messages that are read on the calling thread.
+const INLINE_MESSAGES_MAX: u32 = 128;
+/// The estimated size of one part in a structure, without its header.
+const PART_BYTES: u64 = 64;
+
+/// What to read of each message besides its row.
+#[derive(Clone, Copy, Debug)]
+pub struct FetchOptions {
+    /// The MIME structure, with the envelope and the header.
+    pub structure: bool,
+    /// The whole message, if it fits the budget.
+    pub body: bool,
+    /// Skips messages that have not changed since this (RFC 7162 §3.1.4).
+    pub changed_since: Option<ModSeq>,
+    /// The most bytes in the batch. The first message is always included.
+    pub budget_bytes: u64,
+}
+
+/// One batch of messages.
+#[derive(Debug)]
+pub struct Fetched {
+    /// The messages that exist, by ascending UID.
+    pub messages: Vec<FetchedMessage>,
+    /// The names of their keywords.
+    pub keywords: Arc<KeywordTable>,
+    /// The last UID that the batch covers. Later ones must be requested again.
+    pub through: Uid,
+    /// The rows are at least as new as this.
+    pub modseq: ModSeq,
+}
+
+/// A message with the content that was requested.
+#[derive(Debug)]
+pub struct FetchedMessage {
+    /// Its UID and row.
+    pub message: Message,
+    /// Present if requested.
+    pub structure: Option<Arc<Structure>>,
+    /// Present if requested and no larger than the budget; otherwise see [`AccountSession::read_ranges`].
+    pub body: Option<Vec<Bytes>>,
+}
+
+struct Request {
+    at: MailboxRef,
+    uids: UidSet,
+    options: FetchOptions,
+    modseq: ModSeq,
+}
+
+/// The rows of a batch, before any content is read.
+struct Rows {
+    messages: Vec<Message>,
+    /// The cached structure of each message.
+    structures: Vec<Option<Arc<Structure>>>,
+    through: Uid,
+}
+
+impl AccountSession {
+    /// Reads the first batch of `uids` from the selected mailbox.
+    ///
+    /// # Errors
+    /// [`Error::MailboxGone`], [`Error::Relocated`]; [`Error::Storage`] if the first message cannot be read.
+    pub async fn fetch(
+        &mut self,
+        mailbox: MailboxId,
+        uids: UidSet,
+        options: FetchOptions,
+    ) -> Result<Fetched, Error> {
+        let at = self.mailbox(mailbox);
+        let request = Request { at, uids, options, modseq: self.latest_modseq(at)? };
+        if request.uids.len() <= INLINE_MESSAGES_MAX {
+            let rows = request.rows(&self.mail)?;
+            if !request.is_heavy(&rows) {
+                let keywords = self.keywords_for(at, &rows.messages)?;
+                return request.load(&self.mail, rows, keywords);
+            }
+        }
+        let mail = Arc::clone(&self.mail);
+        blocking(move || {
+            let rows = request.rows(&mail)?;
+            request.load(&mail, rows, keywords_after(&mail.store, at)?)
+        })
+        .await
+    }
+
+    /// Reads byte ranges of blobs that [`AccountSession::fetch`] returned; one list of pieces per range.
+    ///
+    /// # Errors
+    /// [`Error::Storage`] if a blob is missing or damaged.
+    pub async fn read_ranges(&self, ranges: Vec<(BodyHash, Range<u64>)>) -> Result<Vec<Vec<Bytes>>, Error> {
+        let bytes: u64 = ranges.iter().map(|(_, range)| range.end.saturating_sub(range.start)).sum();
+        self.read(bytes > INLINE_BYTES_MAX, move |snapshot| {
+            let mut parts = Vec::with_capacity(ranges.len());
+            let mut open: Option<(BodyHash, Body)> = None;
+            for (hash, range) in ranges {
+                let blob = match open.take() {
+                    Some((of, blob)) if of == hash => blob,
+                    _ => snapshot.blob(&hash)?,
+                };
+                parts.push(blob.read(range)?);
+                open = Some((hash, blob));
+            }
+            Ok(parts)
+        })
+        .await
+    }
+}
+
+impl Request {
+    fn rows(&self, mail: &MailStore) -> Result<Rows, Error> {
+        let first = self.uids.clone().split_off_first(MESSAGES_MAX);
+        let through = first.last().unwrap_or(Uid::MIN);
+        let first: Vec<Uid> = first.iter().collect();
+        let messages = read::messages_of(&mail.store, self.at, &first)?;
+        if messages.len() < first.len() {
+            require_present(&mail.store, self.at.owner())?;
+        }
+        let cached =
+            |of: &Message| self.options.structure.then(|| mail.structures.at_hand(&of.row.body)).flatten();
+        let structures = messages.iter().map(cached).collect();
+        Ok(Rows { messages, structures, through })
+    }
+
+    /// Whether too much must be read for the calling thread. A structure that is not cached may have to
+    /// be computed from the blob.
+    fn is_heavy(&self, rows: &Rows) -> bool {
+        let FetchOptions { structure, body, .. } = self.options;
+        let all = rows.messages.iter().zip(&rows.structures);
+        let to_read = all.filter(|(_, cached)| body || structure && cached.is_none());
+        to_read.fold(0_u64, |sum, (of, _)| sum.saturating_add(of.row.size)) > INLINE_BYTES_MAX
+    }
+
+    fn load(&self, mail: &MailStore, rows: Rows, keywords: Arc<KeywordTable>) -> Result<Fetched, Error> {
+        let mut through = rows.through;
+        let mut messages = Vec::with_capacity(rows.messages.len());
+        let mut left = self.options.budget_bytes;
+        for (message, cached) in rows.messages.into_iter().zip(rows.structures) {
+            if self.options.changed_since.is_some_and(|since| message.row.modseq <= since) {
+                continue;
+            }
+            let limit = if messages.is_empty() { u64::MAX } else { left };
+            match self.load_one(mail, message, cached, limit) {
+                Ok(Some((fetched, bytes))) => {
+                    left = left.saturating_sub(bytes);
+                    messages.push(fetched);
+                }
+                Err(error) if messages.is_empty() => return Err(error),
+                // The batch ends before a message that does not fit or cannot be read.
+                Ok(None) | Err(_) => {
+                    through = Uid::new(message.uid.value().saturating_sub(1)).unwrap_or(Uid::MIN);
+                    break;
+                }
+            }
+        }
+        Ok(Fetched { messages, keywords, through, modseq: self.modseq })
+    }
+
+    /// Loads the content of a message and returns its size; `None` if that exceeds `limit`.
+    fn load_one(
+        &self,
+        mail: &MailStore,
+        message: Message,
+        cached: Option<Arc<Structure>>,
+        limit: u64,
+    ) -> Result<Option<(FetchedMessage, u64)>, Error> {
+        let row = &message.row;
+        let structure = match cached {
+            None if self.options.structure => Some(mail.structure(&row.body)?),
+            cached => cached,
+        };
+        let with_body = self.options.body && row.size <= self.options.budget_bytes;
+        let bytes =
+            structure.as_deref().map_or(0, weight).saturating_add(if with_body { row.size } else { 0 });
+        if bytes > limit {
+            return Ok(None);
+        }
+        let body = with_body.then(|| mail.store.body_of(row.body, row.size).all()).transpose()?;
+        Ok(Some((FetchedMessage { message, structure, body }, bytes)))
+    }
+}
+
+/// The approximate size of a structure. Everything in it comes from headers.
+fn weight(structure: &Structure) -> u64 {
+    let kept = match structure.header() {
+        HeaderBlock::Kept(header) => header.len() as u64,
+        HeaderBlock::InMessage => 0,
+    };
+    let parts = structure.parts().iter();
+    parts.fold(kept, |sum, part| {
+        let header = part.body_start.saturating_sub(part.header_start);
+        sum.saturating_add(header).saturating_add(PART_BYTES)
+    })
+}

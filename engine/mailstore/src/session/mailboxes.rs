@@ -1,0 +1,183 @@
+//! Folders, their counts and subscriptions, and the account's quota (RFC 9051 §6.3).
+
+use super::snapshot::require_present;
+use super::{AccountSession, BATCH_MESSAGES, Snapshot};
+use crate::Error;
+use estafette_mailbox::{
+    AccountRef, Action, MailboxName, MailboxRef, MailboxRow, NameRow, Refusal, Response, SpecialUse, read,
+};
+use estafette_types::MailboxId;
+use std::collections::BTreeSet;
+
+/// How much to read about each mailbox. Each level includes the one before it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Detail {
+    /// Names and attributes.
+    Names,
+    /// The stored counters.
+    Counts,
+    /// The size of the messages with `\Deleted`, which needs their rows.
+    DeletedBytes,
+}
+
+/// A name in the folder list.
+#[derive(Clone, Debug)]
+pub struct Folder {
+    /// The full name.
+    pub name: MailboxName,
+    /// `None` for a name that is subscribed and does not exist.
+    pub row: Option<NameRow>,
+    /// Whether the name is subscribed.
+    pub subscribed: bool,
+    /// `None` if the name holds no messages, or counts were not requested.
+    pub counts: Option<Counts>,
+}
+
+/// The counters of a mailbox.
+#[derive(Clone, Debug)]
+pub struct Counts {
+    /// The stored counters.
+    pub row: MailboxRow,
+    /// The size of the messages with `\Deleted`; 0 below [`Detail::DeletedBytes`].
+    pub deleted_bytes: u64,
+}
+
+/// The usage and limit of an account (RFC 9208).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Quota {
+    /// The total size of its messages.
+    pub used_bytes: u64,
+    /// The number of its messages.
+    pub used_messages: u64,
+    /// `None` if it is unlimited.
+    pub limit_bytes: Option<u64>,
+}
+
+impl AccountSession {
+    /// Lists all visible mailboxes, followed by the subscribed names that do not exist.
+    ///
+    /// # Errors
+    /// [`Error::Relocated`].
+    pub async fn list(&mut self, detail: Detail) -> Result<Vec<Folder>, Error> {
+        let at = self.read_barrier().await?;
+        self.read(detail >= Detail::Counts, move |snapshot| snapshot.folders(at, detail)).await
+    }
+
+    /// The id and counters of one mailbox.
+    ///
+    /// # Errors
+    /// [`Refusal::NoMailbox`].
+    pub async fn status(&mut self, name: MailboxName, detail: Detail) -> Result<(MailboxId, Counts), Error> {
+        let account = self.read_barrier().await?;
+        self.read(detail == Detail::DeletedBytes, move |snapshot| {
+            let (at, row) = snapshot.named(account, &name)?;
+            Ok((at.mailbox, snapshot.counts(at, row, detail)?))
+        })
+        .await
+    }
+
+    /// Creates a mailbox.
+    ///
+    /// # Errors
+    /// [`Error::Refused`] if the name or the special use is taken, or a limit is reached.
+    pub async fn create(
+        &mut self,
+        name: MailboxName,
+        special_use: Option<SpecialUse>,
+    ) -> Result<MailboxId, Error> {
+        match self.execute(Action::Create { name, special_use }, Vec::new()).await? {
+            Response::Created { mailbox, .. } => Ok(mailbox),
+            _ => Err(Error::Unexpected),
+        }
+    }
+
+    /// Deletes a mailbox. The messages of a large one are removed in the background.
+    ///
+    /// # Errors
+    /// [`Error::Refused`] for INBOX or an unknown name.
+    pub async fn delete(&mut self, name: MailboxName) -> Result<(), Error> {
+        if self.execute(Action::Delete { name }, Vec::new()).await? == (Response::Purged { more: true }) {
+            let (locator, at) = (self.mail.locator().clone(), self.at);
+            tokio::spawn(async move {
+                if let Err(error) = locator.purge(at).await {
+                    tracing::warn!(%error, "messages of a deleted mailbox are left for the next purge");
+                }
+            });
+        }
+        Ok(())
+    }
+
+    /// Renames a mailbox. Renaming INBOX moves its messages, in several commands if they are many.
+    ///
+    /// # Errors
+    /// [`Error::Refused`] if `from` is unknown or `to` exists.
+    pub async fn rename(&mut self, from: MailboxName, to: MailboxName) -> Result<(), Error> {
+        let response = self.execute(Action::Rename { from, to }, Vec::new()).await?;
+        if let Response::Moving { from, to, mut rest } = response {
+            while !rest.is_empty() {
+                let uids = rest.split_off_first(BATCH_MESSAGES);
+                self.execute(Action::Move { from, to, uids }, Vec::new()).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Subscribes to a name, which need not exist, or unsubscribes from it.
+    ///
+    /// # Errors
+    /// [`Error::Refused`] if a limit is reached.
+    pub async fn subscribe(&mut self, name: MailboxName, subscribed: bool) -> Result<(), Error> {
+        self.execute(Action::Subscribe { name, subscribed }, Vec::new()).await.map(drop)
+    }
+
+    /// The account's quota, which covers all of its mailboxes.
+    ///
+    /// # Errors
+    /// [`Refusal::NoMailbox`] if `mailbox` is given and does not exist.
+    pub async fn quota(&mut self, mailbox: Option<&MailboxName>) -> Result<Quota, Error> {
+        let at = self.read_barrier().await?;
+        let snapshot = Snapshot::now(&self.mail);
+        if let Some(name) = mailbox {
+            read::name(&snapshot.view, at, name)?.ok_or(Refusal::NoMailbox)?;
+        }
+        let row = read::account(&snapshot.view, at)?;
+        let row = row.ok_or_else(|| snapshot.missing(at, Refusal::NoAccount.into()))?;
+        Ok(Quota {
+            used_bytes: row.bytes,
+            used_messages: row.messages,
+            limit_bytes: self.mail.quota(at.account),
+        })
+    }
+}
+
+impl Snapshot<'_> {
+    fn folders(&self, at: AccountRef, detail: Detail) -> Result<Vec<Folder>, Error> {
+        let mut subscriptions: BTreeSet<MailboxName> =
+            read::subscriptions(&self.view, at)?.into_iter().collect();
+        let names = read::names(&self.view, at)?;
+        if names.is_empty() {
+            require_present(&self.view, at)?;
+        }
+        let mut folders = Vec::with_capacity(names.len());
+        for (name, row) in names.into_iter().filter(|(name, _)| !name.is_hidden()) {
+            let counts = match row.mailbox.filter(|_| detail >= Detail::Counts).map(|id| at.mailbox(id)) {
+                Some(mailbox) => Some(self.counts(mailbox, self.mailbox(mailbox)?, detail)?),
+                None => None,
+            };
+            folders.push(Folder { subscribed: subscriptions.remove(&name), name, row: Some(row), counts });
+        }
+        let dangling = subscriptions.into_iter().filter(|name| !name.is_hidden());
+        folders.extend(dangling.map(|name| Folder { name, row: None, subscribed: true, counts: None }));
+        Ok(folders)
+    }
+
+    fn counts(&self, at: MailboxRef, row: MailboxRow, detail: Detail) -> Result<Counts, Error> {
+        let deleted_bytes = match row.deleted {
+            _ if detail < Detail::DeletedBytes => 0,
+            0 => 0,
+            all if all == row.exists => row.bytes,
+            _ => self.size_of(at, &self.deleted(at)?, u64::MAX)?,
+        };
+        Ok(Counts { row, deleted_bytes })
+    }
+}

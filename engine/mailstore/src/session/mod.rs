@@ -1,0 +1,163 @@
+//! [`AccountSession`]: what a logged-in client does with its mailboxes, whatever its protocol.
+//!
+//! `mailboxes` manages folders, `selected` watches one of them, `fetch` reads messages, `write` changes
+//! them and `search` finds them.
+//!
+//! Invariants:
+//! - Each read is served from one snapshot, or from rows that never change.
+//! - Work that may take long leaves the calling thread, which serves other sessions too.
+//! - A session keeps no messages and no sequence numbers, so an idle one takes a few hundred bytes.
+
+mod candidate;
+mod fetch;
+mod mailboxes;
+mod search;
+mod selected;
+mod snapshot;
+mod write;
+
+pub use candidate::Candidate;
+pub use fetch::{FetchOptions, Fetched, FetchedMessage};
+pub use mailboxes::{Counts, Detail, Folder, Quota};
+pub use search::{Depth, Matches, Query};
+pub use selected::{Changes, Selection};
+pub use snapshot::Snapshot;
+pub use write::{Copied, Expunged, Stored};
+
+use crate::{Error, MailStore};
+use estafette_mailbox::{AccountRef, Action, MailboxName, MailboxRef, Refusal, Response, WORK_MAX};
+use estafette_raft::NewBody;
+use estafette_types::MailboxId;
+use selected::{Position, Selected};
+use std::sync::Arc;
+
+/// The most message bytes that are read or hashed on the calling thread.
+const INLINE_BYTES_MAX: u64 = 256 * 1024;
+/// Messages per command. Larger sets are split.
+pub const BATCH_MESSAGES: u32 = 2048;
+const _: () = assert!(BATCH_MESSAGES as usize <= WORK_MAX);
+
+/// One client's access to an account. It follows the account when that migrates between local shards.
+///
+/// Besides the errors that each method names, all of them can fail with [`Error::Raft`] when the shard
+/// has no quorum, and with [`Error::Storage`] or [`Error::Mailbox`] when the store fails.
+pub struct AccountSession {
+    mail: Arc<MailStore>,
+    /// The account, and the shard in which it was last found.
+    at: AccountRef,
+    selected: Option<Box<Selected>>,
+}
+
+impl AccountSession {
+    /// A session of an account that [`MailStore::open_account`] found on this node.
+    pub fn new(mail: Arc<MailStore>, at: AccountRef) -> AccountSession {
+        AccountSession { mail, at, selected: None }
+    }
+
+    /// Follows the account to its current shard. Call this before each command.
+    ///
+    /// # Errors
+    /// [`Error::Remote`] if this node does not hold that shard.
+    pub async fn follow(&mut self) -> Result<(), Error> {
+        let current = self.mail.account_ref(self.at.account).unwrap_or(self.at);
+        if !self.mail.shards.is_here(current.shard) {
+            return Err(Error::Remote);
+        }
+        if current != self.at {
+            self.read_barrier().await?;
+        }
+        Ok(())
+    }
+
+    /// Whether only other nodes serve the account now, so that the client must reconnect.
+    pub fn is_remote(&self) -> bool {
+        self.mail.remote_location(self.at).is_some()
+    }
+
+    /// Removes the cause of a failed read where possible: follows a migration, or fetches a missing
+    /// blob. `Ok` means that the read is worth repeating.
+    ///
+    /// # Errors
+    /// The error to report instead.
+    pub async fn recover(&mut self, error: Error) -> Result<(), Error> {
+        match (&error, error.missing_blob()) {
+            (Error::Relocated, _) => self.read_barrier().await.map(drop),
+            (_, Some(hash)) if self.mail.fetch_on_demand(hash).await => Ok(()),
+            _ => Err(error),
+        }
+    }
+
+    /// Waits until the local rows have every change that any node has acknowledged. Reads of the selected
+    /// mailbox do not need this, because a session's view of it only moves forward.
+    ///
+    /// # Errors
+    /// As [`MailStore::read_barrier`].
+    pub async fn read_barrier(&mut self) -> Result<AccountRef, Error> {
+        let before = self.position();
+        let at = self.mail.read_barrier(self.at).await?;
+        self.found_at(at, before);
+        Ok(at)
+    }
+
+    fn position(&self) -> Option<Position> {
+        self.selected.as_ref().map(|selected| selected.position())
+    }
+
+    /// Records that the account is in `at`, together with all changes up to `before`.
+    fn found_at(&mut self, at: AccountRef, before: Option<Position>) {
+        self.at = at;
+        if let (Some(selected), Some(before)) = (&self.selected, before) {
+            selected.moved_to(at.shard, before);
+        }
+    }
+
+    /// Commits a command in the account. A rejection becomes [`Error::Refused`].
+    async fn execute(&mut self, action: Action, blobs: Vec<NewBody>) -> Result<Response, Error> {
+        let before = self.position();
+        let (at, response) = self.mail.execute(self.at, action, blobs).await?;
+        if at != self.at {
+            self.found_at(at, before);
+        }
+        match response {
+            Response::Refused(refusal) => Err(refusal.into()),
+            response => Ok(response),
+        }
+    }
+
+    /// Looks up the target of an append or copy. Another node may have created it a moment ago.
+    async fn target(&mut self, name: &MailboxName) -> Result<MailboxRef, Error> {
+        let found = match Snapshot::now(&self.mail).named(self.at, name) {
+            Err(Error::Refused(Refusal::NoMailbox) | Error::Relocated) => None,
+            found => Some(found?.0),
+        };
+        if let Some(found) = found {
+            return Ok(found);
+        }
+        let at = self.read_barrier().await?;
+        Ok(Snapshot::now(&self.mail).named(at, name)?.0)
+    }
+
+    fn mailbox(&self, mailbox: MailboxId) -> MailboxRef {
+        self.at.mailbox(mailbox)
+    }
+
+    /// Reads from one snapshot; on a blocking thread if the read is `heavy`.
+    async fn read<T, F>(&self, heavy: bool, read: F) -> Result<T, Error>
+    where
+        T: Send + 'static,
+        F: FnOnce(&Snapshot<'_>) -> Result<T, Error> + Send + 'static,
+    {
+        if !heavy {
+            return read(&Snapshot::now(&self.mail));
+        }
+        let mail = Arc::clone(&self.mail);
+        blocking(move || read(&Snapshot::now(&mail))).await
+    }
+}
+
+/// Runs `work` on a blocking thread. A panic there has been logged.
+async fn blocking<T: Send + 'static>(
+    work: impl FnOnce() -> Result<T, Error> + Send + 'static,
+) -> Result<T, Error> {
+    tokio::task::spawn_blocking(work).await.unwrap_or(Err(Error::Unexpected))
+}

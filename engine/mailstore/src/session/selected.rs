@@ -1,0 +1,288 @@
+//! The selected mailbox: opening it, and following its changes.
+//!
+//! The watch is registered before the mailbox is read, so that no change falls between the two.
+
+use super::snapshot::keywords_after;
+use super::{AccountSession, Snapshot};
+use crate::Error;
+use estafette_mailbox::read::{self, Message};
+use estafette_mailbox::{
+    KeywordTable, Listener, MailboxName, MailboxRef, MailboxRow, News, Refusal, SpecialUse, Topic, Watch,
+};
+use estafette_types::{MailboxId, ModSeq, ShardId, Uid, UidSet};
+use parking_lot::Mutex;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use tokio::sync::Notify;
+
+/// The most mod-sequences whose changes are read on the calling thread.
+const INLINE_MODSEQS_MAX: u64 = 4;
+
+/// A mailbox at the moment of its selection.
+#[derive(Clone, Debug)]
+pub struct Selection {
+    /// Its id.
+    pub id: MailboxId,
+    /// Its counters.
+    pub row: MailboxRow,
+    /// The UIDs of its messages.
+    pub uids: Arc<UidSet>,
+    /// The keywords that its messages have or had.
+    pub keywords: KeywordTable,
+    /// Its special use (RFC 6154).
+    pub special_use: Option<SpecialUse>,
+}
+
+/// The changes of the selected mailbox since a mod-sequence (RFC 7162).
+#[derive(Clone, Debug)]
+pub struct Changes {
+    /// Known messages whose flags changed, by ascending mod-sequence.
+    pub changed: Vec<Message>,
+    /// The names of their keywords.
+    pub keywords: KeywordTable,
+    /// Known messages that were expunged.
+    pub vanished: UidSet,
+    /// New messages. Empty while `more` is set.
+    pub arrived: UidSet,
+    /// The mod-sequence up to which this is complete.
+    pub through: ModSeq,
+    /// Whether further changes follow `through`.
+    pub more: bool,
+}
+
+impl Changes {
+    fn none(through: ModSeq) -> Changes {
+        let (vanished, arrived) = (UidSet::new(), UidSet::new());
+        Changes {
+            changed: Vec::new(),
+            keywords: KeywordTable::default(),
+            vanished,
+            arrived,
+            through,
+            more: false,
+        }
+    }
+}
+
+/// The state of a session's selected mailbox.
+pub(super) struct Selected {
+    mailbox: MailboxId,
+    /// The highest mod-sequence that the client knows.
+    acknowledged: ModSeq,
+    notifier: Arc<Notifier>,
+    _watch: Watch,
+    /// Keywords keep their numbers, so this is stale only for a message with an unknown number.
+    keywords: Option<Arc<KeywordTable>>,
+}
+
+/// Receives the mailbox's notifications and wakes the session.
+struct Notifier {
+    wake: Notify,
+    position: Mutex<Position>,
+    /// The account may have left this node.
+    left: AtomicBool,
+}
+
+/// The latest mod-sequence of a mailbox, and the shard that applied it.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) struct Position {
+    modseq: ModSeq,
+    shard: ShardId,
+}
+
+impl Notifier {
+    fn advance(&self, modseq: ModSeq, shard: ShardId) {
+        let mut position = self.position.lock();
+        if modseq > position.modseq {
+            *position = Position { modseq, shard };
+        }
+    }
+}
+
+impl Listener for Notifier {
+    fn changed(&self, _: u64, news: News) {
+        self.advance(news.modseq, news.shard);
+        self.wake.notify_one();
+    }
+
+    fn gone(&self, _: u64) {
+        self.left.store(true, Ordering::Release);
+        self.wake.notify_one();
+    }
+}
+
+impl Selected {
+    pub(super) fn position(&self) -> Position {
+        *self.notifier.position.lock()
+    }
+
+    /// Records that `shard` holds all changes up to `before`, unless later ones were notified since.
+    pub(super) fn moved_to(&self, shard: ShardId, before: Position) {
+        let mut position = self.notifier.position.lock();
+        if *position == before {
+            position.shard = shard;
+        }
+    }
+}
+
+impl AccountSession {
+    /// Selects a mailbox and starts watching it. The previous selection ends even if this fails.
+    ///
+    /// # Errors
+    /// [`Refusal::NoMailbox`].
+    pub async fn select(&mut self, name: &MailboxName) -> Result<Selection, Error> {
+        self.unselect();
+        let account = self.read_barrier().await?;
+        let (at, _) = Snapshot::now(&self.mail).named(account, name)?;
+        let position = Mutex::new(Position { modseq: ModSeq(0), shard: at.shard });
+        let notifier = Arc::new(Notifier { wake: Notify::new(), position, left: AtomicBool::new(false) });
+        let topic = Topic::Mailbox(at.account, at.mailbox);
+        let watch = self.mail.watchers.watch(topic, Arc::clone(&notifier) as _, 0);
+        let selection = Snapshot::now(&self.mail).selection(at, name)?;
+        let acknowledged = selection.row.highest_modseq;
+        notifier.advance(acknowledged, at.shard);
+        let mailbox = at.mailbox;
+        self.selected =
+            Some(Box::new(Selected { mailbox, acknowledged, notifier, _watch: watch, keywords: None }));
+        Ok(selection)
+    }
+
+    /// Stops watching the selected mailbox.
+    pub fn unselect(&mut self) {
+        self.selected = None;
+    }
+
+    /// The selected mailbox.
+    pub fn selected(&self) -> Option<MailboxId> {
+        self.selected.as_ref().map(|selected| selected.mailbox)
+    }
+
+    /// Records that the client knows the selected mailbox up to `modseq`.
+    pub fn acknowledge(&mut self, modseq: ModSeq) {
+        if let Some(selected) = &mut self.selected {
+            selected.acknowledged = selected.acknowledged.max(modseq);
+        }
+    }
+
+    /// Resolves when the selected mailbox has changed beyond what was acknowledged, and once when the
+    /// account may have left this node. Never resolves without a selection.
+    pub async fn changed(&self) {
+        let Some(selected) = &self.selected else { return std::future::pending().await };
+        loop {
+            selected.notifier.wake.notified().await;
+            let has_left = selected.notifier.left.swap(false, Ordering::AcqRel);
+            if has_left || selected.position().modseq > selected.acknowledged {
+                return;
+            }
+        }
+    }
+
+    /// The changes of the selected mailbox after `since`, for a client that knows the messages `known`.
+    /// About `limit` flag changes are returned at most.
+    ///
+    /// # Errors
+    /// [`Error::MailboxGone`], [`Error::Relocated`].
+    pub async fn changes(
+        &self,
+        mailbox: MailboxId,
+        since: ModSeq,
+        known: Arc<UidSet>,
+        limit: u32,
+    ) -> Result<Changes, Error> {
+        let at = self.mailbox(mailbox);
+        match self.latest_modseq(at)?.0.saturating_sub(since.0) {
+            0 => Ok(Changes::none(since)),
+            behind => {
+                let heavy = behind > INLINE_MODSEQS_MAX;
+                self.read(heavy, move |snapshot| snapshot.changes(at, since, &known, limit)).await
+            }
+        }
+    }
+
+    /// The latest notified mod-sequence. Every later read is at least this new, and anything newer will
+    /// be notified.
+    pub(super) fn latest_modseq(&self, at: MailboxRef) -> Result<ModSeq, Error> {
+        let selected = self.selected.as_ref().filter(|selected| selected.mailbox == at.mailbox);
+        let position = selected.ok_or(Error::Unexpected)?.position();
+        match position.modseq {
+            News::GONE => Err(Error::MailboxGone),
+            // The target shard of a migration applies changes before the local directory names it.
+            _ if position.shard != at.shard => Err(Error::Relocated),
+            modseq => Ok(modseq),
+        }
+    }
+
+    /// A keyword table that covers `messages`, which have just been read.
+    pub(super) fn keywords_for(
+        &mut self,
+        at: MailboxRef,
+        messages: &[Message],
+    ) -> Result<Arc<KeywordTable>, Error> {
+        let selected = self.selected.as_mut().ok_or(Error::Unexpected)?;
+        let covers = |table: &KeywordTable| {
+            let mut ids = messages.iter().flat_map(|message| message.row.keywords.ids());
+            ids.all(|id| usize::from(id) < table.all().len())
+        };
+        match &selected.keywords {
+            Some(table) if covers(table) => Ok(Arc::clone(table)),
+            _ => Ok(Arc::clone(selected.keywords.insert(keywords_after(&self.mail.store, at)?))),
+        }
+    }
+}
+
+impl Snapshot<'_> {
+    fn selection(&self, at: MailboxRef, name: &MailboxName) -> Result<Selection, Error> {
+        // The mailbox may have been renamed or deleted since it was looked up.
+        let named = read::name(&self.view, at.owner(), name)?.filter(|row| row.mailbox == Some(at.mailbox));
+        let special_use = named.ok_or(Refusal::NoMailbox)?.special_use;
+        let row = self.mailbox(at)?;
+        Ok(Selection {
+            id: at.mailbox,
+            uids: self.uids(at, &row)?,
+            row,
+            keywords: self.keywords(at)?,
+            special_use,
+        })
+    }
+
+    /// New and expunged messages are the difference to `known`, so it does not matter how long expunges
+    /// are recorded.
+    fn changes(&self, at: MailboxRef, since: ModSeq, known: &UidSet, limit: u32) -> Result<Changes, Error> {
+        let row = self.mailbox(at)?;
+        if row.highest_modseq <= since {
+            return Ok(Changes::none(since));
+        }
+        let uids = self.uids(at, &row)?;
+        let mut found =
+            read::changes_after(&self.view, at, since, usize::try_from(limit).unwrap_or(usize::MAX))?;
+        let more = found.through.is_some();
+        found.changed.retain(|(_, uid)| known.contains(*uid));
+        Ok(Changes {
+            changed: self.still_current(at, found.changed)?,
+            keywords: self.keywords(at)?,
+            vanished: if row.expunged_modseq > since { known.difference(&uids) } else { UidSet::new() },
+            arrived: match known.last() {
+                _ if more => UidSet::new(),
+                Some(last) => uids.after(last),
+                None => UidSet::clone(&uids),
+            },
+            through: found.through.unwrap_or(row.highest_modseq),
+            more,
+        })
+    }
+
+    /// The messages for which these are the latest changes. The others are reported with their later change.
+    fn still_current(&self, at: MailboxRef, mut changes: Vec<(ModSeq, Uid)>) -> Result<Vec<Message>, Error> {
+        changes.sort_unstable_by_key(|(_, uid)| *uid);
+        let uids: Vec<Uid> = changes.iter().map(|(_, uid)| *uid).collect();
+        let mut messages = read::messages_of(&self.view, at, &uids)?;
+        messages.retain(|message| {
+            let index = changes.binary_search_by_key(&message.uid, |(_, uid)| *uid).ok();
+            index
+                .and_then(|index| changes.get(index))
+                .is_some_and(|(modseq, _)| *modseq == message.row.modseq)
+        });
+        messages.sort_by_key(|message| message.row.modseq);
+        Ok(messages)
+    }
+}

@@ -1,0 +1,267 @@
+//! Appends, flags, copies, moves and expunges messages. Large sets are split into several commands.
+
+use super::snapshot::require_present;
+use super::{AccountSession, BATCH_MESSAGES, INLINE_BYTES_MAX, Snapshot, blocking};
+use crate::{Error, Spool};
+use bytes::Bytes;
+use estafette_mailbox::read::{self, Message};
+use estafette_mailbox::{
+    Action, FlagChange, Flags, KeywordTable, MailboxName, MailboxRef, NewMessage, Refusal, Response,
+};
+use estafette_raft::NewBody;
+use estafette_types::{MailboxId, ModSeq, Uid, UidSet, UidValidity};
+use std::sync::Arc;
+
+/// The result of [`AccountSession::store_flags`].
+#[derive(Debug)]
+pub struct Stored {
+    /// The addressed messages that exist and were not skipped, with their new flags.
+    pub messages: Vec<Message>,
+    /// The names of their keywords.
+    pub keywords: Arc<KeywordTable>,
+    /// The messages that were skipped because they changed later (RFC 7162 §3.1.3).
+    pub modified: UidSet,
+    /// The mod-sequence of the change, if it was one command and changed something.
+    pub own_modseq: Option<ModSeq>,
+    /// The rows are at least as new as this.
+    pub modseq: ModSeq,
+}
+
+/// The result of [`AccountSession::copy`] (RFC 4315 §3).
+#[derive(Debug)]
+pub struct Copied {
+    /// The UIDVALIDITY of the target mailbox.
+    pub uid_validity: UidValidity,
+    /// The UIDs in the source mailbox.
+    pub source: UidSet,
+    /// The new UIDs, in the same order.
+    pub target: UidSet,
+    /// The highest mod-sequence of the source mailbox afterwards.
+    pub modseq: ModSeq,
+}
+
+/// The result of [`AccountSession::expunge`].
+#[derive(Debug)]
+pub struct Expunged {
+    /// The messages that were removed.
+    pub uids: UidSet,
+    /// The highest mod-sequence of the mailbox afterwards.
+    pub modseq: ModSeq,
+}
+
+impl AccountSession {
+    /// Writes the next pieces of a large message of `size` bytes to its spool, which the first call creates.
+    ///
+    /// # Errors
+    /// [`Error::is_disk_full`], [`Refusal::OverQuota`].
+    pub async fn spool(&self, spool: Option<Spool>, size: u64, pieces: Vec<Bytes>) -> Result<Spool, Error> {
+        self.require_disk_space()?;
+        let mut spool = match spool {
+            Some(spool) => spool,
+            None => {
+                self.check_quota(size)?;
+                Spool::new(&self.mail.store)?
+            }
+        };
+        blocking(move || spool.push(&pieces).map(|()| spool)).await
+    }
+
+    /// Appends the message that consists of `spool` followed by `pieces`. `date_ms` is its INTERNALDATE,
+    /// by default now. Keywords for which the mailbox has no room are dropped.
+    ///
+    /// # Errors
+    /// [`Refusal::NoMailbox`], [`Refusal::OverQuota`], [`Error::is_disk_full`].
+    pub async fn append(
+        &mut self,
+        name: &MailboxName,
+        flags: Flags,
+        date_ms: Option<i64>,
+        spool: Option<Spool>,
+        pieces: Vec<Bytes>,
+    ) -> Result<(UidValidity, Uid), Error> {
+        let at = self.target(name).await?;
+        self.require_disk_space()?;
+        let bytes: usize = pieces.iter().map(Bytes::len).sum();
+        let blob = match spool {
+            Some(mut spool) => blocking(move || spool.push(&pieces).and_then(|()| spool.finish())).await?,
+            None if bytes as u64 > INLINE_BYTES_MAX => blocking(move || Ok(NewBody::of(pieces))).await?,
+            None => NewBody::of(pieces),
+        };
+        if blob.is_staged() {
+            self.check_quota(blob.len())?;
+        }
+        let message = NewMessage { flags, internal_date_ms: date_ms, size: blob.len(), body: blob.hash() };
+        let quota = self.mail.quota(at.account);
+        let action = Action::Append { mailbox: at.mailbox, messages: vec![message], quota };
+        match self.execute(action, vec![blob]).await? {
+            Response::Appended { uid_validity, uids } => {
+                Ok((uid_validity, uids.first().ok_or(Error::Unexpected)?))
+            }
+            _ => Err(Error::Unexpected),
+        }
+    }
+
+    fn require_disk_space(&self) -> Result<(), Error> {
+        if self.mail.accepts_mail() { Ok(()) } else { Err(Error::DiskFull) }
+    }
+
+    /// Rejects a large message early, so that it does not occupy the store until garbage collection. The
+    /// state machine makes the binding check.
+    fn check_quota(&self, size: u64) -> Result<(), Error> {
+        let Some(quota) = self.mail.quota(self.at.account) else { return Ok(()) };
+        let (used, _) = read::usage(&self.mail.store, self.at)?;
+        if used.saturating_add(size) > quota { Err(Refusal::OverQuota.into()) } else { Ok(()) }
+    }
+
+    /// Changes the flags of messages in the selected mailbox (RFC 9051 §6.4.6).
+    ///
+    /// # Errors
+    /// [`Error::MailboxGone`], [`Refusal::TooManyKeywords`], [`Error::Relocated`].
+    pub async fn store_flags(
+        &mut self,
+        mailbox: MailboxId,
+        uids: &UidSet,
+        change: FlagChange,
+        flags: &Flags,
+        unchanged_since: Option<ModSeq>,
+    ) -> Result<Stored, Error> {
+        let (mut modified, mut own_modseq, mut rest) = (UidSet::new(), None, uids.clone());
+        while !rest.is_empty() {
+            let batch = rest.split_off_first(BATCH_MESSAGES);
+            let action =
+                Action::Store { mailbox, uids: batch, change, flags: flags.clone(), unchanged_since };
+            let response = self.execute(action, Vec::new()).await.map_err(selected_is_gone)?;
+            let Response::Stored { modseq, changed, modified: skipped } = response else {
+                return Err(Error::Unexpected);
+            };
+            // With several commands, the client learns of all of them from the change notifications.
+            own_modseq = Some(modseq).filter(|_| uids.len() <= BATCH_MESSAGES && !changed.is_empty());
+            modified = modified.union(&skipped);
+        }
+        let at = self.mailbox(mailbox);
+        let modseq = self.latest_modseq(at)?;
+        let stored = uids.difference(&modified);
+        if let Some(observer) = self.mail.observer() {
+            observer.keywords_changed(at, &stored, change, &flags.keywords);
+        }
+        let stored: Vec<Uid> = stored.iter().collect();
+        let messages = read::messages_of(&self.mail.store, at, &stored)?;
+        if messages.len() < stored.len() {
+            require_present(&self.mail.store, at.owner())?;
+        }
+        let keywords = self.keywords_for(at, &messages)?;
+        Ok(Stored { messages, keywords, modified, own_modseq, modseq })
+    }
+
+    /// Copies messages, or moves them if `remove` is set. A failed copy is undone (RFC 9051 §6.4.7). A
+    /// move that fails halfway returns the messages that were moved.
+    ///
+    /// # Errors
+    /// [`Refusal::NoMailbox`] for the target, [`Refusal::OverQuota`], [`Error::MailboxGone`].
+    pub async fn copy(
+        &mut self,
+        mailbox: MailboxId,
+        uids: &UidSet,
+        name: &MailboxName,
+        remove: bool,
+    ) -> Result<Copied, Error> {
+        self.target(name).await?;
+        let from = self.mailbox(mailbox);
+        let (to, mut rest, mut copied) = self.plan_copy(from, uids, name, remove)?;
+        while !rest.is_empty() {
+            let uids = rest.split_off_first(BATCH_MESSAGES);
+            let action = match remove {
+                true => Action::Move { from: mailbox, to: to.mailbox, uids },
+                false => {
+                    Action::Copy { from: mailbox, to: to.mailbox, uids, quota: self.mail.quota(to.account) }
+                }
+            };
+            match self.execute(action, Vec::new()).await {
+                Ok(Response::Copied { from, to, source_modseq, .. }) => {
+                    copied.source = copied.source.union(&from);
+                    copied.target = copied.target.union(&to);
+                    copied.modseq = source_modseq;
+                }
+                Ok(_) => return Err(Error::Unexpected),
+                Err(error) if remove && !copied.source.is_empty() => {
+                    tracing::warn!(%error, "only some of the messages could be moved");
+                    break;
+                }
+                Err(error) => {
+                    self.remove(to.mailbox, copied.target, false).await?;
+                    return Err(error);
+                }
+            }
+        }
+        if let Some(observer) = self.mail.observer() {
+            observer.moved(from, to, &copied.target);
+        }
+        Ok(copied)
+    }
+
+    /// Returns the target, the messages that exist and an empty result. A copy of several commands is
+    /// checked against the quota first, so that it seldom has to be undone.
+    fn plan_copy(
+        &self,
+        from: MailboxRef,
+        uids: &UidSet,
+        name: &MailboxName,
+        remove: bool,
+    ) -> Result<(MailboxRef, UidSet, Copied), Error> {
+        let snapshot = Snapshot::now(&self.mail);
+        let row = snapshot.mailbox(from)?;
+        let (to, target) = snapshot.named(from.owner(), name)?;
+        let existing = uids.intersection(&*snapshot.uids(from, &row)?);
+        if let (false, true, Some(quota)) =
+            (remove, existing.len() > BATCH_MESSAGES, self.mail.quota(from.account))
+        {
+            let (used, _) = read::usage(&snapshot.view, from.owner())?;
+            if used.saturating_add(snapshot.size_of(from, &existing, quota)?) > quota {
+                return Err(Refusal::OverQuota.into());
+            }
+        }
+        let (uid_validity, modseq) = (target.uid_validity, row.highest_modseq);
+        Ok((to, existing, Copied { uid_validity, source: UidSet::new(), target: UidSet::new(), modseq }))
+    }
+
+    /// Removes those of `uids` that have `\Deleted` (RFC 9051 §6.4.3).
+    ///
+    /// # Errors
+    /// [`Error::MailboxGone`], [`Error::Relocated`].
+    pub async fn expunge(&mut self, mailbox: MailboxId, uids: &UidSet) -> Result<Expunged, Error> {
+        let (deleted, before) = {
+            let (snapshot, at) = (Snapshot::now(&self.mail), self.mailbox(mailbox));
+            let row = snapshot.mailbox(at)?;
+            let deleted = if row.deleted > 0 { snapshot.deleted(at)? } else { UidSet::new() };
+            (deleted.intersection(uids), row.highest_modseq)
+        };
+        let removed = self.remove(mailbox, deleted, true).await.map_err(selected_is_gone)?;
+        Ok(Expunged { modseq: removed.modseq.max(before), ..removed })
+    }
+
+    async fn remove(
+        &mut self,
+        mailbox: MailboxId,
+        mut rest: UidSet,
+        only_deleted: bool,
+    ) -> Result<Expunged, Error> {
+        let mut removed = Expunged { uids: UidSet::new(), modseq: ModSeq(0) };
+        while !rest.is_empty() {
+            let action =
+                Action::Expunge { mailbox, uids: rest.split_off_first(BATCH_MESSAGES), only_deleted };
+            let Response::Expunged { modseq, uids } = self.execute(action, Vec::new()).await? else {
+                return Err(Error::Unexpected);
+            };
+            removed = Expunged { uids: removed.uids.union(&uids), modseq };
+        }
+        Ok(removed)
+    }
+}
+
+/// A command without a target can only miss the selected mailbox.
+fn selected_is_gone(error: Error) -> Error {
+    match error {
+        Error::Refused(Refusal::NoMailbox) => Error::MailboxGone,
+        other => other,
+    }
+}

@@ -1,0 +1,73 @@
+//! Errors of the sender.
+
+use estafette_delivery::Problem;
+use estafette_queue::ItemKey;
+use std::path::PathBuf;
+
+/// A failure to start the sender, or to process a queue entry.
+#[derive(Debug, thiserror::Error)]
+pub enum Error {
+    /// The entry's shard is unavailable or has failed.
+    #[error(transparent)]
+    Mail(#[from] estafette_mailstore::Error),
+    /// Queue rows cannot be read.
+    #[error(transparent)]
+    Queue(#[from] estafette_queue::Error),
+    /// The store failed.
+    #[error(transparent)]
+    Storage(#[from] estafette_storage::Error),
+    /// The entry's blob is not in the store.
+    #[error("the message of the item {0} is not in the store")]
+    NoBody(ItemKey),
+    /// The lease has expired, so another node may be sending the entry.
+    #[error("another node may have the item {0}")]
+    ClaimLost(ItemKey),
+    /// A DSN could not be delivered now.
+    #[error("a notice could not be delivered now: {0:?}")]
+    Notice(Problem),
+    /// The file of `relay.ca` cannot be used.
+    #[error("{path}: {source}", path = path.display())]
+    Authorities {
+        /// The file.
+        path: PathBuf,
+        /// What is wrong with it.
+        source: CaFileError,
+    },
+    /// TLS cannot be configured for the relay.
+    #[error("TLS for the relay: {0}")]
+    Tls(#[from] tokio_rustls::rustls::Error),
+    /// The relay's host is neither a host name nor an IP address.
+    #[error("the relay's host '{0}' is no host name and no address")]
+    RelayHost(String),
+    /// `relay.host` has no port.
+    #[error("relay.host must be 'host:port', not '{0}'")]
+    RelayPort(String),
+}
+
+/// Why a file of CA certificates cannot be used.
+#[derive(Debug, thiserror::Error)]
+pub enum CaFileError {
+    /// It cannot be read, or is not PEM.
+    #[error(transparent)]
+    Pem(#[from] rustls_pki_types::pem::Error),
+    /// A certificate in it cannot serve as a trust anchor.
+    #[error(transparent)]
+    Certificate(#[from] tokio_rustls::rustls::Error),
+    /// It holds no certificate.
+    #[error("there is no certificate in it")]
+    Empty,
+}
+
+impl Error {
+    /// Whether a retry cannot help and an operator is needed.
+    pub fn is_fatal(&self) -> bool {
+        match self {
+            Error::Mail(error) => error.is_fatal(),
+            Error::Queue(error) => error.is_fatal(),
+            Error::Storage(error) => error.is_fatal(),
+            Error::ClaimLost(_) | Error::Notice(_) => false,
+            Error::NoBody(_) | Error::Authorities { .. } | Error::Tls(_) => true,
+            Error::RelayHost(_) | Error::RelayPort(_) => true,
+        }
+    }
+}

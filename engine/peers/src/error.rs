@@ -1,0 +1,69 @@
+//! Errors of node identity, transport and directory changes.
+
+use estafette_directory::Refusal;
+use estafette_raft::NodeId;
+use estafette_types::Endpoint;
+use std::path::PathBuf;
+
+/// A failure of this node's part in the cluster.
+#[derive(Debug, thiserror::Error)]
+pub enum Error {
+    /// The directory rejected a change.
+    #[error(transparent)]
+    Refused(#[from] Refusal),
+    /// The control group is unavailable or has failed.
+    #[error(transparent)]
+    Raft(#[from] estafette_raft::Error),
+    /// A directory command or reply cannot be encoded or decoded.
+    #[error(transparent)]
+    Directory(#[from] estafette_directory::Error),
+    /// A certificate is invalid, or a connection failed.
+    #[error(transparent)]
+    Mesh(#[from] estafette_mesh::Error),
+    /// A file in the data folder cannot be read or written.
+    #[error("{path}: {source}", path = path.display())]
+    File {
+        /// The file.
+        path: PathBuf,
+        /// The cause.
+        source: std::io::Error,
+    },
+    /// The identity file is damaged, or was written by a newer version.
+    #[error("{path} does not say who this node is: {reason}", path = path.display())]
+    BadIdentity {
+        /// The file.
+        path: PathBuf,
+        /// What is wrong with it.
+        reason: String,
+    },
+    /// The mesh port cannot be bound.
+    #[error("cannot listen on {} for other nodes: {source}", String::from(*address))]
+    Listen {
+        /// The value of `cluster.listen`.
+        address: Endpoint,
+        /// The cause.
+        source: std::io::Error,
+    },
+    /// The operation needs other nodes, and this node is standalone.
+    #[error("this node belongs to no cluster")]
+    Standalone,
+    /// The program is shutting down.
+    #[error("what was begun with another node was cut off")]
+    Cancelled,
+    /// The data folder belongs to a node that was removed from its cluster.
+    #[error("the node in {} was removed from its cluster: it can join with an empty folder", .0.display())]
+    Removed(PathBuf),
+    /// The store is gone. Starting would let the node vote without the entries that it acknowledged.
+    #[error(
+        "the store of node {0} is gone, and it must not come back without what it had: if a disk is not mounted, mount it; \
+         else remove the node (`estafette cluster leave {0} --no-wait` on another one), empty its data folder, and join it anew"
+    )]
+    StoreLost(NodeId),
+}
+
+impl Error {
+    /// Whether a later retry may succeed.
+    pub fn is_transient(&self) -> bool {
+        matches!(self, Error::Raft(error) if error.class() == estafette_raft::Class::Passing)
+    }
+}

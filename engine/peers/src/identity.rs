@@ -1,0 +1,242 @@
+//! The node's identity: the files in `cluster/` of its data folder.
+//!
+//! A data folder belongs to one node of one cluster for ever. The private key never leaves it.
+
+use crate::Error;
+use base64::Engine as _;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use estafette_mesh::{Authority, ClusterId, Identity, NodeKey, NodeName};
+use estafette_raft::NodeId;
+use estafette_storage::Store;
+use serde::{Deserialize, Serialize};
+use std::io::Write;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+/// The folder in the data folder.
+const FOLDER: &str = "cluster";
+/// Who the node is.
+const FILE: &str = "identity.json";
+/// Says that the node ended because it was removed from the cluster.
+const REMOVED_FILE: &str = "removed";
+/// Says that the node has spoken to others: from then on they rely on its store.
+const STARTED_FILE: &str = "started";
+/// The form of the file.
+const VERSION: u8 = 1;
+/// How long a node's certificate is good.
+pub const CERTIFICATE_LIFE: Duration = Duration::from_secs(90 * 24 * 3600);
+/// It is made anew when no more of that is left.
+const CERTIFICATE_LEFT_MIN: Duration = Duration::from_secs(30 * 24 * 3600);
+
+/// The contents of `cluster/identity.json`.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct NodeIdentity {
+    version: u8,
+    /// 32 digits, hexadecimal.
+    cluster: String,
+    /// This node.
+    pub node: NodeId,
+    #[serde(with = "base")]
+    key: Vec<u8>,
+    #[serde(with = "base")]
+    certificate: Vec<u8>,
+    #[serde(with = "base")]
+    authority: Vec<u8>,
+    /// When the certificate was made, seconds since 1970.
+    certified_s: u64,
+    /// Where the other nodes were when it joined.
+    pub(crate) peers: Vec<(NodeId, String)>,
+}
+
+/// Bytes as text.
+mod base {
+    use super::{URL_SAFE_NO_PAD, *};
+    use serde::{Deserializer, Serializer};
+
+    pub(super) fn serialize<S: Serializer>(bytes: &[u8], serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_str(&URL_SAFE_NO_PAD.encode(bytes))
+    }
+
+    pub(super) fn deserialize<'a, D: Deserializer<'a>>(deserializer: D) -> Result<Vec<u8>, D::Error> {
+        URL_SAFE_NO_PAD.decode(String::deserialize(deserializer)?).map_err(serde::de::Error::custom)
+    }
+}
+
+fn now_s() -> u64 {
+    estafette_storage::now_ms() / 1000
+}
+
+impl NodeIdentity {
+    /// An identity with a certificate issued now. `peers` are the other nodes and their addresses.
+    pub fn new(
+        cluster: ClusterId,
+        node: NodeId,
+        key: &NodeKey,
+        certificate: Vec<u8>,
+        authority: Vec<u8>,
+        peers: Vec<(NodeId, String)>,
+    ) -> NodeIdentity {
+        NodeIdentity {
+            version: VERSION,
+            cluster: cluster.to_string(),
+            node,
+            key: key.pkcs8().to_vec(),
+            certificate,
+            authority,
+            certified_s: now_s(),
+            peers,
+        }
+    }
+
+    fn path(data: &Path) -> PathBuf {
+        data.join(FOLDER).join(FILE)
+    }
+
+    /// Reads it; `None` if the node belongs to no cluster.
+    pub fn read(data: &Path) -> Result<Option<NodeIdentity>, Error> {
+        let path = NodeIdentity::path(data);
+        let text = match std::fs::read(&path) {
+            Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(None),
+            text => text.map_err(|source| Error::File { path: path.clone(), source })?,
+        };
+        let identity: NodeIdentity = serde_json::from_slice(&text)
+            .map_err(|error| Error::BadIdentity { path: path.clone(), reason: error.to_string() })?;
+        if identity.version != VERSION {
+            let reason = format!("version {} is newer than this program", identity.version);
+            return Err(Error::BadIdentity { path, reason });
+        }
+        Ok(Some(identity))
+    }
+
+    /// Writes it so that it is there whole or not at all, readable by the owner alone.
+    pub fn write(&self, data: &Path) -> Result<(), Error> {
+        let text = serde_json::to_vec_pretty(self)
+            .map_err(|error| Error::File { path: NodeIdentity::path(data), source: error.into() })?;
+        write(data, FILE, &text)
+    }
+
+    /// The cluster; `None` if the file holds no valid id.
+    pub fn cluster(&self) -> Option<ClusterId> {
+        ClusterId::parse(&self.cluster)
+    }
+
+    fn key(&self) -> Result<NodeKey, Error> {
+        Ok(NodeKey::from_pkcs8(&self.key)?)
+    }
+
+    /// The certificate and key for the mesh.
+    pub(crate) fn credentials(&self) -> Result<Identity, Error> {
+        let cluster = self.cluster().ok_or_else(|| Error::BadIdentity {
+            path: Path::new(FOLDER).join(FILE),
+            reason: "the cluster id is invalid".to_owned(),
+        })?;
+        let node = NodeName(self.node.0);
+        Ok(Identity::new(cluster, node, self.certificate.clone(), &self.key()?, self.authority.clone())?)
+    }
+
+    /// True when the certificate is to be made anew.
+    pub fn is_to_be_renewed(&self) -> bool {
+        let age = now_s().saturating_sub(self.certified_s);
+        age + CERTIFICATE_LEFT_MIN.as_secs() >= CERTIFICATE_LIFE.as_secs() || self.credentials().is_err()
+    }
+
+    /// The same with a new certificate.
+    pub fn renewed(&self, authority: &Authority) -> Result<NodeIdentity, Error> {
+        let public = self.key()?.public_key()?;
+        let certificate = authority.certify(NodeName(self.node.0), public, CERTIFICATE_LIFE)?;
+        Ok(NodeIdentity { certificate, certified_s: now_s(), ..self.clone() })
+    }
+}
+
+/// Writes a file of the folder so that it is there whole or not at all, readable by the owner alone.
+fn write(data: &Path, name: &str, text: &[u8]) -> Result<(), Error> {
+    use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+    let folder = data.join(FOLDER);
+    let path = folder.join(name);
+    let written = || -> std::io::Result<()> {
+        std::fs::DirBuilder::new().recursive(true).mode(0o700).create(&folder)?;
+        let part = path.with_extension("part");
+        let mut options = std::fs::OpenOptions::new();
+        let mut file = options.write(true).create(true).truncate(true).mode(0o600).open(&part)?;
+        file.write_all(text)?;
+        file.sync_all()?;
+        std::fs::rename(&part, &path)?;
+        std::fs::File::open(&folder)?.sync_all()
+    };
+    written().map_err(|source| Error::File { path: path.clone(), source })
+}
+
+/// Leaves a mark that the node was removed: once it has ended, nobody can ask it whether it was.
+pub fn mark_removed(data: &Path) -> Result<(), Error> {
+    write(data, REMOVED_FILE, b"This node was removed from its cluster; its data folder can be removed.\n")
+}
+
+/// True if the node of this folder ended because it was removed from its cluster.
+pub fn was_removed(data: &Path) -> bool {
+    data.join(FOLDER).join(REMOVED_FILE).exists()
+}
+
+/// Leaves a mark that the node has a store, before it speaks to others.
+pub(crate) fn mark_started(data: &Path) -> Result<(), Error> {
+    if has_started(data) {
+        return Ok(());
+    }
+    write(data, STARTED_FILE, b"Other nodes rely on the store of this one; it does not start without it.\n")
+}
+
+fn has_started(data: &Path) -> bool {
+    data.join(FOLDER).join(STARTED_FILE).exists()
+}
+
+/// Refuses the folder of a node that was removed, or that has its name and no longer its store.
+pub fn may_start(data: &Path) -> Result<(), Error> {
+    if was_removed(data) {
+        return Err(Error::Removed(data.to_owned()));
+    }
+    match NodeIdentity::read(data)? {
+        Some(identity) if has_started(data) && !Store::is_in(&data.join("store")) => {
+            Err(Error::StoreLost(identity.node))
+        }
+        _ => Ok(()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_identity_comes_back_and_only_its_owner_can_read_it() {
+        use std::os::unix::fs::PermissionsExt;
+        let folder = tempfile::tempdir().unwrap();
+        assert!(NodeIdentity::read(folder.path()).unwrap().is_none());
+        let cluster = ClusterId([7; 16]);
+        let (authority, key) = (Authority::create(cluster).unwrap(), NodeKey::create().unwrap());
+        let public = key.public_key().unwrap();
+        let certificate = authority.certify(NodeName(3), public, CERTIFICATE_LIFE).unwrap();
+        let identity = NodeIdentity::new(
+            cluster,
+            NodeId(3),
+            &key,
+            certificate,
+            authority.certificate().to_vec(),
+            Vec::new(),
+        );
+        identity.write(folder.path()).unwrap();
+        let read = NodeIdentity::read(folder.path()).unwrap().unwrap();
+        assert_eq!((read.node, read.cluster()), (NodeId(3), Some(cluster)));
+        read.credentials().unwrap();
+        assert!(!read.is_to_be_renewed());
+        let mode = NodeIdentity::path(folder.path()).metadata().unwrap().permissions().mode();
+        assert_eq!(mode & 0o777, 0o600);
+    }
+
+    #[test]
+    fn a_node_is_marked_as_removed_once_it_is() {
+        let folder = tempfile::tempdir().unwrap();
+        assert!(!was_removed(folder.path()));
+        mark_removed(folder.path()).unwrap();
+        mark_removed(folder.path()).unwrap();
+        assert!(was_removed(folder.path()) && NodeIdentity::read(folder.path()).unwrap().is_none());
+    }
+}

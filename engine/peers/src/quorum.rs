@@ -1,0 +1,56 @@
+//! Detects quorum loss, so that a partitioned node fails at once and clients move to another node.
+//!
+//! Waiting for a leader is right during an election and just after a connection broke, so the loss
+//! must last some seconds. Safety does not depend on this module: nothing commits without a quorum.
+
+use crate::Peers;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+const CHECK_INTERVAL: Duration = Duration::from_millis(500);
+/// Consecutive checks without a quorum after which requests stop waiting for one.
+const FAILED_CHECKS: u32 = 5;
+
+impl Peers {
+    /// Whether this node has had no quorum for some seconds and has none now. Cheap while it has one.
+    pub fn is_partitioned(&self) -> bool {
+        self.quorum_lost.load(Ordering::Relaxed) && self.has_no_quorum()
+    }
+
+    /// Fails at once where waiting for a leader would time out.
+    ///
+    /// # Errors
+    /// [`estafette_raft::Error::Unavailable`] if the node [is partitioned](Peers::is_partitioned).
+    pub fn require_quorum(&self) -> Result<(), estafette_raft::Error> {
+        match self.is_partitioned() {
+            true => Err(estafette_raft::Error::Unavailable { group: self.control.group().id() }),
+            false => Ok(()),
+        }
+    }
+
+    /// Whether no group of this node has a quorum. A group whose members are unknown may have one.
+    fn has_no_quorum(&self) -> bool {
+        self.raft.groups().iter().all(|group| {
+            let voters = group.status().voting();
+            !voters.is_empty()
+                && voters.iter().filter(|node| self.reaches(**node)).count() <= voters.len() / 2
+        })
+    }
+}
+
+pub(crate) async fn monitor(peers: Arc<Peers>) {
+    let mut failed = 0_u32;
+    loop {
+        tokio::time::sleep(CHECK_INTERVAL).await;
+        failed = if peers.is_joined() && peers.has_no_quorum() { failed.saturating_add(1) } else { 0 };
+        let is_lost = failed >= FAILED_CHECKS;
+        match (peers.quorum_lost.swap(is_lost, Ordering::Relaxed), is_lost) {
+            (false, true) => {
+                tracing::warn!("this node reaches no majority: mail and changes are put off at once")
+            }
+            (true, false) => tracing::info!("this node reaches a majority again"),
+            _ => {}
+        }
+    }
+}

@@ -1,0 +1,221 @@
+//! The [`Network`] of the real program: mutual TLS connections of the mesh.
+//!
+//! A standalone node has no identity and no mesh; every call fails without being sent. The mesh is
+//! started at most once, because a node joins one cluster for ever.
+
+use crate::identity::{self, NodeIdentity};
+use crate::{Error, Handlers, Network, Service, StreamService};
+use bytes::{Buf, Bytes};
+use estafette_mesh::{Authority, BoxFuture, Mesh, NodeName, PeerStatus, Serve, Stream, Taken};
+use estafette_raft::{Call, Lane, Node as RaftNode, NodeId, Transport, Unreached};
+use estafette_types::Endpoint;
+use parking_lot::RwLock;
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, OnceLock, Weak};
+use tokio::net::TcpListener;
+use tokio::task::JoinSet;
+
+/// This node's identity and its end of the mesh.
+pub struct MeshNetwork {
+    data: PathBuf,
+    listen: Endpoint,
+    streams_max: usize,
+    identity: RwLock<Option<Arc<NodeIdentity>>>,
+    mesh: OnceLock<Mesh>,
+    handlers: Arc<Handlers>,
+}
+
+impl MeshNetwork {
+    /// Reads the identity from the data folder, without connecting yet. `streams_max` limits the
+    /// proxied sessions in each direction.
+    ///
+    /// # Errors
+    /// As [`NodeIdentity::read`].
+    pub fn new(data: &Path, listen: Endpoint, streams_max: usize) -> Result<MeshNetwork, Error> {
+        Ok(MeshNetwork {
+            data: data.to_owned(),
+            listen,
+            streams_max,
+            identity: RwLock::new(NodeIdentity::read(data)?.map(Arc::new)),
+            mesh: OnceLock::new(),
+            handlers: Arc::default(),
+        })
+    }
+
+    /// Stores a new identity, and presents its certificate on new connections.
+    ///
+    /// # Errors
+    /// [`Error::File`]; [`Error::Mesh`] if the certificate is not valid.
+    pub fn set_identity(&self, identity: NodeIdentity) -> Result<(), Error> {
+        let credentials = identity.credentials()?;
+        identity.write(&self.data)?;
+        if let Some(mesh) = self.mesh.get() {
+            mesh.renew(credentials)?;
+        }
+        *self.identity.write() = Some(Arc::new(identity));
+        Ok(())
+    }
+
+    /// Whether the certificate has expired or will soon.
+    pub fn needs_renewal(&self) -> bool {
+        self.identity.read().as_ref().is_some_and(|identity| identity.is_to_be_renewed())
+    }
+
+    /// Replaces the certificate with a new one from the cluster's CA.
+    ///
+    /// # Errors
+    /// [`Error::Standalone`]; as [`MeshNetwork::set_identity`].
+    pub fn renew(&self, authority: &Authority) -> Result<(), Error> {
+        let identity = self.identity.read().clone().ok_or(Error::Standalone)?;
+        self.set_identity(identity.renewed(authority)?)
+    }
+
+    /// Starts the mesh with the nodes that were known at joining. Does nothing on a standalone node,
+    /// or if the mesh is running.
+    ///
+    /// # Errors
+    /// [`Error::Listen`], [`Error::Mesh`], [`Error::File`].
+    pub async fn connect(&self, raft: &Arc<RaftNode>) -> Result<(), Error> {
+        let identity = self.identity.read().clone();
+        let Some(identity) = identity.filter(|_| self.mesh.get().is_none()) else { return Ok(()) };
+        identity::mark_started(&self.data)?;
+        let listener = self.bind().await?;
+        let dispatcher = Dispatcher { raft: Arc::downgrade(raft), handlers: Arc::clone(&self.handlers) };
+        let mut settings = estafette_mesh::Settings::default();
+        settings.streams_max = settings.streams_max.min(self.streams_max);
+        let mesh = Mesh::start(identity.credentials()?, listener, settings, Arc::new(dispatcher)).await?;
+        let _ = self.mesh.set(mesh);
+        self.set_nodes(identity.peers.clone());
+        Ok(())
+    }
+
+    async fn bind(&self) -> Result<TcpListener, Error> {
+        let mut source = std::io::Error::from(std::io::ErrorKind::AddrNotAvailable);
+        for candidate in self.listen.candidates() {
+            match TcpListener::bind(candidate).await {
+                Ok(listener) => return Ok(listener),
+                Err(error) => source = error,
+            }
+        }
+        Err(Error::Listen { address: self.listen, source })
+    }
+
+    /// The address on which the mesh listens, once it is running.
+    pub fn address(&self) -> Option<SocketAddr> {
+        self.mesh.get().map(Mesh::address)
+    }
+
+    /// Closes all connections.
+    pub async fn shutdown(&self) {
+        if let Some(mesh) = self.mesh.get() {
+            mesh.shutdown().await;
+        }
+    }
+}
+
+impl Network for MeshNetwork {
+    fn local_node(&self) -> Option<NodeId> {
+        self.identity.read().as_ref().map(|identity| identity.node)
+    }
+
+    fn nodes(&self) -> Vec<NodeId> {
+        self.links().into_keys().collect()
+    }
+
+    fn set_nodes(&self, nodes: Vec<(NodeId, String)>) {
+        if let Some(mesh) = self.mesh.get() {
+            mesh.set_peers(nodes.into_iter().map(|(node, address)| (NodeName(node.0), address)).collect());
+        }
+    }
+
+    fn is_connected(&self, node: NodeId) -> bool {
+        self.links().get(&node).is_some_and(|peer| peer.links.iter().any(|link| link.connected_for.is_some()))
+    }
+
+    fn call(&self, to: NodeId, service: Service, lane: Lane, request: Vec<Bytes>) -> Call {
+        let Some(mesh) = self.mesh.get() else { return Box::pin(async { Err(Unreached::NotSent) }) };
+        let lane = match lane {
+            Lane::Urgent => estafette_mesh::Lane::Urgent,
+            Lane::Entries => estafette_mesh::Lane::Entries,
+            Lane::Bulk => estafette_mesh::Lane::Bulk,
+        };
+        let pieces = std::iter::once(Bytes::from(vec![service as u8])).chain(request).collect();
+        let call = mesh.call(NodeName(to.0), lane, pieces);
+        Box::pin(async move {
+            call.await
+                .map_err(|error| if error.never_left() { Unreached::NotSent } else { Unreached::NoAnswer })
+        })
+    }
+
+    fn handlers(&self) -> &Handlers {
+        &self.handlers
+    }
+
+    fn links(&self) -> BTreeMap<NodeId, PeerStatus> {
+        let peers = self.mesh.get().map(Mesh::peers).unwrap_or_default();
+        peers.into_iter().map(|peer| (NodeId(peer.node.0), peer)).collect()
+    }
+
+    fn open_stream(
+        &self,
+        to: NodeId,
+        service: StreamService,
+        head: &[u8],
+    ) -> BoxFuture<'static, Result<(Bytes, Stream), Error>> {
+        let (mesh, head) = (self.mesh.get().cloned(), [&[service as u8], head].concat());
+        Box::pin(async move {
+            // The TLS handshake must not run on a session thread. Dropping the set cancels it.
+            let mut opening = JoinSet::new();
+            opening.spawn(mesh.ok_or(Error::Standalone)?.stream(NodeName(to.0), head.into()));
+            match opening.join_next().await {
+                Some(Ok(opened)) => Ok(opened?),
+                _ => Err(Error::Cancelled),
+            }
+        })
+    }
+}
+
+impl Transport for MeshNetwork {
+    fn call(&self, to: NodeId, lane: Lane, request: Vec<Bytes>) -> Call {
+        Network::call(self, to, Service::Raft, lane, request)
+    }
+}
+
+/// Passes incoming Raft messages to the Raft node, and everything else to the registry.
+struct Dispatcher {
+    raft: Weak<RaftNode>,
+    handlers: Arc<Handlers>,
+}
+
+impl Serve for Dispatcher {
+    fn serve(
+        &self,
+        from: NodeName,
+        _: estafette_mesh::Lane,
+        mut request: Bytes,
+    ) -> BoxFuture<'static, Vec<Bytes>> {
+        let from = NodeId(from.0);
+        if request.first() != Some(&(Service::Raft as u8)) {
+            let response = self.handlers.dispatch(from, request);
+            return Box::pin(async move { vec![response.await] });
+        }
+        request.advance(1);
+        let raft = self.raft.upgrade();
+        Box::pin(async move {
+            match raft {
+                Some(raft) => vec![raft.serve(from, request).await],
+                None => Vec::new(),
+            }
+        })
+    }
+
+    fn join(&self, from: SocketAddr, request: Bytes) -> BoxFuture<'static, Result<Bytes, String>> {
+        self.handlers.dispatch_join(from, request)
+    }
+
+    fn stream(&self, from: NodeName, head: Bytes) -> BoxFuture<'static, Result<Taken, String>> {
+        self.handlers.dispatch_stream(NodeId(from.0), head)
+    }
+}

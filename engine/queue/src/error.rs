@@ -1,0 +1,35 @@
+//! Errors of the queue's state machine and readers.
+
+use estafette_mailbox::HexKey;
+
+/// A failure to read or apply queue data.
+#[derive(Debug, thiserror::Error)]
+pub enum Error {
+    /// The store could not be read.
+    #[error(transparent)]
+    Storage(#[from] estafette_storage::Error),
+    /// A command or response is damaged, or was written by a newer version.
+    #[error("{what} of the queue cannot be read")]
+    Undecodable {
+        /// The kind of value.
+        what: &'static str,
+    },
+    /// A row is damaged, or was written by a newer version.
+    #[error("the {what} row of the queue with key {key} cannot be read")]
+    Damaged {
+        /// The kind of row.
+        what: &'static str,
+        /// Its key.
+        key: HexKey,
+    },
+}
+
+impl Error {
+    /// Whether a retry cannot help.
+    pub fn is_fatal(&self) -> bool {
+        match self {
+            Error::Storage(error) => error.is_fatal(),
+            Error::Undecodable { .. } | Error::Damaged { .. } => true,
+        }
+    }
+}

@@ -1,0 +1,48 @@
+//! Sample queue entries for the tests of this crate and of the crates above it.
+#![allow(clippy::unwrap_used)]
+
+use crate::{Item, Recipient, State};
+use estafette_storage::BodyHash;
+use estafette_types::{Address, BodyType, ReversePath};
+
+/// Parses an address; panics if it is invalid.
+pub fn address(text: &str) -> Address {
+    Address::parse(text).unwrap()
+}
+
+/// A pending remote recipient.
+pub fn recipient(text: &str) -> Recipient {
+    Recipient {
+        address: address(text),
+        local: None,
+        notify: None,
+        original: None,
+        forwarded: false,
+        state: State::Pending,
+        owed: None,
+        last: None,
+        last_ms: 0,
+    }
+}
+
+/// An entry from `sender@example.org` that has not been attempted.
+pub fn item(recipients: Vec<Recipient>) -> Item {
+    Item {
+        message: [7; 16],
+        reverse_path: ReversePath::Address(address("sender@example.org")),
+        body_type: BodyType::SevenBit,
+        smtputf8: false,
+        require_tls: false,
+        dsn_return: None,
+        dsn_envelope_id: None,
+        submitter: None,
+        body: BodyHash([1; 32]),
+        size: 10,
+        created_ms: 0,
+        attempts: 0,
+        next_ms: 0,
+        delay_told: false,
+        recipients,
+        errands: std::collections::BTreeMap::new(),
+    }
+}

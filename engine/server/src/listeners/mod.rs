@@ -1,0 +1,147 @@
+//! Binds the listeners of a node, and gives each to the service of its protocol.
+
+#[cfg(test)]
+mod tests;
+
+use crate::config::Config;
+use crate::node::StartError;
+use estafette_access::Access;
+use estafette_api::Services;
+use estafette_api_types::socket::socket_path;
+use estafette_delivery::Acceptor;
+use estafette_inbound::{Inbound, Kind};
+use estafette_reactor::tls::Certificates;
+use estafette_reactor::{Listener, Sessions, Threads, bind};
+use estafette_types::{Endpoint, Networks};
+use futures_util::future::BoxFuture;
+use std::collections::BTreeMap;
+use std::net::{SocketAddr, TcpListener};
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::task::JoinSet;
+
+/// The listeners that serve.
+#[derive(Default)]
+pub(crate) struct Bound {
+    addresses: BTreeMap<String, SocketAddr>,
+    tasks: JoinSet<()>,
+    /// The last to go: what still runs on them when the drain limit is over is dropped.
+    threads: Option<Arc<Threads>>,
+}
+
+impl Bound {
+    /// The first address of each listener, by name.
+    pub(crate) fn addresses(&self) -> BTreeMap<String, String> {
+        self.addresses.iter().map(|(name, address)| (name.clone(), address.to_string())).collect()
+    }
+
+    /// Resolves when all sessions have ended after the stop was told.
+    pub(crate) async fn drained(&mut self) {
+        while self.tasks.join_next().await.is_some() {}
+        self.threads = None;
+    }
+}
+
+struct Opener<'a> {
+    bound: Bound,
+    sessions: &'a Sessions,
+    proxy_from: Arc<Networks>,
+    certificates: &'a Arc<Certificates>,
+}
+
+impl Opener<'_> {
+    fn open(
+        &mut self,
+        name: &str,
+        endpoints: &[Endpoint],
+        implicit_tls: bool,
+        serve: impl Fn(Listener) -> BoxFuture<'static, ()>,
+    ) -> Result<(), StartError> {
+        let limits = self.sessions.limits;
+        for endpoint in endpoints {
+            let sockets = bind_first(*endpoint, self.sessions.threads.count(), limits.write_timeout)?;
+            self.note(name, &sockets)?;
+            let (acceptor, proxy_from) = (Some(self.certificates.acceptor()), Arc::clone(&self.proxy_from));
+            self.bound.tasks.spawn(serve(Listener { sockets, acceptor, implicit_tls, limits, proxy_from }));
+        }
+        Ok(())
+    }
+
+    fn note(&mut self, name: &str, sockets: &[TcpListener]) -> Result<(), StartError> {
+        if let Some(socket) = sockets.first() {
+            let address = socket.local_addr().map_err(estafette_reactor::Error::from)?;
+            self.bound.addresses.entry(name.to_owned()).or_insert(address);
+        }
+        Ok(())
+    }
+}
+
+/// Binds the first of an endpoint's addresses that can be bound.
+fn bind_first(endpoint: Endpoint, count: usize, patience: Duration) -> Result<Vec<TcpListener>, StartError> {
+    let mut last = None;
+    for address in endpoint.candidates() {
+        match bind(address, count, patience) {
+            Ok(sockets) => return Ok(sockets),
+            Err(error) => last = last.or(Some(error)),
+        }
+    }
+    Err(last.map_or(StartError::NoAddress, StartError::from))
+}
+
+/// Opens all listeners.
+pub(crate) fn start(
+    services: &Arc<Services>,
+    config: &Config,
+    certificates: &Arc<Certificates>,
+    sessions: Sessions,
+    data: &Path,
+    tasks: &mut JoinSet<()>,
+) -> Result<Bound, StartError> {
+    let (listen, sessions) = (&config.listen, &sessions);
+    let bound = Bound { threads: Some(Arc::clone(&sessions.threads)), ..Bound::default() };
+    let mut opener =
+        Opener { bound, sessions, proxy_from: Arc::new(listen.proxy_from.clone()), certificates };
+    let inbound = Arc::new(Inbound {
+        settings: config.smtp.clone(),
+        hostname: Arc::clone(&services.hostname),
+        spool_threshold: config.storage.stage_from_bytes,
+        mail: Arc::clone(&services.mail),
+        auth: Arc::clone(&services.auth),
+        antispam: Arc::clone(&services.antispam),
+        acceptor: Acceptor::new(services.mail.locator().clone()),
+    });
+    for (name, kind, endpoints, implicit_tls) in [
+        ("smtp", Kind::Mx, &listen.smtp, false),
+        ("submission", Kind::Submission, &listen.submission, false),
+        ("submissions", Kind::Submission, &listen.submissions, true),
+        ("lmtp", Kind::Lmtp, &listen.lmtp, false),
+    ] {
+        opener.open(name, endpoints, implicit_tls, |listener| inbound.serve(kind, listener, sessions))?;
+    }
+    let access = Arc::new(Access {
+        imap: config.imap.clone(),
+        pop3: config.pop3.clone(),
+        hostname: Arc::clone(&services.hostname),
+        spool_threshold: config.storage.stage_from_bytes,
+        mail: Arc::clone(&services.mail),
+        auth: Arc::clone(&services.auth),
+    });
+    opener.open("imap", &listen.imap, false, |listener| access.serve_imap(listener, sessions))?;
+    opener.open("imaps", &listen.imaps, true, |listener| access.serve_imap(listener, sessions))?;
+    opener.open("pop3", &listen.pop3, false, |listener| access.serve_pop3(listener, sessions))?;
+    opener.open("pop3s", &listen.pop3s, true, |listener| access.serve_pop3(listener, sessions))?;
+    opener.bound.tasks.spawn(access.serve_proxied(sessions));
+    for endpoint in &listen.http {
+        let sockets = bind_first(*endpoint, 1, sessions.limits.write_timeout)?;
+        opener.note("http", &sockets)?;
+        for socket in sockets {
+            let socket = tokio::net::TcpListener::from_std(socket).map_err(estafette_reactor::Error::from)?;
+            estafette_api::serve_network(services, socket, tasks);
+        }
+    }
+    estafette_api::serve_proxied(services, tasks);
+    let socket_error = |source| StartError::File { path: socket_path(data), source };
+    estafette_api::serve_local(services, data, tasks).map_err(socket_error)?;
+    Ok(opener.bound)
+}

@@ -1,0 +1,40 @@
+//! The state machine of the shared-state group, composed of its authentication and anti-spam halves.
+//!
+//! The halves own disjoint key ranges, and the first byte of a command selects one of them.
+
+use bytes::Bytes;
+use estafette_antispam::StateMachine;
+use estafette_auth::FailureMachine;
+use estafette_raft::{Context, Machine, MachineError};
+use estafette_storage::{BodyHash, Family, Read, Transaction};
+use std::ops::Range;
+
+#[derive(Default)]
+pub(crate) struct SharedStateMachine {
+    pub(crate) auth: FailureMachine,
+    pub(crate) antispam: StateMachine,
+}
+
+impl Machine for SharedStateMachine {
+    fn apply(
+        &mut self,
+        context: &Context,
+        command: &[u8],
+        blobs: &[BodyHash],
+        tx: &mut Transaction,
+    ) -> Result<Bytes, MachineError> {
+        match StateMachine::handles(command) {
+            true => self.antispam.apply(context, command, blobs, tx),
+            false => self.auth.apply(context, command, blobs, tx),
+        }
+    }
+
+    fn ranges(&self) -> Vec<(Family, Range<Vec<u8>>)> {
+        [self.antispam.ranges(), self.auth.ranges()].concat()
+    }
+
+    fn load(&mut self, rows: &dyn Read) -> Result<(), MachineError> {
+        self.auth.load(rows)?;
+        self.antispam.load(rows)
+    }
+}

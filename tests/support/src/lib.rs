@@ -1,0 +1,184 @@
+//! What the tests of the service crates share: a node without listeners, and fault injection.
+#![allow(clippy::unwrap_used, clippy::panic)]
+
+mod mesh;
+
+pub use mesh::{connect_all, write_identity};
+
+use estafette_directory::{
+    Administrator, Change, DirectoryMachine, NewAccount, NewDomain, Plan, PlanId, QuotaChoice, Reply, Role,
+    Standing,
+};
+use estafette_mailstore::MailStore;
+use estafette_peers::{MeshNetwork, Peers};
+use estafette_raft::{
+    Error, Fault, FaultInjector, Group, GroupClient, GroupId, Machine, Node, NodeId, Timeouts,
+};
+use estafette_storage::Store;
+use estafette_types::{AccountId, Domain, DomainId, Endpoint, LocalPart, ShardId};
+use parking_lot::Mutex;
+use std::collections::VecDeque;
+use std::pin::Pin;
+use std::sync::Arc;
+use std::time::Duration;
+use tempfile::TempDir;
+
+/// How a [`TestNode`] differs from the default.
+#[derive(Default)]
+pub struct Options {
+    /// The settings of its store.
+    pub storage: estafette_storage::Settings,
+    /// Its directory, which may have an observer.
+    pub directory: DirectoryMachine,
+    /// Faults between the services and the control group.
+    pub control_faults: Option<Arc<Faults>>,
+    /// Its data folder, which may hold an identity; a new one by default.
+    pub folder: Option<TempDir>,
+}
+
+/// A store and its Raft groups, each with this node as the only member. It has no shard at first.
+pub struct TestNode {
+    /// Its mailboxes.
+    pub mail: Arc<MailStore>,
+    /// Its directory and transport.
+    pub peers: Arc<Peers>,
+    /// Its mesh, which runs if the folder held an identity.
+    pub network: Arc<MeshNetwork>,
+    /// Its data folder.
+    pub folder: TempDir,
+}
+
+impl TestNode {
+    /// Starts the node, and waits until the control group has a leader.
+    pub async fn start(options: Options) -> TestNode {
+        let folder = options.folder.unwrap_or_else(|| tempfile::tempdir().unwrap());
+        let store = Store::open(&folder.path().join("store"), options.storage).unwrap();
+        let settings = estafette_raft::Settings::new(folder.path().join("snapshots"));
+        let raft = Arc::new(Node::start(store.clone(), NodeId(1), settings).unwrap());
+        let directory = options.directory.view();
+        let control = raft.open(GroupId::CONTROL, Box::new(options.directory)).await.unwrap();
+        control.ready().await.unwrap();
+        let control = match &options.control_faults {
+            Some(faults) => past(control, faults),
+            None => GroupClient::new(control, Timeouts::default()),
+        };
+        let network = Arc::new(MeshNetwork::new(folder.path(), Endpoint::loopback(0), usize::MAX).unwrap());
+        network.connect(&raft).await.unwrap();
+        let peers = Peers::new(Arc::clone(&network) as _, raft, control, directory);
+        let settings = estafette_mailstore::Settings::default();
+        let mail = MailStore::new(&settings, store, Arc::clone(&peers), Timeouts::default());
+        TestNode { mail, peers, network, folder }
+    }
+
+    /// Opens a group, and waits until it has a leader.
+    pub async fn open(&self, id: GroupId, machine: impl Machine) -> Group {
+        let group = self.peers.raft().open(id, Box::new(machine)).await.unwrap();
+        group.ready().await.unwrap();
+        group
+    }
+
+    /// Opens and serves a shard.
+    pub async fn open_shard(&self, shard: ShardId) {
+        let group = self.open(GroupId::shard(shard.0), self.mail.shard_machine(shard)).await;
+        self.mail.shards().insert(shard, group);
+    }
+
+    /// Changes the directory; panics if that fails.
+    pub async fn change(&self, change: Change) -> Reply {
+        self.peers.system_change(change).await.unwrap()
+    }
+
+    /// Lists `shards` in the directory, and creates `example.org` with `admin@example.org` in the first.
+    pub async fn create_example_domain(&self, shards: &[ShardId]) -> (DomainId, AccountId) {
+        self.change(Change::SetShards { shards: shards.to_vec() }).await;
+        let [plan, ..] = Plan::shipped();
+        self.change(Change::CreatePlan(plan)).await;
+        match self.change(Change::CreateDomain(example_domain(*shards.first().unwrap()))).await {
+            Reply::Domain { id, administrator, .. } => (id, administrator),
+            other => panic!("{other:?}"),
+        }
+    }
+
+    /// Stops the mesh and all groups.
+    pub async fn stop(&self) {
+        self.network.shutdown().await;
+        self.peers.raft().shutdown().await;
+    }
+}
+
+/// Work that a test runs inside a read barrier.
+pub type BarrierHook = Pin<Box<dyn Future<Output = Result<(), Error>> + Send>>;
+
+/// Nothing is in the way until a test says so.
+#[derive(Default)]
+pub struct Faults {
+    /// What happens to the next proposals.
+    pub next: Mutex<VecDeque<Option<Fault>>>,
+    /// What happens to all others.
+    pub always: Mutex<Option<Fault>>,
+    /// What others know comes with the next question for it.
+    pub news: Mutex<Option<BarrierHook>>,
+    /// Others do not answer.
+    pub cut_off: Mutex<bool>,
+    /// How often they were asked.
+    pub asked: Mutex<usize>,
+}
+
+impl FaultInjector for Faults {
+    fn fault(&self) -> Option<Fault> {
+        self.next.lock().pop_front().unwrap_or_else(|| self.always.lock().clone())
+    }
+
+    fn before_read_barrier(&self) -> BarrierHook {
+        *self.asked.lock() += 1;
+        match (*self.cut_off.lock(), self.news.lock().take()) {
+            (true, _) => Box::pin(std::future::pending()),
+            (false, Some(news)) => news,
+            (false, None) => Box::pin(async { Ok(()) }),
+        }
+    }
+}
+
+/// So short that tests can wait for its end.
+fn short() -> Timeouts {
+    Timeouts {
+        leader: Duration::from_millis(600),
+        outcome: Duration::from_secs(2),
+        read_index: Duration::from_millis(300),
+    }
+}
+
+/// A domain of the first plan, with its administrator in a shard.
+fn example_domain(shard: ShardId) -> NewDomain {
+    NewDomain {
+        name: Domain::parse("example.org").unwrap(),
+        prefix: Some("example".to_owned()),
+        standing: Standing::Plan(PlanId(1)),
+        description: String::new(),
+        contact: None,
+        default_quota_bytes: None,
+        administrator: Administrator::New(NewAccount {
+            local: LocalPart::parse("admin").unwrap(),
+            real_name: String::new(),
+            quota: QuotaChoice::Default,
+            password_hash: None,
+            role: Role::Owner,
+            shard,
+        }),
+    }
+}
+
+/// The way to a group past a faults.
+pub fn past(group: Group, faults: &Arc<Faults>) -> GroupClient {
+    GroupClient::new(group, short()).with_faults(Arc::clone(faults) as _)
+}
+
+/// The answer of a proposal that was carried out is lost.
+pub fn lost() -> Option<Fault> {
+    Some(Fault::ResponseLost(Error::Interrupted { group: GroupId::shard(1) }))
+}
+
+/// There is no leader.
+pub fn refused() -> Option<Fault> {
+    Some(Fault::Rejected(Error::NotLeader { group: GroupId::shard(1), leader: None }))
+}

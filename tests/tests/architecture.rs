@@ -1,0 +1,205 @@
+//! Architecture rules: the allowed dependencies between crates, and the size and layout of files.
+
+#![allow(clippy::unwrap_used, clippy::panic, clippy::indexing_slicing)]
+
+use serde_json::Value;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+const FILE_LINES_MAX: usize = 800;
+/// The server crate only wires services together, so that an edit recompiles little.
+const SERVER_LINES_MAX: usize = 3_500;
+
+/// Every crate of the product, with the crates that it may use. A crate may use only crates that
+/// are listed before it. Adding an edge is a design decision: see `docs/ARCHITECTURE.md`.
+const EDGES: &[(&str, &str)] = &[
+    // Protocols: no sockets, clocks or threads.
+    ("types", ""),
+    ("machine", ""),
+    ("mime", ""),
+    ("sasl", ""),
+    ("proxy", ""),
+    ("message", "mime"),
+    ("smtp", "machine sasl types"),
+    ("imap", "machine mime sasl types"),
+    ("pop3", "machine mime sasl types"),
+    ("sieve", "mime"),
+    ("mailfile", "imap types"),
+    // Storage and consensus, which know nothing of mail.
+    ("storage", ""),
+    ("raft", "storage"),
+    // Engine, layer 1.
+    ("directory", "raft sieve storage types"),
+    ("mailbox", "mime storage types"),
+    ("filter", "message mime"),
+    ("reactor", "machine proxy types"),
+    ("mesh", ""),
+    ("api-types", ""),
+    // Layer 2.
+    ("queue", "mailbox raft smtp storage types"),
+    ("peers", "directory mesh raft storage types"),
+    // Layer 3.
+    ("mailstore", "directory mailbox mesh mime peers queue raft storage types"),
+    // Layer 4.
+    ("auth", "directory peers raft storage types"),
+    ("delivery", "directory filter machine mailbox mailstore mime queue raft sieve storage types"),
+    // Layer 5.
+    ("antispam", "delivery directory filter mailbox mailstore mime queue raft sieve smtp storage types"),
+    ("outbound", "delivery mailbox mailstore mime queue raft smtp storage types"),
+    ("cluster", "api-types directory mailbox mailstore mesh peers raft reactor storage types"),
+    // Layer 6.
+    (
+        "inbound",
+        "antispam auth delivery directory filter machine mailbox mailstore queue raft reactor smtp storage types",
+    ),
+    (
+        "access",
+        "auth directory imap machine mailbox mailstore mesh mime peers pop3 raft reactor storage types",
+    ),
+    (
+        "api",
+        "antispam api-types auth cluster delivery directory filter mailbox \
+        mailstore mesh peers queue raft sieve storage types",
+    ),
+    // The program.
+    ("cli", "api-types mailfile types"),
+    (
+        "server",
+        "access antispam api api-types auth cli cluster delivery directory \
+        filter inbound mailbox mailstore outbound peers queue raft reactor storage types",
+    ),
+];
+
+/// Crates that may use any other, and that the product never uses.
+const TOOLS: &[&str] = &["bench", "chaos", "fuzz", "test-support", "tests"];
+
+/// Read at run time, because checkouts that share a target folder share this program.
+fn root() -> PathBuf {
+    Path::new(&std::env::var("CARGO_MANIFEST_DIR").unwrap()).parent().unwrap().to_owned()
+}
+
+/// Each of our crates, with those of our crates that it uses outside its tests.
+fn dependencies() -> BTreeMap<String, BTreeSet<String>> {
+    let output = Command::new(env!("CARGO"))
+        .args(["metadata", "--format-version", "1", "--no-deps", "--offline"])
+        .current_dir(root())
+        .output()
+        .unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    let metadata: Value = serde_json::from_slice(&output.stdout).unwrap();
+    let ours = |package: &Value| Some(package["name"].as_str()?.strip_prefix("estafette-")?.to_owned());
+    let used = |package: &Value| {
+        let all = package["dependencies"].as_array().unwrap().iter();
+        all.filter(|dependency| dependency["kind"] != "dev").filter_map(ours).collect()
+    };
+    metadata["packages"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|package| (ours(package).unwrap(), used(package)))
+        .collect()
+}
+
+#[test]
+fn crates_use_exactly_the_listed_edges() {
+    let mut actual = dependencies();
+    actual.retain(|name, _| !TOOLS.contains(&name.as_str()));
+    let mut lower = BTreeSet::new();
+    for (name, edges) in EDGES {
+        let listed: BTreeSet<String> = edges.split_whitespace().map(str::to_owned).collect();
+        assert_eq!(actual.remove(*name).as_ref(), Some(&listed), "the dependencies of {name}");
+        assert!(listed.is_subset(&lower), "{name} uses a crate of a higher layer");
+        lower.insert((*name).to_owned());
+    }
+    assert!(actual.is_empty(), "these crates are not in EDGES: {:?}", actual.keys());
+}
+
+#[test]
+fn the_server_crate_stays_small() {
+    let mut files = Vec::new();
+    sources(&root().join("engine/server"), &mut files);
+    let lines: usize = files.iter().map(|path| std::fs::read_to_string(path).unwrap().lines().count()).sum();
+    assert!((1..=SERVER_LINES_MAX).contains(&lines), "engine/server has {lines} lines");
+}
+
+fn sources(folder: &Path, found: &mut Vec<PathBuf>) {
+    for entry in std::fs::read_dir(folder).unwrap() {
+        let path = entry.unwrap().path();
+        let name = path.file_name().unwrap().to_str().unwrap().to_owned();
+        if path.is_dir() {
+            if !["target", ".git", "node_modules"].contains(&name.as_str()) {
+                sources(&path, found);
+            }
+        } else if name.ends_with(".rs") {
+            found.push(path);
+        }
+    }
+}
+
+#[test]
+fn files_are_short_and_have_a_module_head() {
+    let mut files = Vec::new();
+    sources(&root(), &mut files);
+    assert!(files.len() > 50);
+    for path in files {
+        let text = std::fs::read_to_string(&path).unwrap();
+        let lines = text.lines().count();
+        assert!(lines <= FILE_LINES_MAX, "{} has {lines} lines", path.display());
+        let is_test = path.components().any(|c| c.as_os_str() == "tests") || path.ends_with("tests.rs");
+        let head = text.trim_start();
+        assert!(
+            is_test || head.starts_with("//!") || head.starts_with("#!["),
+            "{} has no module head",
+            path.display()
+        );
+    }
+}
+
+#[test]
+fn only_the_reactor_has_unsafe_code() {
+    let mut files = Vec::new();
+    sources(&root(), &mut files);
+    // The fuzz targets are no part of the product; one of them counts what is allocated.
+    let elsewhere = |path: &Path| {
+        !path.starts_with(root().join("engine/reactor")) && !path.starts_with(root().join("tests/fuzz"))
+    };
+    for path in files.iter().filter(|path| elsewhere(path) && !path.ends_with("architecture.rs")) {
+        let text = std::fs::read_to_string(path).unwrap();
+        let found = text.lines().any(|line| {
+            let code = line.split("//").next().unwrap_or_default();
+            code.contains("unsafe {") || code.contains("unsafe impl") || code.contains("unsafe fn")
+        });
+        assert!(!found, "{} has unsafe code", path.display());
+    }
+}
+
+#[test]
+fn no_module_has_a_generic_name() {
+    let mut files = Vec::new();
+    sources(&root(), &mut files);
+    for path in files {
+        let name = path.file_stem().unwrap().to_str().unwrap();
+        assert!(
+            !["util", "utils", "common", "manager", "helpers", "misc"].contains(&name),
+            "{}",
+            path.display()
+        );
+    }
+}
+
+#[test]
+fn the_rfc_index_names_existing_files() {
+    let text = std::fs::read_to_string(root().join("docs/rfc-index.tsv")).unwrap();
+    let mut rows = 0;
+    for line in text.lines().skip(1).filter(|line| !line.is_empty()) {
+        let columns: Vec<&str> = line.split('\t').collect();
+        assert_eq!(columns.len(), 4, "section, title, status, file: {line}");
+        assert!(["done", "part", "later", "no"].contains(&columns[2]), "{line}");
+        if !columns[3].is_empty() {
+            assert!(root().join(columns[3]).exists(), "no such file: {line}");
+        }
+        rows += 1;
+    }
+    assert!(rows > 30);
+}
