@@ -116,6 +116,14 @@ pub enum Error {
         /// Index of the entry; none for a row about the log.
         index: Option<u64>,
     },
+    /// An operation would have broken a safety rule of Raft. It was not carried out.
+    #[error("{group} stopped to protect its data: {violation}. Restart the node, and report this as a bug")]
+    Invariant {
+        /// The group that stopped.
+        group: GroupId,
+        /// The operation that was refused, with the indexes or terms involved.
+        violation: Arc<str>,
+    },
     /// The store cannot read or write.
     #[error("storage: {0}")]
     Storage(#[source] Arc<estafette_storage::Error>),
@@ -187,6 +195,7 @@ impl Error {
             | Self::VoteBehind { .. }
             | Self::Hole { .. }
             | Self::Undecodable { .. }
+            | Self::Invariant { .. }
             | Self::Storage(_)
             | Self::Machine { .. }
             | Self::Snapshot { .. }

@@ -26,6 +26,7 @@ mod far;
 mod gauges;
 mod group;
 mod id;
+mod invariants;
 mod keys;
 mod log;
 mod machine;

@@ -24,6 +24,7 @@ use tokio::sync::{Notify, mpsc, oneshot, watch};
 use crate::codec;
 use crate::error::{Error, Fault};
 use crate::gauges::Gauges;
+use crate::invariants;
 use crate::keys::{self, Meta};
 use crate::settings::{READ_BYTES, READ_ENTRIES};
 use crate::tail::{Slim, Tail};
@@ -57,6 +58,9 @@ pub(crate) struct Shared {
     pub(crate) has_peers: AtomicBool,
     /// The last entry that was here before all was removed; none if that never was.
     pub(crate) had: Option<LogId>,
+    /// Turns the invariant checks off. openraft's storage test suite leaves gaps on purpose.
+    #[cfg(test)]
+    pub(crate) unchecked: AtomicBool,
     state: Mutex<State>,
 }
 
@@ -106,7 +110,7 @@ impl Alive {
 
 /// The log as openraft's core writes it.
 pub(crate) struct LogStore {
-    shared: Arc<Shared>,
+    pub(crate) shared: Arc<Shared>,
     alive: Alive,
     purged: Option<LogId>,
     last: Option<LogId>,
@@ -192,6 +196,8 @@ impl Shared {
             left: watch::Sender::new(false),
             has_peers: AtomicBool::new(false),
             had: had.map_err(|_| Error::Undecodable { group, index: None })?,
+            #[cfg(test)]
+            unchecked: AtomicBool::new(false),
             state: Mutex::new(State {
                 tail: Tail::default(),
                 first: next(found.purged),
@@ -254,6 +260,17 @@ impl Shared {
 
     pub(crate) fn raise(&self, error: impl Into<Error>) -> io::Error {
         self.fault.raise(error.into())
+    }
+
+    /// Stops the group if an invariant is violated.
+    pub(crate) fn enforce(&self, checked: invariants::Checked) -> io::Result<()> {
+        #[cfg(test)]
+        if self.unchecked.load(Ordering::Relaxed) {
+            return Ok(());
+        }
+        checked.map_err(|violation| {
+            self.raise(Error::Invariant { group: self.group, violation: violation.into() })
+        })
     }
 
     /// True if a write that found no room is to be tried again, after a pause.
@@ -367,6 +384,8 @@ impl RaftLogStorage<Types> for LogStore {
     }
 
     async fn save_vote(&mut self, vote: &Vote) -> io::Result<()> {
+        let saved = self.shared.state.lock().vote;
+        self.shared.enforce(invariants::vote_advances(saved, vote))?;
         self.shared.state.lock().vote = Some(*vote);
         #[cfg(feature = "planted")]
         if estafette_storage::planted::is("vote-not-stored") {
@@ -382,6 +401,9 @@ impl RaftLogStorage<Types> for LogStore {
         I: IntoIterator<Item = Entry> + OptionalSend,
         I::IntoIter: OptionalSend,
     {
+        // All entries are checked first, because readers see an entry as soon as it is in the tail.
+        let entries: Vec<Entry> = entries.into_iter().collect();
+        self.shared.enforce(invariants::all_consecutive(self.last, &entries))?;
         let mut batch = Batch::new();
         let (mut count, mut bytes) = (0_u64, 0_u64);
         {
@@ -427,6 +449,8 @@ impl RaftLogStorage<Types> for LogStore {
         if from >= end {
             return Ok(());
         }
+        let (last, applied) = (last_log_id.map_or(0, |id| id.index), *self.shared.readable.borrow());
+        self.shared.enforce(invariants::truncation_keeps_applied(last, applied))?;
         while at < end {
             let entries =
                 self.shared.entries(&(at..end), READ_BYTES).map_err(|error| self.shared.raise(error))?;
@@ -450,7 +474,6 @@ impl RaftLogStorage<Types> for LogStore {
             state.next = from;
         }
         self.last = last_log_id;
-        let last = last_log_id.map_or(0, |id| id.index);
         self.shared.appended.send_replace(last);
         let cut = self.commit(batch).await;
         // Only now: entries that were on their way to the disk before this have told that they are written.
@@ -462,11 +485,14 @@ impl RaftLogStorage<Types> for LogStore {
     async fn purge(&mut self, log_id: LogId) -> io::Result<()> {
         let group = self.shared.group;
         let from = self.purged.map_or(0, |id| id.index);
+        let applied = *self.shared.readable.borrow();
+        self.shared.enforce(invariants::purge_within_applied(from, log_id.index, applied))?;
         let mut batch = Batch::new();
         batch.put(Family::RaftMeta, keys::meta(group, Meta::Purged), codec::encode_log_id(&log_id));
         batch.delete_range(Family::RaftLog, keys::entries(group, from, Some(log_id.index.saturating_add(1))));
         self.purged = Some(log_id);
-        self.last = self.last.max(Some(log_id));
+        // Compared by index: a snapshot can replace uncommitted entries of a later term.
+        self.last = self.last.filter(|last| last.index > log_id.index).or(self.purged);
         {
             let mut state = self.shared.state.lock();
             state.tail.purged(log_id.index);

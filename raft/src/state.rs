@@ -21,6 +21,7 @@ use tokio::sync::oneshot;
 use crate::blocking::{GivenUp, blocking};
 use crate::codec::{self, Applied};
 use crate::error::Error;
+use crate::invariants;
 use crate::keys::{self, Meta};
 use crate::log::{Alive, Shared};
 use crate::settings::{ROOM_PAUSE, ROUND_BYTES, ROUND_COMMANDS};
@@ -242,6 +243,7 @@ impl RaftStateMachine<Types> for StateMachine {
         tokio::task::yield_now().await;
         let mut round = Round::new(&self.shared, &self.recent);
         while let Some((entry, responder)) = entries.try_next().await? {
+            self.shared.enforce(invariants::consecutive(self.applied.log_id, entry.log_id))?;
             self.shared.written_to(entry.log_id.index).await;
             let answers = self.apply_entry(&mut round, entry).map_err(|error| self.shared.raise(error))?;
             if let Some(responder) = responder {
@@ -267,6 +269,7 @@ impl RaftStateMachine<Types> for StateMachine {
     async fn install_snapshot(&mut self, meta: &SnapshotMeta, source: Source) -> io::Result<()> {
         // The rows of this very node: what is in the store is the snapshot.
         let Source::File(path) = source else { return Ok(()) };
+        self.shared.enforce(invariants::snapshot_advances(self.applied.log_id, meta.last_log_id))?;
         let result = self.install(meta, path).await;
         result.map_err(|error| self.shared.raise(error))
     }

@@ -45,7 +45,7 @@ impl Tail {
             Slim::Blank | Slim::Membership(_) => 64,
         };
         let bytes = bytes + bodies.iter().map(|brought| brought.body.bytes_held()).sum::<usize>();
-        self.bytes = self.bytes.saturating_add(bytes);
+        self.bytes += bytes;
         self.entries.push_back(Kept { log_id, payload, bodies, bytes });
     }
 
@@ -82,7 +82,7 @@ impl Tail {
             if index.is_some_and(|index| last.log_id.index <= index) {
                 break;
             }
-            self.bytes = self.bytes.saturating_sub(last.bytes);
+            self.bytes -= last.bytes;
             self.entries.pop_back();
         }
         self.written = self.written.min(index);
@@ -91,7 +91,7 @@ impl Tail {
     /// Forgets all entries up to `index`, written or not: they went from the front of the log.
     pub(crate) fn purged(&mut self, index: u64) {
         while let Some(first) = self.entries.front().filter(|first| first.log_id.index <= index) {
-            self.bytes = self.bytes.saturating_sub(first.bytes);
+            self.bytes -= first.bytes;
             self.entries.pop_front();
         }
     }
@@ -103,7 +103,7 @@ impl Tail {
             if !free {
                 break;
             }
-            self.bytes = self.bytes.saturating_sub(first.bytes);
+            self.bytes -= first.bytes;
             self.entries.pop_front();
         }
     }

@@ -80,7 +80,7 @@ pub(crate) fn round(
         done.examined += 1;
         if let Some((time_ms, hash)) = candidate
             && let Some(named) = Named::look(database, &hash)?
-            && !named.names.is_named()
+            && is_garbage(&hash, &named.names)
             && named.names.candidate_ms.is_none_or(|last| last == time_ms)
         {
             remove_rows(database, out, &hash)?;
@@ -98,6 +98,17 @@ pub(crate) fn round(
     }
     rows.status()?;
     Ok(Done { collected: done, emptied })
+}
+
+/// Returns whether nothing refers to a blob, and checks that no reference count is negative.
+///
+/// Counts are changed by merges without a read, so this is the first place where the check is free.
+/// A negative count can come from damaged data. It is logged, and the blob is kept.
+fn is_garbage(hash: &BodyHash, names: &Names) -> bool {
+    if let Some((scope, count)) = names.references.iter().find(|(_, count)| *count < 0) {
+        tracing::error!(%hash, scope, count, "a blob has a negative reference count; run `estafette check`");
+    }
+    !names.is_named()
 }
 
 fn parse(key: &[u8]) -> Option<(u64, BodyHash)> {

@@ -406,7 +406,13 @@ impl Committer {
         let mut next = self.watermark.clone();
         next.commit += 1;
         for mark in commits.iter().flat_map(|commit| &commit.marks) {
-            next.marks.insert(mark.group, *mark);
+            let previous = next.marks.insert(mark.group, *mark);
+            // After a crash the watermark is the only evidence of a lost vote, so it must not forget
+            // one. Raft checks the same rule on its side.
+            if let Some(previous) = previous.filter(|previous| !mark.may_follow(previous)) {
+                tracing::error!(?previous, ?mark, "invariant violated: the term of a group went back");
+                return Err(self.shared.fail(&Error::Invalid { reason: "the term of a group went back" }));
+            }
         }
         if next.marks.len() > MARKS_MAX {
             return Err(Error::Invalid { reason: "more groups than the watermark has room for" });

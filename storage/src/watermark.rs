@@ -38,6 +38,14 @@ pub struct Mark {
     pub last_index: u64,
 }
 
+impl Mark {
+    /// Returns whether this mark may replace `previous`. The term never decreases, except that the
+    /// empty mark resets a group that is removed from this node. The index decreases on truncation.
+    pub(crate) fn may_follow(&self, previous: &Mark) -> bool {
+        self.term >= previous.term || *self == Mark { group: self.group, ..Mark::default() }
+    }
+}
+
 /// What a slot says.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Watermark {

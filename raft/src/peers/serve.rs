@@ -21,6 +21,7 @@ use crate::blocking::blocking;
 use crate::codec::{LogIdRow, VoteRow};
 use crate::error::Error;
 use crate::group::Inner;
+use crate::invariants;
 use crate::snapshot::Reader;
 use crate::state::Source;
 use crate::types::{LogId, Sealed, SnapshotMeta, Vote};
@@ -146,6 +147,10 @@ async fn appended(hub: &Hub, inner: &Inner, append: Append, mut tail: Bytes) -> 
         Err(Trouble::Undecodable) => return Appended::Refused(Refused::Unknown),
         Err(Trouble::Storage) => return Appended::Refused(Refused::Storage),
     };
+    // openraft trusts the sender here, and the log store would stop the group over such a request.
+    if let Err(violation) = invariants::all_consecutive(append.prev.map(LogId::from), &entries) {
+        return Appended::Refused(Refused::Because(violation));
+    }
     if let Some(prev) = append.prev.as_ref().filter(|_| append.follows) {
         // Without it, the leader sends this once more.
         let _ = tokio::time::timeout(FOLLOWS_WAIT, inner.shared.appended_to(LogId::from(*prev).index)).await;

@@ -9,7 +9,7 @@ use estafette_storage::{Batch, Direction, Family, Read, Store};
 use openraft::RaftLogReader;
 use openraft::storage::RaftLogStorage;
 
-use super::{Folder, GROUP, append, entry, open};
+use super::{Folder, GROUP, append, entry, open, purge};
 use crate::codec::{self, Applied, log_id};
 use crate::counter::{self, Counter};
 use crate::keys::{self, Meta};
@@ -48,7 +48,7 @@ async fn write(store: &Store) {
     Node::start(store.clone(), NodeId(77), counter::settings(store.dir())).unwrap();
     let mut log = open(store);
     log.save_vote(&Vote::new_committed(1 << 35, 1)).await.unwrap();
-    log.purge(id(1, 298)).await.unwrap();
+    purge(&mut log, id(1, 298)).await;
     append(&mut log, entries()).await;
     let mut batch = Batch::new();
     batch.put(Family::RaftMeta, keys::meta(GROUP, Meta::Applied), codec::encode_applied(&applied()));

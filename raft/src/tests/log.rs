@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use estafette_storage::{Direction, Error, Family, Mark, Read, Store};
 use openraft::storage::RaftLogStorage;
 
-use super::{Folder, GROUP, all, append, body, entry, open};
+use super::{Folder, GROUP, all, append, body, entry, open, purge};
 use crate::codec::log_id;
 use crate::counter;
 use crate::types::{LogId, Vote};
@@ -124,7 +124,7 @@ async fn a_log_is_cut_and_purged_after_a_start() {
     let mut log = open(&second);
     append(&mut log, [entry(1, 20)]).await;
     log.truncate_after(Some(id(1, 14))).await.unwrap();
-    log.purge(id(1, 4)).await.unwrap();
+    purge(&mut log, id(1, 4)).await;
     append(&mut log, [entry(2, 15)]).await;
     let expected = [terms(1, 5..=14), terms(2, 15..=15)].concat();
     assert_eq!(all(&mut log).await, expected);
@@ -136,7 +136,7 @@ async fn a_log_is_cut_and_purged_after_a_start() {
     assert_eq!(log.get_log_state().await.unwrap().last_purged_log_id, Some(id(1, 4)));
     assert_eq!(all(&mut log).await, expected);
     assert_eq!(rows(&third), expected.len());
-    log.purge(id(1, 9)).await.unwrap();
+    purge(&mut log, id(1, 9)).await;
     log.truncate_after(Some(id(1, 12))).await.unwrap();
     assert_eq!(all(&mut log).await, terms(1, 10..=12));
     drop((log, third));
@@ -156,7 +156,7 @@ async fn a_log_purged_past_its_end_begins_there() {
     let first = store(dir.path());
     let mut log = open(&first);
     append(&mut log, (0..=5).map(|index| entry(1, index))).await;
-    log.purge(id(3, 100)).await.unwrap();
+    purge(&mut log, id(3, 100)).await;
     assert_eq!(all(&mut log).await, []);
     append(&mut log, [entry(3, 101)]).await;
     drop((log, first));
@@ -164,10 +164,24 @@ async fn a_log_purged_past_its_end_begins_there() {
     starts(&again);
     let mut log = open(&again);
     assert_eq!(all(&mut log).await, [(3, 101)]);
-    log.purge(id(3, 101)).await.unwrap();
+    purge(&mut log, id(3, 101)).await;
     append(&mut log, [entry(3, 102)]).await;
     drop((log, again));
     let last = store(dir.path());
     starts(&last);
     assert_eq!(all(&mut open(&last)).await, [(3, 102)]);
+}
+
+/// The log ends in an uncommitted entry whose term is later than that of the snapshot's last entry.
+/// Figure 8 of the Raft paper shows how this arises.
+#[tokio::test]
+async fn a_snapshot_replaces_a_shorter_log_of_a_later_term() {
+    let dir = Folder::new();
+    let store = store(dir.path());
+    let mut log = open(&store);
+    append(&mut log, [entry(1, 0), entry(5, 1)]).await;
+    purge(&mut log, id(4, 20)).await;
+    assert_eq!(log.get_log_state().await.unwrap().last_log_id, Some(id(4, 20)));
+    append(&mut log, [entry(4, 21), entry(6, 22)]).await;
+    assert_eq!(all(&mut log).await, [(4, 21), (6, 22)]);
 }

@@ -2,6 +2,7 @@
 
 mod arrivals;
 mod fixtures;
+mod invariants;
 mod log;
 mod pipeline;
 mod suite;
@@ -18,7 +19,7 @@ use openraft::storage::{RaftLogStorage, RaftLogStorageExt};
 use crate::codec::log_id;
 use crate::counter::{self, LONG};
 use crate::log::{Alive, LogStore, Shared};
-use crate::types::{Brought, Command, Commands, Entry, Joined, Payload};
+use crate::types::{Brought, Command, Commands, Entry, Joined, LogId, Payload};
 use crate::{GroupId, NewBody};
 
 const GROUP: GroupId = GroupId::shard(0);
@@ -77,6 +78,12 @@ fn entry(term: u64, index: u64) -> Entry {
 async fn append(log: &mut LogStore, entries: impl IntoIterator<Item = Entry>) {
     let entries: Vec<Entry> = entries.into_iter().collect();
     log.blocking_append(entries).await.unwrap();
+}
+
+/// Purges the log as openraft does: after the state machine has reached that entry.
+async fn purge(log: &mut LogStore, up_to: LogId) {
+    log.shared.readable.send_replace(up_to.index);
+    log.purge(up_to).await.unwrap();
 }
 
 /// Term and index of all entries, each with the payload that it has to have.

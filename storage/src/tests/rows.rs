@@ -161,6 +161,23 @@ fn marks_are_joined_by_group_and_survive() {
     assert_eq!(open(dir.path()).marks(), [other, mark(4)]);
 }
 
+#[test]
+fn a_term_that_goes_back_stops_the_store() {
+    let dir = tempfile::tempdir().unwrap();
+    let later = Mark { term: 3, ..mark(5) };
+    {
+        let store = open(dir.path());
+        // Removing a group resets its mark, which is allowed.
+        for allowed in [later, Mark { group: later.group, ..Mark::default() }, later] {
+            commit(&store, Batch::new(), vec![allowed]).unwrap();
+        }
+        for refused in [Mark { term: 2, ..mark(6) }, later] {
+            assert!(matches!(commit(&store, Batch::new(), vec![refused]), Err(Error::Failed { .. })));
+        }
+    }
+    assert_eq!(open(dir.path()).marks(), [later]);
+}
+
 /// A process that ended while it made the database, before all families were there.
 #[test]
 fn a_folder_that_was_half_made_is_made_whole() {
