@@ -5,8 +5,8 @@
 
 use argon2::password_hash::{Output, PasswordHasher, SaltString};
 use argon2::{Algorithm, Argon2, Block, Params, Version};
+use crossbeam_queue::ArrayQueue;
 use estafette_types::Username;
-use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::sync::Arc;
@@ -180,7 +180,7 @@ pub struct Hasher {
     parameters: Parameters,
     /// The hash that the password of an unknown user is held against.
     dummy: PasswordHash,
-    memories: Arc<Mutex<Vec<Vec<Block>>>>,
+    memories: Arc<ArrayQueue<Vec<Block>>>,
 }
 
 impl fmt::Debug for Hasher {
@@ -195,8 +195,12 @@ impl Hasher {
         let params = Params::new(parameters.memory_kib, parameters.passes, parameters.lanes, None)
             .map_err(HashError::Parameters)?;
         let argon2 = Argon2::new(Algorithm::Argon2id, Version::V0x13, params);
-        let mut hasher =
-            Hasher { argon2, parameters, dummy: PasswordHash::new(""), memories: Arc::default() };
+        let mut hasher = Hasher {
+            argon2,
+            parameters,
+            dummy: PasswordHash::new(""),
+            memories: Arc::new(ArrayQueue::new(MEMORIES_KEPT)),
+        };
         hasher.dummy = hasher.hash(&random()?)?;
         Ok(hasher)
     }
@@ -238,17 +242,16 @@ impl Hasher {
         let mut salt = [0; 64];
         let salt = parsed.salt?.decode_b64(&mut salt).ok()?;
         let blocks = params.block_count();
-        let mut memory = self.memories.lock().pop().unwrap_or_default();
+        let mut memory = self.memories.pop().unwrap_or_default();
         memory.resize(memory.len().max(blocks), Block::new());
         let argon2 = Argon2::new(algorithm, version, params);
         let computed = Output::init_with(expected.len(), |out| {
             let room = memory.get_mut(..blocks).unwrap_or_default();
             Ok(argon2.hash_password_into_with_memory(password, salt, out, room)?)
         });
-        let mut kept = self.memories.lock();
-        // One that an unusual hash needed is not kept.
-        if kept.len() < MEMORIES_KEPT && memory.len() <= self.argon2.params().block_count() {
-            kept.push(memory);
+        // A buffer is freed if it grew for a hash with larger parameters, or if the pool is full.
+        if memory.len() <= self.argon2.params().block_count() {
+            drop(self.memories.push(memory));
         }
         // Compares in constant time.
         Some(computed.ok()? == expected)
