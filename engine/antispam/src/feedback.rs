@@ -8,7 +8,7 @@ use estafette_filter::bayes::Excerpt;
 use estafette_filter::memory::{DomainNote, Mark, Note, Scope};
 use estafette_filter::network::is_domain;
 use estafette_filter::sketch::{Checksum, Checksums, counted_files};
-use estafette_filter::{File, Message, READ_MAX_BYTES};
+use estafette_filter::{Attachment, Message, READ_MAX_BYTES};
 use estafette_mailbox::{FlagChange, Keyword, MailboxRef, SpecialUse, read};
 use estafette_mailstore::{Error, FeedbackObserver};
 use estafette_storage::BodyHash;
@@ -143,7 +143,7 @@ impl Antispam {
         };
         // Pictures are the logos of many, and small files are alike by chance.
         let is_telling =
-            |file: &&File<'_>| !file.is_image() && file.encoded_bytes() >= TELLING_FILE_MIN_BYTES;
+            |file: &&Attachment<'_>| !file.is_image() && file.encoded_bytes() >= TELLING_FILE_MIN_BYTES;
         let files = message.files().iter().filter(is_telling).map(Checksum::of_attachment);
         let marked_whole = checksums.of_author(&author_of(&message));
         // From a header without an end, forged fields were not taken off.

@@ -18,7 +18,7 @@ use estafette_filter::rules::{Hit, Rules};
 use estafette_filter::signed::BodyHashes;
 use estafette_filter::sketch::{Checksum, Checksums, counted_files};
 use estafette_filter::verdict::{Class, Finding, Terms, class_of};
-use estafette_filter::{Evidence, File, Link, Message, READ_MAX_BYTES, stages};
+use estafette_filter::{Attachment, Evidence, Link, Message, READ_MAX_BYTES, stages};
 use estafette_storage::now_ms;
 use futures_util::stream;
 use std::convert::Infallible;
@@ -367,7 +367,7 @@ fn cut(field: &str) -> String {
     field.get(..end).unwrap_or(field).to_owned()
 }
 
-fn name_of(file: &File<'_>) -> String {
+fn name_of(file: &Attachment<'_>) -> String {
     file.names.first().unwrap_or(&file.media_type).clone()
 }
 

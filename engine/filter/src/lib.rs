@@ -25,5 +25,5 @@ pub mod sketch;
 pub mod stages;
 pub mod verdict;
 
-pub use estafette_message::{Attachment as File, Link, Message, READ_MAX_BYTES};
+pub use estafette_message::{Attachment, Link, Message, READ_MAX_BYTES};
 pub use evidence::Evidence;
