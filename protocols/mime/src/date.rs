@@ -33,7 +33,10 @@ pub fn parse(value: &[u8]) -> Option<OffsetDateTime> {
     let month = MONTHS.get(usize::from(u8::from(day.month())) - 1)?;
     // The `time` crate knows the obsolete zone names and leap seconds, but needs a regular day.
     let regular = format!("{:02} {month} {:04} {} {zone}", day.day(), day.year(), clock.trim());
-    OffsetDateTime::parse(&regular, &Rfc2822).ok()
+    let time = OffsetDateTime::parse(&regular, &Rfc2822).ok()?;
+    // time 0.3.55 applies the sign to the hours only, so it reads `-0030` as `+0030`.
+    let lost_sign = zone.starts_with('-') && time.offset().is_positive();
+    Some(if lost_sign { time.replace_offset(-time.offset()) } else { time })
 }
 
 /// Reads day, month and year, and returns the text that follows the year.
@@ -126,9 +129,11 @@ mod tests {
 
     #[test]
     fn times_keep_their_offset() {
+        let half_hour_west = UtcOffset::from_whole_seconds(-1800).unwrap();
         for (text, expected) in [
             ("Fri, 15 Jan 2027 23:30:05 -0100 (AZOT)", datetime!(2027-01-15 23:30:05 -1)),
             ("Fri, 15 Jan 2027\r\n\t23:30:05 +0100 CET", datetime!(2027-01-15 23:30:05 +1)),
+            ("15 Jan 2027 23:30 -0030", datetime!(2027-01-15 23:30 UTC).replace_offset(half_hour_west)),
             ("15 Jan 27 23:30 EST", datetime!(2027-01-15 23:30 -5)),
             ("15-January-2027 (local) 23:30 GMT", datetime!(2027-01-15 23:30 UTC)),
         ] {
