@@ -317,7 +317,10 @@ class GoodClient:
 
     def run(self):
         try:
-            while not self.stopping.wait(self.PAUSE_SECONDS):
+            last = False
+            while not last:
+                # One more turn follows the stop, however short the selected tests were.
+                last = self.stopping.wait(self.PAUSE_SECONDS)
                 began = time.monotonic()
                 self.turn()
                 self.slowest = max(self.slowest, time.monotonic() - began)

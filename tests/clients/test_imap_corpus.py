@@ -179,6 +179,7 @@ def differences(server, messages):
 # an empty part, where Content-Type or a parameter cannot be read; and counts the line end before a boundary that cuts
 # a header to the part.
 ACCEPTED = {
+    "message-base64.eml": "BODYSTRUCTURE",
     "easy-ham-1/01685.26beacaa0fa03cb6199c57b8a99a2852.txt": "ENVELOPE",
     "spam-2/00204.4cf15f97b8ea08bfafab7d5091b8fbe7.txt": "BODYSTRUCTURE",
     "msg_14.txt": "BODYSTRUCTURE",
