@@ -7,10 +7,13 @@ use estafette_storage::Store;
 
 /// The work was given up on its thread, because the program ends or it panicked.
 #[derive(Debug)]
-pub(crate) struct GivenUp;
+pub struct GivenUp;
 
-/// Does work that reads or writes much.
-pub(crate) async fn blocking<T: Send + 'static>(
+/// Runs `work` on a blocking thread, or in place if `store` belongs to a simulation.
+///
+/// # Errors
+/// [`GivenUp`] if the work panicked or the runtime is shutting down.
+pub async fn blocking<T: Send + 'static>(
     store: &Store,
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, GivenUp> {

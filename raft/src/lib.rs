@@ -45,6 +45,7 @@ mod tests;
 mod transport;
 mod types;
 
+pub use blocking::{GivenUp, blocking};
 pub use client::{Deadline, Fault, FaultInjector, GroupClient, GroupRoute, Retry, Timeouts};
 pub use error::{Class, Error, SnapshotError};
 pub use estafette_storage::NewBody;

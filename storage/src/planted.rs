@@ -7,18 +7,21 @@ use std::sync::OnceLock;
 const VARIABLE: &str = "ESTAFETTE_PLANTED";
 
 /// All that there are.
-pub const NAMES: [&str; 14] = [
+pub const NAMES: [&str; 17] = [
     "answer-before-write",
     "applied-not-noted",
     "body-not-sent",
     "delivery-forgotten",
+    "final-pass-skipped",
     "fresh-does-not-ask",
     "holds-stay-after-truncation",
+    "learner-not-removed",
     "local-clock",
     "local-uids",
     "modseq-stands",
     "recent-outlives-snapshot",
     "reference-stays",
+    "repair-never-rewinds",
     "snapshot-without-queue",
     "sync-left-out",
     "vote-not-stored",

@@ -31,6 +31,10 @@ pub(super) enum Rule {
     ReplicasDiffer,
     /// Rows and references fit each other.
     Inconsistent,
+    /// An account is live in the shard that the directory names, and in no other.
+    Misplaced,
+    /// The cluster reaches its placement, migrations end, and missing blobs arrive.
+    NoConvergence,
     /// A node comes back after any crash.
     NoStart,
     /// Groups work again when everything is healed.

@@ -1,7 +1,7 @@
 //! What clients do, and what they write down of the answers.
 
 use super::cluster::Cluster;
-use super::history::{Queued, Sent, Told};
+use super::history::{Queued, Sent, Told, key};
 use super::node::Live;
 use super::read;
 use crate::random::Random;
@@ -14,7 +14,7 @@ use estafette_mailstore::{Error, NewItem, NewRecipient};
 use estafette_queue::{ItemId, ItemKey};
 use estafette_raft::NewBody;
 use estafette_storage::BodyHash;
-use estafette_types::{Address, BodyType, ReversePath, ShardId, Uid, UidSet};
+use estafette_types::{AccountId, Address, BodyType, ReversePath, ShardId, Uid, UidSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -29,7 +29,7 @@ const LARGE_BYTES: std::ops::Range<u64> = 270_000..600_000;
 pub(super) struct Client {
     pub(super) cluster: Cluster,
     pub(super) random: Random,
-    pub(super) accounts: Vec<AccountRef>,
+    pub(super) accounts: Vec<AccountId>,
     /// Tells its names from those of others.
     pub(super) number: u64,
     made: u64,
@@ -52,13 +52,13 @@ fn sort<T>(answer: Option<Result<T, Error>>) -> Answer<T> {
         Some(Err(Error::Raft(Raft::NotLeader { .. } | Raft::Unavailable { .. } | Raft::Full))) => {
             Answer::Refused
         }
-        Some(Err(Error::NoShard(_) | Error::NoQueue)) => Answer::Refused,
+        Some(Err(Error::NoShard(_) | Error::NoQueue | Error::Moving(_))) => Answer::Refused,
         Some(Err(_)) | None => Answer::Unknown,
     }
 }
 
 impl Client {
-    pub(super) fn new(cluster: Cluster, random: Random, accounts: Vec<AccountRef>, number: u64) -> Client {
+    pub(super) fn new(cluster: Cluster, random: Random, accounts: Vec<AccountId>, number: u64) -> Client {
         Client { cluster, random, accounts, number, made: 0 }
     }
 
@@ -68,6 +68,7 @@ impl Client {
         while !*stop.borrow() {
             tokio::time::sleep(Duration::from_millis(self.random.within(1..think_ms_max))).await;
             let (Some(live), Some(account)) = (self.node(), self.account()) else { continue };
+            let Some(account) = live.mail.account_ref(account) else { continue };
             match self.random.within(0..100) {
                 0..35 => self.deliver(account).await,
                 35..43 => self.append(&live, account).await,
@@ -79,8 +80,8 @@ impl Client {
                 77..80 => self.cancel(&live).await,
                 80..82 => self.open_account().await,
                 _ => {
-                    read::read(&self.cluster, &live, account, self.random.one_in(2), self.random.one_in(4))
-                        .await
+                    let (fresh, bodies) = (self.random.one_in(2), self.random.one_in(4));
+                    read::read(&self.cluster, &live, account.account, fresh, bodies).await;
                 }
             }
         }
@@ -99,7 +100,7 @@ impl Client {
         self.random.pick(&all).cloned()
     }
 
-    fn account(&mut self) -> Option<AccountRef> {
+    fn account(&mut self) -> Option<AccountId> {
         self.random.pick(&self.accounts).copied()
     }
 
@@ -142,6 +143,7 @@ impl Client {
     }
 
     fn begin(&self, hash: BodyHash, account: AccountRef) {
+        let account = account.account;
         let sent = Sent { account, there: Told::No, gone: Told::No, removals: 0, flags: SystemFlags::NONE };
         self.cluster.history().messages.insert(hash, sent);
     }
@@ -172,11 +174,11 @@ impl Client {
                 let action = Action::Deliver { id, target: Target::Inbox, message, quota: None };
                 // Before the answer, others may read it.
                 self.told(hash, Told::Maybe);
-                match sort(live.ask(live.shards.mailbox(account, action, vec![body])).await) {
-                    Answer::Given(Response::Delivered(place) | Response::Duplicate(place)) => {
+                match sort(live.ask(live.mail.execute(account, action, vec![body])).await) {
+                    Answer::Given((home, Response::Delivered(place) | Response::Duplicate(place))) => {
                         told = Told::Yes;
                         let mut history = self.cluster.history();
-                        let at = account.mailbox(place.mailbox);
+                        let at = home.mailbox(place.mailbox);
                         history.validity(at, place.uid_validity);
                         history.arrived(at, place.uid, hash, read::reached(&live, at));
                         break;
@@ -207,10 +209,11 @@ impl Client {
         self.told(hash, Told::Maybe);
         let messages = vec![Client::new_message(&bytes, hash)];
         let action = Action::Append { mailbox: at.mailbox, messages, quota: None };
-        let answer = sort(live.ask(live.shards.mailbox(account, action, vec![body])).await);
+        let answer = sort(live.ask(live.mail.execute(account, action, vec![body])).await);
         let mut history = self.cluster.history();
         let told = match answer {
-            Answer::Given(Response::Appended { uid_validity, uids }) => {
+            Answer::Given((home, Response::Appended { uid_validity, uids })) => {
+                let at = home.mailbox(at.mailbox);
                 history.validity(at, uid_validity);
                 for uid in uids.iter() {
                     history.arrived(at, uid, hash, read::reached(live, at));
@@ -240,7 +243,7 @@ impl Client {
         let Some((mailbox, uid, hash)) = self.some_message(live, account) else { return };
         let flags = [SystemFlags::SEEN, SystemFlags::FLAGGED, SystemFlags::ANSWERED];
         let Some(flag) = self.random.pick(&flags).copied() else { return };
-        let before = self.cluster.history().reached().get(&mailbox).copied();
+        let before = self.cluster.history().reached().get(&key(mailbox)).copied();
         let action = Action::Store {
             mailbox: mailbox.mailbox,
             uids: UidSet::one(uid),
@@ -248,13 +251,13 @@ impl Client {
             flags: flag.into(),
             unchanged_since: None,
         };
-        let answer = sort(live.ask(live.shards.mailbox(account, action, Vec::new())).await);
+        let answer = sort(live.ask(live.mail.execute(account, action, Vec::new())).await);
         let mut history = self.cluster.history();
         history.count(told_of(&answer));
-        if let Answer::Given(Response::Stored { modseq, changed, .. }) = answer
+        if let Answer::Given((home, Response::Stored { modseq, changed, .. })) = answer
             && changed.contains(uid)
         {
-            history.changed(mailbox, modseq, before, read::reached(live, mailbox));
+            history.changed(mailbox, modseq, before, read::reached(live, home.mailbox(mailbox.mailbox)));
             if let Some(sent) = history.messages.get_mut(&hash) {
                 sent.flags = sent.flags.with(flag);
             }
@@ -264,7 +267,7 @@ impl Client {
     /// Removes a message.
     async fn expunge(&mut self, live: &Live, account: AccountRef) {
         let Some((mailbox, uid, hash)) = self.some_message(live, account) else { return };
-        let before = self.cluster.history().reached().get(&mailbox).copied();
+        let before = self.cluster.history().reached().get(&key(mailbox)).copied();
         let change = |history: &mut super::history::History, change: i64| {
             if let Some(sent) = history.messages.get_mut(&hash) {
                 sent.removals = sent.removals.saturating_add_signed(i32::try_from(change).unwrap_or(0));
@@ -273,12 +276,12 @@ impl Client {
         change(&mut self.cluster.history(), 1);
         let uids = UidSet::one(uid);
         let action = Action::Expunge { mailbox: mailbox.mailbox, uids, only_deleted: false };
-        let answer = sort(live.ask(live.shards.mailbox(account, action, Vec::new())).await);
+        let answer = sort(live.ask(live.mail.execute(account, action, Vec::new())).await);
         let mut history = self.cluster.history();
         history.count(told_of(&answer));
         match answer {
-            Answer::Given(Response::Expunged { modseq, uids }) if uids.contains(uid) => {
-                history.changed(mailbox, modseq, before, read::reached(live, mailbox));
+            Answer::Given((home, Response::Expunged { modseq, uids })) if uids.contains(uid) => {
+                history.changed(mailbox, modseq, before, read::reached(live, home.mailbox(mailbox.mailbox)));
                 if let Some(sent) = history.messages.get_mut(&hash) {
                     sent.gone = Told::Yes;
                 }
@@ -294,18 +297,24 @@ impl Client {
         let Some((mailbox, uid, hash)) = self.some_message(live, account) else { return };
         let boxes = read::mailboxes(live, account);
         let Some(to) = self.random.pick(&boxes).copied() else { return };
-        let before = self.cluster.history().reached().get(&mailbox).copied();
+        let before = self.cluster.history().reached().get(&key(mailbox)).copied();
         let action = Action::Move { from: mailbox.mailbox, to: to.mailbox, uids: UidSet::one(uid) };
-        let answer = sort(live.ask(live.shards.mailbox(account, action, Vec::new())).await);
+        let answer = sort(live.ask(live.mail.execute(account, action, Vec::new())).await);
         let mut history = self.cluster.history();
         history.count(told_of(&answer));
-        if let Answer::Given(Response::Copied { uid_validity, from, to: uids, source_modseq }) = answer
+        if let Answer::Given((home, Response::Copied { uid_validity, from, to: uids, source_modseq })) =
+            answer
             && from.contains(uid)
         {
             history.validity(to, uid_validity);
-            history.changed(mailbox, source_modseq, before, read::reached(live, mailbox));
+            history.changed(
+                mailbox,
+                source_modseq,
+                before,
+                read::reached(live, home.mailbox(mailbox.mailbox)),
+            );
             for new in uids.iter() {
-                history.arrived(to, new, hash, read::reached(live, to));
+                history.arrived(to, new, hash, read::reached(live, home.mailbox(to.mailbox)));
             }
         }
     }
@@ -319,13 +328,13 @@ impl Client {
         for _ in 0..TRIES_MAX {
             if let Some(live) = self.node() {
                 let action = Action::Create { name: name.clone(), special_use: None };
-                match sort(live.ask(live.shards.mailbox(account, action, Vec::new())).await) {
-                    Answer::Given(Response::Created { mailbox, uid_validity }) => {
+                match sort(live.ask(live.mail.execute(account, action, Vec::new())).await) {
+                    Answer::Given((_, Response::Created { mailbox, uid_validity })) => {
                         told = Told::Yes;
                         self.cluster.history().validity(account.mailbox(mailbox), uid_validity);
                         break;
                     }
-                    Answer::Given(Response::Refused(Refusal::Exists)) => {
+                    Answer::Given((_, Response::Refused(Refusal::Exists))) => {
                         told = Told::Yes;
                         break;
                     }
@@ -338,7 +347,7 @@ impl Client {
         }
         let mut history = self.cluster.history();
         history.count(told);
-        history.folders.insert((account, text), told);
+        history.folders.insert((account.account, text), told);
     }
 
     /// Puts an item into the queue.
@@ -358,7 +367,7 @@ impl Client {
         let item = NewItem {
             part: 0,
             message,
-            shard: Some(self.some_shard()),
+            shard: Some(self.some_shard(live)),
             reverse_path: ReversePath::Null,
             recipients: vec![recipient],
             body: body.hash(),
@@ -381,8 +390,8 @@ impl Client {
         }
     }
 
-    fn some_shard(&mut self) -> ShardId {
-        let shards = self.cluster.plan().shards();
+    fn some_shard(&mut self, live: &Live) -> ShardId {
+        let shards = live.shard_ids();
         self.random.pick(&shards).copied().unwrap_or(ShardId(1))
     }
 
@@ -408,11 +417,12 @@ impl Client {
         let text = format!("u{}x{}", self.number, self.made);
         self.made += 1;
         let Some(live) = self.node() else { return };
+        let Some(change) = super::setup::create_account(&live, &text, self.some_shard(&live)) else { return };
         self.cluster.history().accounts.insert(text.clone(), Told::Maybe);
-        let answer = live.ask(super::setup::create_account(&live, &text, self.some_shard())).await;
+        let answer = live.ask(live.peers().system_change(change)).await;
         let told = match answer {
-            Some(Ok(())) => Told::Yes,
-            Some(Err(error)) if !super::setup::is_unclear(&error) => Told::No,
+            Some(Ok(_)) => Told::Yes,
+            Some(Err(error)) if !super::setup::is_uncertain(&error) => Told::No,
             _ => Told::Maybe,
         };
         let mut history = self.cluster.history();

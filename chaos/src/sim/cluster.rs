@@ -9,6 +9,7 @@ use super::plan::Plan;
 use super::trace::Trace;
 use crate::error::ChaosError;
 use crate::random::Random;
+use estafette_raft::NodeId;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -43,14 +44,13 @@ struct Place {
 impl Cluster {
     pub(super) fn new(plan: Plan, folder: &Path, trace: Trace) -> Cluster {
         let network = Network::new(Random::new(plan.seed ^ 0x6e65_7477_6f72_6b00));
-        let places = (1..=plan.nodes).map(|id| (id, Place::default())).collect();
         Cluster(Arc::new(Inner {
             plan,
             folder: folder.to_owned(),
             network,
             history: Mutex::new(History::new(trace.clone())),
             trace,
-            places: Mutex::new(places),
+            places: Mutex::default(),
             failed: Mutex::new(None),
             opening: tokio::sync::Mutex::new(()),
         }))
@@ -87,6 +87,34 @@ impl Cluster {
         self.0.places.lock().values().filter_map(|place| place.live.clone()).collect()
     }
 
+    /// All nodes that have been added and not retired, up or down.
+    pub(super) fn ids(&self) -> Vec<u64> {
+        self.0.places.lock().keys().copied().collect()
+    }
+
+    /// Starts a new node on an empty folder.
+    pub(super) async fn add(&self, id: u64) {
+        self.0.places.lock().entry(id).or_default();
+        self.start(id).await;
+    }
+
+    /// Crashes a node, which is never started again.
+    pub(super) fn retire(&self, id: u64, loss: Loss, random: &mut Random) {
+        self.crash(id, loss, random);
+        self.0.places.lock().remove(&id);
+    }
+
+    /// Retires the nodes that any directory lists as removed. Until this is called they keep running
+    /// and reach the others, which is harsher than the mesh, which refuses them.
+    pub(super) fn retire_removed(&self) {
+        let nodes = self.all();
+        for id in self.ids() {
+            if nodes.iter().any(|live| live.mail.directory().read().former_node(NodeId(id)).is_some()) {
+                self.retire(id, Loss::Process, &mut Random::new(id));
+            }
+        }
+    }
+
     /// The nodes that are down.
     pub(super) fn down(&self) -> Vec<u64> {
         let places = self.0.places.lock();
@@ -112,8 +140,13 @@ impl Cluster {
                 if let Err(error) = self.0.plan.disks.lock().watch(&live.folder) {
                     self.0.failed.lock().get_or_insert(error);
                 }
-                if let Some(place) = self.0.places.lock().get_mut(&id) {
-                    place.live = Some(Arc::new(live));
+                match self.0.places.lock().get_mut(&id) {
+                    Some(place) => place.live = Some(Arc::new(live)),
+                    // It was retired while it was being opened.
+                    None => {
+                        self.0.network.leave(id);
+                        live.die();
+                    }
                 }
             }
             Err(error) => {

@@ -4,10 +4,10 @@
 
 use super::breach::{Breach, Rule};
 use super::trace::Trace;
-use estafette_mailbox::{AccountRef, MailboxRef, MailboxRow, SystemFlags};
+use estafette_mailbox::{MailboxRef, MailboxRow, SystemFlags};
 use estafette_queue::ItemId;
 use estafette_storage::BodyHash;
-use estafette_types::{ModSeq, Uid, UidValidity};
+use estafette_types::{AccountId, MailboxId, ModSeq, Uid, UidValidity};
 use std::collections::BTreeMap;
 
 /// Breaches that are kept of a run; the first ones tell most.
@@ -35,7 +35,7 @@ impl Told {
 /// A message.
 #[derive(Clone, Debug)]
 pub(super) struct Sent {
-    pub(super) account: AccountRef,
+    pub(super) account: AccountId,
     pub(super) there: Told,
     /// Removed by a client.
     pub(super) gone: Told,
@@ -60,6 +60,9 @@ pub(super) struct Reached {
 }
 
 impl Reached {
+    /// Behind nothing.
+    pub(super) const MAX: Reached = Reached { uid_next: u32::MAX, modseq: u64::MAX };
+
     pub(super) fn of(row: &MailboxRow) -> Reached {
         Reached { uid_next: row.uid_next.value(), modseq: row.highest_modseq.0 }
     }
@@ -72,6 +75,13 @@ impl Reached {
     fn is_behind(self, other: Reached) -> bool {
         self.uid_next < other.uid_next || self.modseq < other.modseq
     }
+}
+
+/// A mailbox regardless of its shard, so that its history carries over a migration.
+pub(super) type MailboxKey = (AccountId, MailboxId);
+
+pub(super) fn key(at: MailboxRef) -> MailboxKey {
+    (at.account, at.mailbox)
 }
 
 /// One life of a node, from its start to its crash.
@@ -107,13 +117,14 @@ pub(super) struct History {
     pub(super) messages: BTreeMap<BodyHash, Sent>,
     pub(super) items: BTreeMap<ItemId, Queued>,
     /// Mailboxes that were created, by their names.
-    pub(super) folders: BTreeMap<(AccountRef, String), Told>,
+    pub(super) folders: BTreeMap<(AccountId, String), Told>,
     /// Accounts that were created, by their names.
     pub(super) accounts: BTreeMap<String, Told>,
     pub(super) counts: Counts,
-    seen: BTreeMap<(MailboxRef, Uid), BodyHash>,
-    validity: BTreeMap<MailboxRef, UidValidity>,
-    reached: BTreeMap<MailboxRef, Reached>,
+    seen: BTreeMap<(MailboxKey, Uid), BodyHash>,
+    validity: BTreeMap<MailboxKey, UidValidity>,
+    reached: BTreeMap<MailboxKey, Reached>,
+    /// By shard as well: the replicas of two shards on one node lag independently.
     reached_by: BTreeMap<(Life, MailboxRef), Reached>,
     pub(super) breaches: Vec<Breach>,
 }
@@ -152,20 +163,20 @@ impl History {
     }
 
     /// What all mailboxes have reached as far as anybody knows.
-    pub(super) fn reached(&self) -> BTreeMap<MailboxRef, Reached> {
+    pub(super) fn reached(&self) -> BTreeMap<MailboxKey, Reached> {
         self.reached.clone()
     }
 
     /// A message stands under this UID.
     pub(super) fn uid(&mut self, at: MailboxRef, uid: Uid, message: BodyHash) {
-        let before = *self.seen.entry((at, uid)).or_insert(message);
+        let before = *self.seen.entry((key(at), uid)).or_insert(message);
         if before != message {
             self.breach(Rule::UidReused, format!("UID {uid:?} of {at:?} was {before} and is {message}"));
         }
     }
 
     pub(super) fn validity(&mut self, at: MailboxRef, now: UidValidity) {
-        let before = *self.validity.entry(at).or_insert(now);
+        let before = *self.validity.entry(key(at)).or_insert(now);
         if before != now {
             self.breach(Rule::UidValidity, format!("{at:?} had {before:?} and has {now:?}"));
         }
@@ -174,7 +185,7 @@ impl History {
     /// A client was told that a mailbox has reached this; `here`: what the node that told it shows. It may lag, and says so
     /// in its log; what is fresh must show it from now on.
     pub(super) fn told_reached(&mut self, at: MailboxRef, reached: Reached, here: Reached) {
-        self.reached.entry(at).or_default().join(reached);
+        self.reached.entry(key(at)).or_default().join(reached);
         self.counts.lagging += u64::from(here.is_behind(reached));
     }
 
@@ -203,7 +214,7 @@ impl History {
         let own = self.reached_by.entry((life, at)).or_default();
         let before = *own;
         own.join(now);
-        self.reached.entry(at).or_default().join(now);
+        self.reached.entry(key(at)).or_default().join(now);
         if now.is_behind(before) {
             self.breach(
                 Rule::WentBack,
@@ -222,7 +233,8 @@ impl History {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use estafette_types::{AccountId, MailboxId, ShardId};
+    use estafette_mailbox::AccountRef;
+    use estafette_types::ShardId;
 
     const LIFE: Life = (1, 0);
 
@@ -269,5 +281,16 @@ mod tests {
         history.changed(at(), ModSeq(7), floor, Reached { uid_next: 9, modseq: 9 });
         let expected = [Rule::UidReused, Rule::Stale, Rule::WentBack, Rule::NoNewModSeq];
         assert_eq!(rules(&history), expected);
+    }
+
+    #[tokio::test]
+    async fn a_mailbox_keeps_its_history_in_another_shard() {
+        let mut history = History::new(Trace::new(false));
+        let migrated = MailboxRef { shard: ShardId(2), ..at() };
+        history.uid(at(), Uid::MIN, BodyHash([1; 32]));
+        history.validity(at(), UidValidity(std::num::NonZeroU32::MIN));
+        history.uid(migrated, Uid::MIN, BodyHash([2; 32]));
+        history.validity(migrated, UidValidity(std::num::NonZeroU32::MAX));
+        assert_eq!(rules(&history), [Rule::UidReused, Rule::UidValidity]);
     }
 }

@@ -1,39 +1,38 @@
-//! When all is healed: do groups work again, are replicas equal, and does each node hold what clients were told?
+//! The oracle's final checks, after all faults have ended: the cluster serves and converges, the
+//! replicas of each group are equal, and each of them holds what the clients were told.
 
 use super::breach::Rule;
 use super::client::Client;
 use super::cluster::Cluster;
 use super::history::Told;
 use super::node::Live;
-use super::read;
+use super::{convergence, read};
 use crate::random::Random;
-use estafette_mailbox::{AccountRef, MailboxName, SystemFlags};
+use estafette_mailbox::{AccountRef, AccountState, MailboxName, SystemFlags};
 use estafette_queue as queue;
 use estafette_raft::{Checksum, GroupId};
 use estafette_storage::BodyHash;
+use estafette_types::{AccountId, ShardId};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// Within this time of the run all groups take proposals again, and all replicas have caught up.
-const HEALED_WITHIN: Duration = Duration::from_secs(120);
-/// Between two looks.
-const LOOK_EVERY: Duration = Duration::from_millis(500);
+/// How long the oracle waits for the removal of rows that migrations left behind. The server may
+/// leave them until its hourly sweep, so rows that remain are no breach.
+const CLEANUP_TIMEOUT: Duration = Duration::from_secs(6);
+const CLEANUP_POLL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// A message as it was found: how often, and with which flags.
-type Found = BTreeMap<(AccountRef, BodyHash), Vec<SystemFlags>>;
+/// The flags of each copy of each message.
+type Found = BTreeMap<BodyHash, Vec<SystemFlags>>;
 
-/// The last entry in a log, and the last applied.
-type End = (Option<u64>, Option<u64>);
-
-/// Waits until the cluster is quiet, and judges.
-pub(super) async fn judge(cluster: &Cluster, accounts: &[AccountRef]) {
+/// Waits until the cluster has converged, and records every breach in its history.
+pub(super) async fn judge(cluster: &Cluster, accounts: &[AccountId]) {
     if !cluster.down().is_empty() {
         // A node that does not start is breach enough.
         return;
     }
-    if !served(cluster, accounts).await || !quiet(cluster).await {
+    if !converged(cluster).await || !served(cluster, accounts).await {
         return;
     }
     for account in accounts {
@@ -41,25 +40,48 @@ pub(super) async fn judge(cluster: &Cluster, accounts: &[AccountRef]) {
             read::read(cluster, &live, *account, true, true).await;
         }
     }
-    sums(cluster).await;
-    for live in cluster.all() {
-        consistent(cluster, &live);
-        mail(cluster, &live, accounts);
-        items(cluster, &live);
-        names(cluster, &live, accounts);
+    let end = Instant::now() + CLEANUP_TIMEOUT;
+    let is_clean = |live: &Arc<Live>| accounts.iter().all(|account| leftovers(live, *account).is_empty());
+    while Instant::now() < end && !cluster.all().iter().all(is_clean) {
+        tokio::time::sleep(CLEANUP_POLL_INTERVAL).await;
     }
+    if !converged(cluster).await {
+        return;
+    }
+    let nodes = cluster.all();
+    for live in &nodes {
+        consistent(cluster, live);
+        directory_accounts(cluster, live);
+        for account in accounts {
+            placed_once(cluster, live, *account);
+            if let Some(home) = local_home(live, *account) {
+                mail(cluster, live, home);
+                folders(cluster, live, home);
+            }
+        }
+    }
+    (0..cluster.plan().replicas.into()).for_each(|rank| items(cluster, &nodes, rank));
+    sums(cluster).await;
 }
 
-/// A message for each account is taken by any node.
-async fn served(cluster: &Cluster, accounts: &[AccountRef]) -> bool {
-    let end = Instant::now() + HEALED_WITHIN;
+async fn converged(cluster: &Cluster) -> bool {
+    let converged = convergence::wait(cluster).await;
+    converged.map_err(|reason| cluster.history().breach(Rule::NoConvergence, reason)).is_ok()
+}
+
+/// A message for each account is accepted.
+async fn served(cluster: &Cluster, accounts: &[AccountId]) -> bool {
+    let end = Instant::now() + convergence::TIMEOUT;
     let random = Random::new(cluster.plan().seed ^ 0xfeed);
     let mut client = Client::new(cluster.clone(), random, accounts.to_vec(), u64::MAX);
     for account in accounts {
-        while !client.deliver_one(*account).await {
+        let Some(home) = cluster.all().first().and_then(|live| live.mail.account_ref(*account)) else {
+            cluster.history().breach(Rule::Lost, format!("{account:?} is not in the directory"));
+            return false;
+        };
+        while !client.deliver_one(home).await {
             if Instant::now() > end {
-                let states: Vec<String> = cluster.all().iter().map(|live| state(live)).collect();
-                let what = format!("no mail is taken for {account:?}: {}", states.join("; "));
+                let what = format!("no mail is accepted for {home:?}: {}", convergence::describe(cluster));
                 cluster.history().breach(Rule::NoService, what);
                 return false;
             }
@@ -68,42 +90,30 @@ async fn served(cluster: &Cluster, accounts: &[AccountRef]) -> bool {
     true
 }
 
-/// What the groups of a node say of themselves.
-fn state(live: &Live) -> String {
-    let of = |status: estafette_raft::Status| {
-        let (leader, leads) = (status.leader, status.leads);
-        format!("{} {leader:?} leads={leads} {:?}/{:?}", status.group, status.last, status.applied)
-    };
-    let groups: Vec<String> = live.groups().iter().map(|group| of(group.status())).collect();
-    format!("node {}: {}; lacks {:?}", live.id, groups.join(", "), live.store.missing(None, 3))
+/// The account in its current shard, if this node holds that shard.
+fn local_home(live: &Live, account: AccountId) -> Option<AccountRef> {
+    live.mail.account_ref(account).filter(|home| live.mail.shards().is_here(home.shard))
 }
 
-/// All replicas have applied all there is.
-async fn quiet(cluster: &Cluster) -> bool {
-    let end = Instant::now() + HEALED_WITHIN;
-    loop {
-        let mut ends: BTreeMap<GroupId, Vec<End>> = BTreeMap::new();
-        for live in cluster.all() {
-            for group in live.groups() {
-                let status = group.status();
-                ends.entry(group.id()).or_default().push((status.last, status.applied));
-            }
-        }
-        let nodes = usize::try_from(cluster.plan().nodes).unwrap_or(usize::MAX);
-        let equal = |of: &Vec<End>| {
-            let first = of.first().copied();
-            of.len() == nodes && of.iter().all(|end| Some(*end) == first && end.0 == end.1)
-        };
-        let mended = |live: &Arc<Live>| live.store.missing(None, 1).is_ok_and(|missing| missing.is_empty());
-        if ends.values().all(equal) && cluster.all().iter().all(mended) {
-            return true;
-        }
-        if Instant::now() > end {
-            let states: Vec<String> = cluster.all().iter().map(|live| state(live)).collect();
-            cluster.history().breach(Rule::NoService, format!("replicas do not meet: {}", states.join("; ")));
-            return false;
-        }
-        tokio::time::sleep(LOOK_EVERY).await;
+/// The shards other than its current one in which this node has rows of an account.
+fn leftovers(live: &Live, account: AccountId) -> Vec<(ShardId, AccountState)> {
+    let home = live.mail.account_ref(account);
+    let others = live.shard_ids().into_iter().map(|shard| AccountRef { shard, account });
+    let states = others
+        .filter(|at| Some(*at) != home)
+        .filter_map(|at| Some((at.shard, read::state(&live.store, at)?)));
+    states.filter(|(_, state)| *state != AccountState::Moved).collect()
+}
+
+/// The account is live in the shard that the directory names, and in no other.
+fn placed_once(cluster: &Cluster, live: &Live, account: AccountId) {
+    let at_home = local_home(live, account).map(|home| read::state(&live.store, home));
+    let elsewhere = leftovers(live, account);
+    if at_home.is_some_and(|state| state != Some(AccountState::Live))
+        || elsewhere.iter().any(|(_, state)| *state == AccountState::Live)
+    {
+        let what = format!("{account:?} on node {} is {at_home:?} in its shard, and {elsewhere:?}", live.id);
+        cluster.history().breach(Rule::Misplaced, what);
     }
 }
 
@@ -132,7 +142,7 @@ fn consistent(cluster: &Cluster, live: &Live) {
     let view = live.store.view();
     let mut references = Vec::new();
     let mut problems: Vec<String> = Vec::new();
-    for shard in cluster.plan().shards() {
+    for shard in live.shard_ids() {
         let mut reference = |hash, _size| references.push(Ok((shard.0, hash)));
         match queue::check(&view, shard, &mut reference) {
             Ok(report) => problems.extend(report.problems.iter().map(|problem| format!("{problem:?}"))),
@@ -159,26 +169,23 @@ fn consistent(cluster: &Cluster, live: &Live) {
     }
 }
 
-fn found(live: &Live, accounts: &[AccountRef]) -> Found {
-    let view = live.store.view();
+fn found(live: &Live, account: AccountRef) -> Found {
     let mut found = Found::new();
-    for account in accounts {
-        for at in read::mailboxes(live, *account) {
-            for message in read::messages_of(&view, at) {
-                found.entry((*account, message.row.body)).or_default().push(message.row.flags);
-            }
+    for at in read::mailboxes(live, account) {
+        for message in read::messages(live, at) {
+            found.entry(message.row.body).or_default().push(message.row.flags);
         }
     }
     found
 }
 
-/// Every message as often as it has to be there.
-fn mail(cluster: &Cluster, live: &Live, accounts: &[AccountRef]) {
-    let found = found(live, accounts);
+/// Every message of an account is there as often as it has to be.
+fn mail(cluster: &Cluster, live: &Live, account: AccountRef) {
+    let found = found(live, account);
     let mut history = cluster.history();
     let mut breaches = Vec::new();
-    for (hash, sent) in &history.messages {
-        let copies = found.get(&(sent.account, *hash)).map_or(&[][..], Vec::as_slice);
+    for (hash, sent) in history.messages.iter().filter(|(_, sent)| sent.account == account.account) {
+        let copies = found.get(hash).map_or(&[][..], Vec::as_slice);
         let what = |text: &str| format!("{hash} of {:?} {text} on node {}: {sent:?}", sent.account, live.id);
         match copies {
             [] if sent.there == Told::Yes && sent.gone == Told::No && sent.removals == 0 => {
@@ -201,10 +208,12 @@ fn mail(cluster: &Cluster, live: &Live, accounts: &[AccountRef]) {
     breaches.into_iter().for_each(|(rule, what)| history.breach(rule, what));
 }
 
-/// Every item of the queue.
-fn items(cluster: &Cluster, live: &Live) {
+/// Every queue entry is in exactly one shard. Each shard is read from its replica number `rank`.
+fn items(cluster: &Cluster, nodes: &[Arc<Live>], rank: usize) {
     let mut times: BTreeMap<queue::ItemId, usize> = BTreeMap::new();
-    for shard in cluster.plan().shards() {
+    for shard in nodes.first().map(|live| live.shard_ids()).unwrap_or_default() {
+        let replicas = nodes.iter().filter(|live| live.mail.shards().is_here(shard));
+        let Some(live) = replicas.cycle().nth(rank) else { continue };
         for (id, _) in queue::read::list(&live.store, shard, None, usize::MAX).unwrap_or_default() {
             *times.entry(id).or_default() += 1;
         }
@@ -212,7 +221,7 @@ fn items(cluster: &Cluster, live: &Live) {
     let mut history = cluster.history();
     let mut breaches = Vec::new();
     for (id, item) in &history.items {
-        let what = |text: &str| format!("item {id} {text} on node {}: {item:?}", live.id);
+        let what = |text: &str| format!("item {id} {text} on replica {rank}: {item:?}");
         match times.remove(id).unwrap_or(0) {
             0 if item.there == Told::Yes && item.gone == Told::No => {
                 breaches.push((Rule::Lost, what("was acknowledged and is not there")));
@@ -229,19 +238,26 @@ fn items(cluster: &Cluster, live: &Live) {
     breaches.into_iter().for_each(|(rule, what)| history.breach(rule, what));
 }
 
-/// Mailboxes and accounts that were made.
-fn names(cluster: &Cluster, live: &Live, accounts: &[AccountRef]) {
+/// The mailboxes that were created in an account exist.
+fn folders(cluster: &Cluster, live: &Live, account: AccountRef) {
     let mut history = cluster.history();
     let mut breaches = Vec::new();
-    for ((account, name), told) in history.folders.iter().filter(|_| !accounts.is_empty()) {
+    for ((_, name), told) in history.folders.iter().filter(|((owner, _), _)| *owner == account.account) {
         let there = MailboxName::parse(name)
             .ok()
-            .and_then(|name| estafette_mailbox::read::name(&live.store, *account, &name).ok().flatten())
+            .and_then(|name| estafette_mailbox::read::name(&live.store, account, &name).ok().flatten())
             .is_some();
         if let Some(rule) = wrong(*told, there) {
             breaches.push((rule, format!("mailbox {name} of {account:?} on node {}: {told:?}", live.id)));
         }
     }
+    breaches.into_iter().for_each(|(rule, what)| history.breach(rule, what));
+}
+
+/// The accounts that were created exist.
+fn directory_accounts(cluster: &Cluster, live: &Live) {
+    let mut history = cluster.history();
+    let mut breaches = Vec::new();
     for (name, told) in &history.accounts {
         let there = super::setup::knows(live, name);
         if let Some(rule) = wrong(*told, there) {

@@ -3,17 +3,21 @@
 //! Each seed runs in a process of its own, whose one thread has time, random numbers and syncs from a library in front of
 //! the system's calls (`shim/sim.c`). So a seed and a commit give the same run, and time that would be waited costs nothing.
 //! What blocks is done in place, as commits are made by hand: on threads of its own its moment would be left to chance.
+//! Every node runs the real reconciler, account migration and blob repair (`node`).
 //! Clients write down what they are told; afterwards each node is held against it (`judge`).
 
+mod activity;
 mod breach;
 mod client;
 mod cluster;
+mod convergence;
 mod disk;
 mod history;
 mod judge;
 mod nemesis;
 mod network;
 mod node;
+mod operator;
 mod plan;
 mod read;
 mod report;

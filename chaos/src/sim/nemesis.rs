@@ -3,7 +3,7 @@
 use super::cluster::Cluster;
 use super::disk::Loss;
 use crate::random::Random;
-use estafette_raft::{NodeId, Order};
+use estafette_raft::{GroupId, NodeId, Order};
 use std::collections::BTreeMap;
 use std::os::unix::fs::FileExt;
 use std::sync::Arc;
@@ -92,7 +92,7 @@ impl Nemesis {
             tokio::time::sleep(calm).await;
             let fault = if several { self.random.pick(&TOGETHER) } else { self.random.pick(&ALONE) };
             let Some(fault) = fault.copied() else { break };
-            let node = self.random.within(1..self.cluster.plan().nodes + 1);
+            let Some(node) = self.random.pick(&self.cluster.ids()).copied() else { break };
             self.cluster.trace().say(format_args!("fault {fault:?} at node {node}"));
             *self.done.entry(format!("{fault:?}")).or_default() += 1;
             self.begin(fault, node);
@@ -104,18 +104,13 @@ impl Nemesis {
     fn begin(&mut self, fault: Fault, node: u64) {
         let (cluster, network) = (self.cluster.clone(), self.cluster.network().clone());
         let lasts = Duration::from_millis(self.random.within(LASTS_MS));
-        let other = 1
-            + (node + self.random.within(0..self.cluster.plan().nodes.max(2) - 1))
-                % self.cluster.plan().nodes.max(1);
+        let others: Vec<u64> = cluster.ids().into_iter().filter(|id| *id != node).collect();
+        let other = self.random.pick(&others).copied().unwrap_or(node);
         match fault {
             Fault::Kill => self.crash(&[node], Loss::Process, lasts),
             Fault::PowerLoss => self.crash(&[node], Loss::Power, lasts),
-            Fault::PowerLossOfAll => {
-                let all: Vec<u64> = (1..=self.cluster.plan().nodes).collect();
-                self.crash(&all, Loss::Power, lasts);
-            }
+            Fault::PowerLossOfAll => self.crash(&cluster.ids(), Loss::Power, lasts),
             Fault::Isolated => {
-                let others: Vec<u64> = (1..=self.cluster.plan().nodes).filter(|id| *id != node).collect();
                 let set = move |cut: bool| {
                     for other in &others {
                         network.cut(node, *other, cut);
@@ -179,7 +174,8 @@ impl Nemesis {
     /// Work that comes now and then, at this moment of all.
     fn maintain(&mut self, fault: Fault, node: u64, other: u64) {
         let Some(live) = self.cluster.live(node) else { return };
-        let groups = live.groups();
+        let mut groups = live.groups();
+        groups.retain(|group| group.id() != GroupId::TRAFFIC);
         let Some(group) = self.random.pick(&groups).cloned() else { return };
         self.lasting.spawn(async move {
             // It may end with the node.

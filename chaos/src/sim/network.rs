@@ -4,7 +4,8 @@
 //! lanes pass each other. A request that is lost is never answered; its sender gives up after a while.
 
 use crate::random::Random;
-use bytes::Bytes;
+use bytes::{Buf, Bytes};
+use estafette_peers::{Handlers, Service};
 use estafette_raft::{Call, Lane, Node, NodeId, Transport, Unreached};
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
@@ -16,6 +17,8 @@ use tokio::time::Instant;
 
 /// How long a sender waits for an answer.
 const CALL_TIMEOUT: Duration = Duration::from_secs(3);
+/// How long a link is cut before its two ends notice, as by a missed keepalive.
+const KEEPALIVE_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a request takes on a good link, in microseconds.
 const DELAY_US: Range<u64> = 100..2_000;
 /// And on a slow one.
@@ -28,7 +31,8 @@ pub(super) struct Network(Arc<Mutex<Links>>);
 struct Links {
     random: Random,
     nodes: BTreeMap<u64, Station>,
-    cut: BTreeSet<(u64, u64)>,
+    /// Since when each direction has been cut.
+    cut: BTreeMap<(u64, u64), Instant>,
     slow: BTreeSet<(u64, u64)>,
     /// Of a thousand requests so many are lost.
     lost_per_mille: u64,
@@ -41,6 +45,7 @@ struct Links {
 #[derive(Clone)]
 struct Station {
     node: Weak<Node>,
+    handlers: Arc<Handlers>,
     running: watch::Receiver<bool>,
 }
 
@@ -49,7 +54,7 @@ impl Network {
         Network(Arc::new(Mutex::new(Links {
             random,
             nodes: BTreeMap::new(),
-            cut: BTreeSet::new(),
+            cut: BTreeMap::new(),
             slow: BTreeSet::new(),
             lost_per_mille: 0,
             busy_until: BTreeMap::new(),
@@ -58,8 +63,9 @@ impl Network {
     }
 
     /// A node is there from now on. While `running` says false it stands still, and so does all that is sent to it.
-    pub(super) fn join(&self, id: u64, node: &Arc<Node>, running: watch::Receiver<bool>) {
-        self.0.lock().nodes.insert(id, Station { node: Arc::downgrade(node), running });
+    pub(super) fn join(&self, endpoint: &Endpoint, node: &Arc<Node>) {
+        let (handlers, running) = (Arc::clone(&endpoint.handlers), endpoint.running.clone());
+        self.0.lock().nodes.insert(endpoint.id, Station { node: Arc::downgrade(node), handlers, running });
     }
 
     /// It is gone.
@@ -69,7 +75,11 @@ impl Network {
 
     pub(super) fn cut(&self, from: u64, to: u64, cut: bool) {
         let cuts = &mut self.0.lock().cut;
-        let _ = if cut { cuts.insert((from, to)) } else { cuts.remove(&(from, to)) };
+        if cut {
+            cuts.entry((from, to)).or_insert_with(Instant::now);
+        } else {
+            cuts.remove(&(from, to));
+        }
     }
 
     pub(super) fn slow(&self, from: u64, to: u64, slow: bool) {
@@ -94,6 +104,12 @@ impl Network {
         self.0.lock().sent
     }
 
+    fn is_connected(&self, from: u64, to: u64) -> bool {
+        let links = self.0.lock();
+        let is_broken = |link| links.cut.get(&link).is_some_and(|since| since.elapsed() >= KEEPALIVE_TIMEOUT);
+        links.nodes.contains_key(&to) && !is_broken((from, to)) && !is_broken((to, from))
+    }
+
     /// When something that is sent now arrives; `None`: never.
     fn arrival(&self, from: u64, to: u64, lane: u8) -> Option<Instant> {
         let mut links = self.0.lock();
@@ -101,7 +117,7 @@ impl Network {
         let slow = links.slow.contains(&(from, to));
         let delay = links.random.within(if slow { SLOW_US } else { DELAY_US });
         let lost = links.random.within(0..1000) < links.lost_per_mille;
-        if lost || links.cut.contains(&(from, to)) {
+        if lost || links.cut.contains_key(&(from, to)) {
             return None;
         }
         let busy_until = links.busy_until.entry((from, to, lane)).or_insert_with(Instant::now);
@@ -117,11 +133,17 @@ impl Network {
         life.node.upgrade().filter(|_| is_here)
     }
 
-    async fn carry(self, from: u64, to: u64, lane: u8, request: Bytes) -> Option<Bytes> {
+    async fn carry(self, from: u64, to: u64, lane: u8, mut request: Bytes) -> Option<Bytes> {
         let arrival = self.arrival(from, to, lane)?;
         tokio::time::sleep_until(arrival).await;
         let mut life = self.0.lock().nodes.get(&to)?.clone();
-        let answer = self.awake(to, &mut life).await?.serve(NodeId(from), request).await;
+        let node = self.awake(to, &mut life).await?;
+        let answer = if request.first() == Some(&(Service::Raft as u8)) {
+            request.advance(1);
+            node.serve(NodeId(from), request).await
+        } else {
+            life.handlers.dispatch(NodeId(from), request).await
+        };
         self.awake(to, &mut life).await?;
         // Answers come back beside the requests of the other direction.
         let arrival = self.arrival(to, from, lane + 100)?;
@@ -130,8 +152,13 @@ impl Network {
     }
 }
 
-/// One life of a node, as a sender.
-pub(super) struct Sender {
+/// The network as one life of a node sees it; the counterpart of the mesh.
+pub(super) struct Endpoint {
+    /// False for a standalone node.
+    pub(super) is_joined: bool,
+    /// The other nodes, as the directory last listed them.
+    pub(super) nodes: Mutex<Vec<NodeId>>,
+    pub(super) handlers: Arc<Handlers>,
     pub(super) network: Network,
     pub(super) id: u64,
     pub(super) running: watch::Receiver<bool>,
@@ -139,8 +166,35 @@ pub(super) struct Sender {
     pub(super) dead: watch::Receiver<bool>,
 }
 
-impl Transport for Sender {
+impl Transport for Endpoint {
     fn call(&self, to: NodeId, lane: Lane, request: Vec<Bytes>) -> Call {
+        estafette_peers::Network::call(self, to, Service::Raft, lane, request)
+    }
+}
+
+impl estafette_peers::Network for Endpoint {
+    fn local_node(&self) -> Option<NodeId> {
+        self.is_joined.then_some(NodeId(self.id))
+    }
+
+    fn nodes(&self) -> Vec<NodeId> {
+        self.nodes.lock().clone()
+    }
+
+    fn set_nodes(&self, nodes: Vec<(NodeId, String)>) {
+        *self.nodes.lock() =
+            nodes.into_iter().map(|(node, _)| node).filter(|node| node.0 != self.id).collect();
+    }
+
+    fn is_connected(&self, node: NodeId) -> bool {
+        self.network.is_connected(self.id, node.0)
+    }
+
+    fn handlers(&self) -> &Handlers {
+        &self.handlers
+    }
+
+    fn call(&self, to: NodeId, service: Service, lane: Lane, mut request: Vec<Bytes>) -> Call {
         let (network, from, to) = (self.network.clone(), self.id, to.0);
         let (mut running, dead) = (self.running.clone(), self.dead.clone());
         let lane = match lane {
@@ -148,6 +202,7 @@ impl Transport for Sender {
             Lane::Entries => 1,
             Lane::Bulk => 2,
         };
+        request.insert(0, Bytes::from(vec![service as u8]));
         let request: Bytes = request.concat().into();
         Box::pin(async move {
             if *dead.borrow() || running.wait_for(|running| *running).await.is_err() {

@@ -1,23 +1,29 @@
-//! One life of a node: the real store, groups and machines on a folder, from the start to the crash.
+//! One life of a node, from its start to its crash: the real store, groups, mail store and
+//! controllers, wired as the server wires them.
 
 use super::disk::Disks;
-use super::network::{Network, Sender};
+use super::network::{Endpoint, Network};
 use super::plan::Plan;
 use crate::random::Random;
-use estafette_directory::{DirectoryMachine, View};
-use estafette_mailbox::Watchers;
-use estafette_mailstore::{QueueClient, ShardMachine, Shards};
-use estafette_queue::Wakeup;
-use estafette_raft::{Group, GroupId, Node, NodeId};
-use estafette_storage::{Batch, Committing, Store};
+use bytes::Bytes;
+use estafette_cluster::ClusterController;
+use estafette_directory::DirectoryMachine;
+use estafette_mailstore::{MailStore, QueueClient};
+use estafette_peers::{FIRST_NODE, Peers};
+use estafette_raft::{
+    Context, Error, Group, GroupClient, GroupId, Machine, MachineError, Node, NodeId, Timeouts,
+};
+use estafette_storage::{BodyHash, Committing, Family, Read, Store, Transaction};
 use estafette_types::ShardId;
 use parking_lot::Mutex;
 use std::future::Future;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Weak};
 use std::time::Duration;
 use tokio::sync::watch;
+use tokio::task::JoinSet;
 
 /// The longest answer that a client waits for.
 const PATIENCE: Duration = Duration::from_secs(8);
@@ -27,9 +33,9 @@ const TURNS_PER_COLLECTION: u64 = 40;
 const COLLECT_MAX: usize = 100;
 /// How long a body is kept after its last name went.
 const COLLECT_AFTER: Duration = Duration::from_secs(3);
-/// Between two looks for bodies that are to be fetched, and how many are fetched in one go.
-const MEND_EVERY: Duration = Duration::from_millis(300);
-const MEND_MAX: usize = 50;
+/// The rate limits of blob repair and of the scrub, in bytes per second.
+const REPAIR_RATE: u64 = 1 << 20;
+const SCRUB_RATE: u64 = 16 << 10;
 /// Rounds of the committer after the end of a life.
 const ROUNDS_AFTER_DEATH: u32 = 200;
 /// Batches that are written in one go, at most.
@@ -42,10 +48,10 @@ pub(super) struct Live {
     pub(super) folder: PathBuf,
     pub(super) store: Store,
     pub(super) raft: Arc<Node>,
-    pub(super) control: Group,
-    pub(super) view: View,
-    pub(super) shards: Shards,
+    pub(super) mail: Arc<MailStore>,
     pub(super) queue: QueueClient,
+    /// The background tasks of the services.
+    tasks: Mutex<JoinSet<()>>,
     dead: watch::Sender<bool>,
     running: watch::Sender<bool>,
     /// The longest pause between two syncs, in microseconds.
@@ -65,8 +71,15 @@ impl Live {
         let store = Store::open(&folder.join("store"), store_settings()).map_err(|e| says(&e))?;
         let (dead, is_dead) = watch::channel(false);
         let (running, is_running) = watch::channel(true);
-        let sender = Sender { network: network.clone(), id, running: is_running.clone(), dead: is_dead };
-        let settings = plan.raft_settings(&folder.join("snapshots"));
+        let endpoint = Arc::new(Endpoint {
+            is_joined: plan.nodes > 1,
+            nodes: Mutex::default(),
+            handlers: Arc::default(),
+            network: network.clone(),
+            id,
+            running: is_running.clone(),
+            dead: is_dead,
+        });
         // From here on somebody has to turn the committer.
         let sync_us_max = Arc::new(AtomicU64::new(plan.sync_us_max));
         let random = Random::new(plan.seed ^ (id << 32) ^ u64::from(life));
@@ -78,36 +91,27 @@ impl Live {
             dead.subscribe(),
             Arc::clone(&plan.disks),
         ));
-        let founds = id == 1 && life == 0;
-        let opened = async {
-            let raft = Node::connected(store.clone(), NodeId(id), Arc::new(sender), settings)?;
-            let raft = Arc::new(raft);
-            network.join(id, &raft, is_running);
-            let machine = DirectoryMachine::new();
-            let view = machine.view();
-            let control = Plan::open_group(&raft, GroupId::CONTROL, Box::new(machine), founds).await?;
-            let shards = Shards::default();
-            for shard in plan.shards() {
-                let wakeup = Arc::new(Wakeup::default());
-                let machine = ShardMachine::new(shard, Arc::new(Watchers::default()), wakeup);
-                let group = Plan::open_group(&raft, group_of(shard), Box::new(machine), founds).await?;
-                shards.insert(shard, group);
-            }
-            Ok::<_, estafette_raft::Error>((raft, control, view, shards))
-        };
-        let (raft, control, view, shards) = match opened.await {
-            Ok(parts) => parts,
+        let mut tasks = JoinSet::new();
+        let mail = match start_services(plan, life, folder, store.clone(), endpoint, &mut tasks).await {
+            Ok(mail) => mail,
             Err(error) => {
                 network.leave(id);
                 turning.abort();
                 return Err(error.to_string());
             }
         };
-        let peers: Vec<NodeId> = (1..=plan.nodes).map(NodeId).collect();
-        tokio::spawn(mend(store.clone(), Arc::downgrade(&raft), plan.shards(), peers, dead.subscribe()));
-        let queue = QueueClient::new(shards.clone());
-        let folder = folder.to_owned();
-        Ok(Live { id, life, folder, store, raft, control, view, shards, queue, dead, running, sync_us_max })
+        let (raft, queue) = (Arc::clone(mail.peers().raft()), QueueClient::new(mail.shards().clone()));
+        let (folder, tasks) = (folder.to_owned(), Mutex::new(tasks));
+        Ok(Live { id, life, folder, store, raft, mail, queue, tasks, dead, running, sync_us_max })
+    }
+
+    pub(super) fn peers(&self) -> &Peers {
+        self.mail.peers()
+    }
+
+    /// All shards that this node's directory lists.
+    pub(super) fn shard_ids(&self) -> Vec<ShardId> {
+        self.mail.directory().read().shards().to_vec()
     }
 
     /// Which life of which node this is.
@@ -140,6 +144,7 @@ impl Live {
     /// Nobody hears of it any more.
     pub(super) fn die(&self) {
         self.dead.send_replace(true);
+        self.tasks.lock().abort_all();
         // What is left of it may end.
         self.running.send_replace(true);
     }
@@ -165,31 +170,69 @@ fn store_settings() -> estafette_storage::Settings {
     }
 }
 
-/// Fetches the bodies that a snapshot named and that are not here, as the program does.
-async fn mend(
+/// Opens the groups and starts the controllers in `tasks`.
+async fn start_services(
+    plan: &Plan,
+    life: u32,
+    folder: &Path,
     store: Store,
-    raft: Weak<Node>,
-    shards: Vec<ShardId>,
-    peers: Vec<NodeId>,
-    dead: watch::Receiver<bool>,
-) {
-    while matches!(dead.has_changed(), Ok(false)) {
-        tokio::time::sleep(MEND_EVERY).await;
-        let missing = store.missing(None, MEND_MAX).unwrap_or_default();
-        for (hash, _) in missing {
-            for shard in &shards {
-                let Some(raft) = raft.upgrade() else { return };
-                if let Ok(Some(body)) =
-                    raft.fetch(group_of(*shard), hash, &peers, &|_| tokio::time::Instant::now()).await
-                {
-                    let mut batch = Batch::new();
-                    batch.bring_body(body);
-                    // Who reads it next sees whether it is there.
-                    store.commit(batch, Vec::new(), |_| {});
-                    break;
-                }
-            }
-        }
+    endpoint: Arc<Endpoint>,
+    tasks: &mut JoinSet<()>,
+) -> Result<Arc<MailStore>, estafette_cluster::Error> {
+    let (id, settings) = (NodeId(endpoint.id), plan.raft_settings(&folder.join("snapshots")));
+    let raft = Arc::new(Node::connected(store.clone(), id, Arc::clone(&endpoint) as _, settings)?);
+    endpoint.network.join(&endpoint, &raft);
+    let bootstrap = id == FIRST_NODE && life == 0;
+    let machine = DirectoryMachine::new();
+    let directory = machine.view();
+    let control = open_group(&raft, GroupId::CONTROL, Box::new(machine), bootstrap).await?;
+    open_group(&raft, GroupId::TRAFFIC, Box::new(EmptyMachine), bootstrap).await?;
+    let timeouts = Timeouts::default();
+    let peers = Peers::new(endpoint, raft, GroupClient::new(control, timeouts), directory);
+    peers.sync_nodes();
+    let mail = MailStore::new(&estafette_mailstore::Settings::default(), store, Arc::clone(&peers), timeouts);
+    let settings = estafette_cluster::Settings {
+        shards_per_node: plan.shards_per_node,
+        repair_bytes_per_second: REPAIR_RATE,
+        scrub_bytes_per_second: SCRUB_RATE,
+    };
+    let controller = ClusterController::new(settings, Arc::clone(&mail));
+    controller.open_shards().await?;
+    peers.start(tasks);
+    controller.start(tasks);
+    Ok(mail)
+}
+
+async fn open_group(
+    raft: &Node,
+    group: GroupId,
+    machine: Box<dyn Machine>,
+    bootstrap: bool,
+) -> Result<Group, Error> {
+    if bootstrap { raft.open(group, machine).await } else { raft.join(group, machine).await }
+}
+
+/// Stands in for the shared anti-abuse state. Nothing is proposed to its group, but the reconciler
+/// manages the members and removes a node only after it has left that group too.
+struct EmptyMachine;
+
+impl Machine for EmptyMachine {
+    fn apply(
+        &mut self,
+        _: &Context,
+        _: &[u8],
+        _: &[BodyHash],
+        _: &mut Transaction,
+    ) -> Result<Bytes, MachineError> {
+        Ok(Bytes::new())
+    }
+
+    fn ranges(&self) -> Vec<(Family, Range<Vec<u8>>)> {
+        Vec::new()
+    }
+
+    fn load(&mut self, _: &dyn Read) -> Result<(), MachineError> {
+        Ok(())
     }
 }
 

@@ -2,17 +2,41 @@
 
 use super::disk::Disks;
 use crate::random::Random;
-use estafette_raft::{Error, Group, GroupId, Machine, Node};
 use estafette_types::ShardId;
 use parking_lot::Mutex;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+/// Replicas of a shard. With three, a cluster survives the loss of one disk.
+const REPLICAS: u8 = 3;
+
+/// A change of the set of nodes. A run has at most one, so that it never loses two disks.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum NodeEvent {
+    /// A new node joins.
+    Join,
+    /// A node leaves while it is still running.
+    Leave,
+    /// A node leaves while it is still running, and a new one joins.
+    Replace,
+    /// A node and its disk are gone for good; it is told to leave, and a new one joins.
+    Lose,
+}
+
 /// See the head of this module.
 pub(super) struct Plan {
     pub(super) seed: u64,
+    /// Nodes at the start. A single node is standalone.
     pub(super) nodes: u64,
+    pub(super) replicas: u8,
+    /// How long the reconciler waits for an unreachable node before it places its shards elsewhere.
+    pub(super) replace_after_ms: u64,
+    pub(super) node_event: Option<NodeEvent>,
+    /// Shards that the reconciler adds for each node; 0 keeps their number.
+    pub(super) shards_per_node: u32,
+    /// The longest interval between the starts of two migrations.
+    pub(super) migrate_ms_max: u64,
     pub(super) shards: u32,
     pub(super) clients: u64,
     /// Accounts that mail goes to.
@@ -35,10 +59,24 @@ impl Plan {
     pub(super) fn new(seed: u64, disks: Disks) -> Plan {
         let mut random = Random::new(seed);
         let mut pick = |from: &[u64]| random.pick(from).copied().unwrap_or(1);
+        let nodes = pick(&[1, 3, 3, 3, 4]);
+        let node_event = match pick(&[0, 1, 2, 3, 4, 5, 6, 7]) {
+            _ if nodes == 1 => None,
+            0 => Some(NodeEvent::Join),
+            1 => Some(NodeEvent::Replace),
+            2 => Some(NodeEvent::Lose),
+            3 | 4 if nodes > REPLICAS.into() => Some(NodeEvent::Leave),
+            _ => None,
+        };
         Plan {
             seed,
-            nodes: pick(&[1, 3, 3, 3, 3]),
-            shards: u32::try_from(pick(&[1, 1, 2])).unwrap_or(1),
+            nodes,
+            replicas: REPLICAS,
+            replace_after_ms: pick(&[1_000, 3_000, 600_000]),
+            node_event,
+            shards_per_node: u32::from(pick(&[0, 0, 0, 0, 0, 1]) == 1),
+            migrate_ms_max: pick(&[1_000, 3_000, 8_000]),
+            shards: u32::try_from(pick(&[1, 2, 2])).unwrap_or(1),
             clients: pick(&[2, 4, 8]),
             accounts: u32::try_from(pick(&[1, 3])).unwrap_or(1),
             load: Duration::from_secs(pick(&[8, 15, 25])),
@@ -56,6 +94,7 @@ impl Plan {
         }
     }
 
+    /// The shards at the start.
     pub(super) fn shards(&self) -> Vec<ShardId> {
         (1..=self.shards).map(ShardId).collect()
     }
@@ -70,15 +109,5 @@ impl Plan {
             recent_bytes: self.recent_bytes,
             ..estafette_raft::Settings::new(snapshots)
         }
-    }
-
-    /// Opens a group of the node. The first node founds it, in its first life.
-    pub(super) async fn open_group(
-        node: &Node,
-        group: GroupId,
-        machine: Box<dyn Machine>,
-        founds: bool,
-    ) -> Result<Group, Error> {
-        if founds { node.open(group, machine).await } else { node.join(group, machine).await }
     }
 }

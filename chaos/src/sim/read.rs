@@ -2,12 +2,12 @@
 
 use super::breach::Rule;
 use super::cluster::Cluster;
-use super::history::{History, Reached, Told};
-use super::node::{Live, group_of};
+use super::history::{History, Reached, Told, key};
+use super::node::Live;
 use estafette_mailbox::read::Message;
-use estafette_mailbox::{AccountRef, MailboxRef, MailboxRow, read};
+use estafette_mailbox::{AccountRef, AccountState, MailboxRef, MailboxRow, read};
 use estafette_storage::{BodyHash, Read};
-use estafette_types::Uid;
+use estafette_types::{AccountId, Uid};
 
 /// The mailboxes of an account, as this node shows them.
 pub(super) fn mailboxes(live: &Live, account: AccountRef) -> Vec<MailboxRef> {
@@ -29,30 +29,51 @@ pub(super) fn messages_of(view: &impl Read, at: MailboxRef) -> Vec<Message> {
     found.map(|found| found.filter_map(Result::ok).collect()).unwrap_or_default()
 }
 
-/// What a mailbox has reached on this node.
+/// The state of an account in one shard; `None` if it has no rows there.
+pub(super) fn state(view: &impl Read, account: AccountRef) -> Option<AccountState> {
+    read::state(view, account).ok().flatten().map(|(state, _)| state)
+}
+
+/// What a mailbox has reached on this node. A node without the shard does not count as lagging.
 pub(super) fn reached(live: &Live, at: MailboxRef) -> Reached {
+    if !live.mail.shards().is_here(at.shard) {
+        return Reached::MAX;
+    }
     read::mailbox(&live.store, at).ok().flatten().map(|row| Reached::of(&row)).unwrap_or_default()
 }
 
 /// Reads an account on a node: `fresh` as a session at its start would, else as it goes on.
-pub(super) async fn read(cluster: &Cluster, live: &Live, account: AccountRef, fresh: bool, bodies: bool) {
+pub(super) async fn read(cluster: &Cluster, live: &Live, account: AccountId, fresh: bool, bodies: bool) {
     let floors = cluster.history().reached();
+    let Some(mut account) = live.mail.account_ref(account) else { return };
     if fresh {
-        let Ok(group) = live.shards.group(account.shard) else { return };
-        match live.ask(group.fresh()).await {
-            Some(Ok(())) => {}
+        match live.ask(live.mail.read_barrier(account)).await {
+            Some(Ok(current)) => account = current,
             Some(Err(error)) if error.is_fatal() => {
-                let what = format!("{:?} on node {}: {error}", group_of(account.shard), live.id);
-                return cluster.history().breach(Rule::Fatal, what);
+                return cluster
+                    .history()
+                    .breach(Rule::Fatal, format!("{account:?} on node {}: {error}", live.id));
             }
             _ => return,
         }
     }
     let view = live.store.view();
+    // A session would be redirected to the account's new shard, or to another node.
+    if !live.mail.shards().is_here(account.shard)
+        || state(&view, account).is_some_and(AccountState::is_elsewhere)
+    {
+        return;
+    }
     let mut history = cluster.history();
     history.counts.reads += 1;
-    for (at, row) in rows(&view, account) {
-        let floor = floors.get(&at).copied().filter(|_| fresh);
+    let rows = rows(&view, account);
+    let is_absent = |known| rows.iter().all(|(at, _)| key(*at) != known);
+    if let Some(known) = floors.keys().find(|known| fresh && known.0 == account.account && is_absent(**known))
+    {
+        history.breach(Rule::Stale, format!("{known:?} is not in {account:?} on node {}", live.id));
+    }
+    for (at, row) in rows {
+        let floor = floors.get(&key(at)).copied().filter(|_| fresh);
         history.read_row(live.name(), at, &row, floor);
         for message in messages_of(&view, at) {
             let hash = message.row.body;
@@ -61,7 +82,7 @@ pub(super) async fn read(cluster: &Cluster, live: &Live, account: AccountRef, fr
                 check_body(&mut history, live, hash, message.row.size);
             }
             match history.messages.get(&hash).map(|sent| (sent.account, sent.there)) {
-                Some((owner, there)) if owner == account && there > Told::No => {}
+                Some((owner, there)) if owner == account.account && there > Told::No => {}
                 other => {
                     let what = format!("{hash} in {at:?} on node {}: {other:?}", live.id);
                     history.breach(Rule::Unwanted, what);

@@ -1,5 +1,6 @@
 //! What a simulation found, for people and for programs.
 
+use super::activity::Activity;
 use super::breach::Breach;
 use super::history::Counts;
 use super::seed::Outcome;
@@ -25,6 +26,9 @@ pub(crate) struct Report {
     pub(super) seeds_an_hour: u64,
     pub(super) simulated_seconds: u64,
     pub(super) told: Counts,
+    pub(super) activity: Activity,
+    /// The kinds of controller work that no seed exercised.
+    pub(super) not_exercised: Vec<&'static str>,
     pub(super) requests: u64,
     pub(super) lost_bytes: u64,
     pub(super) faults: BTreeMap<String, u64>,
@@ -47,6 +51,7 @@ impl Report {
         self.seeds += 1;
         self.simulated_seconds += outcome.virtual_ms / 1000;
         self.told += outcome.told;
+        self.activity += outcome.activity;
         self.requests += outcome.requests;
         self.lost_bytes += outcome.lost_bytes;
         *self.nodes.entry(outcome.nodes).or_default() += 1;
@@ -67,6 +72,7 @@ impl Report {
     pub(super) fn end(&mut self, seconds: f64) {
         self.failed.sort_by_key(|failed| failed.seed);
         self.holds = self.failed.is_empty();
+        self.not_exercised = self.activity.not_exercised();
         self.seconds = seconds;
         #[allow(clippy::cast_possible_truncation, clippy::cast_sign_loss, clippy::cast_precision_loss)]
         let an_hour = (self.seeds as f64 * 3600.0 / seconds.max(0.001)) as u64;
@@ -105,6 +111,15 @@ impl fmt::Display for Report {
         let faults: Vec<String> =
             self.faults.iter().map(|(fault, times)| format!("{fault} {times}")).collect();
         writeln!(f, "faults: {}; unsynced bytes lost: {}", faults.join(", "), self.lost_bytes)?;
+        let Activity { migrations, membership_changes, repaired_blobs } = self.activity;
+        writeln!(
+            f,
+            "controllers: {migrations} accounts migrated, {membership_changes} changes of voters, \
+             {repaired_blobs} missing blobs repaired"
+        )?;
+        if !self.not_exercised.is_empty() {
+            writeln!(f, "NOT exercised by these seeds: {}", self.not_exercised.join(", "))?;
+        }
         for failed in &self.failed {
             for breach in &failed.breaches {
                 writeln!(f, "FOUND with seed {}: {breach}", failed.seed)?;

@@ -1,16 +1,18 @@
 //! The run of one seed, in a process of its own whose clock and random numbers are the library's (`shim/sim.c`).
 
-use super::breach::Breach;
+use super::activity::{Activity, Log, Observer};
+use super::breach::{Breach, Rule};
 use super::cluster::Cluster;
 use super::disk::Disks;
 use super::history::Counts;
 use super::nemesis::Nemesis;
 use super::plan::Plan;
 use super::trace::Trace;
-use super::{client, judge, setup};
+use super::{client, judge, operator, setup};
 use crate::error::ChaosError;
 use crate::random::Random;
 use clap::Args;
+use estafette_types::AccountId;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -46,6 +48,7 @@ pub(super) struct Outcome {
     pub(super) trace: String,
     pub(super) virtual_ms: u64,
     pub(super) told: Counts,
+    pub(super) activity: Activity,
     pub(super) requests: u64,
     pub(super) lost_bytes: u64,
     pub(super) faults: BTreeMap<String, u64>,
@@ -72,31 +75,20 @@ impl Seed {
         let clock = self.folder.join(CLOCK);
         let clock = std::fs::OpenOptions::new().write(true).open(&clock).map_err(ChaosError::file(&clock))?;
         let plan = Plan::new(self.seed, Disks::new(&self.folder.join(JOURNAL)));
-        let (nodes, clients, load) = (plan.nodes, plan.clients, plan.load);
+        let nodes = plan.nodes;
         let disks = std::sync::Arc::clone(&plan.disks);
         let trace = Trace::new(self.trace);
         let cluster = Cluster::new(plan, &self.folder, trace.clone());
-        let mut random = Random::new(self.seed ^ 0x6c6f_6164);
-        for node in 1..=nodes {
-            cluster.start(node).await;
-        }
+        let observer = Observer::default();
+        // All nodes run on this thread.
+        let _metrics = metrics::set_default_local_recorder(&observer);
+        let _log = tracing::subscriber::set_default(Log(trace.clone()));
         let mut faults = BTreeMap::new();
-        match setup::fill(&cluster).await {
-            Err(reason) => {
-                cluster.history().breach(super::breach::Rule::NoService, format!("at first: {reason}"))
-            }
+        match setup::build(&cluster).await {
+            Err(reason) => cluster.history().breach(Rule::NoService, format!("at first: {reason}")),
             Ok(accounts) => {
-                let (stop, stopped) = watch::channel(false);
-                let mut running = JoinSet::new();
-                for number in 1..=clients {
-                    let client =
-                        client::Client::new(cluster.clone(), random.fork(), accounts.clone(), number);
-                    running.spawn(client.run(stopped.clone()));
-                }
-                let nemesis = Nemesis::new(cluster.clone(), random.fork(), clock.into());
-                faults = nemesis.run(load).await;
-                stop.send_replace(true);
-                while running.join_next().await.is_some() {}
+                tokio::spawn(observer.clone().sample_membership(cluster.clone()));
+                faults = load(&cluster, &accounts, clock).await;
                 judge::judge(&cluster, &accounts).await;
             }
         }
@@ -112,10 +104,37 @@ impl Seed {
             trace: trace.hash(),
             virtual_ms: trace.now_ms(),
             told,
+            activity: observer.activity(),
             requests: cluster.network().sent(),
             lost_bytes,
             faults,
             breaches,
         })
     }
+}
+
+/// Runs the clients, the operator and the nemesis to their end. Returns the number of each fault.
+async fn load(cluster: &Cluster, accounts: &[AccountId], clock: std::fs::File) -> BTreeMap<String, u64> {
+    let plan = cluster.plan();
+    let mut random = Random::new(plan.seed ^ 0x6c6f_6164);
+    let (stop, stopped) = watch::channel(false);
+    let mut running = JoinSet::new();
+    for number in 1..=plan.clients {
+        let client = client::Client::new(cluster.clone(), random.fork(), accounts.to_vec(), number);
+        running.spawn(client.run(stopped.clone()));
+    }
+    running.spawn(operator::migrate(cluster.clone(), random.fork(), accounts.to_vec()));
+    if let Some(event) = plan.node_event {
+        let (cluster, random) = (cluster.clone(), random.fork());
+        running.spawn(async move {
+            if let Err(reason) = operator::change_nodes(cluster.clone(), random, event).await {
+                cluster.history().breach(Rule::NoService, reason);
+            }
+        });
+    }
+    let mut faults = Nemesis::new(cluster.clone(), random.fork(), clock.into()).run(plan.load).await;
+    faults.extend(plan.node_event.map(|event| (format!("{event:?}"), 1)));
+    stop.send_replace(true);
+    while running.join_next().await.is_some() {}
+    faults
 }

@@ -1,50 +1,74 @@
-//! The directory of a run: one domain and its accounts.
+//! The directory of a run: the cluster, its nodes and shards, one domain and its accounts.
+//!
+//! Nodes are entered as `cluster init` and `cluster join` enter them, with dummy keys because the
+//! simulated network has no TLS. The reconciler then adds them to the groups.
 
 use super::cluster::Cluster;
+use super::convergence;
 use super::node::Live;
 use estafette_directory::{
-    Actor, Administrator, Change, Command, NewAccount, NewDomain, Origin, PlanFields, PlanId, QuotaChoice,
-    Refusal, Reply, Role, Standing,
+    Administrator, AuthorityKey, Change, NewAccount, NewCluster, NewDomain, PlanFields, PlanId, QuotaChoice,
+    Reply, Role, Standing,
 };
-use estafette_mailbox::AccountRef;
-use estafette_raft::{NodeId, Order, Proposal};
+use estafette_peers::{Error, FIRST_NODE};
 use estafette_types::{AccountId, Address, Domain, LocalPart, ShardId};
-use std::sync::Arc;
 use std::time::Duration;
 
 const DOMAIN: &str = "sim.example";
-/// Tries until the cluster works for the first time.
-const TRIES_MAX: u32 = 60;
+/// Attempts of a change. They outlast the faults of the longest run.
+const ATTEMPTS_MAX: usize = 200;
+const RETRY_INTERVAL: Duration = Duration::from_millis(300);
+const TOKEN_VALID_MS: u64 = 24 * 3_600_000;
 
-/// Why a change of the directory was not made.
-#[derive(Debug, thiserror::Error)]
-pub(super) enum SetupError {
-    #[error(transparent)]
-    Raft(#[from] estafette_raft::Error),
-    #[error("the directory refuses: {0}")]
-    Refused(Refusal),
-    #[error("the directory's answer cannot be read")]
-    Answer,
-}
-
-/// Whether the change may have been made, or be made later.
-pub(super) fn is_unclear(error: &SetupError) -> bool {
+/// Whether a change that failed with `error` may have taken effect, or may still do so.
+pub(super) fn is_uncertain(error: &Error) -> bool {
     use estafette_raft::Error as Raft;
     !matches!(
         error,
-        SetupError::Raft(Raft::NotLeader { .. } | Raft::Unavailable { .. } | Raft::Full)
-            | SetupError::Refused(_)
+        Error::Raft(Raft::NotLeader { .. } | Raft::Unavailable { .. } | Raft::Full) | Error::Refused(_)
     )
 }
 
-async fn change(live: &Live, change: Change) -> Result<Reply, SetupError> {
-    let command = Command { actor: Actor::System, origin: Origin::Internal, change };
-    let command = command.encode().map_err(|_| SetupError::Answer)?.into();
-    let answer = live.control.propose(Proposal { command, bodies: Vec::new() }).await?;
-    Reply::decode_applied(&answer).map_err(|_| SetupError::Answer)?.map_err(SetupError::Refused)
+/// Proposes `change` at one node after the other until it succeeds. It must be idempotent unless
+/// there are no faults yet.
+pub(super) async fn insist(cluster: &Cluster, change: Change) -> Result<Reply, String> {
+    let mut last = String::new();
+    for attempt in 0..ATTEMPTS_MAX {
+        let nodes = cluster.all();
+        if let Some(live) = nodes.iter().cycle().nth(attempt) {
+            match live.ask(live.peers().system_change(change.clone())).await {
+                Some(Ok(reply)) => return Ok(reply),
+                Some(Err(error)) => last = error.to_string(),
+                None => "no response".clone_into(&mut last),
+            }
+        }
+        tokio::time::sleep(RETRY_INTERVAL).await;
+    }
+    Err(format!("{change:?}: {last}"))
 }
 
-fn account(name: &str, shard: ShardId) -> Option<NewAccount> {
+/// A stand-in for the hash of a node's key or join secret.
+fn dummy_hash(node: u64) -> [u8; 32] {
+    blake3::hash(&node.to_be_bytes()).into()
+}
+
+fn address(node: u64) -> String {
+    format!("node{node}.{DOMAIN}:7400")
+}
+
+/// Admits and starts a node. `node` must be the id that the directory assigns next.
+pub(super) async fn admit(cluster: &Cluster, node: u64) -> Result<(), String> {
+    let hash = dummy_hash(node);
+    insist(cluster, Change::CreateJoinToken { secret_hash: hash, valid_ms: TOKEN_VALID_MS, label: None })
+        .await?;
+    let admit =
+        Change::AdmitNode { secret_hash: hash, key_hash: hash, address: address(node), label: String::new() };
+    insist(cluster, admit).await?;
+    cluster.add(node).await;
+    Ok(())
+}
+
+fn new_account(name: &str, shard: ShardId) -> Option<NewAccount> {
     Some(NewAccount {
         local: LocalPart::parse(name).ok()?,
         real_name: String::new(),
@@ -55,85 +79,67 @@ fn account(name: &str, shard: ShardId) -> Option<NewAccount> {
     })
 }
 
-/// Makes an account in the domain.
-pub(super) async fn create_account(live: &Live, name: &str, shard: ShardId) -> Result<(), SetupError> {
-    let domain = {
-        let directory = live.view.read();
-        let name = Domain::parse(DOMAIN).map_err(|_| SetupError::Answer)?;
-        directory.domain_named(&name).map(|domain| domain.id)
-    };
-    // A replica that has not heard of it yet.
-    let unavailable = estafette_raft::Error::Unavailable { group: live.control.id() };
-    let (Some(domain), Some(account)) = (domain, account(name, shard)) else {
-        return Err(unavailable.into());
-    };
-    change(live, Change::CreateAccount { domain, account }).await.map(|_| ())
+/// The change that creates an account; `None` if the node does not know the domain yet.
+pub(super) fn create_account(live: &Live, name: &str, shard: ShardId) -> Option<Change> {
+    let domain = live.mail.directory().read().domain_named(&Domain::parse(DOMAIN).ok()?)?.id;
+    Some(Change::CreateAccount { domain, account: new_account(name, shard)? })
 }
 
 /// Whether a node knows this account.
 pub(super) fn knows(live: &Live, name: &str) -> bool {
     let address = Address::parse(&format!("{name}@{DOMAIN}"));
-    address.is_ok_and(|address| live.view.read().account_at(&address).is_some())
+    address.is_ok_and(|address| live.mail.directory().read().account_at(&address).is_some())
 }
 
-/// Makes the domain and the accounts that mail goes to.
-pub(super) async fn fill(cluster: &Cluster) -> Result<Vec<AccountRef>, String> {
-    let live = cluster.live(1).ok_or("node 1 is not there")?;
-    let mut last = String::new();
-    for _ in 0..TRIES_MAX {
-        if let Err(error) = members(&live, cluster.plan().nodes).await {
-            last = error.to_string();
-            tokio::time::sleep(Duration::from_millis(500)).await;
-            continue;
-        }
-        match live.ask(make_domain(&live, cluster)).await {
-            Some(Ok(())) => return Ok(accounts(cluster)),
-            Some(Err(SetupError::Refused(_))) => return Ok(accounts(cluster)),
-            Some(Err(error)) => last = error.to_string(),
-            None => "no answer".clone_into(&mut last),
-        }
-        tokio::time::sleep(Duration::from_millis(500)).await;
+/// Builds the cluster, waits until it has converged, and returns the accounts that mail goes to.
+pub(super) async fn build(cluster: &Cluster) -> Result<Vec<AccountId>, String> {
+    let plan = cluster.plan();
+    cluster.add(FIRST_NODE.0).await;
+    insist(cluster, Change::SetShards { shards: plan.shards() }).await?;
+    let accounts = create_accounts(cluster).await?;
+    if plan.nodes > 1 {
+        let new = NewCluster {
+            id: [1; 16],
+            authority_certificate: Vec::new(),
+            authority_key: AuthorityKey::new(Vec::new()),
+            node: FIRST_NODE,
+            address: address(FIRST_NODE.0),
+            label: String::new(),
+            key_hash: dummy_hash(FIRST_NODE.0),
+        };
+        insist(cluster, Change::FoundCluster(new)).await?;
+        let (replicas, replace_after_ms) = (plan.replicas, plan.replace_after_ms);
+        insist(cluster, Change::SetClusterSettings { replicas, replace_after_ms }).await?;
     }
-    Err(last)
-}
-
-/// Makes all nodes voters of all groups. Done again, it does no harm.
-async fn members(live: &Live, nodes: u64) -> Result<(), SetupError> {
-    for group in live.groups() {
-        group.ready().await?;
-        for node in 2..=nodes {
-            group.order(Order::AddLearner(NodeId(node))).await?;
-        }
-        group.order(Order::Voters((1..=nodes).map(NodeId).collect())).await?;
+    for node in 2..=plan.nodes {
+        admit(cluster, node).await?;
     }
-    Ok(())
+    convergence::wait(cluster).await?;
+    Ok(accounts)
 }
 
-async fn make_domain(live: &Arc<Live>, cluster: &Cluster) -> Result<(), SetupError> {
-    change(live, Change::SetShards { shards: cluster.plan().shards() }).await?;
+async fn create_accounts(cluster: &Cluster) -> Result<Vec<AccountId>, String> {
     let name = "all".to_owned();
     let plan = PlanFields { name, storage_bytes: None, mailboxes: None, subdomains: None, aliases: None };
-    change(live, Change::CreatePlan(plan)).await?;
+    insist(cluster, Change::CreatePlan(plan)).await?;
     let domain = NewDomain {
-        name: Domain::parse(DOMAIN).map_err(|_| SetupError::Answer)?,
+        name: Domain::parse(DOMAIN).map_err(|error| error.to_string())?,
         prefix: None,
         standing: Standing::Plan(PlanId(1)),
         description: String::new(),
         contact: None,
         default_quota_bytes: None,
-        administrator: Administrator::New(account("admin", ShardId(1)).ok_or(SetupError::Answer)?),
+        administrator: Administrator::New(new_account("admin", ShardId(1)).ok_or("invalid account name")?),
     };
-    change(live, Change::CreateDomain(domain)).await.map(|_| ())
-}
-
-/// Mail goes to accounts by their numbers, which the mailboxes take as they come.
-fn accounts(cluster: &Cluster) -> Vec<AccountRef> {
-    let shards = cluster.plan().shards();
-    let numbers = 0..cluster.plan().accounts;
-    let place = |number: u32| usize::try_from(number).unwrap_or_default() % shards.len().max(1);
-    let account = |number: u32| {
-        let shard = shards.get(place(number)).copied().unwrap_or(ShardId(1));
-        AccountRef { shard, account: AccountId(1_000 + u64::from(number)) }
-    };
-    numbers.map(account).collect()
+    insist(cluster, Change::CreateDomain(domain)).await?;
+    let live = cluster.live(FIRST_NODE.0).ok_or("the first node is down")?;
+    let mut accounts = Vec::new();
+    for (number, shard) in (0..cluster.plan().accounts).zip(cluster.plan().shards().into_iter().cycle()) {
+        let change = create_account(&live, &format!("user{number}"), shard).ok_or("the domain is unknown")?;
+        match insist(cluster, change).await? {
+            Reply::Account { id, .. } => accounts.push(id),
+            other => return Err(format!("unexpected reply to a new account: {other:?}")),
+        }
+    }
+    Ok(accounts)
 }

@@ -10,6 +10,7 @@
 use estafette_mailbox::AccountState;
 use estafette_mailbox::read::{FoundAccount, next_account};
 use estafette_mailstore::{Error, MailStore};
+use estafette_raft::blocking;
 use estafette_types::{AccountId, ShardId};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -71,7 +72,7 @@ async fn next(
 ) -> Result<Option<FoundAccount>, estafette_mailbox::Error> {
     let store = mail.store().clone();
     // It only fails to come back when it panicked, which has been logged.
-    tokio::task::spawn_blocking(move || next_account(&store, shard, after)).await.unwrap_or(Ok(None))
+    blocking(mail.store(), move || next_account(&store, shard, after)).await.unwrap_or(Ok(None))
 }
 
 async fn look_at(mail: &MailStore, found: FoundAccount) -> Result<(), Error> {

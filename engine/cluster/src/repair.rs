@@ -6,7 +6,7 @@
 
 use crate::throttle::Throttle;
 use estafette_mailstore::{HEDGE_DELAY, MailStore};
-use estafette_raft::NodeId;
+use estafette_raft::{NodeId, blocking};
 use estafette_storage::{BodyHash, NewBody, Store};
 use futures_util::future::join_all;
 use futures_util::{StreamExt, stream};
@@ -45,7 +45,7 @@ pub(crate) async fn fetch_missing(mail: Arc<MailStore>, bytes_per_second: u64) {
             continue;
         }
         let store = mail.store().clone();
-        let found = tokio::task::spawn_blocking(move || store.missing(after, BODIES)).await;
+        let found = blocking(mail.store(), move || store.missing(after, BODIES)).await;
         let missing = match found {
             Ok(Ok(missing)) => in_one_go(missing),
             Ok(Err(error)) => {
@@ -54,6 +54,11 @@ pub(crate) async fn fetch_missing(mail: Arc<MailStore>, bytes_per_second: u64) {
             }
             Err(_) => return,
         };
+        #[cfg(feature = "planted")]
+        if missing.is_empty() && estafette_storage::planted::is("repair-never-rewinds") {
+            tokio::time::sleep(IDLE_PAUSE).await;
+            continue;
+        }
         after = missing.last().copied();
         if missing.is_empty() {
             tokio::time::sleep(IDLE_PAUSE).await;
@@ -151,7 +156,7 @@ async fn repair_one(mail: &Arc<MailStore>, hash: BodyHash, reason: &str) -> bool
         return false;
     };
     let store = mail.store().clone();
-    match tokio::task::spawn_blocking(move || store.repair(body)).await {
+    match blocking(mail.store(), move || store.repair(body)).await {
         Ok(Ok(())) => true,
         Ok(Err(error)) => {
             tracing::error!(body = %hash, %error, "a damaged body cannot be repaired now");
@@ -172,7 +177,7 @@ pub(crate) async fn scrub(store: Store, rate: u64) {
     loop {
         tokio::time::sleep(SCRUB_PAUSE).await;
         let Some(mut now) = scrub.take() else { return };
-        let stepped = tokio::task::spawn_blocking(move || (now.step(rate), now)).await;
+        let stepped = blocking(&store, move || (now.step(rate), now)).await;
         let Ok((step, now)) = stepped else { return };
         let ended = match step {
             Ok(step) => {

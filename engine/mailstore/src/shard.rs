@@ -384,6 +384,11 @@ fn proposal(part: u8, command: &[u8], bodies: Vec<NewBody>) -> Proposal {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use estafette_raft::{Fault, FaultInjector, GroupId};
+    use estafette_storage::Store;
+    use estafette_types::AccountId;
+    use futures_util::future::BoxFuture;
+    use std::time::Duration;
 
     /// What lies in logs: never change these bytes.
     #[test]
@@ -393,5 +398,43 @@ mod tests {
         let bytes = [&[3, 2, 7, 8, 0, 0xAC, 2][..], &[9; 300]].concat();
         assert_eq!(pack(&parts), bytes);
         assert_eq!(unpack(&bytes).unwrap(), parts);
+    }
+
+    const SHARD: ShardId = ShardId(1);
+
+    /// Takes the shard off the node during a proposal, whose response is lost.
+    struct Departure(Shards);
+
+    impl FaultInjector for Departure {
+        fn fault(&self) -> Option<Fault> {
+            self.0.remove(SHARD);
+            Some(Fault::ResponseLost(estafette_raft::Error::Interrupted { group: GroupId::shard(SHARD.0) }))
+        }
+
+        fn before_read_barrier(&self) -> BoxFuture<'static, Result<(), estafette_raft::Error>> {
+            Box::pin(async { Ok(()) })
+        }
+    }
+
+    /// A caller that is told "nothing happened" queues the message in another shard as well.
+    #[tokio::test]
+    async fn an_unknown_outcome_stays_unknown_when_the_shard_leaves_the_node() {
+        let folder = tempfile::tempdir().unwrap();
+        let store = Store::open(&folder.path().join("store"), Default::default()).unwrap();
+        let mut settings = estafette_raft::Settings::new(folder.path().join("snapshots"));
+        settings.propose_wait_ms = 0;
+        let node = estafette_raft::Node::start(store, NodeId(1), settings).unwrap();
+        let machine = ShardMachine::new(SHARD, Arc::default(), Arc::default());
+        let group = node.open(GroupId::shard(SHARD.0), Box::new(machine)).await.unwrap();
+        group.ready().await.unwrap();
+        let timeouts =
+            Timeouts { leader: Duration::ZERO, outcome: Duration::from_millis(200), ..Timeouts::default() };
+        let shards = Shards::new(timeouts);
+        shards.is_at(SHARD, &[], || node.far(group.id()));
+        shards.put(SHARD, GroupClient::new(group, timeouts).with_faults(Arc::new(Departure(shards.clone()))));
+        let at = AccountRef { shard: SHARD, account: AccountId(1) };
+        let error = shards.mailbox(at, Action::Ensure, Vec::new()).await.unwrap_err();
+        assert!(error.is_uncertain(), "{error:?}");
+        node.shutdown().await;
     }
 }

@@ -20,7 +20,7 @@ use estafette_mailbox::{
     AccountRef, AccountState, Action, Batch, MoveId, MovedRow, Refusal, Response, Transfer, read,
 };
 use estafette_mailstore::{AccountLocator, move_id};
-use estafette_raft::{GroupId, NewBody, NodeId, Status};
+use estafette_raft::{GroupId, NewBody, NodeId, Status, blocking};
 use estafette_storage::BodyHash;
 use estafette_types::ShardId;
 use futures_util::StreamExt;
@@ -321,13 +321,19 @@ impl Job {
             let bytes_max = if is_sealed { BATCH_BYTES } else { self.batch_bytes() };
             // Each batch in a view of its own: a pass may take hours, and a view keeps old rows from being removed.
             let view = self.cluster.mail.store().view();
-            let compared = tokio::task::spawn_blocking(move || {
+            let compared = blocking(self.cluster.mail.store(), move || {
                 let batch = transfer.next(&view, BATCH_ROWS, bytes_max);
                 (transfer, batch)
             });
             let batch;
             (transfer, batch) = compared.await.map_err(|_| Stop::Broken)?;
             let Batch { rows, bytes, last } = batch?;
+            #[cfg(feature = "planted")]
+            let rows = if is_sealed && estafette_storage::planted::is("final-pass-skipped") {
+                Vec::new()
+            } else {
+                rows
+            };
             let whole = whole.clone().filter(|_| last);
             if !rows.is_empty() || whole.is_some() {
                 pass.rows = pass.rows.saturating_add(rows.len());
