@@ -285,6 +285,17 @@ int fdatasync(int fd)
     return note(fd);
 }
 
+/* Preallocation that keeps the size is invisible to the simulation, and in memory it costs a tenth of a run. */
+int fallocate64(int fd, int mode, off64_t offset, off64_t length)
+{
+    return mode == FALLOC_FL_KEEP_SIZE ? 0 : (int)syscall(SYS_fallocate, fd, mode, offset, length);
+}
+
+int fallocate(int fd, int mode, off_t offset, off_t length)
+{
+    return fallocate64(fd, mode, offset, length);
+}
+
 int sync_file_range(int fd, off64_t offset, off64_t count, unsigned int flags)
 {
     (void)fd, (void)offset, (void)count, (void)flags;

@@ -9,6 +9,8 @@ use std::fmt;
 pub(super) enum Rule {
     /// What was acknowledged is there.
     Lost,
+    /// The blob of an acknowledged message is on a quorum.
+    NotReplicated,
     /// Nothing is there twice.
     Doubled,
     /// What was refused, removed or never sent is not there.

@@ -17,9 +17,12 @@ use estafette_storage::BodyHash;
 use estafette_types::{AccountId, Address, BodyType, ReversePath, ShardId, Uid, UidSet};
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::time::Instant;
 
 /// How often a client tries what it may repeat.
 const TRIES_MAX: u32 = 8;
+/// A response within this time comes before a migration or repair can have moved the blob.
+const PROMPT: Duration = Duration::from_millis(100);
 /// Bytes of a message: most, some, few.
 const SMALL_BYTES: std::ops::Range<u64> = 60..2_000;
 const MIDDLE_BYTES: std::ops::Range<u64> = 2_000..40_000;
@@ -62,10 +65,9 @@ impl Client {
         Client { cluster, random, accounts, number, made: 0 }
     }
 
-    /// Does one thing after the other until it is stopped.
-    pub(super) async fn run(mut self, stop: tokio::sync::watch::Receiver<bool>) {
-        let think_ms_max = self.cluster.plan().think_ms_max;
-        while !*stop.borrow() {
+    /// Makes one request after the other, up to `think_ms_max` apart, until `is_done`.
+    pub(super) async fn run(mut self, think_ms_max: u64, is_done: impl Fn() -> bool) {
+        while !is_done() {
             tokio::time::sleep(Duration::from_millis(self.random.within(1..think_ms_max))).await;
             let (Some(live), Some(account)) = (self.node(), self.account()) else { continue };
             let Some(account) = live.mail.account_ref(account) else { continue };
@@ -174,9 +176,13 @@ impl Client {
                 let action = Action::Deliver { id, target: Target::Inbox, message, quota: None };
                 // Before the answer, others may read it.
                 self.told(hash, Told::Maybe);
+                let first_sent = (told == Told::No).then(Instant::now);
                 match sort(live.ask(live.mail.execute(account, action, vec![body])).await) {
                     Answer::Given((home, Response::Delivered(place) | Response::Duplicate(place))) => {
                         told = Told::Yes;
+                        if first_sent.is_some_and(|sent| sent.elapsed() < PROMPT) {
+                            read::check_replicated(&self.cluster, hash);
+                        }
                         let mut history = self.cluster.history();
                         let at = home.mailbox(place.mailbox);
                         history.validity(at, place.uid_validity);

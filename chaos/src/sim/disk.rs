@@ -8,7 +8,7 @@ use crate::error::ChaosError;
 use crate::random::Random;
 use std::collections::BTreeMap;
 use std::fs;
-use std::io::Read;
+use std::io::{BufRead, BufReader, Read};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
@@ -32,7 +32,9 @@ const NOT_READ: [&str; 3] = ["LOG", "LOCK", "OPTIONS"];
 /// The journal of syncs, as far as it was read, and the disks of all nodes.
 pub(super) struct Disks {
     journal: PathBuf,
-    read_to: u64,
+    reader: Option<BufReader<fs::File>>,
+    /// The start of a line whose end has not been written yet.
+    unparsed: String,
     /// Length of a file when it was last synced, by its inode.
     synced: BTreeMap<u64, u64>,
     /// Content of files that are written in place, at their last sync.
@@ -46,7 +48,7 @@ impl Disks {
     pub(super) fn new(journal: &Path) -> Disks {
         let journal = journal.to_owned();
         let (synced, contents, at_crash) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
-        Disks { journal, read_to: 0, synced, contents, at_crash, lost_bytes: 0 }
+        Disks { journal, reader: None, unparsed: String::new(), synced, contents, at_crash, lost_bytes: 0 }
     }
 
     /// All of a folder is on the disk.
@@ -79,21 +81,20 @@ impl Disks {
     /// Takes in what was synced since the last call. Called often, so that the content of files that are written in place
     /// is that of the sync.
     pub(super) fn look(&mut self) -> Result<(), ChaosError> {
-        let mut text = String::new();
-        let error = ChaosError::file(&self.journal);
-        let mut file = match fs::File::open(&self.journal) {
-            Ok(file) => file,
-            Err(cause) => return Err(error(cause)),
+        let error = |cause| ChaosError::file(&self.journal)(cause);
+        let reader = match &mut self.reader {
+            Some(reader) => reader,
+            closed => closed.insert(BufReader::new(fs::File::open(&self.journal).map_err(error)?)),
         };
-        let read = std::io::Seek::seek(&mut file, std::io::SeekFrom::Start(self.read_to))
-            .and_then(|_| file.read_to_string(&mut text));
-        if let Err(cause) = read {
-            return Err(error(cause));
+        // This runs after every turn of every committer, so the usual case is a single empty read.
+        if reader.fill_buf().map_err(error)?.is_empty() {
+            return Ok(());
         }
-        let whole = text.rfind('\n').map_or(0, |at| at + 1);
-        self.read_to += whole as u64;
+        reader.read_to_string(&mut self.unparsed).map_err(error)?;
+        let whole = self.unparsed.rfind('\n').map_or(0, |at| at + 1);
+        let text: String = self.unparsed.drain(..whole).collect();
         let mut changed = Vec::new();
-        for line in text.get(..whole).unwrap_or_default().lines() {
+        for line in text.lines() {
             let numbers = line.split_once(' ').and_then(|(a, b)| Some((a.parse().ok()?, b.parse().ok()?)));
             let Some((inode, size)) = numbers else { continue };
             self.synced.insert(inode, size);

@@ -2,8 +2,10 @@
 //!
 //! The operator only changes the directory. The controllers of the nodes do all the resulting work.
 
+use super::client::Client;
 use super::cluster::Cluster;
 use super::disk::Loss;
+use super::node::Live;
 use super::plan::NodeEvent;
 use super::setup;
 use crate::random::Random;
@@ -11,18 +13,24 @@ use estafette_directory::{Change, NodeChange, NodeState};
 use estafette_raft::NodeId;
 use estafette_types::AccountId;
 use std::time::Duration;
+use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
 /// The longest time between the start of a migration and an attempt to abandon it, in ms.
-const ABANDON_MS_MAX: u64 = 600;
+const ABANDON_MS_MAX: u64 = 300;
+/// An extra client keeps a migrating account busy for at most this long. The ordinary clients would
+/// rarely write in the few milliseconds around the cutover.
+const BURST: Duration = Duration::from_millis(400);
+const BURST_THINK_MS_MAX: u64 = 20;
 
 /// Starts and abandons migrations of `accounts` until the load ends.
 pub(super) async fn migrate(cluster: Cluster, mut random: Random, accounts: Vec<AccountId>) {
     let end = Instant::now() + cluster.plan().load;
-    loop {
+    let mut bursts = JoinSet::new();
+    for client_number in cluster.plan().clients + 1.. {
         let interval = Duration::from_millis(random.within(1..cluster.plan().migrate_ms_max));
         if Instant::now() + interval >= end {
-            return;
+            break;
         }
         sleep(interval).await;
         let nodes = cluster.all();
@@ -30,18 +38,29 @@ pub(super) async fn migrate(cluster: Cluster, mut random: Random, accounts: Vec<
         let mut targets = live.shard_ids();
         targets.retain(|shard| live.mail.account_ref(account).is_some_and(|at| at.shard != *shard));
         let Some(&to) = random.pick(&targets) else { continue };
-        let mut change = Some(Change::BeginMove { account, to });
-        let mut abandon = random.one_in(4);
-        while let Some(next) = change.take() {
-            let text = format!("{next:?}");
-            let done = live.ask(live.peers().system_change(next)).await;
-            cluster.trace().say(format_args!("operator at node {}: {text}: {done:?}", live.id));
-            if std::mem::take(&mut abandon) {
-                sleep(Duration::from_millis(random.within(0..ABANDON_MS_MAX))).await;
-                change = live.mail.directory().read().move_of(account).copied().map(Change::AbandonMove);
+        if !propose(&cluster, live, Change::BeginMove { account, to }).await {
+            continue;
+        }
+        let (directory, burst_end) = (live.mail.directory().clone(), Instant::now() + BURST);
+        let is_done = move || Instant::now() > burst_end || directory.read().move_of(account).is_none();
+        let client = Client::new(cluster.clone(), random.fork(), vec![account], client_number);
+        bursts.spawn(client.run(BURST_THINK_MS_MAX, is_done));
+        if random.one_in(4) {
+            sleep(Duration::from_millis(random.within(0..ABANDON_MS_MAX))).await;
+            let migration = live.mail.directory().read().move_of(account).copied();
+            if let Some(migration) = migration {
+                propose(&cluster, live, Change::AbandonMove(migration)).await;
             }
         }
     }
+    while bursts.join_next().await.is_some() {}
+}
+
+/// Proposes a change once. Returns whether it was acknowledged.
+async fn propose(cluster: &Cluster, live: &Live, change: Change) -> bool {
+    let outcome = live.ask(live.peers().system_change(change.clone())).await;
+    cluster.trace().say(format_args!("operator at node {}: {change:?}: {outcome:?}", live.id));
+    matches!(outcome, Some(Ok(_)))
 }
 
 /// Carries out `event` at some time in the first half of the load.

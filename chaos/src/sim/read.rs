@@ -92,6 +92,21 @@ pub(super) async fn read(cluster: &Cluster, live: &Live, account: AccountId, fre
     }
 }
 
+/// The blob of a delivery that has just been acknowledged is on more than one node. Blob repair would
+/// hide a violation from the final checks.
+pub(super) fn check_replicated(cluster: &Cluster, hash: BodyHash) {
+    let (plan, nodes) = (cluster.plan(), cluster.all());
+    // A new shard begins with one replica, and a node that is down cannot be inspected.
+    let is_inspectable =
+        plan.nodes > 1 && plan.shards_per_node == 0 && plan.node_event.is_none() && cluster.down().is_empty();
+    let copies = nodes.iter().filter(|live| matches!(live.store.body(&hash), Ok(Some(_)))).count();
+    let mut history = cluster.history();
+    let is_kept = history.messages.get(&hash).is_some_and(|sent| sent.gone == Told::No && sent.removals == 0);
+    if is_inspectable && is_kept && copies < 2 {
+        history.breach(Rule::NotReplicated, format!("{hash} was acknowledged with {copies} copies"));
+    }
+}
+
 /// The bytes behind a message.
 fn check_body(history: &mut History, live: &Live, hash: BodyHash, size: u64) {
     let body = live.store.body_of(hash, size);

@@ -121,7 +121,8 @@ async fn load(cluster: &Cluster, accounts: &[AccountId], clock: std::fs::File) -
     let mut running = JoinSet::new();
     for number in 1..=plan.clients {
         let client = client::Client::new(cluster.clone(), random.fork(), accounts.to_vec(), number);
-        running.spawn(client.run(stopped.clone()));
+        let stopped = stopped.clone();
+        running.spawn(client.run(plan.think_ms_max, move || *stopped.borrow()));
     }
     running.spawn(operator::migrate(cluster.clone(), random.fork(), accounts.to_vec()));
     if let Some(event) = plan.node_event {
