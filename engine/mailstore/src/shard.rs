@@ -352,7 +352,10 @@ impl Shards {
         match way.propose_within(proposal.clone(), retry, wait).await {
             // It has left this node under way.
             Err(error) if is_here && !self.is_here(shard) && may_repeat(&error, retry) => {
-                Ok(self.way(shard)?.propose_within(proposal, retry, wait).await?)
+                let first = Error::from(error);
+                let again = async { Ok(self.way(shard)?.propose_within(proposal, retry, wait).await?) };
+                // A rejection of the second attempt says nothing about the outcome of the first.
+                again.await.map_err(|second| if first.is_uncertain() { first } else { second })
             }
             outcome => Ok(outcome?),
         }
