@@ -7,7 +7,7 @@ use std::sync::OnceLock;
 const VARIABLE: &str = "ESTAFETTE_PLANTED";
 
 /// All that there are.
-pub const NAMES: [&str; 17] = [
+pub const NAMES: [&str; 16] = [
     "answer-before-write",
     "applied-not-noted",
     "body-not-sent",
@@ -15,7 +15,6 @@ pub const NAMES: [&str; 17] = [
     "final-pass-skipped",
     "fresh-does-not-ask",
     "holds-stay-after-truncation",
-    "learner-not-removed",
     "local-clock",
     "local-uids",
     "modseq-stands",

@@ -22,6 +22,8 @@ use tokio::time::Instant;
 /// leave them until its hourly sweep, so rows that remain are no breach.
 const CLEANUP_TIMEOUT: Duration = Duration::from_secs(6);
 const CLEANUP_POLL_INTERVAL: Duration = Duration::from_millis(200);
+/// A leader purges its log only after the requests to an unreachable follower have timed out.
+const PURGE_DELAY: Duration = Duration::from_millis(3_500);
 
 /// The flags of each copy of each message.
 type Found = BTreeMap<BodyHash, Vec<SystemFlags>>;
@@ -32,7 +34,12 @@ pub(super) async fn judge(cluster: &Cluster, accounts: &[AccountId]) {
         // A node that does not start is breach enough.
         return;
     }
-    if !converged(cluster).await || !served(cluster, accounts).await {
+    let random = Random::new(cluster.plan().seed ^ 0xfeed);
+    let mut client = Client::new(cluster.clone(), random, accounts.to_vec(), u64::MAX);
+    if !converged(cluster).await || !served(cluster, &mut client, accounts).await {
+        return;
+    }
+    if !served_across_snapshot(cluster, &mut client, accounts).await {
         return;
     }
     for account in accounts {
@@ -70,10 +77,8 @@ async fn converged(cluster: &Cluster) -> bool {
 }
 
 /// A message for each account is accepted.
-async fn served(cluster: &Cluster, accounts: &[AccountId]) -> bool {
+async fn served(cluster: &Cluster, client: &mut Client, accounts: &[AccountId]) -> bool {
     let end = Instant::now() + convergence::TIMEOUT;
-    let random = Random::new(cluster.plan().seed ^ 0xfeed);
-    let mut client = Client::new(cluster.clone(), random, accounts.to_vec(), u64::MAX);
     for account in accounts {
         let Some(home) = cluster.all().first().and_then(|live| live.mail.account_ref(*account)) else {
             cluster.history().breach(Rule::Lost, format!("{account:?} is not in the directory"));
@@ -88,6 +93,28 @@ async fn served(cluster: &Cluster, accounts: &[AccountId]) -> bool {
         }
     }
     true
+}
+
+/// Isolates a follower until it needs a snapshot, and delivers mail before and after it installs one.
+/// Random faults rarely test this: a follower that lags so far has usually been restarted as well.
+async fn served_across_snapshot(cluster: &Cluster, client: &mut Client, accounts: &[AccountId]) -> bool {
+    let (nodes, Some(&account)) = (cluster.all(), accounts.first()) else { return true };
+    let group = |live: &Live| live.mail.shards().group(local_home(live, account)?.shard).ok();
+    let follower = nodes.iter().find(|live| group(live).is_some_and(|group| !group.leads()));
+    // Two deliveries are enough only if the log is kept that short.
+    let Some(follower) = follower.filter(|_| cluster.plan().keep_entries <= 1) else { return true };
+    cluster.trace().say(format_args!("node {} is isolated until it needs a snapshot", follower.id));
+    cluster.network().isolate(follower.id, &cluster.ids(), true);
+    let is_served = served(cluster, client, &[account, account]).await;
+    for live in nodes.iter().filter(|live| live.id != follower.id) {
+        if let Some(group) = group(live) {
+            // A group that has stopped fails the checks that follow.
+            let _ = group.compact().await;
+        }
+    }
+    tokio::time::sleep(PURGE_DELAY).await;
+    cluster.network().heal();
+    is_served && converged(cluster).await && served(cluster, client, &[account]).await
 }
 
 /// The account in its current shard, if this node holds that shard.

@@ -110,15 +110,7 @@ impl Nemesis {
             Fault::Kill => self.crash(&[node], Loss::Process, lasts),
             Fault::PowerLoss => self.crash(&[node], Loss::Power, lasts),
             Fault::PowerLossOfAll => self.crash(&cluster.ids(), Loss::Power, lasts),
-            Fault::Isolated => {
-                let set = move |cut: bool| {
-                    for other in &others {
-                        network.cut(node, *other, cut);
-                        network.cut(*other, node, cut);
-                    }
-                };
-                self.last(lasts, set);
-            }
+            Fault::Isolated => self.last(lasts, move |cut| network.isolate(node, &others, cut)),
             Fault::CutOneWay => self.last(lasts, move |cut| network.cut(node, other, cut)),
             Fault::SlowLink => self.last(lasts, move |slow| {
                 network.slow(node, other, slow);

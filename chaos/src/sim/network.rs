@@ -82,6 +82,14 @@ impl Network {
         }
     }
 
+    /// Cuts or restores both directions between `node` and each of `others`.
+    pub(super) fn isolate(&self, node: u64, others: &[u64], cut: bool) {
+        for other in others {
+            self.cut(node, *other, cut);
+            self.cut(*other, node, cut);
+        }
+    }
+
     pub(super) fn slow(&self, from: u64, to: u64, slow: bool) {
         let links = &mut self.0.lock().slow;
         let _ = if slow { links.insert((from, to)) } else { links.remove(&(from, to)) };

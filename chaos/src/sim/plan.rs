@@ -47,7 +47,7 @@ pub(super) struct Plan {
     pub(super) think_ms_max: u64,
     pub(super) sync_us_max: u64,
     compact_entries: u64,
-    keep_entries: u64,
+    pub(super) keep_entries: u64,
     entries_in_flight: usize,
     max_entry_commands: usize,
     commit_wait_ms: u64,

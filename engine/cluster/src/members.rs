@@ -95,10 +95,6 @@ pub(crate) async fn step(peers: &Peers, group: GroupId, desired: &Desired) -> Re
             return Ok(Looked::Stepped);
         }
         if let Some(node) = present.difference(members).find(|node| !voting.contains(node)) {
-            #[cfg(feature = "planted")]
-            if estafette_storage::planted::is("learner-not-removed") {
-                return Ok(Looked::HasThem);
-            }
             order(Order::RemoveLearner(*node)).await?;
             return Ok(Looked::Stepped);
         }
