@@ -1,8 +1,10 @@
-# Three nodes of one cluster in containers:  docker compose -f deploy/compose.yaml up --build
+# A demo cluster of three containers:
 #
-# Passwords are in node1's log. Services listen on all addresses of their containers; node N's are
-# published on 127.0.0.N with 10000 added to their ports (25 becomes 10025). The ports of the mesh (7400) are not
-# published. How the nodes are:  docker compose -f deploy/compose.yaml exec node1 estafette cluster status --data /var/lib/estafette
+#   docker compose -f deploy/compose.yaml up --build
+#   docker compose -f deploy/compose.yaml exec node1 estafette cluster status --data /var/lib/estafette
+#
+# The passwords are in the log of node1. Node N is published on 127.0.0.N, with 10000 added to each
+# port (25 becomes 10025). The mesh port, 7400, is not published.
 name: estafette
 
 x-node: &node
@@ -11,8 +13,8 @@ x-node: &node
   restart: unless-stopped
   stop_grace_period: 60s
 
-# Lays out a new token for a node as long as it has not joined, through the control socket of node1. The first one comes with
-# the cluster.
+# Writes a join token for a node that has not joined yet, using the control socket of node1. The
+# first call also creates the cluster.
 x-admit: &admit
   image: estafette
   user: root
@@ -26,8 +28,8 @@ x-admit: &admit
       until estafette cluster $$what --data /node1 >part; do sleep 1; done
       mv part $$NAME
 
-# A node that has not joined yet takes the token that is laid out for it. A join that was broken off goes on with the key
-# that it left in the folder, and gets the same number.
+# Joins the cluster if necessary, and starts the server. An interrupted join resumes with the key in
+# the data directory, and gets the same node ID.
 x-member: &member
   <<: *node
   entrypoint: ["/bin/sh", "-ceu"]
@@ -64,7 +66,7 @@ services:
     healthcheck: { test: ["CMD", "estafette", "status", "--data", "/var/lib/estafette/node"], start_period: 30s }
     ports: ["127.0.0.2:10025:25", "127.0.0.2:10587:587", "127.0.0.2:10465:465", "127.0.0.2:10143:143", "127.0.0.2:10993:993", "127.0.0.2:10110:110", "127.0.0.2:10995:995"]
 
-  # A token takes a majority, of both nodes that are there: it is asked for until they are.
+  # Creating a token needs a quorum, so this retries until node1 and node2 are both up.
   admit3:
     <<: *admit
     depends_on: { node1: { condition: service_started }, node2: { condition: service_started } }
@@ -82,13 +84,13 @@ services:
     ports: ["127.0.0.3:10025:25", "127.0.0.3:10587:587", "127.0.0.3:10465:465", "127.0.0.3:10143:143", "127.0.0.3:10993:993", "127.0.0.3:10110:110", "127.0.0.3:10995:995"]
 
 configs:
-  # A demonstration keeps to 127.0.0.1 what the settings leave open.
+  # With --demo, listeners that are not configured here bind to loopback only.
   node1:
     content: |
       [cluster]
       listen = "0.0.0.0:7400"
       advertise = "node1:7400"
-      label = "node1"
+      zone = "node1"
       [listen]
       smtp = ["0.0.0.0:25"]
       submission = ["0.0.0.0:587"]
@@ -97,8 +99,8 @@ configs:
       imaps = ["0.0.0.0:993"]
       pop3 = ["0.0.0.0:110"]
       pop3s = ["0.0.0.0:995"]
-  node2: { content: "[cluster]\nlisten = \"0.0.0.0:7400\"\nadvertise = \"node2:7400\"\nlabel = \"node2\"\n" }
-  node3: { content: "[cluster]\nlisten = \"0.0.0.0:7400\"\nadvertise = \"node3:7400\"\nlabel = \"node3\"\n" }
+  node2: { content: "[cluster]\nlisten = \"0.0.0.0:7400\"\nadvertise = \"node2:7400\"\nzone = \"node2\"\n" }
+  node3: { content: "[cluster]\nlisten = \"0.0.0.0:7400\"\nadvertise = \"node3:7400\"\nzone = \"node3\"\n" }
 
 volumes:
   node1:

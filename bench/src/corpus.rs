@@ -1,4 +1,4 @@
-//! Real mail to measure with: folders whose names say what lies in them.
+//! Loads a corpus of real mail. The name of each directory gives the class of its messages.
 
 use crate::error::BenchError;
 use std::collections::HashSet;
@@ -8,12 +8,12 @@ use std::path::{Path, PathBuf};
 pub(crate) struct Letter {
     pub(crate) bytes: Vec<u8>,
     pub(crate) is_spam: bool,
-    /// Of its bytes: splits follow from it.
+    /// The hash of the message, which determines its half in each split.
     pub(crate) hash: u64,
 }
 
-/// Reads all messages below a folder; what has `spam` in the name of its folder is spam, what has `ham` or `good` is not. Of
-/// messages with the same body the first is kept.
+/// Reads all messages under a directory. Subdirectories with `spam` in their name hold spam, and
+/// those with `ham` or `good` hold ham. Of messages with equal bodies, only the first is kept.
 pub(crate) fn read(folder: &Path) -> Result<Vec<Letter>, BenchError> {
     let mut files = Vec::new();
     walk(folder, None, &mut files)?;

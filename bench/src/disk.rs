@@ -1,7 +1,8 @@
-//! What the disk below a folder was given, bytes and flushes; and how long it takes to sync.
+//! Measures the bytes written, the flushes and the fsync latency of the device that holds a
+//! directory.
 //!
-//! The kernel counts for the whole device, so others that write to it meanwhile are counted too. Bytes count when
-//! they reach the device, thus [`Disk::sync`] belongs before each reading.
+//! The kernel's counters cover the whole device and so include other writers. Bytes are counted
+//! when they reach the device, so call [`Disk::sync`] before each sample.
 
 use crate::error::BenchError;
 use std::fs::{self, File};
@@ -13,16 +14,16 @@ use std::time::{Duration, Instant};
 /// The kernel's unit in these counters, whatever the device's own.
 const SECTOR_BYTES: u64 = 512;
 
-/// What a disk has been given since the machine started.
+/// The write counters of a disk since boot.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Written {
     /// Bytes written.
     pub(crate) bytes: u64,
-    /// Flushes: what fsync and fdatasync come to; several that wait together are one.
+    /// Cache flushes caused by fsync and fdatasync. Concurrent calls may share one.
     pub(crate) flushes: u64,
 }
 
-/// The disk of a folder.
+/// The block device that holds a directory.
 #[derive(Clone, Debug)]
 pub(crate) struct Disk {
     folder: PathBuf,
@@ -30,7 +31,7 @@ pub(crate) struct Disk {
 }
 
 impl Disk {
-    /// The disk that this folder lies on; `None` where the kernel counts nothing for it.
+    /// Finds the device of a directory. `None` if the kernel has no counters for it.
     pub(crate) fn of(folder: &Path) -> Result<Option<Disk>, BenchError> {
         let device = fs::metadata(folder)?.dev();
         let (major, minor) = (rustix::fs::major(device), rustix::fs::minor(device));
@@ -46,14 +47,14 @@ impl Disk {
         rustix::fs::syncfs(&folder).map_err(|error| BenchError::Io(error.into()))
     }
 
-    /// What it was given up to now.
+    /// Reads the current counters.
     pub(crate) fn written(&self) -> Result<Written, BenchError> {
         Ok(parse(&fs::read_to_string(&self.counters)?))
     }
 }
 
-/// How long each of so many syncs of a new file takes that grows by so many bytes before each, as a log does. The file
-/// is removed again.
+/// Times `count` cycles of appending `bytes` to a new file and syncing it, and then removes the
+/// file.
 pub(crate) fn sync_times(path: &Path, bytes: usize, count: usize) -> Result<Vec<Duration>, BenchError> {
     let mut file = File::create_new(path)?;
     let block = vec![b'x'; bytes];
@@ -69,7 +70,8 @@ pub(crate) fn sync_times(path: &Path, bytes: usize, count: usize) -> Result<Vec<
     Ok(times)
 }
 
-/// The fields of `/sys/block/*/stat` (Documentation/block/stat.rst): sectors written is the 7th, flushes the 16th.
+/// Parses `/sys/block/*/stat` (Documentation/block/stat.rst). Field 7 is sectors written, and
+/// field 16 is flushes.
 fn parse(text: &str) -> Written {
     let field = |index| text.split_whitespace().nth(index).and_then(|field| field.parse().ok()).unwrap_or(0);
     Written { bytes: field(6) * SECTOR_BYTES, flushes: field(15) }

@@ -1,4 +1,4 @@
-//! What can go wrong in a benchmark; all of it ends the run, for a figure from a broken run is none.
+//! The errors of a benchmark. Every error ends the run, because its results would be invalid.
 
 /// An error of a run.
 #[derive(Debug, thiserror::Error)]
@@ -14,15 +14,15 @@ pub(crate) enum BenchError {
     Answer {
         /// What was sent last.
         sent: String,
-        /// What came.
+        /// The response.
         answer: String,
     },
     /// A server could not be started.
     #[error("{server} did not start: {why}")]
     Start {
-        /// Which.
+        /// The name of the server.
         server: &'static str,
-        /// Why not.
+        /// The reason.
         why: String,
     },
     /// A TLS setting or certificate is wrong.
@@ -37,23 +37,23 @@ pub(crate) enum BenchError {
     /// A tool that is needed failed.
     #[error("{tool}: {why}")]
     Tool {
-        /// Which.
+        /// The name of the tool.
         tool: &'static str,
-        /// What it said.
+        /// Its error output.
         why: String,
     },
-    /// There is no such thing.
+    /// An object was not found.
     #[error("there is no {what} '{name}'")]
     Unknown {
-        /// What was asked for.
+        /// The kind of object.
         what: &'static str,
-        /// By this name.
+        /// Its name.
         name: String,
     },
-    /// A server kept something of sessions that had ended.
+    /// The server leaked resources of finished sessions.
     #[error("not given back: {0}")]
     Leak(String),
-    /// Clients that did honest work were turned away.
+    /// Sessions of well-behaved clients failed.
     #[error("{0} sessions of clients that worked failed")]
     Unserved(usize),
     /// A result could not be written.
@@ -65,7 +65,7 @@ pub(crate) enum BenchError {
 }
 
 impl BenchError {
-    /// Of a part of TLS.
+    /// Wraps an error of the TLS library.
     pub(crate) fn tls(error: impl std::fmt::Display) -> BenchError {
         BenchError::Tls(error.to_string())
     }

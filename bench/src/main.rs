@@ -1,8 +1,9 @@
-//! `estafette-bench`: loads for mail servers, comparisons of Estafette with Dovecot and Postfix and of three nodes
-//! with one, and counts of what the codecs cost.
+//! `estafette-bench` generates load for mail servers, compares Estafette with Dovecot and Postfix,
+//! compares a cluster with a single node, and counts the instructions of the codecs.
 //!
-//! A load drives any server by its address, so that the same one runs against each. `compare` starts
-//! the servers itself, lets them run the same loads in turns, and reads what their processes used.
+//! A workload needs only a server's address, so it can run against any server. `compare` starts the
+//! servers itself, runs the same workloads against each, and measures the resource usage of their
+//! processes.
 #![forbid(unsafe_code)]
 
 mod cluster;
@@ -23,11 +24,11 @@ use clap::{Parser, Subcommand};
 use error::BenchError;
 use std::io::Write;
 
-/// That of the server, whose code is measured here too.
+/// The server's allocator, because some benchmarks run the server's code.
 #[global_allocator]
 static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 
-/// Loads for mail servers, and comparisons.
+/// Load generator and benchmarks for mail servers.
 #[derive(Parser)]
 #[command(name = "estafette-bench", version)]
 struct Arguments {
@@ -37,44 +38,44 @@ struct Arguments {
 
 #[derive(Subcommand)]
 enum What {
-    /// Delivers messages over SMTP or LMTP.
+    /// Deliver messages over SMTP or LMTP.
     Ingest(load::Ingest),
-    /// Delivers messages of many senders to few recipients, or of one sender to many recipients at once.
+    /// Deliver from many senders to few recipients, or from one sender to many.
     Storm(load::Storm),
-    /// Runs IMAP commands.
+    /// Run IMAP commands.
     Imap(load::Imap),
-    /// Retrieves messages over POP3.
+    /// Retrieve messages over POP3.
     Pop3(load::Pop3),
-    /// Logs in again and again, or only shakes hands.
+    /// Repeat logins or TLS handshakes.
     Connect(load::Connect),
-    /// Holds idle IMAP sessions open and tells what they cost the server.
+    /// Measure the server's memory usage per idle IMAP session.
     Idle(load::Idle),
-    /// Measures commands on one mailbox as it grows to a million messages.
+    /// Measure commands on one mailbox as it grows to a million messages.
     Curve(load::Curve),
-    /// Holds very many sessions in IDLE, and tells how soon they hear of new mail.
+    /// Measure the notification latency with many sessions in IDLE.
     Watch(crowd::Watch),
-    /// Holds crowds of half-open and dribbling sessions, and tells how others are served meanwhile.
+    /// Measure the service to normal clients during a flood of half-open and slow sessions.
     Crowd(crowd::Crowd),
-    /// Holds connections for another process of this program.
+    /// Hold connections on behalf of a parent process.
     #[command(hide = true)]
     Worker(crowd::Work),
-    /// Ends sessions in every state and in every way, and finds what the server forgets to let go.
+    /// End sessions in every state and check the server for resource leaks.
     Soak(crowd::Soak),
-    /// Runs the same loads against Estafette, Dovecot, and Postfix with Dovecot, in turns.
+    /// Compare Estafette, Dovecot, and Postfix with Dovecot under the same workloads.
     Compare(compare::Compare),
-    /// Starts one node and three, and measures what a cluster costs.
+    /// Compare a three-node cluster with a single node.
     Cluster(cluster::Cluster),
-    /// Measures how good and how fast the mail filter is, on a corpus of real mail.
+    /// Measure the accuracy and speed of the spam filter on a corpus of real mail.
     Filter(filter::Filter),
-    /// Counts the instructions that the codecs take, by callgrind.
+    /// Count the instructions of the codecs with callgrind.
     Micro(micro::Micro),
 }
 
-// One thread: what the load itself takes is taken from the server that is measured beside it.
+// Use one thread, because the load generator competes with the server for CPU.
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> std::process::ExitCode {
     process::raise_open_files();
-    // What runs is dropped when we are told to stop, and with it the servers that it started.
+    // A signal drops the running benchmark, which stops the servers that it started.
     let result = tokio::select! {
         result = run(Arguments::parse().what) => result,
         signal = stopped() => Err(signal),
@@ -108,7 +109,7 @@ async fn run(what: What) -> Result<(), BenchError> {
     }
 }
 
-/// Resolves when the program is told to stop.
+/// Resolves on SIGINT or SIGTERM.
 async fn stopped() -> BenchError {
     use tokio::signal::unix::{SignalKind, signal};
     let (Ok(mut interrupt), Ok(mut terminate)) =

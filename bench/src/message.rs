@@ -1,7 +1,7 @@
-//! Messages of a given size, each different from every other.
+//! Generates unique messages of a given size.
 //!
-//! They are cut out of one text that is made once: to make each anew would cost the machine as much as some
-//! servers take for a delivery.
+//! Messages are sliced from one pregenerated text, because generating each from scratch would cost
+//! as much CPU as some servers need to deliver it.
 
 use std::io::Write;
 use std::sync::OnceLock;
@@ -38,13 +38,13 @@ fn text() -> &'static [u8] {
     })
 }
 
-/// Numbers by chance, the same in every run.
+/// A deterministic xorshift random number generator.
 pub(crate) struct Dice(u64);
 
 impl Dice {
-    /// The numbers of this seed.
+    /// Creates a generator from a seed.
     pub(crate) fn new(seed: u64) -> Dice {
-        // Neighbouring seeds must not give like numbers, and 0 gives none at all.
+        // Decorrelate adjacent seeds, and avoid the state 0, which yields only zeros.
         Dice((seed + 1).wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1)
     }
 
@@ -57,7 +57,8 @@ impl Dice {
     }
 }
 
-/// A source of different messages; those of equal workers are equal but for the run's own mark.
+/// A generator of unique messages. Generators with the same worker number differ only in their run
+/// ID.
 pub(crate) struct Messages {
     dice: Dice,
     run: u128,
@@ -99,7 +100,7 @@ impl Messages {
         out.extend_from_slice(b"\r\n");
     }
 
-    /// A message of its own.
+    /// Returns a message in a new buffer.
     pub(crate) fn message(&mut self, bytes: usize) -> Vec<u8> {
         let mut message = Vec::with_capacity(bytes);
         self.write(bytes, &mut message);

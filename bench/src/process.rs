@@ -1,4 +1,4 @@
-//! What the processes of a server use: CPU seconds, memory, bytes written.
+//! Measures the CPU time, memory and written bytes of a server's processes.
 
 use crate::disk::Disk;
 use crate::error::BenchError;
@@ -16,7 +16,7 @@ const TICKS_PER_SECOND: f64 = 100.0;
 pub(crate) fn raise_open_files() {
     use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
     let limit = getrlimit(Resource::Nofile);
-    // Where it is refused, a load of many sessions says so when it runs out.
+    // If this fails, a workload with many sessions reports the exhausted limit.
     let _ = setrlimit(Resource::Nofile, Rlimit { current: limit.maximum, maximum: limit.maximum });
 }
 
@@ -27,14 +27,14 @@ pub(crate) struct Usage {
     pub(crate) cpu_seconds: f64,
     /// Bytes that the processes wrote to files; not what the file system writes for itself.
     pub(crate) written_bytes: u64,
-    /// Bytes that the disk was given, by whomever; 0 where no disk is watched.
+    /// Bytes written to the device by any process, or 0 if no disk is measured.
     pub(crate) disk_bytes: u64,
-    /// Flushes of the disk, likewise.
+    /// Flushes of the device by any process.
     pub(crate) flushes: u64,
 }
 
 impl Usage {
-    /// What came since an earlier reading.
+    /// Returns the usage since an earlier sample.
     pub(crate) fn since(self, earlier: Usage) -> Usage {
         Usage {
             cpu_seconds: self.cpu_seconds - earlier.cpu_seconds,
@@ -45,27 +45,27 @@ impl Usage {
     }
 }
 
-/// Reads what servers use while a load runs, without what its preparation cost them.
+/// Measures a server's resource usage during a workload, excluding the setup.
 #[derive(clap::Args, Clone, Debug, Default)]
 pub(crate) struct Meter {
-    /// The first processes of the server; their children count too.
+    /// IDs of the server's top-level processes. Their children are included.
     #[arg(long, value_delimiter = ',')]
     pub(crate) pids: Vec<u32>,
-    /// A folder on the server's disk, to count what the disk is given.
+    /// A directory on the server's disk, used to count the writes to that device.
     #[arg(long)]
     pub(crate) disk: Option<PathBuf>,
 }
 
-/// The longest that a server is waited for until it has finished what a load has left it to do.
+/// Timeout for a server to finish its background work.
 const REST_MAX: Duration = Duration::from_secs(30);
-/// A server rests when it uses next to nothing for this long.
+/// A server is idle if it uses almost no CPU for this long.
 const REST: Duration = Duration::from_millis(500);
-/// CPU seconds that are next to nothing.
+/// The CPU time below which an interval counts as idle.
 const REST_CPU_SECONDS: f64 = 0.015;
 
 impl Meter {
-    /// What they have used once they rest: what a server puts off (compaction, indexes) belongs to the load
-    /// that caused it, and not to the next.
+    /// Samples the usage once the server is idle, so that deferred work (compaction, indexing)
+    /// counts towards the workload that caused it.
     pub(crate) async fn read_at_rest(&self) -> Result<Usage, BenchError> {
         let began = Instant::now();
         let mut last = self.processes();
@@ -111,7 +111,7 @@ impl Meter {
 /// Flushes of the disk that the meter caused itself.
 static OWN_FLUSHES: AtomicU64 = AtomicU64::new(0);
 
-/// A process and all below it that live.
+/// Returns a process and its living descendants.
 fn tree(pid: u32) -> Vec<u32> {
     let mut children: HashMap<u32, Vec<u32>> = HashMap::new();
     for entry in fs::read_dir("/proc").into_iter().flatten().flatten() {

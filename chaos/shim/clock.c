@@ -1,9 +1,9 @@
-/* Stands in front of the C library's wall clock: CHAOS_CLOCK names a file of eight bytes, the nanoseconds (signed, of
-   this machine's byte order) by which the clock is wrong. It may be written at any time; all processes that have
-   it open see it at once.
+/* Preloaded library that offsets the wall clock. CHAOS_CLOCK names an 8-byte file with the offset
+   in nanoseconds (signed, native byte order). The file may be rewritten at any time, and all
+   processes that have it open see the change immediately.
 
-   Monotonic clocks are right, as they are when somebody sets a clock. Waits until a time of the wall clock are
-   moved with it, for the kernel does not know of the wrong one. */
+   Monotonic clocks are unaffected, as when an operator sets the clock. Absolute wall-clock
+   deadlines are adjusted too, because the kernel does not know the offset. */
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <fcntl.h>

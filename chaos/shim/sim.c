@@ -1,13 +1,15 @@
-/* One thread of one process in a world of its own: clock, random numbers and syncs of the thread that runs the simulation.
+/* Preloaded library that replaces the clock, random numbers and syncs of the simulation thread.
 
-   CHAOS_SEED     what random numbers of the system are made of
-   CHAOS_JOURNAL  every sync is written here as a line "INODE SIZE"; nothing is synced, because the simulation itself says
-                  what a power loss leaves
-   CHAOS_CLOCK    a file whose first 8 bytes say by how many nanoseconds the time of day is wrong (signed, native order)
+   CHAOS_SEED     seed of the system's random numbers
+   CHAOS_JOURNAL  file that records each sync as a line "INODE SIZE"; nothing is really synced,
+                  because the simulation decides what survives a power loss
+   CHAOS_CLOCK    file whose first 8 bytes are the wall clock's offset in nanoseconds (signed,
+                  native byte order)
 
-   Time stands still while the thread works. Where it would wait, in epoll_wait or a sleep, time jumps to the end of the
-   wait instead; but not while a thread is at work that does blocking work for it: one of tokio, by its name, or one without
-   a name of its own. Other threads (RocksDB's) live in real time. */
+   Time does not advance while the thread runs. When the thread would block in epoll_wait or a
+   sleep, time jumps to the end of the wait, unless a helper thread is doing blocking work for it.
+   Helpers are tokio's threads, recognised by name, and unnamed threads. Other threads (RocksDB's)
+   run in real time. */
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <errno.h>

@@ -1,10 +1,10 @@
-/* Stands in front of the C library's sync calls for files under CHAOS_FOLDER.
+/* Preloaded library that intercepts sync calls for files under CHAOS_FOLDER.
 
-   CHAOS_TRIGGER  once this file exists, syncs fail with EIO and sync nothing, as on a disk that has gone bad
-   CHAOS_JOURNAL  every sync that succeeded is written here as a line "NANOSECONDS SIZE INODE PATH": the time
-                  (since 1970) and the size of the file when the call began
-   CHAOS_DELAY    as long as this file exists, each sync takes so many milliseconds longer as it says
-   CHAOS_SKIP     syncs of files whose path ends so are left out and yet succeed: a planted bug */
+   CHAOS_TRIGGER  once this file exists, syncs do nothing and fail with EIO, as on a failed disk
+   CHAOS_JOURNAL  file that records each successful sync as a line "NANOSECONDS SIZE INODE PATH",
+                  with the Unix time and the file size at the start of the call
+   CHAOS_DELAY    while this file exists, each sync is delayed by the milliseconds that it contains
+   CHAOS_SKIP     syncs of paths with this suffix are skipped but report success (a planted bug) */
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <errno.h>

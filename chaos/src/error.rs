@@ -1,4 +1,5 @@
-//! Why a run ends: the node broke a rule, or the harness cannot go on.
+//! The reasons for ending a run early: a node violated an invariant, or the harness cannot
+//! continue.
 
 use crate::finding::Finding;
 use std::path::{Path, PathBuf};
@@ -53,12 +54,12 @@ impl ChaosError {
     }
 }
 
-/// What ends a round before its end.
+/// The reason why a round ended early.
 #[derive(Debug)]
 pub(crate) enum Stop {
-    /// The node broke a rule.
+    /// The node violated an invariant.
     Found(Vec<Finding>),
-    /// This machine cannot do this fault.
+    /// The fault is not supported on this machine.
     Skipped(&'static str),
     Failed(ChaosError),
 }

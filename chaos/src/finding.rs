@@ -1,9 +1,9 @@
-//! What a node did wrong.
+//! The kinds of incorrect node behaviour that a run reports.
 
 use crate::oracle::Violation;
 use serde::Serialize;
 
-/// One breach of the rules, of the mail's or of the node's behaviour.
+/// A violation of a mail invariant or of the expected behaviour of a node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, thiserror::Error)]
 #[serde(tag = "finding", rename_all = "snake_case")]
 pub(crate) enum Finding {
@@ -60,7 +60,7 @@ pub(crate) enum Finding {
 }
 
 impl Finding {
-    /// True if mail was lost, doubled or damaged.
+    /// Whether mail was lost, duplicated or corrupted.
     pub(crate) fn is_mail(&self) -> bool {
         match self {
             Finding::Mail(_) => true,

@@ -1,4 +1,4 @@
-//! What can be done to a data folder whose node does not run.
+//! File operations on the data directory of a stopped node.
 
 use crate::error::ChaosError;
 use crate::random::Random;
@@ -6,12 +6,13 @@ use std::fs::{self, OpenOptions};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
-/// Where RocksDB's files lie in a data folder.
+/// The RocksDB directory, relative to the data directory.
 const DATABASE: &str = "store/db";
-/// Files that are never changed once they are written: a copy may share them.
+/// Extensions of immutable files, which a copy may hard-link.
 const UNCHANGING: [&str; 2] = ["sst", "blob"];
 
-/// Copies a folder. Files that never change are linked, so [`flip`] replaces the file it damages.
+/// Copies a directory. Immutable files are hard-linked, so [`flip`] must replace the file that it
+/// corrupts.
 pub(crate) fn copy(from: &Path, to: &Path) -> Result<(), ChaosError> {
     fs::create_dir_all(to).map_err(ChaosError::file(to))?;
     for entry in fs::read_dir(from).map_err(ChaosError::file(from))? {
@@ -31,7 +32,7 @@ pub(crate) fn copy(from: &Path, to: &Path) -> Result<(), ChaosError> {
     Ok(())
 }
 
-/// Removes a folder if it is there.
+/// Removes a directory if it exists.
 pub(crate) fn remove(folder: &Path) -> Result<(), ChaosError> {
     match fs::remove_dir_all(folder) {
         Err(error) if error.kind() != std::io::ErrorKind::NotFound => Err(ChaosError::file(folder)(error)),
@@ -39,7 +40,7 @@ pub(crate) fn remove(folder: &Path) -> Result<(), ChaosError> {
     }
 }
 
-/// Files of the database with this ending that are not empty, and their sizes; oldest first.
+/// Lists the non-empty database files with this extension and their sizes, oldest first.
 pub(crate) fn files(data: &Path, ending: &str) -> Result<Vec<(PathBuf, u64)>, ChaosError> {
     let database = data.join(DATABASE);
     let mut files = Vec::new();
@@ -59,14 +60,14 @@ fn has_ending(path: &Path, endings: &[&str]) -> bool {
     path.extension().is_some_and(|ending| endings.iter().any(|known| ending == *known))
 }
 
-/// Takes so many bytes off the end of a file (all, if it has fewer).
+/// Truncates a file by up to `bytes` bytes.
 pub(crate) fn cut(path: &Path, bytes: u64) -> Result<(), ChaosError> {
     let file = OpenOptions::new().write(true).open(path).map_err(ChaosError::file(path))?;
     let size = file.metadata().map_err(ChaosError::file(path))?.len();
     file.set_len(size.saturating_sub(bytes)).map_err(ChaosError::file(path))
 }
 
-/// Flips bits of a file, each at its byte, in a copy that takes its place.
+/// Replaces a file with a copy in which the given bits (byte offset, bit number) are flipped.
 pub(crate) fn flip(path: &Path, bits: impl IntoIterator<Item = (u64, u8)>) -> Result<(), ChaosError> {
     let damaged = path.with_extension("damaged");
     fs::copy(path, &damaged).map_err(ChaosError::file(path))?;
@@ -81,7 +82,7 @@ pub(crate) fn flip(path: &Path, bits: impl IntoIterator<Item = (u64, u8)>) -> Re
     fs::rename(&damaged, path).map_err(ChaosError::file(path))
 }
 
-/// A place in one of the files, each byte as likely as any other.
+/// Picks a byte position uniformly over all files.
 pub(crate) fn place<'a>(files: &'a [(PathBuf, u64)], random: &mut Random) -> Option<(&'a Path, u64)> {
     let total = files.iter().map(|(_, bytes)| bytes).sum();
     let mut at = random.within(0..total);

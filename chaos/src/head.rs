@@ -1,23 +1,23 @@
-//! Of what, where and when a report is.
+//! The header of a report: what was tested, on which machine, and when.
 
 use serde::Serialize;
 use std::fmt;
 use std::process::Command;
 
-/// See the head of this module.
+/// The date, commit and machine of a run.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(crate) struct Head {
     /// The day (UTC).
     pub(crate) date: Option<String>,
-    /// The commit that was tried, where it is known.
+    /// The tested commit, if known.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) commit: Option<String>,
-    /// Processors, their kind, and the kernel.
+    /// The number and model of the CPUs, and the kernel version.
     pub(crate) machine: String,
 }
 
 impl Head {
-    /// Asks the machine; without a commit, the folder where this runs.
+    /// Collects the data. `commit` defaults to the commit of the current directory.
     pub(crate) fn read(commit: Option<&str>) -> Head {
         let information = std::fs::read_to_string("/proc/cpuinfo").unwrap_or_default();
         let model = information.lines().find_map(|line| line.strip_prefix("model name")?.split_once(": "));
@@ -40,7 +40,7 @@ impl fmt::Display for Head {
     }
 }
 
-/// What a program says in one line, if it ends well.
+/// Returns the first output line of a program if it succeeds.
 fn said(program: &str, arguments: &[&str]) -> Option<String> {
     let output =
         Command::new(program).args(arguments).output().ok().filter(|output| output.status.success())?;

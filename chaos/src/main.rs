@@ -1,8 +1,8 @@
-//! `estafette-chaos`: breaks what can be broken of real nodes under load, and holds what clients find
-//! afterwards against what they were told.
+//! `estafette-chaos` injects faults into nodes under load, and verifies the resulting mailboxes
+//! against the responses that clients received.
 //!
-//! Exit status: 0 only when the oracle holds; 1 when it does not; 2 when the harness itself failed or was
-//! called wrongly.
+//! The exit status is 0 if the oracle found no violation, 1 if it found one, and 2 for a usage
+//! error or a failure of the harness.
 #![forbid(unsafe_code)]
 
 mod cluster;
@@ -30,7 +30,7 @@ use error::ChaosError;
 use std::io::Write;
 use std::process::ExitCode;
 
-/// Breaks nodes under load, and proves that no mail was lost.
+/// Inject faults into nodes under load and verify that no mail is lost.
 #[derive(Parser)]
 #[command(name = "estafette-chaos", version)]
 struct Arguments {
@@ -40,16 +40,16 @@ struct Arguments {
 
 #[derive(Subcommand)]
 enum What {
-    /// Faults on real processes
+    /// Inject faults into real server processes
     Run(run::Run),
-    /// Seeded simulation of a cluster
+    /// Run a deterministic simulation of a cluster
     Sim(sim::Sim),
     #[command(hide = true)]
     SimSeed(sim::Seed),
 }
 
 impl What {
-    /// Does it; gives what to print, and whether the oracle holds.
+    /// Runs the subcommand. Returns its output and whether the oracle passed.
     fn run(self) -> Result<(String, bool), ChaosError> {
         match self {
             What::Run(run) => {

@@ -1,26 +1,26 @@
-//! Messages of the load: each is unlike all others, and says who it is.
+//! Generates unique test messages that carry their own identifier and digest.
 //!
-//! The identifier and the digest stand first, so that fields added on the way in come before both and
-//! all from the identifier on is what was sent.
+//! These two headers come first. Trace headers are prepended during delivery, so the stored message
+//! equals the sent one from the identifier onwards.
 
 use crate::random::Random;
 use serde::Serialize;
 use std::fmt;
 
-/// The first field of each message.
+/// The first header of each message.
 const ID_FIELD: &str = "X-Chaos-Id: ";
-/// The smallest message, and the largest.
+/// The range of message sizes.
 const BYTES: std::ops::Range<u64> = 200..1024 * 1024 + 1;
-/// Most messages are under the first, most others under the second.
+/// The upper bounds of the small and medium size classes.
 const SMALL_BYTES: u64 = 16 * 1024;
 const MIDDLE_BYTES: u64 = 256 * 1024;
-/// Of which texts are made; some begin like the end of a message does.
+/// The vocabulary of message bodies. The dots exercise dot-stuffing.
 const WORDS: [&str; 16] = [
     "rider", "horse", "relay", "road", "bag", "letter", "station", "..", "post", "seal", ".", "bell",
     "night", "from", "ink", "wax",
 ];
 
-/// Which message it is.
+/// The unique identifier of a test message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub(crate) struct MessageId(pub u64);
 
@@ -30,7 +30,7 @@ impl fmt::Display for MessageId {
     }
 }
 
-/// What a message's bytes are like.
+/// A BLAKE3 hash of a message, truncated to 16 bytes.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Digest([u8; 16]);
 
@@ -54,7 +54,7 @@ impl fmt::Debug for Digest {
     }
 }
 
-/// A size as those of mail are: many small, few large.
+/// Picks a size from a realistic distribution: many small messages and few large ones.
 pub(crate) fn size(random: &mut Random) -> u64 {
     match random.within(0..100) {
         0 => random.within(MIDDLE_BYTES..BYTES.end),
@@ -63,7 +63,7 @@ pub(crate) fn size(random: &mut Random) -> u64 {
     }
 }
 
-/// The message of this identifier, of about so many bytes; it ends with CRLF.
+/// Generates a message of about `bytes` bytes that ends with CRLF.
 pub(crate) fn make(id: MessageId, bytes: u64, random: &mut Random) -> Vec<u8> {
     let mut rest = format!(
         "From: <a@load.test>\r\nDate: Sat, 21 Nov 2026 12:00:00 +0000\r\n\r\n{:x}\r\n",
@@ -83,7 +83,8 @@ pub(crate) fn make(id: MessageId, bytes: u64, random: &mut Random) -> Vec<u8> {
     format!("{ID_FIELD}{id}\r\nX-Chaos-Digest: {digest}\r\n{rest}").into_bytes()
 }
 
-/// Which message this is, and the digest of all that was sent of it. `None`: not one of ours.
+/// Returns the identifier of a stored message and the digest of its original part. `None` if it is
+/// not a test message.
 pub(crate) fn recognise(stored: &[u8]) -> Option<(MessageId, Digest)> {
     let field = ID_FIELD.as_bytes();
     let starts = |at: &usize| at.checked_sub(1).is_none_or(|before| stored.get(before) == Some(&b'\n'));

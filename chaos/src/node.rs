@@ -1,4 +1,4 @@
-//! A real node as a child process, and what can be done to it.
+//! Starts, signals and stops a real server as a child process.
 
 use crate::error::{ChaosError, Stop};
 use crate::finding::Finding;
@@ -17,15 +17,15 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::time::{Duration, Instant};
 
-/// A node that is not ready by then has failed to start.
+/// Timeout for a node to become ready.
 const START_WAIT: Duration = Duration::from_secs(90);
-/// A node that has not ended by then does not obey SIGTERM.
+/// Timeout for a node to exit after SIGTERM.
 const END_WAIT: Duration = Duration::from_secs(60);
-/// Between two looks at a process.
+/// The polling interval.
 const LOOK_PAUSE: Duration = Duration::from_millis(5);
-/// As much of a log as findings carry.
+/// The length of the log excerpt in a finding.
 const LOG_BYTES: usize = 3000;
-/// What a node serves, and on which port where it has an address of its own.
+/// The listeners, with the ports that they use in a network namespace.
 const LISTENERS: [(&str, u16); 9] = [
     ("smtp", 25),
     ("submission", 587),
@@ -38,7 +38,7 @@ const LISTENERS: [(&str, u16); 9] = [
     ("http", 80),
 ];
 
-/// Where a node lives.
+/// The network environment of a node.
 #[derive(Clone, Debug)]
 pub(crate) enum Home {
     /// On this machine, on free ports.
@@ -55,7 +55,7 @@ impl Home {
         }
     }
 
-    /// How a program is started there.
+    /// Builds a command that runs in this environment.
     pub(crate) fn command(&self, program: &Path) -> Command {
         match self {
             Home::Loopback => Command::new(program),
@@ -63,7 +63,7 @@ impl Home {
                 let mut within = OsString::from("--net=");
                 within.push(file);
                 let mut command = Command::new("nsenter");
-                // It becomes the program: signals go to that.
+                // `nsenter` execs the program, so signals reach the program directly.
                 command.arg(within).arg("--").arg(program);
                 command
             }
@@ -71,13 +71,13 @@ impl Home {
     }
 }
 
-/// Where a service of one node of a cluster is reached, by its usual port.
+/// Returns the address and standard port of a cluster node's service.
 pub(crate) fn door(address: Ipv4Addr, service: &str) -> String {
     let port = LISTENERS.iter().find(|(name, _)| *name == service).map_or(0, |(_, port)| *port);
     format!("{address}:{port}")
 }
 
-/// Those that mail goes in and out by.
+/// Returns the addresses of a cluster node's mail services.
 pub(crate) fn doors(address: Ipv4Addr) -> Doors {
     let at = |service| door(address, service);
     Doors { smtp: at("smtp"), lmtp: at("lmtp"), pop3: at("pop3"), imap: at("imap") }
@@ -88,11 +88,11 @@ pub(crate) fn doors(address: Ipv4Addr) -> Doors {
 pub(crate) struct Plan {
     pub(crate) program: PathBuf,
     pub(crate) data: PathBuf,
-    /// Configuration, ready file and log lie here under `name`.
+    /// The directory for the configuration, ready file and log, which are named after `name`.
     pub(crate) folder: PathBuf,
     pub(crate) name: String,
     pub(crate) home: Home,
-    /// Of the demonstration domain; 0 for none.
+    /// The number of demo accounts. 0 disables the demo domain.
     pub(crate) accounts: usize,
     /// Settings by section.
     pub(crate) settings: BTreeMap<&'static str, Vec<String>>,
@@ -134,13 +134,13 @@ pub(crate) struct Node {
     pub(crate) start_time: Duration,
 }
 
-/// What came of a start.
+/// The outcome of a start.
 #[derive(Debug)]
 pub(crate) enum Started {
     Serving(Node),
-    /// It ended without serving; its log.
+    /// The process exited before it was ready. Holds the end of its log.
     Ended(String),
-    /// It neither serves nor ends; its log.
+    /// The process timed out before it was ready. Holds the end of its log.
     Neither(String),
 }
 
@@ -154,11 +154,11 @@ impl Plan {
         for (name, port) in LISTENERS {
             let _ = writeln!(text, "{name} = [\"{}\"]", self.home.listener(port));
         }
-        // Several, however few processors the machine has.
+        // Use several shards regardless of the number of CPUs.
         text.push_str("[node]\nshards = 4\n");
-        // Hashes that cost little: there are many logins, and it is not they that are tried.
-        text.push_str("[login]\nallow_plaintext = true\nargon2_memory_kib = 64\nargon2_passes = 1\n");
-        text.push_str("failures_per_address = 1000000\nfailure_delay_ms = 10\n");
+        // Use cheap password hashes, because logins are frequent and not under test.
+        text.push_str("[login]\nallow_plaintext = true\nargon2_memory = \"64KiB\"\nargon2_passes = 1\n");
+        text.push_str("failures_per_address = 1000000\nfailure_delay = \"10ms\"\n");
         for (section, lines) in &self.settings {
             let _ = writeln!(text, "[{section}]\n{}", lines.join("\n"));
         }
@@ -221,7 +221,7 @@ impl Plan {
 }
 
 impl Started {
-    /// The node; a finding if it does not serve.
+    /// Returns the node, or a finding if it did not start.
     pub(crate) fn serving(self, after: &'static str) -> Result<Node, Stop> {
         match self {
             Started::Serving(node) => Ok(node),
@@ -234,20 +234,19 @@ impl Started {
 }
 
 impl Process {
-    /// Its status if it has ended.
+    /// Returns the exit status if the process has exited.
     pub(crate) fn ended(&mut self) -> Option<ExitStatus> {
         self.child.try_wait().ok().flatten()
     }
 
-    /// Sends it a signal.
     pub(crate) fn signal(&self, signal: Signal) {
-        // It may have ended, and then there is nothing to signal.
+        // Ignore errors, because the process may have exited.
         if let Some(pid) = i32::try_from(self.child.id()).ok().and_then(Pid::from_raw) {
             let _ = kill_process(pid, signal);
         }
     }
 
-    /// SIGKILL, and waits for its end.
+    /// Sends SIGKILL and waits for the exit.
     pub(crate) fn kill(&mut self) {
         if self.ended().is_none() {
             self.signal(Signal::KILL);
@@ -255,7 +254,7 @@ impl Process {
         }
     }
 
-    /// Waits for its end after SIGTERM.
+    /// Waits for the exit after SIGTERM.
     pub(crate) async fn wait(&mut self) -> Result<ExitStatus, Stop> {
         let begin = Instant::now();
         loop {
@@ -269,7 +268,7 @@ impl Process {
         }
     }
 
-    /// SIGTERM; it has to end well.
+    /// Sends SIGTERM and requires a clean exit.
     pub(crate) async fn stop(&mut self) -> Result<(), Stop> {
         self.signal(Signal::TERM);
         let status = self.wait().await?;
@@ -279,7 +278,7 @@ impl Process {
         Err(Finding::BadEnd { status: status.to_string(), log: self.log() }.into())
     }
 
-    /// A finding if it has ended by itself.
+    /// Returns a finding if the process has exited unexpectedly.
     pub(crate) fn alive(&mut self) -> Result<(), Stop> {
         match self.ended() {
             None => Ok(()),
@@ -287,12 +286,12 @@ impl Process {
         }
     }
 
-    /// The end of what it printed.
+    /// Returns the end of the log.
     pub(crate) fn log(&self) -> String {
         tail(&self.log)
     }
 
-    /// True if any of these words, in small letters, is in what it printed.
+    /// Whether the lowercased log contains any of these strings.
     pub(crate) fn log_says(&self, words: &[&str]) -> bool {
         let text = std::fs::read(&self.log).unwrap_or_default();
         let text = String::from_utf8_lossy(&text).to_lowercase();
@@ -323,22 +322,22 @@ impl Node {
         self.process.signal(Signal::TERM);
     }
 
-    /// Waits for its end after [`Node::terminate`].
+    /// Waits for the exit after [`Node::terminate`].
     pub(crate) async fn wait(mut self) -> Result<ExitStatus, Stop> {
         self.process.wait().await
     }
 
-    /// SIGTERM; it has to end well.
+    /// Sends SIGTERM and requires a clean exit.
     pub(crate) async fn stop(mut self) -> Result<(), Stop> {
         self.process.stop().await
     }
 
-    /// A finding if it has ended by itself.
+    /// Returns a finding if the process has exited unexpectedly.
     pub(crate) fn alive(&mut self) -> Result<(), Stop> {
         self.process.alive()
     }
 
-    /// The process alone, for those who know all else.
+    /// Returns the process and discards the data of the ready file.
     pub(crate) fn into_process(self) -> Process {
         self.process
     }
@@ -355,7 +354,7 @@ impl Node {
         self.ready.listeners.get(name).cloned().ok_or(ChaosError::NoListener(name))
     }
 
-    /// Where to read: IMAP when it is served.
+    /// Returns the address for reading mail: IMAP if available, otherwise POP3.
     pub(crate) fn door(&self) -> Result<Door, ChaosError> {
         match self.listener("imap") {
             Ok(address) => Ok(Door::Imap(address)),
@@ -372,7 +371,7 @@ impl Node {
         accounts.map(login).collect()
     }
 
-    /// Where to deliver.
+    /// Returns the addresses and accounts for the load.
     pub(crate) fn target(&self, next_id: &Arc<AtomicU64>) -> Result<Target, ChaosError> {
         let recipients: Arc<[String]> = self.addresses().into();
         if recipients.is_empty() {
@@ -383,7 +382,7 @@ impl Node {
                 smtp: self.listener("smtp")?,
                 lmtp: self.listener("lmtp")?,
                 pop3: self.listener("pop3")?,
-                // A node of an early version has none.
+                // The IMAP listener is optional.
                 imap: self.listener("imap").unwrap_or_default(),
             }]),
             patience: ANSWER_WAIT,
@@ -393,7 +392,7 @@ impl Node {
         })
     }
 
-    /// Addresses of the demonstration's accounts.
+    /// Returns the addresses of the demo accounts.
     pub(crate) fn addresses(&self) -> Vec<String> {
         let accounts = self.ready.demo.iter().flat_map(|demo| &demo.accounts);
         accounts.map(|account| account.address.clone()).collect()

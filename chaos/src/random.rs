@@ -1,4 +1,4 @@
-//! Random numbers of which a seed gives the same again (SplitMix64). Not for secrets.
+//! A seeded, reproducible random number generator (SplitMix64). It is not cryptographically secure.
 
 use std::ops::Range;
 
@@ -21,28 +21,28 @@ impl Random {
         z ^ (z >> 31)
     }
 
-    /// Another source, which does not depend on how much is taken from this one later.
+    /// Derives a generator that is independent of later use of this one.
     pub(crate) fn fork(&mut self) -> Random {
         Random::new(self.next())
     }
 
-    /// A number of the range; its start when it is empty.
+    /// Returns a number in the range, or the start of an empty range.
     pub(crate) fn within(&mut self, range: Range<u64>) -> u64 {
         let width = range.end.saturating_sub(range.start);
         if width == 0 { range.start } else { range.start + self.next() % width }
     }
 
-    /// A number below `end`; 0 when there is none.
+    /// Returns a number below `end`, or 0 if `end` is 0.
     pub(crate) fn below(&mut self, end: usize) -> usize {
         usize::try_from(self.within(0..end as u64)).unwrap_or_default()
     }
 
-    /// True once in so many times.
+    /// Returns true with probability `1 / times`.
     pub(crate) fn one_in(&mut self, times: u64) -> bool {
         self.within(0..times) == 0
     }
 
-    /// A member of a slice.
+    /// Picks a random element.
     pub(crate) fn pick<'a, T>(&mut self, from: &'a [T]) -> Option<&'a T> {
         from.get(self.below(from.len()))
     }

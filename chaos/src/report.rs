@@ -1,4 +1,4 @@
-//! What a run found, for people and for programs.
+//! The report of a single-node run, as text and as JSON.
 
 use crate::cluster::ClusterReport;
 use crate::faults::Fault;
@@ -45,41 +45,41 @@ pub(crate) struct Report {
     pub(crate) seconds: u64,
     pub(crate) rounds: u64,
     pub(crate) faults: BTreeMap<Fault, OfFault>,
-    /// Of all rounds.
+    /// The outcomes of all rounds.
     pub(crate) told: Tally,
-    /// Of the last comparison over all messages.
+    /// The counts of the last comparison.
     pub(crate) compared: Counts,
     pub(crate) starts: u64,
     pub(crate) longest_start_ms: u64,
-    /// What `check` said at the end.
+    /// The result of the final `estafette check`.
     pub(crate) check: Option<&'static str>,
     pub(crate) findings: Vec<Finding>,
-    /// The round that found them.
+    /// The round that produced the findings.
     pub(crate) failed_round: Option<(u64, Fault)>,
-    /// Of a run over several nodes, in place of `faults`.
+    /// The results of a cluster run, which replace `faults`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) cluster: Option<ClusterReport>,
-    /// Where the evidence lies.
+    /// The working directory, if it was kept.
     pub(crate) folder: Option<PathBuf>,
 }
 
-/// Of one kind of fault.
+/// The totals of one kind of fault.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
 pub(crate) struct OfFault {
     pub(crate) rounds: u64,
     pub(crate) skipped: u64,
     pub(crate) why_skipped: Option<&'static str>,
     pub(crate) told: Tally,
-    /// Damaged folders that were refused, and such that were taken.
+    /// The numbers of refused and of successful starts on a corrupt data directory.
     pub(crate) refused_starts: u64,
     pub(crate) taken_starts: u64,
-    /// Errors in place of damaged messages or mailboxes.
+    /// Reads of corrupt messages or mailboxes that returned an error.
     pub(crate) errors_told: u64,
     /// The longest time that a disk took to fill up.
     pub(crate) longest_fill_ms: u64,
-    /// How often only a new start brought service back after a full disk.
+    /// The number of times that a full disk made a restart necessary.
     pub(crate) service_restarts: u64,
-    /// Bytes that were taken away because they were not synced.
+    /// Unsynced bytes that simulated power losses discarded.
     pub(crate) unsynced_bytes: u64,
 }
 

@@ -1,5 +1,6 @@
-//! `estafette-chaos run`: so many rounds of faults on real nodes, and the oracle after each. One node has one fault a
-//! round; several have overlapping ones ([`crate::cluster`]).
+//! `estafette-chaos run` injects faults into real nodes and runs the oracle after each round. A
+//! single node gets one fault per round, and a cluster gets overlapping faults
+//! ([`crate::cluster`]).
 
 use crate::cluster::{self, Order};
 use crate::error::{ChaosError, Stop};
@@ -16,61 +17,63 @@ use indicatif::{ProgressBar, ProgressStyle};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-/// Real processes: load, fault, start, oracle, over and over on one data folder.
+/// Repeatedly apply load, inject a fault, restart and verify, on one data directory.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct Run {
-    /// The `estafette` program
+    /// Path of the `estafette` executable
     #[arg(long)]
     program: PathBuf,
-    /// Rounds; the faults take turns
+    /// Number of rounds; the faults are used in rotation
     #[arg(long, default_value_t = 100)]
     rounds: u64,
-    /// Faults [default: all of this number of nodes]
+    /// Faults to inject [default: all that apply to the number of nodes]
     #[arg(long, value_delimiter = ',')]
     faults: Vec<String>,
-    /// Nodes; several run in network namespaces (needs root)
+    /// Number of nodes; more than one uses network namespaces (needs root)
     #[arg(long, default_value_t = 1)]
     nodes: usize,
-    /// One node as if it were one of several: with namespaces, a disk of its own and overlapping faults
+    /// Run a single node like a cluster member, with namespaces, its own disk and overlapping
+    /// faults
     #[arg(long, hide = true)]
     namespaces: bool,
-    /// Of the accounts, so many only have clients that look for service (several nodes only)
+    /// Number of accounts reserved for availability probes (clusters only)
     #[arg(long, default_value_t = 4)]
     probed: usize,
-    /// For the same decisions again (the moments of a real process are not the same)
+    /// Random seed; reproduces the harness's choices, but not the timing of the processes
     #[arg(long)]
     seed: Option<u64>,
-    /// An empty folder, kept afterwards [default: a temporary one, kept when something is found]
+    /// Empty working directory, kept afterwards [default: a temporary one, kept if a violation is
+    /// found]
     #[arg(long)]
     folder: Option<PathBuf>,
-    /// Sessions that deliver at the same time
+    /// Number of concurrent delivery sessions
     #[arg(long, default_value_t = 10)]
     sessions: usize,
-    /// Accounts that mail is delivered to
+    /// Number of recipient accounts
     #[arg(long, default_value_t = 20)]
     accounts: usize,
-    /// The longest load before a fault
+    /// Maximum duration of the load before a fault, in milliseconds
     #[arg(long, default_value_t = 1500)]
     load_ms_max: u64,
-    /// Bits that the faults `flip-…` flip at once (several nodes only)
+    /// Number of bits that each `flip-*` fault flips (clusters only)
     #[arg(long, default_value_t = 1)]
     flips: u64,
-    /// Plant a bug, which has to be found
+    /// Plant a bug that the oracle must detect
     #[arg(long, value_enum)]
     planted: Option<Planted>,
-    /// What the report calls the commit [default: that of the present folder]
+    /// Commit to name in the report [default: the commit of the current directory]
     #[arg(long)]
     commit: Option<String>,
     /// Print the report as JSON
     #[arg(long)]
     pub(crate) json: bool,
-    /// Write the report as a page to this file
+    /// Write the report to this file as HTML
     #[arg(long)]
     html: Option<PathBuf>,
 }
 
 impl Run {
-    /// Runs it all. The report says whether the oracle holds.
+    /// Runs all rounds. The report says whether the oracle passed.
     pub(crate) async fn run(&self) -> Result<Report, ChaosError> {
         if self.several() {
             self.order()?.draw_from()?;
@@ -145,7 +148,7 @@ impl Run {
         result
     }
 
-    /// The faults of one node.
+    /// Returns the selected single-node faults.
     fn faults(&self) -> Result<Vec<Fault>, ChaosError> {
         named(Fault::value_variants(), &self.faults)
     }
@@ -186,7 +189,8 @@ impl Run {
         self.end(world, node, report).await
     }
 
-    /// One round; one that this machine cannot do is counted, and the node started anew.
+    /// Runs one round. If the machine does not support the fault, counts it as skipped and restarts
+    /// the node.
     async fn round(
         &self,
         world: &mut World,
@@ -222,7 +226,7 @@ impl Run {
         report.longest_start_ms = report.longest_start_ms.max(ms(figures.longest_start));
     }
 
-    /// Everything once more, to the bit, and `check`.
+    /// Verifies every message byte for byte, and runs `estafette check`.
     async fn end(&self, world: &mut World, mut node: Node, report: &mut Report) -> Result<(), Stop> {
         world.judge_to(&mut node, Depth::All).await?;
         node.stop().await?;
@@ -242,7 +246,7 @@ fn ms(duration: Duration) -> u64 {
     u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
 }
 
-/// The faults of these names, of those that are possible; all of them without names.
+/// Selects faults from `possible` by name, or all of them if `names` is empty.
 pub(crate) fn named<F: ValueEnum>(possible: &[F], names: &[String]) -> Result<Vec<F>, ChaosError> {
     if names.is_empty() {
         return Ok(possible.to_vec());
@@ -258,7 +262,7 @@ pub(crate) fn named<F: ValueEnum>(possible: &[F], names: &[String]) -> Result<Ve
     names.iter().map(one).collect()
 }
 
-/// The progress of so many rounds.
+/// Creates a progress bar for the rounds.
 pub(crate) fn bar(rounds: u64) -> ProgressBar {
     let style =
         ProgressStyle::with_template("{elapsed_precise} {wide_bar} {pos}/{len} {msg} (ends in {eta})");

@@ -1,12 +1,12 @@
-//! Libraries that stand in front of the C library's calls, made of a source with gcc.
+//! Compiles, with gcc, the `LD_PRELOAD` libraries that intercept calls to the C library.
 
 use crate::error::ChaosError;
 use std::path::{Path, PathBuf};
 
-/// Compiles a source into the folder, once.
+/// Compiles C source into a shared library in `folder`, unless the library exists.
 ///
 /// # Errors
-/// [`ChaosError::Program`] where gcc is missing; [`ChaosError::Compiler`].
+/// [`ChaosError::Program`] if gcc is missing, and [`ChaosError::Compiler`] if it fails.
 pub(crate) fn compile(folder: &Path, name: &str, text: &str) -> Result<PathBuf, ChaosError> {
     let (source, library) = (folder.join(name).with_extension("c"), folder.join(name).with_extension("so"));
     if library.exists() {

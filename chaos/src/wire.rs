@@ -1,4 +1,4 @@
-//! A connection of lines, with a limit of time and size on everything.
+//! A line-oriented connection with timeouts and size limits on all operations.
 
 use std::io::{Error, ErrorKind, Result};
 use std::time::Duration;
@@ -6,7 +6,7 @@ use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-/// The longest wait for one answer. A node that is paused or busy is not one that is gone.
+/// The default response timeout, long enough for a paused or busy node.
 pub(crate) const ANSWER_WAIT: Duration = Duration::from_secs(60);
 /// The longest line.
 const LINE_MAX_BYTES: u64 = 64 * 1024;
@@ -23,7 +23,7 @@ impl Connection {
         Connection::open_with(address, ANSWER_WAIT).await
     }
 
-    /// With another limit on the wait for each answer.
+    /// Connects with a custom response timeout.
     pub(crate) async fn open_with(address: &str, patience: Duration) -> Result<Connection> {
         let stream = timed(patience, TcpStream::connect(address)).await?;
         stream.set_nodelay(true)?;
@@ -34,7 +34,7 @@ impl Connection {
         timed(self.patience, self.stream.get_mut().write_all(bytes)).await
     }
 
-    /// A line without its end.
+    /// Reads a line and strips its line ending.
     pub(crate) async fn line(&mut self) -> Result<String> {
         let mut line = Vec::new();
         let mut limited = (&mut self.stream).take(LINE_MAX_BYTES);
@@ -45,7 +45,7 @@ impl Connection {
         Ok(String::from_utf8_lossy(&line).trim_end_matches(['\r', '\n']).to_owned())
     }
 
-    /// So many bytes.
+    /// Reads exactly `count` bytes.
     pub(crate) async fn exactly(&mut self, count: usize) -> Result<Vec<u8>> {
         if count > LITERAL_MAX_BYTES {
             return Err(Error::new(ErrorKind::InvalidData, "a literal that is too large"));
@@ -55,7 +55,7 @@ impl Connection {
         Ok(bytes)
     }
 
-    /// All that comes until the server closes, up to the limit of a literal.
+    /// Reads until the server closes, up to the size limit of a literal.
     pub(crate) async fn rest(&mut self) -> Result<Vec<u8>> {
         let mut bytes = Vec::new();
         let mut limited = (&mut self.stream).take(LITERAL_MAX_BYTES as u64);
@@ -80,7 +80,7 @@ async fn timed<T>(patience: Duration, what: impl Future<Output = Result<T>>) -> 
     timeout(patience, what).await.map_err(|_| Error::from(ErrorKind::TimedOut))?
 }
 
-/// An HTTP page with its head, as text; the error where there is none.
+/// Fetches an HTTP response including its headers. Returns the error text on failure.
 pub(crate) async fn page(address: &str, path: &str) -> String {
     let fetch = async {
         let mut connection = Connection::open(address).await?;

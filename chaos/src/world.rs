@@ -1,4 +1,5 @@
-//! One data folder over many rounds: its node, what was told and seen, and the checks.
+//! The state that persists across single-node rounds: the data directory, its node, the client
+//! history and the checks.
 
 use crate::error::{ChaosError, Stop};
 use crate::faults::Planted;
@@ -14,47 +15,47 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
-/// Findings kept of one comparison; more say nothing new.
+/// The maximum number of findings kept from one comparison.
 const FINDINGS_MAX: usize = 50;
-/// Messages from this size on are staged; loads have such now and then.
+/// The spool threshold, low enough that some messages of the load exceed it.
 const STAGE_FROM_BYTES: u64 = 256 * 1024;
-/// One reading in so many is of all bytes of all messages.
+/// Inverse probability that a reading verifies every message byte for byte.
 const ALL_ONE_IN: u64 = 10;
 
-/// What does not change over rounds.
+/// Settings that are constant across rounds.
 #[derive(Clone, Debug)]
 pub(crate) struct Settings {
     pub(crate) program: PathBuf,
     pub(crate) accounts: usize,
     pub(crate) sessions: usize,
     pub(crate) load_ms_max: u64,
-    /// Free bytes under which the node takes no mail; `None`: its default.
+    /// The disk reserve, below which the node accepts no mail. `None` uses the server's default.
     pub(crate) min_free_bytes: Option<u64>,
     pub(crate) planted: Option<Planted>,
 }
 
-/// What was done and seen in a round.
+/// The statistics of one round.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Figures {
     pub(crate) tally: Tally,
-    /// Of the last comparison.
+    /// The counts of the last comparison.
     pub(crate) counts: Counts,
     pub(crate) starts: u64,
     pub(crate) longest_start: Duration,
-    /// Damaged folders that were refused, and such that were taken.
+    /// The numbers of refused and of successful starts on a corrupt data directory.
     pub(crate) refused_starts: u64,
     pub(crate) taken_starts: u64,
-    /// Errors in place of damaged messages.
+    /// Reads of corrupt messages that returned an error.
     pub(crate) errors_told: u64,
     /// How long the disk took to fill up.
     pub(crate) longest_fill: Duration,
-    /// How often only a new start brought service back after a full disk.
+    /// The number of times that a full disk made a restart necessary.
     pub(crate) service_restarts: u64,
-    /// Taken away by power losses.
+    /// Unsynced bytes that simulated power losses discarded.
     pub(crate) unsynced_bytes: u64,
 }
 
-/// A data folder with its history.
+/// A data directory with its client history.
 pub(crate) struct World {
     pub(crate) settings: Settings,
     pub(crate) folder: PathBuf,
@@ -62,7 +63,7 @@ pub(crate) struct World {
     pub(crate) random: Random,
     pub(crate) figures: Figures,
     oracle: Oracle,
-    /// What sessions should have seen while there was load.
+    /// Violations that sessions detected during the load.
     unseen: Vec<Violation>,
     next_id: Arc<AtomicU64>,
     runs: u64,
@@ -83,21 +84,24 @@ impl World {
         }
     }
 
-    /// How to start the node on a folder, with settings that make rare things frequent.
+    /// Plans a start on a data directory, with random settings that exercise rare code paths.
     pub(crate) fn plan(&mut self, data: &Path) -> Plan {
         self.runs += 1;
         let snapshot = self.random.pick(&[500, 5000, 50_000]).copied().unwrap_or(5000);
         let company = self.random.pick(&[0, 1, 20]).copied().unwrap_or(1);
         let collect = self.random.pick(&[5, 3600]).copied().unwrap_or(3600);
-        let mut storage = vec![format!("collect_after_seconds = {collect}")];
-        // The largest messages of a load go into the store while they come.
-        storage.push(format!("stage_from_bytes = {STAGE_FROM_BYTES}"));
-        storage.extend(self.settings.min_free_bytes.map(|bytes| format!("min_free_bytes = {bytes}")));
+        let mut storage = vec![format!("gc_grace = \"{collect}s\"")];
+        // Make the largest messages of the load go through the spool.
+        storage.push(format!("spool_threshold = {STAGE_FROM_BYTES}"));
+        storage.extend(self.settings.min_free_bytes.map(|bytes| format!("min_free_space = {bytes}")));
         let settings = BTreeMap::from([
             ("storage", storage),
             (
                 "raft",
-                vec![format!("snapshot_after_entries = {snapshot}"), format!("company_wait_ms = {company}")],
+                vec![
+                    format!("snapshot_after_entries = {snapshot}"),
+                    format!("batch_delay = \"{company}ms\""),
+                ],
             ),
         ]);
         Plan {
@@ -112,7 +116,7 @@ impl World {
         }
     }
 
-    /// Starts the node; a finding if it does not serve.
+    /// Starts the node. A failure to start is a finding.
     pub(crate) async fn start(&mut self, after: &'static str) -> Result<Node, Stop> {
         let data = self.data.clone();
         let plan = self.plan(&data);
@@ -126,7 +130,7 @@ impl World {
         Ok(node)
     }
 
-    /// Starts a node on a damaged folder, and says what came of it.
+    /// Starts a node on a corrupt data directory and returns the outcome.
     pub(crate) async fn try_start(&mut self, data: &Path) -> Result<Started, Stop> {
         Ok(self.plan(data).start().await?)
     }
@@ -137,13 +141,13 @@ impl World {
         Ok(Load::start(&target, self.settings.sessions, &mut self.random))
     }
 
-    /// A random time of load.
+    /// Sleeps for a random time while the load runs.
     pub(crate) async fn some_time(&mut self) {
         let ms = self.random.within(20..self.settings.load_ms_max.max(21));
         tokio::time::sleep(Duration::from_millis(ms)).await;
     }
 
-    /// Ends a load and writes down what it was told.
+    /// Stops a load and records its history.
     pub(crate) async fn end_load(&mut self, load: Load) -> History {
         let history = load.stop().await;
         self.figures.tally += Tally::of(&history);
@@ -154,13 +158,14 @@ impl World {
         history
     }
 
-    /// Reads everything from the node, and holds it against the history. What was seen is kept.
+    /// Reads all mailboxes, verifies them against the history, and keeps the readings as the new
+    /// baseline.
     pub(crate) async fn judge(&mut self, node: &mut Node) -> Result<(), Stop> {
         let depth = if self.random.one_in(ALL_ONE_IN) { Depth::All } else { Depth::New };
         self.judge_to(node, depth).await
     }
 
-    /// The same, to a depth.
+    /// Verifies the node like [`World::judge`], at the given depth.
     pub(crate) async fn judge_to(&mut self, node: &mut Node, depth: Depth) -> Result<(), Stop> {
         let oracle = Arc::new(self.oracle.clone());
         let wanted: Wanted = Arc::new(move |account, uid| depth == Depth::All || !oracle.knows(account, uid));
@@ -173,7 +178,8 @@ impl World {
         passed(&verdict)
     }
 
-    /// The same for a node on a damaged copy: nothing of it is kept. Gives how many errors there were.
+    /// Verifies a node on a corrupt copy without updating the baseline. Returns the number of read
+    /// errors.
     pub(crate) async fn judge_copy(&mut self, node: &Node, tolerance: Tolerance) -> Result<u64, Stop> {
         let wanted: Wanted = Arc::new(|_, _| true);
         let outcomes = reader::read(&node.door()?, &node.logins(), &wanted).await;
@@ -191,7 +197,7 @@ fn passed(verdict: &Verdict) -> Result<(), Stop> {
     Err(Stop::Found(verdict.violations.iter().take(FINDINGS_MAX).cloned().map(Finding::Mail).collect()))
 }
 
-/// What `check` says of a folder.
+/// The result of `estafette check`.
 #[derive(Debug)]
 pub(crate) enum Checked {
     Clean,
@@ -200,7 +206,7 @@ pub(crate) enum Checked {
     Unknown,
 }
 
-/// Runs `check` on a folder whose node does not run.
+/// Runs `estafette check` on the data directory of a stopped node.
 pub(crate) async fn check(program: &Path, data: &Path) -> Result<Checked, ChaosError> {
     let failed = |source| ChaosError::Program { program: program.display().to_string(), source };
     let help =
@@ -211,7 +217,7 @@ pub(crate) async fn check(program: &Path, data: &Path) -> Result<Checked, ChaosE
     let run = tokio::process::Command::new(program).arg("check").arg("--data").arg(data).output();
     let output = run.await.map_err(failed)?;
     if output.status.success() {
-        // One that says nothing has not looked.
+        // Empty output means that nothing was checked.
         return Ok(if output.stdout.is_empty() { Checked::Unknown } else { Checked::Clean });
     }
     let text = [output.stdout, output.stderr].concat();

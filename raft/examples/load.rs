@@ -1,7 +1,9 @@
-//! Measures a group: proposals each second and CPU for each, for some numbers of callers that wait.
+//! Measures the proposals per second and the CPU time per proposal of one group, for several
+//! numbers of concurrent callers.
 //!
-//! `cargo run --release -p estafette-raft --example load -- FOLDER [SECONDS] [BODY BYTES] [ENTRIES IN FLIGHT] [CALLERS ...]`
-//! With 0 callers: six idle groups, and what they cost.
+//! `cargo run --release -p estafette-raft --example load -- FOLDER [SECONDS] [BLOB BYTES] [ENTRIES IN FLIGHT] [CALLERS ...]`
+//!
+//! With 0 callers, it measures the cost of six idle groups.
 #![allow(clippy::print_stdout, clippy::unwrap_used, clippy::indexing_slicing, clippy::expect_used)]
 
 use std::ops::Range;
@@ -11,8 +13,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use estafette_raft::{Context, GroupId, Machine, MachineError, NewBody, Node, NodeId, Proposal, Settings};
-use estafette_storage::{BodyHash, Family, Read, Store, Transaction, prefix_range};
+use estafette_raft::{Context, GroupId, Machine, MachineError, NewBlob, Node, NodeId, Proposal, Settings};
+use estafette_storage::{BlobHash, Family, Read, Store, Transaction, prefix_range};
 
 /// Adds some rows for each command, as a delivery does.
 struct Deliveries;
@@ -22,7 +24,7 @@ impl Machine for Deliveries {
         &mut self,
         context: &Context,
         command: &[u8],
-        bodies: &[BodyHash],
+        blobs: &[BlobHash],
         tx: &mut Transaction,
     ) -> Result<Bytes, MachineError> {
         let mut key = vec![0, 0, 0, 9, 0];
@@ -32,8 +34,8 @@ impl Machine for Deliveries {
             key[4] = row;
             tx.put(Family::Row, &key, command);
         }
-        for body in bodies {
-            tx.add_body_ref(*body, 9, 1);
+        for blob in blobs {
+            tx.add_blob_ref(*blob, 9, 1);
         }
         Ok(Bytes::new())
     }
@@ -47,7 +49,7 @@ impl Machine for Deliveries {
     }
 }
 
-/// CPU time of this process in seconds.
+/// Returns the CPU time of this process in seconds.
 fn cpu() -> f64 {
     let stat = std::fs::read_to_string("/proc/self/stat").unwrap();
     let fields: Vec<&str> = stat.rsplit(") ").next().unwrap().split(' ').collect();
@@ -56,11 +58,11 @@ fn cpu() -> f64 {
 }
 
 fn proposal(number: u64, bytes: usize) -> Proposal {
-    let mut body = vec![b'x'; bytes];
-    body[..8].copy_from_slice(&number.to_be_bytes());
-    let chunks = vec![Bytes::from(body)];
-    let bodies = vec![NewBody::of(chunks)];
-    Proposal { command: Bytes::from(vec![1; 200]), bodies }
+    let mut blob = vec![b'x'; bytes];
+    blob[..8].copy_from_slice(&number.to_be_bytes());
+    let chunks = vec![Bytes::from(blob)];
+    let blobs = vec![NewBlob::of(chunks)];
+    Proposal { command: Bytes::from(vec![1; 200]), blobs }
 }
 
 fn main() {

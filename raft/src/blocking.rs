@@ -1,24 +1,24 @@
-//! Work that waits for the disk, on threads kept for it.
+//! Runs blocking disk work on Tokio's blocking thread pool.
 //!
-//! Where commits are made by hand ([`Store::is_by_hand`]), it is done in place: there one thread does all, and what other
-//! threads are ready with must not decide in which order things go on.
+//! In manual commit mode ([`Store::is_manual`]) the work runs inline, so that a simulation stays
+//! single-threaded and deterministic.
 
 use estafette_storage::Store;
 
-/// The work was given up on its thread, because the program ends or it panicked.
+/// The work did not finish, because it panicked or the runtime is shutting down.
 #[derive(Debug)]
-pub struct GivenUp;
+pub struct Cancelled;
 
 /// Runs `work` on a blocking thread, or in place if `store` belongs to a simulation.
 ///
 /// # Errors
-/// [`GivenUp`] if the work panicked or the runtime is shutting down.
+/// [`Cancelled`] if the work panicked or the runtime is shutting down.
 pub async fn blocking<T: Send + 'static>(
     store: &Store,
     work: impl FnOnce() -> T + Send + 'static,
-) -> Result<T, GivenUp> {
-    if store.is_by_hand() {
+) -> Result<T, Cancelled> {
+    if store.is_manual() {
         return Ok(work());
     }
-    tokio::task::spawn_blocking(work).await.map_err(|_| GivenUp)
+    tokio::task::spawn_blocking(work).await.map_err(|_| Cancelled)
 }

@@ -1,13 +1,13 @@
 //! A retrying client for one Raft group, wherever its leader is.
 //!
 //! - A proposal that found no leader is retried with backoff until [`Timeouts::leader`] has passed.
-//! - A proposal whose outcome is unknown is sent retry, byte for byte, until the outcome is known or
+//! - A proposal whose outcome is unknown is resent unchanged until the outcome is known or
 //!   [`Timeouts::outcome`] has passed, but only if it is [`Retry::Idempotent`].
 //! - [`GroupClient::read_barrier`] makes the following local reads linearizable.
 //!
 //! The client does not interpret the commands that it proposes.
 
-use crate::{Error, FarGroup, Group, GroupId, Proposal, Until};
+use crate::{Error, Group, GroupId, Proposal, RemoteGroup, Until};
 use bytes::Bytes;
 use metrics::Histogram;
 use std::future::Future;
@@ -16,22 +16,23 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
-/// Pause before a proposal is made retry; doubled each time.
+/// The initial retry backoff. It doubles after each attempt.
 const BACKOFF: Duration = Duration::from_millis(50);
-/// The longest such backoff: a new leader is found so soon.
+/// The maximum retry backoff. It is short, so that a new leader is found quickly.
 const BACKOFF_MAX: Duration = Duration::from_millis(400);
 
-/// For other groups, when there was no leader of one for all the time.
+/// Extra time for trying other groups after the wait for one group's leader has expired.
 const FALLBACK_TIME: Duration = Duration::from_secs(2);
 
-/// How long is waited.
+/// The timeouts of a [`GroupClient`].
 #[derive(Clone, Copy, Debug)]
 pub struct Timeouts {
-    /// For a leader that takes a proposal.
+    /// How long to wait for a leader that accepts a proposal.
     pub leader: Duration,
-    /// Until it is known what became of a proposal: less than clients wait for their answer.
+    /// How long to wait for the outcome of a proposal. It should be shorter than the timeouts of
+    /// mail clients.
     pub outcome: Duration,
-    /// For [`GroupClient::read_barrier`].
+    /// The timeout of [`GroupClient::read_barrier`].
     pub read_index: Duration,
 }
 
@@ -46,7 +47,8 @@ impl Default for Timeouts {
 }
 
 impl Timeouts {
-    /// For something that begins now, of however many proposals.
+    /// Returns the deadline for an operation that starts now. The operation may make several
+    /// proposals.
     pub fn from_now(self) -> Deadline {
         let now = Instant::now();
         Deadline {
@@ -57,7 +59,7 @@ impl Timeouts {
     }
 }
 
-/// Until when is waited, and for what.
+/// The deadlines of one operation, and the stage that its proposals must reach.
 #[derive(Clone, Copy, Debug)]
 pub struct Deadline {
     leader: Instant,
@@ -66,103 +68,111 @@ pub struct Deadline {
 }
 
 impl Deadline {
-    /// The same without a wait for a leader.
-    pub fn for_no_leader(self) -> Deadline {
+    /// Returns this deadline without any wait for a leader.
+    pub fn without_leader_wait(self) -> Deadline {
         Deadline { leader: Instant::now(), ..self }
     }
 
-    /// The same for who does not go on to read what was done.
+    /// Returns this deadline with [`Until::Done`], for a caller that will not read its own write.
     pub fn until_done(self) -> Deadline {
         Deadline { until: Until::Done, ..self }
     }
 
-    /// True when who waits for somebody else has waited long enough.
-    pub fn is_up(self) -> bool {
+    /// Returns whether the time to wait for a leader has passed.
+    pub fn leader_wait_expired(self) -> bool {
         Instant::now() >= self.leader
     }
 
-    /// True when there is no time for a further try elsewhere either.
-    pub fn is_over(self) -> bool {
+    /// Returns whether the extra time for trying other groups has passed as well.
+    pub fn fallback_expired(self) -> bool {
         Instant::now() >= self.leader + FALLBACK_TIME
     }
 }
 
-/// Whether a proposal may be made retry when it is not known whether it took effect.
+/// Whether a proposal may be retried when its outcome is unknown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Retry {
-    /// It changes nothing the second time.
+    /// Applying the command a second time has no further effect.
     Idempotent,
-    /// It would be done twice.
+    /// A retry could apply the command twice.
     NotIdempotent,
 }
 
-/// What a test lets happen to a proposal.
+/// A fault that a test injects into a proposal.
 #[derive(Clone, Debug)]
 pub enum Fault {
-    /// It does not come to the group.
+    /// The proposal fails without reaching the group.
     Rejected(Error),
-    /// It is carried out, and its answer is lost.
+    /// The proposal is applied, but the caller receives this error.
     ResponseLost(Error),
 }
 
-/// What a test puts between a session and a group.
+/// Injects faults between a client and its group, for tests.
 pub trait FaultInjector: Send + Sync {
-    /// Asked before each proposal.
+    /// Returns the fault for the next proposal, if any.
     fn fault(&self) -> Option<Fault>;
-    /// Waited for before the group is asked whether it is fresh.
+    /// Runs before each read barrier, and can delay it.
+    ///
+    /// # Errors
+    /// An error is returned to the caller in place of the read barrier's result.
     fn before_read_barrier(&self) -> Pin<Box<dyn Future<Output = Result<(), Error>> + Send>>;
 }
 
-/// See the head of this module. Cheap to clone.
+/// A client that proposes to a local replica of a group, with retries and timeouts. It is cheap to
+/// clone.
 #[derive(Clone)]
 pub struct GroupClient {
     group: Group,
     timeouts: Timeouts,
-    fresh_seconds: Histogram,
+    read_index_seconds: Histogram,
     faults: Option<Arc<dyn FaultInjector>>,
 }
 
 impl GroupClient {
-    /// A group of this node.
+    /// Creates a client for a group that is open on this node.
     pub fn new(group: Group, timeouts: Timeouts) -> GroupClient {
-        let fresh_seconds = metrics::histogram!("estafette_fresh_seconds");
-        GroupClient { group, timeouts, fresh_seconds, faults: None }
+        let read_index_seconds = metrics::histogram!("estafette_raft_read_index_duration_seconds");
+        GroupClient { group, timeouts, read_index_seconds, faults: None }
     }
 
-    /// The same with something in the way, for tests.
+    /// Adds a fault injector, for tests.
     #[must_use]
     pub fn with_faults(self, faults: Arc<dyn FaultInjector>) -> GroupClient {
         GroupClient { faults: Some(faults), ..self }
     }
 
-    /// The group itself.
+    /// Returns the underlying group.
     pub fn group(&self) -> &Group {
         &self.group
     }
 
-    /// How long something that begins now may wait.
+    /// Returns the deadline for an operation that starts now.
     pub fn deadline(&self) -> Deadline {
         self.timeouts.from_now()
     }
 
-    /// True when other nodes have a part in the group, so that an answer may be lost on its way from there.
+    /// Returns whether the group has other members or a fault injector, so that a response can be
+    /// lost.
     pub fn is_shared(&self) -> bool {
         self.faults.is_some() || !self.group.is_alone()
     }
 
-    /// Proposes, durable and applied here when it answers. Waits for a leader, and for the outcome.
+    /// Proposes a command and returns the state machine's response once the entry is committed and
+    /// applied on this node.
     ///
     /// # Errors
-    /// [`Error::NotLeader`], [`Error::Unavailable`], [`Error::Full`], [`Error::TooLarge`]: nothing took effect.
-    /// [`Error::Interrupted`]: it may have, or may still. Fatal ones.
+    /// After [`Error::NotLeader`], [`Error::Unavailable`], [`Error::Full`] or [`Error::TooLarge`],
+    /// the proposal had no effect. After [`Error::Interrupted`] or a fatal error, its outcome is
+    /// unknown.
     pub async fn propose(&self, proposal: Proposal, retry: Retry) -> Result<Bytes, Error> {
         self.propose_within(proposal, retry, self.timeouts.from_now()).await
     }
 
-    /// The same, no longer than `wait` says and as far as it says.
+    /// Like [`GroupClient::propose`], with the deadlines and the completion stage taken from
+    /// `wait`.
     ///
     /// # Errors
-    /// As [`GroupClient::propose`].
+    /// As for [`GroupClient::propose`].
     pub async fn propose_within(
         &self,
         proposal: Proposal,
@@ -182,37 +192,38 @@ impl GroupClient {
         }
     }
 
-    /// Waits until the rows of this node hold all that was committed when it was called. All who wait share one
-    /// question to the leader; where that is this node, it takes no time.
+    /// Waits until this node has applied every entry that was committed before the call. Concurrent
+    /// callers share one ReadIndex request, and a leader with a valid lease sends none.
     ///
     /// # Errors
-    /// [`Error::Unavailable`]: no leader has answered in time. Fatal ones.
+    /// [`Error::Unavailable`] if no leader responds in time, or a fatal error if the group has
+    /// stopped.
     pub async fn read_barrier(&self) -> Result<(), Error> {
         let since = Instant::now();
-        let asking = async {
+        let barrier = async {
             if let Some(faults) = &self.faults {
                 faults.before_read_barrier().await?;
             }
-            self.group.fresh().await
+            self.group.read_barrier().await
         };
         let late = Error::Unavailable { group: self.group.id() };
-        let answer = timeout(self.timeouts.read_index, asking).await.unwrap_or(Err(late));
-        self.fresh_seconds.record(since.elapsed());
-        answer
+        let response = timeout(self.timeouts.read_index, barrier).await.unwrap_or(Err(late));
+        self.read_index_seconds.record(since.elapsed());
+        response
     }
 }
 
-/// The way to a group, for who only changes it.
+/// A write-only handle to a group that is either local or remote.
 #[derive(Clone)]
 pub enum GroupRoute {
-    /// This node has it.
+    /// This node has a replica of the group.
     Local(GroupClient),
-    /// Others have it.
-    Remote(FarGroup),
+    /// Only other nodes have replicas of the group.
+    Remote(RemoteGroup),
 }
 
 impl GroupRoute {
-    /// As [`GroupClient::is_shared`].
+    /// Returns whether a response can be lost. See [`GroupClient::is_shared`].
     pub fn is_shared(&self) -> bool {
         match self {
             GroupRoute::Local(client) => client.is_shared(),
@@ -220,10 +231,11 @@ impl GroupRoute {
         }
     }
 
-    /// As [`GroupClient::propose_within`]; where others have the group, applied there.
+    /// Like [`GroupClient::propose_within`]. For a remote group, it returns once the leader has
+    /// applied the entry.
     ///
     /// # Errors
-    /// As [`GroupClient::propose`].
+    /// As for [`GroupClient::propose`].
     pub async fn propose_within(
         &self,
         proposal: Proposal,
@@ -240,7 +252,8 @@ impl GroupRoute {
     }
 }
 
-/// Makes a proposal until its outcome is known. `works`: the group has not stopped, so waiting may help.
+/// Retries a proposal until its outcome is known or the deadline passes. `works` returns false once
+/// the group has stopped, which ends the retries.
 async fn propose_with_retries<A, F>(
     group: GroupId,
     attempt: A,
@@ -255,14 +268,14 @@ where
     let (mut backoff, mut unknown) = (BACKOFF, false);
     loop {
         let error = match timeout_at(wait.outcome, attempt()).await {
-            Ok(Ok(answer)) => return Ok(answer),
+            Ok(Ok(response)) => return Ok(response),
             Ok(Err(error)) => error,
             Err(_) => return Err(Error::Interrupted { group }),
         };
         let nothing = matches!(error, Error::NotLeader { .. } | Error::Unavailable { .. });
         unknown |= matches!(error, Error::Interrupted { .. });
         let worth = match unknown {
-            // Whatever is said of a further attempt, it says nothing of the first.
+            // The error of a later attempt says nothing about the outcome of an earlier one.
             true => {
                 retry == Retry::Idempotent && !error.is_fatal() && Instant::now() + backoff < wait.outcome
             }
@@ -272,7 +285,7 @@ where
             return Err(if unknown && !error.is_fatal() { Error::Interrupted { group } } else { error });
         }
         if unknown {
-            metrics::counter!("estafette_repeated_total").increment(1);
+            metrics::counter!("estafette_raft_proposal_retries_total").increment(1);
         }
         sleep(backoff).await;
         backoff = (backoff * 2).min(BACKOFF_MAX);
@@ -286,7 +299,7 @@ mod tests {
     use std::collections::VecDeque;
 
     const GROUP: GroupId = GroupId::CONTROL;
-    const NOBODY: Error = Error::NotLeader { group: GROUP, leader: None };
+    const NO_LEADER: Error = Error::NotLeader { group: GROUP, leader: None };
     const CLOSED: Error = Error::Unavailable { group: GROUP };
     const LOST: Error = Error::Interrupted { group: GROUP };
 
@@ -299,8 +312,9 @@ mod tests {
         timeouts.from_now()
     }
 
-    /// The outcome of attempts that go as told, with how many there were and the ms that it took.
-    async fn played(
+    /// Runs scripted attempts. Returns the outcome, the number of attempts and the elapsed
+    /// milliseconds.
+    async fn run_script(
         script: &[Result<&'static str, Error>],
         then: Error,
         retry: Retry,
@@ -317,43 +331,44 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_leader_is_waited_for() {
+    async fn a_proposal_waits_for_a_leader() {
         for retry in [Retry::Idempotent, Retry::NotIdempotent] {
-            let (outcome, count, _) = played(&[Err(NOBODY), Err(CLOSED), Ok("done")], CLOSED, retry).await;
+            let (outcome, count, _) =
+                run_script(&[Err(NO_LEADER), Err(CLOSED), Ok("done")], CLOSED, retry).await;
             assert_eq!((outcome.unwrap(), count), (Bytes::from("done"), 3));
         }
-        let (outcome, count, took_ms) = played(&[], NOBODY, Retry::Idempotent).await;
+        let (outcome, count, took_ms) = run_script(&[], NO_LEADER, Retry::Idempotent).await;
         assert!(matches!(outcome, Err(Error::NotLeader { .. })), "{outcome:?}");
         assert!((3..8).contains(&count) && (400..2000).contains(&took_ms), "{count} {took_ms}");
     }
 
     #[tokio::test(start_paused = true)]
-    async fn what_is_not_known_is_proposed_again_if_that_is_harmless() {
-        let script = [Err(NOBODY), Err(LOST), Err(NOBODY), Err(Error::Full), Ok("done")];
-        let (outcome, count, _) = played(&script, CLOSED, Retry::Idempotent).await;
+    async fn an_unknown_outcome_is_retried_only_if_idempotent() {
+        let script = [Err(NO_LEADER), Err(LOST), Err(NO_LEADER), Err(Error::Full), Ok("done")];
+        let (outcome, count, _) = run_script(&script, CLOSED, Retry::Idempotent).await;
         assert_eq!((outcome.unwrap(), count), (Bytes::from("done"), 5));
-        let (outcome, count, _) = played(&script, CLOSED, Retry::NotIdempotent).await;
+        let (outcome, count, _) = run_script(&script, CLOSED, Retry::NotIdempotent).await;
         assert!(matches!(outcome, Err(Error::Interrupted { .. })), "{outcome:?}");
         assert_eq!(count, 2);
     }
 
-    /// Not that nothing was proposed, which is true of the last attempt alone.
+    /// The result must not be `NotLeader`, which describes only the last attempt.
     #[tokio::test(start_paused = true)]
-    async fn what_stays_unknown_is_said_to_be() {
-        let (outcome, _, took_ms) = played(&[Err(LOST)], NOBODY, Retry::Idempotent).await;
+    async fn an_unresolved_outcome_is_reported_as_interrupted() {
+        let (outcome, _, took_ms) = run_script(&[Err(LOST)], NO_LEADER, Retry::Idempotent).await;
         assert!(matches!(outcome, Err(Error::Interrupted { .. })), "{outcome:?}");
         assert!((1900..5000).contains(&took_ms), "{took_ms}");
     }
 
     #[tokio::test(start_paused = true)]
-    async fn what_cannot_be_is_not_tried_again() {
-        let (outcome, count, _) = played(&[Err(Error::Full)], NOBODY, Retry::Idempotent).await;
+    async fn a_full_disk_is_not_retried() {
+        let (outcome, count, _) = run_script(&[Err(Error::Full)], NO_LEADER, Retry::Idempotent).await;
         assert!(matches!(outcome, Err(Error::Full)), "{outcome:?}");
         assert_eq!(count, 1);
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_group_that_does_not_answer_is_left_and_one_that_has_stopped_is_not_waited_for() {
+    async fn a_hung_group_times_out_and_a_stopped_group_fails_at_once() {
         let since = Instant::now();
         let outcome =
             propose_with_retries(GROUP, std::future::pending, || true, Retry::Idempotent, wait()).await;

@@ -1,22 +1,22 @@
-//! How log entries and the rows about a log look on disk: a version byte, then postcard.
+//! The on-disk encoding of log entries and log metadata: a version byte followed by postcard.
 //!
-//! Old versions stay readable for ever: a new one gets its own number and its own structures. The structures here are
-//! ours and not openraft's, so that its next version cannot change what is on disk.
+//! Old versions must remain readable, so a new version gets its own number and structures. The
+//! structures are defined here, so that an upgrade of openraft cannot change the format.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use estafette_storage::BodyHash;
+use estafette_storage::BlobHash;
 use serde::{Deserialize, Serialize};
 
 use crate::types::{
-    Command, Commands, Entry, Joined, Leader, LogId, Membership, Payload, StoredMembership, Vote,
+    Command, Commands, Entry, EntryData, Leader, LogId, Membership, Payload, StoredMembership, Vote,
 };
 
 const VERSION: u8 = 1;
 
-/// The bytes are damaged or of a newer version.
+/// The bytes are corrupt or belong to a newer version.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Undecodable;
 
@@ -48,10 +48,10 @@ struct CommandsRow<'a> {
 struct CommandRow<'a> {
     #[serde(borrow, with = "raw")]
     payload: &'a [u8],
-    bodies: Vec<[u8; 32]>,
+    blobs: Vec<[u8; 32]>,
 }
 
-/// Bytes in one piece, where serde would take them one by one.
+/// Serializes a byte slice as a whole instead of element by element.
 mod raw {
     use serde::{Deserialize, Deserializer, Serializer};
 
@@ -64,7 +64,7 @@ mod raw {
     }
 }
 
-/// Voters, as one set or as two while they change, and all nodes.
+/// The voters (two sets during joint consensus, Raft §6) and all members.
 #[derive(Serialize, Deserialize)]
 struct MembershipRow {
     voters: Vec<BTreeSet<u64>>,
@@ -78,12 +78,12 @@ pub(crate) struct LogIdRow {
     index: u64,
 }
 
-/// What the machine has applied; written with the rows that it describes.
+/// The apply progress of the state machine, written atomically with the rows that it describes.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Applied {
     pub(crate) log_id: Option<LogId>,
     pub(crate) membership: StoredMembership,
-    /// Time of the last entry; the next cannot be before it.
+    /// The timestamp of the last entry. Later entries never get an earlier one.
     pub(crate) time_ms: u64,
 }
 
@@ -105,7 +105,7 @@ pub(crate) struct VoteRow {
 pub(crate) fn encode(row: &impl Serialize, capacity: usize) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(capacity + 1);
     bytes.push(VERSION);
-    // Fails for sequences of unknown length alone, and there is none in the structures above.
+    // Encoding fails only for sequences of unknown length, which these structures do not contain.
     postcard::to_extend(row, bytes).unwrap_or_default()
 }
 
@@ -119,13 +119,13 @@ pub(crate) fn decode<'a, T: Deserialize<'a>>(bytes: &'a [u8]) -> Result<T, Undec
     }
 }
 
-/// The row of an entry, without its bodies.
+/// Encodes an entry. Blobs are represented by their hashes.
 pub(crate) fn encode_entry(entry: &Entry) -> Vec<u8> {
     let (payload, capacity) = match &entry.payload {
         Payload::Blank => (PayloadRow::Blank, 0),
         Payload::Membership(membership) => (PayloadRow::Membership(membership.into()), 64),
-        Payload::Normal(joined) => {
-            let commands = &joined.commands;
+        Payload::Normal(data) => {
+            let commands = &data.commands;
             let list = commands.list.iter().map(CommandRow::from).collect();
             let row = CommandsRow { time_ms: commands.time_ms, seed: commands.seed, list };
             (PayloadRow::Commands(row), commands.bytes())
@@ -135,7 +135,7 @@ pub(crate) fn encode_entry(entry: &Entry) -> Vec<u8> {
     encode(&EntryRow { term: leader.term, node: leader.node_id, payload }, capacity + 32)
 }
 
-/// The entry of a row whose key names `index`.
+/// Decodes an entry. `index` comes from the row's key.
 pub(crate) fn decode_entry(index: u64, bytes: &[u8]) -> Result<Entry, Undecodable> {
     let row: EntryRow<'_> = decode(bytes)?;
     let payload = match row.payload {
@@ -144,13 +144,13 @@ pub(crate) fn decode_entry(index: u64, bytes: &[u8]) -> Result<Entry, Undecodabl
         PayloadRow::Commands(commands) => {
             let list = commands.list.iter().map(Command::from).collect();
             let commands = Commands { time_ms: commands.time_ms, seed: commands.seed, list };
-            Payload::Normal(Joined { commands: Arc::new(commands), bodies: Vec::new() })
+            Payload::Normal(EntryData { commands: Arc::new(commands), blobs: Vec::new() })
         }
     };
     Ok(Entry { log_id: log_id(row.term, row.node, index), payload })
 }
 
-/// The identifier of the entry of a row, without its payload.
+/// Decodes only the log ID of an entry.
 pub(crate) fn decode_entry_id(index: u64, bytes: &[u8]) -> Result<LogId, Undecodable> {
     match bytes.split_first() {
         Some((&VERSION, rest)) => {
@@ -254,7 +254,7 @@ impl TryFrom<MembershipRow> for Membership {
 
 impl<'a> From<&'a Command> for CommandRow<'a> {
     fn from(command: &'a Command) -> Self {
-        Self { payload: &command.payload, bodies: command.bodies.iter().map(|hash| hash.0).collect() }
+        Self { payload: &command.payload, blobs: command.blobs.iter().map(|hash| hash.0).collect() }
     }
 }
 
@@ -262,7 +262,7 @@ impl From<&CommandRow<'_>> for Command {
     fn from(row: &CommandRow<'_>) -> Self {
         Self {
             payload: Bytes::copy_from_slice(row.payload),
-            bodies: row.bodies.iter().copied().map(BodyHash).collect(),
+            blobs: row.blobs.iter().copied().map(BlobHash).collect(),
         }
     }
 }
@@ -277,12 +277,12 @@ mod tests {
 
     fn commands() -> Payload {
         let list = vec![
-            Command { payload: Bytes::from_static(b"one"), bodies: vec![BodyHash([9; 32])] },
-            Command { payload: Bytes::from(vec![7; 1000]), bodies: vec![] },
+            Command { payload: Bytes::from_static(b"one"), blobs: vec![BlobHash([9; 32])] },
+            Command { payload: Bytes::from(vec![7; 1000]), blobs: vec![] },
         ];
-        Payload::Normal(Joined {
+        Payload::Normal(EntryData {
             commands: Arc::new(Commands { time_ms: 1 << 40, seed: [3; 16], list }),
-            bodies: vec![],
+            blobs: vec![],
         })
     }
 
@@ -291,7 +291,7 @@ mod tests {
     }
 
     #[test]
-    fn entries_come_back() {
+    fn entries_round_trip() {
         let joint = Membership::new(
             vec![BTreeSet::from([1]), BTreeSet::from([1, 2])],
             BTreeMap::from([(1, ()), (2, ()), (3, ())]),
@@ -304,7 +304,7 @@ mod tests {
         }
     }
 
-    /// What version 1 wrote must be read for ever.
+    /// Data written by version 1 must remain readable.
     #[test]
     fn fixture_of_version_1() {
         let bytes =
@@ -312,16 +312,16 @@ mod tests {
                 .concat();
         let read = decode_entry(9, &bytes).unwrap();
         assert_eq!(read.log_id, log_id(5, 1, 9));
-        let Payload::Normal(joined) = &read.payload else { panic!("not commands") };
-        assert_eq!(joined.commands.time_ms, 4_000_000_000);
-        assert_eq!(joined.commands.seed, [4; 16]);
-        assert_eq!(&joined.commands.list[0].payload[..], b"hi");
-        assert_eq!(joined.commands.list[0].bodies, vec![BodyHash([6; 32])]);
+        let Payload::Normal(data) = &read.payload else { panic!("not commands") };
+        assert_eq!(data.commands.time_ms, 4_000_000_000);
+        assert_eq!(data.commands.seed, [4; 16]);
+        assert_eq!(&data.commands.list[0].payload[..], b"hi");
+        assert_eq!(data.commands.list[0].blobs, vec![BlobHash([6; 32])]);
         assert_eq!(encode_entry(&read), bytes);
     }
 
     #[test]
-    fn rows_about_a_log_come_back() {
+    fn log_metadata_round_trips() {
         let vote = Vote::new_committed(7, 3);
         assert_eq!(decode_vote(&encode_vote(&vote)).unwrap(), vote);
         let id = log_id(1, 2, 3);
@@ -351,7 +351,7 @@ mod tests {
         let mut newer = good;
         newer[0] = 2;
         assert!(decode_entry(1, &newer).is_err());
-        // A length that promises far more than there is.
+        // The encoded length far exceeds the input.
         assert!(
             decode_entry(
                 1,

@@ -1,8 +1,10 @@
-//! Removing all that a node has of a group: rows, log, and the references to bodies.
+//! Erases this node's replica of a group: its rows, its log and its blob references.
 //!
-//! Its vote stays, and up to where its log went: it may become a member again, and must then neither lead nor help anybody to
-//! lead who has less than it once acknowledged. All but the counters of references goes in one write, with the mark of what
-//! was acknowledged; they are found at the next start, or when the group is opened anew, if that is cut short.
+//! The vote and the ID of the last log entry are kept. If the node rejoins the group, it must
+//! neither vote nor stand for election until its log has caught up with what it once acknowledged.
+//!
+//! One write removes everything except the reference counts, and resets the group's watermark. If
+//! the removal of the counts is interrupted, it resumes at startup or when the group is reopened.
 
 use std::sync::Arc;
 
@@ -13,20 +15,20 @@ use crate::blocking::blocking;
 use crate::codec;
 use crate::error::Error;
 use crate::keys::{self, Meta};
-use crate::log::{Found, Shared};
+use crate::log::{LogBounds, Shared};
 use crate::state::Rows;
 use crate::types::Payload;
 
-/// Bytes of a scope in its row.
+/// The size of an encoded scope.
 const SCOPE_BYTES: usize = 4;
 
-/// Removes a group that is closed. `scope`: in which its references are counted.
+/// Erases a closed group. `scope` is the scope of its blob reference counts.
 ///
 /// # Errors
-/// The store's.
+/// Storage errors.
 pub(crate) async fn erase(shared: &Arc<Shared>, rows: &Rows, scope: Option<u32>) -> Result<(), Error> {
     let group = shared.group;
-    let found = Found::read(&shared.store, group)?;
+    let found = LogBounds::read(&shared.store, group)?;
     let mut batch = Batch::new();
     for (family, range) in &rows.ranges {
         batch.delete_range(*family, range.clone());
@@ -37,13 +39,17 @@ pub(crate) async fn erase(shared: &Arc<Shared>, rows: &Rows, scope: Option<u32>)
     if let Some(vote) = &found.vote {
         batch.put(Family::RaftMeta, keys::meta(group, Meta::Vote), codec::encode_vote(vote));
     }
-    if let Some(had) = shared.had.max(found.last) {
-        batch.put(Family::RaftMeta, keys::meta(group, Meta::Had), codec::encode_log_id(&had));
+    if let Some(last_before_erase) = shared.last_before_erase.max(found.last) {
+        batch.put(
+            Family::RaftMeta,
+            keys::meta(group, Meta::LastBeforeErase),
+            codec::encode_log_id(&last_before_erase),
+        );
     }
     if let Some(scope) = scope {
-        batch.put(Family::RaftMeta, keys::meta(group, Meta::Leaving), scope.to_be_bytes());
+        batch.put(Family::RaftMeta, keys::meta(group, Meta::Erasing), scope.to_be_bytes());
     }
-    // No entry of it is acknowledged here any more.
+    // The empty mark records that this node no longer acknowledges any entry of the group.
     let (done, wait) = tokio::sync::oneshot::channel();
     shared.store.commit(batch, vec![Mark { group: group.0, ..Mark::default() }], move |result| {
         let _ = done.send(result);
@@ -54,16 +60,16 @@ pub(crate) async fn erase(shared: &Arc<Shared>, rows: &Rows, scope: Option<u32>)
     finished.map_err(|_| Error::Interrupted { group })?
 }
 
-/// Goes on with all removals that were cut short. Blocks.
+/// Completes all interrupted erasures. This call blocks.
 ///
 /// # Errors
-/// The store's.
+/// Storage errors.
 pub(crate) fn finish_all(store: &Store) -> Result<(), Error> {
     let mut groups = Vec::new();
     for row in store.scan(Family::RaftMeta, Vec::new()..Vec::new(), Direction::Forward)? {
         let key = row?.key;
         if let Some((group, rest)) = key.split_first_chunk::<4>()
-            && *rest == [Meta::Leaving as u8]
+            && *rest == [Meta::Erasing as u8]
         {
             groups.push(GroupId(u32::from_be_bytes(*group)));
         }
@@ -71,12 +77,12 @@ pub(crate) fn finish_all(store: &Store) -> Result<(), Error> {
     groups.into_iter().try_for_each(|group| finish(store, group))
 }
 
-/// Goes on with a removal that was cut short, if there is one. Blocks.
+/// Completes the group's interrupted erasure, if there is one. This call blocks.
 ///
 /// # Errors
-/// The store's.
+/// Storage errors.
 pub(crate) fn finish(store: &Store, group: GroupId) -> Result<(), Error> {
-    let key = keys::meta(group, Meta::Leaving);
+    let key = keys::meta(group, Meta::Erasing);
     let Some(row) = store.read(Family::RaftMeta, &key)? else { return Ok(()) };
     let scope = row.first_chunk::<SCOPE_BYTES>().ok_or(Error::Undecodable { group, index: None })?;
     store.drop_scope(u32::from_be_bytes(*scope))?;
@@ -85,7 +91,7 @@ pub(crate) fn finish(store: &Store, group: GroupId) -> Result<(), Error> {
     Ok(store.apply_batch(batch)?)
 }
 
-/// Ends the holds of entries that were not applied.
+/// Releases the blob holds of unapplied entries.
 fn release(shared: &Shared, batch: &mut Batch) -> Result<(), Error> {
     let mut at = 0;
     loop {
@@ -93,9 +99,9 @@ fn release(shared: &Shared, batch: &mut Batch) -> Result<(), Error> {
         let Some(last) = entries.last() else { return Ok(()) };
         at = last.log_id.index.saturating_add(1);
         for entry in &entries {
-            if let Payload::Normal(joined) = &entry.payload {
+            if let Payload::Normal(data) = &entry.payload {
                 let holder = keys::entry(shared.group, entry.log_id.index);
-                joined.commands.bodies().into_iter().for_each(|hash| batch.release_body(hash, &holder));
+                data.commands.blobs().into_iter().for_each(|hash| batch.release_blob(hash, &holder));
             }
         }
     }

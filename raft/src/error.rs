@@ -1,119 +1,122 @@
-//! Everything that can go wrong in this crate, by who has to act.
+//! The errors of this crate and their classification.
 
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 
 use crate::{GroupId, MachineError, NodeId};
 
-/// Who has to act on an [`Error`].
+/// Classifies an [`Error`] by the action that it requires.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Class {
-    /// The caller asked for what cannot be; the same call will fail again.
+    /// The request is invalid. A retry will fail again.
     Caller,
-    /// It passes: the same call may succeed later, or at another node.
-    Passing,
-    /// The group or the node has stopped; an operator is needed.
+    /// A retry may succeed, later or on another node.
+    Transient,
+    /// The group or node has stopped, and an operator must intervene.
     Fatal,
 }
 
-/// What goes wrong with a group or a node.
+/// An error of a Raft group or node.
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum Error {
-    /// Another node leads, or none does at the moment.
-    #[error("this node does not lead {group}")]
+    /// Another node is the leader, or there is no leader. Nothing was proposed.
+    #[error("this node is not the leader of {group}")]
     NotLeader {
-        /// The group.
+        /// The affected group.
         group: GroupId,
-        /// Who leads, if that is known.
+        /// The current leader, if known.
         leader: Option<NodeId>,
     },
-    /// The group is closed or the node shuts down. Nothing was proposed.
-    #[error("{group} takes no proposals now")]
+    /// The group is closed, the node is shutting down, or no leader responded in time. Nothing was
+    /// proposed.
+    #[error("{group} is unavailable")]
     Unavailable {
-        /// The group.
+        /// The affected group.
         group: GroupId,
     },
-    /// Leadership or the group was lost while the proposal was under way: it may take effect or not.
-    #[error("{group} was interrupted; the proposal may have taken effect or not")]
+    /// Leadership or the connection was lost while a proposal was in flight. Its outcome is
+    /// unknown.
+    #[error("{group} was interrupted; the outcome of the proposal is unknown")]
     Interrupted {
-        /// The group.
+        /// The affected group.
         group: GroupId,
     },
-    /// The disk is nearly full: a proposal that brings bodies or much else is not taken, and nothing was written.
+    /// The disk is nearly full, so a proposal with blobs or a large command was rejected. Nothing
+    /// was written.
     #[error("the disk is nearly full")]
     Full,
-    /// The command is larger than one entry may be.
-    #[error("a command of {bytes} bytes is larger than the limit of {limit}")]
+    /// The command exceeds the size limit.
+    #[error("command of {bytes} bytes exceeds the limit of {limit} bytes")]
     TooLarge {
-        /// Its size.
+        /// The size of the command in bytes.
         bytes: usize,
-        /// What is allowed.
+        /// The limit in bytes.
         limit: usize,
     },
-    /// The members of a group were not changed.
-    #[error("{group}: the members were not changed: {reason}")]
+    /// A membership change failed.
+    #[error("{group}: membership change failed: {reason}")]
     Members {
-        /// The group.
+        /// The affected group.
         group: GroupId,
-        /// Why not.
+        /// A human-readable reason.
         reason: String,
     },
-    /// The group is open already.
-    #[error("{group} is open already")]
+    /// The group is already open on this node.
+    #[error("{group} is already open")]
     AlreadyOpen {
-        /// The group.
+        /// The affected group.
         group: GroupId,
     },
-    /// The folder belongs to another node.
-    #[error("this data folder belongs to node {found}, not to node {given}")]
+    /// The data directory belongs to another node.
+    #[error("this data directory belongs to node {found}, not to node {given}")]
     OtherNode {
-        /// Who wrote the folder.
+        /// The node ID recorded in the data directory.
         found: NodeId,
-        /// Who opened it.
+        /// The node ID that the caller gave.
         given: NodeId,
     },
-    /// Entries that were acknowledged are no longer in the log.
+    /// The log has lost entries that this node acknowledged.
     #[error(
         "{group}: the log on this disk ends at index {found}, but index {acknowledged} had been acknowledged: \
-         {} entries are lost. If the node belongs to a cluster, empty the data folder and join anew; else restore it from \
-         a copy that has them, or start once with `accept_loss` set to go on without them", acknowledged - found
+         {} entries are lost. In a cluster, empty the data directory and rejoin. Otherwise restore \
+         a backup", acknowledged - found
     )]
     LogBehind {
-        /// The group.
+        /// The affected group.
         group: GroupId,
         /// The last index in the log.
         found: u64,
         /// The last index that was acknowledged.
         acknowledged: u64,
     },
-    /// The vote on disk is older than one that was acknowledged.
+    /// The stored vote is older than one that this node acknowledged.
     #[error(
-        "{group}: the vote on this disk is of term {found_term}, but one of term {acknowledged_term} had been \
-         acknowledged: the last writes are lost. If the node belongs to a cluster, empty the data folder and join anew; \
-         else restore it from a copy that has them, or start once with `accept_loss` set to go on without them"
+        "{group}: the stored vote has term {found_term}, but term {acknowledged_term} had been \
+         acknowledged: the last writes are lost. In a cluster, empty the data directory and rejoin. \
+         Otherwise restore a backup"
     )]
     VoteBehind {
-        /// The group.
+        /// The affected group.
         group: GroupId,
-        /// Term of the vote found.
+        /// The term of the stored vote.
         found_term: u64,
-        /// Term of the vote that was acknowledged.
+        /// The term of the acknowledged vote.
         acknowledged_term: u64,
     },
-    /// The log has no entry where one must be.
-    #[error("{group}: log entry {index} is missing; restore the data folder from a copy")]
+    /// The log has a gap.
+    #[error("{group}: log entry {index} is missing; restore the data directory from a backup")]
     Hole {
-        /// The group.
+        /// The affected group.
         group: GroupId,
         /// Index of the missing entry.
         index: u64,
     },
-    /// A row of the log or about it does not decode.
-    #[error("{group}: a row of the log (index {index:?}) is damaged, or written by a newer version")]
+    /// A log entry or a row of log metadata cannot be decoded.
+    #[error("{group}: cannot decode a log record (index {index:?}): damaged, or written by a newer version")]
     Undecodable {
-        /// The group.
+        /// The affected group.
         group: GroupId,
-        /// Index of the entry; none for a row about the log.
+        /// The index of the entry, or `None` for metadata.
         index: Option<u64>,
     },
     /// An operation would have broken a safety rule of Raft. It was not carried out.
@@ -127,61 +130,61 @@ pub enum Error {
     /// The store cannot read or write.
     #[error("storage: {0}")]
     Storage(#[source] Arc<estafette_storage::Error>),
-    /// The machine of the group could not go on.
-    #[error("{group}: the machine stopped at log index {index}: {cause}")]
+    /// The group's state machine failed.
+    #[error("{group}: the state machine failed at log index {index}: {cause}")]
     Machine {
-        /// The group.
+        /// The affected group.
         group: GroupId,
-        /// Index of the entry; 0 while loading.
+        /// The index of the entry being applied, or 0 during loading.
         index: u64,
-        /// Why.
+        /// The underlying error.
         #[source]
         cause: Arc<MachineError>,
     },
     /// A snapshot could not be written or read.
     #[error("snapshot {}: {cause}", path.display())]
     Snapshot {
-        /// The file.
+        /// The snapshot file.
         path: PathBuf,
-        /// Why.
+        /// The underlying error.
         #[source]
         cause: Arc<SnapshotError>,
     },
-    /// openraft refused its settings or stopped.
+    /// openraft rejected its configuration or stopped.
     #[error("{group} has stopped: {cause}")]
     Stopped {
-        /// The group.
+        /// The affected group.
         group: GroupId,
-        /// What openraft says.
+        /// The error that openraft reported.
         #[source]
         cause: Arc<dyn std::error::Error + Send + Sync>,
     },
 }
 
-/// What is wrong with a snapshot file.
+/// An error in reading or writing a snapshot file.
 #[derive(Debug, thiserror::Error)]
 pub enum SnapshotError {
-    /// The disk.
+    /// An I/O error.
     #[error(transparent)]
     Io(#[from] std::io::Error),
-    /// Not a snapshot, or one of a newer version.
-    #[error("not a snapshot that this version can read")]
+    /// The file is not a snapshot, or has a newer format.
+    #[error("unsupported snapshot format")]
     Format,
-    /// It ends early or its checksum does not fit.
+    /// The file is truncated, inconsistent, or fails its checksum.
     #[error("damaged: {0}")]
     Damaged(&'static str),
-    /// It is of another group.
-    #[error("made of {found}, not of {wanted}")]
+    /// The snapshot belongs to another group.
+    #[error("belongs to {found}, not to {wanted}")]
     OtherGroup {
-        /// The group in the file.
+        /// The group named in the file.
         found: GroupId,
-        /// The group that was to be replaced.
+        /// The group that was to install the snapshot.
         wanted: GroupId,
     },
 }
 
 impl Error {
-    /// Who has to act.
+    /// Returns the class of this error.
     #[must_use]
     pub fn class(&self) -> Class {
         match self {
@@ -189,7 +192,7 @@ impl Error {
             | Self::Unavailable { .. }
             | Self::Interrupted { .. }
             | Self::Members { .. }
-            | Self::Full => Class::Passing,
+            | Self::Full => Class::Transient,
             Self::TooLarge { .. } | Self::AlreadyOpen { .. } | Self::OtherNode { .. } => Class::Caller,
             Self::LogBehind { .. }
             | Self::VoteBehind { .. }
@@ -203,7 +206,7 @@ impl Error {
         }
     }
 
-    /// Whether the group or the node has stopped.
+    /// Returns whether the group or the node has stopped.
     #[must_use]
     pub fn is_fatal(&self) -> bool {
         self.class() == Class::Fatal
@@ -223,22 +226,22 @@ impl From<estafette_storage::Error> for Error {
     }
 }
 
-/// What openraft takes for an error of ours.
+/// openraft's storage traits report errors as `io::Error`.
 impl From<Error> for std::io::Error {
     fn from(error: Error) -> Self {
         Self::other(error)
     }
 }
 
-/// Why a group stopped: set once, read by all who wait for it.
+/// The first fatal error of a group, shared with all callers.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Fault(Arc<OnceLock<Error>>);
 
 impl Fault {
-    /// Keeps the first error and hands it back in the form that openraft wants.
+    /// Records `error` if it is the first, and converts it for openraft.
     pub(crate) fn raise(&self, error: Error) -> std::io::Error {
         if self.0.set(error.clone()).is_ok() {
-            tracing::error!(%error, "group stops");
+            tracing::error!(%error, "Raft group stopped");
         }
         error.into()
     }

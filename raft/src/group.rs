@@ -1,4 +1,4 @@
-//! One open group, as the engine uses it.
+//! The handle of a local replica: proposals, read barriers, snapshots and checksums.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -16,20 +16,20 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::Instant;
 
 use crate::blocking::blocking;
-use crate::company::Company;
 use crate::error::Error;
+use crate::group_commit::GroupCommit;
+use crate::leader_state::{Leader, LeaderState};
 use crate::log::Shared;
-use crate::peers::Hub;
-use crate::peers::arrivals::Loan;
-use crate::peers::forward::{self, Questions};
-use crate::proposer::{Answer, Waiting};
+use crate::peers::PeerClient;
+use crate::peers::blob_cache::BlobPin;
+use crate::peers::forward::{self, ReadIndexBatcher};
+use crate::proposer::{Response, Waiting};
 use crate::snapshot;
-use crate::standing::{Leader, Standing};
 use crate::state::Rows;
-use crate::types::{Raft, Sealed, Types};
+use crate::types::{BoxedResult, Raft, Types};
 use crate::{GroupId, NodeId, Proposal, References};
 
-/// A group of this node. Cheap to clone.
+/// A Raft group with a replica on this node. It is cheap to clone.
 #[derive(Clone)]
 pub struct Group(pub(crate) Arc<Inner>);
 
@@ -37,84 +37,86 @@ pub(crate) struct Inner {
     pub(crate) shared: Arc<Shared>,
     pub(crate) raft: Raft,
     pub(crate) queue: mpsc::Sender<Waiting>,
-    pub(crate) company: Arc<Company>,
+    pub(crate) group_commit: Arc<GroupCommit>,
     pub(crate) snapshots: PathBuf,
-    pub(crate) hub: Arc<Hub>,
-    pub(crate) standing: Arc<Standing>,
-    pub(crate) questions: Questions,
+    pub(crate) client: Arc<PeerClient>,
+    pub(crate) leader_state: Arc<LeaderState>,
+    pub(crate) read_index: ReadIndexBatcher,
     pub(crate) limits: Limits,
 }
 
-/// What bounds callers of a group.
+/// The size limit and timeouts for callers of a group.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Limits {
     pub(crate) command_bytes_max: usize,
     pub(crate) propose_wait: Duration,
-    pub(crate) fresh_wait: Duration,
+    pub(crate) read_index_timeout: Duration,
 }
 
-/// How long a caller at a follower waits for the rows of what the leader has done for it. Past it the caller is told that it
-/// is done, which is true, though this node cannot show it yet.
+/// How long a follower waits to apply a proposal that the leader has committed. After this, the
+/// call still succeeds, although the write is not yet readable on this node.
 const READABLE_WAIT: Duration = Duration::from_secs(30);
-/// How long bodies are kept for an entry that others had first.
-const LEND_WAIT: Duration = Duration::from_secs(1);
-/// Between two tries to find a leader, when nothing changes.
-const LEADER_PAUSE: Duration = Duration::from_millis(50);
+/// How long a forwarded proposal's blobs stay pinned while its entry has not yet reached this node.
+const PIN_TIMEOUT: Duration = Duration::from_secs(1);
+/// The interval between attempts to reach a leader while the leader state is unchanged.
+const LEADER_RETRY_INTERVAL: Duration = Duration::from_millis(50);
 
-/// How far a proposal has to have come for who makes it.
+/// The stage that a proposal must reach before the call returns.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Until {
-    /// It is durable, and its rows can be read on this node.
+    /// The entry is committed and has been applied on this node.
     Readable,
-    /// It is durable and applied at the leader. This node may show its rows a moment later; who asks [`Group::fresh`]
-    /// before reading misses nothing.
+    /// The entry is committed and has been applied on the leader. A local read sees it only after
+    /// [`Group::read_barrier`].
     Done,
 }
 
-/// A checksum over the whole state of a group at an index: equal on all replicas.
+/// A checksum of a group's whole state. It is equal on all replicas at the same index.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Checksum {
-    /// Index of the last entry applied.
+    /// The index of the last applied entry.
     pub index: Option<u64>,
-    /// Number of rows.
+    /// The number of rows.
     pub rows: u64,
-    /// BLAKE3 over all rows.
+    /// The BLAKE3 hash of all rows.
     pub hash: [u8; 32],
 }
 
 impl Group {
-    /// The group's name.
+    /// Returns the ID of the group.
     #[must_use]
     pub fn id(&self) -> GroupId {
         self.0.shared.group
     }
 
-    /// Proposes a command, here or at the leader, and waits until it is durable and its rows can be read on this node;
-    /// its answer is the machine's.
+    /// Proposes a command and returns the state machine's response once the entry is committed and
+    /// applied on this node. A follower forwards the proposal to the leader.
     ///
     /// # Errors
-    /// As [`Group::propose_until`].
+    /// As for [`Group::propose_until`].
     pub async fn propose(&self, proposal: Proposal) -> Result<Bytes, Error> {
         self.propose_until(proposal, Until::Readable).await
     }
 
-    /// Proposes a command, here or at the leader, and waits as long as is said; its answer is the machine's.
+    /// Proposes a command and returns the state machine's response once the entry has reached the
+    /// stage `until`.
     ///
-    /// It is joined with what else waits. Waits for room while the queue is full, and a bounded time for a leader.
+    /// The command shares a log entry with other queued proposals. The call waits while the queue
+    /// is full, and waits a bounded time for a leader.
     ///
     /// # Errors
-    /// [`Error::NotLeader`], [`Error::Unavailable`], [`Error::Full`], [`Error::TooLarge`]: nothing was proposed.
-    /// [`Error::Interrupted`] and fatal errors: it may take effect or not.
+    /// After [`Error::NotLeader`], [`Error::Unavailable`], [`Error::Full`] or [`Error::TooLarge`],
+    /// nothing was proposed. After [`Error::Interrupted`] or a fatal error, the outcome is unknown.
     pub async fn propose_until(&self, proposal: Proposal, until: Until) -> Result<Bytes, Error> {
         let (bytes, limit) = (proposal.command.len(), self.0.limits.command_bytes_max);
         if bytes > limit {
             return Err(Error::TooLarge { bytes, limit });
         }
-        if self.0.standing.is_alone() {
-            return Ok(self.propose_here(proposal, None).await?.1);
+        if self.0.leader_state.is_alone() {
+            return Ok(self.propose_as_leader(proposal, None).await?.1);
         }
         let end = Instant::now() + self.0.limits.propose_wait;
-        let mut changes = self.0.standing.changes();
+        let mut changes = self.0.leader_state.changes();
         loop {
             changes.mark_unchanged();
             if let Some(fault) = self.fault() {
@@ -127,56 +129,59 @@ impl Group {
             if Instant::now() >= end {
                 return Err(error);
             }
-            // Whoever leads next is told here; a short pause else, for a leader that is known and was not reached.
-            let _ = tokio::time::timeout(LEADER_PAUSE, changes.changed()).await;
+            // Wake on a leader change. The timeout covers a known leader that was unreachable.
+            let _ = tokio::time::timeout(LEADER_RETRY_INTERVAL, changes.changed()).await;
         }
     }
 
     async fn propose_once(&self, proposal: &Proposal, until: Until) -> Result<Bytes, Error> {
         let group = self.id();
-        match self.0.standing.leader() {
-            Leader::Here => Ok(self.propose_here(proposal.clone(), None).await?.1),
-            Leader::There(leader) => {
-                let loan = self.0.hub.lent.keep(&proposal.bodies);
-                let (index, answer) = forward::propose(&self.0.hub, leader, group, proposal, until).await?;
+        match self.0.leader_state.leader() {
+            Leader::Local => Ok(self.propose_as_leader(proposal.clone(), None).await?.1),
+            Leader::Remote(leader) => {
+                let pin = self.0.client.pinned.pin(&proposal.blobs);
+                let (index, response) =
+                    forward::propose(&self.0.client, leader, group, proposal, until).await?;
                 if until == Until::Readable {
-                    self.show(index).await;
+                    self.wait_readable(index).await;
                 } else {
-                    self.lend_on(loan, index);
+                    self.pin_until_written(pin, index);
                 }
-                Ok(answer)
+                Ok(response)
             }
-            Leader::Nobody => Err(Error::NotLeader { group, leader: None }),
+            Leader::Unknown => Err(Error::NotLeader { group, leader: None }),
         }
     }
 
-    /// Others had the entry first: its bodies are kept until it has come here too, or a moment, as the leader need not send
-    /// them.
-    fn lend_on(&self, loan: Loan, index: u64) {
+    /// Keeps the blobs pinned until entry `index` is written here or a timeout passes, because the
+    /// leader does not send them back.
+    fn pin_until_written(&self, pin: BlobPin, index: u64) {
         let mut written = self.0.shared.written.subscribe();
-        if loan.is_empty() || *written.borrow_and_update() >= index {
+        if pin.is_empty() || *written.borrow_and_update() >= index {
             return;
         }
         tokio::spawn(async move {
-            let _ = tokio::time::timeout(LEND_WAIT, written.wait_for(|written| *written >= index)).await;
-            drop(loan);
+            let _ = tokio::time::timeout(PIN_TIMEOUT, written.wait_for(|written| *written >= index)).await;
+            drop(pin);
         });
     }
 
-    /// Waits for the rows of what is done in any case: a replica that lags only makes its caller wait.
-    async fn show(&self, index: u64) {
+    /// Waits for a committed entry to be applied here. A lagging replica delays the caller but does
+    /// not fail the call.
+    async fn wait_readable(&self, index: u64) {
         let mut left = self.0.shared.left.subscribe();
         tokio::select! {
             readable = self.readable(index, READABLE_WAIT) => if !readable {
                 let group = self.id();
-                tracing::warn!(%group, index, "this node lags: what was written cannot be read here yet");
+                tracing::warn!(%group, index, "replica is lagging; a committed write is not yet readable on this node");
             },
             _ = left.wait_for(|left| *left) => {}
         }
     }
 
-    /// Proposes to this node as the leader, for a caller of its own or a peer; gives the index with the answer.
-    pub(crate) async fn propose_here(
+    /// Queues a proposal on this node as the leader, and returns its index and response. `by` is
+    /// the peer that forwarded it, if any.
+    pub(crate) async fn propose_as_leader(
         &self,
         proposal: Proposal,
         by: Option<NodeId>,
@@ -189,14 +194,14 @@ impl Group {
             return Err(Error::Full);
         }
         let (to, wait) = oneshot::channel();
-        let waiting = Waiting { proposal, by, answer: Answer { since: std::time::Instant::now(), to } };
+        let waiting = Waiting { proposal, by, response: Response { since: std::time::Instant::now(), to } };
         let group = self.id();
         this.queue.send(waiting).await.map_err(|_| self.fault().unwrap_or(Error::Unavailable { group }))?;
-        this.company.arrived(|| this.queue.max_capacity() - this.queue.capacity());
+        this.group_commit.arrived(|| this.queue.max_capacity() - this.queue.capacity());
         wait.await.unwrap_or_else(|_| Err(self.fault().unwrap_or(Error::Interrupted { group })))
     }
 
-    /// Waits until the rows of an entry can be read here; false when the time ended before.
+    /// Waits until entry `index` has been applied here. Returns false on timeout.
     async fn readable(&self, index: u64, within: Duration) -> bool {
         if *self.0.shared.readable.borrow() >= index {
             return true;
@@ -206,26 +211,30 @@ impl Group {
         matches!(tokio::time::timeout(within, there).await, Ok(Ok(_)))
     }
 
-    /// Waits until the rows of this node hold all that was committed when it was called, on whatever node.
+    /// Waits until this node has applied every entry that was committed before the call, which
+    /// makes the following reads linearizable (Raft §8).
     ///
-    /// At the leader's by its lease, elsewhere after one question to the leader, which all who wait share.
+    /// The leader relies on its lease. A follower sends a ReadIndex request, which concurrent
+    /// callers share.
     ///
     /// # Errors
-    /// [`Error::Unavailable`]: no leader answered in time. Fatal: the group stopped.
-    pub async fn fresh(&self) -> Result<(), Error> {
+    /// [`Error::Unavailable`] if no leader responds in time, or a fatal error if the group has
+    /// stopped.
+    pub async fn read_barrier(&self) -> Result<(), Error> {
         #[cfg(feature = "planted")]
         if estafette_storage::planted::is("fresh-does-not-ask") {
             return Ok(());
         }
-        if self.0.standing.is_alone() {
-            // Just after a start there may be more in the log than is applied. One that has failed, by its disk, has all
-            // that anybody was ever told of.
+        if self.0.leader_state.is_alone() {
+            // After a restart, the log may hold unapplied entries. A sole member that has failed
+            // has already applied everything that it acknowledged.
             return if self.fault().is_some() { Ok(()) } else { self.ready().await };
         }
-        let (group, within) = (self.id(), self.0.limits.fresh_wait);
+        let (group, within) = (self.id(), self.0.limits.read_index_timeout);
         let until = Instant::now() + within;
-        let asked = self.0.questions.put(|| self.index_of_leader(until));
-        let index = tokio::time::timeout(within, asked).await.unwrap_or(Err(Error::Unavailable { group }))?;
+        let request = self.0.read_index.get(|| self.read_index_from_leader(until));
+        let index =
+            tokio::time::timeout(within, request).await.unwrap_or(Err(Error::Unavailable { group }))?;
         let left = until.saturating_duration_since(Instant::now());
         if self.readable(index, left).await {
             Ok(())
@@ -234,29 +243,30 @@ impl Group {
         }
     }
 
-    /// Up to where all is committed, from whoever leads before the time ends.
-    async fn index_of_leader(&self, until: Instant) -> Result<u64, Error> {
+    /// Obtains the read index from the current leader, retrying until the deadline.
+    async fn read_index_from_leader(&self, until: Instant) -> Result<u64, Error> {
         let group = self.id();
-        let mut changes = self.0.standing.changes();
+        let mut changes = self.0.leader_state.changes();
         loop {
             changes.mark_unchanged();
-            let told = match self.0.standing.leader() {
-                Leader::Here => self.index_here().await,
-                Leader::There(leader) => forward::index(&self.0.hub, leader, group).await,
-                Leader::Nobody => Err(Error::NotLeader { group, leader: None }),
+            let reply = match self.0.leader_state.leader() {
+                Leader::Local => self.read_index_as_leader().await,
+                Leader::Remote(leader) => forward::index(&self.0.client, leader, group).await,
+                Leader::Unknown => Err(Error::NotLeader { group, leader: None }),
             };
-            match told {
+            match reply {
                 Err(Error::NotLeader { .. }) if Instant::now() < until => {
-                    let _ = tokio::time::timeout(LEADER_PAUSE, changes.changed()).await;
+                    let _ = tokio::time::timeout(LEADER_RETRY_INTERVAL, changes.changed()).await;
                 }
                 Err(Error::NotLeader { .. }) => return Err(Error::Unavailable { group }),
-                told => return told,
+                reply => return reply,
             }
         }
     }
 
-    /// The same from this node as the leader: by its lease, else by asking a majority.
-    pub(crate) fn index_here(&self) -> Sealed<'_, u64, Error> {
+    /// Obtains the read index as the leader: from the lease if it is valid, otherwise by confirming
+    /// leadership with a quorum.
+    pub(crate) fn read_index_as_leader(&self) -> BoxedResult<'_, u64, Error> {
         Box::pin(async move {
             let group = self.id();
             let raft = &self.0.raft;
@@ -272,30 +282,30 @@ impl Group {
         })
     }
 
-    /// True if this node leads the group and nobody else is a member. Cheap.
+    /// Returns whether this node is the leader and the only member. The call is cheap.
     #[must_use]
     pub fn is_alone(&self) -> bool {
-        self.0.standing.is_alone()
+        self.0.leader_state.is_alone()
     }
 
-    /// True if this node leads the group, as far as it knows. Cheap.
+    /// Returns whether this node believes that it is the leader. The call is cheap.
     #[must_use]
-    pub fn leads(&self) -> bool {
-        self.0.standing.leader() == Leader::Here
+    pub fn is_leader(&self) -> bool {
+        self.0.leader_state.leader() == Leader::Local
     }
 
-    /// The node that leads, if it is another one.
-    pub(crate) fn leader_elsewhere(&self) -> Option<NodeId> {
-        match self.0.standing.leader() {
-            Leader::There(node) => Some(node),
-            Leader::Here | Leader::Nobody => None,
+    /// Returns the leader if it is another node.
+    pub(crate) fn remote_leader(&self) -> Option<NodeId> {
+        match self.0.leader_state.leader() {
+            Leader::Remote(node) => Some(node),
+            Leader::Local | Leader::Unknown => None,
         }
     }
 
-    /// Waits until a leader is known and, if it is this node, everything committed before is applied.
+    /// Waits until a leader is known and the entries known to be committed have been applied.
     ///
     /// # Errors
-    /// Fatal: the group stopped.
+    /// A fatal error if the group has stopped.
     pub async fn ready(&self) -> Result<(), Error> {
         let mut metrics = self.0.raft.metrics();
         loop {
@@ -306,9 +316,10 @@ impl Group {
                 }
                 let term = now.last_applied.as_ref().map(|id| id.leader_id.term);
                 match now.state {
-                    // The first entry of its own term lies behind all that was committed before.
+                    // The first entry of the leader's own term follows all entries committed
+                    // earlier.
                     ServerState::Leader => term == Some(now.current_term),
-                    // This node's own vote of before a restart does not make it the leader.
+                    // A vote for itself from before a restart does not make this node the leader.
                     _ => {
                         now.current_leader.is_some_and(|leader| leader != now.id)
                             && now.last_applied >= now.cluster_committed
@@ -324,40 +335,43 @@ impl Group {
         }
     }
 
-    /// Makes the state so far durable without the log, and lets go of entries before it. Writes no rows.
+    /// Triggers log compaction, which syncs the applied state and then purges older entries. No
+    /// snapshot file is written.
     ///
-    /// Returns as soon as it is ordered; happens by itself now and then.
+    /// The call returns without waiting for completion. Compaction also runs automatically.
     ///
     /// # Errors
-    /// Fatal: the group stopped.
+    /// A fatal error if the group has stopped.
     pub fn compact(&self) -> BoxFuture<'_, Result<(), Error>> {
         Box::pin(async { self.0.raft.trigger().snapshot().await.map_err(|fatal| self.stopped(fatal)) })
     }
 
-    /// Writes the whole state to a file in the folder for snapshots, while the group goes on; then compacts the log.
+    /// Writes the whole state to a file in the snapshot directory and then compacts the log. The
+    /// group keeps running.
     ///
     /// # Errors
-    /// The file could not be written, or the group stopped.
+    /// [`Error::Snapshot`] if the file cannot be written, or a fatal error if the group has
+    /// stopped.
     pub async fn snapshot(&self) -> Result<(), Error> {
         let (folder, group) = (self.0.snapshots.clone(), self.id());
         let rows = self.rows().await?;
         let shared = Arc::clone(&self.0.shared);
-        let (path, _) = self.blocking(move || snapshot::write_in_turn(&shared, &folder, &rows)).await?;
+        let (path, _) = self.blocking(move || snapshot::write_exclusive(&shared, &folder, &rows)).await?;
         tracing::info!(%group, path = %path.display(), "snapshot written");
         self.compact().await
     }
 
-    /// The checksum of the state now. Reads all rows, while the group goes on.
+    /// Computes the checksum of the current state by reading all rows. The group keeps running.
     ///
     /// # Errors
-    /// The store could not be read, or the group stopped.
+    /// [`Error::Storage`] if a read fails, or a fatal error if the group has stopped.
     pub async fn checksum(&self) -> Result<Checksum, Error> {
         let rows = self.rows().await?;
         self.blocking(move || snapshot::checksum(&rows)).await
     }
 
-    /// The state now, and how its references are found.
-    pub(crate) fn rows_and_references(&self) -> Sealed<'_, (Rows, Option<References>), Error> {
+    /// Returns a view of the current state, and the state machine's blob reference walker.
+    pub(crate) fn rows_and_references(&self) -> BoxedResult<'_, (Rows, Option<References>), Error> {
         Box::pin(async move {
             let both = self.0.raft.with_state_machine(|state| {
                 let both = (state.rows(), state.references());
@@ -367,7 +381,7 @@ impl Group {
         })
     }
 
-    fn rows(&self) -> Sealed<'_, Rows, Error> {
+    fn rows(&self) -> BoxedResult<'_, Rows, Error> {
         Box::pin(async move {
             let rows = self.0.raft.with_state_machine(|state| {
                 let rows = state.rows();

@@ -1,32 +1,34 @@
-//! Keys of the rows in `RaftLog` and `RaftMeta`.
+//! The keys of the `RaftLog` and `RaftMeta` column families.
 //!
-//! `RaftLog`: group (u32 BE) ‖ index (u64 BE). `RaftMeta`: group (u32 BE) ‖ what (u8).
+//! - `RaftLog`: group (u32 BE) ‖ index (u64 BE)
+//! - `RaftMeta`: group (u32 BE) ‖ [`Meta`] (u8)
 
 use std::ops::Range;
 
 use crate::GroupId;
 
-/// A row about a group's log.
+/// The kinds of metadata rows of a group.
 #[derive(Clone, Copy, Debug)]
 #[repr(u8)]
 pub(crate) enum Meta {
-    /// The vote; written with a sync.
+    /// The current vote. It is written with an fsync.
     Vote = 1,
-    /// The last entry that was removed from the front.
+    /// The ID of the last purged entry.
     Purged = 2,
-    /// What is applied; written with the rows that it describes.
+    /// The apply progress, written atomically with the rows that it describes.
     Applied = 3,
-    /// What was applied, and is known to be durable.
+    /// The ID of the last applied entry whose rows are known to be durable.
     Durable = 4,
-    /// A snapshot is being installed; the rows are not whole until this is gone.
+    /// The name of a snapshot being installed. The group's rows are incomplete while this row
+    /// exists.
     Installing = 5,
-    /// The last entry that this node ever had, before all that it has of the group was removed.
-    Had = 6,
-    /// All that this node has of the group is being removed: the scope of its references, whose counters are still to go.
-    Leaving = 7,
+    /// The ID of the last entry that this node had before its replica was erased.
+    LastBeforeErase = 6,
+    /// The scope whose reference counts an unfinished erasure must still remove.
+    Erasing = 7,
 }
 
-/// The row that names the node whose folder this is; no group has this number.
+/// The key of the row that holds this node's ID. No group uses this prefix.
 pub(crate) const NODE: [u8; 5] = [0xff, 0xff, 0xff, 0xff, 1];
 
 pub(crate) fn meta(group: GroupId, what: Meta) -> [u8; 5] {
@@ -37,12 +39,12 @@ pub(crate) fn meta(group: GroupId, what: Meta) -> [u8; 5] {
     key
 }
 
-/// The keys of all rows about a group's log.
+/// Returns the key range of all metadata rows of a group.
 pub(crate) fn metas(group: GroupId) -> Range<Vec<u8>> {
     group.0.to_be_bytes().to_vec()..group.0.saturating_add(1).to_be_bytes().to_vec()
 }
 
-/// Key of an entry. Also the name under which the entry holds its bodies.
+/// Returns the key of an entry. It also identifies the entry as the holder of its blobs.
 pub(crate) fn entry(group: GroupId, index: u64) -> [u8; 12] {
     let mut key = [0; 12];
     let (front, back) = key.split_at_mut(4);
@@ -51,7 +53,8 @@ pub(crate) fn entry(group: GroupId, index: u64) -> [u8; 12] {
     key
 }
 
-/// The keys of entries `from..until`; all to the end of the group without `until`.
+/// Returns the key range of the entries `from..until`, or to the end of the log if `until` is
+/// `None`.
 pub(crate) fn entries(group: GroupId, from: u64, until: Option<u64>) -> Range<Vec<u8>> {
     let end = match until {
         Some(until) => entry(group, until).to_vec(),
@@ -60,7 +63,7 @@ pub(crate) fn entries(group: GroupId, from: u64, until: Option<u64>) -> Range<Ve
     entry(group, from).to_vec()..end
 }
 
-/// The index in the key of an entry.
+/// Extracts the index from the key of an entry.
 pub(crate) fn index(key: &[u8]) -> Option<u64> {
     key.get(4..).and_then(|index| index.try_into().ok()).map(u64::from_be_bytes)
 }

@@ -1,13 +1,36 @@
-//! What nodes agree on: groups with one log and one machine each, all in the node's one store.
+//! Multi-Raft replication: groups with one log and one state machine each, which share the node's
+//! store.
 //!
-//! Duty: a proposal is answered once it is durable and applied; every replica applies the same commands in the same
-//! order with the same time and seeds. openraft is used here alone, and none of its types leave this crate.
+//! A proposal returns once it is committed and applied. Every replica applies the same commands in
+//! the same order, with the same timestamps and random seeds. This is the only crate that uses
+//! openraft, and it exposes none of its types. It knows nothing about mail or the contents of rows.
 //!
-//! - **One write, one sync**: an entry and the bodies that it names go into the store in one batch ([`Proposal`]).
-//! - Applying is not synced: rows and the record of how far they got lie in one write, and the log replays the rest.
-//! - A node whose log or vote is behind what it had acknowledged does not start ([`Node::start`]).
+//! - A log entry and its blobs are stored in one write with one fsync ([`Proposal`]).
+//! - Applying needs no fsync. Rows and the applied index are written atomically, and the log is
+//!   replayed after a crash.
+//! - A node refuses to start if its log or vote is older than what it acknowledged
+//!   ([`Node::start`]).
 //!
-//! Must not: know mail, or anything else of what machines keep in their rows.
+//! References such as "Raft §5.3" are to the extended version of the paper "In Search of an
+//! Understandable Consensus Algorithm".
+//!
+//! # Examples
+//!
+//! ```no_run
+//! use estafette_raft::{Error, GroupId, Machine, Node, NodeId, Proposal, Settings};
+//! use estafette_storage::Store;
+//!
+//! async fn run(store: Store, machine: Box<dyn Machine>) -> Result<(), Error> {
+//!     let settings = Settings::new(store.dir().join("snapshots"));
+//!     let node = Node::start(store, NodeId(1), settings)?;
+//!     let group = node.open(GroupId::shard(0), machine).await?;
+//!     group.ready().await?;
+//!     let proposal = Proposal { command: "increment".into(), blobs: Vec::new() };
+//!     let _response = group.propose(proposal).await?;
+//!     node.shutdown().await;
+//!     Ok(())
+//! }
+//! ```
 #![forbid(unsafe_code)]
 
 #[cfg(test)]
@@ -19,41 +42,41 @@ mod counter;
 mod blocking;
 mod client;
 mod codec;
-mod company;
 mod erase;
 mod error;
-mod far;
 mod gauges;
 mod group;
+mod group_commit;
 mod id;
 mod invariants;
 mod keys;
+mod leader_state;
 mod log;
+mod log_cache;
 mod machine;
 mod members;
 mod node;
 mod peers;
 mod proposer;
+mod remote;
 mod runtime;
 mod settings;
 mod snapshot;
-mod standing;
 mod state;
-mod tail;
 #[cfg(test)]
 mod tests;
 mod transport;
 mod types;
 
-pub use blocking::{GivenUp, blocking};
+pub use blocking::{Cancelled, blocking};
 pub use client::{Deadline, Fault, FaultInjector, GroupClient, GroupRoute, Retry, Timeouts};
 pub use error::{Class, Error, SnapshotError};
-pub use estafette_storage::NewBody;
-pub use far::FarGroup;
+pub use estafette_storage::NewBlob;
 pub use group::{Checksum, Group, Until};
 pub use id::{GroupId, NodeId};
 pub use machine::{Context, Machine, MachineError, Proposal, References, Walk};
-pub use members::{MemberStatus, Order, Status};
+pub use members::{MemberStatus, Reconfiguration, Status};
 pub use node::Node;
-pub use settings::{COMMIT_WAIT_MS_MAX, COMPANY_WAIT_MS_MAX, Settings};
-pub use transport::{Alone, Call, Lane, Transport, Unreached};
+pub use remote::RemoteGroup;
+pub use settings::{BATCH_DELAY_MS_MAX, COMMIT_NOTIFY_DELAY_MS_MAX, Settings};
+pub use transport::{Call, Channel, NoTransport, Transport, TransportError};

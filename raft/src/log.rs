@@ -1,10 +1,9 @@
-//! The log of one group in the shared store.
+//! The log store of one group, kept in the node's shared store.
 //!
-//! Duty: entries, vote and bodies become durable through the committer, each write with the group's mark. Writes of a
-//! group reach the committer in the order in which openraft makes them, and it keeps that order.
-//! An append does not wait for its sync: the entry is readable from the [`Tail`] at once, and openraft is called back
-//! from the committer thread.
-//! Must not: apply anything, or write past a failed commit (the store refuses that).
+//! Entries, votes and blobs become durable through the store's committer, and every write carries
+//! the group's watermark. The committer preserves the order in which openraft issues writes. An
+//! append does not wait for its fsync: the entry is readable from the [`LogCache`] immediately, and
+//! the committer thread calls openraft back. After a failed commit, the store rejects all writes.
 
 use std::convert::Infallible;
 use std::fmt::Debug;
@@ -26,38 +25,39 @@ use crate::error::{Error, Fault};
 use crate::gauges::Gauges;
 use crate::invariants;
 use crate::keys::{self, Meta};
+use crate::log_cache::{CachedPayload, LogCache};
 use crate::settings::{READ_BYTES, READ_ENTRIES};
-use crate::tail::{Slim, Tail};
-use crate::types::{Entry, Joined, LogId, NO_VOTE, Payload, Types, Vote};
+use crate::types::{Entry, EntryData, LogId, NO_VOTE, Payload, Types, Vote};
 use crate::{GroupId, Settings};
 
-/// What all who read or write the log of a group share.
+/// The state that all readers and writers of a group's log share.
 pub(crate) struct Shared {
     pub(crate) store: Store,
     pub(crate) group: GroupId,
     pub(crate) fault: Fault,
     pub(crate) gauges: Gauges,
     pub(crate) compaction: Compaction,
-    /// The last entry that was handed to the store.
+    /// The index of the last entry submitted to the store.
     appended: watch::Sender<u64>,
-    /// The last entry that is written here with its bodies, so that it may be applied.
+    /// The index of the last entry that is durable here with its blobs, and may therefore be
+    /// applied.
     pub(crate) written: watch::Sender<u64>,
-    /// The last entry whose rows can be read.
+    /// The index of the last applied entry.
     pub(crate) readable: watch::Sender<u64>,
-    /// The last entry whose rows somebody waits for on a peer, as far as the leader here was told.
+    /// The highest index that a caller on a follower is known to wait for.
     pub(crate) awaited: watch::Sender<u64>,
-    /// How long word of a commit alone waits for entries.
-    pub(crate) commit_wait: Duration,
-    /// Bytes of rows that the machine lately read which stay in memory.
-    pub(crate) recent_bytes: usize,
-    /// Held by who writes a snapshot file of the group.
-    pub(crate) snapshot_turn: Mutex<()>,
-    /// The group is being given up here: no more rows come.
+    /// How long a commit notification waits for entries to piggyback on.
+    pub(crate) commit_notify_delay: Duration,
+    /// The size of the state machine's row cache in bytes.
+    pub(crate) row_cache_bytes: usize,
+    /// Held while a snapshot file of the group is written.
+    pub(crate) snapshot_lock: Mutex<()>,
+    /// Set when this node leaves the group, after which nothing more is applied.
     pub(crate) left: watch::Sender<bool>,
-    /// Whether there are peers, who are sent entries with their bodies.
+    /// Whether the group has other members, which need blobs along with the entries.
     pub(crate) has_peers: AtomicBool,
-    /// The last entry that was here before all was removed; none if that never was.
-    pub(crate) had: Option<LogId>,
+    /// The last entry that this node had before its replica was erased, if it ever was.
+    pub(crate) last_before_erase: Option<LogId>,
     /// Turns the invariant checks off. openraft's storage test suite leaves gaps on purpose.
     #[cfg(test)]
     pub(crate) unchecked: AtomicBool,
@@ -66,15 +66,16 @@ pub(crate) struct Shared {
 
 #[derive(Debug, Default)]
 struct State {
-    tail: Tail,
-    /// Index of the first entry, which may not be there yet. What lies before may still be on disk, but is purged.
+    log_cache: LogCache,
+    /// The index of the first entry, which may not exist yet. Earlier entries are purged, even if
+    /// they are still on disk.
     first: u64,
-    /// Index of the next entry.
+    /// The index of the next entry to be appended.
     next: u64,
     vote: Option<Vote>,
 }
 
-/// Counts what was appended since the log was last compacted, and wakes who does it.
+/// Counts the entries and bytes appended since the last compaction, and wakes the compaction task.
 pub(crate) struct Compaction {
     max_entries: u64,
     max_bytes: u64,
@@ -95,7 +96,8 @@ impl Compaction {
     }
 }
 
-/// Held by all that openraft's tasks own. When the last is gone, nothing of the group is under way any more.
+/// A token held by everything that openraft's tasks own. The group has fully stopped when the last
+/// one is dropped.
 #[derive(Clone)]
 pub(crate) struct Alive {
     _sender: mpsc::Sender<Infallible>,
@@ -108,7 +110,7 @@ impl Alive {
     }
 }
 
-/// The log as openraft's core writes it.
+/// The writing half of the log, owned by openraft's core.
 pub(crate) struct LogStore {
     pub(crate) shared: Arc<Shared>,
     alive: Alive,
@@ -116,24 +118,24 @@ pub(crate) struct LogStore {
     last: Option<LogId>,
 }
 
-/// The log as it is read, by any number of tasks.
+/// A reader of the log. Any number of tasks may hold one.
 #[derive(Clone)]
 pub(crate) struct LogReader {
-    // Goes first: who waits for the other may close the store.
+    // This field must drop first, because the task that waits for `_alive` may close the store.
     shared: Arc<Shared>,
     _alive: Alive,
 }
 
-/// The ends of a log as they are found on disk.
+/// The stored vote and the bounds of a log.
 #[derive(Debug, Default)]
-pub(crate) struct Found {
+pub(crate) struct LogBounds {
     pub(crate) vote: Option<Vote>,
     pub(crate) purged: Option<LogId>,
     pub(crate) last: Option<LogId>,
 }
 
-impl Found {
-    /// Reads the ends of a group's log. A log whose entries were all purged ends where it was purged.
+impl LogBounds {
+    /// Reads the bounds of a group's log. A fully purged log ends at its last purged entry.
     pub(crate) fn read(store: &Store, group: GroupId) -> Result<Self, Error> {
         let undecodable = |index| move |_| Error::Undecodable { group, index };
         let row = |what| store.read(Family::RaftMeta, &keys::meta(group, what));
@@ -163,16 +165,16 @@ impl Found {
 }
 
 impl Shared {
-    /// The log of a group, and the part of it that openraft's core owns.
+    /// Opens a group's log, and returns the shared state and the writing half.
     pub(crate) fn open(
         store: &Store,
         group: GroupId,
         settings: &Settings,
         alive: Alive,
     ) -> Result<(Arc<Self>, LogStore), Error> {
-        let found = Found::read(store, group)?;
-        let had = store.read(Family::RaftMeta, &keys::meta(group, Meta::Had))?;
-        let had = had.map(|row| codec::decode_log_id(&row)).transpose();
+        let found = LogBounds::read(store, group)?;
+        let last_before_erase = store.read(Family::RaftMeta, &keys::meta(group, Meta::LastBeforeErase))?;
+        let last_before_erase = last_before_erase.map(|row| codec::decode_log_id(&row)).transpose();
         let kept = found.last.map_or(0, |id| id.index) - found.purged.map_or(0, |id| id.index);
         let shared = Arc::new(Self {
             store: store.clone(),
@@ -190,16 +192,16 @@ impl Shared {
             written: watch::Sender::new(found.last.map_or(0, |id| id.index)),
             readable: watch::Sender::new(0),
             awaited: watch::Sender::new(0),
-            commit_wait: Duration::from_millis(settings.commit_wait_ms),
-            recent_bytes: settings.recent_bytes,
-            snapshot_turn: Mutex::default(),
+            commit_notify_delay: Duration::from_millis(settings.commit_notify_delay_ms),
+            row_cache_bytes: settings.row_cache_bytes,
+            snapshot_lock: Mutex::default(),
             left: watch::Sender::new(false),
             has_peers: AtomicBool::new(false),
-            had: had.map_err(|_| Error::Undecodable { group, index: None })?,
+            last_before_erase: last_before_erase.map_err(|_| Error::Undecodable { group, index: None })?,
             #[cfg(test)]
             unchecked: AtomicBool::new(false),
             state: Mutex::new(State {
-                tail: Tail::default(),
+                log_cache: LogCache::default(),
                 first: next(found.purged),
                 next: next(found.last),
                 vote: found.vote,
@@ -209,21 +211,21 @@ impl Shared {
         Ok((shared, log))
     }
 
-    /// True while the log does not go as far as it did before all was removed here.
-    pub(crate) fn lacks_what_it_had(&self) -> Result<bool, Error> {
-        match self.had {
+    /// Returns whether the log has not yet caught up with the log that was erased from this node.
+    pub(crate) fn is_behind_erased_log(&self) -> Result<bool, Error> {
+        match self.last_before_erase {
             None => Ok(false),
-            had => Ok(Found::read(&self.store, self.group)?.last < had),
+            last_before_erase => Ok(LogBounds::read(&self.store, self.group)?.last < last_before_erase),
         }
     }
 
-    /// All entries up to `index` are applied.
+    /// Records that all entries up to `index` are applied.
     pub(crate) fn applied(&self, index: u64) {
-        self.state.lock().tail.applied(index);
+        self.state.lock().log_cache.applied(index);
         self.readable.send_replace(index);
     }
 
-    /// Somebody waits on a peer for the rows of this entry.
+    /// Records that a caller on a follower waits for entry `index`.
     pub(crate) fn awaits(&self, index: u64) {
         self.awaited.send_if_modified(|awaited| {
             let is_news = index > *awaited;
@@ -232,23 +234,23 @@ impl Shared {
         });
     }
 
-    /// Waits until the log goes as far as this. What follows it can be appended then.
+    /// Waits until entry `index` has been appended, so that its successor can be.
     pub(crate) async fn appended_to(&self, index: u64) {
-        // The sender is a part of this.
+        // This cannot fail, because `self` owns the sender.
         let _ = self.appended.subscribe().wait_for(|appended| *appended >= index).await;
     }
 
-    /// Waits until an entry is written here. A majority may have it before; but what applying it releases must be there by
-    /// then, and its bodies must be readable.
+    /// Waits until an entry is durable on this node. A quorum may commit it earlier, but applying
+    /// it requires its blobs and their holds to be in the local store.
     pub(crate) async fn written_to(&self, index: u64) {
         let was_appended = index < self.state.lock().next;
         if was_appended && *self.written.borrow() < index {
-            // The sender is a part of this.
+            // This cannot fail, because `self` owns the sender.
             let _ = self.written.subscribe().wait_for(|written| *written >= index).await;
         }
     }
 
-    /// The first entries of a range that are here, as many as are read in one go; none if there are none.
+    /// Reads one chunk of the entries in `from..until` that are still in the log.
     pub(crate) fn present(&self, from: u64, until: u64) -> Result<Vec<Entry>, Error> {
         let (first, next) = {
             let state = self.state.lock();
@@ -273,18 +275,18 @@ impl Shared {
         })
     }
 
-    /// True if a write that found no room is to be tried again, after a pause.
-    pub(crate) fn waits_for_room(&self, result: &Result<(), estafette_storage::Error>) -> bool {
-        matches!(result, Err(estafette_storage::Error::Full { .. })) && self.store.waits_for_room()
+    /// Returns whether a write failed on a full disk and should be retried after a delay.
+    pub(crate) fn waits_for_space(&self, result: &Result<(), estafette_storage::Error>) -> bool {
+        matches!(result, Err(estafette_storage::Error::Full { .. })) && self.store.waits_for_space()
     }
 
-    /// Entries of `range`, from the store as far as they have left the tail. Stops after `limit` bytes from the store,
-    /// but not before the first entry.
+    /// Reads the entries of `range` from the store and the log cache. Stops after `limit` bytes
+    /// from the store, but always includes the first entry.
     fn entries(&self, range: &Range<u64>, limit: usize) -> Result<Vec<Entry>, Error> {
         let (range, first, in_memory) = {
             let state = self.state.lock();
             let range = range.start.max(state.first)..range.end;
-            (range.clone(), state.tail.first(), state.tail.read(&range))
+            (range.clone(), state.log_cache.first(), state.log_cache.read(&range))
         };
         let until = first.map_or(range.end, |first| first.min(range.end));
         if range.start >= until {
@@ -323,7 +325,7 @@ impl LogStore {
         LogReader { shared: Arc::clone(&self.shared), _alive: self.alive.clone() }
     }
 
-    /// What the watermark will say once everything handed to the committer so far is durable.
+    /// Returns the group's watermark as it will be once all submitted writes are durable.
     fn mark(&self) -> Mark {
         let vote = self.shared.state.lock().vote.unwrap_or(NO_VOTE);
         Mark {
@@ -335,39 +337,40 @@ impl LogStore {
         }
     }
 
-    /// Hands a batch to the committer and waits until it is durable.
+    /// Submits a batch to the committer and waits until it is durable.
     async fn commit(&self, batch: Batch) -> io::Result<()> {
         let (done, wait) = oneshot::channel();
         self.shared.store.commit(batch, vec![self.mark()], move |result| {
-            // Nobody waits any more if openraft was shut down.
+            // The receiver is gone if openraft has shut down.
             let _ = done.send(result);
         });
         let result = wait.await.unwrap_or(Err(estafette_storage::Error::Closed));
         result.map_err(|error| self.shared.raise(error))
     }
 
-    /// Puts an entry and its bodies into the batch and the tail.
-    fn add(&self, batch: &mut Batch, tail: &mut Tail, entry: Entry) -> u64 {
+    /// Adds an entry and its blobs to the batch and the log cache. Returns the encoded size of the
+    /// entry.
+    fn add(&self, batch: &mut Batch, log_cache: &mut LogCache, entry: Entry) -> u64 {
         let key = keys::entry(self.shared.group, entry.log_id.index);
         let row = codec::encode_entry(&entry);
         batch.put(Family::RaftLog, key, &row);
         let log_id = entry.log_id;
         let mut kept = Vec::new();
         let payload = match entry.payload {
-            Payload::Blank => Slim::Blank,
-            Payload::Membership(membership) => Slim::Membership(membership),
-            Payload::Normal(Joined { commands, bodies }) => {
+            Payload::Blank => CachedPayload::Blank,
+            Payload::Membership(membership) => CachedPayload::Membership(membership),
+            Payload::Normal(EntryData { commands, blobs }) => {
                 if self.shared.has_peers.load(Ordering::Relaxed) {
-                    kept.clone_from(&bodies);
+                    kept.clone_from(&blobs);
                 }
-                bodies.into_iter().for_each(|brought| batch.bring_body(brought.body));
-                for hash in commands.bodies() {
-                    batch.hold_body(hash, &key);
+                blobs.into_iter().for_each(|pending| batch.add_blob(pending.blob));
+                for hash in commands.blobs() {
+                    batch.hold_blob(hash, &key);
                 }
-                Slim::Commands(commands)
+                CachedPayload::Commands(commands)
             }
         };
-        tail.push(log_id, payload, kept);
+        log_cache.push(log_id, payload, kept);
         row.len() as u64
     }
 }
@@ -401,7 +404,8 @@ impl RaftLogStorage<Types> for LogStore {
         I: IntoIterator<Item = Entry> + OptionalSend,
         I::IntoIter: OptionalSend,
     {
-        // All entries are checked first, because readers see an entry as soon as it is in the tail.
+        // All entries are checked first, because readers see an entry as soon as it is in the log
+        // cache.
         let entries: Vec<Entry> = entries.into_iter().collect();
         self.shared.enforce(invariants::all_consecutive(self.last, &entries))?;
         let mut batch = Batch::new();
@@ -411,7 +415,7 @@ impl RaftLogStorage<Types> for LogStore {
             for entry in entries {
                 self.last = Some(entry.log_id);
                 count += 1;
-                bytes += self.add(&mut batch, &mut state.tail, entry);
+                bytes += self.add(&mut batch, &mut state.log_cache, entry);
             }
             state.next = next(self.last);
         }
@@ -420,18 +424,19 @@ impl RaftLogStorage<Types> for LogStore {
         let reader = self.reader();
         let started = std::time::Instant::now();
         self.shared.store.commit(batch, vec![self.mark()], move |result| {
-            // All of it, so that it is alive until the end.
+            // Move the whole reader into the closure, so that its `Alive` token lasts until the
+            // end.
             let LogReader { shared, _alive } = reader;
             match result {
                 Ok(()) => {
-                    shared.state.lock().tail.written(index);
+                    shared.state.lock().log_cache.written(index);
                     shared.written.send_replace(index);
                     shared.gauges.committed(count, bytes, started.elapsed());
                     shared.compaction.count(count, bytes);
                     callback.io_completed(Ok(()));
                 }
                 Err(error) => {
-                    // Nobody needs to wait: whatever is written now fails too.
+                    // Release all waiters. Any later write fails as well.
                     shared.written.send_replace(u64::MAX);
                     callback.io_completed(Err(shared.raise(error)));
                 }
@@ -455,13 +460,13 @@ impl RaftLogStorage<Types> for LogStore {
             let entries =
                 self.shared.entries(&(at..end), READ_BYTES).map_err(|error| self.shared.raise(error))?;
             for entry in &entries {
-                if let Payload::Normal(joined) = &entry.payload {
+                if let Payload::Normal(data) = &entry.payload {
                     let holder = keys::entry(self.shared.group, entry.log_id.index);
                     #[cfg(feature = "planted")]
                     if estafette_storage::planted::is("holds-stay-after-truncation") {
                         continue;
                     }
-                    joined.commands.bodies().into_iter().for_each(|hash| batch.release_body(hash, &holder));
+                    data.commands.blobs().into_iter().for_each(|hash| batch.release_blob(hash, &holder));
                 }
             }
             let Some(last) = entries.last() else { break };
@@ -470,18 +475,18 @@ impl RaftLogStorage<Types> for LogStore {
         batch.delete_range(Family::RaftLog, keys::entries(self.shared.group, from, None));
         {
             let mut state = self.shared.state.lock();
-            state.tail.cut(last_log_id.map(|id| id.index));
+            state.log_cache.truncate_after(last_log_id.map(|id| id.index));
             state.next = from;
         }
         self.last = last_log_id;
         self.shared.appended.send_replace(last);
-        let cut = self.commit(batch).await;
-        // Only now: entries that were on their way to the disk before this have told that they are written.
+        let result = self.commit(batch).await;
+        // Lower the index only now, after the callbacks of earlier appends have raised it.
         self.shared.written.send_modify(|written| *written = (*written).min(last));
-        cut
+        result
     }
 
-    /// Does not wait: the rows that make the entries needless lie before this in the same write-ahead log.
+    /// Does not wait for an fsync. The applied rows precede this write in the same write-ahead log.
     async fn purge(&mut self, log_id: LogId) -> io::Result<()> {
         let group = self.shared.group;
         let from = self.purged.map_or(0, |id| id.index);
@@ -495,7 +500,7 @@ impl RaftLogStorage<Types> for LogStore {
         self.last = self.last.filter(|last| last.index > log_id.index).or(self.purged);
         {
             let mut state = self.shared.state.lock();
-            state.tail.purged(log_id.index);
+            state.log_cache.purged(log_id.index);
             state.first = next(self.purged);
             state.next = next(self.last);
         }
@@ -525,7 +530,7 @@ impl RaftLogReader<Types> for LogReader {
         self.shared.entries(&(start..end), READ_BYTES).map_err(|error| self.shared.raise(error))
     }
 
-    /// Entries for the machine: a long log is read piece by piece.
+    /// Streams entries to the state machine, reading a long log in chunks.
     async fn entries_stream<R>(&mut self, range: R) -> impl Stream<Item = io::Result<Entry>> + OptionalSend
     where
         R: RangeBounds<u64> + Clone + Debug + OptionalSend,
@@ -533,10 +538,10 @@ impl RaftLogReader<Types> for LogReader {
         let range = bounds(&range);
         let end = range.end.min(self.shared.state.lock().next);
         let left = range.start..end;
-        let pieces = Pieces { log: Arc::clone(&self.shared), left, ready: Vec::new().into_iter() };
+        let chunks = EntryChunks { log: Arc::clone(&self.shared), left, ready: Vec::new().into_iter() };
         futures_util::stream::unfold(
-            pieces,
-            |mut pieces| async move { pieces.next().map(|item| (item, pieces)) },
+            chunks,
+            |mut chunks| async move { chunks.next().map(|item| (item, chunks)) },
         )
     }
 
@@ -545,23 +550,23 @@ impl RaftLogReader<Types> for LogReader {
     }
 }
 
-/// A range of entries that is read as it is used.
-struct Pieces {
+/// A range of entries that is read lazily, in chunks.
+struct EntryChunks {
     log: Arc<Shared>,
     left: Range<u64>,
     ready: std::vec::IntoIter<Entry>,
 }
 
-impl Pieces {
+impl EntryChunks {
     fn next(&mut self) -> Option<io::Result<Entry>> {
         if self.ready.len() == 0 && !self.left.is_empty() {
-            let piece = self.left.start..self.left.end.min(self.left.start.saturating_add(READ_ENTRIES));
-            match self.log.entries(&piece, READ_BYTES) {
+            let chunk = self.left.start..self.left.end.min(self.left.start.saturating_add(READ_ENTRIES));
+            match self.log.entries(&chunk, READ_BYTES) {
                 Ok(entries) => {
-                    let hole = entries.first().is_none_or(|entry| entry.log_id.index != piece.start);
+                    let hole = entries.first().is_none_or(|entry| entry.log_id.index != chunk.start);
                     if hole {
                         self.left = 0..0;
-                        let error = Error::Hole { group: self.log.group, index: piece.start };
+                        let error = Error::Hole { group: self.log.group, index: chunk.start };
                         return Some(Err(self.log.raise(error)));
                     }
                     self.left.start = self.left.start.saturating_add(entries.len() as u64);
@@ -577,7 +582,7 @@ impl Pieces {
     }
 }
 
-/// Index of the entry behind this one.
+/// Returns the index that follows `last`.
 fn next(last: Option<LogId>) -> u64 {
     last.map_or(0, |id| id.index.saturating_add(1))
 }

@@ -1,82 +1,89 @@
-//! What a group drives: a deterministic machine over rows, and what is proposed to it.
+//! The interface of a replicated state machine, and the proposals that it applies.
 
 use std::ops::Range;
 
 use bytes::Bytes;
-use estafette_storage::{BodyHash, Family, NewBody, Read, Transaction};
+use estafette_storage::{BlobHash, Family, NewBlob, Read, Transaction};
 
 use crate::settings::SMALL_BYTES;
 
-/// What all replicas know alike while they apply a command.
+/// The inputs of a command that are identical on all replicas.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Context {
-    /// The leader's clock when it made the entry, in milliseconds since 1970; never smaller than in an entry before.
+    /// The leader's clock when it created the entry, in milliseconds since the Unix epoch. It never
+    /// decreases along the log.
     pub time_ms: u64,
-    /// Index of the entry in the group's log.
+    /// The index of the entry in the group's log.
     pub index: u64,
-    /// Place of the command within its entry.
+    /// The position of the command within its entry, starting at 0.
     pub ordinal: u32,
-    /// Random bytes that no other command has. Commands of one entry have related ones: hash them where that matters.
+    /// Random bytes that are unique to this command. The seeds within one entry are correlated, so
+    /// hash them where that matters.
     pub seed: [u8; 16],
 }
 
 impl Context {
-    /// The context of command `ordinal` of an entry; its seed is that of the entry moved on by the ordinal.
+    /// Builds the context of one command, deriving its seed from the entry's seed and the ordinal.
     pub(crate) fn new(time_ms: u64, index: u64, ordinal: u32, entry_seed: [u8; 16]) -> Self {
-        /// Odd, so that no two ordinals of an entry meet.
+        /// The step is odd, so that different ordinals yield different seeds.
         const STEP: u128 = 0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c835;
         let moved = u128::from_le_bytes(entry_seed).wrapping_add(STEP.wrapping_mul(u128::from(ordinal)));
         Self { time_ms, index, ordinal, seed: moved.to_le_bytes() }
     }
 }
 
-/// A deterministic state machine whose whole state are rows of the store.
+/// A deterministic state machine that keeps its whole state in rows of the store.
 pub trait Machine: Send + 'static {
-    /// Applies one command. Deterministic: only `context`, the command and rows may decide. Writes go into `tx` only.
+    /// Applies one command and returns its response. The result may depend only on `context`, the
+    /// command and the rows. All writes must go through `tx`.
     ///
-    /// A refused command is an `Ok(response)` that says so; what it had written by then it takes back itself
-    /// (`tx.savepoint()`, `tx.rollback_to(..)`). The bodies that came with the command are held until this entry is
-    /// applied: to keep one, add a reference to it here.
+    /// To reject a command, undo its writes with [`Transaction::rollback_to`] and return an `Ok`
+    /// response that says so. The command's blobs are held only until the entry is applied, so add
+    /// a reference to each blob that must be kept.
     ///
     /// # Errors
-    /// Fatal: the group stops, nothing of the round is written, and the same log is applied again after a restart.
+    /// Any error is fatal. The group stops, the transaction is discarded, and the same entries are
+    /// applied again after a restart.
     fn apply(
         &mut self,
         context: &Context,
         command: &[u8],
-        bodies: &[BodyHash],
+        blobs: &[BlobHash],
         tx: &mut Transaction,
     ) -> Result<Bytes, MachineError>;
 
-    /// The transaction with the commands since the last call has been written: publish views, wake watchers.
+    /// Called after the transaction of the preceding commands has been written. Implementations
+    /// publish views and wake watchers here.
     fn written(&mut self) {}
 
-    /// The rows that are this machine's whole state: what a snapshot holds and a checksum covers.
+    /// Returns the key ranges that hold the whole state. Snapshots and checksums cover exactly
+    /// these.
     fn ranges(&self) -> Vec<(Family, Range<Vec<u8>>)>;
 
-    /// The bodies that its rows refer to: made anew for rows that came as a snapshot. `None` if it never refers to any.
+    /// Returns the means to rebuild blob reference counts after a snapshot is installed, or `None`
+    /// if the state machine never refers to blobs.
     fn references(&self) -> Option<References> {
         None
     }
 
-    /// The node has just started, or the rows were replaced by a snapshot: load what is kept in memory from them.
+    /// Loads the in-memory state from the rows, at startup and after a snapshot is installed.
     ///
     /// # Errors
-    /// Fatal: the group does not open.
+    /// Any error is fatal for the group.
     fn load(&mut self, rows: &dyn Read) -> Result<(), MachineError>;
 }
 
-/// How the references of a machine's rows are found.
+/// Describes how to enumerate the blob references in a state machine's rows.
 pub struct References {
-    /// The scope in which its references are counted.
+    /// The scope in which the references are counted.
     pub scope: u32,
-    /// Names each body, with its length, once for every reference.
+    /// Reports the hash and length of a blob once for every reference to it.
     pub walk: Walk,
 }
 
-/// See [`References::walk`].
+/// The type of [`References::walk`].
 pub type Walk =
-    Box<dyn Fn(&dyn Read, &mut dyn FnMut(BodyHash, u64)) -> Result<(), MachineError> + Send + Sync>;
+    Box<dyn Fn(&dyn Read, &mut dyn FnMut(BlobHash, u64)) -> Result<(), MachineError> + Send + Sync>;
 
 impl std::fmt::Debug for References {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -84,56 +91,54 @@ impl std::fmt::Debug for References {
     }
 }
 
-/// Why a machine cannot go on.
+/// A fatal error of a state machine.
 #[derive(Debug, thiserror::Error)]
 pub enum MachineError {
     /// The store could not be read or written.
     #[error(transparent)]
     Storage(#[from] estafette_storage::Error),
-    /// A row that the machine wrote does not decode.
-    #[error(
-        "row {} of {family:?} cannot be understood: damaged, or written by a newer version",
-        hex::encode(key)
-    )]
+    /// A row that the state machine wrote cannot be decoded.
+    #[error("cannot decode row {} of {family:?}: damaged, or written by a newer version", hex::encode(key))]
     BadRow {
-        /// Where the row is.
+        /// The column family of the row.
         family: Family,
-        /// Its key.
+        /// The key of the row.
         key: Vec<u8>,
     },
-    /// A command in the log does not decode.
-    #[error("a command of version {version} cannot be understood: damaged, or made by a newer version")]
+    /// A command in the log cannot be decoded.
+    #[error("cannot decode a command of version {version}: damaged, or written by a newer version")]
     BadCommand {
         /// The command's first byte.
         version: u8,
     },
-    /// The rows contradict each other; the text names the rule that is broken.
-    #[error("the rows contradict each other: {0}")]
+    /// The rows are inconsistent. The text names the violated invariant.
+    #[error("inconsistent rows: {0}")]
     Inconsistent(&'static str),
-    /// The machine panicked, which is a mistake in the program.
-    #[error("the program made a mistake while it applied the command (panic)")]
+    /// The state machine panicked, which is a bug.
+    #[error("the state machine panicked; report this as a bug")]
     Panicked,
 }
 
-/// What is proposed to a group: one command for its machine, and the message bodies that it names.
+/// One command for a group's state machine, with the blobs that it refers to.
 #[derive(Clone, Debug, Default)]
 pub struct Proposal {
-    /// The machine's own encoding, with a version byte.
+    /// The command in the state machine's own encoding, starting with a version byte.
     pub command: Bytes,
-    /// Bodies that are stored in the same write as the log entry, and held until it is applied.
-    pub bodies: Vec<NewBody>,
+    /// The blobs to store in the same write as the log entry. They are held until the entry is
+    /// applied.
+    pub blobs: Vec<NewBlob>,
 }
 
 impl Proposal {
-    /// True if it is taken although the disk is nearly full.
+    /// Returns whether the proposal is small enough to be accepted on a nearly full disk.
     pub(crate) fn is_small(&self) -> bool {
-        self.bodies.is_empty() && self.command.len() <= SMALL_BYTES
+        self.blobs.is_empty() && self.command.len() <= SMALL_BYTES
     }
 
-    /// Bytes that the proposal adds to a write.
+    /// Returns the bytes that the proposal adds to a write.
     pub(crate) fn bytes(&self) -> usize {
-        let bodies = self.bodies.iter().map(NewBody::bytes_held).sum::<usize>();
-        self.command.len().saturating_add(bodies)
+        let blobs = self.blobs.iter().map(NewBlob::memory_bytes).sum::<usize>();
+        self.command.len().saturating_add(blobs)
     }
 }
 

@@ -1,4 +1,4 @@
-//! The members of a group, and how they stand.
+//! The status and membership of a group, and changes of membership and leadership.
 
 use std::collections::BTreeSet;
 
@@ -8,124 +8,132 @@ use openraft::{Instant as _, ServerState};
 use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::error::Error;
-use crate::peers::wire::{Ask, Done, Refused, Told};
-use crate::peers::{Hub, serve};
-use crate::standing::Leader;
-use crate::{Group, GroupId, Lane, NodeId};
+use crate::leader_state::Leader;
+use crate::peers::wire::{Done, Refused, Reply, Rpc};
+use crate::peers::{PeerClient, serve};
+use crate::{Channel, Group, GroupId, NodeId};
 
-/// Entries that a replica may lack which is as good as up to date: it has them a moment later.
-const CLOSE_LAG_MAX: u64 = 64;
+/// A replica that lags by at most this many entries counts as caught up.
+const CAUGHT_UP_LAG_MAX: u64 = 64;
 
-/// How a group stands, as this node knows it.
+/// The status of a group as one node sees it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Status {
-    /// The group.
+    /// The ID of the group.
     pub group: GroupId,
-    /// Who leads, if that is known.
+    /// The current leader, if known.
     pub leader: Option<NodeId>,
-    /// Whether this node does.
-    pub leads: bool,
+    /// Whether the reporting node is the leader.
+    pub is_leader: bool,
     /// The current term.
     pub term: u64,
-    /// Index of the last entry in the log.
+    /// The index of the last entry in the log.
     pub last: Option<u64>,
-    /// Index of the last entry applied: never before one that was answered here.
+    /// The index of the last applied entry. It is never behind a proposal that has returned on this
+    /// node.
     pub applied: Option<u64>,
-    /// The state up to this index is known to be durable without the log.
+    /// The index up to which the applied state is known to be durable without the log.
     pub snapshot: Option<u64>,
-    /// Entries up to this index have been removed from the log.
+    /// The index up to which entries have been purged from the log.
     pub purged: Option<u64>,
-    /// Voters in the effective membership.
+    /// The number of voters in the effective membership.
     pub voters: usize,
-    /// All members, in the order of their numbers.
+    /// All voters and learners, ordered by node ID.
     pub members: Vec<MemberStatus>,
-    /// Milliseconds since a majority last answered the leader; none unless this node leads several voters.
+    /// The milliseconds since a quorum last responded to the leader. It is `None` unless this node
+    /// leads a group of several voters.
     pub quorum_ms: Option<u64>,
-    /// Whether the group works; if not, proposals tell why.
+    /// Whether the group is running. If it is not, proposals return the cause.
     pub running: bool,
-    /// True if a change of the voters has begun and not ended: a majority of both the old and the new ones is needed. Not
-    /// told by nodes of the first builds.
+    /// Whether the group is in joint consensus, which needs a quorum of both the old and the new
+    /// voters (Raft §6). It is false if the peer omits the field.
     #[serde(deserialize_with = "or_false")]
     pub joint: bool,
-    /// True if the disk of this node is too full for mail: it should not lead. Likewise not told by all.
+    /// Whether the node's disk is too full to accept mail, so that it should not lead. It is false
+    /// if the peer omits the field.
     #[serde(deserialize_with = "or_false")]
     pub full: bool,
 }
 
-/// What was added at the end of a value may not be there.
+/// Decodes an optional trailing field, which defaults to false.
 fn or_false<'a, D: Deserializer<'a>>(deserializer: D) -> Result<bool, D::Error> {
     Ok(bool::deserialize(deserializer).unwrap_or_default())
 }
 
-/// A member of a group.
+/// The status of one member of a group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MemberStatus {
-    /// Which node.
+    /// The ID of the member.
     pub node: NodeId,
-    /// Whether it votes; who does not learns.
-    pub votes: bool,
-    /// Index of the last entry that it is known to have. Known to the leader alone.
-    pub has: Option<u64>,
+    /// True for a voter and false for a learner.
+    pub is_voter: bool,
+    /// The highest index known to be replicated on the member. Only the leader reports it.
+    pub match_index: Option<u64>,
 }
 
-/// A change of the members of a group, or of who leads it. Carried out by its leader.
+/// A change of a group's membership or leadership, which its leader executes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Order {
-    /// Adds a node that is sent the log and does not vote. Does not wait until it has all.
+pub enum Reconfiguration {
+    /// Adds a learner, which receives the log but does not vote. Does not wait for it to catch up.
     AddLearner(NodeId),
-    /// All who vote from now on; each must be a member. Who voted and no longer does is no member any more. Ends a change
-    /// that a leader began and did not live to end.
-    Voters(BTreeSet<NodeId>),
-    /// Removes a node that does not vote.
+    /// Replaces the set of voters, all of which must already be members. Former voters leave the
+    /// group. Also completes a change that an earlier leader left unfinished.
+    SetVoters(BTreeSet<NodeId>),
+    /// Removes a learner.
     RemoveLearner(NodeId),
-    /// Asks another voter to lead; done as soon as that is ordered.
-    LeadBy(NodeId),
+    /// Starts a leadership transfer to another voter. Does not wait for it to complete.
+    TransferLeadership(NodeId),
 }
 
 impl Status {
-    /// The nodes that vote.
+    /// Returns the IDs of all voters.
     #[must_use]
-    pub fn voting(&self) -> BTreeSet<NodeId> {
-        self.members.iter().filter(|member| member.votes).map(|member| member.node).collect()
+    pub fn voter_ids(&self) -> BTreeSet<NodeId> {
+        self.members.iter().filter(|member| member.is_voter).map(|member| member.node).collect()
     }
 
-    /// Entries that a member lacks, as its leader knows.
+    /// Returns how many entries a member lags behind. Only the leader's status has this
+    /// information.
     #[must_use]
     pub fn lag(&self, node: NodeId) -> Option<u64> {
         let member = self.members.iter().find(|member| member.node == node)?;
-        Some(self.last?.saturating_sub(member.has?))
+        Some(self.last?.saturating_sub(member.match_index?))
     }
 
-    /// True if a member is known to have nearly all entries. Known to the leader alone.
+    /// Returns whether a member lags by at most 64 entries. Only the leader's status has this
+    /// information.
     #[must_use]
-    pub fn is_close(&self, node: NodeId) -> bool {
-        self.lag(node).is_some_and(|lag| lag <= CLOSE_LAG_MAX)
+    pub fn is_caught_up(&self, node: NodeId) -> bool {
+        self.lag(node).is_some_and(|lag| lag <= CAUGHT_UP_LAG_MAX)
     }
 }
 
 impl Group {
-    /// How the group stands, as this node knows it.
+    /// Returns the status of the group as this node sees it.
     #[must_use]
     pub fn status(&self) -> Status {
-        // openraft hears of what was applied after the callers do, who may ask at once.
+        // openraft's metrics are updated only after callers have received their responses.
         let readable = Some(*self.0.shared.readable.borrow()).filter(|index| *index > 0);
         let metrics = self.0.raft.metrics();
         let now = metrics.borrow_watched();
         let membership = now.membership_config.membership();
         let voters: BTreeSet<u64> = membership.voter_ids().collect();
         let last = now.last_log_index.max(readable);
-        let has = |node: u64| match &now.replication {
+        let match_index = |node: u64| match &now.replication {
             Some(_) if node == now.id => last,
             Some(replication) => replication.get(&node).and_then(|id| id.as_ref()).map(|id| id.index),
             None => None,
         };
-        let member =
-            |node: u64| MemberStatus { node: NodeId(node), votes: voters.contains(&node), has: has(node) };
-        let leads = now.state == ServerState::Leader;
+        let member = |node: u64| MemberStatus {
+            node: NodeId(node),
+            is_voter: voters.contains(&node),
+            match_index: match_index(node),
+        };
+        let is_leader = now.state == ServerState::Leader;
         Status {
             group: self.id(),
             leader: now.current_leader.map(NodeId),
-            leads,
+            is_leader,
             term: now.current_term,
             last,
             applied: now.last_applied.as_ref().map(|id| id.index).max(readable),
@@ -135,79 +143,88 @@ impl Group {
             members: membership.nodes().map(|(node, ())| member(*node)).collect(),
             quorum_ms: now
                 .last_quorum_acked
-                .filter(|_| leads && voters.len() > 1)
+                .filter(|_| is_leader && voters.len() > 1)
                 .map(|acked| u64::try_from(acked.elapsed().as_millis()).unwrap_or(u64::MAX)),
             joint: membership.get_joint_config().len() > 1,
-            full: self.0.hub.store.health() == Health::Full,
+            full: self.0.client.store.health() == Health::Full,
             running: now.running_state.is_ok() && self.0.shared.fault.seen().is_none() && self.writes(),
         }
     }
 
-    /// A group that has nothing to write has not noticed yet that it cannot.
+    /// Checks the store directly, because an idle group does not notice that it has failed.
     fn writes(&self) -> bool {
-        self.0.hub.store.health() != Health::Failed
+        self.0.client.store.health() != Health::Failed
     }
 
-    /// Who could lead in this node's stead: the voters who lack little, those with most of the log first.
-    pub(crate) fn heirs(&self) -> Vec<NodeId> {
-        let (status, own) = (self.status(), self.0.hub.id);
-        let others = status.members.iter().filter(|member| member.votes && member.node != own);
-        let close = others.filter(|member| status.is_close(member.node));
-        let mut heirs: Vec<_> =
+    /// Returns the other voters that are caught up, ordered by increasing lag.
+    pub(crate) fn successors(&self) -> Vec<NodeId> {
+        let (status, own) = (self.status(), self.0.client.id);
+        let others = status.members.iter().filter(|member| member.is_voter && member.node != own);
+        let close = others.filter(|member| status.is_caught_up(member.node));
+        let mut successors: Vec<_> =
             close.filter_map(|member| Some((status.lag(member.node)?, member.node))).collect();
-        heirs.sort_unstable();
-        heirs.into_iter().map(|(_, node)| node).collect()
+        successors.sort_unstable();
+        successors.into_iter().map(|(_, node)| node).collect()
     }
 
-    /// How the group stands, as its leader knows it.
+    /// Fetches the status of the group from its leader.
     ///
     /// # Errors
-    /// [`Error::NotLeader`] if no leader answers.
-    pub async fn status_of_leader(&self) -> Result<Status, Error> {
+    /// [`Error::NotLeader`] if no leader responds.
+    pub async fn leader_status(&self) -> Result<Status, Error> {
         let group = self.id();
-        match self.0.standing.leader() {
-            Leader::Here => Ok(self.status()),
-            Leader::Nobody => Err(Error::NotLeader { group, leader: None }),
-            Leader::There(leader) => match self.0.hub.ask(leader, Lane::Urgent, group, Ask::Status, []).await
-            {
-                Ok(Told::Value(status)) => Ok(status),
-                _ => Err(Error::NotLeader { group, leader: Some(leader) }),
-            },
+        match self.0.leader_state.leader() {
+            Leader::Local => Ok(self.status()),
+            Leader::Unknown => Err(Error::NotLeader { group, leader: None }),
+            Leader::Remote(leader) => {
+                match self.0.client.call(leader, Channel::Urgent, group, Rpc::Status, []).await {
+                    Ok(Reply::Value(status)) => Ok(status),
+                    _ => Err(Error::NotLeader { group, leader: Some(leader) }),
+                }
+            }
         }
     }
 
-    /// Has the leader carry out an order.
+    /// Asks the leader to change the membership or to transfer leadership.
     ///
     /// # Errors
-    /// [`Error::NotLeader`], [`Error::Members`].
-    pub async fn order(&self, order: Order) -> Result<(), Error> {
-        match self.0.standing.leader() {
-            Leader::Nobody => Err(Error::NotLeader { group: self.id(), leader: None }),
-            Leader::Here => done(self.id(), self.0.hub.id, serve::carry_out(self, order).await),
-            Leader::There(leader) => self.0.hub.order(leader, self.id(), order).await,
+    /// [`Error::NotLeader`] if the leader is unknown or has changed, or [`Error::Members`] if the
+    /// change fails.
+    pub async fn reconfigure(&self, change: Reconfiguration) -> Result<(), Error> {
+        match self.0.leader_state.leader() {
+            Leader::Unknown => Err(Error::NotLeader { group: self.id(), leader: None }),
+            Leader::Local => {
+                done(self.id(), self.0.client.id, serve::reconfigure_as_leader(self, change).await)
+            }
+            Leader::Remote(leader) => self.0.client.reconfigure(leader, self.id(), change).await,
         }
     }
 }
 
-impl Hub {
-    /// Has a node carry out an order as the leader of a group.
+impl PeerClient {
+    /// Sends a reconfiguration request to the presumed leader of a group.
     ///
     /// # Errors
-    /// As [`Group::order`].
-    pub(crate) async fn order(&self, leader: NodeId, group: GroupId, order: Order) -> Result<(), Error> {
-        let told = match self.ask::<Done>(leader, Lane::Entries, group, Ask::Members(order), []).await {
-            Ok(Told::Value(())) => Ok(()),
-            Ok(Told::Refused(refused)) => Err(refused),
-            Err(unreached) => Err(Refused::Because(unreached.to_string())),
+    /// As for [`Group::reconfigure`].
+    pub(crate) async fn reconfigure(
+        &self,
+        leader: NodeId,
+        group: GroupId,
+        change: Reconfiguration,
+    ) -> Result<(), Error> {
+        let reply = match self.call::<Done>(leader, Channel::Entries, group, Rpc::Members(change), []).await {
+            Ok(Reply::Value(())) => Ok(()),
+            Ok(Reply::Refused(refused)) => Err(refused),
+            Err(transport_error) => Err(Refused::Other(transport_error.to_string())),
         };
-        done(group, leader, told)
+        done(group, leader, reply)
     }
 }
 
-fn done(group: GroupId, leader: NodeId, told: Result<(), Refused>) -> Result<(), Error> {
-    told.map_err(|refused| match refused {
+fn done(group: GroupId, leader: NodeId, reply: Result<(), Refused>) -> Result<(), Error> {
+    reply.map_err(|refused| match refused {
         Refused::NotLeader(leader) => Error::NotLeader { group, leader: leader.map(NodeId) },
-        Refused::Because(reason) => Error::Members { group, reason },
+        Refused::Other(reason) => Error::Members { group, reason },
         _ => Error::NotLeader { group, leader: Some(leader) },
     })
 }

@@ -1,4 +1,4 @@
-//! The groups of a node: checked at the start, opened one by one, closed together.
+//! The Raft groups of one node: startup checks, opening and leaving groups, and shutdown.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use estafette_storage::{Batch, BodyHash, Family, Mark, NewBody, Read, Store};
+use estafette_storage::{Batch, BlobHash, Family, Mark, NewBlob, Read, Store};
 use futures_util::future::{BoxFuture, join_all};
 use openraft::error::{Fatal, InitializeError, RaftError};
 use openraft::{Config, SnapshotPolicy};
@@ -16,109 +16,121 @@ use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
 use crate::blocking::blocking;
-use crate::company::Company;
 use crate::erase;
 use crate::error::Error;
 use crate::group::{Group, Inner, Limits};
+use crate::group_commit::GroupCommit;
 use crate::keys::{self, Meta};
-use crate::log::{Alive, Found, LogStore, Shared};
-use crate::peers::forward::Questions;
+use crate::leader_state::{self, LeaderState};
+use crate::log::{Alive, LogBounds, LogStore, Shared};
+use crate::peers::forward::ReadIndexBatcher;
 use crate::peers::network::Network;
-use crate::peers::{Hub, serve, wire};
+use crate::peers::{PeerClient, serve, wire};
 use crate::proposer::Proposer;
 use crate::runtime;
-use crate::standing::{self, Standing};
 use crate::state::StateMachine;
-use crate::types::{NO_VOTE, Raft, Sealed, Types, Vote};
+use crate::types::{BoxedResult, NO_VOTE, Raft, Types, Vote};
 use crate::{
-    Alone, Checksum, FarGroup, GroupId, Lane, Machine, NodeId, Order, Settings, Status, Transport, codec,
+    Channel, Checksum, GroupId, Machine, NoTransport, NodeId, Reconfiguration, RemoteGroup, Settings, Status,
+    Transport, codec,
 };
 
-/// This node's part in all groups. Runs on the tokio runtime it is used in.
+/// Hosts all Raft groups of one node, on the current Tokio runtime.
 pub struct Node {
     store: Store,
     id: NodeId,
-    hub: Arc<Hub>,
+    client: Arc<PeerClient>,
     settings: Settings,
     groups: Mutex<BTreeMap<GroupId, Opened>>,
 }
 
-/// A group and what ends with it. None while it is being opened.
+/// An entry in the table of groups. It is `None` while the group is being opened.
 struct Opened(Option<Running>);
 
 struct Running {
     group: Group,
     tasks: Vec<JoinHandle<()>>,
-    /// Closed when openraft's tasks have let go of the group.
+    /// Closes when all of openraft's tasks have released the group.
     gone: mpsc::Receiver<Infallible>,
 }
 
-/// How long an heir may take to say that it is there.
-const HEIR_WAIT: Duration = Duration::from_millis(300);
-/// Between two looks whether others lead.
-const HAND_OVER_PAUSE: Duration = Duration::from_millis(20);
+/// How long a candidate for a leadership transfer may take to report its status.
+const SUCCESSOR_TIMEOUT: Duration = Duration::from_millis(300);
+/// The interval between checks whether a leadership transfer has completed.
+const TRANSFER_POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// How long a group may take to stop.
 const STOP_TIMEOUT: Duration = Duration::from_secs(10);
 
 impl Node {
-    /// A node that is alone: [`Node::connected`] to nobody.
+    /// Starts a node without peers.
     ///
     /// # Errors
-    /// As there.
+    /// As for [`Node::connected`].
     pub fn start(store: Store, id: NodeId, settings: Settings) -> Result<Self, Error> {
-        Self::connected(store, id, Arc::new(Alone), settings)
+        Self::connected(store, id, Arc::new(NoTransport), settings)
     }
 
-    /// Checks that the store is this node's, and that no log or vote in it is behind what was acknowledged. It reaches
-    /// others by `transport`, and answers theirs in [`Node::serve`].
+    /// Starts a node that reaches its peers through `transport`. Pass their requests to
+    /// [`Node::serve`].
+    ///
+    /// The call checks that the store belongs to this node and that no log or vote is behind the
+    /// watermark.
     ///
     /// # Errors
-    /// [`Error::OtherNode`]; [`Error::LogBehind`] or [`Error::VoteBehind`] if acknowledged writes are lost, unless
-    /// [`Settings::accept_loss`] is set; the store's.
+    /// [`Error::OtherNode`] if the store belongs to another node, [`Error::LogBehind`] or
+    /// [`Error::VoteBehind`] if acknowledged writes are lost and [`Settings::accept_loss`] is not
+    /// set, or a storage error.
     pub fn connected(
         store: Store,
         id: NodeId,
         transport: Arc<dyn Transport>,
         settings: Settings,
     ) -> Result<Self, Error> {
-        if !store.is_by_hand() {
-            runtime::in_step(heartbeat_ms(&settings));
+        if !store.is_manual() {
+            runtime::align_ticks(heartbeat_ms(&settings));
         }
         store.set_waiting(true);
-        own(&store, id)?;
+        claim_store(&store, id)?;
         erase::finish_all(&store)?;
         for mark in store.marks() {
             check(&store, &mark, settings.accept_loss)?;
         }
-        let hub = Arc::new(Hub::new(id, store.clone(), transport, settings.snapshots.clone()));
-        Ok(Self { store, id, hub, settings, groups: Mutex::default() })
+        let client = Arc::new(PeerClient::new(id, store.clone(), transport, settings.snapshots.clone()));
+        Ok(Self { store, id, client, settings, groups: Mutex::default() })
     }
 
-    /// Opens a group and begins to lead it: at the first time with this node as its only voter.
+    /// Opens a group. A new group is initialized with this node as its only voter.
     ///
-    /// Does not wait for [`Group::ready`], so that several groups can become ready together.
+    /// The call does not wait for [`Group::ready`], so that several groups can start in parallel.
     ///
     /// # Errors
-    /// [`Error::AlreadyOpen`]; a damaged log; the machine's; the store's.
+    /// [`Error::AlreadyOpen`], or a fatal error if the log is corrupt, the state machine cannot
+    /// load, or the store fails.
     pub async fn open(&self, group: GroupId, machine: Box<dyn Machine>) -> Result<Group, Error> {
         self.open_as(group, machine, true).await
     }
 
-    /// Opens a group that has members elsewhere: if it is new here, it waits until its leader makes this node one.
+    /// Opens a group that exists on other nodes. A new replica stays idle until the leader adds
+    /// this node.
     ///
     /// # Errors
-    /// As [`Node::open`].
+    /// As for [`Node::open`].
     pub async fn join(&self, group: GroupId, machine: Box<dyn Machine>) -> Result<Group, Error> {
         self.open_as(group, machine, false).await
     }
 
-    fn open_as(&self, group: GroupId, machine: Box<dyn Machine>, found: bool) -> Sealed<'_, Group, Error> {
+    fn open_as(
+        &self,
+        group: GroupId,
+        machine: Box<dyn Machine>,
+        bootstrap: bool,
+    ) -> BoxedResult<'_, Group, Error> {
         Box::pin(async move {
             if self.groups.lock().contains_key(&group) {
                 return Err(Error::AlreadyOpen { group });
             }
             self.groups.lock().insert(group, Opened(None));
-            match self.open_now(group, machine, found).await {
+            match self.open_now(group, machine, bootstrap).await {
                 Ok(running) => {
                     let opened = running.group.clone();
                     self.groups.lock().insert(group, Opened(Some(running)));
@@ -136,7 +148,7 @@ impl Node {
         &self,
         group: GroupId,
         machine: Box<dyn Machine>,
-        found: bool,
+        bootstrap: bool,
     ) -> Result<Running, Error> {
         let store = self.store.clone();
         let finished = blocking(&self.store, move || erase::finish(&store, group)).await;
@@ -146,25 +158,25 @@ impl Node {
         let state = StateMachine::open(Arc::clone(&shared), machine, self.settings.snapshots.clone(), alive)?;
         let raft = self.raft(&shared, log, state).await?;
         let (sender, queue) = mpsc::channel(self.settings.queue.max(1));
-        let company = Arc::new(Company::default());
-        let standing = Arc::new(Standing::new(self.id));
+        let group_commit = Arc::new(GroupCommit::default());
+        let leader_state = Arc::new(LeaderState::new(self.id));
         let opened = Group(Arc::new(Inner {
             shared: Arc::clone(&shared),
             raft: raft.clone(),
             queue: sender,
-            company: Arc::clone(&company),
+            group_commit: Arc::clone(&group_commit),
             snapshots: self.settings.snapshots.clone(),
-            hub: Arc::clone(&self.hub),
-            standing: Arc::clone(&standing),
-            questions: Questions::default(),
+            client: Arc::clone(&self.client),
+            leader_state: Arc::clone(&leader_state),
+            read_index: ReadIndexBatcher::default(),
             limits: self.limits(),
         }));
-        self.lead(&opened, found).await?;
-        let proposer = Proposer::new(raft.clone(), Arc::clone(&shared), queue, company, &self.settings);
+        self.lead(&opened, bootstrap).await?;
+        let proposer = Proposer::new(raft.clone(), Arc::clone(&shared), queue, group_commit, &self.settings);
         let tasks = vec![
             tokio::spawn(proposer.run()),
             tokio::spawn(compact(raft.clone(), Arc::clone(&shared))),
-            tokio::spawn(standing::keep(raft, shared, standing)),
+            tokio::spawn(leader_state::track(raft, shared, leader_state)),
         ];
         Ok(Running { group: opened, tasks, gone })
     }
@@ -173,32 +185,33 @@ impl Node {
         Limits {
             command_bytes_max: self.settings.max_command_bytes,
             propose_wait: Duration::from_millis(self.settings.propose_wait_ms),
-            fresh_wait: Duration::from_millis(self.settings.fresh_wait_ms),
+            read_index_timeout: Duration::from_millis(self.settings.read_index_timeout_ms),
         }
     }
 
     async fn raft(&self, shared: &Arc<Shared>, log: LogStore, state: StateMachine) -> Result<Raft, Error> {
         let group = shared.group;
         let mut config = config(group, &self.settings);
-        config.enable_elect = !shared.lacks_what_it_had()?;
+        config.enable_elect = !shared.is_behind_erased_log()?;
         let config = config.validate().map_err(|cause| Error::Stopped { group, cause: Arc::new(cause) })?;
-        let network = Network { hub: Arc::clone(&self.hub), shared: Arc::clone(shared) };
+        let network = Network { client: Arc::clone(&self.client), shared: Arc::clone(shared) };
         Raft::new(self.id.0, Arc::new(config), network, log, state).await.map_err(|fatal| {
             shared.fault.seen().unwrap_or_else(|| Error::Stopped { group, cause: Arc::new(fatal) })
         })
     }
 
-    /// Makes this node the group's leader if it is its only voter, and its founder if there is none yet and it may.
-    async fn lead(&self, group: &Group, found: bool) -> Result<(), Error> {
+    /// Initializes a new group if `bootstrap` is set, and starts an election if this node is the
+    /// only voter.
+    async fn lead(&self, group: &Group, bootstrap: bool) -> Result<(), Error> {
         let raft = &group.0.raft;
         let stopped = |fatal: Fatal<Types>| group.stopped(fatal);
         if !raft.is_initialized().await.map_err(stopped)? {
-            if !found {
+            if !bootstrap {
                 return Ok(());
             }
             let members: BTreeSet<u64> = BTreeSet::from([self.id.0]);
             return match raft.initialize(members).await {
-                // Initialized meanwhile: as good.
+                // `NotAllowed` means that the group was initialized in the meantime.
                 Ok(()) | Err(RaftError::APIError(InitializeError::NotAllowed(_))) => Ok(()),
                 Err(RaftError::APIError(error)) => {
                     Err(Error::Stopped { group: group.id(), cause: Arc::new(error) })
@@ -207,95 +220,109 @@ impl Node {
             };
         }
         let voters: Vec<u64> = raft.voter_ids().collect();
-        // With several voters, timers decide.
-        if voters == [self.id.0] && !group.0.shared.lacks_what_it_had()? {
+        // With several voters, the election timeout starts elections.
+        if voters == [self.id.0] && !group.0.shared.is_behind_erased_log()? {
             raft.trigger().elect(false).await.map_err(stopped)
         } else {
             Ok(())
         }
     }
 
-    /// Answers a request that another node's [`Transport`] carried here. `from` is who sent it, as the transport knows it.
+    /// Handles a request from a peer's [`Transport`] and returns the encoded response. `from` is
+    /// the sender as authenticated by the transport.
     pub async fn serve(&self, from: NodeId, request: Bytes) -> Bytes {
         let Ok((request, tail)) = wire::read_request(request) else {
-            tracing::warn!(%from, "a peer asks what this version does not understand");
+            tracing::warn!(%from, "cannot decode request from peer");
             return Bytes::new();
         };
         let group = self.group(GroupId(request.group));
-        serve::serve(&self.hub, group, from, request, tail).await
+        serve::serve(&self.client, group, from, request, tail).await
     }
 
-    /// A group that is open.
+    /// Returns a group if it is open on this node.
     #[must_use]
     pub fn group(&self, group: GroupId) -> Option<Group> {
         let groups = self.groups.lock();
         Some(groups.get(&group)?.0.as_ref()?.group.clone())
     }
 
-    /// A group that need not be open here, as who only proposes to it uses it.
+    /// Returns a write-only handle to a group that need not be open on this node.
     #[must_use]
-    pub fn far(&self, group: GroupId) -> FarGroup {
-        FarGroup::new(Arc::clone(&self.hub), group, self.limits())
+    pub fn remote(&self, group: GroupId) -> RemoteGroup {
+        RemoteGroup::new(Arc::clone(&self.client), group, self.limits())
     }
 
-    /// How a group stands as another node, or this one, knows it; `None` if it does not answer or has no such group.
+    /// Fetches a group's status from `node`, which may be this node. Returns `None` if the node
+    /// does not respond or has no replica.
     pub async fn status_at(&self, node: NodeId, group: GroupId) -> Option<Status> {
         if node == self.id {
             return self.group(group).map(|group| group.status());
         }
-        match self.hub.ask(node, Lane::Urgent, group, wire::Ask::Status, []).await {
-            Ok(wire::Told::Value(status)) => Some(status),
+        match self.client.call(node, Channel::Urgent, group, wire::Rpc::Status, []).await {
+            Ok(wire::Reply::Value(status)) => Some(status),
             _ => None,
         }
     }
 
-    /// The checksum of a node's replica of a group; `None` if it does not answer or has none. Reads all rows there.
+    /// Computes the checksum of the replica on `node`, which reads all of its rows. Returns `None`
+    /// if the node does not respond or has no replica.
     pub async fn checksum_at(&self, node: NodeId, group: GroupId) -> Option<Checksum> {
         if node == self.id {
             return self.group(group)?.checksum().await.ok();
         }
-        match self.hub.ask(node, Lane::Bulk, group, wire::Ask::Checksum, []).await {
-            Ok(wire::Told::Value(checksum)) => Some(checksum),
+        match self.client.call(node, Channel::Bulk, group, wire::Rpc::Checksum, []).await {
+            Ok(wire::Reply::Value(checksum)) => Some(checksum),
             _ => None,
         }
     }
 
-    /// True if a node says that it has every body that is named there.
-    pub async fn is_whole(&self, node: NodeId) -> bool {
+    /// Returns whether `node` confirms that it has no missing blobs.
+    pub async fn has_all_blobs(&self, node: NodeId) -> bool {
         if node == self.id {
-            return self.hub.is_whole().unwrap_or(false);
+            return self.client.has_all_blobs().unwrap_or(false);
         }
-        let told = self.hub.ask(node, Lane::Urgent, GroupId::CONTROL, wire::Ask::Whole, []).await;
-        matches!(told, Ok(wire::Told::Value(true)))
+        let reply =
+            self.client.call(node, Channel::Urgent, GroupId::CONTROL, wire::Rpc::HasAllBlobs, []).await;
+        matches!(reply, Ok(wire::Reply::Value(true)))
     }
 
-    /// Has a node carry out an order as the leader of a group, which need not be open here.
+    /// Sends a reconfiguration request to the presumed `leader` of a group that need not be open on
+    /// this node.
     ///
     /// # Errors
-    /// As [`Group::order`].
-    pub async fn order(&self, leader: NodeId, group: GroupId, order: Order) -> Result<(), Error> {
+    /// As for [`Group::reconfigure`].
+    pub async fn reconfigure(
+        &self,
+        leader: NodeId,
+        group: GroupId,
+        change: Reconfiguration,
+    ) -> Result<(), Error> {
         match self.group(group).filter(|_| leader == self.id) {
-            Some(here) => here.order(order).await,
-            None => self.hub.order(leader, group, order).await,
+            Some(here) => here.reconfigure(change).await,
+            None => self.client.reconfigure(leader, group, change).await,
         }
     }
 
-    /// Gets a body from one of these peers, checked by its hash; `None` if none of them has it. Large ones come in parts:
-    /// `came` is told of the bytes of each and says when it goes on.
+    /// Fetches a blob from the first of `peers` that has it, and verifies its hash. Returns `None`
+    /// if no peer has it.
+    ///
+    /// The blob arrives in parts. `came` throttles the transfer: it receives the size of each part
+    /// and returns the time at which to continue.
     ///
     /// # Errors
-    /// No peer answered; this store has no room.
+    /// [`Error::Unavailable`] if the blob was not found and a peer did not respond, or
+    /// [`Error::Full`] or another storage error if the blob cannot be spooled.
     pub async fn fetch(
         &self,
         group: GroupId,
-        hash: BodyHash,
+        hash: BlobHash,
         peers: &[NodeId],
         came: &(dyn Fn(u64) -> Instant + Sync),
-    ) -> Result<Option<NewBody>, Error> {
+    ) -> Result<Option<NewBlob>, Error> {
         let mut problem = None;
         for peer in peers.iter().filter(|peer| **peer != self.id) {
-            match self.hub.fetch(*peer, group, hash, came).await {
-                Ok(Some(body)) => return Ok(Some(body)),
+            match self.client.fetch(*peer, group, hash, came).await {
+                Ok(Some(blob)) => return Ok(Some(blob)),
                 Ok(None) => {}
                 Err(error) => problem = Some(error),
             }
@@ -303,79 +330,85 @@ impl Node {
         problem.map_or(Ok(None), Err)
     }
 
-    /// Those of these bodies, the first 256 at most, that a peer has and that are small, checked by their hashes: as many as
-    /// fit into one answer, so none only if it has none of those, or they are large.
+    /// Fetches as many small blobs among the first 256 of `wanted` as fit into one response, and
+    /// verifies their hashes. The result is empty only if the peer has no small blob among them.
     ///
     /// # Errors
-    /// The peer does not answer.
-    pub async fn fetch_small(&self, from: NodeId, wanted: &[BodyHash]) -> Result<Vec<NewBody>, Error> {
-        self.hub.fetch_small(from, GroupId::CONTROL, wanted).await
+    /// [`Error::Unavailable`] if the peer does not respond or rejects the request.
+    pub async fn fetch_small(&self, from: NodeId, wanted: &[BlobHash]) -> Result<Vec<NewBlob>, Error> {
+        self.client.fetch_small(from, GroupId::CONTROL, wanted).await
     }
 
-    /// The groups that are open.
+    /// Returns all groups that are open on this node.
     #[must_use]
     pub fn groups(&self) -> Vec<Group> {
         let groups = self.groups.lock();
         groups.values().filter_map(|opened| opened.0.as_ref()).map(|running| running.group.clone()).collect()
     }
 
-    /// True if the log of a group has anything here, open or not.
+    /// Returns whether this node has a log for the group, whether or not the group is open.
     ///
     /// # Errors
-    /// The store's; a damaged log.
-    pub fn has(&self, group: GroupId) -> Result<bool, Error> {
-        Ok(Found::read(&self.store, group)?.last.is_some())
+    /// A fatal error if the store cannot be read or the log is corrupt.
+    pub fn has_log(&self, group: GroupId) -> Result<bool, Error> {
+        Ok(LogBounds::read(&self.store, group)?.last.is_some())
     }
 
-    /// Stops a group here, and removes all that this node has of it if that is right then: only for one that is no member any
-    /// more, and cannot become one meanwhile. One that is not open is no error.
+    /// Stops a group on this node, and then erases its replica if `should_erase` yields true.
+    /// Erasing is safe only if the node is no longer a member and cannot become one in the
+    /// meantime. Does nothing if the group is not open.
     ///
     /// # Errors
-    /// The store's.
-    pub async fn leave(&self, group: GroupId, is_right: impl Future<Output = bool>) -> Result<(), Error> {
+    /// A storage error, or a fatal error if the group had already stopped.
+    pub async fn leave(&self, group: GroupId, should_erase: impl Future<Output = bool>) -> Result<(), Error> {
         let Some(Opened(Some(running))) = self.groups.lock().remove(&group) else { return Ok(()) };
         let shared = Arc::clone(&running.group.0.shared);
         shared.left.send_replace(true);
         let (rows, references) = running.group.rows_and_references().await?;
         stop(running).await;
-        if !is_right.await {
+        if !should_erase.await {
             return Ok(());
         }
         erase::erase(&shared, &rows, references.map(|references| references.scope)).await
     }
 
-    /// Has others lead what this node leads, as far as there are any who have all, so that nobody waits for an election
-    /// when it stops, or is refused since its disk is full. Waits no longer than `within`.
-    pub async fn hand_over(&self, within: Duration) {
-        let led = self.groups().into_iter().filter(|group| group.status().leads);
+    /// Transfers the leadership of all groups to caught-up voters, and waits at most `within`. Call
+    /// this before shutdown to avoid an election timeout, or when the disk is full.
+    pub async fn transfer_leadership(&self, within: Duration) {
+        let led = self.groups().into_iter().filter(|group| group.status().is_leader);
         let all = join_all(led.map(async |group| {
-            // An heir that does not answer holds up nobody else.
-            let Some(heir) = self.heir(&group).await else { return };
-            if let Err(error) = group.order(Order::LeadBy(heir)).await {
-                tracing::debug!(group = %group.id(), %error, "the lead stays until the end");
+            // The groups are handled concurrently, so an unresponsive successor delays only its own
+            // group.
+            let Some(successor) = self.successor(&group).await else { return };
+            if let Err(error) = group.reconfigure(Reconfiguration::TransferLeadership(successor)).await {
+                tracing::debug!(group = %group.id(), %error, "leadership transfer failed");
             }
-            while group.status().leads {
-                tokio::time::sleep(HAND_OVER_PAUSE).await;
+            while group.status().is_leader {
+                tokio::time::sleep(TRANSFER_POLL_INTERVAL).await;
             }
         }));
-        // What is not handed over by then is left to an election.
+        // Groups that were not transferred in time fall back to an election.
         let _ = tokio::time::timeout(within, all).await;
     }
 
-    /// The first of a group's heirs that answers and has room.
-    async fn heir(&self, group: &Group) -> Option<NodeId> {
-        for heir in group.heirs() {
-            let answer = self.status_at(heir, group.id());
-            if tokio::time::timeout(HEIR_WAIT, answer).await.ok().flatten().is_some_and(|status| !status.full)
+    /// Returns the first candidate that responds and has free disk space.
+    async fn successor(&self, group: &Group) -> Option<NodeId> {
+        for successor in group.successors() {
+            let response = self.status_at(successor, group.id());
+            if tokio::time::timeout(SUCCESSOR_TIMEOUT, response)
+                .await
+                .ok()
+                .flatten()
+                .is_some_and(|status| !status.full)
             {
-                return Some(heir);
+                return Some(successor);
             }
         }
         None
     }
 
-    /// Stops all groups. What was acknowledged is durable; what is under way may take effect or not. Does not wait for
-    /// room on a full disk.
+    /// Stops all groups, without waiting for space on a full disk. Acknowledged proposals are
+    /// durable. The outcome of those in flight is unknown.
     pub async fn shutdown(&self) {
         self.store.set_waiting(false);
         let groups = std::mem::take(&mut *self.groups.lock());
@@ -389,13 +422,13 @@ fn stop(mut running: Running) -> BoxFuture<'static, ()> {
     Box::pin(async move {
         for task in running.tasks {
             task.abort();
-            // It was cancelled, or it had ended.
+            // The task was either cancelled or had already ended.
             let _ = task.await;
         }
         let stopped = running.group.0.raft.shutdown().await.is_ok();
         let gone = tokio::time::timeout(STOP_TIMEOUT, running.gone.recv()).await.is_ok();
         if !(stopped && gone) {
-            tracing::warn!(group = %running.group.id(), "the group did not stop in order");
+            tracing::warn!(group = %running.group.id(), "Raft group did not shut down cleanly");
         }
     })
 }
@@ -408,28 +441,31 @@ fn config(group: GroupId, settings: &Settings) -> Config {
     let heartbeat = heartbeat_ms(settings);
     Config {
         cluster_name: group.to_string(),
-        // Due a little before the look that is so far off, so that it goes with that one and not with the next.
+        // A heartbeat falls due slightly before its aligned tick, so that it does not slip to the
+        // next one.
         heartbeat_interval: heartbeat - heartbeat / 5,
-        // A leader keeps its lease for the longest of these, and its voters wait so long again before they elect another:
-        // two heartbeats may be lost, and a group is led again some two seconds after its leader died.
+        // The leader's lease lasts for the maximum election timeout, and voters wait for the lease
+        // plus their election timeout. Two heartbeats may thus be lost. With the defaults, failover
+        // takes about two seconds.
         election_timeout_min: heartbeat.saturating_mul(6) / 5,
         election_timeout_max: heartbeat.saturating_mul(11) / 5,
-        // A sole voter needs no timer; `lead` turns them on where there are more.
+        // A sole member needs no timer. `leader_state::track` enables ticks when there are more
+        // members.
         enable_tick: false,
         enable_pre_vote: Some(true),
-        // A leader of before a restart does not know what was committed; only an election tells.
+        // A restarted leader does not know the commit index, so it must win an election first.
         enable_leader_restore: Some(false),
-        // Compaction is ordered by entries and by bytes, which openraft does not count.
+        // This crate triggers compaction itself, because openraft does not count bytes.
         snapshot_policy: SnapshotPolicy::Never,
         max_in_snapshot_log_to_keep: settings.keep_entries,
         replication_lag_threshold: settings.keep_entries.max(1),
-        // Peers are sent entries while they are synced here.
+        // Entries are replicated in parallel with the local fsync.
         broadcast_submitted_on_append: Some(true),
         ..Config::default()
     }
 }
 
-/// Compacts the log whenever enough was appended.
+/// Compacts the log whenever enough has been appended.
 async fn compact(raft: Raft, shared: Arc<Shared>) {
     loop {
         shared.compaction.due.notified().await;
@@ -439,8 +475,8 @@ async fn compact(raft: Raft, shared: Arc<Shared>) {
     }
 }
 
-/// Writes the node's name into a new store; refuses one of another node.
-fn own(store: &Store, id: NodeId) -> Result<(), Error> {
+/// Records the node's ID in a new store, and rejects a store that belongs to another node.
+fn claim_store(store: &Store, id: NodeId) -> Result<(), Error> {
     let Some(row) = store.read(Family::RaftMeta, &keys::NODE)? else {
         let mut batch = Batch::new();
         batch.put(Family::RaftMeta, keys::NODE, codec::encode_node(id.0));
@@ -453,10 +489,10 @@ fn own(store: &Store, id: NodeId) -> Result<(), Error> {
     }
 }
 
-/// Compares what was acknowledged with what is there.
+/// Checks a group's log and vote against its watermark.
 fn check(store: &Store, mark: &Mark, accept_loss: bool) -> Result<(), Error> {
     let group = GroupId(mark.group);
-    let found = Found::read(store, group)?;
+    let found = LogBounds::read(store, group)?;
     let vote = found.vote.unwrap_or(NO_VOTE);
     let last = found.last.map_or(0, |id| id.index);
     let voted = (vote.leader_id.term, vote.leader_id.node_id, vote.committed);
@@ -471,9 +507,9 @@ fn check(store: &Store, mark: &Mark, accept_loss: bool) -> Result<(), Error> {
     if !accept_loss {
         return Err(lost);
     }
-    tracing::error!(error = %lost, "going on without what was lost, as the settings say");
+    tracing::error!(error = %lost, "continuing despite lost writes because accept_loss is set");
     if voted < acknowledged {
-        // So that no term is used twice.
+        // Restore the vote, so that no term is used twice.
         let vote = Vote::new(mark.term, mark.voted_for);
         let mut batch = Batch::new();
         batch.put(Family::RaftMeta, keys::meta(group, Meta::Vote), codec::encode_vote(&vote));

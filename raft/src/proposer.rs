@@ -1,56 +1,58 @@
-//! Joins what waits while an append is under way into one entry, so that throughput does not hang on the sync.
+//! Batches the proposals that queue up during an append into one log entry, so that throughput is
+//! not limited by fsync latency.
 //!
-//! One task for each group. Bounded: by commands and bytes in an entry, entries under way, and proposals in the queue.
+//! Each group has one proposer task. The queue length, the entries in flight, and the commands and
+//! bytes per entry are all bounded.
 //!
-//! What would bring mail to a full disk is refused here at the latest. What goes on to openraft cannot be refused any
-//! more: for it the log store waits for room.
+//! This is the last point at which a proposal can be rejected for a full disk. Once openraft has an
+//! entry, the log store waits for free space instead.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use bytes::Bytes;
-use estafette_storage::{BodyHash, Health};
+use estafette_storage::{BlobHash, Health};
 use openraft::error::ClientWriteError;
 use tokio::sync::{Semaphore, mpsc, oneshot};
 
-use crate::company::{Company, Patience};
 use crate::error::Error;
+use crate::group_commit::{BatchBackoff, GroupCommit};
 use crate::log::Shared;
-use crate::settings::COMPANY_WAIT_MS_MAX;
-use crate::types::{Brought, Callback, Command, Commands, Joined, Outcome, Raft};
-use crate::{GroupId, NewBody, NodeId, Proposal, Settings};
+use crate::settings::BATCH_DELAY_MS_MAX;
+use crate::types::{Callback, Command, Commands, EntryData, Outcome, PendingBlob, Raft};
+use crate::{GroupId, NewBlob, NodeId, Proposal, Settings};
 
-/// A proposal and who waits for it.
+/// A queued proposal.
 pub(crate) struct Waiting {
     pub(crate) proposal: Proposal,
-    /// The peer that it comes from, if it does.
+    /// The peer that forwarded the proposal, if any.
     pub(crate) by: Option<NodeId>,
-    pub(crate) answer: Answer,
+    pub(crate) response: Response,
 }
 
-/// Where the answer to a proposal goes, and since when it is awaited.
-pub(crate) struct Answer {
+/// The channel for a proposal's response, and the time at which it was queued.
+pub(crate) struct Response {
     pub(crate) since: Instant,
     pub(crate) to: oneshot::Sender<Result<(u64, Bytes), Error>>,
 }
 
-/// See the head of this module.
+/// The task that turns a group's queued proposals into log entries.
 pub(crate) struct Proposer {
     raft: Raft,
     shared: Arc<Shared>,
     queue: mpsc::Receiver<Waiting>,
-    /// Taken from the queue, but it did not fit into the entry before.
+    /// A dequeued proposal that did not fit into the previous entry.
     next: Option<Waiting>,
-    /// One for each entry on its way to the commit.
+    /// Limits the entries that are not yet committed.
     appends: Arc<Semaphore>,
-    /// One for each entry that is not answered.
-    wholes: Arc<Semaphore>,
-    company: Arc<Company>,
-    company_wait: Duration,
-    patience: Patience,
-    /// Commands in the entry before.
+    /// Limits the entries whose callers have no response yet.
+    unanswered: Arc<Semaphore>,
+    group_commit: Arc<GroupCommit>,
+    batch_delay: Duration,
+    backoff: BatchBackoff,
+    /// The number of commands in the previous entry.
     before: usize,
-    /// Commands that can wait, and go into an entry.
+    /// The most commands that can be both queued and batched into one entry.
     most: usize,
     max_commands: usize,
     max_bytes: usize,
@@ -62,12 +64,13 @@ impl Proposer {
         raft: Raft,
         shared: Arc<Shared>,
         queue: mpsc::Receiver<Waiting>,
-        company: Arc<Company>,
+        group_commit: Arc<GroupCommit>,
         settings: &Settings,
     ) -> Self {
         let max_commands = settings.max_entry_commands.max(1);
-        // Where several are on their way, the callers of the newest are not about to be answered.
-        let company_wait_ms = if settings.entries_in_flight > 1 { 0 } else { settings.company_wait_ms };
+        // With several entries in flight, the callers of the newest one are not about to return, so
+        // a delay is useless.
+        let batch_delay_ms = if settings.entries_in_flight > 1 { 0 } else { settings.batch_delay_ms };
         Self {
             raft,
             shared,
@@ -75,10 +78,10 @@ impl Proposer {
             queue,
             next: None,
             appends: Arc::new(Semaphore::new(settings.entries_in_flight.max(1))),
-            wholes: Arc::new(Semaphore::new(settings.entries_unanswered.max(1))),
-            company,
-            company_wait: Duration::from_millis(company_wait_ms.min(COMPANY_WAIT_MS_MAX)),
-            patience: Patience::default(),
+            unanswered: Arc::new(Semaphore::new(settings.entries_unanswered.max(1))),
+            group_commit,
+            batch_delay: Duration::from_millis(batch_delay_ms.min(BATCH_DELAY_MS_MAX)),
+            backoff: BatchBackoff::default(),
             before: 0,
             max_commands,
             max_bytes: settings.max_entry_bytes,
@@ -86,99 +89,101 @@ impl Proposer {
         }
     }
 
-    /// Runs until all senders are gone or the group stops. Who still waits then learns it by the loss of the channel.
+    /// Runs until all senders are dropped or the group stops. Remaining callers then see their
+    /// channel close.
     pub(crate) async fn run(mut self) {
         loop {
-            let Ok(whole) = Arc::clone(&self.wholes).acquire_owned().await else { return };
+            let Ok(unanswered) = Arc::clone(&self.unanswered).acquire_owned().await else { return };
             let Ok(append) = Arc::clone(&self.appends).acquire_owned().await else { return };
             let Some(first) = self.first().await else { return };
-            let together = self.gather(first);
-            let together = self.refuse_if_full(together);
-            self.before = together.len();
-            if together.is_empty() {
+            let batch = self.gather(first);
+            let batch = self.refuse_if_full(batch);
+            self.before = batch.len();
+            if batch.is_empty() {
                 continue;
             }
-            let (joined, waiting) = self.join(together);
+            let (data, waiting) = self.join(batch);
             let group = self.shared.group;
             let shared = Arc::clone(&self.shared);
-            let done = Box::new(move |outcome| answer(group, &shared, waiting, outcome));
-            let callback = Callback { append: Some(append), whole, done };
-            if self.raft.client_write_ff(joined, Some(callback)).await.is_err() {
+            let done = Box::new(move |outcome| response(group, &shared, waiting, outcome));
+            let callback = Callback { append: Some(append), unanswered, done };
+            if self.raft.client_write_ff(data, Some(callback)).await.is_err() {
                 return;
             }
         }
     }
 
-    /// Who begins the next entry, once there is company or none to wait for. Called when the entry before is committed:
-    /// its callers will be answered in a moment.
+    /// Returns the first proposal of the next entry, after any group commit delay. The previous
+    /// entry has just been committed, so its callers are about to get their responses.
     async fn first(&mut self) -> Option<Waiting> {
         if let Some(first) = self.next.take() {
             return Some(first);
         }
-        let wanted = self.patience.wanted(self.before, self.queue.len(), self.most);
-        if let Some(wanted) = wanted.filter(|_| !self.company_wait.is_zero()) {
-            let came = self.company.wait(wanted, self.company_wait, || self.queue.len()).await;
-            // Nobody was held up by a wait that ends with an empty queue: nothing is learnt from it.
+        let wanted = self.backoff.wanted(self.before, self.queue.len(), self.most);
+        if let Some(wanted) = wanted.filter(|_| !self.batch_delay.is_zero()) {
+            let came = self.group_commit.wait(wanted, self.batch_delay, || self.queue.len()).await;
+            // A timeout with an empty queue delayed no caller, so it does not count towards the
+            // backoff.
             if came || !self.queue.is_empty() {
-                self.patience.waited(came);
+                self.backoff.waited(came);
             }
         }
         self.queue.recv().await
     }
 
-    /// What waits now, as far as it fits into one entry.
+    /// Dequeues as many proposals as fit into one entry.
     fn gather(&mut self, first: Waiting) -> Vec<Waiting> {
         let mut bytes = first.proposal.bytes();
-        let mut together = vec![first];
-        while together.len() < self.max_commands && bytes < self.max_bytes {
+        let mut batch = vec![first];
+        while batch.len() < self.max_commands && bytes < self.max_bytes {
             let Ok(another) = self.queue.try_recv() else { break };
             bytes = bytes.saturating_add(another.proposal.bytes());
             if bytes > self.max_bytes {
                 self.next = Some(another);
                 break;
             }
-            together.push(another);
+            batch.push(another);
         }
-        together
+        batch
     }
 
-    /// Leaves what may go on: the disk may have filled up while it waited.
-    fn refuse_if_full(&self, together: Vec<Waiting>) -> Vec<Waiting> {
+    /// Rejects all but small proposals if the disk filled up while they were queued.
+    fn refuse_if_full(&self, batch: Vec<Waiting>) -> Vec<Waiting> {
         if self.shared.store.health() != Health::Full {
-            return together;
+            return batch;
         }
         let (small, refused): (Vec<_>, Vec<_>) =
-            together.into_iter().partition(|waiting| waiting.proposal.is_small());
+            batch.into_iter().partition(|waiting| waiting.proposal.is_small());
         self.shared.gauges.refused.increment(refused.len() as u64);
         for waiting in refused {
-            let _ = waiting.answer.to.send(Err(Error::Full));
+            let _ = waiting.response.to.send(Err(Error::Full));
         }
         small
     }
 
-    fn join(&mut self, together: Vec<Waiting>) -> (Joined, Vec<Answer>) {
-        self.shared.gauges.proposals.increment(together.len() as u64);
-        #[allow(clippy::cast_precision_loss)] // At most some hundreds.
-        self.shared.gauges.entry_commands.record(together.len() as f64);
-        let mut list = Vec::with_capacity(together.len());
-        let mut waiting = Vec::with_capacity(together.len());
-        let mut bodies: Vec<Brought> = Vec::new();
-        for one in together {
-            let hashes: Vec<BodyHash> = one.proposal.bodies.iter().map(NewBody::hash).collect();
-            list.push(Command { payload: one.proposal.command, bodies: hashes });
-            bodies.extend(one.proposal.bodies.into_iter().map(|body| Brought { body, by: one.by }));
-            waiting.push(one.answer);
+    fn join(&mut self, batch: Vec<Waiting>) -> (EntryData, Vec<Response>) {
+        self.shared.gauges.proposals.increment(batch.len() as u64);
+        #[allow(clippy::cast_precision_loss)] // The count is at most a few hundred.
+        self.shared.gauges.entry_commands.record(batch.len() as f64);
+        let mut list = Vec::with_capacity(batch.len());
+        let mut waiting = Vec::with_capacity(batch.len());
+        let mut blobs: Vec<PendingBlob> = Vec::new();
+        for one in batch {
+            let hashes: Vec<BlobHash> = one.proposal.blobs.iter().map(NewBlob::hash).collect();
+            list.push(Command { payload: one.proposal.command, blobs: hashes });
+            blobs.extend(one.proposal.blobs.into_iter().map(|blob| PendingBlob { blob, by: one.by }));
+            waiting.push(one.response);
         }
-        if bodies.len() > 1 {
-            // One that is there goes before one that only has a name.
-            bodies.sort_unstable_by_key(|brought| (brought.body.hash().0, brought.body.is_absent()));
-            bodies.dedup_by(|left, right| left.body.hash() == right.body.hash());
+        if blobs.len() > 1 {
+            // Sort blobs with content before absent ones, so that deduplication keeps the content.
+            blobs.sort_unstable_by_key(|pending| (pending.blob.hash().0, pending.blob.is_absent()));
+            blobs.dedup_by(|left, right| left.blob.hash() == right.blob.hash());
         }
         let commands = Commands { time_ms: self.time_ms(), seed: seed(), list };
-        (Joined { commands: Arc::new(commands), bodies }, waiting)
+        (EntryData { commands: Arc::new(commands), blobs }, waiting)
     }
 
-    /// The clock, but never back.
+    /// Returns the wall-clock time, clamped so that it never decreases.
     fn time_ms(&mut self) -> u64 {
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
         self.last_time_ms = self.last_time_ms.max(u64::try_from(now.as_millis()).unwrap_or(u64::MAX));
@@ -186,26 +191,26 @@ impl Proposer {
     }
 }
 
-/// Random bytes from the system.
+/// Returns a random seed from the operating system.
 fn seed() -> [u8; 16] {
     let mut seed = [0; 16];
     if getrandom::fill(&mut seed).is_err() {
-        // Without the system's source: two instants do not come again, which is all that is promised.
+        // Fall back to the clock. The seed only has to be unique.
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
         seed = now.as_nanos().to_le_bytes();
     }
     seed
 }
 
-/// Gives each proposal of an entry its answer.
-fn answer(group: GroupId, shared: &Shared, waiting: Vec<Answer>, outcome: Outcome) {
+/// Sends each proposal of an entry its response or the error.
+fn response(group: GroupId, shared: &Shared, waiting: Vec<Response>, outcome: Outcome) {
     let error = match outcome {
         Ok(response) => {
             let index = response.log_id.index;
-            for (waiting, answer) in waiting.into_iter().zip(response.data.0) {
+            for (waiting, output) in waiting.into_iter().zip(response.data.0) {
                 shared.gauges.propose_seconds.record(waiting.since.elapsed());
-                // Nobody waits any more if the caller gave up; what it proposed is done all the same.
-                let _ = waiting.to.send(Ok((index, answer)));
+                // The caller may have given up. Its proposal was applied regardless.
+                let _ = waiting.to.send(Ok((index, output)));
             }
             return;
         }

@@ -1,12 +1,12 @@
-//! openraft on tokio, with the clocks of all groups in step.
+//! openraft's Tokio runtime, with the timer ticks of all groups aligned to save wake-ups.
 //!
-//! openraft looks at the time for each group ten times in a second, at moments that it spreads evenly. With a few hundred
-//! groups the processor is woken for each of them, and each heartbeat is a write, a packet and a wake-up of the peer: that is
-//! most of what idle groups cost. Here a group has its look twice from one heartbeat to the next, at one of a few moments
-//! that many groups share, so that also their heartbeats go together.
+//! openraft ticks each group ten times per second, at evenly spread times. With hundreds of groups,
+//! these wake-ups and the separate heartbeat packets are most of the idle cost. Here a group ticks
+//! twice per heartbeat interval, in one of a few slots that many groups share, so their heartbeats
+//! are also sent together.
 //!
-//! Invariants: nothing comes sooner than it was asked for, but for some microseconds, and no more than half the time between
-//! heartbeats later; what is near at hand is not put off.
+//! A timer fires at most a few microseconds early, and at most half a heartbeat interval late. Very
+//! short timers are not delayed.
 
 use std::future::Future;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -20,46 +20,47 @@ use tokio::time::Instant;
 #[allow(deprecated)] // The same type as in `openraft-rt-tokio`, without one more dependency.
 type Tokio = openraft::impls::TokioRuntime;
 
-/// Looks of a group from one heartbeat to the next.
-const LOOKS: u32 = 2;
-/// Moments that groups are spread over, from one look of a group to its next.
-const MOMENTS: u32 = 10;
-/// What is waited for no longer than this is not put off.
+/// The ticks of one group per heartbeat interval.
+const TICKS_PER_HEARTBEAT: u32 = 2;
+/// The number of slots in a tick period, over which the groups are spread.
+const SLOTS: u32 = 10;
+/// Timers up to this length are not aligned.
 const NEAR: Duration = Duration::from_millis(1);
-/// What is as near as this is there already: a timer of tokio would make a millisecond of it. openraft waits for a
-/// microsecond before it hears that entries are on the disk, if that comes right after what it heard before.
-const THERE: Duration = Duration::from_micros(50);
-/// A time so long ago is past for tokio's timers, whose clock goes in milliseconds and may be late.
+/// Timers up to this length fire immediately, because Tokio would round them up to a millisecond.
+/// openraft sleeps for a microsecond between closely spaced flush notifications.
+const IMMEDIATE: Duration = Duration::from_micros(50);
+/// A deadline this far in the past has certainly expired for Tokio's timer, which is coarse and may
+/// lag.
 const PAST: Duration = Duration::from_secs(1);
 
-/// The looks count from this.
+/// The origin of the aligned ticks.
 static FIRST: OnceLock<Instant> = OnceLock::new();
-/// Milliseconds between two looks of a group.
+/// The tick period in milliseconds.
 static PERIOD_MS: AtomicU64 = AtomicU64::new(u64::MAX);
 
-/// From now on, for all nodes in this program, by the shortest time between heartbeats of any. Not in a simulation, whose
-/// clock is another one in each run.
-pub(crate) fn in_step(heartbeat_ms: u64) {
-    PERIOD_MS.fetch_min((heartbeat_ms / u64::from(LOOKS)).max(1), Ordering::Relaxed);
+/// Enables tick alignment for the whole process, based on the shortest heartbeat interval of any
+/// node. Simulations must not call this, because each run has its own clock.
+pub(crate) fn align_ticks(heartbeat_ms: u64) {
+    PERIOD_MS.fetch_min((heartbeat_ms / u64::from(TICKS_PER_HEARTBEAT)).max(1), Ordering::Relaxed);
     FIRST.get_or_init(Instant::now);
 }
 
-/// See the head of this module.
+/// Tokio's runtime with an aligned `sleep_until`.
 #[derive(Debug)]
 pub(crate) struct Runtime(Tokio);
 
-/// The moment for what is due, `place` of them behind the first in each period.
-fn moment(period: Duration, place: u32, first: Instant, due: Instant) -> Option<Instant> {
-    let first = first + period / MOMENTS * (place % MOMENTS);
+/// Returns the first tick of `slot` at or after `due`.
+fn aligned_tick(period: Duration, slot: u32, first: Instant, due: Instant) -> Option<Instant> {
+    let first = first + period / SLOTS * (slot % SLOTS);
     let periods = due.saturating_duration_since(first).as_nanos().div_ceil(period.as_nanos().max(1));
     Some(first + period.checked_mul(u32::try_from(periods).ok()?)?)
 }
 
-/// A task stays at its place.
-fn place() -> u32 {
+/// Derives the slot from the task ID, so that a task always uses the same one.
+fn slot() -> u32 {
     let mut hasher = DefaultHasher::new();
     tokio::task::try_id().hash(&mut hasher);
-    u32::try_from(hasher.finish() % u64::from(MOMENTS)).unwrap_or(0)
+    u32::try_from(hasher.finish() % u64::from(SLOTS)).unwrap_or(0)
 }
 
 impl AsyncRuntime for Runtime {
@@ -87,20 +88,20 @@ impl AsyncRuntime for Runtime {
         Tokio::sleep(duration)
     }
 
-    /// openraft's clock of a group is the one that waits for a time ahead.
+    /// Aligns the deadline. In openraft, only a group's tick task sleeps until a time well ahead.
     fn sleep_until(deadline: TokioInstant) -> Self::Sleep {
         let (here, now) = (TokioInstant::now(), Instant::now());
         let ahead = if deadline > here { deadline - here } else { Duration::ZERO };
-        if ahead <= THERE
+        if ahead <= IMMEDIATE
             && let Some(past) = now.checked_sub(PAST)
         {
             return tokio::time::sleep_until(past);
         }
-        let put_off = FIRST.get().filter(|_| ahead > NEAR).and_then(|first| {
+        let aligned = FIRST.get().filter(|_| ahead > NEAR).and_then(|first| {
             let period = Duration::from_millis(PERIOD_MS.load(Ordering::Relaxed));
-            moment(period, place(), *first, now + ahead)
+            aligned_tick(period, slot(), *first, now + ahead)
         });
-        match put_off {
+        match aligned {
             Some(at) => tokio::time::sleep_until(at),
             None => Tokio::sleep_until(deadline),
         }
@@ -145,28 +146,28 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_look_is_at_the_next_moment_of_its_place() {
+    fn a_tick_is_aligned_to_its_slot() {
         let (first, period) = (Instant::now(), Duration::from_millis(250));
         let at = |ms| first + Duration::from_millis(ms);
-        for (place, due, looks) in
+        for (slot, due, tick) in
             [(0, 1, 250), (0, 250, 250), (0, 251, 500), (3, 1, 75), (3, 76, 325), (13, 80, 325)]
         {
-            assert_eq!(moment(period, place, first, at(due)), Some(at(looks)), "{due} ms at {place}");
+            assert_eq!(aligned_tick(period, slot, first, at(due)), Some(at(tick)), "{due} ms at {slot}");
         }
         let years = 40 * 365 * 24 * 3600 * 1000;
-        assert_eq!(moment(period, 0, first, at(years)), None);
+        assert_eq!(aligned_tick(period, 0, first, at(years)), None);
     }
 
     #[tokio::test]
-    async fn what_is_a_microsecond_away_is_there() {
+    async fn a_microsecond_timer_fires_immediately() {
         let due = TokioInstant::now() + Duration::from_micros(1);
         assert!(futures_util::FutureExt::now_or_never(Runtime::sleep_until(due)).is_some());
     }
 
-    /// openraft's own clock goes ten times as often.
+    /// The requested timers are ten times shorter than the period.
     #[tokio::test]
-    async fn one_who_waits_again_and_again_looks_once_in_a_period() {
-        in_step(100);
+    async fn a_repeating_timer_fires_once_per_period() {
+        align_ticks(100);
         let period = Duration::from_millis(PERIOD_MS.load(Ordering::Relaxed));
         let begun = Instant::now();
         for _ in 0..5 {
@@ -175,7 +176,10 @@ mod tests {
         assert!(begun.elapsed() >= period * 4);
         for _ in 0..5 {
             let near = Runtime::sleep_until(TokioInstant::now() + Duration::from_millis(1));
-            assert!(near.deadline() <= Instant::now() + Duration::from_millis(1), "it is not put off");
+            assert!(
+                near.deadline() <= Instant::now() + Duration::from_millis(1),
+                "a short timer is not delayed"
+            );
             near.await;
         }
     }

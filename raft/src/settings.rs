@@ -1,51 +1,55 @@
-//! Settings and limits of the groups of a node.
+//! The settings and limits of a node's Raft groups.
 
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// Settings of a [`crate::Node`]. Every one has a default but the folder for snapshots.
+/// The settings of a [`crate::Node`]. All but the snapshot directory have defaults.
 #[derive(Clone, Debug)]
 pub struct Settings {
-    /// Folder for snapshot files; made when it is first needed.
+    /// The directory for snapshot files. It is created on first use.
     pub snapshots: PathBuf,
-    /// Most commands that are joined into one log entry.
+    /// The maximum number of commands in one log entry.
     pub max_entry_commands: usize,
-    /// Most bytes, bodies included, that are joined into one log entry; a larger proposal goes alone.
+    /// The maximum size of one log entry, including blobs. A larger proposal gets an entry of its
+    /// own.
     pub max_entry_bytes: usize,
-    /// Most bytes of one command, without bodies.
+    /// The maximum size of one command, excluding blobs.
     pub max_command_bytes: usize,
-    /// Entries of one group that may be under way at once, from the append until they are committed.
+    /// The maximum number of uncommitted entries per group.
     pub entries_in_flight: usize,
-    /// Entries of one group that may be under way at once, from the append until their callers are answered.
+    /// The maximum number of entries per group whose callers have no response yet.
     pub entries_unanswered: usize,
-    /// Milliseconds that a small entry waits at most for callers who are about to be answered to come again; 0: none.
-    /// At most [`COMPANY_WAIT_MS_MAX`], and none while several entries may be on their way to the commit.
-    pub company_wait_ms: u64,
-    /// Milliseconds that word of a commit alone waits at most for entries that take it along to a peer; 0: none. It does
-    /// not wait where a peer has a reader for what was committed.
-    pub commit_wait_ms: u64,
-    /// Proposals of one group that may wait to be joined; further callers wait for room.
+    /// Group commit: the longest delay for batching proposals into one log entry, in milliseconds.
+    /// 0 disables it. It is capped at [`BATCH_DELAY_MS_MAX`], and ignored if `entries_in_flight`
+    /// exceeds 1.
+    pub batch_delay_ms: u64,
+    /// How long a commit notification waits to piggyback on entries, in milliseconds. 0 disables
+    /// the delay. It is skipped while a reader on a follower waits for the commit.
+    pub commit_notify_delay_ms: u64,
+    /// The capacity of each group's proposal queue. Further callers wait.
     pub queue: usize,
-    /// The log is compacted after this many entries.
+    /// The log is compacted after this many entries have been appended.
     pub compact_entries: u64,
-    /// The log is compacted after this many bytes of entries, bodies not counted.
+    /// The log is compacted after this many bytes have been appended, excluding blobs.
     pub compact_bytes: u64,
-    /// Entries that stay in the log after it was compacted, for replicas that lag a little.
+    /// The number of entries kept after compaction, so that a slightly lagging replica needs no
+    /// snapshot.
     pub keep_entries: u64,
-    /// Bytes of rows that stay in memory for each group, of those that applying entries reads again and again; 0: none.
-    pub recent_bytes: usize,
-    /// Milliseconds between heartbeats of a group with several voters. A sole voter sends none and has no timer.
+    /// The size of each group's row cache in bytes. 0 disables the cache.
+    pub row_cache_bytes: usize,
+    /// The heartbeat interval in milliseconds. A group with a single member has no timer.
     pub heartbeat_ms: u64,
-    /// Milliseconds that a proposal waits for a leader who takes it.
+    /// How long a proposal waits for a leader, in milliseconds.
     pub propose_wait_ms: u64,
-    /// Milliseconds that a reader waits for what is committed elsewhere.
-    pub fresh_wait_ms: u64,
-    /// Go on although the log or the vote is behind what had been acknowledged. For an operator who has no copy.
+    /// The timeout of a read barrier (ReadIndex) in milliseconds.
+    pub read_index_timeout_ms: u64,
+    /// Whether to start although acknowledged log entries or votes are lost. This is a last resort
+    /// when there is no backup.
     pub accept_loss: bool,
 }
 
 impl Settings {
-    /// The defaults.
+    /// Returns the default settings with the given snapshot directory.
     #[must_use]
     pub fn new(snapshots: impl Into<PathBuf>) -> Self {
         Self {
@@ -55,37 +59,38 @@ impl Settings {
             max_command_bytes: 16 << 20,
             entries_in_flight: 1,
             entries_unanswered: 8,
-            company_wait_ms: 1,
-            commit_wait_ms: 2,
+            batch_delay_ms: 1,
+            commit_notify_delay_ms: 2,
             queue: 4096,
             compact_entries: 50_000,
             compact_bytes: 256 << 20,
             keep_entries: 1_000,
-            recent_bytes: 1 << 20,
+            row_cache_bytes: 1 << 20,
             heartbeat_ms: 500,
             propose_wait_ms: 8_000,
-            fresh_wait_ms: 2_000,
+            read_index_timeout_ms: 2_000,
             accept_loss: false,
         }
     }
 }
 
-/// The most that [`Settings::company_wait_ms`] may say: far below the patience of any client.
-pub const COMPANY_WAIT_MS_MAX: u64 = 1_000;
-/// The most that [`Settings::commit_wait_ms`] should say: well within what a reader waits for what is committed.
-pub const COMMIT_WAIT_MS_MAX: u64 = 100;
-/// Bytes of entries that are read from disk in one go while applying or sending.
+/// The upper limit of [`Settings::batch_delay_ms`], far below any client's timeout.
+pub const BATCH_DELAY_MS_MAX: u64 = 1_000;
+/// The recommended upper limit of [`Settings::commit_notify_delay_ms`], well below the timeout of a
+/// read barrier.
+pub const COMMIT_NOTIFY_DELAY_MS_MAX: u64 = 100;
+/// The maximum bytes of entries in one read from the store.
 pub(crate) const READ_BYTES: usize = 4 << 20;
-/// Entries that are read from disk in one go while applying or sending.
+/// The maximum number of entries in one read from the store.
 pub(crate) const READ_ENTRIES: u64 = 256;
-/// Commands that are applied in one transaction.
+/// An apply transaction ends after this many commands.
 pub(crate) const ROUND_COMMANDS: usize = 1024;
-/// Bytes of commands that are applied in one transaction.
+/// An apply transaction ends after this many bytes of commands.
 pub(crate) const ROUND_BYTES: usize = 16 << 20;
-/// Bytes of written entries that stay in memory until they are applied.
-pub(crate) const TAIL_BYTES: usize = 64 << 20;
-/// Bytes of a proposal without bodies that is taken although the disk is nearly full: to remove mail, for one, with a
-/// list of messages that may be long.
+/// The size above which durable but unapplied entries are evicted from the log cache.
+pub(crate) const LOG_CACHE_BYTES: usize = 64 << 20;
+/// The largest command without blobs that is accepted on a nearly full disk. It must allow deleting
+/// a long list of messages.
 pub(crate) const SMALL_BYTES: usize = 1 << 20;
-/// Between two looks for room while the disk is full.
-pub(crate) const ROOM_PAUSE: Duration = Duration::from_millis(50);
+/// The interval between write attempts while the disk is full.
+pub(crate) const SPACE_RETRY_INTERVAL: Duration = Duration::from_millis(50);

@@ -1,9 +1,12 @@
-//! Snapshot files: the whole state of a group at one index, in one file.
+//! Snapshot files, each of which holds the whole state of one group at one index.
 //!
-//! Made only when a peer or an operator asks (see `docs/decisions/003-snapshots.md`). A file is written under a
-//! temporary name, synced and renamed: what has its right name is whole. Layout, numbers big-endian:
-//! magic ‖ version (u8) ‖ header length (u32) ‖ header ‖ rows ‖ 0 (u8) ‖ number of rows (u64) ‖ BLAKE3 of all before.
-//! A row: range number + 1 (u8) ‖ key length (u32) ‖ value length (u32) ‖ key ‖ value.
+//! A file is created only when a peer or an operator needs it (decision 003). It is written under a
+//! temporary name, synced and renamed, so a file with its final name is complete.
+//!
+//! The layout, with big-endian integers, is: magic ‖ version (u8) ‖ header length (u32) ‖ header ‖
+//! rows ‖ 0 (u8) ‖ row count (u64) ‖ BLAKE3 of all preceding bytes.
+//!
+//! A row is: range number + 1 (u8) ‖ key length (u32) ‖ value length (u32) ‖ key ‖ value.
 
 use std::fs::{self, File};
 use std::io::{self, BufReader, BufWriter, Read as _, Write};
@@ -21,7 +24,7 @@ use crate::codec::{self, Applied};
 use crate::error::{Error, SnapshotError};
 use crate::keys::{self, Meta};
 use crate::log::Shared;
-use crate::settings::ROOM_PAUSE;
+use crate::settings::SPACE_RETRY_INTERVAL;
 use crate::state::Rows;
 use crate::types::LogId;
 use crate::{Checksum, GroupId, References};
@@ -32,30 +35,30 @@ const MAGIC: &[u8; 8] = b"estasnap";
 const VERSION: u8 = 1;
 const END: u8 = 0;
 const HASH_BYTES: u64 = 32;
-/// Longest key or value that is believed.
+/// The maximum length of a key or value.
 const MAX_FIELD_BYTES: u32 = 256 << 20;
-/// Longest header that is believed.
+/// The maximum length of the header.
 const MAX_HEADER_BYTES: u32 = 1 << 20;
-/// Bytes of rows in one write while installing.
+/// The size of one write batch during installation.
 const INSTALL_BYTES: usize = 4 << 20;
 
 #[derive(Serialize, Deserialize)]
 struct Header {
     group: u32,
     applied: Vec<u8>,
-    /// Name of the family, start and end of each range.
+    /// The column family name, start key and end key of each range.
     ranges: Vec<(String, Vec<u8>, Vec<u8>)>,
 }
 
-/// The name of the file of a group at an index.
+/// Returns the file name for a group at its applied index.
 fn file_name(group: GroupId, applied: &Applied) -> String {
     let index = applied.log_id.map_or(0, |id| id.index);
     format!("{group}-{index}.snapshot")
 }
 
-/// Writes the file of a group's state and removes the group's older ones.
+/// Writes a snapshot file and removes the group's older ones.
 ///
-/// Blocks; rows are read from the view, so that the group goes on meanwhile.
+/// This call blocks. It reads from a view, so the group keeps running.
 pub(crate) fn write(folder: &Path, group: GroupId, rows: &Rows) -> Result<PathBuf, Error> {
     let path = folder.join(file_name(group, &rows.applied));
     let temporary = path.with_extension("tmp");
@@ -72,16 +75,16 @@ pub(crate) fn write(folder: &Path, group: GroupId, rows: &Rows) -> Result<PathBu
     Ok(path)
 }
 
-/// The same, one after the other for a group, with the file open: one that is written later removes it from the folder, and
-/// not from under who still sends it.
-pub(crate) fn write_in_turn(shared: &Shared, folder: &Path, rows: &Rows) -> Result<(PathBuf, File), Error> {
-    let _turn = shared.snapshot_turn.lock();
+/// Writes a snapshot file under the group's snapshot lock and opens it. The open file stays
+/// readable after a later snapshot unlinks it.
+pub(crate) fn write_exclusive(shared: &Shared, folder: &Path, rows: &Rows) -> Result<(PathBuf, File), Error> {
+    let _turn = shared.snapshot_lock.lock();
     let path = write(folder, shared.group, rows)?;
     let file = File::open(&path).map_err(|error| Error::snapshot(&path, SnapshotError::from(error)))?;
     Ok((path, file))
 }
 
-/// An error of the disk or of the store; the path is added by who knows it.
+/// A file or store error to which the caller adds the path.
 enum Failure {
     File(SnapshotError),
     Store(Error),
@@ -114,7 +117,7 @@ impl From<estafette_storage::Error> for Failure {
     }
 }
 
-/// A writer that hashes what goes through it.
+/// A writer that hashes all bytes that it writes.
 struct Hashed<W> {
     to: W,
     hasher: blake3::Hasher,
@@ -185,7 +188,7 @@ fn sync_folder(folder: &Path) -> io::Result<()> {
     File::open(folder)?.sync_all()
 }
 
-/// Removes other snapshots of the group; what cannot be removed now is tried again next time.
+/// Removes the group's other snapshots. A failed removal is retried with the next snapshot.
 fn remove_older(folder: &Path, group: GroupId, keep: &Path) {
     let prefix = format!("{group}-");
     for file in fs::read_dir(folder).into_iter().flatten().flatten() {
@@ -200,7 +203,8 @@ fn remove_older(folder: &Path, group: GroupId, keep: &Path) {
     }
 }
 
-/// Takes a received file into the folder under its right name, if it is the snapshot of this entry. Blocks: all of it is read.
+/// Verifies that a received file is the snapshot at `last`, and moves it to its final name. This
+/// call blocks and reads the whole file.
 pub(crate) fn adopt(
     folder: &Path,
     group: GroupId,
@@ -209,7 +213,7 @@ pub(crate) fn adopt(
 ) -> Result<Reader, Error> {
     let reader = Reader::open(received, group)?;
     if reader.applied.log_id.as_ref() != last {
-        let why = SnapshotError::Damaged("it is not the one that was announced");
+        let why = SnapshotError::Damaged("the last log ID does not match the announced snapshot");
         return Err(Error::snapshot(received, why));
     }
     let path = folder.join(file_name(group, &reader.applied));
@@ -225,10 +229,10 @@ pub(crate) fn adopt(
     Ok(Reader { path, ..reader })
 }
 
-/// Number of the range, key, value.
+/// The range number, key and value of a row.
 type FileRow = (usize, Vec<u8>, Vec<u8>);
 
-/// A snapshot file whose checksum fits.
+/// A snapshot file whose checksum has been verified.
 #[derive(Debug)]
 pub(crate) struct Reader {
     file: BufReader<File>,
@@ -238,7 +242,7 @@ pub(crate) struct Reader {
 }
 
 impl Reader {
-    /// Opens a file, checks all of it, and reads the header.
+    /// Opens a file, verifies its checksum and reads its header.
     pub(crate) fn open(path: &Path, group: GroupId) -> Result<Self, Error> {
         Self::check(path, group).map_err(|cause| Error::snapshot(path, cause))
     }
@@ -257,9 +261,9 @@ impl Reader {
         let rest = hashed.saturating_sub(start.len() as u64);
         io::copy(&mut BufReader::with_capacity(1 << 20, (&mut file).take(rest)), &mut hasher)?;
         let mut hash = [0; 32];
-        file.read_exact(&mut hash).map_err(|_| SnapshotError::Damaged("it ends early"))?;
+        file.read_exact(&mut hash).map_err(|_| SnapshotError::Damaged("the file is truncated"))?;
         if hasher.finalize() != hash {
-            return Err(SnapshotError::Damaged("its checksum does not fit"));
+            return Err(SnapshotError::Damaged("checksum mismatch"));
         }
         let mut file = BufReader::with_capacity(1 << 20, File::open(path)?);
         file.read_exact(&mut start)?;
@@ -272,7 +276,7 @@ impl Reader {
         Ok(Self { file, path: path.to_owned(), applied, ranges: header.ranges })
     }
 
-    /// The next row.
+    /// Reads the next row, or `None` after the last.
     fn row(&mut self) -> Result<Option<FileRow>, SnapshotError> {
         let mut number = [0];
         self.file.read_exact(&mut number)?;
@@ -304,11 +308,12 @@ fn exactly(file: &mut impl io::Read, length: u32, limit: u32) -> Result<Vec<u8>,
     if bytes.len() as u64 == u64::from(length) {
         Ok(bytes)
     } else {
-        Err(SnapshotError::Damaged("it ends early"))
+        Err(SnapshotError::Damaged("the file is truncated"))
     }
 }
 
-/// Replaces the rows of `ranges` by those in the file. Not atomic: the caller has marked the group as being installed.
+/// Replaces the rows of `ranges` with those in the file. This is not atomic, so the caller must
+/// first write the `Installing` marker.
 pub(crate) fn replace_rows(shared: &Shared, mut reader: Reader, ranges: &Ranges) -> Result<(), Error> {
     let damaged = |path: &Path, why| Error::snapshot(path, SnapshotError::Damaged(why));
     let families: Vec<(Family, Range<Vec<u8>>)> = reader
@@ -320,7 +325,7 @@ pub(crate) fn replace_rows(shared: &Shared, mut reader: Reader, ranges: &Ranges)
         })
         .collect();
     if &families != ranges {
-        return Err(damaged(&reader.path, "it holds other ranges than the machine has"));
+        return Err(damaged(&reader.path, "the key ranges do not match the state machine"));
     }
     let mut batch = Batch::new();
     for (family, range) in ranges {
@@ -344,23 +349,26 @@ pub(crate) fn replace_rows(shared: &Shared, mut reader: Reader, ranges: &Ranges)
     apply(shared, batch)
 }
 
-/// Makes the references of a machine's rows anew. Bodies that are not here are to be fetched. Blocks.
+/// Rebuilds the blob reference counts from the rows, and records absent blobs as missing. This call
+/// blocks.
 pub(crate) fn replace_references(shared: &Shared, references: Option<References>) -> Result<(), Error> {
-    /// References on their way from who finds them to who counts them.
-    const UNDER_WAY_MAX: usize = 4096;
+    /// The capacity of the channel between the walking thread and the counting thread.
+    const IN_FLIGHT_MAX: usize = 4096;
     let Some(references) = references else { return Ok(()) };
     let view = shared.store.view();
-    let (found, counted) = sync_channel(UNDER_WAY_MAX);
+    let (found, counted) = sync_channel(IN_FLIGHT_MAX);
     let complete = AtomicBool::new(false);
     std::thread::scope(|scope| {
         let (walk, complete) = (&references.walk, &complete);
         let walking = scope.spawn(move || {
-            // Nobody counts any more after an error, which is told there.
+            // Sending fails only if the counting side has failed, and that side reports its own
+            // error.
             let walked = walk(&view, &mut |hash, len| drop(found.send(Ok((hash, len)))));
             complete.store(walked.is_ok(), Ordering::Release);
             walked
         });
-        // A part of the references must not be taken for all of them: the bodies of the others would be collected.
+        // An incomplete walk must end in an error. Otherwise the blobs that it missed would be
+        // garbage-collected.
         let broken_off = iter::once_with(|| complete.load(Ordering::Acquire));
         let broken_off =
             broken_off.filter(|complete| !complete).map(|_| Err(estafette_storage::Error::Closed));
@@ -374,17 +382,17 @@ pub(crate) fn replace_references(shared: &Shared, references: Option<References>
     })
 }
 
-/// Writes a piece; waits for room on the disk.
+/// Writes a batch, waiting for free space if the disk is full.
 fn apply(shared: &Shared, batch: Batch) -> Result<(), Error> {
     let mut written = shared.store.apply_batch(batch.clone());
-    while shared.waits_for_room(&written) {
-        std::thread::sleep(ROOM_PAUSE);
+    while shared.waits_for_space(&written) {
+        std::thread::sleep(SPACE_RETRY_INTERVAL);
         written = shared.store.apply_batch(batch.clone());
     }
     Ok(written?)
 }
 
-/// The write that ends an installation.
+/// Returns the batch that completes an installation.
 pub(crate) fn installed(group: GroupId, applied: &Applied) -> Batch {
     let mut batch = Batch::new();
     batch.put(Family::RaftMeta, keys::meta(group, Meta::Applied), codec::encode_applied(applied));
@@ -392,7 +400,7 @@ pub(crate) fn installed(group: GroupId, applied: &Applied) -> Batch {
     batch
 }
 
-/// The checksum of a group's state. Blocks.
+/// Computes the checksum of a group's state. This call blocks.
 pub(crate) fn checksum(rows: &Rows) -> Result<Checksum, Error> {
     let mut hasher = blake3::Hasher::new();
     let mut count = 0_u64;
@@ -428,7 +436,7 @@ mod tests {
 
     const GROUP: GroupId = GroupId::shard(0);
 
-    /// A snapshot file of a group with 500 rows, and the checksum of that group.
+    /// Creates a snapshot of a group with 500 rows, and returns it with the group's checksum.
     async fn made(folder: &Path) -> (PathBuf, Checksum) {
         let (_store, node, group) = counter::one(folder, counter::settings(folder)).await;
         counter::propose_all(&group, 0..500).await;
@@ -455,7 +463,7 @@ mod tests {
         let (from, to) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
         let (path, sum) = made(from.path()).await;
         let store = counter::store(to.path());
-        // A row that the snapshot does not have, and one beside the ranges.
+        // Add one row that the snapshot lacks and one outside its ranges.
         let mut batch = Batch::new();
         batch.put(Family::Row, Counter::key(7, 1 << 50), [9; 44]);
         batch.put(Family::Row, Counter::key(8, 1), [9; 44]);
@@ -467,7 +475,7 @@ mod tests {
         assert!(store.read(Family::Row, &Counter::key(8, 1)).unwrap().is_some());
         assert!(!path.exists(), "it was taken over");
         drop(state);
-        // And a node goes on from there.
+        // A node can start from the installed state.
         drop(store);
         let (store, node, group) = counter::one(to.path(), counter::settings(to.path())).await;
         assert_eq!(group.status().purged, sum.index);
@@ -477,7 +485,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn an_installation_that_was_cut_short_is_done_again() {
+    async fn an_interrupted_installation_is_repeated() {
         let (from, to) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
         let (path, sum) = made(from.path()).await;
         let store = counter::store(to.path());
@@ -521,7 +529,7 @@ mod tests {
             );
         }
         assert!(matches!(*cause(&good, GroupId::shard(3)), SnapshotError::OtherGroup { .. }));
-        // Nothing of the machine's changed.
+        // A failed installation leaves the state machine unchanged.
         let to = tempfile::tempdir().unwrap();
         let store = counter::store(to.path());
         let mut state = machine(&store, to.path()).unwrap();

@@ -1,8 +1,9 @@
-//! Drives the machine of one group: entries in, rows and answers out.
+//! Applies committed entries to a group's state machine, and builds and installs snapshots.
 //!
-//! Invariant: what a round of entries changes, what it releases, and the record of how far it got lie in one
-//! transaction. It is written without a sync: after a crash the log replays what is missing, from the record on.
-//! Answers are sent after the transaction is written and the machine has published it.
+//! The row changes of a round of entries, the release of their blob holds and the applied index are
+//! written in one transaction. It needs no fsync, because the log is replayed from the applied
+//! index after a crash. Responses are sent only after the transaction is written and the state
+//! machine has published it.
 
 use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -11,38 +12,38 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use bytes::Bytes;
-use estafette_storage::{Batch, Family, Read, Recent, Transaction, View};
+use estafette_storage::{Batch, Family, Read, RowCache, Transaction, View};
 use futures_util::{Stream, TryStreamExt};
 use openraft::storage::{ApplyResponder, EntryResponder, RaftStateMachine};
 use openraft::{OptionalSend, RaftSnapshotBuilder, Snapshot};
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
-use crate::blocking::{GivenUp, blocking};
+use crate::blocking::{Cancelled, blocking};
 use crate::codec::{self, Applied};
 use crate::error::Error;
 use crate::invariants;
 use crate::keys::{self, Meta};
 use crate::log::{Alive, Shared};
-use crate::settings::{ROOM_PAUSE, ROUND_BYTES, ROUND_COMMANDS};
+use crate::settings::{ROUND_BYTES, ROUND_COMMANDS, SPACE_RETRY_INTERVAL};
 use crate::snapshot::{self, Ranges};
-use crate::types::{Answers, Commands, Entry, LogId, Payload, SnapshotMeta, StoredMembership, Types};
+use crate::types::{Commands, Entry, LogId, Payload, Responses, SnapshotMeta, StoredMembership, Types};
 use crate::{Context, Machine, MachineError};
 
-/// See the head of this module. Owned by openraft's worker for the group.
+/// Adapts a [`Machine`] to openraft. The group's state machine worker owns it.
 pub(crate) struct StateMachine {
     shared: Arc<Shared>,
-    /// In a lock that is never waited for: openraft wants the whole to be `Sync`.
+    /// The mutex is never locked. It exists because openraft requires `Sync`.
     machine: Mutex<Box<dyn Machine>>,
     applied: Applied,
-    /// Nobody else writes the rows of the machine.
-    recent: Recent,
+    /// The cache stays valid because only this state machine writes its rows.
+    row_cache: RowCache,
     snapshots: PathBuf,
-    // Goes last: who waits for it may close the store.
+    // This field must drop last, because the task that waits for it may close the store.
     alive: Alive,
 }
 
-/// The state of a group at one index.
+/// A view of a group's state at one index.
 #[derive(Clone)]
 pub(crate) struct Rows {
     pub(crate) view: View,
@@ -50,11 +51,11 @@ pub(crate) struct Rows {
     pub(crate) ranges: Ranges,
 }
 
-/// Where the content of a snapshot is.
+/// The location of a snapshot's data.
 pub(crate) enum Source {
-    /// In the store, as it was: a file is only made of it when a peer or an operator asks.
+    /// A view of the store. A file is written only when a peer or an operator needs one.
     Rows(Rows),
-    /// In a file that was received.
+    /// A file received from the leader.
     File(PathBuf),
 }
 
@@ -65,18 +66,18 @@ struct Round {
     commands: usize,
     bytes: usize,
     last: Option<LogId>,
-    answers: Vec<(ApplyResponder<Types>, Answers)>,
+    responses: Vec<(ApplyResponder<Types>, Responses)>,
 }
 
 impl Round {
-    fn new(shared: &Shared, recent: &Recent) -> Self {
+    fn new(shared: &Shared, row_cache: &RowCache) -> Self {
         Self {
-            tx: shared.store.transaction_over(recent),
+            tx: shared.store.transaction_with_cache(row_cache),
             started: Instant::now(),
             commands: 0,
             bytes: 0,
             last: None,
-            answers: Vec::new(),
+            responses: Vec::new(),
         }
     }
 
@@ -86,20 +87,21 @@ impl Round {
 }
 
 impl StateMachine {
-    /// The machine, loaded from the rows of the store. Ends an installation of a snapshot that was cut short.
+    /// Loads the state machine from the store, after completing any interrupted snapshot
+    /// installation.
     pub(crate) fn open(
         shared: Arc<Shared>,
         machine: Box<dyn Machine>,
         snapshots: PathBuf,
         alive: Alive,
     ) -> Result<Self, Error> {
-        let recent = Recent::new(machine.ranges(), shared.recent_bytes);
+        let row_cache = RowCache::new(machine.ranges(), shared.row_cache_bytes);
         let (machine, applied) = (Mutex::new(machine), Applied::default());
-        let mut state = Self { shared, machine, applied, recent, snapshots, alive };
+        let mut state = Self { shared, machine, applied, row_cache, snapshots, alive };
         let key = keys::meta(state.shared.group, Meta::Installing);
         if let Some(name) = state.shared.store.read(Family::RaftMeta, &key)? {
             let name = String::from_utf8_lossy(&name).into_owned();
-            tracing::warn!(group = %state.shared.group, snapshot = name, "installing a snapshot once more");
+            tracing::warn!(group = %state.shared.group, snapshot = name, "resuming interrupted snapshot installation");
             let path = state.snapshots.join(name);
             let reader = snapshot::Reader::open(&path, state.shared.group)?;
             let applied = reader.applied.clone();
@@ -113,7 +115,7 @@ impl StateMachine {
     }
 
     fn load(&mut self) -> Result<(), Error> {
-        self.recent.clear();
+        self.row_cache.clear();
         let view = self.shared.store.view();
         let group = self.shared.group;
         self.applied = match view.read(Family::RaftMeta, &keys::meta(group, Meta::Applied))? {
@@ -127,7 +129,7 @@ impl StateMachine {
         Ok(())
     }
 
-    /// The state as it is now, at the last index applied.
+    /// Returns a view of the state at the last applied index.
     pub(crate) fn rows(&mut self) -> Rows {
         let ranges = self.machine.get_mut().ranges();
         Rows { view: self.shared.store.view(), applied: self.applied.clone(), ranges }
@@ -137,7 +139,7 @@ impl StateMachine {
         self.machine.get_mut().references()
     }
 
-    /// Runs the machine; a panic of it is its error.
+    /// Calls the state machine, and converts a panic into an error.
     fn guard<T>(
         &mut self,
         index: u64,
@@ -152,18 +154,18 @@ impl StateMachine {
         })
     }
 
-    fn apply_entry(&mut self, round: &mut Round, entry: Entry) -> Result<Answers, Error> {
-        let answers = match entry.payload {
-            Payload::Blank => Answers::default(),
+    fn apply_entry(&mut self, round: &mut Round, entry: Entry) -> Result<Responses, Error> {
+        let responses = match entry.payload {
+            Payload::Blank => Responses::default(),
             Payload::Membership(membership) => {
                 self.applied.membership = StoredMembership::new(Some(entry.log_id), membership);
-                Answers::default()
+                Responses::default()
             }
-            Payload::Normal(joined) => self.apply_commands(round, entry.log_id.index, &joined.commands)?,
+            Payload::Normal(data) => self.apply_commands(round, entry.log_id.index, &data.commands)?,
         };
         round.last = Some(entry.log_id);
         self.applied.log_id = round.last;
-        Ok(answers)
+        Ok(responses)
     }
 
     fn apply_commands(
@@ -171,29 +173,30 @@ impl StateMachine {
         round: &mut Round,
         index: u64,
         commands: &Commands,
-    ) -> Result<Answers, Error> {
-        // A new leader's clock may be behind that of the one before.
+    ) -> Result<Responses, Error> {
+        // A new leader's clock may be behind its predecessor's.
         self.applied.time_ms = self.applied.time_ms.max(commands.time_ms);
         let time_ms = self.applied.time_ms;
         #[cfg(feature = "planted")]
         let time_ms = planted_time_ms().unwrap_or(time_ms);
-        let mut answers: Vec<Bytes> = Vec::with_capacity(commands.list.len());
+        let mut responses: Vec<Bytes> = Vec::with_capacity(commands.list.len());
         let tx = &mut round.tx;
         self.guard(index, |machine| {
             for (ordinal, command) in (0_u32..).zip(&commands.list) {
                 let context = Context::new(time_ms, index, ordinal, commands.seed);
-                answers.push(machine.apply(&context, &command.payload, &command.bodies, tx)?);
+                responses.push(machine.apply(&context, &command.payload, &command.blobs, tx)?);
             }
             Ok(())
         })?;
         let holder = keys::entry(self.shared.group, index);
-        commands.bodies().into_iter().for_each(|hash| round.tx.release_body(hash, &holder));
+        commands.blobs().into_iter().for_each(|hash| round.tx.release_blob(hash, &holder));
         round.commands += commands.list.len();
         round.bytes += commands.bytes();
-        Ok(Answers(answers))
+        Ok(Responses(responses))
     }
 
-    /// Writes the round, lets the machine publish it, and answers. Waits for room on the disk.
+    /// Writes the round, lets the state machine publish it, and sends the responses. Waits for free
+    /// space if the disk is full.
     async fn finish(&mut self, mut round: Round) -> Result<(), Error> {
         let Some(last) = round.last else { return Ok(()) };
         let key = keys::meta(self.shared.group, Meta::Applied);
@@ -205,8 +208,8 @@ impl StateMachine {
         };
         round.tx.put(Family::RaftMeta, key, codec::encode_applied(&self.applied));
         let mut written = self.shared.store.try_apply(&round.tx);
-        while self.shared.waits_for_room(&written) {
-            tokio::time::sleep(ROOM_PAUSE).await;
+        while self.shared.waits_for_space(&written) {
+            tokio::time::sleep(SPACE_RETRY_INTERVAL).await;
             written = self.shared.store.try_apply(&round.tx);
         }
         written?;
@@ -215,8 +218,8 @@ impl StateMachine {
             Ok(())
         })?;
         self.shared.applied(last.index);
-        for (responder, answers) in round.answers {
-            responder.send(answers);
+        for (responder, responses) in round.responses {
+            responder.send(responses);
         }
         self.shared.gauges.applied(last.index, round.commands, round.started.elapsed());
         Ok(())
@@ -239,18 +242,18 @@ impl RaftStateMachine<Types> for StateMachine {
     where
         S: Stream<Item = io::Result<EntryResponder<Types>>> + Unpin + OptionalSend,
     {
-        // The proposer goes first: what it may append now is synced while this is applied.
+        // Let the proposer run first, so that the next entry is synced while this one is applied.
         tokio::task::yield_now().await;
-        let mut round = Round::new(&self.shared, &self.recent);
+        let mut round = Round::new(&self.shared, &self.row_cache);
         while let Some((entry, responder)) = entries.try_next().await? {
             self.shared.enforce(invariants::consecutive(self.applied.log_id, entry.log_id))?;
             self.shared.written_to(entry.log_id.index).await;
-            let answers = self.apply_entry(&mut round, entry).map_err(|error| self.shared.raise(error))?;
+            let responses = self.apply_entry(&mut round, entry).map_err(|error| self.shared.raise(error))?;
             if let Some(responder) = responder {
-                round.answers.push((responder, answers));
+                round.responses.push((responder, responses));
             }
             if round.is_full() {
-                let full = std::mem::replace(&mut round, Round::new(&self.shared, &self.recent));
+                let full = std::mem::replace(&mut round, Round::new(&self.shared, &self.row_cache));
                 self.finish(full).await.map_err(|error| self.shared.raise(error))?;
             }
         }
@@ -267,14 +270,14 @@ impl RaftStateMachine<Types> for StateMachine {
     }
 
     async fn install_snapshot(&mut self, meta: &SnapshotMeta, source: Source) -> io::Result<()> {
-        // The rows of this very node: what is in the store is the snapshot.
+        // A view of this node's own store needs no installation.
         let Source::File(path) = source else { return Ok(()) };
         self.shared.enforce(invariants::snapshot_advances(self.applied.log_id, meta.last_log_id))?;
         let result = self.install(meta, path).await;
         result.map_err(|error| self.shared.raise(error))
     }
 
-    /// The rows as they are now. They are at least as new as the last snapshot that was built.
+    /// Returns a view of the current rows, which are at least as new as the last snapshot built.
     async fn get_current_snapshot(
         &mut self,
     ) -> io::Result<Option<Snapshot<crate::types::Leader, u64, (), Source>>> {
@@ -288,7 +291,7 @@ impl RaftStateMachine<Types> for StateMachine {
 impl StateMachine {
     async fn install(&mut self, meta: &SnapshotMeta, path: PathBuf) -> Result<(), Error> {
         let group = self.shared.group;
-        let interrupted = |_: GivenUp| Error::Interrupted { group };
+        let interrupted = |_: Cancelled| Error::Interrupted { group };
         let folder = self.snapshots.clone();
         let last = meta.last_log_id;
         let adopt = move || snapshot::adopt(&folder, group, &path, last.as_ref());
@@ -313,7 +316,8 @@ impl StateMachine {
 }
 
 impl StateMachine {
-    /// Entries that lie between what was applied and the snapshot never will be: their bodies are held no more.
+    /// Releases the blob holds of the entries that the snapshot covers, because they will never be
+    /// applied.
     fn release_skipped(&self, snapshot: &Applied, batch: &mut Batch) -> Result<(), Error> {
         let group = self.shared.group;
         let after = |id: Option<LogId>| id.map_or(0, |id| id.index.saturating_add(1));
@@ -323,9 +327,9 @@ impl StateMachine {
             let Some(last) = entries.last() else { break };
             at = last.log_id.index.saturating_add(1);
             for entry in &entries {
-                if let Payload::Normal(joined) = &entry.payload {
+                if let Payload::Normal(data) = &entry.payload {
                     let holder = keys::entry(group, entry.log_id.index);
-                    joined.commands.bodies().into_iter().for_each(|hash| batch.release_body(hash, &holder));
+                    data.commands.blobs().into_iter().for_each(|hash| batch.release_blob(hash, &holder));
                 }
             }
         }
@@ -333,7 +337,7 @@ impl StateMachine {
     }
 }
 
-/// Writes a batch with a sync and waits for it.
+/// Commits a batch and waits until it is durable.
 pub(crate) async fn durable(shared: &Shared, batch: Batch) -> Result<(), Error> {
     let (done, wait) = oneshot::channel();
     shared.store.commit(batch, Vec::new(), move |result| {
@@ -342,7 +346,8 @@ pub(crate) async fn durable(shared: &Shared, batch: Batch) -> Result<(), Error> 
     wait.await.unwrap_or(Err(estafette_storage::Error::Closed)).map_err(Error::from)
 }
 
-/// Makes the applied rows durable, so that the log before them can go. Writes no rows anywhere: they are in the store.
+/// Syncs the applied rows so that the log can be purged. It copies no rows, because the store
+/// itself is the snapshot.
 pub(crate) struct Builder {
     shared: Arc<Shared>,
     meta: SnapshotMeta,
@@ -356,7 +361,8 @@ impl RaftSnapshotBuilder<Types> for Builder {
     async fn build_snapshot(&mut self) -> io::Result<Snapshot<crate::types::Leader, u64, (), Source>> {
         let mut batch = Batch::new();
         if let Some(log_id) = &self.meta.last_log_id {
-            // The sync of this write covers all writes before it: they are in the same write-ahead log.
+            // Syncing this write also syncs all earlier ones, because they share the write-ahead
+            // log.
             let key = keys::meta(self.shared.group, Meta::Durable);
             batch.put(Family::RaftMeta, key, codec::encode_log_id(log_id));
             durable(&self.shared, batch).await.map_err(|error| self.shared.raise(error))?;
@@ -365,7 +371,7 @@ impl RaftSnapshotBuilder<Types> for Builder {
     }
 }
 
-/// The clock of this very node, where it must not be asked.
+/// A planted bug: reads the local clock instead of the entry's timestamp.
 #[cfg(feature = "planted")]
 fn planted_time_ms() -> Option<u64> {
     let now = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap_or_default();

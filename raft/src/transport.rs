@@ -1,7 +1,7 @@
-//! The seam to other nodes: how a request comes to the Raft part of another node, and its answer back.
+//! The interface through which a node sends Raft RPCs to other nodes.
 //!
-//! The program gives the mesh here, a simulator its own network. Requests are opaque to whoever carries them; they are
-//! made and understood in [`crate::Node`] alone.
+//! The server implements it with the mesh, and the simulator with its own network. Requests and
+//! responses are opaque to the transport.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -10,43 +10,43 @@ use bytes::Bytes;
 
 use crate::NodeId;
 
-/// What a request must not stand behind.
+/// The priority class of a request. A request must not be delayed by those on other channels.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Lane {
-    /// Votes, heartbeats, read indexes: small, and late is as bad as lost.
+pub enum Channel {
+    /// Small, latency-critical requests: votes, heartbeats and ReadIndex.
     Urgent,
-    /// Log entries with their bodies, and proposals.
+    /// Log entries with their blobs, and forwarded proposals.
     Entries,
-    /// Snapshots and large bodies.
+    /// Snapshots and large blobs.
     Bulk,
 }
 
-/// Why there is no answer.
+/// The reason why a call has no response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Unreached {
-    /// The request never left: no such node, or no connection to it.
-    #[error("the node cannot be reached")]
+pub enum TransportError {
+    /// The request was not sent, because the node is unknown or not connected.
+    #[error("the node is unreachable")]
     NotSent,
-    /// It left, and no answer came: it may have had its effect or not.
-    #[error("the node did not answer")]
-    NoAnswer,
+    /// The request may have been sent, but no response arrived. Its outcome is unknown.
+    #[error("no response from the node")]
+    NoResponse,
 }
 
-/// A request under way.
-pub type Call = Pin<Box<dyn Future<Output = Result<Bytes, Unreached>> + Send>>;
+/// The future of a call in flight.
+pub type Call = Pin<Box<dyn Future<Output = Result<Bytes, TransportError>> + Send>>;
 
-/// Carries requests to other nodes. Bounds its own waits: a call ends.
+/// Carries requests to other nodes. An implementation must apply its own timeouts.
 pub trait Transport: Send + Sync + 'static {
-    /// Sends `request`, whose pieces are one after the other its bytes, and waits for the answer.
-    fn call(&self, to: NodeId, lane: Lane, request: Vec<Bytes>) -> Call;
+    /// Sends the concatenation of `request` to a node, and returns its response.
+    fn call(&self, to: NodeId, channel: Channel, request: Vec<Bytes>) -> Call;
 }
 
-/// The transport of a node that is alone.
+/// The transport of a node without peers. Every call fails with [`TransportError::NotSent`].
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Alone;
+pub struct NoTransport;
 
-impl Transport for Alone {
-    fn call(&self, _: NodeId, _: Lane, _: Vec<Bytes>) -> Call {
-        Box::pin(async { Err(Unreached::NotSent) })
+impl Transport for NoTransport {
+    fn call(&self, _: NodeId, _: Channel, _: Vec<Bytes>) -> Call {
+        Box::pin(async { Err(TransportError::NotSent) })
     }
 }

@@ -1,10 +1,10 @@
-//! How openraft sees our groups. Nothing of this leaves the crate.
+//! The type configuration for openraft. None of these types is public.
 
 use std::fmt;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use estafette_storage::BodyHash;
+use estafette_storage::BlobHash;
 use futures_util::future::BoxFuture;
 use openraft::raft::ClientWriteResult;
 use openraft::raft::responder::Responder;
@@ -12,23 +12,23 @@ use openraft::{OptionalSend, RaftTypeConfig};
 use tokio::sync::OwnedSemaphorePermit;
 
 use crate::state::StateMachine;
-use crate::{NewBody, NodeId};
+use crate::{NewBlob, NodeId};
 
 pub(crate) type Leader = openraft::impls::leader_id_adv::LeaderId<u64, u64>;
 pub(crate) type LogId = openraft::LogId<Leader>;
 pub(crate) type Vote = openraft::Vote<Leader>;
-pub(crate) type Payload = openraft::EntryPayload<Joined, u64, ()>;
+pub(crate) type Payload = openraft::EntryPayload<EntryData, u64, ()>;
 pub(crate) type Entry = openraft::Entry<Leader, Payload>;
 pub(crate) type Membership = openraft::Membership<u64, ()>;
 pub(crate) type StoredMembership = openraft::StoredMembership<Leader, u64, ()>;
 pub(crate) type SnapshotMeta = openraft::SnapshotMeta<Leader, u64, ()>;
 pub(crate) type Raft = openraft::Raft<Types, StateMachine>;
 
-/// A future that is compiled with this crate. An `async fn` is compiled by each crate that awaits it, again, and with it all
-/// of openraft that it uses: minutes for each program and each test.
-pub(crate) type Sealed<'a, T, E> = BoxFuture<'a, Result<T, E>>;
+/// A boxed future, which is compiled once in this crate. An `async fn` would be compiled again,
+/// with the parts of openraft that it uses, in every crate that awaits it.
+pub(crate) type BoxedResult<'a, T, E> = BoxFuture<'a, Result<T, E>>;
 
-/// Less than every vote that is cast.
+/// A vote that is lower than every real vote.
 pub(crate) const NO_VOTE: Vote = Vote { leader_id: Leader { term: 0, node_id: 0 }, committed: false };
 
 /// The types that openraft is instantiated with.
@@ -36,8 +36,8 @@ pub(crate) const NO_VOTE: Vote = Vote { leader_id: Leader { term: 0, node_id: 0 
 pub(crate) struct Types;
 
 impl RaftTypeConfig for Types {
-    type D = Joined;
-    type R = Answers;
+    type D = EntryData;
+    type R = Responses;
     type NodeId = u64;
     type Node = ();
     type Term = u64;
@@ -57,24 +57,25 @@ impl RaftTypeConfig for Types {
     type ErrorSource = openraft::impls::BoxedErrorSource;
 }
 
-/// Commands that were joined into one entry, and the bodies that go into the store beside it.
+/// The commands that were batched into one entry, and the blobs to store with it.
 ///
-/// An entry that was read back from the log has no bodies: those are in the store.
+/// An entry that was read back from the log has no pending blobs, because they are in the store.
 #[derive(Clone, Debug)]
-pub(crate) struct Joined {
+pub(crate) struct EntryData {
     pub(crate) commands: Arc<Commands>,
-    pub(crate) bodies: Vec<Brought>,
+    pub(crate) blobs: Vec<PendingBlob>,
 }
 
-/// A body of an entry that is not in the store yet.
+/// A blob of an entry that may not be in the store yet.
 #[derive(Clone, Debug)]
-pub(crate) struct Brought {
-    pub(crate) body: NewBody,
-    /// The peer that brought it with its proposal, and keeps it until that is answered: it need not be sent back.
+pub(crate) struct PendingBlob {
+    pub(crate) blob: NewBlob,
+    /// The peer that forwarded the blob. It has pinned the blob, so the leader need not send it
+    /// back.
     pub(crate) by: Option<NodeId>,
 }
 
-/// What an entry keeps in the log.
+/// The part of an entry that is stored in the log.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Commands {
     pub(crate) time_ms: u64,
@@ -82,22 +83,22 @@ pub(crate) struct Commands {
     pub(crate) list: Vec<Command>,
 }
 
-/// One command with the bodies that it names.
+/// One command and the hashes of its blobs.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Command {
     pub(crate) payload: Bytes,
-    pub(crate) bodies: Vec<BodyHash>,
+    pub(crate) blobs: Vec<BlobHash>,
 }
 
 impl Commands {
-    /// Bytes that the entry keeps in memory, roughly.
+    /// Returns the approximate memory use in bytes.
     pub(crate) fn bytes(&self) -> usize {
-        self.list.iter().map(|command| command.payload.len() + command.bodies.len() * 32 + 64).sum()
+        self.list.iter().map(|command| command.payload.len() + command.blobs.len() * 32 + 64).sum()
     }
 
-    /// The bodies that the entry names, each once.
-    pub(crate) fn bodies(&self) -> Vec<BodyHash> {
-        let mut all: Vec<BodyHash> = self.list.iter().flat_map(|command| &command.bodies).copied().collect();
+    /// Returns the distinct hashes of the entry's blobs.
+    pub(crate) fn blobs(&self) -> Vec<BlobHash> {
+        let mut all: Vec<BlobHash> = self.list.iter().flat_map(|command| &command.blobs).copied().collect();
         if all.len() > 1 {
             all.sort_unstable_by_key(|hash| hash.0);
             all.dedup();
@@ -106,22 +107,23 @@ impl Commands {
     }
 }
 
-impl fmt::Display for Joined {
+impl fmt::Display for EntryData {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} commands", self.commands.list.len())
     }
 }
 
-/// The machine's answers to the commands of an entry, in their order.
+/// The state machine's responses to the commands of an entry, in order.
 #[derive(Debug, Default)]
-pub(crate) struct Answers(pub(crate) Vec<Bytes>);
+pub(crate) struct Responses(pub(crate) Vec<Bytes>);
 
-/// Called by openraft when an entry is committed, and when it is applied or was not taken.
+/// The responder that openraft calls when an entry is committed, and again when it is applied or
+/// rejected.
 pub(crate) struct Callback<T> {
-    /// Given back at the commit, so that the next entry can be synced while this one is applied.
+    /// Released on commit, so that the next entry can be synced while this one is applied.
     pub(crate) append: Option<OwnedSemaphorePermit>,
-    /// Given back when the answers are out.
-    pub(crate) whole: OwnedSemaphorePermit,
+    /// Released after the responses are sent.
+    pub(crate) unanswered: OwnedSemaphorePermit,
     pub(crate) done: Box<dyn FnOnce(T) + Send>,
 }
 
@@ -132,9 +134,9 @@ impl<T: OptionalSend + 'static> Responder<Types, T> for Callback<T> {
 
     fn on_complete(self, result: T) {
         (self.done)(result);
-        drop(self.whole);
+        drop(self.unanswered);
     }
 }
 
-/// What openraft tells about a proposed entry.
+/// The result of a proposed entry.
 pub(crate) type Outcome = ClientWriteResult<Types>;

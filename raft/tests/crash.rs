@@ -1,4 +1,4 @@
-//! What is left after a process is killed, a log is cut, or a folder is lost in part.
+//! Tests of recovery after a killed process, a truncated log or lost rows.
 
 #![allow(clippy::unwrap_used, clippy::panic, clippy::indexing_slicing, clippy::print_stdout)]
 
@@ -16,8 +16,8 @@ const FOLDER: &str = "ESTAFETTE_CRASH_FOLDER";
 const FIRST: &str = "ESTAFETTE_CRASH_FIRST";
 const CALLERS: u64 = 16;
 
-/// Not a test of its own: the process that [`a_killed_process_loses_nothing`] kills. Says each identifier before it
-/// proposes it, and again after it was acknowledged.
+/// The child process that [`a_killed_process_loses_nothing`] kills. It prints each ID after the ID
+/// is acknowledged.
 #[test]
 #[ignore = "runs only as a child"]
 fn child() {
@@ -36,8 +36,8 @@ fn child() {
                 tokio::spawn(async move {
                     for round in 0.. {
                         let id = first + round * CALLERS + caller;
-                        let body = format!("body of {id}");
-                        group.propose(with_body(id, body.as_bytes())).await.unwrap();
+                        let blob = format!("body of {id}");
+                        group.propose(with_blob(id, blob.as_bytes())).await.unwrap();
                         println!("acknowledged {id}");
                     }
                 })
@@ -71,7 +71,7 @@ fn a_killed_process_loses_nothing() {
                 .filter_map(|line| line.rsplit_once("acknowledged ")?.1.parse().ok())
                 .for_each(|id| tell.send(id).unwrap());
         });
-        // Once at least it is killed at work, however long it takes to start.
+        // In the last round, wait for progress, so that at least one kill interrupts writes.
         if round == rounds - 1 {
             acknowledged.extend((0..=50).map_while(|_| told.recv_timeout(LONG).ok()));
         }
@@ -84,16 +84,17 @@ fn a_killed_process_loses_nothing() {
     assert!(acknowledged.len() > 50, "only {} were acknowledged", acknowledged.len());
 }
 
-/// Every acknowledged identifier is there exactly once, and with its body; no other is there more than once.
+/// Checks that every acknowledged ID was applied exactly once and has its blob, and that no ID was
+/// applied twice.
 fn check(folder: &Path, acknowledged: &[u64]) {
     let runtime = tokio::runtime::Runtime::new().unwrap();
     runtime.block_on(async {
         let (store, node, group) = one(folder, settings(folder)).await;
         for id in acknowledged {
             assert_eq!(count(&store, 7, *id), 1, "identifier {id}");
-            let hash = with_body(*id, format!("body of {id}").as_bytes()).bodies[0].hash();
-            let body = store.body(&hash).unwrap().unwrap_or_else(|| panic!("body of {id} is missing"));
-            body.verify().unwrap();
+            let hash = with_blob(*id, format!("body of {id}").as_bytes()).blobs[0].hash();
+            let blob = store.blob(&hash).unwrap().unwrap_or_else(|| panic!("body of {id} is missing"));
+            blob.verify().unwrap();
         }
         let range = estafette_storage::prefix_range(&7_u32.to_be_bytes());
         for row in store.scan(Family::Row, range, estafette_storage::Direction::Forward).unwrap() {
@@ -108,12 +109,12 @@ fn check(folder: &Path, acknowledged: &[u64]) {
                 "a hold is left: {row:?}"
             );
         }
-        assert!(group.status().leads);
+        assert!(group.status().is_leader);
         node.shutdown().await;
     });
 }
 
-/// The tasks are dropped where they stand, as when a runtime is torn down.
+/// The runtime is torn down, which drops all tasks without a shutdown.
 #[test]
 fn dropped_without_shutdown_loses_nothing() {
     let folder = tempfile::tempdir().unwrap();
@@ -124,7 +125,7 @@ fn dropped_without_shutdown_loses_nothing() {
         let acknowledged = runtime.block_on(async {
             let (_store, _node, group) = one(folder.path(), settings(folder.path())).await;
             propose_all(&group, ids.clone()).await;
-            // These are under way when the end comes.
+            // These proposals are in flight when the runtime stops.
             for id in 10_000..10_050 {
                 let group = group.clone();
                 tokio::spawn(async move { group.propose(command(id + round * 100)).await });
@@ -137,7 +138,7 @@ fn dropped_without_shutdown_loses_nothing() {
     }
 }
 
-/// Waits until the last write that was under way has let go of the store.
+/// Waits until the last write in flight has released the store.
 fn unlocked(folder: &Path) {
     for _ in 0..3000 {
         match estafette_storage::Store::open(folder, estafette_storage::Settings::default()) {
@@ -157,7 +158,8 @@ fn check_counts(folder: &Path, ids: std::ops::Range<u64>) {
     });
 }
 
-/// Rows that were applied but not synced may be lost: the log makes them again, from the record that was lost with them.
+/// Applied rows that were not synced may be lost together with the applied index. Replaying the log
+/// restores them.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn lost_rows_are_applied_again() {
     let folder = tempfile::tempdir().unwrap();
@@ -173,7 +175,7 @@ async fn lost_rows_are_applied_again() {
         }
         before = self::rows(&store);
         node.shutdown().await;
-        // As if the writes since had been lost.
+        // Simulate the loss of the later writes.
         let mut batch = Batch::new();
         before.keys().filter(|key| !rows.contains_key(*key)).for_each(|key| batch.delete(Family::Row, key));
         batch.put(Family::RaftMeta, applied_key, early);
@@ -190,7 +192,7 @@ fn rows(store: &estafette_storage::Store) -> BTreeMap<Vec<u8>, Vec<u8>> {
     rows.map(|row| row.unwrap()).map(|row| (row.key.to_vec(), row.value.to_vec())).collect()
 }
 
-/// The same log on two stores: the same state, to the bit.
+/// Replaying one log on two stores yields identical state.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_same_log_makes_the_same_state() {
     let (first, second) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
@@ -199,7 +201,7 @@ async fn the_same_log_makes_the_same_state() {
     propose_all(&group, 200..400).await;
     group.propose(command(REFUSED)).await.unwrap();
     let one_sum = group.checksum().await.unwrap();
-    // The status is told a moment after the rows are there.
+    // The status may lag slightly behind the rows.
     let told = async {
         while group.status().applied != one_sum.index {
             tokio::time::sleep(std::time::Duration::from_millis(5)).await;
@@ -240,7 +242,7 @@ async fn a_log_behind_its_mark_is_refused_and_says_what_is_lost() {
     }
     let last = opened.status().last.unwrap();
     node.shutdown().await;
-    // The last entry goes.
+    // Delete the last entry.
     let mut batch = Batch::new();
     batch.delete(Family::RaftLog, [&16_u32.to_be_bytes()[..], &last.to_be_bytes()].concat());
     store.apply_batch(batch).unwrap();
@@ -254,10 +256,10 @@ async fn a_log_behind_its_mark_is_refused_and_says_what_is_lost() {
     assert_eq!(error.class(), Class::Fatal);
     let text = error.to_string();
     assert!(
-        text.contains("shard-0") && text.contains("1 entries are lost") && text.contains("copy"),
+        text.contains("shard-0") && text.contains("1 entries are lost") && text.contains("backup"),
         "{text}"
     );
-    // The operator has no copy.
+    // Without a backup, the operator accepts the loss.
     drop((node, opened));
     let mut settings = settings(folder.path());
     settings.accept_loss = true;

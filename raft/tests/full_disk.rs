@@ -1,4 +1,5 @@
-//! A disk that is full, a small one in memory (mounting it needs root; without, the tests skip): no group stops for it.
+//! Tests that a full disk stops no group. They mount a small tmpfs, and are skipped without root
+//! privileges.
 
 #![allow(clippy::unwrap_used, clippy::panic, clippy::indexing_slicing, clippy::print_stdout)]
 
@@ -12,7 +13,7 @@ use crate::counter::*;
 use estafette_raft::{Error, Group, Node};
 use estafette_storage::{Health, MIN_FREE_BYTES_MIN, Store};
 
-/// Mounts a disk of this size, with a folder for the data; unmounts it at the end.
+/// A tmpfs with a data directory, unmounted on drop.
 struct Disk(tempfile::TempDir);
 
 impl Disk {
@@ -37,7 +38,7 @@ impl Disk {
         self.path().join("data")
     }
 
-    /// Takes so many MiB with one program; all there is without a number.
+    /// Allocates `mib` MiB from another process, or all free space if it is `None`.
     fn fill(&self, mib: Option<u64>) {
         let filler = self.path().join("filler");
         let done = match mib {
@@ -74,20 +75,21 @@ async fn one(folder: &Path) -> (Store, Node, Group) {
     one_of(store(folder), settings(folder), Counter::new(7)).await
 }
 
-/// A delivery and a removal that wait for the same entry: the one is refused, the other is done.
+/// A delivery and a deletion are queued for the same entry. The delivery is rejected and the
+/// deletion is applied.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_waits_while_the_disk_fills_up_is_parted() {
+async fn a_full_disk_rejects_queued_deliveries_but_not_deletions() {
     let Some(disk) = Disk::mount("400m") else { return };
     let mut settings = settings(&disk.data());
-    // What comes behind the held one waits for it in the queue.
+    // Later proposals wait in the queue behind the blocked one.
     settings.entries_unanswered = 1;
     let (machine, mut hold) = Counter::with_hold(7);
     let (store, node, group) = one_of(store(&disk.data()), settings, machine).await;
     let held = queued(&group, command(HELD));
     hold.begun().await;
-    let (delivery, removal) = (queued(&group, with_body(1, b"mail")), queued(&group, command(2)));
+    let (delivery, removal) = (queued(&group, with_blob(1, b"mail")), queued(&group, command(2)));
     disk.fill(Some(270));
-    // What the store knows of the room is a moment old.
+    // The store caches the free space briefly.
     until("the store is full", || store.health() == Health::Full).await;
     drop(hold);
     assert!(matches!(delivery.await, Err(Error::Full)));
@@ -95,14 +97,15 @@ async fn what_waits_while_the_disk_fills_up_is_parted() {
     removal.await.unwrap();
     assert_eq!((count(&store, 7, 1), count(&store, 7, 2)), (0, 1));
     disk.relieve();
-    until("the store has room", || store.health() == Health::Good).await;
-    group.propose(with_body(1, b"mail")).await.unwrap();
+    until("the store has free space", || store.health() == Health::Good).await;
+    group.propose(with_blob(1, b"mail")).await.unwrap();
     node.shutdown().await;
 }
 
-/// The last byte goes while deliveries come in, several times; removals go on; with room again, deliveries.
+/// The disk repeatedly fills up during deliveries. Deletions continue, and deliveries resume when
+/// space is freed.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn no_group_stops_when_the_last_byte_goes() {
+async fn no_group_stops_when_the_disk_fills_up() {
     let Some(disk) = Disk::mount("500m") else { return };
     let (store, node, group) = one(&disk.data()).await;
     let stop = Arc::new(AtomicBool::new(false));
@@ -117,7 +120,7 @@ async fn no_group_stops_when_the_last_byte_goes() {
                 if stop.load(Ordering::SeqCst) {
                     break;
                 }
-                match group.propose(with_body(id, &id.to_be_bytes().repeat(5000))).await {
+                match group.propose(with_blob(id, &id.to_be_bytes().repeat(5000))).await {
                     Ok(_) => {
                         told.push(id);
                         told_count.fetch_add(1, Ordering::SeqCst);
@@ -144,7 +147,7 @@ async fn no_group_stops_when_the_last_byte_goes() {
         until("refusals", || refused_count.load(Ordering::SeqCst) > (round + 1) * 8).await;
         disk.relieve();
         tokio::time::timeout(Duration::from_secs(20), async {
-            while group.propose(with_body(round | 1 << 61, b"mail")).await.is_err() {
+            while group.propose(with_blob(round | 1 << 61, b"mail")).await.is_err() {
                 tokio::time::sleep(Duration::from_millis(10)).await;
             }
         })
@@ -158,7 +161,7 @@ async fn no_group_stops_when_the_last_byte_goes() {
         told.extend(more_told);
         refused.extend(more_refused);
     }
-    println!("{} told, {} refused", told.len(), refused.len());
+    println!("{} acknowledged, {} refused", told.len(), refused.len());
     assert!(told.len() > 50 && refused.len() > 20 && group.status().running);
     node.shutdown().await;
     drop((store, node, group));
@@ -168,21 +171,22 @@ async fn no_group_stops_when_the_last_byte_goes() {
     assert!((0..20).all(|id| count(&store, 7, id | 1 << 60) == 3));
     assert!(told.iter().all(|id| {
         let chunks = vec![bytes::Bytes::from(id.to_be_bytes().repeat(5000))];
-        let body = store.body(&estafette_storage::BodyHash::of(&chunks)).unwrap().unwrap();
-        body.all().unwrap().concat() == chunks.concat()
+        let blob = store.blob(&estafette_storage::BlobHash::of(&chunks)).unwrap().unwrap();
+        blob.all().unwrap().concat() == chunks.concat()
     }));
     group.propose(command(5)).await.unwrap();
     node.shutdown().await;
 }
 
-/// A node that is told to stop while nothing can be written does so; what was under way was not acknowledged.
+/// Shutdown completes although nothing can be written, and the proposal in flight is not
+/// acknowledged.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_stops_on_a_full_disk() {
     let Some(disk) = Disk::mount("300m") else { return };
     let (store, node, group) = one(&disk.data()).await;
     group.propose(command(1)).await.unwrap();
     disk.fill(None);
-    // What is kept back goes too, and somebody else takes it.
+    // Remove the disk reserve too, and use up its space.
     std::fs::remove_dir_all(disk.data().join("reserve")).unwrap();
     disk.fill(None);
     let waits = tokio::spawn({

@@ -1,4 +1,4 @@
-//! What a group promises while it runs and over restarts in order.
+//! Tests of a single-node group during operation and across clean restarts.
 
 #![allow(clippy::unwrap_used, clippy::panic, clippy::indexing_slicing, clippy::print_stdout)]
 
@@ -9,7 +9,7 @@ use std::time::Duration;
 use crate::counter::*;
 use bytes::Bytes;
 use estafette_raft::{Class, Error, GroupId, Node, NodeId, Proposal};
-use estafette_storage::{BodyHash, Direction, Family, Read, prefix_range};
+use estafette_storage::{BlobHash, Direction, Family, Read, prefix_range};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn proposals_are_answered_in_order_and_survive_a_restart() {
@@ -22,12 +22,12 @@ async fn proposals_are_answered_in_order_and_survive_a_restart() {
         propose_all(&group, 10..500).await;
         assert!((10..500).all(|id| count(&store, 7, id) == 1));
         let status = group.status();
-        assert!(status.leads && status.running && status.voters == 1, "{status:?}");
+        assert!(status.is_leader && status.running && status.voters == 1, "{status:?}");
         assert_eq!(status.applied, status.last);
         assert!(status.last.unwrap() < 400, "proposals that wait together are joined: {status:?}");
         node.shutdown().await;
         let after = group.propose(command(2)).await.unwrap_err();
-        assert_eq!(after.class(), Class::Passing, "{after}");
+        assert_eq!(after.class(), Class::Transient, "{after}");
     }
     let (store, node, group) = one(folder.path(), settings(folder.path())).await;
     assert_eq!(count(&store, 7, 1), 2);
@@ -36,9 +36,9 @@ async fn proposals_are_answered_in_order_and_survive_a_restart() {
     node.shutdown().await;
 }
 
-/// It was openraft's alone, which hears of an entry that was applied after its caller does.
+/// openraft's metrics alone would lag, because they are updated after the caller's response.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_status_is_never_behind_an_answer() {
+async fn the_status_is_never_behind_a_response() {
     let folder = tempfile::tempdir().unwrap();
     let (_store, node, group) = one(folder.path(), settings(folder.path())).await;
     let before = group.status().last.unwrap();
@@ -60,41 +60,41 @@ async fn a_group_runs_on_a_runtime_with_one_thread() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn bodies_are_stored_with_the_entry_and_held_until_it_is_applied() {
+async fn blobs_are_stored_with_the_entry_and_held_until_it_is_applied() {
     let folder = tempfile::tempdir().unwrap();
     let (store, node, group) = one(folder.path(), settings(folder.path())).await;
     let proposals: Vec<_> = (0..20)
         .map(|id| {
             let group = group.clone();
-            // Half of them have the same body.
+            // Each blob is used by two proposals.
             let text = format!("body {}", id % 10);
-            tokio::spawn(async move { group.propose(with_body(id, text.as_bytes())).await.unwrap() })
+            tokio::spawn(async move { group.propose(with_blob(id, text.as_bytes())).await.unwrap() })
         })
         .collect();
     for proposal in proposals {
         proposal.await.unwrap();
     }
     for number in 0..10 {
-        let hash = BodyHash::of(&[Bytes::from(format!("body {number}"))]);
-        let body = store.body(&hash).unwrap().unwrap();
-        assert_eq!(body.all().unwrap().concat(), format!("body {number}").into_bytes());
+        let hash = BlobHash::of(&[Bytes::from(format!("body {number}"))]);
+        let blob = store.blob(&hash).unwrap().unwrap();
+        assert_eq!(blob.all().unwrap().concat(), format!("body {number}").into_bytes());
         let rows: Vec<_> = store
             .scan(Family::BlobRef, prefix_range(hash.as_ref()), Direction::Forward)
             .unwrap()
             .map(|row| row.unwrap())
             .collect();
-        // The length and the references of scope 7; no hold is left.
+        // Only the length row and the reference count of scope 7 remain, and no hold.
         assert_eq!(rows.len(), 2, "{rows:?}");
         assert_eq!(estafette_storage::count::decode(&rows[1].value), Some(2));
     }
-    // The log itself is slim.
+    // The log contains no blob bytes.
     let log = store.scan(Family::RaftLog, Vec::new()..Vec::new(), Direction::Forward).unwrap();
     assert!(log.map(|row| row.unwrap()).all(|row| !row.value.windows(5).any(|window| window == b"body ")));
     node.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn groups_do_not_meet() {
+async fn groups_are_isolated() {
     let folder = tempfile::tempdir().unwrap();
     let store = store(folder.path());
     let node = Node::start(store.clone(), NodeId(1), settings(folder.path())).unwrap();
@@ -158,13 +158,13 @@ async fn a_machine_that_fails_or_panics_stops_its_group_alone() {
         let later = group.propose(command(2)).await.unwrap_err();
         assert!(later.is_fatal(), "{later}");
         assert!(!group.status().running);
-        // All that anybody was told of is here, and can still be read.
-        group.fresh().await.unwrap();
+        // All acknowledged writes remain readable.
+        group.read_barrier().await.unwrap();
         assert_eq!(count(&store, 7, poison), 0);
         other.propose(command(3)).await.unwrap();
         node.shutdown().await;
         drop((node, group, other));
-        // The poison is in the log: the group does not come back, and says why.
+        // The failing command is in the log, so the group fails again after a restart.
         let node = Node::start(store.clone(), NodeId(1), settings(folder.path())).unwrap();
         let ready = match node.open(GroupId::shard(0), Box::new(Counter::new(7))).await {
             Ok(group) => group.ready().await,
@@ -177,12 +177,12 @@ async fn a_machine_that_fails_or_panics_stops_its_group_alone() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_cannot_be_taken_is_refused() {
+async fn an_oversized_command_and_a_foreign_store_are_rejected() {
     let folder = tempfile::tempdir().unwrap();
     let mut settings = settings(folder.path());
     settings.max_command_bytes = 100;
     let (store, node, group) = one(folder.path(), settings.clone()).await;
-    let large = Proposal { command: Bytes::from(vec![0; 101]), bodies: Vec::new() };
+    let large = Proposal { command: Bytes::from(vec![0; 101]), blobs: Vec::new() };
     let error = group.propose(large).await.unwrap_err();
     assert!(matches!(error, Error::TooLarge { bytes: 101, limit: 100 }) && error.class() == Class::Caller);
     node.shutdown().await;
@@ -198,8 +198,8 @@ async fn a_nearly_full_disk_takes_small_commands_only() {
     let node = Node::start(store, NodeId(1), settings(folder.path())).unwrap();
     let group = node.open(GroupId::shard(0), Box::new(Counter::new(7))).await.unwrap();
     group.ready().await.unwrap();
-    let error = group.propose(with_body(1, b"mail")).await.unwrap_err();
-    assert!(matches!(error, Error::Full) && error.class() == Class::Passing);
+    let error = group.propose(with_blob(1, b"mail")).await.unwrap_err();
+    assert!(matches!(error, Error::Full) && error.class() == Class::Transient);
     group.propose(command(2)).await.unwrap();
     node.shutdown().await;
 }
@@ -219,12 +219,12 @@ async fn entries_are_bounded_by_count_and_bytes() {
     node.shutdown().await;
 }
 
-/// While a command is applied, what comes meanwhile is appended and synced, up to the limit of entries without an answer.
+/// New entries are appended and synced during an apply, up to `entries_unanswered`.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn entries_are_appended_while_one_is_applied_up_to_the_limit() {
     let folder = tempfile::tempdir().unwrap();
     let mut settings = settings(folder.path());
-    (settings.company_wait_ms, settings.entries_unanswered) = (0, 3);
+    (settings.batch_delay_ms, settings.entries_unanswered) = (0, 3);
     let (machine, mut hold) = Counter::with_hold(7);
     let (store, node, group) = one_of(store(folder.path()), settings, machine).await;
     let before = group.status().last.unwrap();
@@ -237,7 +237,7 @@ async fn entries_are_appended_while_one_is_applied_up_to_the_limit() {
     }
     for id in 2..6 {
         answers.push(queued(&group, command(id)));
-        // Time for an entry that must not be.
+        // Allow time for an entry beyond the limit to appear.
         tokio::time::sleep(Duration::from_millis(50)).await;
     }
     assert_eq!(appended(), 3, "entries while the held one is applied");
@@ -246,31 +246,31 @@ async fn entries_are_appended_while_one_is_applied_up_to_the_limit() {
         answer.await.unwrap();
     }
     assert!((0..6).all(|id| count(&store, 7, id) == 1));
-    // Those that had to wait went together.
+    // The queued proposals shared one entry.
     assert_eq!(appended(), 4);
     node.shutdown().await;
 }
 
-/// The narrowest settings: no wait, one command in an entry, one place in the queue.
+/// Uses no batch delay, one command per entry and a queue of one.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_narrowest_settings_work() {
+async fn the_minimal_settings_work() {
     let folder = tempfile::tempdir().unwrap();
     let mut settings = settings(folder.path());
-    (settings.company_wait_ms, settings.max_entry_commands, settings.queue) = (0, 1, 1);
+    (settings.batch_delay_ms, settings.max_entry_commands, settings.queue) = (0, 1, 1);
     let (store, node, group) = one(folder.path(), settings).await;
     propose_all(&group, 0..100).await;
     assert!((0..100).all(|id| count(&store, 7, id) == 1));
     node.shutdown().await;
 }
 
-/// Callers that come again as soon as they are answered split into groups of half of them, each with syncs of its own.
+/// Without group commit, callers that propose in a loop split into two alternating halves.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn callers_that_come_again_go_together() {
+async fn looping_callers_share_entries() {
     const CALLERS: u64 = 6;
     const COMMANDS: u64 = 600;
     let folder = tempfile::tempdir().unwrap();
     let mut settings = settings(folder.path());
-    settings.company_wait_ms = 1_000;
+    settings.batch_delay_ms = 1_000;
     let (store, node, group) = one(folder.path(), settings).await;
     let before = group.status().last.unwrap();
     let last = Arc::new(AtomicU64::new(0));
@@ -293,7 +293,7 @@ async fn callers_that_come_again_go_together() {
     }
     assert!((0..COMMANDS).all(|id| count(&store, 7, id) == 1));
     let entries = group.status().last.unwrap() - before;
-    // Halves of them would go three by three.
+    // Two alternating halves would put only three commands in each entry.
     assert!(entries <= COMMANDS / 4, "{entries} entries");
     node.shutdown().await;
 }
@@ -314,7 +314,7 @@ async fn the_log_is_compacted_by_count_and_the_state_stays() {
             store.scan(Family::RaftLog, Vec::new()..Vec::new(), Direction::Forward).unwrap().count() as u64
         };
         let most = group.status().last.unwrap() - purged + 1;
-        // The status tells of a purge before the committer has written it.
+        // The status reports a purge before the committer has written it.
         wait_for(|| (log() <= most).then_some(())).await;
         node.shutdown().await;
     }
@@ -340,7 +340,7 @@ async fn a_snapshot_file_is_written_and_the_one_before_removed() {
         wait_for(|| group.status().purged).await;
         node.shutdown().await;
     }
-    // With an empty log.
+    // Restart with an empty log.
     let (store, node, group) = one(folder.path(), settings).await;
     assert!((0..100).all(|id| count(&store, 7, id) == 1));
     group.propose(command(300)).await.unwrap();
@@ -354,5 +354,5 @@ async fn wait_for<T>(mut what: impl FnMut() -> Option<T>) -> T {
         }
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
-    panic!("waited in vain");
+    panic!("timed out");
 }

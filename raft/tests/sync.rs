@@ -1,4 +1,5 @@
-//! A sync that fails: nothing is acknowledged from then on, and nothing acknowledged before is lost.
+//! Tests that a failed fsync stops all acknowledgements and loses nothing that was acknowledged
+//! earlier.
 
 #![allow(clippy::unwrap_used, clippy::panic, clippy::indexing_slicing, clippy::print_stdout)]
 
@@ -15,7 +16,7 @@ async fn a_failed_sync_stops_all_groups_until_a_restart() {
     let error = group.propose(command(1000)).await.unwrap_err();
     assert_eq!(error.class(), Class::Fatal, "{error}");
     scenario.teardown();
-    // The disk is well again, but that sync is not tried once more.
+    // The disk works again, but a failed fsync is never retried.
     let error = group.propose(command(1001)).await.unwrap_err();
     assert_eq!(error.class(), Class::Fatal, "{error}");
     assert!(!group.status().running);

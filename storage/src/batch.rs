@@ -1,28 +1,29 @@
-//! A plain list of writes, in order. Knows no store: it can be made anywhere and sent to the committer.
+//! An ordered list of writes. A batch does not refer to a store, so it can be built on any thread
+//! and then submitted to the committer.
 
 use std::ops::Range;
 
 use bytes::Bytes;
 use rocksdb::WriteBatch;
 
-use crate::body::{self, BodyHash};
+use crate::blob::{self, BlobHash};
 use crate::count;
 use crate::database::Database;
 use crate::error::Error;
 use crate::family::Family;
-use crate::new_body::NewBody;
+use crate::new_blob::NewBlob;
 
-/// Writes that become visible together.
+/// A list of writes that are applied atomically.
 #[derive(Clone, Debug, Default)]
 pub struct Batch {
-    /// Keys and values, one after the other.
+    /// The concatenated keys and values of all operations.
     arena: Vec<u8>,
     rows: Vec<Op>,
-    pub(crate) bodies: Vec<NewBody>,
-    /// Bodies that lost a hold or a reference: they may have become candidates for collection.
-    loosened: Vec<BodyHash>,
-    /// Bodies that this batch itself names.
-    named: Vec<BodyHash>,
+    pub(crate) blobs: Vec<NewBlob>,
+    /// Blobs that lose a hold or a reference, and may therefore become garbage.
+    released: Vec<BlobHash>,
+    /// Blobs that this batch holds or references.
+    referenced: Vec<BlobHash>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -33,7 +34,8 @@ enum Kind {
     Add,
 }
 
-/// A write whose key (or start) and value (or end) lie at these places of the arena.
+/// One operation. `key` and `value` are ranges of the arena, and hold the start and end key for a
+/// range deletion.
 #[derive(Clone, Debug)]
 struct Op {
     kind: Kind,
@@ -43,94 +45,95 @@ struct Op {
 }
 
 impl Batch {
-    /// An empty batch.
+    /// Creates an empty batch.
     #[must_use]
     pub fn new() -> Batch {
         Batch::default()
     }
 
-    /// Sets a row.
+    /// Inserts or replaces a row.
     pub fn put(&mut self, family: Family, key: impl AsRef<[u8]>, value: impl AsRef<[u8]>) {
         self.push(Kind::Put, family, key.as_ref(), value.as_ref());
     }
 
-    /// Removes a row; removing one that is not there is no error.
+    /// Deletes a row if it exists.
     pub fn delete(&mut self, family: Family, key: impl AsRef<[u8]>) {
         self.push(Kind::Delete, family, key.as_ref(), &[]);
     }
 
-    /// Removes all rows of a range; an empty end means up to the end of the family.
+    /// Deletes all rows in a range. An empty end key means the end of the column family.
     pub fn delete_range(&mut self, family: Family, range: Range<Vec<u8>>) {
         self.push(Kind::DeleteRange, family, &range.start, &range.end);
     }
 
-    /// Adds to a counter ([`count::encode`]); one that is not there counts as zero.
+    /// Adds `delta` to a counter ([`count::encode`]). A missing counter counts as zero.
     pub fn merge_add(&mut self, family: Family, key: impl AsRef<[u8]>, delta: i64) {
         self.push(Kind::Add, family, key.as_ref(), &count::encode(delta));
     }
 
-    /// Stores a body under its hash, unless it is there already. It must be held or referenced by
-    /// this batch, else it is collected after the grace period.
-    pub fn put_body(&mut self, hash: BodyHash, pieces: &[Bytes]) {
-        self.bodies.push(NewBody::named(hash, pieces.to_vec()));
+    /// Stores the concatenation of `pieces` under `hash`, unless that blob already exists. A blob
+    /// that is neither held nor referenced is garbage-collected after the grace period.
+    pub fn put_blob(&mut self, hash: BlobHash, pieces: &[Bytes]) {
+        self.blobs.push(NewBlob::with_hash(hash, pieces.to_vec()));
     }
 
-    /// The same for a body wherever its bytes are.
-    pub fn bring_body(&mut self, body: NewBody) {
-        self.bodies.push(body);
+    /// Stores a blob from any source, with the same rules as [`Batch::put_blob`].
+    pub fn add_blob(&mut self, blob: NewBlob) {
+        self.blobs.push(blob);
     }
 
-    /// Keeps a body as long as `holder` (a log entry that is not yet applied) holds it.
-    pub fn hold_body(&mut self, hash: BodyHash, holder: &[u8]) {
-        self.push(Kind::Put, Family::BlobRef, &body::hold_key(&hash, holder), &body::HOLD_VALUE);
-        self.named.push(hash);
+    /// Protects a blob from garbage collection on behalf of `holder`, which identifies an unapplied
+    /// log entry.
+    pub fn hold_blob(&mut self, hash: BlobHash, holder: &[u8]) {
+        self.push(Kind::Put, Family::BlobRef, &blob::hold_key(&hash, holder), &blob::HOLD_VALUE);
+        self.referenced.push(hash);
     }
 
-    /// Ends a hold.
-    pub fn release_body(&mut self, hash: BodyHash, holder: &[u8]) {
-        self.push(Kind::Delete, Family::BlobRef, &body::hold_key(&hash, holder), &[]);
-        self.loosened.push(hash);
+    /// Releases the hold that `holder` has on a blob.
+    pub fn release_blob(&mut self, hash: BlobHash, holder: &[u8]) {
+        self.push(Kind::Delete, Family::BlobRef, &blob::hold_key(&hash, holder), &[]);
+        self.released.push(hash);
     }
 
-    /// Changes the number of references that `scope` (a shard) has to a body.
-    pub fn add_body_ref(&mut self, hash: BodyHash, scope: u32, delta: i64) {
-        self.merge_add(Family::BlobRef, body::ref_key(&hash, scope), delta);
+    /// Adds `delta` to the number of references from `scope` (a shard) to a blob.
+    pub fn add_blob_ref(&mut self, hash: BlobHash, scope: u32, delta: i64) {
+        self.merge_add(Family::BlobRef, blob::ref_key(&hash, scope), delta);
         if delta < 0 {
-            self.loosened.push(hash);
+            self.released.push(hash);
         } else {
-            self.named.push(hash);
+            self.referenced.push(hash);
         }
     }
 
-    /// Sets that number, whatever it was. For who knows that nobody else changes it meanwhile.
-    pub(crate) fn set_body_refs(&mut self, hash: BodyHash, scope: u32, number: i64) {
-        let key = body::ref_key(&hash, scope);
+    /// Overwrites a reference count. The caller must exclude concurrent changes to it.
+    pub(crate) fn set_blob_refs(&mut self, hash: BlobHash, scope: u32, number: i64) {
+        let key = blob::ref_key(&hash, scope);
         if number == 0 {
             self.delete(Family::BlobRef, key);
-            self.loosened.push(hash);
+            self.released.push(hash);
         } else {
             self.put(Family::BlobRef, key, count::encode(number));
-            self.named.push(hash);
+            self.referenced.push(hash);
         }
     }
 
-    /// True if nothing is to be written.
+    /// Returns whether the batch contains no writes.
     #[must_use]
     pub fn is_empty(&self) -> bool {
-        self.rows.is_empty() && self.bodies.is_empty()
+        self.rows.is_empty() && self.blobs.is_empty()
     }
 
-    /// True if the batch brings bodies: such a batch is for [`crate::Store::commit`] alone.
+    /// Returns whether the batch stores blobs. Only [`crate::Store::commit`] accepts such a batch.
     #[must_use]
-    pub fn brings_bodies(&self) -> bool {
-        !self.bodies.is_empty()
+    pub fn has_blobs(&self) -> bool {
+        !self.blobs.is_empty()
     }
 
-    /// Bytes of all keys, values and bodies.
+    /// Returns the total size of all keys, values and in-memory blobs.
     #[must_use]
     pub fn len_bytes(&self) -> usize {
-        let bodies: usize = self.bodies.iter().map(NewBody::bytes_held).sum();
-        self.arena.len() + bodies
+        let blobs: usize = self.blobs.iter().map(NewBlob::memory_bytes).sum();
+        self.arena.len() + blobs
     }
 
     fn push(&mut self, kind: Kind, family: Family, key: &[u8], value: &[u8]) {
@@ -141,13 +144,13 @@ impl Batch {
         self.rows.push(Op { kind, family, key: start..middle, value: middle..middle + value.len() });
     }
 
-    /// Bodies that nothing may name after this batch.
-    pub(crate) fn unnamed(&self) -> impl Iterator<Item = BodyHash> {
-        let brought = self.bodies.iter().map(NewBody::hash).filter(|hash| !self.named.contains(hash));
-        self.loosened.iter().copied().chain(brought)
+    /// Returns the blobs that may be unreferenced after this batch.
+    pub(crate) fn gc_candidates(&self) -> impl Iterator<Item = BlobHash> {
+        let added = self.blobs.iter().map(NewBlob::hash).filter(|hash| !self.referenced.contains(hash));
+        self.released.iter().copied().chain(added)
     }
 
-    /// Appends the rows (not the bodies) to a batch of RocksDB.
+    /// Appends the row operations, but not the blobs, to a RocksDB write batch.
     pub(crate) fn write_rows(&self, database: &Database, out: &mut WriteBatch) -> Result<(), Error> {
         for op in &self.rows {
             let handle = database.handle(op.family);
@@ -164,7 +167,8 @@ impl Batch {
     }
 }
 
-/// RocksDB has no range without an end: the keys past any that we make are removed one by one.
+/// Appends a range deletion. RocksDB needs an end key, so an open range is deleted up to and
+/// including the last existing key.
 pub(crate) fn delete_range(
     database: &Database,
     out: &mut WriteBatch,

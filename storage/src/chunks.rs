@@ -1,16 +1,16 @@
-//! A walk over the chunks of all bodies, for the check of the whole store: it goes on behind what cannot be read.
+//! A scan of all blob chunks for the consistency check. It can resume after a read error.
 
 use rocksdb::{DBRawIterator, ReadOptions, Snapshot};
 
-use crate::body::{BodyHash, Place};
+use crate::blob::{BlobHash, Location};
 use crate::database::Database;
 use crate::family::Family;
 
-/// A walk over `blob` that can go on behind what cannot be read.
+/// An iterator over the `blob` column family that can resume after a read error.
 pub(crate) struct Chunks<'a> {
     rows: DBRawIterator<'a>,
-    /// True once the error under the iterator was told.
-    told: bool,
+    /// Whether the iterator's current error has been reported.
+    reported: bool,
 }
 
 impl<'a> Chunks<'a> {
@@ -21,7 +21,7 @@ impl<'a> Chunks<'a> {
         options.set_auto_readahead_size(true);
         let mut rows = database.db().raw_iterator_cf_opt(database.handle(Family::Blob), options);
         rows.seek_to_first();
-        Chunks { rows, told: false }
+        Chunks { rows, reported: false }
     }
 
     pub(crate) fn key(&self) -> Option<&[u8]> {
@@ -36,27 +36,27 @@ impl<'a> Chunks<'a> {
         self.rows.next();
     }
 
-    /// Goes past the chunks of a place.
-    pub(crate) fn pass(&mut self, place: &Place) {
-        while self.rows.key().is_some_and(|key| key.starts_with(&place.0)) {
+    /// Skips the chunks at `location`.
+    pub(crate) fn skip(&mut self, location: &Location) {
+        while self.rows.key().is_some_and(|key| key.starts_with(&location.0)) {
             self.rows.next();
         }
     }
 
-    /// Goes to the first chunk of a body, if the walk stands at an error. Gives the error if it was none of that body and
-    /// is not told yet.
-    pub(crate) fn go_on_at(&mut self, hash: &BodyHash) -> Option<String> {
+    /// After a read error, seeks to the first chunk of a blob. Returns the error if it is
+    /// unreported and did not concern that blob.
+    pub(crate) fn resume_at(&mut self, hash: &BlobHash) -> Option<String> {
         self.rows.status().err()?;
         let before = self.fault();
         self.rows.seek(hash.0);
-        self.told = false;
+        self.reported = false;
         before.filter(|_| self.rows.status().is_ok())
     }
 
-    /// The error at which the walk stands, told once.
+    /// Returns the iterator's current error, once.
     pub(crate) fn fault(&mut self) -> Option<String> {
-        let error = self.rows.status().err().filter(|_| !self.told)?;
-        self.told = true;
+        let error = self.rows.status().err().filter(|_| !self.reported)?;
+        self.reported = true;
         Some(error.into_string())
     }
 }

@@ -1,9 +1,9 @@
-//! The one thread that syncs: it joins what waits, syncs once for all of it, notes the watermark, and
-//! only then tells those who wait.
+//! The committer thread, which performs group commit. It merges the queued batches into one write,
+//! syncs once, updates the watermark and then notifies the callers.
 //!
-//! Invariants: batches become durable in the order in which they came; nobody is told before the
-//! watermark is written; after the first failure nothing is written any more. Finding no room is no failure:
-//! it is found before anything is written, and what waits is then written when there is room.
+//! Batches become durable in submission order. No caller is notified before the watermark is
+//! written. After the first failure, nothing more is written. A full disk is not a failure: it is
+//! detected before a write starts, and the write waits for free space.
 
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -17,35 +17,35 @@ use parking_lot::{Condvar, Mutex, MutexGuard};
 use rocksdb::WriteBatch;
 
 use crate::batch::Batch;
-use crate::body::{self, BodyHash, Known};
-use crate::collect::{self, Collected};
+use crate::blob::{self, BlobHash, BlobState};
+use crate::compaction::BlobCompactor;
 use crate::database::Database;
 use crate::error::Error;
-use crate::reclaim::Reclaim;
+use crate::gc::{self, Collected};
 use crate::space::Space;
-use crate::stage::{self, Left, Owned};
+use crate::spool::{self, Abandoned, Owned};
 use crate::store::now_ms;
 use crate::versions::{Rewritten, Versions};
 use crate::watermark::{MARKS_MAX, Mark, Watermark, WatermarkFile};
 
-/// Most bytes that wait; a commit that finds more waits for room.
+/// The maximum size of the queue in bytes. Further commits block.
 const QUEUE_BYTES: usize = 256 * 1024 * 1024;
-/// Most commits that wait.
+/// The maximum number of queued commits.
 const QUEUE_COMMITS: usize = 16 * 1024;
-/// A write joins no more bytes than this (one larger commit goes alone).
-const JOIN_BYTES: usize = 16 * 1024 * 1024;
-/// A write joins no more commits than this.
-const JOIN_COMMITS: usize = 1024;
-/// Bytes that a batch has beside what its commits bring: keys of bodies and the like.
+/// The maximum size of one merged write. A larger commit is written alone.
+const GROUP_COMMIT_BYTES: usize = 16 * 1024 * 1024;
+/// The maximum number of commits in one merged write.
+const GROUP_COMMIT_COUNT: usize = 1024;
+/// Extra capacity of a write batch, for blob keys and similar overhead.
 const BATCH_MORE_BYTES: usize = 1024;
 /// How long the watermark may stay unsynced.
 const WATERMARK_SYNC: Duration = Duration::from_secs(1);
-/// Between two looks for room while the disk is full.
-const ROOM_PAUSE: Duration = Duration::from_millis(50);
-/// Between two looks at the room of the disk while nothing else is to do.
-const TEND_PAUSE: Duration = Duration::from_secs(1);
+/// The interval between write attempts while the disk is full.
+const SPACE_RETRY_INTERVAL: Duration = Duration::from_millis(50);
+/// The interval between maintenance runs while the committer is idle.
+const MAINTENANCE_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Key of the store's own row with the number of the last commit.
+/// The key of the internal row that holds the number of the last commit.
 pub(crate) const COMMIT_KEY: [u8; 1] = [0x01];
 
 type Done = Box<dyn FnOnce(Result<(), Error>) + Send>;
@@ -67,25 +67,25 @@ struct Round {
 struct Queue {
     commits: VecDeque<Commit>,
     rounds: VecDeque<Round>,
-    /// Bodies under way that have no owner any more.
-    left: Vec<Left>,
+    /// Spooled blobs whose last owner has been dropped.
+    abandoned: Vec<Abandoned>,
     bytes: usize,
     closed: bool,
 }
 
-/// What the committer shares with the store.
+/// The state that the committer shares with the store.
 pub(crate) struct Shared {
     pub(crate) database: Arc<Database>,
     pub(crate) space: Space,
     pub(crate) marks: Mutex<Vec<Mark>>,
-    /// Whether commits wait for room.
+    /// Whether commits wait for free space on a full disk.
     pub(crate) waiting: AtomicBool,
-    /// Bodies under way that have an owner.
+    /// The spooled blobs that have an owner.
     pub(crate) owned: Owned,
-    /// Bytes of them, and how many there may be.
-    pub(crate) under_way_bytes: AtomicU64,
+    /// The total size of the spooled blobs that have an owner.
+    pub(crate) spool_bytes: AtomicU64,
     pub(crate) rewritten: Rewritten,
-    pub(crate) under_way_max_bytes: u64,
+    pub(crate) spool_max_bytes: u64,
     failed: OnceLock<Arc<str>>,
     queue: Mutex<Queue>,
     filled: Condvar,
@@ -97,7 +97,7 @@ impl Shared {
         database: Arc<Database>,
         space: Space,
         marks: Vec<Mark>,
-        under_way_max_bytes: u64,
+        spool_max_bytes: u64,
     ) -> Shared {
         Shared {
             database,
@@ -105,9 +105,9 @@ impl Shared {
             marks: Mutex::new(marks),
             waiting: AtomicBool::new(true),
             owned: Owned::default(),
-            under_way_bytes: AtomicU64::new(0),
+            spool_bytes: AtomicU64::new(0),
             rewritten: Rewritten::default(),
-            under_way_max_bytes,
+            spool_max_bytes,
             failed: OnceLock::new(),
             queue: Mutex::default(),
             filled: Condvar::new(),
@@ -115,7 +115,7 @@ impl Shared {
         }
     }
 
-    /// The error of every write after the first that failed.
+    /// Fails if an earlier write has failed.
     pub(crate) fn check(&self) -> Result<(), Error> {
         match self.failed.get() {
             Some(reason) => Err(Error::Failed { reason: Arc::clone(reason) }),
@@ -123,25 +123,26 @@ impl Shared {
         }
     }
 
-    /// Notes that a write failed; gives the error to tell.
+    /// Puts the store into the failed state, and returns the error for the caller.
     pub(crate) fn fail(&self, error: &Error) -> Error {
         let reason: Arc<str> = error.to_string().into();
-        // A file that RocksDB rewrites in the background is one that it read. A write or a sync that the disk refuses is no
-        // damage: a start may help.
+        // A write also reports corruption that a background compaction found. An I/O error on a
+        // write or sync is not corruption, and a restart may clear it.
         if matches!(error, Error::Damaged { .. }) {
-            self.database.findings().rows_damaged(&reason);
+            self.database.verification().rows_damaged(&reason);
         }
         if self.failed.set(Arc::clone(&reason)).is_ok() {
-            tracing::error!(%reason, "a write failed, the store takes no more writes");
+            tracing::error!(%reason, "write failed; the store is read-only until restart");
             metrics::gauge!("estafette_storage_failed").set(1.0);
         }
         Error::Failed { reason }
     }
 
-    /// Writes without a sync.
+    /// Writes a batch without an fsync.
     ///
     /// # Errors
-    /// [`Error::Full`]: nothing of it was written. Any other: it failed, and the store with it.
+    /// [`Error::Full`] if nothing was written for lack of space. Any other error means that the
+    /// store has failed.
     pub(crate) fn write_unsynced(&self, batch: WriteBatch) -> Result<(), Error> {
         fail::fail_point!("storage::write", |_| Err(
             self.fail(&Error::Database { reason: "failpoint".into() })
@@ -151,19 +152,19 @@ impl Shared {
 
     fn write(&self, batch: WriteBatch) -> Result<(), Error> {
         self.check()?;
-        self.space.make(batch.size_in_bytes())?;
+        self.space.ensure(batch.size_in_bytes())?;
         match self.database.write(batch) {
             Ok(()) => {
                 self.space.wrote();
                 Ok(())
             }
-            Err(error) if is_refused_for_room(&error) => Err(self.space.refused_by_database()),
+            Err(error) if is_out_of_space(&error) => Err(self.space.refused_by_database()),
             Err(error) => Err(self.fail(&error.into())),
         }
     }
 
-    /// Makes durable. Written first, synced then, because RocksDB lets other writes (those of `apply`) pass
-    /// during the second, but not during a write that syncs.
+    /// Writes a batch and then syncs the write-ahead log. The two steps are separate because
+    /// RocksDB blocks other writers during a synchronous write, but not during a log sync.
     fn sync(&self, batch: WriteBatch) -> Result<(), Error> {
         self.write(batch)?;
         fail::fail_point!("storage::sync", |_| Err(
@@ -176,7 +177,7 @@ impl Shared {
         self.database.db().flush_wal(true).map_err(|error| self.fail(&error.into()))
     }
 
-    /// True if a commit that found no room is to be tried again.
+    /// Returns whether a commit that hit a full disk should be retried.
     fn waits(&self) -> bool {
         self.waiting.load(Ordering::Relaxed) && !self.queue.lock().closed
     }
@@ -207,7 +208,7 @@ impl Shared {
         self.filled.notify_one();
     }
 
-    pub(crate) fn collect(&self, until_ms: u64, limit: usize) -> Result<Collected, Error> {
+    pub(crate) fn collect_garbage(&self, until_ms: u64, limit: usize) -> Result<Collected, Error> {
         let (reply, answer) = mpsc::channel();
         let mut queue = self.queue.lock();
         if queue.closed {
@@ -219,13 +220,13 @@ impl Shared {
         answer.recv().unwrap_or(Err(Error::Closed))
     }
 
-    /// The last owner of a body under way is gone.
-    pub(crate) fn let_go(&self, left: Left) {
-        self.queue.lock().left.push(left);
+    /// Queues the cleanup of a spooled blob whose last owner was dropped.
+    pub(crate) fn abandon(&self, abandoned: Abandoned) {
+        self.queue.lock().abandoned.push(abandoned);
         self.filled.notify_one();
     }
 
-    /// No more is taken; what waits is still written.
+    /// Rejects new commits. Those already queued are still written.
     pub(crate) fn close(&self) {
         self.queue.lock().closed = true;
         self.filled.notify_all();
@@ -233,101 +234,102 @@ impl Shared {
     }
 }
 
-/// What the thread does next.
+/// The committer's next unit of work.
 enum Work {
     Commits(Vec<Commit>),
     Round(Round),
-    Left(Vec<Left>),
+    Abandoned(Vec<Abandoned>),
     Idle,
     End,
 }
 
-/// The state of the thread.
+/// The private state of the committer thread.
 pub(crate) struct Committer {
     pub(crate) shared: Arc<Shared>,
     pub(crate) file: WatermarkFile,
     pub(crate) watermark: Watermark,
-    /// When the watermark was first written since its last sync.
+    /// The time of the first watermark write since its last sync.
     pub(crate) unsynced_since: Option<Instant>,
-    /// Bodies under way that nobody will take, still to be removed.
-    pub(crate) left: Vec<Left>,
-    pub(crate) reclaim: Reclaim,
+    /// Abandoned spooled blobs that must still be deleted.
+    pub(crate) abandoned: Vec<Abandoned>,
+    pub(crate) compaction: BlobCompactor,
     pub(crate) versions: Versions,
 }
 
 impl Committer {
-    /// The thread's life.
+    /// The main loop of the thread.
     pub(crate) fn run(mut self) {
-        self.remove_left();
+        self.remove_abandoned();
         loop {
             match self.next() {
                 Work::End => break,
-                work => self.turn(work),
+                work => self.process(work),
             }
         }
         self.end();
     }
 
-    /// What the thread does in one round, by whoever calls. False if nothing was to do.
-    pub(crate) fn turn_by_hand(&mut self) -> bool {
+    /// Runs one iteration of the main loop on the calling thread. Returns false if there was no
+    /// work.
+    pub(crate) fn step(&mut self) -> bool {
         let work = self.take(self.shared.queue.lock());
         let was_idle = matches!(work, Work::Idle);
-        self.turn(work);
+        self.process(work);
         !was_idle
     }
 
-    fn turn(&mut self, work: Work) {
+    fn process(&mut self, work: Work) {
         match work {
             Work::Commits(commits) => self.commit(commits),
             Work::Round(round) => {
-                let done = self.collect(round.until_ms, round.limit);
-                // Whoever asked may have gone.
+                let done = self.collect_garbage(round.until_ms, round.limit);
+                // The caller may have stopped waiting.
                 let _ = round.reply.send(done);
             }
-            Work::Left(left) => self.left.extend(left),
+            Work::Abandoned(abandoned) => self.abandoned.extend(abandoned),
             Work::Idle | Work::End => {}
         }
-        self.remove_left();
-        self.reclaim.tend(&self.shared);
-        self.versions.tend(&self.shared);
+        self.remove_abandoned();
+        self.compaction.maintain(&self.shared);
+        self.versions.maintain(&self.shared);
         if self.unsynced_since.is_some_and(|since| since.elapsed() >= WATERMARK_SYNC) {
             self.sync_watermark();
         }
     }
 
-    /// The store is closed, and nothing waits.
+    /// Shuts down after the store is closed and the queue is empty.
     pub(crate) fn end(mut self) {
         self.sync_watermark();
-        self.reclaim.end(&self.shared.database);
+        self.compaction.end(&self.shared.database);
     }
 
-    /// Waits for what is to do next.
+    /// Waits for the next unit of work.
     fn next(&self) -> Work {
-        let tended = self.shared.space.tend();
+        let reserve_complete = self.shared.space.maintain();
         let mut queue = self.shared.queue.lock();
-        while queue.commits.is_empty() && queue.rounds.is_empty() && queue.left.is_empty() {
+        while queue.commits.is_empty() && queue.rounds.is_empty() && queue.abandoned.is_empty() {
             if queue.closed {
                 return Work::End;
             }
-            let left = match self.unsynced_since {
-                None if tended && self.left.is_empty() && !self.reclaim.is_wanted() => {
+            let timeout = match self.unsynced_since {
+                None if reserve_complete && self.abandoned.is_empty() && !self.compaction.has_garbage() => {
                     self.shared.filled.wait(&mut queue);
                     continue;
                 }
-                None => TEND_PAUSE,
+                None => MAINTENANCE_INTERVAL,
                 Some(since) => WATERMARK_SYNC.saturating_sub(since.elapsed()),
             };
-            if self.shared.filled.wait_for(&mut queue, left).timed_out() {
+            if self.shared.filled.wait_for(&mut queue, timeout).timed_out() {
                 return Work::Idle;
             }
         }
         self.take(queue)
     }
 
-    /// The next of what waits.
+    /// Dequeues the next unit of work.
     fn take(&self, mut queue: MutexGuard<'_, Queue>) -> Work {
-        if !queue.left.is_empty() {
-            return Work::Left(std::mem::take(&mut queue.left));
+        if !queue.abandoned.is_empty() {
+            return Work::Abandoned(std::mem::take(&mut queue.abandoned));
         }
         if let Some(round) = queue.rounds.pop_front() {
             return Work::Round(round);
@@ -335,12 +337,12 @@ impl Committer {
         let mut joined = Vec::new();
         let mut bytes = 0;
         while let Some(commit) =
-            queue.commits.pop_front_if(|c| joined.is_empty() || bytes + c.bytes <= JOIN_BYTES)
+            queue.commits.pop_front_if(|c| joined.is_empty() || bytes + c.bytes <= GROUP_COMMIT_BYTES)
         {
             bytes += commit.bytes;
             queue.bytes -= commit.bytes;
             joined.push(commit);
-            if joined.len() == JOIN_COMMITS {
+            if joined.len() == GROUP_COMMIT_COUNT {
                 break;
             }
         }
@@ -354,32 +356,32 @@ impl Committer {
 
     fn commit(&mut self, commits: Vec<Commit>) {
         let mut result = self.write(&commits);
-        // Nothing was written. Whoever waits here has been promised a place in the order, so nobody overtakes.
+        // Nothing was written. Retry the same commits, so that later ones cannot overtake them.
         while matches!(result, Err(Error::Full { .. })) && self.shared.waits() {
-            self.reclaim.tend(&self.shared);
-            thread::sleep(ROOM_PAUSE);
+            self.compaction.maintain(&self.shared);
+            thread::sleep(SPACE_RETRY_INTERVAL);
             result = self.write(&commits);
         }
-        tell(commits, &result);
+        notify(commits, &result);
     }
 
     fn write(&mut self, commits: &[Commit]) -> Result<(), Error> {
         self.shared.check()?;
-        self.shared.space.make(commits.iter().map(|commit| commit.bytes).sum())?;
+        self.shared.space.ensure(commits.iter().map(|commit| commit.bytes).sum())?;
         let next = self.joined(commits)?;
-        // All of it at once: growing step by step would copy what is there each time.
+        // Allocate once, because growing the batch would copy it repeatedly.
         let bytes: usize = commits.iter().map(|commit| commit.bytes).sum();
         let mut out = WriteBatch::with_capacity_bytes(bytes + bytes / 8 + BATCH_MORE_BYTES);
-        // First in the batch: there the reader of the logs looks for it.
-        out.put_cf(self.shared.database.own(), COMMIT_KEY, body::encode_u64(next.commit));
+        // The commit number must be the first entry, where `wal::scan` looks for it.
+        out.put_cf(self.shared.database.internal(), COMMIT_KEY, blob::encode_u64(next.commit));
         self.fill(commits, &mut out)?;
         let bytes = out.size_in_bytes();
         self.lower_marks(&next)?;
         let start = Instant::now();
         self.shared.sync(out)?;
-        metrics::histogram!("estafette_storage_sync_seconds").record(start.elapsed().as_secs_f64());
-        metrics::histogram!("estafette_storage_sync_batch_size").record(commits.len() as f64);
-        metrics::counter!("estafette_storage_sync_total").increment(1);
+        metrics::histogram!("estafette_storage_sync_duration_seconds").record(start.elapsed().as_secs_f64());
+        metrics::histogram!("estafette_storage_sync_batch_commits").record(commits.len() as f64);
+        metrics::counter!("estafette_storage_syncs_total").increment(1);
         metrics::counter!("estafette_storage_sync_bytes_total").increment(bytes as u64);
         self.file.write(&next).map_err(|error| self.shared.fail(&error))?;
         self.unsynced_since.get_or_insert(start);
@@ -388,8 +390,8 @@ impl Committer {
         Ok(())
     }
 
-    /// Entries that are taken back from a log are gone with the sync of these commits, and the watermark must not ask for
-    /// them after a power loss: that it asks for fewer is durable before.
+    /// Durably lowers the watermark before a log truncation is synced. Otherwise, after a power
+    /// loss, the watermark could demand entries that were truncated.
     fn lower_marks(&mut self, next: &Watermark) -> Result<(), Error> {
         let Some(lowered) = self.watermark.lowered(next) else { return Ok(()) };
         self.file
@@ -401,7 +403,7 @@ impl Committer {
         Ok(())
     }
 
-    /// The watermark after these commits.
+    /// Computes the watermark after these commits.
     fn joined(&self, commits: &[Commit]) -> Result<Watermark, Error> {
         let mut next = self.watermark.clone();
         next.commit += 1;
@@ -410,77 +412,76 @@ impl Committer {
             // After a crash the watermark is the only evidence of a lost vote, so it must not forget
             // one. Raft checks the same rule on its side.
             if let Some(previous) = previous.filter(|previous| !mark.may_follow(previous)) {
-                tracing::error!(?previous, ?mark, "invariant violated: the term of a group went back");
-                return Err(self.shared.fail(&Error::Invalid { reason: "the term of a group went back" }));
+                tracing::error!(?previous, ?mark, "invariant violated: the term of a group decreased");
+                return Err(self.shared.fail(&Error::Invalid { reason: "the term of a group decreased" }));
             }
         }
         if next.marks.len() > MARKS_MAX {
-            return Err(Error::Invalid { reason: "more groups than the watermark has room for" });
+            return Err(Error::Invalid { reason: "too many groups for the watermark" });
         }
         Ok(next)
     }
 
     fn fill(&self, commits: &[Commit], out: &mut WriteBatch) -> Result<(), Error> {
         let database = &self.shared.database;
-        let mut written: HashMap<BodyHash, Known> = HashMap::new();
-        for new in commits.iter().flat_map(|commit| &commit.batch.bodies) {
+        let mut written: HashMap<BlobHash, BlobState> = HashMap::new();
+        for new in commits.iter().flat_map(|commit| &commit.batch.blobs) {
             let hash = new.hash();
             let known =
-                written.get(&hash).map_or_else(|| Known::find(database, &hash), |known| Ok(*known))?;
+                written.get(&hash).map_or_else(|| BlobState::find(database, &hash), |known| Ok(*known))?;
             written.insert(hash, new.write(database, out, known)?);
         }
         let now_ms = now_ms();
         for commit in commits {
             commit.batch.write_rows(database, out)?;
-            for hash in commit.batch.unnamed() {
-                collect::write_candidate(database, out, &hash, now_ms);
+            for hash in commit.batch.gc_candidates() {
+                gc::write_candidate(database, out, &hash, now_ms);
             }
         }
         Ok(())
     }
 
-    pub(crate) fn collect(&mut self, until_ms: u64, limit: usize) -> Result<Collected, Error> {
+    pub(crate) fn collect_garbage(&mut self, until_ms: u64, limit: usize) -> Result<Collected, Error> {
         self.shared.check()?;
         let mut out = WriteBatch::default();
-        let owned: HashSet<BodyHash> = self.shared.owned.lock().values().flatten().copied().collect();
-        let done = collect::round(&self.shared.database, until_ms, limit, &owned, &mut out)?;
+        let owned: HashSet<BlobHash> = self.shared.owned.lock().values().flatten().copied().collect();
+        let done = gc::round(&self.shared.database, until_ms, limit, &owned, &mut out)?;
         if !out.is_empty() {
             self.shared.write_unsynced(out)?;
         }
-        for (place, bytes) in done.emptied {
-            self.shared.database.findings().forget(&place);
-            self.reclaim.removed(place, bytes);
+        for (location, bytes) in done.emptied {
+            self.shared.database.verification().forget(&location);
+            self.compaction.removed(location, bytes);
         }
         Ok(done.collected)
     }
 
-    /// Removes bodies under way that nobody took. Without room for that it is tried again with the next work, or after
-    /// a pause.
-    fn remove_left(&mut self) {
-        while let Some(left) = self.left.pop() {
-            match self.remove(&left) {
+    /// Deletes abandoned spooled blobs. On a full disk, it retries in a later iteration.
+    fn remove_abandoned(&mut self) {
+        while let Some(abandoned) = self.abandoned.pop() {
+            match self.remove(&abandoned) {
                 Ok(()) => {}
                 Err(Error::Full { .. }) => {
-                    self.left.push(left);
+                    self.abandoned.push(abandoned);
                     break;
                 }
-                // The next start removes it.
-                Err(error) => tracing::warn!(%error, "a body that was not finished could not be removed"),
+                // The blob is deleted at the next startup.
+                Err(error) => tracing::warn!(%error, "cannot delete abandoned spooled blob"),
             }
-            self.shared.owned.lock().remove(&left.place);
+            self.shared.owned.lock().remove(&abandoned.location);
         }
     }
 
-    fn remove(&mut self, left: &Left) -> Result<(), Error> {
+    fn remove(&mut self, abandoned: &Abandoned) -> Result<(), Error> {
         let mut out = WriteBatch::default();
-        if !stage::remove(&self.shared.database, &mut out, left)? {
+        if !spool::remove(&self.shared.database, &mut out, abandoned)? {
             return Ok(());
         }
         self.shared.write_unsynced(out)?;
-        self.shared.database.findings().forget(&left.place);
-        match left.bytes() {
-            Some(bytes) => self.reclaim.removed(left.place, bytes),
-            None => self.reclaim.removed_unknown(left.place),
+        self.shared.database.verification().forget(&abandoned.location);
+        match abandoned.bytes() {
+            Some(bytes) => self.compaction.removed(abandoned.location, bytes),
+            None => self.compaction.removed_unknown(abandoned.location),
         }
         Ok(())
     }
@@ -494,10 +495,11 @@ impl Committer {
     }
 }
 
-/// True if RocksDB did not begin a write, because its threads had no room for a table or a blob file. It goes on by
-/// itself when there is room (its `SstFileManager` looks every five seconds), and all that it has is in the logs.
-/// Never true when the log itself, or the manifest, found no room.
-fn is_refused_for_room(error: &rocksdb::Error) -> bool {
+/// Returns whether RocksDB rejected a write because a background job had no space for an SST or
+/// blob file. RocksDB recovers from this by itself (its `SstFileManager` polls every five seconds),
+/// and the data is safe in the write-ahead log. A lack of space for the log or the manifest does
+/// not qualify.
+fn is_out_of_space(error: &rocksdb::Error) -> bool {
     let text = error.to_string();
     let names = |what: &str| text.contains(what);
     names("No space left on device")
@@ -506,11 +508,11 @@ fn is_refused_for_room(error: &rocksdb::Error) -> bool {
         && !names("MANIFEST")
 }
 
-fn tell(commits: Vec<Commit>, result: &Result<(), Error>) {
+fn notify(commits: Vec<Commit>, result: &Result<(), Error>) {
     for commit in commits {
         let result = result.clone();
         if catch_unwind(AssertUnwindSafe(|| (commit.done)(result))).is_err() {
-            tracing::error!("a callback of a commit panicked");
+            tracing::error!("commit callback panicked");
         }
     }
 }

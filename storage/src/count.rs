@@ -1,18 +1,18 @@
-//! Counters as values: a version byte and an i64, summed by the merge operator.
+//! The encoding of counters: a version byte and a big-endian i64. The merge operator adds them.
 
 const VERSION: u8 = 1;
 
 /// Length of an encoded counter.
 pub(crate) const COUNT_BYTES: usize = 9;
 
-/// A counter as it stands on disk, also as the operand of a merge.
+/// Encodes a counter, either as a stored value or as a merge operand.
 #[must_use]
 pub fn encode(count: i64) -> [u8; COUNT_BYTES] {
     let [a, b, c, d, e, f, g, h] = count.to_be_bytes();
     [VERSION, a, b, c, d, e, f, g, h]
 }
 
-/// Reads what [`encode`] made; `None` if it is anything else.
+/// Decodes a counter. Returns `None` if the length or the version is wrong.
 #[must_use]
 pub fn decode(value: &[u8]) -> Option<i64> {
     let (version, rest) = value.split_first()?;

@@ -1,6 +1,7 @@
-//! RocksDB itself: opened with our options, its families by name.
+//! A thin wrapper around the open RocksDB database and its column families.
 //!
-//! Nothing here knows of commits, bodies or transactions; it only carries what was found out about bodies and rows.
+//! This module knows nothing about commits or transactions. It also carries the verification cache,
+//! so that every reader can record corruption.
 
 use std::fs::File;
 use std::ops::Range;
@@ -15,21 +16,22 @@ use self_cell::self_cell;
 
 use crate::error::Error;
 use crate::family::Family;
-use crate::findings::Findings;
 use crate::options;
+use crate::verification::VerificationCache;
 
-/// The open database and the lock of its folder; the lock goes after the database.
+/// The open database and the lock on its directory. The lock is released after the database closes.
 pub(crate) struct Opened {
     pub(crate) db: DB,
-    past_cache: ReadOptions,
-    findings: Findings,
+    uncached: ReadOptions,
+    verification: VerificationCache,
     _lock: Arc<File>,
 }
 
-/// Handles of the families, in the order of [`Family::ALL`], and of the store's own rows.
+/// The handles of the column families in the order of [`Family::ALL`], and of the internal column
+/// family.
 pub(crate) struct Handles<'a> {
     families: [Option<&'a ColumnFamily>; Family::ALL.len()],
-    own: &'a ColumnFamily,
+    internal: &'a ColumnFamily,
 }
 
 self_cell!(
@@ -53,8 +55,8 @@ impl Database {
         Database::with_handles(db, lock)
     }
 
-    /// Opens the database without changing anything on disk.
-    pub(crate) fn look_at(
+    /// Opens the database read-only.
+    pub(crate) fn open_read_only(
         dir: &Path,
         lock: Arc<File>,
         tuning: &options::Tuning<'_>,
@@ -66,19 +68,19 @@ impl Database {
     }
 
     fn with_handles(db: DB, lock: Arc<File>) -> Result<Database, Error> {
-        let mut past_cache = ReadOptions::default();
-        past_cache.fill_cache(false);
-        // As it is by default, for tables and files of bodies: here all depends on it.
-        past_cache.set_verify_checksums(true);
-        let findings = Findings::new();
-        Database::try_new(Opened { db, past_cache, findings, _lock: lock }, |opened| {
+        let mut uncached = ReadOptions::default();
+        uncached.fill_cache(false);
+        // This is the default, but the detection of corruption depends on it.
+        uncached.set_verify_checksums(true);
+        let verification = VerificationCache::new();
+        Database::try_new(Opened { db, uncached, verification, _lock: lock }, |opened| {
             let missing = |name: &str| Error::damaged("database", format!("column family {name} is missing"));
-            let own = opened.db.cf_handle(OWN).ok_or_else(|| missing(OWN))?;
+            let internal = opened.db.cf_handle(INTERNAL).ok_or_else(|| missing(INTERNAL))?;
             let mut families = [None; Family::ALL.len()];
             for (place, family) in families.iter_mut().zip(Family::ALL) {
                 *place = Some(opened.db.cf_handle(family.name()).ok_or_else(|| missing(family.name()))?);
             }
-            Ok(Handles { families, own })
+            Ok(Handles { families, internal })
         })
     }
 
@@ -86,31 +88,32 @@ impl Database {
         &self.borrow_owner().db
     }
 
-    /// Reads that leave the cache to others.
-    pub(crate) fn past_cache(&self) -> &ReadOptions {
-        &self.borrow_owner().past_cache
+    /// Returns read options that do not fill the block cache.
+    pub(crate) fn uncached(&self) -> &ReadOptions {
+        &self.borrow_owner().uncached
     }
 
-    /// What this run of the program found out about bodies.
-    pub(crate) fn findings(&self) -> &Findings {
-        &self.borrow_owner().findings
+    /// Returns the record of verified and corrupt blobs.
+    pub(crate) fn verification(&self) -> &VerificationCache {
+        &self.borrow_owner().verification
     }
 
     pub(crate) fn handle(&self, family: Family) -> &ColumnFamily {
         let handles = self.borrow_dependent();
-        // Every place is filled by `with_handles`; the fallback only spares a panic.
-        handles.families.get(family.index()).copied().flatten().unwrap_or(handles.own)
+        // `with_handles` fills every slot. The fallback only avoids a panic.
+        handles.families.get(family.index()).copied().flatten().unwrap_or(handles.internal)
     }
 
-    /// The store's own rows: the number of the last commit, candidates for collection.
-    pub(crate) fn own(&self) -> &ColumnFamily {
-        self.borrow_dependent().own
+    /// Returns the internal column family, which holds the commit number, the GC candidates and
+    /// other bookkeeping.
+    pub(crate) fn internal(&self) -> &ColumnFamily {
+        self.borrow_dependent().internal
     }
 
-    /// Rewrites the tables of this range as far as something was removed from it, or all of them.
+    /// Compacts a key range. If `all` is set, the files of the bottommost level are rewritten too.
     pub(crate) fn compact(&self, family: Family, range: &Range<Vec<u8>>, all: bool) {
         let mut options = CompactOptions::default();
-        // Others go on meanwhile.
+        // Automatic compactions may run concurrently.
         options.set_exclusive_manual_compaction(false);
         if all {
             options.set_bottommost_level_compaction(BottommostLevelCompaction::ForceOptimized);
@@ -119,57 +122,59 @@ impl Database {
         self.db().compact_range_cf_opt(self.handle(family), start, end, &options);
     }
 
-    /// Has what a family has in memory written into files, without waiting for it.
+    /// Starts a memtable flush without waiting for it.
     pub(crate) fn flush_soon(&self, family: Family) -> Result<(), rocksdb::Error> {
         let mut options = FlushOptions::default();
         options.set_wait(false);
         self.db().flush_cf_opt(self.handle(family), &options)
     }
 
-    /// Writes what a family has in memory into files.
+    /// Flushes the memtable of a column family and waits for completion.
     pub(crate) fn flush(&self, family: Family) -> Result<(), rocksdb::Error> {
         self.db().flush_cf(self.handle(family))
     }
 
-    /// Whether bodies are moved out of a share of their files, the oldest, when tables that list them are rewritten.
-    pub(crate) fn set_moving(&self, share: Option<f64>) -> Result<(), rocksdb::Error> {
-        let (moving, share) = (share.is_some().to_string(), share.unwrap_or(0.0).to_string());
+    /// Enables RocksDB's blob garbage collection for the oldest `share` of the blob files, or
+    /// disables it for `None`.
+    pub(crate) fn set_blob_gc(&self, share: Option<f64>) -> Result<(), rocksdb::Error> {
+        let (relocating, share) = (share.is_some().to_string(), share.unwrap_or(0.0).to_string());
         let options = [
-            ("enable_blob_garbage_collection", moving.as_str()),
+            ("enable_blob_garbage_collection", relocating.as_str()),
             ("blob_garbage_collection_age_cutoff", share.as_str()),
         ];
         self.db().set_options_cf(self.handle(Family::Blob), &options)
     }
 
-    /// A number that RocksDB knows of a family; 0 if it does not.
+    /// Returns an integer property of a column family, or 0 if it is unavailable.
     pub(crate) fn number(&self, family: Family, property: &str) -> u64 {
         self.db().property_int_value_cf(self.handle(family), property).ok().flatten().unwrap_or(0)
     }
 
-    /// The error of a read from a family. That a table is damaged is noted: one that lists bodies too, for RocksDB cannot
-    /// rewrite it any more. Bodies in files of their own have notes of their own, and can be mended.
+    /// Converts a read error, and records corruption of an SST file. That includes the SST files of
+    /// `blob`, which RocksDB can then no longer compact. Corruption in a blob file is recorded per
+    /// blob instead, and can be repaired.
     pub(crate) fn read_error(&self, family: Family, error: rocksdb::Error) -> Error {
         let error = Error::from(error);
         if error.is_damage() && (family != Family::Blob || error.names_table()) {
-            self.findings().rows_damaged(&format!("{}: {error}", family.name()));
+            self.verification().rows_damaged(&format!("{}: {error}", family.name()));
         }
         error
     }
 
-    /// Writes into the log, without a sync.
+    /// Writes a batch to the write-ahead log without an fsync.
     pub(crate) fn write(&self, batch: WriteBatch) -> Result<(), rocksdb::Error> {
         self.db().write(batch)
     }
 }
 
-/// RocksDB's default family, which must exist in any case.
-pub(crate) const OWN: &str = rocksdb::DEFAULT_COLUMN_FAMILY_NAME;
+/// The internal column family is RocksDB's default one, which always exists.
+pub(crate) const INTERNAL: &str = rocksdb::DEFAULT_COLUMN_FAMILY_NAME;
 
 fn descriptors(tuning: &options::Tuning<'_>) -> Vec<ColumnFamilyDescriptor> {
-    let own = ColumnFamilyDescriptor::new(OWN, tuning.family(None));
+    let internal = ColumnFamilyDescriptor::new(INTERNAL, tuning.family(None));
     let families =
         Family::ALL.into_iter().map(|f| ColumnFamilyDescriptor::new(f.name(), tuning.family(Some(f))));
-    std::iter::once(own).chain(families).collect()
+    std::iter::once(internal).chain(families).collect()
 }
 
 fn open_error(dir: &Path, error: rocksdb::Error) -> Error {

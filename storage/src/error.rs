@@ -1,103 +1,104 @@
-//! What can go wrong, and who has to act.
+//! The errors of the store, and which of them are fatal.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use crate::body::BodyHash;
+use crate::blob::BlobHash;
 
-/// An error of the store. Cheap to clone: one failed sync is told to everyone who waited for it.
+/// An error of the store. It is cheap to clone, because one failed fsync is reported to many
+/// callers.
 #[derive(Clone, Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
-    /// The disk is full. Passing: nothing was written, and the same may be tried again.
-    #[error("the disk is full: {free_bytes} bytes are free, {needed_bytes} are needed")]
+    /// The disk is full. Nothing was written, and the operation can be retried.
+    #[error("the disk is full: {} MiB free, {} MiB needed", free_bytes >> 20, needed_bytes >> 20)]
     Full {
-        /// Bytes free now.
+        /// The free space in bytes.
         free_bytes: u64,
-        /// Bytes that must be free for this.
+        /// The free space that the operation requires, in bytes.
         needed_bytes: u64,
     },
-    /// More is being written while it comes than the settings allow. Passing: the same may be tried again.
-    #[error("large messages of {bytes} bytes are under way, no more than {most_bytes} are taken at once")]
+    /// The spool has reached its size limit. The operation can be retried.
+    #[error("the spool is full: {} MiB in use, the limit is {} MiB", bytes >> 20, most_bytes >> 20)]
     Busy {
-        /// Bytes under way.
+        /// The current size of the spool in bytes.
         bytes: u64,
-        /// The setting.
+        /// The limit in bytes.
         most_bytes: u64,
     },
-    /// A write or a sync failed earlier. Fatal: no write is taken until the program is started again.
-    #[error("the store takes no more writes: {reason}")]
+    /// A write or fsync has failed. The store rejects all writes until the process restarts.
+    #[error("the store is read-only after a failed write: {reason}")]
     Failed {
-        /// What failed first.
+        /// The first failure.
         reason: Arc<str>,
     },
-    /// What is on disk does not fit its checksums or itself. Fatal.
-    #[error("damaged data in {place}: {reason}")]
+    /// Stored data fails its checksum or is inconsistent. This error is fatal.
+    #[error("damaged data in {location}: {reason}")]
     Damaged {
-        /// File, folder or row.
-        place: Arc<str>,
-        /// What was seen.
+        /// The affected file, directory, row or blob.
+        location: Arc<str>,
+        /// A description of the corruption.
         reason: Arc<str>,
     },
-    /// A body is not there: it is still to be fetched, or was removed. Passing.
-    #[error("body {hash} is missing here")]
+    /// A blob has not been fetched yet, or has been deleted. This error is transient.
+    #[error("blob {hash} is missing on this node")]
     Missing {
-        /// Its name.
-        hash: BodyHash,
+        /// The hash of the blob.
+        hash: BlobHash,
     },
-    /// The data on disk ends before the last write that was acknowledged. Fatal for a node on its own.
+    /// The store has lost acknowledged commits. This error is fatal for a standalone node.
     #[error(
         "the store in {dir} ends at commit {found}, but commit {expected} was acknowledged: {reason}. Nothing \
          was changed. Restore a backup, or let the node catch up from its cluster"
     )]
     Behind {
-        /// The data folder.
+        /// The data directory.
         dir: PathBuf,
-        /// Number of the last acknowledged commit.
+        /// The number of the last acknowledged commit.
         expected: u64,
-        /// Number of the last commit found.
+        /// The number of the last commit on disk.
         found: u64,
-        /// What is wrong with the write-ahead log, and where.
+        /// The defect in the write-ahead log, and its position.
         reason: Arc<str>,
     },
-    /// Another process has the folder open.
-    #[error("the data folder {dir} is in use by another process")]
+    /// Another process has the data directory open.
+    #[error("the data directory {dir} is in use by another process")]
     Locked {
-        /// The data folder.
+        /// The data directory.
         dir: PathBuf,
     },
-    /// The folder was written by a newer program.
-    #[error("the data folder {dir} has format {found}; this program knows formats up to {known}")]
+    /// A newer version of the program wrote the data directory.
+    #[error("the data directory {dir} has format {found}, but this version supports only up to {known}")]
     NewerFormat {
-        /// The data folder.
+        /// The data directory.
         dir: PathBuf,
-        /// Format of the folder.
+        /// The format version of the data directory.
         found: u32,
-        /// Newest format that this program knows.
+        /// The newest format version that this build supports.
         known: u32,
     },
-    /// A file of the folder cannot be read or written. Fatal.
+    /// A file in the data directory cannot be read or written. This error is fatal.
     #[error("{path}: {source}")]
     Io {
-        /// The file.
+        /// The affected file.
         path: PathBuf,
-        /// What the system says.
+        /// The error from the operating system.
         source: Arc<std::io::Error>,
     },
-    /// RocksDB refused for another reason. Fatal.
+    /// Any other RocksDB error. This error is fatal.
     #[error("database: {reason}")]
     Database {
-        /// RocksDB's words.
+        /// RocksDB's error message.
         reason: Arc<str>,
     },
-    /// A batch cannot be taken as it is. The caller's fault.
+    /// The caller submitted an invalid write.
     #[error("invalid batch: {reason}")]
     Invalid {
-        /// Why.
+        /// The violated requirement.
         reason: &'static str,
     },
-    /// The operating system gives no random numbers. Passing.
-    #[error("the operating system gives no random numbers")]
+    /// The system's random number generator failed. This error is transient.
+    #[error("the system's random number generator failed")]
     Random,
     /// The store is being closed.
     #[error("the store is closed")]
@@ -105,7 +106,7 @@ pub enum Error {
 }
 
 impl Error {
-    /// True if trying again later cannot help without someone who looks after the node.
+    /// Returns whether an operator must intervene before a retry can succeed.
     #[must_use]
     pub fn is_fatal(&self) -> bool {
         !matches!(
@@ -119,7 +120,7 @@ impl Error {
         )
     }
 
-    /// True if the disk does not give back what was written to it.
+    /// Returns whether the error indicates corrupt or lost data.
     pub(crate) fn is_damage(&self) -> bool {
         match self {
             Error::Damaged { .. } => true,
@@ -128,7 +129,7 @@ impl Error {
         }
     }
 
-    /// True if RocksDB names a table in which it found the damage.
+    /// Returns whether RocksDB's message names an SST file.
     pub(crate) fn names_table(&self) -> bool {
         matches!(self, Error::Damaged { reason, .. } | Error::Database { reason } if reason.contains(".sst"))
     }
@@ -137,8 +138,8 @@ impl Error {
         Error::Io { path: path.to_owned(), source: Arc::new(source) }
     }
 
-    pub(crate) fn damaged(place: impl Into<Arc<str>>, reason: impl Into<Arc<str>>) -> Error {
-        Error::Damaged { place: place.into(), reason: reason.into() }
+    pub(crate) fn damaged(location: impl Into<Arc<str>>, reason: impl Into<Arc<str>>) -> Error {
+        Error::Damaged { location: location.into(), reason: reason.into() }
     }
 }
 
@@ -146,11 +147,16 @@ impl From<rocksdb::Error> for Error {
     fn from(error: rocksdb::Error) -> Error {
         let corrupt = error.kind() == rocksdb::ErrorKind::Corruption;
         let reason: Arc<str> = error.into_string().into();
-        if corrupt { Error::Damaged { place: "database".into(), reason } } else { Error::Database { reason } }
+        if corrupt {
+            Error::Damaged { location: "database".into(), reason }
+        } else {
+            Error::Database { reason }
+        }
     }
 }
 
-/// True if a file, or a part of it, cannot be read at all. Other errors of the system may pass.
+/// Returns whether an error message indicates an unreadable or missing file. Other system errors
+/// may be transient.
 pub(crate) fn is_lost(reason: &str) -> bool {
     ["Input/output error", "No such file"].iter().any(|lost| reason.contains(lost))
 }

@@ -1,36 +1,38 @@
-//! The column families of a node. Few and fixed: never one per group or per account.
+//! The column families of a node. The set is fixed; there is never one per group or account.
 
-/// A kind of rows. Keys within a family are ordered as bytes.
+/// A RocksDB column family. Keys are ordered bytewise.
 ///
-/// Merging ([`crate::Batch::merge_add`]) works in every family but [`Family::Blob`].
+/// [`crate::Batch::merge_add`] works in every column family except [`Family::Blob`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Family {
-    /// Bodies in chunks: `hash ‖ chunk (u32 BE)`. Written through [`crate::Batch::put_body`] alone.
+    /// The chunks of blobs, keyed by `location ‖ chunk (u32 BE)`. Write them only through the blob
+    /// operations, such as [`crate::Batch::put_blob`].
     Blob,
-    /// References, holds and lengths of bodies; see the crate's module `body`.
+    /// The lengths, reference counts and holds of blobs. The module `blob` describes the layout.
     BlobRef,
-    /// Mailboxes, messages, change logs.
+    /// Mailboxes, messages and change logs.
     Row,
-    /// Parsed headers and MIME structure; keys begin with a body's hash and go when the body goes.
+    /// Parsed headers and MIME structure. Keys start with a blob's hash, and the rows are deleted
+    /// with the blob.
     Structure,
     /// The search index.
     Search,
-    /// Outbound queue.
+    /// The outbound queue.
     Queue,
-    /// Domains, accounts, aliases, policies.
+    /// Domains, accounts, aliases and policies.
     Directory,
-    /// Counters and what expires.
-    Traffic,
-    /// Entries of the Raft logs of all groups.
+    /// The shared anti-abuse state: counters and expiring records. Its name on disk is `traffic`.
+    SharedState,
+    /// The Raft log entries of all groups.
     RaftLog,
-    /// Votes, applied indexes, snapshots of all groups.
+    /// The votes, applied indexes and snapshot markers of all groups.
     RaftMeta,
-    /// Mail kept back.
+    /// Quarantined mail.
     Quarantine,
 }
 
 impl Family {
-    /// All of them, in the order of their declaration.
+    /// All column families, in declaration order.
     pub const ALL: [Family; 11] = [
         Family::Blob,
         Family::BlobRef,
@@ -39,13 +41,13 @@ impl Family {
         Family::Search,
         Family::Queue,
         Family::Directory,
-        Family::Traffic,
+        Family::SharedState,
         Family::RaftLog,
         Family::RaftMeta,
         Family::Quarantine,
     ];
 
-    /// The name on disk and in metrics.
+    /// Returns the name used on disk and in metrics.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -56,7 +58,7 @@ impl Family {
             Family::Search => "search",
             Family::Queue => "queue",
             Family::Directory => "directory",
-            Family::Traffic => "traffic",
+            Family::SharedState => "traffic",
             Family::RaftLog => "raft_log",
             Family::RaftMeta => "raft_meta",
             Family::Quarantine => "quarantine",
@@ -73,7 +75,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn index_is_place_in_all() {
+    fn index_is_the_position_in_all() {
         for (place, family) in Family::ALL.into_iter().enumerate() {
             assert_eq!(family.index(), place);
         }

@@ -1,4 +1,4 @@
-//! Keys: big-endian parts one after the other, so that the order of bytes is the order of numbers.
+//! Builds keys from big-endian parts, so that byte order equals numeric order.
 
 use std::ops::Range;
 
@@ -13,13 +13,13 @@ use std::ops::Range;
 pub struct Key(Vec<u8>);
 
 impl Key {
-    /// An empty key, with room for the usual parts.
+    /// Creates an empty key with capacity for a typical one.
     #[must_use]
     pub fn new() -> Key {
         Key(Vec::with_capacity(40))
     }
 
-    /// Appends one byte: a kind of row.
+    /// Appends one byte, typically the row type.
     #[must_use]
     pub fn u8(mut self, part: u8) -> Key {
         self.0.push(part);
@@ -40,20 +40,20 @@ impl Key {
         self
     }
 
-    /// Appends bytes as they are. Only the last part may vary in length.
+    /// Appends raw bytes. Only the last part of a key may vary in length.
     #[must_use]
     pub fn bytes(mut self, part: &[u8]) -> Key {
         self.0.extend_from_slice(part);
         self
     }
 
-    /// The key.
+    /// Returns the bytes of the key.
     #[must_use]
     pub fn build(self) -> Vec<u8> {
         self.0
     }
 
-    /// The range of all keys that begin with this one.
+    /// Returns the range of all keys that have this key as a prefix.
     #[must_use]
     pub fn range(self) -> Range<Vec<u8>> {
         prefix_range(&self.0)
@@ -72,13 +72,15 @@ impl AsRef<[u8]> for Key {
     }
 }
 
-/// The range of all keys that begin with `prefix`. An empty `end` means: up to the end of the family.
+/// Returns the range of all keys that start with `prefix`. An empty `end` means the end of the
+/// column family.
 #[must_use]
 pub fn prefix_range(prefix: &[u8]) -> Range<Vec<u8>> {
     prefix.to_vec()..successor(prefix)
 }
 
-/// The least key that is greater than every key beginning with `prefix`; empty if there is none.
+/// Returns the smallest key that is greater than all keys starting with `prefix`, or an empty key
+/// if there is none.
 #[must_use]
 pub fn successor(prefix: &[u8]) -> Vec<u8> {
     let mut end = prefix.to_vec();

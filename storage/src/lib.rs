@@ -1,31 +1,48 @@
-//! What one node keeps on disk: rows, logs and message bodies, in one RocksDB.
+//! A node's local storage: rows, Raft logs and blobs in one RocksDB database.
 //!
-//! Knows bytes and ranges of keys, no mail. Its promises:
-//! - **One writer that syncs**: the committer thread. It joins what waits and syncs once for all of it
+//! The store handles bytes and key ranges, and knows nothing about mail. It guarantees the
+//! following:
+//!
+//! - One committer thread performs all synced writes, with one fsync for all queued batches
 //!   ([`Store::commit`]).
-//! - [`Store::apply`] writes without a sync: what it writes can be made again from the Raft log.
-//! - After a failed write or sync every later write is refused ([`Error::Failed`]); that sync is not
-//!   tried again. A full disk is no failure: writes wait for room before they begin.
-//! - A store that was damaged or cut short is refused at [`Store::open`], or where it is read, with words
-//!   that say where; it is never silently shorter than what was acknowledged.
-//! - Bodies are stored once under the hash of their bytes; they are kept while a reference or a hold
-//!   names them, and a grace period longer.
+//! - [`Store::apply`] writes without an fsync, for data that can be rebuilt from the Raft log.
+//! - After a failed write or fsync, all later writes are rejected ([`Error::Failed`]), and the
+//!   fsync is never retried. A full disk is not a failure, because writes wait for space before
+//!   they start.
+//! - Corruption and truncation are reported, with their position, by [`Store::open`] or by the read
+//!   that meets them. Acknowledged writes are never lost silently.
+//! - A blob (a whole message) is stored once under its hash. It is kept while a reference or a hold
+//!   exists, and for a grace period afterwards.
+//!
+//! # Examples
+//!
+//! ```
+//! use estafette_storage::{Family, Read, Settings, Store};
+//!
+//! let dir = tempfile::tempdir()?;
+//! let store = Store::open(dir.path(), Settings { min_free_bytes: 0, ..Settings::default() })?;
+//! let mut transaction = store.transaction();
+//! transaction.put(Family::Row, b"key", b"value");
+//! store.apply(transaction)?;
+//! assert_eq!(store.read(Family::Row, b"key")?.as_deref(), Some(&b"value"[..]));
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
 #![deny(unsafe_code)]
 
 mod batch;
-mod bodies;
-mod body;
+mod blob;
+mod blobs;
 mod chunks;
-mod collect;
 mod committer;
+mod compaction;
 pub mod count;
 mod database;
 mod error;
 mod family;
-mod findings;
+mod gc;
 mod key;
 mod missing;
-mod new_body;
+mod new_blob;
 mod observe;
 mod open;
 mod options;
@@ -33,19 +50,19 @@ mod overlay;
 #[cfg(feature = "planted")]
 pub mod planted;
 mod read;
-mod recent;
-mod reclaim;
 mod recover;
 mod references;
 mod reserve;
+mod row_cache;
 mod scrub;
 mod space;
-mod stage;
+mod spool;
 mod store;
 mod stored;
 #[cfg(test)]
 mod tests;
 mod transaction;
+mod verification;
 mod verify;
 mod versions;
 mod view;
@@ -53,22 +70,22 @@ mod wal;
 mod watermark;
 
 pub use batch::Batch;
-pub use body::{BodyHash, CHUNK_BYTES, SCOPE_LIMIT};
-pub use collect::Collected;
+pub use blob::{BlobHash, CHUNK_BYTES, SCOPE_LIMIT};
 pub use error::Error;
 pub use family::Family;
+pub use gc::Collected;
 pub use key::{Key, prefix_range, successor};
-pub use new_body::NewBody;
+pub use new_blob::NewBlob;
 pub use observe::record_metrics;
 pub use open::FORMAT;
 pub use read::{Direction, Pinned, Read, Row, Scan};
-pub use recent::Recent;
 pub use references::Rebuilt;
+pub use row_cache::RowCache;
 pub use scrub::{Scrub, Scrubbed};
 pub use space::MIN_FREE_BYTES_MIN;
-pub use stage::Staging;
-pub use store::{Behind, Committing, Health, Settings, Store, now_ms};
-pub use stored::Body;
+pub use spool::SpoolWriter;
+pub use store::{Behind, CommitMode, Health, Settings, Store, now_ms};
+pub use stored::Blob;
 pub use transaction::{Savepoint, Transaction};
 pub use verify::{PROBLEMS_MAX, Problem, Progress, Report};
 pub use view::View;

@@ -1,70 +1,72 @@
-//! Bodies that something names and that are not here yet: a replica fetches them from another one.
+//! Tracks blobs that are referenced but not yet stored, so that the replica can fetch them from a
+//! peer.
 //!
-//! A log entry may name a body that everybody else has removed since, and the rows of a snapshot come before the bodies
-//! that they name. The row of such a hash in `blob_ref` says that it is missing; references and holds stand beside it as
-//! beside any other, and it is collected like any other. The commit that brings the body writes over that row.
+//! A log entry may refer to a blob that all other nodes have since deleted, and a snapshot's rows
+//! arrive before their blobs. The blob's row in `blob_ref` then marks it as missing. References,
+//! holds and garbage collection work as for any other blob. The commit that stores the blob
+//! overwrites the marker.
 //!
-//! The store's own family has `0x05 ‖ hash` → version, and the length (u64 BE) where it is known: exactly for those
-//! hashes, so that they are found without a walk over all bodies. Only the committer thread writes either row, so a body
-//! that comes meanwhile comes wholly before or wholly after.
+//! The internal column family indexes the missing blobs as `0x05 ‖ hash` → version and, if known,
+//! the length (u64 BE), so that listing them needs no full scan. Only the committer thread writes
+//! the marker and the index, so they cannot race with the arrival of the blob.
 
 use rocksdb::{ReadOptions, Snapshot, WriteBatch};
 
-use crate::body::{self, BodyHash, MISSING_VALUE};
-use crate::collect::{Named, within};
+use crate::blob::{self, BlobHash, MISSING_VALUE};
 use crate::database::Database;
 use crate::error::Error;
 use crate::family::Family;
+use crate::gc::{BlobRecord, within};
 use crate::key::{Key, prefix_range};
 
 const MISSING: u8 = 0x05;
 const VERSION: u8 = 1;
 
-fn own_key(hash: &BodyHash) -> Vec<u8> {
+fn internal_key(hash: &BlobHash) -> Vec<u8> {
     Key::new().u8(MISSING).bytes(&hash.0).build()
 }
 
-/// Notes that a body, of which there is no row, is to be fetched.
-pub(crate) fn write(database: &Database, out: &mut WriteBatch, hash: &BodyHash, len: Option<u64>) {
+/// Records that a blob without a row must be fetched.
+pub(crate) fn write(database: &Database, out: &mut WriteBatch, hash: &BlobHash, len: Option<u64>) {
     out.put_cf(database.handle(Family::BlobRef), hash.0, MISSING_VALUE);
-    let value = len.map_or(vec![VERSION], |len| body::encode_u64(len).to_vec());
-    out.put_cf(database.own(), own_key(hash), value);
+    let value = len.map_or(vec![VERSION], |len| blob::encode_u64(len).to_vec());
+    out.put_cf(database.internal(), internal_key(hash), value);
 }
 
-/// It came, or nothing names it any more. The row in `blob_ref` is the caller's.
-pub(crate) fn end(database: &Database, out: &mut WriteBatch, hash: &BodyHash) {
-    out.delete_cf(database.own(), own_key(hash));
+/// Removes the index entry of a blob that has arrived or is garbage. The caller updates `blob_ref`.
+pub(crate) fn end(database: &Database, out: &mut WriteBatch, hash: &BlobHash) {
+    out.delete_cf(database.internal(), internal_key(hash));
 }
 
-/// True if a body was listed to be fetched.
+/// Returns whether a blob is in the index of missing blobs.
 pub(crate) fn was_listed(
     database: &Database,
     snapshot: &Snapshot<'_>,
-    hash: &BodyHash,
+    hash: &BlobHash,
 ) -> Result<bool, Error> {
     let mut options = ReadOptions::default();
     options.set_snapshot(snapshot);
-    Ok(database.db().get_pinned_cf_opt(database.own(), own_key(hash), &options)?.is_some())
+    Ok(database.db().get_pinned_cf_opt(database.internal(), internal_key(hash), &options)?.is_some())
 }
 
-/// Up to `limit` bodies to be fetched, in the order of their hashes, with their lengths where these are known. Those that
-/// nothing names any more are left out: they wait to be collected, and nobody may have them.
+/// Lists up to `limit` missing blobs in hash order, with their lengths if known. Unreferenced ones
+/// are omitted, because they await garbage collection and may exist on no node.
 pub(crate) fn list(
     database: &Database,
-    after: Option<BodyHash>,
+    after: Option<BlobHash>,
     limit: usize,
-) -> Result<Vec<(BodyHash, Option<u64>)>, Error> {
+) -> Result<Vec<(BlobHash, Option<u64>)>, Error> {
     let mut range = prefix_range(&[MISSING]);
     if let Some(hash) = after {
-        range.start = Key::new().bytes(&own_key(&hash)).u8(0).build();
+        range.start = Key::new().bytes(&internal_key(&hash)).u8(0).build();
     }
-    let mut rows = database.db().raw_iterator_cf_opt(database.own(), within(range));
+    let mut rows = database.db().raw_iterator_cf_opt(database.internal(), within(range));
     rows.seek_to_first();
     let mut found = Vec::new();
     while let Some((key, value)) = rows.item().filter(|_| found.len() < limit) {
-        let unreadable = || Error::damaged(format!("row {key:02x?}"), "unreadable name of a missing body");
+        let unreadable = || Error::damaged(format!("row {key:02x?}"), "invalid missing-blob record");
         let (hash, len) = decode(key, value).ok_or_else(unreadable)?;
-        if Named::look(database, &hash)?.is_some_and(|named| named.names.is_named()) {
+        if BlobRecord::load(database, &hash)?.is_some_and(|named| named.referrers.is_referenced()) {
             found.push((hash, len));
         }
         rows.next();
@@ -73,10 +75,10 @@ pub(crate) fn list(
     Ok(found)
 }
 
-fn decode(key: &[u8], value: &[u8]) -> Option<(BodyHash, Option<u64>)> {
-    let hash = BodyHash::from_slice(key.strip_prefix(&[MISSING])?)?;
+fn decode(key: &[u8], value: &[u8]) -> Option<(BlobHash, Option<u64>)> {
+    let hash = BlobHash::from_slice(key.strip_prefix(&[MISSING])?)?;
     match value {
         [VERSION] => Some((hash, None)),
-        value => Some((hash, Some(body::decode_u64(value)?))),
+        value => Some((hash, Some(blob::decode_u64(value)?))),
     }
 }

@@ -1,4 +1,4 @@
-//! What RocksDB says of itself, as gauges.
+//! Exports RocksDB's properties and the store's state as gauges.
 
 use std::fs;
 
@@ -6,17 +6,16 @@ use crate::family::Family;
 use crate::store::{Health, Store};
 use crate::wal;
 
-/// Missing bodies are counted up to this: each is a step of an iterator.
+/// The count of missing blobs stops at this number, because counting needs a scan.
 const MISSING_MAX: usize = 1000;
 
-/// Publishes the state of the store as gauges; call it when metrics are collected. Cheap: RocksDB has
-/// the numbers at hand. What cannot be read is left out.
+/// Updates the `estafette_storage_*` gauges. Call it before each metrics scrape. The call is cheap,
+/// and skips values that are unavailable.
 ///
-/// - `estafette_storage_memtable_bytes`, `_sst_bytes`, `_blob_bytes`, `_blob_garbage_bytes`,
-///   `_pending_compaction_bytes`, each by `family`
-/// - `estafette_storage_cache_bytes`, `_wal_bytes`, `_free_bytes`, `_reserve_bytes` (kept back on the disk),
-///   `_background_errors`, `_write_stopped`, `_failed`, `_rows_damaged`
-/// - `estafette_storage_bodies_damaged`, `_bodies_missing`: known now; of the missing no more than 1,000 are counted
+/// The sizes of memtables, SST files, blob files, blob garbage and pending compactions are reported
+/// per column family. The other gauges cover the block cache, the write-ahead log, free and
+/// reserved disk space, failures, and corrupt or missing blobs. At most 1,000 missing blobs are
+/// counted.
 pub fn record_metrics(store: &Store) {
     let database = store.database();
     for family in Family::ALL {
@@ -30,22 +29,22 @@ pub fn record_metrics(store: &Store) {
             ("estafette_storage_pending_compaction_bytes", read("rocksdb.estimate-pending-compaction-bytes")),
         ] {
             if let Some(value) = value {
-                metrics::gauge!(name, "family" => family.name()).set(value as f64);
+                metrics::gauge!(name, "column_family" => family.name()).set(value as f64);
             }
         }
     }
     let read = |property: &str| database.db().property_int_value(property).ok().flatten();
     for (name, value) in [
-        ("estafette_storage_cache_bytes", read("rocksdb.block-cache-usage")),
+        ("estafette_storage_block_cache_bytes", read("rocksdb.block-cache-usage")),
         ("estafette_storage_background_errors", read("rocksdb.background-errors")),
         ("estafette_storage_write_stopped", read("rocksdb.is-write-stopped")),
         ("estafette_storage_wal_bytes", wal_bytes(store)),
-        ("estafette_storage_free_bytes", Some(store.space().free_bytes())),
-        ("estafette_storage_reserve_bytes", Some(store.space().reserve_bytes())),
-        ("estafette_storage_bodies_damaged", Some(database.findings().damaged_count())),
-        ("estafette_storage_bodies_missing", missing_count(store)),
+        ("estafette_storage_disk_free_bytes", Some(store.space().free_bytes())),
+        ("estafette_storage_disk_reserve_bytes", Some(store.space().reserve_bytes())),
+        ("estafette_storage_corrupt_blobs", Some(database.verification().damaged_count())),
+        ("estafette_storage_missing_blobs", missing_count(store)),
         ("estafette_storage_failed", Some(u64::from(store.health() == Health::Failed))),
-        ("estafette_storage_rows_damaged", Some(u64::from(store.damage().is_some()))),
+        ("estafette_storage_database_corrupt", Some(u64::from(store.damage().is_some()))),
     ] {
         if let Some(value) = value {
             metrics::gauge!(name).set(value as f64);

@@ -1,20 +1,21 @@
-//! Opening a data folder: its lock, its format, its watermark, then the database.
+//! Opens a data directory: takes its lock, checks its format and watermark, and opens the database.
 //!
 //! ```text
-//! LOCK        held by the one process that has the folder open
-//! FORMAT      version of the folder, a number in text
-//! watermark   what was acknowledged
-//! reserve/    room that is kept back from other programs
+//! LOCK        held by the process that has the directory open
+//! FORMAT      the format version, as a decimal number
+//! watermark   the last acknowledged commit, log indexes and votes
+//! reserve/    preallocated disk space for use on a full disk
 //! db/         RocksDB
 //! ```
-//! A folder that does not fit its watermark is refused before anything in it is changed.
+//!
+//! A directory that is behind its watermark is rejected and left unchanged.
 
 use std::fs::{self, File, OpenOptions, TryLockError};
 use std::io::Write;
 use std::path::Path;
 use std::sync::Arc;
 
-use crate::body;
+use crate::blob;
 use crate::committer::COMMIT_KEY;
 use crate::database::Database;
 use crate::error::Error;
@@ -22,11 +23,11 @@ use crate::options::Tuning;
 use crate::recover::Folder;
 use crate::references;
 use crate::space::Space;
-use crate::stage::{self, Left};
+use crate::spool::{self, Abandoned};
 use crate::store::{Behind, FolderLock, Settings, make_dir};
 use crate::watermark::{Watermark, WatermarkFile};
 
-/// The newest format of a data folder that this program knows.
+/// The newest format version of a data directory that this build supports.
 pub const FORMAT: u32 = 1;
 
 pub(crate) struct Opened {
@@ -35,8 +36,8 @@ pub(crate) struct Opened {
     pub(crate) watermark: Watermark,
     pub(crate) behind: Option<Behind>,
     pub(crate) space: Space,
-    /// Bodies that were under way and that nobody will take.
-    pub(crate) left: Vec<Left>,
+    /// Spooled blobs that the previous run never committed.
+    pub(crate) abandoned: Vec<Abandoned>,
 }
 
 pub(crate) fn open(dir: &Path, settings: &Settings) -> Result<Opened, Error> {
@@ -46,7 +47,7 @@ pub(crate) fn open(dir: &Path, settings: &Settings) -> Result<Opened, Error> {
     let watermark_path = dir.join("watermark");
     let exists = has_database(dir);
     prepare(dir, &watermark_path, exists)?;
-    // Before the database: it needs room to open, and gets what was kept back.
+    // This comes first, because opening the database may need the reserved space.
     let space = Space::of(dir, settings.min_free_bytes)?;
     let (file, mut watermark) = WatermarkFile::open(&watermark_path)?;
     let tuning = Tuning::new(settings);
@@ -56,18 +57,18 @@ pub(crate) fn open(dir: &Path, settings: &Settings) -> Result<Opened, Error> {
         false => {
             return Err(Error::damaged(
                 db_dir.display().to_string(),
-                "the database is missing, but was there before",
+                "the database is missing, although the watermark records commits",
             ));
         }
     };
     let database = Database::open_at(&db_dir, lock, &tuning)?;
     watermark.commit = watermark.commit.max(last_commit(&database)?);
-    references::clear_left_behind(&database)?;
-    let left = stage::left_behind(&database)?;
-    if !left.is_empty() {
-        tracing::info!(bodies = left.len(), "messages that were coming in when the node stopped are removed");
+    references::clear_leftovers(&database)?;
+    let abandoned = spool::find_abandoned(&database)?;
+    if !abandoned.is_empty() {
+        tracing::info!(blobs = abandoned.len(), "deleting incomplete spooled messages from the previous run");
     }
-    Ok(Opened { database, file, watermark, behind, space, left })
+    Ok(Opened { database, file, watermark, behind, space, abandoned })
 }
 
 pub(crate) fn has_database(dir: &Path) -> bool {
@@ -89,7 +90,8 @@ fn lock(dir: &Path) -> Result<FolderLock, Error> {
     }
 }
 
-/// Checks the format; makes the files of a new folder, the watermark before the database.
+/// Checks the format version. In a new directory, creates the format file and the watermark before
+/// the database.
 fn prepare(dir: &Path, watermark: &Path, exists: bool) -> Result<(), Error> {
     let path = dir.join("FORMAT");
     match fs::read_to_string(&path) {
@@ -113,7 +115,7 @@ fn prepare(dir: &Path, watermark: &Path, exists: bool) -> Result<(), Error> {
         if exists {
             return Err(Error::damaged(
                 watermark.display().to_string(),
-                "the watermark is missing, so it cannot be told whether the store is whole; restore a backup, \
+                "the watermark is missing, so lost writes cannot be detected; restore a backup, \
                  or let the node catch up from its cluster",
             ));
         }
@@ -123,9 +125,8 @@ fn prepare(dir: &Path, watermark: &Path, exists: bool) -> Result<(), Error> {
 }
 
 pub(crate) fn last_commit(database: &Database) -> Result<u64, Error> {
-    let row = database.db().get_pinned_cf(database.own(), COMMIT_KEY)?;
+    let row = database.db().get_pinned_cf(database.internal(), COMMIT_KEY)?;
     row.map_or(Ok(0), |value| {
-        body::decode_u64(&value)
-            .ok_or_else(|| Error::damaged("database", "unreadable number of the last commit"))
+        blob::decode_u64(&value).ok_or_else(|| Error::damaged("database", "invalid last commit number"))
     })
 }

@@ -1,4 +1,4 @@
-//! How RocksDB is set up, and why.
+//! The RocksDB options, and the reasons for them.
 
 use rocksdb::{
     BlockBasedOptions, Cache, DBCompressionType, DBRecoveryMode, LogLevel, MergeOperands, Options,
@@ -6,21 +6,21 @@ use rocksdb::{
 
 use crate::count;
 use crate::family::Family;
-use crate::store::{Committing, Settings};
+use crate::store::{CommitMode, Settings};
 
 const MIB: usize = 1024 * 1024;
-/// Bodies under this size stay in the tree: a blob file would cost more than it saves.
+/// Smaller values stay in the SST files, because a blob file would cost more than it saves.
 const MIN_BLOB_BYTES: u64 = 1024;
-/// One blob file; small enough that collecting its garbage is a short job.
+/// The size of one blob file. It is small, so that compacting one is quick.
 pub(crate) const BLOB_FILE_BYTES: u64 = 64 * 1024 * 1024;
-/// The write-ahead log is bounded by this, and with it the time of a start.
+/// The size limit of the write-ahead log, which also bounds the startup time.
 const WAL_BYTES: u64 = 128 * 1024 * 1024;
-/// Memory for rows not yet in files, all families together.
+/// The total size of the memtables of all column families.
 const MEMTABLES_BYTES: usize = 64 * MIB;
-/// Share of a memtable's size that the filter of its keys takes.
+/// The size of a memtable's Bloom filter, as a fraction of the memtable.
 const MEMTABLE_FILTER_SHARE: f64 = 0.02;
 
-/// The settings and the one cache that all families share.
+/// The settings, and the block cache that all column families share.
 pub(crate) struct Tuning<'a> {
     settings: &'a Settings,
     cache: Cache,
@@ -36,7 +36,7 @@ impl<'a> Tuning<'a> {
         options.create_if_missing(true);
         options.create_missing_column_families(true);
         options.set_paranoid_checks(true);
-        // The logs were made whole before RocksDB sees them (`recover`); whatever it still doubts is an error.
+        // `recover` has already cut off any torn tail, so any remaining inconsistency is an error.
         options.set_wal_recovery_mode(DBRecoveryMode::AbsoluteConsistency);
         options.set_track_and_verify_wals_in_manifest(true);
         options.set_max_total_wal_size(WAL_BYTES);
@@ -52,7 +52,7 @@ impl<'a> Tuning<'a> {
         options
     }
 
-    /// `None` is the family of the store's own rows.
+    /// Returns the options of a column family. `None` selects the internal one.
     pub(crate) fn family(&self, family: Option<Family>) -> Options {
         let mut options = Options::default();
         options.set_block_based_table_factory(&self.table());
@@ -61,22 +61,23 @@ impl<'a> Tuning<'a> {
         options.set_level_compaction_dynamic_level_bytes(true);
         options.set_write_buffer_size(16 * MIB);
         options.set_max_write_buffer_number(3);
-        // Most rows that are looked for have left memory: this spares searching it for them.
+        // Most lookups are for rows that have left the memtable, and the filter avoids searching
+        // it.
         options.set_memtable_whole_key_filtering(true);
         options.set_memtable_prefix_bloom_ratio(MEMTABLE_FILTER_SHARE);
         options.set_target_file_size_base(32 * MIB as u64);
-        // Whoever does the work of the store's thread wants to know when what happens.
-        options.set_disable_auto_compactions(self.settings.committing == Committing::ByHand);
+        // Manual commit mode must be deterministic.
+        options.set_disable_auto_compactions(self.settings.commit_mode == CommitMode::Manual);
         if family == Some(Family::Blob) {
             options.set_write_buffer_size(32 * MIB);
             options.set_enable_blob_files(true);
             options.set_min_blob_size(MIN_BLOB_BYTES);
             options.set_blob_file_size(BLOB_FILE_BYTES);
             options.set_blob_compression_type(DBCompressionType::Lz4);
-            // What is read is often read again, and from here it needs no call of the system, no checksum and
-            // no decompression.
+            // Blobs are often read repeatedly. A cache hit saves the system call, the checksum and
+            // decompression.
             options.set_blob_cache(&self.cache);
-            // See `reclaim`.
+            // The `compaction` module enables blob garbage collection on demand.
             options.set_enable_blob_gc(false);
             options.set_blob_gc_force_threshold(1.0);
         } else {
@@ -98,7 +99,7 @@ impl<'a> Tuning<'a> {
     }
 }
 
-/// Stands in the files: never change it.
+/// The name of the merge operator. It is stored on disk and must never change.
 const MERGE: &str = "estafette.add_i64";
 
 fn full_merge(_key: &[u8], old: Option<&[u8]>, operands: &MergeOperands) -> Option<Vec<u8>> {

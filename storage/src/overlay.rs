@@ -1,4 +1,5 @@
-//! The writes of a transaction over one family, in order, and reading through them.
+//! The pending writes of a transaction in one column family, and scans that merge them with the
+//! stored rows.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map;
@@ -11,34 +12,34 @@ use crate::count;
 use crate::error::Error;
 use crate::read::{Cursor, Direction, Row};
 
-/// What a transaction does to a row.
+/// A pending write to one row.
 #[derive(Clone, Debug)]
 pub(crate) enum Entry {
     Put(Bytes),
     Delete,
-    /// Adds to whatever counter the store has.
+    /// Adds to the stored counter.
     Add(i64),
 }
 
-/// The writes. `rows` are newer than `gone`.
+/// The pending writes. `rows` take precedence over `deleted_ranges`.
 #[derive(Debug, Default)]
 pub(crate) struct Overlay {
     pub(crate) rows: BTreeMap<Vec<u8>, Entry>,
-    /// Ranges whose rows in the store are removed.
-    pub(crate) gone: Vec<Range<Vec<u8>>>,
+    /// The ranges whose stored rows are deleted.
+    pub(crate) deleted_ranges: Vec<Range<Vec<u8>>>,
 }
 
 impl Overlay {
     pub(crate) fn is_empty(&self) -> bool {
-        self.rows.is_empty() && self.gone.is_empty()
+        self.rows.is_empty() && self.deleted_ranges.is_empty()
     }
 
-    /// True if the store's row with this key is hidden by a removed range.
+    /// Returns whether a deleted range covers the stored row with this key.
     pub(crate) fn hides(&self, key: &[u8]) -> bool {
-        self.gone.iter().any(|range| holds(range, key))
+        self.deleted_ranges.iter().any(|range| holds(range, key))
     }
 
-    /// What adding means for a row, given what the transaction did to it before.
+    /// Combines an addition with the row's pending write.
     pub(crate) fn added(&self, key: &[u8], delta: i64) -> Result<Entry, Error> {
         let overflow = Error::Invalid { reason: "counter overflow" };
         match self.rows.get(key) {
@@ -65,17 +66,17 @@ impl Overlay {
             Some(self.rows.range::<[u8], _>(bounds(range)))
         };
         let rows = Ordered { rows, direction }.peekable();
-        Merged { cursor, rows, gone: &self.gone, direction, ended: false }
+        Merged { cursor, rows, deleted_ranges: &self.deleted_ranges, direction, ended: false }
     }
 }
 
-/// The bounds of a range whose empty end means: no end.
+/// Converts a range to bounds. An empty end key means unbounded.
 pub(crate) fn bounds(range: &Range<Vec<u8>>) -> (Bound<&[u8]>, Bound<&[u8]>) {
     let end = if range.end.is_empty() { Bound::Unbounded } else { Bound::Excluded(range.end.as_slice()) };
     (Bound::Included(range.start.as_slice()), end)
 }
 
-/// True if a range, whose empty end means no end, has the key.
+/// Returns whether a range contains `key`. An empty end key means unbounded.
 pub(crate) fn holds(range: &Range<Vec<u8>>, key: &[u8]) -> bool {
     key >= range.start.as_slice() && (range.end.is_empty() || key < range.end.as_slice())
 }
@@ -88,7 +89,7 @@ pub(crate) fn decode(key: &[u8], value: &[u8]) -> Result<i64, Error> {
     count::decode(value).ok_or_else(|| Error::damaged(format!("row {key:02x?}"), "not a counter"))
 }
 
-/// The value that an [`Entry`] makes of the store's; `None` for a removed row.
+/// Applies a pending write to the stored value. Returns `None` for a deleted row.
 pub(crate) fn value(key: &[u8], entry: &Entry, stored: Option<&[u8]>) -> Result<Option<Bytes>, Error> {
     match entry {
         Entry::Put(value) => Ok(Some(value.clone())),
@@ -101,7 +102,7 @@ pub(crate) fn value(key: &[u8], entry: &Entry, stored: Option<&[u8]>) -> Result<
     }
 }
 
-/// Entries in the direction of a scan.
+/// Iterates over pending writes in the direction of a scan.
 struct Ordered<'a> {
     rows: Option<btree_map::Range<'a, Vec<u8>, Entry>>,
     direction: Direction,
@@ -119,16 +120,16 @@ impl<'a> Iterator for Ordered<'a> {
     }
 }
 
-/// A scan over the store's rows and a transaction's.
+/// A scan that merges stored rows with pending writes.
 pub(crate) struct Merged<'a> {
     cursor: Cursor<'a>,
     rows: Peekable<Ordered<'a>>,
-    gone: &'a [Range<Vec<u8>>],
+    deleted_ranges: &'a [Range<Vec<u8>>],
     direction: Direction,
     ended: bool,
 }
 
-/// Which side has the next row.
+/// The source of the next row.
 enum Side {
     Stored,
     Own,
@@ -151,17 +152,17 @@ impl Merged<'_> {
         }
     }
 
-    /// Moves the cursor past rows that are gone.
-    fn skip_gone(&mut self) {
+    /// Moves the cursor past deleted ranges.
+    fn skip_deleted(&mut self) {
         while let Some((key, _)) = self.cursor.item() {
-            let Some(range) = self.gone.iter().find(|range| holds(range, key)) else { break };
+            let Some(range) = self.deleted_ranges.iter().find(|range| holds(range, key)) else { break };
             self.cursor.leave(range);
         }
     }
 
     fn step(&mut self) -> Result<Option<Row>, Error> {
         loop {
-            self.skip_gone();
+            self.skip_deleted();
             if self.cursor.item().is_none()
                 && let Some(error) = self.cursor.end()
             {

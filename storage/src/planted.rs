@@ -1,12 +1,12 @@
-//! Bugs that a harness has to find: `estafette-chaos sim --planted NAME`. Compiled with the feature `planted` alone, which no
-//! release has.
+//! Deliberate bugs that the simulator must detect: `estafette-chaos sim --planted NAME`. They are
+//! compiled only with the `planted` feature, which releases never enable.
 
 use std::sync::OnceLock;
 
-/// The variable that names the bug.
+/// The environment variable that selects the bug.
 const VARIABLE: &str = "ESTAFETTE_PLANTED";
 
-/// All that there are.
+/// The names of all planted bugs.
 pub const NAMES: [&str; 16] = [
     "answer-before-write",
     "applied-not-noted",
@@ -26,7 +26,7 @@ pub const NAMES: [&str; 16] = [
     "vote-not-stored",
 ];
 
-/// Whether this bug is planted.
+/// Returns whether the named bug is active in this process.
 #[must_use]
 pub fn is(name: &str) -> bool {
     static PLANTED: OnceLock<Option<String>> = OnceLock::new();

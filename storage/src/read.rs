@@ -1,4 +1,4 @@
-//! Reading: the same for the store, a view and a transaction.
+//! The read interface that the store, views and transactions share.
 
 use std::fmt;
 use std::ops::{Deref, Range};
@@ -13,42 +13,42 @@ use crate::error::Error;
 use crate::family::Family;
 use crate::overlay::Merged;
 
-/// Rows can be read.
+/// Point lookups and range scans of rows.
 pub trait Read {
-    /// One row.
+    /// Reads one row, or returns `None` if it does not exist.
     ///
     /// # Errors
-    /// [`Error::Damaged`] if a checksum does not fit.
+    /// [`Error::Damaged`] if a checksum fails, or [`Error::Database`] for another RocksDB error.
     fn read(&self, family: Family, key: &[u8]) -> Result<Option<Pinned>, Error>;
 
-    /// Several rows, in the order of `keys`.
+    /// Reads several rows, and returns them in the order of `keys`.
     ///
     /// # Errors
-    /// As [`Read::read`].
+    /// As for [`Read::read`].
     fn read_many(&self, family: Family, keys: &[Vec<u8>]) -> Result<Vec<Option<Pinned>>, Error>;
 
-    /// The rows of a range in order; an empty end means up to the end of the family.
+    /// Scans the rows of a range in key order. An empty end key means the end of the column family.
     ///
     /// # Errors
-    /// As [`Read::read`]; later errors come as items, and end the scan.
+    /// As for [`Read::read`]. An error during the scan is yielded as its last item.
     fn scan(&self, family: Family, range: Range<Vec<u8>>, direction: Direction) -> Result<Scan<'_>, Error>;
 }
 
-/// Which way a scan goes.
+/// The direction of a scan.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Direction {
-    /// From the least key on.
+    /// Ascending key order.
     Forward,
-    /// From the greatest key on.
+    /// Descending key order.
     Backward,
 }
 
-/// A row of a scan.
+/// A key and value that a scan yields.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Row {
-    /// The whole key.
+    /// The full key, including any prefix.
     pub key: Bytes,
-    /// The value.
+    /// The stored value.
     pub value: Bytes,
 }
 
@@ -70,9 +70,9 @@ self_cell!(
     }
 );
 
-/// A value, pinned in RocksDB's own memory (block cache or blob) as long as this lives.
+/// A value that is pinned in RocksDB's memory, without a copy.
 ///
-/// Keeps the database open; hold it for the time of an answer, not of a session.
+/// It keeps the database open, so hold it for one response and not for a whole session.
 pub struct Pinned(Inner);
 
 enum Inner {
@@ -132,7 +132,7 @@ impl Pinned {
         Pinned(Inner::Owned(value))
     }
 
-    /// The value as shared bytes, without a copy.
+    /// Converts the value to shared bytes without copying.
     #[must_use]
     pub fn into_bytes(self) -> Bytes {
         match self.0 {
@@ -174,7 +174,7 @@ impl fmt::Debug for Pinned {
     }
 }
 
-/// Rows of a range, one after the other. An error ends it.
+/// An iterator over the rows of a range. It ends after the first error.
 pub struct Scan<'a>(Source<'a>);
 
 enum Source<'a> {
@@ -193,8 +193,8 @@ impl<'a> Scan<'a> {
 }
 
 impl Scan<'_> {
-    /// What a function makes of the key and the value of the next row, where they lie: spares the copies
-    /// that [`Row`] holds.
+    /// Advances the scan and passes the borrowed key and value to `make`. This avoids the copies in
+    /// [`Row`].
     pub fn next_with<T>(&mut self, make: impl FnOnce(&[u8], &[u8]) -> T) -> Option<Result<T, Error>> {
         match &mut self.0 {
             Source::Disk(cursor) => cursor.next_with(make),
@@ -214,7 +214,7 @@ impl Iterator for Scan<'_> {
     }
 }
 
-/// An iterator of RocksDB within a range.
+/// A RocksDB iterator that is bounded to a range.
 pub(crate) struct Cursor<'a> {
     rows: Option<DBRawIterator<'a>>,
     of: (&'a Database, Family),
@@ -249,14 +249,14 @@ impl<'a> Cursor<'a> {
         Cursor { rows: Some(rows), of: (database, family), direction }
     }
 
-    /// A walk over a whole family that leaves the cache to others.
+    /// Scans a whole column family without filling the block cache.
     pub(crate) fn sweep(database: &'a Database, family: Family, snapshot: &Snapshot<'_>) -> Cursor<'a> {
         let mut rows = database.db().raw_iterator_cf_opt(database.handle(family), sweeping(snapshot));
         rows.seek_to_first();
         Cursor { rows: Some(rows), of: (database, family), direction: Direction::Forward }
     }
 
-    /// The row under the cursor.
+    /// Returns the current key and value.
     pub(crate) fn item(&self) -> Option<(&[u8], &[u8])> {
         self.rows.as_ref()?.item()
     }
@@ -270,12 +270,12 @@ impl<'a> Cursor<'a> {
         }
     }
 
-    /// Moves past the rows of a range in which the cursor stands.
+    /// Skips the rest of `range`, which contains the current row.
     pub(crate) fn leave(&mut self, range: &Range<Vec<u8>>) {
         let Some(rows) = &mut self.rows else { return };
         match self.direction {
             Direction::Forward if range.end.is_empty() => {
-                // Past the last row: a cursor there has no item and no error.
+                // Step past the last row, which leaves the iterator invalid but without an error.
                 rows.seek_to_last();
                 rows.next();
             }
@@ -300,14 +300,14 @@ impl<'a> Cursor<'a> {
         }
     }
 
-    /// Why there is no row under the cursor: the end, or an error. Told once.
+    /// Returns the error that stopped the cursor, once, or `None` at the normal end.
     pub(crate) fn end(&mut self) -> Option<Error> {
         let (database, family) = self.of;
         self.rows.take()?.status().err().map(|error| database.read_error(family, error))
     }
 }
 
-/// How a whole family is read.
+/// Returns the read options for a scan of a whole column family.
 pub(crate) fn sweeping(snapshot: &Snapshot<'_>) -> ReadOptions {
     let mut options = ReadOptions::default();
     options.set_snapshot(snapshot);

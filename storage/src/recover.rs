@@ -1,10 +1,14 @@
-//! Before RocksDB opens a folder: is all there that was acknowledged, and where do the logs end?
+//! Crash recovery before RocksDB opens: finds the end of the write-ahead logs and checks that no
+//! acknowledged commit is lost.
 //!
-//! A process that was killed leaves a torn record at the end of its log; that is normal, and nothing that
-//! was acknowledged is in it. A damaged record looks the same, but acknowledged commits come after it. The
-//! watermark tells the two apart. What lies past the first break is cut off, so that RocksDB never meets
-//! anything doubtful; while it is not known to be worthless, it lies in `cut/` and comes back if opening
-//! ends before that: the tail of a log as `NAME.log.OFFSET`, later logs under their own names.
+//! A killed process leaves a torn record at the end of its log, which holds nothing acknowledged. A
+//! corrupt record looks the same, but acknowledged commits follow it. The watermark distinguishes
+//! the two cases.
+//!
+//! Everything after the first invalid record is cut off, so that RocksDB sees only valid logs.
+//! Until the check has passed, the removed data is kept in `cut/`, and it is restored if opening
+//! fails or is interrupted. The tail of a log is saved as `NAME.log.OFFSET`, and later logs keep
+//! their names.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{Seek, SeekFrom};
@@ -19,7 +23,7 @@ use crate::store::{Behind, FolderLock, Settings};
 use crate::wal::{self, Break};
 use crate::watermark::Watermark;
 
-/// A data folder that is about to be opened.
+/// A data directory that is about to be opened.
 pub(crate) struct Folder<'a> {
     pub(crate) dir: &'a Path,
     pub(crate) db_dir: &'a Path,
@@ -27,10 +31,10 @@ pub(crate) struct Folder<'a> {
 }
 
 impl Folder<'_> {
-    /// Compares the database with the watermark. If it is refused, nothing in the folder is changed.
+    /// Compares the database with the watermark. A rejected directory is left unchanged.
     ///
     /// # Errors
-    /// [`Error::Behind`] unless the settings accept that.
+    /// [`Error::Behind`] if acknowledged commits are lost and the settings do not accept that.
     pub(crate) fn recover(
         &self,
         watermark: &Watermark,
@@ -44,12 +48,12 @@ impl Folder<'_> {
         }
         let found = match scan.commit {
             Some(commit) if commit >= watermark.commit => Ok(commit),
-            // Nothing can be missing; and the families may not all be made yet.
+            // No commit can be lost, and some column families may not exist yet.
             None if watermark.commit == 0 => Ok(0),
-            // The logs alone do not say: the number may be in files already.
-            _ => {
-                Database::look_at(self.db_dir, Arc::clone(self.lock), tuning).and_then(|db| last_commit(&db))
-            }
+            // The logs are inconclusive, because the commit number may have been flushed to an SST
+            // file.
+            _ => Database::open_read_only(self.db_dir, Arc::clone(self.lock), tuning)
+                .and_then(|db| last_commit(&db)),
         };
         let found = match found {
             Ok(found) if found >= watermark.commit || settings.accept_behind => found,
@@ -63,7 +67,7 @@ impl Folder<'_> {
             }
         };
         if let Some(broken) = &scan.broken {
-            tracing::warn!(log = %broken.log.display(), offset = broken.offset, reason = broken.reason, "what was not acknowledged was cut off a log");
+            tracing::warn!(log = %broken.log.display(), offset = broken.offset, reason = broken.reason, "truncated the write-ahead log at an invalid record");
         }
         self.discard()?;
         let expected = watermark.commit;
@@ -71,7 +75,7 @@ impl Folder<'_> {
     }
 
     fn behind(&self, expected: u64, found: u64, broken: Option<&Break>) -> Error {
-        let reason = broken.map_or("its last logs are missing or cut short".to_owned(), |b| {
+        let reason = broken.map_or("the latest write-ahead logs are missing or truncated".to_owned(), |b| {
             format!("{} at byte {} of {}", b.reason, b.offset, b.log.display())
         });
         Error::Behind { dir: self.dir.to_owned(), expected, found, reason: reason.into() }
@@ -81,7 +85,8 @@ impl Folder<'_> {
         self.dir.join("cut")
     }
 
-    /// Ends the log at its break; its tail and all later logs are put aside.
+    /// Truncates a log at its first invalid record, and moves its tail and all later logs to
+    /// `cut/`.
     pub(crate) fn cut(&self, broken: &Break) -> Result<(), Error> {
         let aside = self.aside();
         fs::create_dir_all(&aside).map_err(|e| Error::io(&aside, e))?;
@@ -98,7 +103,7 @@ impl Folder<'_> {
         sync_dir(self.db_dir)
     }
 
-    /// Copies the tail of a log, durably, under a name that comes last.
+    /// Durably copies the tail of a log. The copy gets its final name only when it is complete.
     fn save_tail(&self, log: &Path, offset: u64) -> std::io::Result<()> {
         let aside = self.aside();
         let unfinished = aside.join("unfinished");
@@ -112,7 +117,7 @@ impl Folder<'_> {
         File::open(self.dir)?.sync_all()
     }
 
-    /// Brings back what lies aside.
+    /// Restores everything in `cut/`.
     fn restore(&self) -> Result<(), Error> {
         let aside = self.aside();
         if !aside.exists() {
@@ -142,8 +147,8 @@ impl Folder<'_> {
         target.sync_all()
     }
 
-    /// Gives up what lies aside. By a rename first: RocksDB may use the logs' numbers again, so nothing
-    /// of it may come back.
+    /// Deletes `cut/`. It is renamed first, because RocksDB may reuse the log numbers and nothing
+    /// may be restored afterwards.
     fn discard(&self) -> Result<(), Error> {
         let (aside, worthless) = (self.aside(), self.dir.join("cut.old"));
         if aside.exists() {

@@ -1,51 +1,53 @@
-//! The references of a scope made anew: for a replica whose rows came as a snapshot, or were taken away.
+//! Rebuilds the blob reference counts of a scope, after a snapshot is installed or a replica is
+//! removed.
 //!
-//! The counters of a scope are spread over all of `blob_ref`, whose keys begin with the hash. So the references are first
-//! sorted, by RocksDB: as counters in the store's own family, `0x06 ‖ scope (u32 BE) ‖ hash ‖ length (u64 BE)`. Then both
-//! sides are walked once, and what differs is set in commits of bounded size. Memory does not grow with the references.
+//! The counts of a scope are spread over all of `blob_ref`, whose keys start with the hash. The
+//! references are therefore sorted first, as counters in the internal column family:
+//! `0x06 ‖ scope (u32 BE) ‖ hash ‖ length (u64 BE)`. A merge join then corrects the differing
+//! counts in commits of bounded size. Memory use does not grow with the number of references.
 //!
-//! Every step follows from what the rows say, so whatever was done before an end in between, the same call again comes to
-//! the same counters. What was sorted and not used goes when it begins, or when the store is opened.
+//! The rebuild is idempotent, because every step depends only on the rows. Leftover sorted rows are
+//! deleted when a rebuild starts and when the store opens.
 
 use rocksdb::{DBRawIterator, WriteBatch};
 
 use crate::batch::Batch;
-use crate::body::{self, BodyHash, Known, SCOPE_LIMIT};
-use crate::collect::within;
+use crate::blob::{self, BlobHash, BlobState, SCOPE_LIMIT};
 use crate::committer::Shared;
 use crate::count;
 use crate::database::Database;
 use crate::error::Error;
 use crate::family::Family;
+use crate::gc::within;
 use crate::key::{Key, prefix_range};
-use crate::new_body::NewBody;
+use crate::new_blob::NewBlob;
 
 const SORTED: u8 = 0x06;
-/// References in one write.
+/// The number of references in one write.
 const SORT_REFERENCES: u64 = 4096;
-/// Bodies in one commit.
-const SET_BODIES: u64 = 1024;
+/// The number of corrected blobs in one commit.
+const SET_BLOBS: u64 = 1024;
 
-/// What making the references of a scope anew did.
+/// The result of rebuilding the reference counts of a scope.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Rebuilt {
-    /// References that the rows make.
+    /// The number of references in the scope's rows.
     pub references: u64,
-    /// Bodies to which they refer.
-    pub bodies: u64,
-    /// Bodies whose counter had to be set, or that had to be noted as missing.
+    /// The number of distinct blobs that they refer to.
+    pub blobs: u64,
+    /// The number of blobs whose count was corrected or that were recorded as missing.
     pub changed: u64,
 }
 
-/// Sets the counters of a scope. `commit` waits until a batch is durable.
+/// Rebuilds the counts of a scope. `commit` must block until its batch is durable.
 pub(crate) fn replace(
     shared: &Shared,
     scope: u32,
-    references: impl IntoIterator<Item = Result<(BodyHash, u64), Error>>,
+    references: impl IntoIterator<Item = Result<(BlobHash, u64), Error>>,
     commit: impl Fn(Batch) -> Result<(), Error>,
 ) -> Result<Rebuilt, Error> {
     if scope >= SCOPE_LIMIT {
-        return Err(Error::Invalid { reason: "scope of a body reference" });
+        return Err(Error::Invalid { reason: "reserved scope in a blob reference" });
     }
     let sorted = Key::new().u8(SORTED).u32(scope).build();
     clear(&shared.database, &sorted)?;
@@ -53,13 +55,13 @@ pub(crate) fn replace(
     let mut sides = Sides::new(&shared.database, scope, &sorted);
     let mut batch = Batch::new();
     while let Some(found) = sides.next()? {
-        done.bodies += u64::from(found.wanted > 0);
+        done.blobs += u64::from(found.wanted > 0);
         if !found.is_wrong() {
             continue;
         }
         found.set(scope, &mut batch);
         done.changed += 1;
-        if done.changed.is_multiple_of(SET_BODIES) {
+        if done.changed.is_multiple_of(SET_BLOBS) {
             commit(std::mem::take(&mut batch))?;
         }
     }
@@ -70,36 +72,36 @@ pub(crate) fn replace(
     Ok(done)
 }
 
-/// Removes what was sorted and not used before the store was last closed.
-pub(crate) fn clear_left_behind(database: &Database) -> Result<(), Error> {
+/// Deletes the sorted rows of rebuilds that were interrupted in an earlier run.
+pub(crate) fn clear_leftovers(database: &Database) -> Result<(), Error> {
     clear(database, &[SORTED])
 }
 
 fn clear(database: &Database, prefix: &[u8]) -> Result<(), Error> {
     let range = prefix_range(prefix);
-    let mut rows = database.db().raw_iterator_cf_opt(database.own(), within(range.clone()));
+    let mut rows = database.db().raw_iterator_cf_opt(database.internal(), within(range.clone()));
     rows.seek_to_first();
     let is_empty = !rows.valid();
     rows.status()?;
     if !is_empty {
         let mut out = WriteBatch::default();
-        out.delete_range_cf(database.own(), range.start, range.end);
+        out.delete_range_cf(database.internal(), range.start, range.end);
         database.write(out)?;
     }
     Ok(())
 }
 
-/// Gives how many there are.
+/// Writes the references as sorted counters, and returns their number.
 fn sort(
     shared: &Shared,
     sorted: &[u8],
-    references: impl IntoIterator<Item = Result<(BodyHash, u64), Error>>,
+    references: impl IntoIterator<Item = Result<(BlobHash, u64), Error>>,
 ) -> Result<u64, Error> {
     let (mut out, mut number) = (WriteBatch::default(), 0_u64);
     for reference in references {
         let (hash, len) = reference?;
         let key = Key::new().bytes(sorted).bytes(&hash.0).u64(len);
-        out.merge_cf(shared.database.own(), key, count::encode(1));
+        out.merge_cf(shared.database.internal(), key, count::encode(1));
         number += 1;
         if number.is_multiple_of(SORT_REFERENCES) {
             shared.write_unsynced(std::mem::take(&mut out))?;
@@ -109,77 +111,79 @@ fn sort(
     Ok(number)
 }
 
-/// What both sides say of a body.
+/// The stored and the recomputed state of one blob.
 struct Found {
-    hash: BodyHash,
-    known: Known,
-    /// The counter of the scope, and what it should be.
+    hash: BlobHash,
+    known: BlobState,
+    /// The stored count. `wanted` is the recomputed one.
     counted: i64,
     wanted: i64,
-    /// As the rows tell it.
+    /// The blob's length according to the rows.
     len: u64,
 }
 
 impl Found {
     fn is_wrong(&self) -> bool {
-        self.counted != self.wanted || (self.wanted > 0 && self.known == Known::Nothing)
+        self.counted != self.wanted || (self.wanted > 0 && self.known == BlobState::Nothing)
     }
 
     fn set(&self, scope: u32, batch: &mut Batch) {
-        batch.set_body_refs(self.hash, scope, self.wanted);
+        batch.set_blob_refs(self.hash, scope, self.wanted);
         if self.wanted > 0 {
-            // The committer sees whether it is there: it may come, or be collected, meanwhile.
-            batch.bring_body(NewBody::absent(self.hash, Some(self.len)));
+            // The committer decides whether the blob is missing, because it may arrive or be
+            // collected in the meantime.
+            batch.add_blob(NewBlob::absent(self.hash, Some(self.len)));
         }
     }
 }
 
-/// A walk over `blob_ref` and the sorted references, side by side.
+/// A merge join of `blob_ref` and the sorted references.
 struct Sides<'a> {
     scope: u32,
-    names: DBRawIterator<'a>,
+    referrers: DBRawIterator<'a>,
     sorted: DBRawIterator<'a>,
-    /// Length of what the keys of the sorted begin with.
+    /// The length of the common key prefix of the sorted rows.
     prefix_len: usize,
 }
 
 impl<'a> Sides<'a> {
     fn new(database: &'a Database, scope: u32, sorted: &[u8]) -> Sides<'a> {
         let prefix_len = sorted.len();
-        let mut names = within(Vec::new()..Vec::new());
-        names.fill_cache(false);
-        names.set_auto_readahead_size(true);
-        let mut names = database.db().raw_iterator_cf_opt(database.handle(Family::BlobRef), names);
-        let mut sorted = database.db().raw_iterator_cf_opt(database.own(), within(prefix_range(sorted)));
-        names.seek_to_first();
+        let mut referrers = within(Vec::new()..Vec::new());
+        referrers.fill_cache(false);
+        referrers.set_auto_readahead_size(true);
+        let mut referrers = database.db().raw_iterator_cf_opt(database.handle(Family::BlobRef), referrers);
+        let mut sorted = database.db().raw_iterator_cf_opt(database.internal(), within(prefix_range(sorted)));
+        referrers.seek_to_first();
         sorted.seek_to_first();
-        Sides { scope, names, sorted, prefix_len }
+        Sides { scope, referrers, sorted, prefix_len }
     }
 
-    /// The next hash that either side has.
+    /// Returns the next hash that occurs on either side.
     fn next(&mut self) -> Result<Option<Found>, Error> {
-        let named = self.names.key().and_then(first_hash);
+        let named = self.referrers.key().and_then(first_hash);
         let referred = self.sorted.key().and_then(|key| first_hash(key.get(self.prefix_len..)?));
-        self.names.status()?;
+        self.referrers.status()?;
         self.sorted.status()?;
         let Some(hash) = [named, referred].into_iter().flatten().min() else { return Ok(None) };
-        let mut found = Found { hash, known: Known::Nothing, counted: 0, wanted: 0, len: 0 };
-        self.take_names(&mut found)
-            .ok_or_else(|| Error::damaged(format!("body {hash}"), "unreadable references"))?;
+        let mut found = Found { hash, known: BlobState::Nothing, counted: 0, wanted: 0, len: 0 };
+        self.take_referrers(&mut found)
+            .ok_or_else(|| Error::damaged(format!("blob {hash}"), "unreadable references"))?;
         self.take_sorted(&mut found)
-            .ok_or_else(|| Error::damaged(format!("body {hash}"), "unreadable count"))?;
+            .ok_or_else(|| Error::damaged(format!("blob {hash}"), "unreadable count"))?;
         Ok(Some(found))
     }
 
-    fn take_names(&mut self, found: &mut Found) -> Option<()> {
-        let counter = body::ref_key(&found.hash, self.scope);
-        while let Some((key, value)) = self.names.item().filter(|(key, _)| key.starts_with(&found.hash.0)) {
+    fn take_referrers(&mut self, found: &mut Found) -> Option<()> {
+        let counter = blob::ref_key(&found.hash, self.scope);
+        while let Some((key, value)) = self.referrers.item().filter(|(key, _)| key.starts_with(&found.hash.0))
+        {
             if key == found.hash.0 {
-                found.known = Known::decode(&found.hash, value)?;
+                found.known = BlobState::decode(&found.hash, value)?;
             } else if key == counter {
                 found.counted = count::decode(value)?;
             }
-            self.names.next();
+            self.referrers.next();
         }
         Some(())
     }
@@ -198,6 +202,6 @@ impl<'a> Sides<'a> {
     }
 }
 
-fn first_hash(key: &[u8]) -> Option<BodyHash> {
-    key.first_chunk::<32>().map(|hash| BodyHash(*hash))
+fn first_hash(key: &[u8]) -> Option<BlobHash> {
+    key.first_chunk::<32>().map(|hash| BlobHash(*hash))
 }

@@ -1,8 +1,8 @@
-//! Room that is kept back: blocks of the disk that no other program can take.
+//! The disk reserve: preallocated blocks that other programs cannot use.
 //!
-//! A folder of empty files with blocks allocated behind their ends (`fallocate` that keeps the size), so
-//! that a copy of the data folder costs nothing. To give room, a file is removed: that works on every
-//! file system, where blocks behind an end cannot everywhere be cut off one by one.
+//! The reserve is a directory of empty files with blocks allocated past their end (`fallocate` with
+//! `KEEP_SIZE`), so it adds nothing to a copy of the data directory. Space is released by deleting
+//! a whole file, because not every file system can free such blocks individually.
 
 use std::fs::{self, File};
 use std::io::ErrorKind;
@@ -14,25 +14,26 @@ use rustix::io::Errno;
 
 use crate::error::Error;
 
-/// One file. As much as RocksDB allocates at once for a log, or a little less.
+/// The size of one reserve file, slightly less than RocksDB preallocates for a log.
 pub(crate) const SLICE_BYTES: u64 = 16 * 1024 * 1024;
-/// Most slices that are kept.
+/// The maximum number of reserve files.
 const SLICES_MAX: u64 = 16;
-/// Unit of a file's number of blocks, whatever the file system uses.
+/// The unit of `st_blocks`, on every file system.
 const BLOCK_BYTES: u64 = 512;
 
-/// See the head of this module.
+/// The reserve files of one data directory.
 pub(crate) struct Reserve {
     dir: PathBuf,
-    /// Numbers of the files that are there.
+    /// The numbers of the existing files.
     slices: Vec<u64>,
     wanted: u64,
-    /// False once the file system has refused to allocate in this way.
+    /// False once the file system has rejected this kind of allocation.
     possible: bool,
 }
 
 impl Reserve {
-    /// Looks at what is there. Half of `min_free_bytes` is wanted, in whole slices.
+    /// Finds the existing reserve files. The target size is half of `min_free_bytes`, in whole
+    /// files.
     pub(crate) fn open(store_dir: &Path, min_free_bytes: u64) -> Result<Reserve, Error> {
         let dir = store_dir.join("reserve");
         let wanted = (min_free_bytes / 2 / SLICE_BYTES).min(SLICES_MAX);
@@ -41,7 +42,8 @@ impl Reserve {
         Ok(reserve)
     }
 
-    /// Takes in the files that hold their room; others (a copied folder has such) are removed.
+    /// Adopts the files that have their blocks allocated, and deletes the others, such as those in
+    /// a copied directory.
     fn find(&mut self) -> std::io::Result<()> {
         let entries = match fs::read_dir(&self.dir) {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(()),
@@ -59,28 +61,28 @@ impl Reserve {
         Ok(())
     }
 
-    /// Bytes kept back now.
+    /// Returns the reserved bytes.
     pub(crate) fn bytes(&self) -> u64 {
         self.slices.len() as u64 * SLICE_BYTES
     }
 
-    /// True if there is all that is wanted, or no way to get it.
-    pub(crate) fn is_whole(&self) -> bool {
+    /// Returns whether the reserve has its target size or is unsupported.
+    pub(crate) fn is_complete(&self) -> bool {
         !self.possible || self.slices.len() as u64 >= self.wanted
     }
 
-    /// Gives up one slice; false if there is none.
+    /// Releases one file. Returns false if none is left.
     pub(crate) fn release(&mut self) -> bool {
         while let Some(number) = self.slices.pop() {
             match fs::remove_file(self.path(number)) {
                 Ok(()) => return true,
-                Err(error) => tracing::warn!(%error, "room that was kept back cannot be given up"),
+                Err(error) => tracing::warn!(%error, "cannot release reserved disk space"),
             }
         }
         false
     }
 
-    /// Keeps back what is wanted, as far as `spare_bytes` go.
+    /// Grows the reserve towards its target, using at most `spare_bytes`.
     pub(crate) fn refill(&mut self, spare_bytes: u64) {
         for number in (0..self.wanted).take(usize::try_from(spare_bytes / SLICE_BYTES).unwrap_or(0)) {
             if self.slices.contains(&number) {
@@ -90,7 +92,7 @@ impl Reserve {
                 Ok(()) => self.slices.push(number),
                 Err(Errno::NOSPC) => return,
                 Err(error) => {
-                    tracing::warn!(%error, dir = %self.dir.display(), "no room can be kept back on this file system: the last of a full disk may go to others");
+                    tracing::warn!(%error, dir = %self.dir.display(), "cannot reserve disk space on this file system; continuing without a reserve");
                     self.possible = false;
                     return;
                 }
@@ -104,7 +106,7 @@ impl Reserve {
         fs::create_dir_all(&self.dir).map_err(errno)?;
         let file = File::create(&path).map_err(errno)?;
         fallocate(&file, FallocateFlags::KEEP_SIZE, 0, SLICE_BYTES).inspect_err(|_| {
-            // An empty file holds nothing; the next start removes it if this does not.
+            // If this fails, the next startup deletes the empty file.
             let _ = fs::remove_file(&path);
         })
     }
@@ -125,18 +127,18 @@ mod tests {
     }
 
     #[test]
-    fn it_is_kept_given_and_found_again() {
+    fn the_reserve_is_allocated_released_and_reopened() {
         let dir = tempfile::tempdir().unwrap();
         let mut reserve = open(dir.path());
-        assert_eq!((reserve.bytes(), reserve.is_whole()), (0, false));
+        assert_eq!((reserve.bytes(), reserve.is_complete()), (0, false));
         reserve.refill(2 * SLICE_BYTES + 1);
         if !reserve.possible {
             println!("skipped: this file system cannot");
             return;
         }
-        assert_eq!((reserve.bytes(), reserve.is_whole()), (2 * SLICE_BYTES, false));
+        assert_eq!((reserve.bytes(), reserve.is_complete()), (2 * SLICE_BYTES, false));
         reserve.refill(u64::MAX);
-        assert!(reserve.is_whole());
+        assert!(reserve.is_complete());
         drop(reserve);
         let mut reserve = open(dir.path());
         assert_eq!(reserve.bytes(), WANTED * SLICE_BYTES);
@@ -155,7 +157,7 @@ mod tests {
     }
 
     #[test]
-    fn files_that_hold_nothing_are_removed() {
+    fn unallocated_files_are_removed() {
         let dir = tempfile::tempdir().unwrap();
         fs::create_dir(dir.path().join("reserve")).unwrap();
         for name in ["0", "1", "x"] {

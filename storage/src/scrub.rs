@@ -1,84 +1,88 @@
-//! A walk over all bodies that compares each with its hash, in steps, so that the caller says how fast it goes.
+//! The scrub, which verifies every blob against its hash. It works in steps, so that the caller
+//! controls its rate.
 //!
-//! It is done beside everything else: bodies that come or go meanwhile are no faults. What it reads does not fill the
-//! cache; of what lies there already, the file is not read. It notes what is damaged ([`Store::damaged`]) and what is
-//! named but not there ([`Store::missing`]); to mend it is the caller's.
+//! It runs concurrently with other work, and tolerates blobs that are added or deleted meanwhile.
+//! It does not fill the block cache, and a blob that is already cached is not read from its file.
+//! It records corrupt blobs ([`Store::damaged`]) and missing ones ([`Store::missing`]). Repair is
+//! up to the caller.
 
 use std::fmt;
 
 use crate::batch::Batch;
-use crate::body::{BodyHash, CHUNK_BYTES, Known, chunks};
-use crate::collect::{Names, within};
+use crate::blob::{BlobHash, BlobState, CHUNK_BYTES, chunks};
 use crate::error::Error;
 use crate::family::Family;
+use crate::gc::{Referrers, within};
 use crate::key::successor;
-use crate::new_body::NewBody;
+use crate::new_blob::NewBlob;
 use crate::store::Store;
-use crate::stored::Body;
+use crate::stored::Blob;
 
-/// Bodies looked at in one step, however short they are.
-const STEP_BODIES: u64 = 4096;
+/// The maximum number of blobs in one step, however small they are.
+const STEP_BLOBS: u64 = 4096;
 
-/// Where a scrub is. Dropped and begun anew at [`Scrub::after`], it goes on with the next body.
+/// A scrub in progress. To resume it later, pass [`Scrub::after`] to [`Store::scrub`].
 pub struct Scrub {
     store: Store,
-    after: Option<BodyHash>,
-    /// A body that is read in part.
+    after: Option<BlobHash>,
+    /// The blob that is partly read.
     current: Option<Reading>,
 }
 
 struct Reading {
-    body: Body,
+    blob: Blob,
     hasher: blake3::Hasher,
     chunk: u64,
 }
 
-/// What a step found.
+/// The result of one step of a scrub.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Scrubbed {
-    /// Bodies read to their ends.
-    pub bodies: u64,
-    /// Bytes read.
+    /// The number of blobs verified as intact.
+    pub blobs: u64,
+    /// The number of bytes read.
     pub bytes: u64,
-    /// Bodies that do not fit their hashes or cannot be read.
+    /// The number of blobs that do not match their hash or cannot be read.
     pub damaged: u64,
-    /// Bodies that are named, but not there.
+    /// The number of blobs that are referenced but not stored.
     pub missing: u64,
-    /// True if there is no further body.
+    /// Whether the scrub has reached the last blob.
     pub ended: bool,
 }
 
-/// What the walk comes upon.
+/// The state of the next hash in `blob_ref`.
 enum Next {
-    Body(Body),
-    Missing(BodyHash),
-    /// Named, but nobody knew that it is missing.
-    Unlisted(BodyHash),
-    Unreadable(BodyHash),
-    /// Of a body that is gone, counters of zero may be left.
-    Nothing(BodyHash),
+    Blob(Blob),
+    Missing(BlobHash),
+    /// The blob is referenced and not stored, but was not recorded as missing.
+    Unlisted(BlobHash),
+    Unreadable(BlobHash),
+    /// Only zero counts of a deleted blob remain.
+    Nothing(BlobHash),
 }
 
 impl Scrub {
-    pub(crate) fn new(store: Store, after: Option<BodyHash>) -> Scrub {
+    pub(crate) fn new(store: Store, after: Option<BlobHash>) -> Scrub {
         Scrub { store, after, current: None }
     }
 
-    /// The last body that was looked at to its end: to go on behind it with [`Store::scrub`], also after a start.
+    /// Returns the last blob that was completely checked. It is a valid resume point even after a
+    /// restart.
     #[must_use]
-    pub fn after(&self) -> Option<BodyHash> {
+    pub fn after(&self) -> Option<BlobHash> {
         self.after
     }
 
-    /// Reads on, up to about `max_bytes`: at least a chunk, at most one more than that. Blocks.
+    /// Verifies about `max_bytes` more, which it may exceed by one chunk. Corrupt blobs are counted
+    /// in the result. This call blocks.
     ///
     /// # Errors
-    /// Errors of reading the rows that name the bodies; [`Error::Failed`], [`Error::Closed`] where a body had to be noted
-    /// as missing. What is wrong with a body is in the result.
+    /// An error from reading `blob_ref`, or [`Error::Failed`] or [`Error::Closed`] if a blob cannot
+    /// be recorded as missing.
     pub fn step(&mut self, max_bytes: u64) -> Result<Scrubbed, Error> {
         let mut done = Scrubbed::default();
         let mut looked = 0;
-        while looked < STEP_BODIES {
+        while looked < STEP_BLOBS {
             if !self.read_on(max_bytes, &mut done)? {
                 break;
             }
@@ -88,8 +92,8 @@ impl Scrub {
                     done.ended = true;
                     break;
                 }
-                Some(Next::Body(body)) => {
-                    self.current = Some(Reading { body, hasher: blake3::Hasher::new(), chunk: 0 });
+                Some(Next::Blob(blob)) => {
+                    self.current = Some(Reading { blob, hasher: blake3::Hasher::new(), chunk: 0 });
                     continue;
                 }
                 Some(next) => self.note(&next, &mut done)?,
@@ -98,17 +102,17 @@ impl Scrub {
         Ok(done)
     }
 
-    /// Reads the body that is under way; false if there is more of it than may be read now.
+    /// Continues reading the current blob. Returns false once the byte budget is used up.
     fn read_on(&mut self, max_bytes: u64, done: &mut Scrubbed) -> Result<bool, Error> {
         let Some(reading) = &mut self.current else { return Ok(done.bytes < max_bytes) };
         let result = loop {
-            if reading.chunk == u64::from(chunks(reading.body.len())) {
-                break reading.body.judge(BodyHash(reading.hasher.finalize().into()));
+            if reading.chunk == u64::from(chunks(reading.blob.len())) {
+                break reading.blob.check_hash(BlobHash(reading.hasher.finalize().into()));
             }
             if done.bytes >= max_bytes {
                 return Ok(false);
             }
-            match reading.body.chunk(reading.chunk) {
+            match reading.blob.chunk(reading.chunk) {
                 Ok(chunk) => {
                     reading.hasher.update(&chunk);
                     reading.chunk += 1;
@@ -120,34 +124,34 @@ impl Scrub {
                 }
             }
         };
-        self.after = Some(reading.body.hash());
+        self.after = Some(reading.blob.hash());
         self.current = None;
         match result {
-            Ok(()) => done.bodies += 1,
+            Ok(()) => done.blobs += 1,
             Err(Error::Damaged { .. }) => done.damaged += 1,
-            // It was collected meanwhile.
+            // The blob was garbage-collected in the meantime.
             Err(Error::Missing { .. }) => {}
             Err(error) => return Err(error),
         }
         Ok(done.bytes < max_bytes)
     }
 
-    /// Takes note of what is no body.
+    /// Handles a hash that has no stored blob.
     fn note(&mut self, next: &Next, done: &mut Scrubbed) -> Result<(), Error> {
         match next {
             Next::Missing(_) => done.missing += 1,
             Next::Unlisted(hash) => {
                 done.missing += 1;
-                tracing::error!(body = %hash, "a body is named, but not there");
+                tracing::error!(blob = %hash, "referenced blob is missing");
                 let mut batch = Batch::new();
-                batch.bring_body(NewBody::absent(*hash, None));
+                batch.add_blob(NewBlob::absent(*hash, None));
                 self.store.commit_and_wait(batch)?;
             }
             Next::Unreadable(hash) => {
                 done.damaged += 1;
-                tracing::error!(body = %hash, "the rows of a body are unreadable");
+                tracing::error!(blob = %hash, "cannot decode blob metadata");
             }
-            Next::Nothing(_) | Next::Body(_) => {}
+            Next::Nothing(_) | Next::Blob(_) => {}
         }
         if let Next::Missing(hash) | Next::Unlisted(hash) | Next::Unreadable(hash) | Next::Nothing(hash) =
             next
@@ -157,7 +161,7 @@ impl Scrub {
         Ok(())
     }
 
-    /// What is behind the last one; `None` at the end.
+    /// Returns the next hash after the resume point, or `None` at the end.
     fn next(&self) -> Result<Option<Next>, Error> {
         let start = self.after.map(|hash| successor(&hash.0));
         if start.as_ref().is_some_and(Vec::is_empty) {
@@ -167,30 +171,30 @@ impl Scrub {
         let options = within(start.unwrap_or_default()..Vec::new());
         let mut rows = database.db().raw_iterator_cf_opt(database.handle(Family::BlobRef), options);
         rows.seek_to_first();
-        let Some(hash) = rows.key().and_then(|key| key.first_chunk::<32>()).map(|hash| BodyHash(*hash))
+        let Some(hash) = rows.key().and_then(|key| key.first_chunk::<32>()).map(|hash| BlobHash(*hash))
         else {
             rows.status()?;
             return Ok(None);
         };
-        let (mut known, mut names) = (Some(Known::Nothing), Names::default());
+        let (mut known, mut referrers) = (Some(BlobState::Nothing), Referrers::default());
         while let Some((key, value)) = rows.item().filter(|(key, _)| key.starts_with(&hash.0)) {
             match key.get(hash.0.len()..).filter(|rest| !rest.is_empty()) {
-                None => known = Known::decode(&hash, value),
-                Some(rest) if names.take(rest, value).is_none() => known = None,
+                None => known = BlobState::decode(&hash, value),
+                Some(rest) if referrers.take(rest, value).is_none() => known = None,
                 Some(_) => {}
             }
             rows.next();
         }
         rows.status()?;
-        let is_named = names.holds > 0 || names.references.iter().any(|(_, number)| *number > 0);
+        let is_referenced = referrers.holds > 0 || referrers.references.iter().any(|(_, number)| *number > 0);
         Ok(Some(match known {
             None => Next::Unreadable(hash),
-            Some(Known::Stored(stored)) => {
-                Next::Body(Body::at(database, hash, stored.len, stored.place).past_cache())
+            Some(BlobState::Stored(stored)) => {
+                Next::Blob(Blob::at(database, hash, stored.len, stored.location).uncached())
             }
-            Some(Known::Missing) => Next::Missing(hash),
-            Some(Known::Nothing) if is_named => Next::Unlisted(hash),
-            Some(Known::Nothing) => Next::Nothing(hash),
+            Some(BlobState::Missing) => Next::Missing(hash),
+            Some(BlobState::Nothing) if is_referenced => Next::Unlisted(hash),
+            Some(BlobState::Nothing) => Next::Nothing(hash),
         }))
     }
 }

@@ -1,9 +1,9 @@
-//! Room on the disk: how much is free, and whether a write may begin.
+//! Monitors free disk space and decides whether a write may start.
 //!
-//! A write begins only if its bytes and [`MARGIN_BYTES`] are free. Otherwise it is refused with
-//! [`Error::Full`] before anything of it is written, and may be tried again. When that has gone on for
-//! [`PATIENCE`], parts of the [`Reserve`] are given up for it: not at once, because what has just taken
-//! the last byte of the disk would take them too.
+//! A write starts only if its size plus [`MARGIN_BYTES`] is free. Otherwise it fails with
+//! [`Error::Full`] before anything is written, and can be retried. After the disk has been full for
+//! [`RESERVE_DELAY`], the [`Reserve`] is released step by step. The delay keeps the program that
+//! just filled the disk from consuming the reserve too.
 
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -15,50 +15,52 @@ use crate::error::Error;
 use crate::options::BLOB_FILE_BYTES;
 use crate::reserve::{Reserve, SLICE_BYTES};
 
-/// How long an answer is good for, unless a write hangs on it.
+/// How long a measurement of free space is cached, unless a write depends on it.
 const CHECK_EVERY: Duration = Duration::from_millis(10);
-/// With so much more than is needed, an answer that is a moment old is good for a write too: nobody fills that
-/// up within [`CHECK_EVERY`].
+/// With this much spare space, a write trusts the cached value, because the disk cannot fill up
+/// within [`CHECK_EVERY`].
 const PLENTY_BYTES: u64 = 1 << 30;
-/// How often it is tried to fill the reserve up.
-const TEND_EVERY: Duration = Duration::from_secs(1);
-/// Free beside the bytes of a write: RocksDB allocates as much at once for a log of most families.
+/// The interval between attempts to refill the reserve.
+const REFILL_INTERVAL: Duration = Duration::from_secs(1);
+/// The free space that a write needs beyond its own size. RocksDB preallocates about this much for
+/// a log.
 const MARGIN_BYTES: u64 = 20 * 1024 * 1024;
-/// Free beside the bytes of a write on a disk that has been full for some time.
+/// The smaller margin that applies once the disk has been full for some time.
 const TIGHT_BYTES: u64 = 2 * 1024 * 1024;
-/// How long the disk has to be full before what is kept back is used.
-const PATIENCE: Duration = Duration::from_millis(500);
-/// With less than this at the start, the reserve is given up: opening makes files of the logs.
+/// How long the disk must be full before the reserve is used.
+const RESERVE_DELAY: Duration = Duration::from_millis(500);
+/// With less free space than this at startup, the reserve is released, because opening flushes the
+/// logs to SST files.
 const START_BYTES: u64 = 128 * 1024 * 1024;
-/// How long the store counts as full after a write found no room.
+/// How long the store counts as full after a write was rejected for lack of space.
 const SHORT_FOR: Duration = Duration::from_secs(1);
-/// The least `min_free_bytes` for a node that keeps mail.
+/// The lowest safe value of `min_free_bytes` for a node that stores mail.
 ///
-/// What is under way when the room falls below it needs: the log entries (8 MiB for each group, or one
-/// message), tables and blobs made of the memory of all families (64 MiB), and the next log (35 MiB).
-/// A half of it again is kept back from other programs. docs/decisions/005-full-disk.md has measurements.
+/// Work in flight when the threshold is crossed still needs space: log entries (8 MiB per group, or
+/// one message), flushed memtables (64 MiB) and the next write-ahead log (35 MiB). Another half of
+/// the threshold is held as a reserve. Decision 005 has the measurements.
 pub const MIN_FREE_BYTES_MIN: u64 = 128 * 1024 * 1024;
 
-/// Free bytes of the file system that a folder lies on, and what is kept back of them.
+/// The free space of the data directory's file system, and the reserve.
 pub(crate) struct Space {
     dir: PathBuf,
     min_free_bytes: u64,
     reserve: Mutex<Reserve>,
     start: Instant,
     free_bytes: AtomicU64,
-    // Milliseconds after `start`:
-    /// of the next question,
+    // The following times are in milliseconds since `start`.
+    /// The time of the next measurement.
     next_ms: AtomicU64,
-    /// of the next look at the reserve,
-    tend_ms: AtomicU64,
-    /// of the last write that found no room; 0 if there was one since that found it,
+    /// The time of the next attempt to refill the reserve.
+    refill_ms: AtomicU64,
+    /// The time of the last rejected write, or 0 if a write has succeeded since.
     short_ms: AtomicU64,
-    /// and since when the disk is full; 0 if it is not.
+    /// The time at which the disk became full, or 0 if it is not full.
     full_ms: AtomicU64,
 }
 
 impl Space {
-    /// `min_free_bytes` of 0 turns all of this off.
+    /// A `min_free_bytes` of 0 disables the checks and the reserve.
     pub(crate) fn of(dir: &Path, min_free_bytes: u64) -> Result<Space, Error> {
         let space = Space {
             dir: dir.to_owned(),
@@ -67,43 +69,44 @@ impl Space {
             start: Instant::now(),
             free_bytes: AtomicU64::new(u64::MAX),
             next_ms: AtomicU64::new(0),
-            tend_ms: AtomicU64::new(0),
+            refill_ms: AtomicU64::new(0),
             short_ms: AtomicU64::new(0),
             full_ms: AtomicU64::new(0),
         };
-        if space.ask() < START_BYTES {
+        if space.refresh() < START_BYTES {
             space.release_all();
         }
         Ok(space)
     }
 
-    /// Bytes free for us, a moment old. A question that fails leaves the answer as it was.
+    /// Returns the cached free space. If a measurement fails, the previous value is kept.
     pub(crate) fn free_bytes(&self) -> u64 {
         if self.is_due(&self.next_ms, CHECK_EVERY) {
-            self.ask()
+            self.refresh()
         } else {
             self.free_bytes.load(Ordering::Relaxed)
         }
     }
 
-    /// Bytes that are kept back from other programs.
+    /// Returns the size of the reserve.
     pub(crate) fn reserve_bytes(&self) -> u64 {
         self.reserve.lock().bytes()
     }
 
-    /// True while no new mail should be taken.
-    pub(crate) fn is_short(&self) -> bool {
+    /// Returns whether new mail should be rejected.
+    pub(crate) fn is_low(&self) -> bool {
         let short_ms = self.short_ms.load(Ordering::Relaxed);
         let refused = short_ms > 0 && self.now_ms().saturating_sub(short_ms) < ms(SHORT_FOR);
         refused || self.free_bytes() < self.min_free_bytes
     }
 
-    /// True if there is so little room that what can be given back should be: long before mail is refused.
+    /// Returns whether space should be reclaimed. This happens well before mail is rejected.
     pub(crate) fn is_scarce(&self) -> bool {
-        self.min_free_bytes > 0 && (self.free_bytes() / 2 < self.min_free_bytes || self.is_short())
+        self.min_free_bytes > 0 && (self.free_bytes() / 2 < self.min_free_bytes || self.is_low())
     }
 
-    /// Room for what can wait: beyond what is kept free, or, of little, enough to get more by it.
+    /// Returns the space available for compaction: the excess over `min_free_bytes`, or else one
+    /// blob file if that fits safely.
     pub(crate) fn spare_bytes(&self) -> u64 {
         let free_bytes = self.free_bytes();
         match free_bytes.saturating_sub(self.min_free_bytes) {
@@ -112,11 +115,11 @@ impl Space {
         }
     }
 
-    /// Sees to it that a write of so many bytes finds room.
+    /// Ensures that there is space for a write of `bytes`, using the reserve if necessary.
     ///
     /// # Errors
-    /// [`Error::Full`].
-    pub(crate) fn make(&self, bytes: usize) -> Result<(), Error> {
+    /// [`Error::Full`] if there is not.
+    pub(crate) fn ensure(&self, bytes: usize) -> Result<(), Error> {
         fail::fail_point!("storage::room", |_| Err(self.refuse(0, MARGIN_BYTES)));
         if self.min_free_bytes == 0 {
             return Ok(());
@@ -126,11 +129,11 @@ impl Space {
         if self.free_bytes() >= needed_bytes.saturating_add(PLENTY_BYTES) {
             return Ok(());
         }
-        let mut free_bytes = self.ask();
+        let mut free_bytes = self.refresh();
         if free_bytes >= needed_bytes {
             return Ok(());
         }
-        if !self.is_patience_over() {
+        if !self.reserve_delay_elapsed() {
             return Err(self.refuse(free_bytes, needed_bytes));
         }
         let needed_bytes = bytes.saturating_add(TIGHT_BYTES);
@@ -138,52 +141,53 @@ impl Space {
             if !self.reserve.lock().release() {
                 return Err(self.refuse(free_bytes, needed_bytes));
             }
-            tracing::warn!(free_bytes, "the disk is full; room that was kept back is used");
-            free_bytes = self.ask();
+            tracing::warn!(free_bytes, "disk full; using reserved space");
+            free_bytes = self.refresh();
         }
         Ok(())
     }
 
-    /// RocksDB had no room for its files and takes no writes until it has some: it gets all there is.
+    /// Handles a write that RocksDB rejected for lack of space. The whole reserve is released if
+    /// the disk stays full.
     pub(crate) fn refused_by_database(&self) -> Error {
-        let free_bytes = self.ask();
-        if free_bytes < MARGIN_BYTES + TIGHT_BYTES + SLICE_BYTES && self.is_patience_over() {
+        let free_bytes = self.refresh();
+        if free_bytes < MARGIN_BYTES + TIGHT_BYTES + SLICE_BYTES && self.reserve_delay_elapsed() {
             self.release_all();
         }
         self.refuse(free_bytes, MARGIN_BYTES)
     }
 
-    /// True if the disk, which is full, has been so for some time.
-    fn is_patience_over(&self) -> bool {
+    /// Records that the disk is full, and returns whether it has been full for [`RESERVE_DELAY`].
+    fn reserve_delay_elapsed(&self) -> bool {
         let now_ms = self.now_ms().max(1);
         let first = self.full_ms.compare_exchange(0, now_ms, Ordering::Relaxed, Ordering::Relaxed);
-        first.is_err_and(|since_ms| now_ms.saturating_sub(since_ms) >= ms(PATIENCE))
+        first.is_err_and(|since_ms| now_ms.saturating_sub(since_ms) >= ms(RESERVE_DELAY))
     }
 
-    /// A write went through.
+    /// Records a successful write.
     pub(crate) fn wrote(&self) {
         if self.full_ms.load(Ordering::Relaxed) > 0 && self.free_bytes.load(Ordering::Relaxed) >= MARGIN_BYTES
         {
             self.full_ms.store(0, Ordering::Relaxed);
         }
         if self.short_ms.load(Ordering::Relaxed) > 0 && self.short_ms.swap(0, Ordering::Relaxed) > 0 {
-            tracing::info!("the disk has room again, writes go on");
+            tracing::info!("disk space available; writes resumed");
         }
     }
 
-    /// Why nothing more is taken, where [`Space::is_short`] says so.
+    /// Returns the error to report while [`Space::is_low`] is true.
     pub(crate) fn full(&self) -> Error {
         let free_bytes = self.free_bytes.load(Ordering::Relaxed);
         Error::Full { free_bytes, needed_bytes: self.min_free_bytes }
     }
 
-    /// Fills the reserve up if there is room to spare, now and then. True if it needs no more of that.
-    pub(crate) fn tend(&self) -> bool {
+    /// Periodically refills the reserve from spare space. Returns whether it is complete.
+    pub(crate) fn maintain(&self) -> bool {
         let mut reserve = self.reserve.lock();
-        if !reserve.is_whole() && self.is_due(&self.tend_ms, TEND_EVERY) {
-            reserve.refill(self.ask().saturating_sub(self.min_free_bytes));
+        if !reserve.is_complete() && self.is_due(&self.refill_ms, REFILL_INTERVAL) {
+            reserve.refill(self.refresh().saturating_sub(self.min_free_bytes));
         }
-        reserve.is_whole()
+        reserve.is_complete()
     }
 
     fn release_all(&self) {
@@ -191,29 +195,29 @@ impl Space {
         let kept = reserve.bytes();
         while reserve.release() {}
         if kept > 0 {
-            tracing::warn!(bytes = kept, "the disk is full; all room that was kept back is used");
+            tracing::warn!(bytes = kept, "disk full; released all reserved space");
         }
     }
 
     fn refuse(&self, free_bytes: u64, needed_bytes: u64) -> Error {
         let before = self.short_ms.swap(self.now_ms().max(1), Ordering::Relaxed);
         if before == 0 {
-            tracing::warn!(free_bytes, needed_bytes, dir = %self.dir.display(), "no room on the disk: writes wait for it");
+            tracing::warn!(free_bytes, needed_bytes, dir = %self.dir.display(), "disk full; writes are waiting for space");
         }
         Error::Full { free_bytes, needed_bytes }
     }
 
-    fn ask(&self) -> u64 {
+    fn refresh(&self) -> u64 {
         match rustix::fs::statvfs(&self.dir) {
             Ok(stat) => self.free_bytes.store(stat.f_bavail.saturating_mul(stat.f_frsize), Ordering::Relaxed),
             Err(error) => {
-                tracing::warn!(%error, dir = %self.dir.display(), "cannot ask for the free room of the disk")
+                tracing::warn!(%error, dir = %self.dir.display(), "cannot determine free disk space")
             }
         }
         self.free_bytes.load(Ordering::Relaxed)
     }
 
-    /// True once in so long.
+    /// Returns true at most once per interval `every`.
     fn is_due(&self, next_ms: &AtomicU64, every: Duration) -> bool {
         let now_ms = self.now_ms();
         let due = now_ms >= next_ms.load(Ordering::Relaxed);

@@ -1,4 +1,4 @@
-//! The store: opening, reading, writing, health.
+//! The [`Store`] handle: settings, opening, reads, writes and health.
 
 use std::fmt;
 use std::fs::{self, File};
@@ -13,53 +13,56 @@ use parking_lot::Mutex;
 use rocksdb::{FlushOptions, ReadOptions, WriteBatch};
 
 use crate::batch::Batch;
-use crate::collect::{self, Collected};
 use crate::committer::{Committer, Shared};
+use crate::compaction::BlobCompactor;
 use crate::database::Database;
 use crate::error::Error;
 use crate::family::Family;
+use crate::gc::{self, Collected};
 use crate::open;
 use crate::read::{Cursor, Direction, Pinned, Read, Scan};
-use crate::recent::Recent;
-use crate::reclaim::Reclaim;
+use crate::row_cache::RowCache;
 use crate::space::Space;
 use crate::transaction::Transaction;
 use crate::versions::Versions;
 use crate::view::View;
 use crate::watermark::Mark;
 
-/// How a store is run.
+/// The settings of a [`Store`].
 #[derive(Clone, Debug)]
 pub struct Settings {
-    /// Bytes of the cache of blocks that all families share.
+    /// The size in bytes of the block cache that all column families share.
     pub cache_bytes: usize,
-    /// Free bytes of the disk under which the store is [`Health::Full`]; a half of it again is kept back from other
-    /// programs. At least [`crate::MIN_FREE_BYTES_MIN`] for a node that keeps mail; 0 turns off all care for room.
+    /// The free disk space in bytes below which the store is [`Health::Full`]. Half as much again
+    /// is held as a reserve. Use at least [`crate::MIN_FREE_BYTES_MIN`] on a node that stores mail.
+    /// 0 disables all checks of free space.
     pub min_free_bytes: u64,
-    /// Bytes of all large messages that are being written while they come; past it the next are [`Error::Busy`].
-    pub under_way_max_bytes: u64,
-    /// How long a body is kept after its last name went.
-    pub collect_after: Duration,
-    /// Threads that flush and compact.
+    /// The maximum total size in bytes of the blobs being spooled. Further writes fail with
+    /// [`Error::Busy`].
+    pub spool_max_bytes: u64,
+    /// The grace period between the loss of a blob's last reference and its garbage collection.
+    pub gc_grace: Duration,
+    /// The number of RocksDB threads for flushes and compactions.
     pub background_jobs: i32,
-    /// Files that RocksDB keeps open; -1 for all.
+    /// The maximum number of files that RocksDB keeps open, or -1 for no limit.
     pub open_files: i32,
-    /// Open a store that ends before its last acknowledged commit, instead of refusing it with
-    /// [`Error::Behind`]. For a member of a cluster that then catches up as a learner: see [`Store::behind`].
+    /// Whether to open a store that has lost acknowledged commits, instead of failing with
+    /// [`Error::Behind`]. This is for a cluster member that will catch up as a learner; see
+    /// [`Store::behind`].
     pub accept_behind: bool,
-    /// Who syncs.
-    pub committing: Committing,
+    /// The thread on which commits are written.
+    pub commit_mode: CommitMode,
 }
 
-/// Who makes commits durable.
+/// Selects the thread that writes and syncs commits.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Committing {
-    /// A thread of the store's own.
+pub enum CommitMode {
+    /// The store runs its own committer thread.
     #[default]
     Thread,
-    /// Who calls [`Store::turn`]: for a simulation, which has only one thread. [`Store::commit`] must not be made to wait
-    /// by more than may wait.
-    ByHand,
+    /// The caller drives commits with [`Store::commit_step`], as in a single-threaded simulation.
+    /// The commit queue must never fill up, because [`Store::commit`] would block forever.
+    Manual,
 }
 
 impl Default for Settings {
@@ -67,37 +70,40 @@ impl Default for Settings {
         Settings {
             cache_bytes: 256 * 1024 * 1024,
             min_free_bytes: 256 * 1024 * 1024,
-            under_way_max_bytes: 16 * 1024 * 1024 * 1024,
-            collect_after: Duration::from_secs(3600),
+            spool_max_bytes: 16 * 1024 * 1024 * 1024,
+            gc_grace: Duration::from_secs(3600),
             background_jobs: 2,
             open_files: 1024,
             accept_behind: false,
-            committing: Committing::Thread,
+            commit_mode: CommitMode::Thread,
         }
     }
 }
 
-/// How the store is.
+/// Whether the store can accept writes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Health {
-    /// Reads and writes.
+    /// Reads and writes work.
     Good,
-    /// The disk is nearly full, or a write waits for room: take no new mail. Deletes go on.
+    /// The disk is nearly full, or a write is waiting for space. New mail should be rejected.
+    /// Deletions still work.
     Full,
-    /// A write failed: reads go on, no write is taken until the program is started again.
+    /// A write has failed. Reads still work, but all writes are rejected until the process
+    /// restarts.
     Failed,
 }
 
-/// How far a store ends before what was acknowledged.
+/// The extent to which a store has lost acknowledged commits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Behind {
-    /// Number of the last acknowledged commit.
+    /// The number of the last acknowledged commit.
     pub expected: u64,
-    /// Number of the last commit found.
+    /// The number of the last commit on disk.
     pub found: u64,
 }
 
-/// A node's store. Cheap to clone. The last clone that goes waits for what was handed to [`Store::commit`].
+/// The handle of a node's store. It is cheap to clone. Dropping the last clone waits for all
+/// commits that were submitted with [`Store::commit`].
 #[derive(Clone)]
 pub struct Store(Arc<Inner>);
 
@@ -106,80 +112,85 @@ struct Inner {
     dir: PathBuf,
     settings: Settings,
     behind: Option<Behind>,
-    /// Where it has one.
+    /// The committer thread, in [`CommitMode::Thread`].
     thread: Mutex<Option<JoinHandle<()>>>,
-    /// Where commits are made by hand.
+    /// The committer, in [`CommitMode::Manual`].
     committer: Mutex<Option<Committer>>,
 }
 
 impl Store {
-    /// True if a folder holds a store; in any other, [`Store::open`] would begin a new one.
+    /// Returns whether `dir` contains a store. If it does not, [`Store::open`] creates one.
     #[must_use]
     pub fn is_in(dir: &Path) -> bool {
         crate::open::has_database(dir)
     }
 
-    /// Opens the data folder, or makes it.
+    /// Opens or creates the store in the data directory `dir`.
     ///
     /// # Errors
-    /// [`Error::Locked`], [`Error::NewerFormat`], [`Error::Damaged`], [`Error::Behind`], [`Error::Io`].
+    /// [`Error::Locked`] if another process has it open, [`Error::NewerFormat`] if a newer version
+    /// wrote it, [`Error::Behind`] if acknowledged commits are lost, [`Error::Damaged`] if it is
+    /// corrupt, or [`Error::Io`].
     pub fn open(dir: &Path, settings: Settings) -> Result<Store, Error> {
         let opened = open::open(dir, &settings)?;
         let marks = opened.watermark.marks.values().copied().collect();
         let database = Arc::new(opened.database);
-        let shared = Arc::new(Shared::new(database, opened.space, marks, settings.under_way_max_bytes));
+        let shared = Arc::new(Shared::new(database, opened.space, marks, settings.spool_max_bytes));
         metrics::gauge!("estafette_storage_failed").set(0.0);
         let committer = Committer {
             shared: Arc::clone(&shared),
             file: opened.file,
             watermark: opened.watermark,
             unsynced_since: None,
-            left: opened.left,
-            reclaim: Reclaim::new(),
+            abandoned: opened.abandoned,
+            compaction: BlobCompactor::new(),
             versions: Versions::new(),
         };
-        let (mut thread, mut by_hand) = (None, None);
-        match settings.committing {
-            Committing::ByHand => by_hand = Some(committer),
-            Committing::Thread => {
+        let (mut thread, mut manual) = (None, None);
+        match settings.commit_mode {
+            CommitMode::Manual => manual = Some(committer),
+            CommitMode::Thread => {
                 let named = thread::Builder::new().name("committer".into());
                 thread = Some(named.spawn(move || committer.run()).map_err(|e| Error::io(dir, e))?);
             }
         }
-        let (thread, committer, dir) = (Mutex::new(thread), Mutex::new(by_hand), dir.to_owned());
+        let (thread, committer, dir) = (Mutex::new(thread), Mutex::new(manual), dir.to_owned());
         Ok(Store(Arc::new(Inner { shared, dir, settings, behind: opened.behind, thread, committer })))
     }
 
-    /// A snapshot: later writes are not seen through it.
+    /// Returns a point-in-time view that does not see later writes.
     #[must_use]
     pub fn view(&self) -> View {
         View::of(self.database())
     }
 
-    /// A transaction: reads see the store and its own writes.
+    /// Starts a transaction. Its reads see the store and its own writes.
     #[must_use]
     pub fn transaction(&self) -> Transaction {
         Transaction::new(self.clone(), None)
     }
 
-    /// The same for one who alone writes the rows of some ranges, by such transactions, one after the other.
+    /// Starts a transaction that reads through a row cache. All writes to the cached ranges must
+    /// use such transactions, one at a time.
     #[must_use]
-    pub fn transaction_over(&self, recent: &Recent) -> Transaction {
-        Transaction::new(self.clone(), Some(recent.clone()))
+    pub fn transaction_with_cache(&self, row_cache: &RowCache) -> Transaction {
+        Transaction::new(self.clone(), Some(row_cache.clone()))
     }
 
-    /// Writes a transaction at once, without a sync: it is durable with the next commit.
+    /// Writes a transaction atomically, without an fsync. It becomes durable with the next commit.
     ///
     /// # Errors
-    /// [`Error::Full`] if there is no room; nothing was written. [`Error::Failed`] if this or an earlier write failed.
+    /// [`Error::Full`] if nothing was written for lack of space, [`Error::Failed`] if this or an
+    /// earlier write failed, or the error of an invalid operation in the transaction.
     pub fn apply(&self, transaction: Transaction) -> Result<(), Error> {
         self.try_apply(&transaction)
     }
 
-    /// The same; the transaction is kept, so that it can be applied again after [`Error::Full`].
+    /// Like [`Store::apply`], but borrows the transaction, so that it can be retried after
+    /// [`Error::Full`].
     ///
     /// # Errors
-    /// As [`Store::apply`].
+    /// As for [`Store::apply`].
     pub fn try_apply(&self, transaction: &Transaction) -> Result<(), Error> {
         if transaction.is_empty() {
             return self.0.shared.check();
@@ -191,28 +202,32 @@ impl Store {
         Ok(())
     }
 
-    /// The same for a plain batch. It must not bring bodies: those are for [`Store::commit`].
+    /// Like [`Store::apply`], for a batch. Blobs can be stored only by [`Store::commit`].
     ///
     /// # Errors
-    /// As [`Store::apply`]; [`Error::Invalid`] if it brings bodies.
+    /// As for [`Store::apply`], or [`Error::Invalid`] if the batch contains blobs.
     pub fn apply_batch(&self, batch: Batch) -> Result<(), Error> {
-        if batch.brings_bodies() {
-            return Err(Error::Invalid { reason: "bodies are stored by commit alone" });
+        if batch.has_blobs() {
+            return Err(Error::Invalid { reason: "blobs can be stored only by a commit" });
         }
         let mut out = WriteBatch::default();
         batch.write_rows(self.database(), &mut out)?;
-        for hash in batch.unnamed() {
-            collect::write_candidate(self.database(), &mut out, &hash, now_ms());
+        for hash in batch.gc_candidates() {
+            gc::write_candidate(self.database(), &mut out, &hash, now_ms());
         }
         self.0.shared.write_unsynced(out)
     }
 
-    /// Makes a batch durable. It is joined with what else waits; then the marks go into the watermark,
-    /// then `done` is called on the committer thread, where it must be quick. Waits while too much waits.
+    /// Submits a batch to be made durable, in a group commit with other queued batches. The call
+    /// blocks only while the queue is full.
     ///
-    /// Whoever cares for room asks [`Store::health`] before. Here nothing is refused for it: a batch that finds none,
-    /// though what was kept back has been used, waits for it, and all behind it ([`Health::Full`]). [`Error::Full`] is
-    /// told only when the store is closed meanwhile or [`Store::set_waiting`] says so.
+    /// After the fsync, `marks` are written to the watermark. `done` is then called on the
+    /// committer thread and must return quickly.
+    ///
+    /// On a full disk, once the reserve is used up, this batch and all later ones wait for space
+    /// ([`Health::Full`]). Check [`Store::health`] first to avoid that. `done` receives
+    /// [`Error::Full`] only if the store closes meanwhile or [`Store::set_waiting`] has disabled
+    /// waiting.
     pub fn commit(
         &self,
         batch: Batch,
@@ -222,73 +237,73 @@ impl Store {
         self.0.shared.submit(batch, marks, Box::new(done));
     }
 
-    /// Does what the committer thread would do next, where there is none ([`Committing::ByHand`]). False if nothing waited.
-    /// Callbacks of commits are called here; they must not call this.
-    pub fn turn(&self) -> bool {
-        self.0.committer.lock().as_mut().is_some_and(Committer::turn_by_hand)
+    /// Performs the committer's next unit of work in [`CommitMode::Manual`]. Returns false if there
+    /// was none. Commit callbacks run inside this call and must not call it again.
+    pub fn commit_step(&self) -> bool {
+        self.0.committer.lock().as_mut().is_some_and(Committer::step)
     }
 
-    /// Whether it has no thread of its own: [`Store::turn`] makes its commits.
+    /// Returns whether the store is in [`CommitMode::Manual`].
     #[must_use]
-    pub fn is_by_hand(&self) -> bool {
-        self.0.settings.committing == Committing::ByHand
+    pub fn is_manual(&self) -> bool {
+        self.0.settings.commit_mode == CommitMode::Manual
     }
 
-    /// Whether commits wait for room on a full disk (at first they do), or are told [`Error::Full`] instead: for the
-    /// end of a program.
+    /// Sets whether commits wait for space on a full disk (the default) or fail with
+    /// [`Error::Full`]. Disable waiting for shutdown.
     pub fn set_waiting(&self, waiting: bool) {
         self.0.shared.waiting.store(waiting, Ordering::Relaxed);
     }
 
-    /// What was last set.
+    /// Returns the value set by [`Store::set_waiting`].
     #[must_use]
-    pub fn waits_for_room(&self) -> bool {
+    pub fn waits_for_space(&self) -> bool {
         self.0.shared.waiting.load(Ordering::Relaxed)
     }
 
-    /// What the watermark says: the last acknowledged index and vote of every group. Compare them with
-    /// the logs when they are opened.
+    /// Returns the watermark: the last acknowledged log index and vote of every group. Compare them
+    /// with the Raft logs at startup.
     #[must_use]
     pub fn marks(&self) -> Vec<Mark> {
         self.0.shared.marks.lock().clone()
     }
 
-    /// `Some` if the store was opened although it ends before its last acknowledged commit
-    /// (`settings.accept_behind`). Nothing in it may then be taken for all that was acknowledged.
+    /// Returns `Some` if the store has lost acknowledged commits and was opened with
+    /// [`Settings::accept_behind`]. Its contents must then be treated as incomplete.
     #[must_use]
     pub fn behind(&self) -> Option<Behind> {
         self.0.behind
     }
 
-    /// How the store is. Cheap.
+    /// Returns whether the store can accept writes. The call is cheap.
     #[must_use]
     pub fn health(&self) -> Health {
         if self.0.shared.check().is_err() {
             Health::Failed
-        } else if self.0.shared.space.is_short() {
+        } else if self.0.shared.space.is_low() {
             Health::Full
         } else {
             Health::Good
         }
     }
 
-    /// Why the database itself is damaged, if that was seen since the store was opened: rows that cannot be read, files that
-    /// RocksDB could not rewrite. Nothing here mends it, and what is not met is not told: the data has to be made anew from
-    /// elsewhere. Damaged bodies are not meant ([`Store::damaged`]). Cheap.
+    /// Returns the first database corruption that a read or a compaction has met since the store
+    /// was opened. It cannot be repaired locally, so the data must be restored from a peer or a
+    /// backup. Corrupt blobs are listed by [`Store::damaged`] instead. The call is cheap.
     #[must_use]
     pub fn damage(&self) -> Option<Arc<str>> {
-        self.database().findings().rows_reason()
+        self.database().verification().rows_reason()
     }
 
-    /// A round of collecting, on the committer's thread, or here where commits are made by hand.
+    /// Runs a round of garbage collection on the committer thread, or inline in manual commit mode.
     pub(crate) fn collect_until(&self, until_ms: u64, limit: usize) -> Result<Collected, Error> {
         match self.0.committer.lock().as_mut() {
-            Some(committer) => committer.collect(until_ms, limit),
-            None => self.0.shared.collect(until_ms, limit),
+            Some(committer) => committer.collect_garbage(until_ms, limit),
+            None => self.0.shared.collect_garbage(until_ms, limit),
         }
     }
 
-    /// Writes all that is in memory into files, so that the write-ahead log becomes short. Blocks.
+    /// Flushes all memtables to files, which shortens the write-ahead log. This call blocks.
     ///
     /// # Errors
     /// [`Error::Failed`] if this or an earlier write failed.
@@ -296,23 +311,23 @@ impl Store {
         self.0.shared.check()?;
         let database = self.database();
         let handles: Vec<_> =
-            Family::ALL.into_iter().map(|f| database.handle(f)).chain([database.own()]).collect();
+            Family::ALL.into_iter().map(|f| database.handle(f)).chain([database.internal()]).collect();
         let flushed = database.db().flush_cfs_opt(&handles, &FlushOptions::default());
         flushed.map_err(|error| self.0.shared.fail(&error.into()))
     }
 
     pub(crate) fn commit_and_wait(&self, batch: Batch) -> Result<(), Error> {
-        let (tell, told) = mpsc::channel();
+        let (sender, receiver) = mpsc::channel();
         self.commit(batch, Vec::new(), move |result| {
-            // Whoever waits does not go before it is told.
-            let _ = tell.send(result);
+            // The receiver waits for this result, so sending cannot fail.
+            let _ = sender.send(result);
         });
-        // Where there is no thread that would do it.
-        while self.turn() {}
-        told.recv().unwrap_or(Err(Error::Closed))
+        // In manual commit mode, the caller must do the work itself.
+        while self.commit_step() {}
+        receiver.recv().unwrap_or(Err(Error::Closed))
     }
 
-    /// The data folder.
+    /// Returns the data directory.
     #[must_use]
     pub fn dir(&self) -> &Path {
         &self.0.dir
@@ -326,7 +341,7 @@ impl Store {
         &self.0.settings
     }
 
-    /// A write that failed, for tests.
+    /// Simulates a failed write.
     #[cfg(test)]
     pub(crate) fn fail(&self, error: &Error) {
         self.0.shared.fail(error);
@@ -336,7 +351,7 @@ impl Store {
         &self.0.shared.database
     }
 
-    /// Number of the last commit that the database holds.
+    /// Returns the number of the last commit in the database.
     #[cfg(test)]
     pub(crate) fn read_commit(&self) -> u64 {
         open::last_commit(self.database()).unwrap_or(0)
@@ -357,12 +372,12 @@ impl Drop for Inner {
     fn drop(&mut self) {
         self.shared.close();
         let thread = self.thread.lock().take();
-        // A callback may own the last clone; the committer cannot wait for itself.
+        // A callback may own the last clone, and the committer thread cannot join itself.
         if let Some(thread) = thread.filter(|t| t.thread().id() != thread::current().id()) {
             let _ = thread.join();
         }
         if let Some(mut committer) = self.committer.lock().take() {
-            while committer.turn_by_hand() {}
+            while committer.step() {}
             committer.end();
         }
     }
@@ -382,16 +397,17 @@ impl Read for Store {
     }
 }
 
-/// The folder's lock, held until the last reader of the database is gone.
+/// The lock on the data directory, held until the last reader of the database is dropped.
 pub(crate) type FolderLock = Arc<File>;
 
-/// Wall-clock time in milliseconds since 1970. It may step backwards and differ between nodes.
+/// Returns the wall-clock time in milliseconds since the Unix epoch. It may step backwards and
+/// differ between nodes.
 pub fn now_ms() -> u64 {
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
 }
 
-/// Makes a folder and all above it.
+/// Creates a directory and its parents.
 pub(crate) fn make_dir(dir: &Path) -> Result<(), Error> {
     fs::create_dir_all(dir).map_err(|e| Error::io(dir, e))
 }

@@ -1,8 +1,9 @@
-//! Reading a stored body, whole or in part.
+//! Reads stored blobs, completely or by range.
 //!
-//! A body that is read whole is compared with its hash, the first time since the start; one of a single chunk always is
-//! read whole. Every read is covered by RocksDB's checksums where it comes from a file. What does not fit is an error that
-//! names the body, and is noted ([`crate::Store::damaged`]); other bytes are never handed out for it. See decision 014.
+//! The first complete read of a blob after startup verifies its hash. A single-chunk blob is always
+//! read completely. RocksDB's checksums cover every read from a file. A mismatch fails the read
+//! with an error that names the blob, and is recorded ([`crate::Store::damaged`]). Bytes that fail
+//! a check are never returned. See decision 014.
 
 use std::fmt;
 use std::ops::Range;
@@ -10,84 +11,84 @@ use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
 
-use crate::body::{BodyHash, CHUNK_BYTES, Known, Place, chunk_key, chunks, offset};
+use crate::blob::{BlobHash, BlobState, CHUNK_BYTES, Location, chunk_key, chunks, offset};
 use crate::database::Database;
 use crate::error::{self, Error};
 use crate::family::Family;
 use crate::read::Pinned;
 
-/// Longer bodies pass by the cache: a few of them would push all others out.
+/// Longer blobs bypass the block cache, because a few of them would evict everything else.
 const CACHED_MAX_BYTES: u64 = 128 * 1024;
 
-/// A stored body. Nothing of it is read until it is asked for.
+/// A handle to a stored blob. The content is read only on demand.
 #[derive(Clone)]
-pub struct Body {
+pub struct Blob {
     database: Arc<Database>,
-    hash: BodyHash,
+    hash: BlobHash,
     len: u64,
-    /// Where it is, once that is known.
-    place: OnceLock<Place>,
-    /// Whether what is read of it goes into the cache.
+    /// The location of the chunks, resolved on first use.
+    location: OnceLock<Location>,
+    /// Whether reads fill the block cache.
     is_cached: bool,
 }
 
-impl Body {
-    pub(crate) fn find(database: &Arc<Database>, hash: &BodyHash) -> Result<Option<Body>, Error> {
-        let known = Known::find(database, hash)?;
-        Ok(known.stored().map(|stored| Body::at(database, *hash, stored.len, stored.place)))
+impl Blob {
+    pub(crate) fn find(database: &Arc<Database>, hash: &BlobHash) -> Result<Option<Blob>, Error> {
+        let known = BlobState::find(database, hash)?;
+        Ok(known.stored().map(|stored| Blob::at(database, *hash, stored.len, stored.location)))
     }
 
-    /// The body of this name and length, which is not looked for.
-    pub(crate) fn named(database: &Arc<Database>, hash: BodyHash, len: u64) -> Body {
-        // What is shorter than a chunk was not staged, so it is under its hash.
+    /// Creates a handle from a hash and a length, without a lookup.
+    pub(crate) fn with_hash(database: &Arc<Database>, hash: BlobHash, len: u64) -> Blob {
+        // A blob shorter than one chunk is never spooled, so its location is its hash.
         let known = len < CHUNK_BYTES as u64;
-        let place = if known { OnceLock::from(Place::from(hash)) } else { OnceLock::new() };
-        Body { database: Arc::clone(database), hash, len, place, is_cached: len <= CACHED_MAX_BYTES }
+        let location = if known { OnceLock::from(Location::from(hash)) } else { OnceLock::new() };
+        Blob { database: Arc::clone(database), hash, len, location, is_cached: len <= CACHED_MAX_BYTES }
     }
 
-    /// The body of this name and length whose chunks are at a known place.
-    pub(crate) fn at(database: &Arc<Database>, hash: BodyHash, len: u64, place: Place) -> Body {
-        Body { place: OnceLock::from(place), ..Body::named(database, hash, len) }
+    /// Creates a handle to a blob whose location is known.
+    pub(crate) fn at(database: &Arc<Database>, hash: BlobHash, len: u64, location: Location) -> Blob {
+        Blob { location: OnceLock::from(location), ..Blob::with_hash(database, hash, len) }
     }
 
-    /// The same, which leaves the cache to others.
-    pub(crate) fn past_cache(self) -> Body {
-        Body { is_cached: false, ..self }
+    /// Makes reads bypass the block cache.
+    pub(crate) fn uncached(self) -> Blob {
+        Blob { is_cached: false, ..self }
     }
 
-    fn place(&self) -> Result<Place, Error> {
-        if let Some(place) = self.place.get() {
-            return Ok(*place);
+    fn location(&self) -> Result<Location, Error> {
+        if let Some(location) = self.location.get() {
+            return Ok(*location);
         }
-        let stored = Known::find(&self.database, &self.hash)?.stored();
-        let place = stored.ok_or(Error::Missing { hash: self.hash })?.place;
-        Ok(*self.place.get_or_init(|| place))
+        let stored = BlobState::find(&self.database, &self.hash)?.stored();
+        let location = stored.ok_or(Error::Missing { hash: self.hash })?.location;
+        Ok(*self.location.get_or_init(|| location))
     }
 
-    /// Its name.
+    /// Returns the hash of the blob.
     #[must_use]
-    pub fn hash(&self) -> BodyHash {
+    pub fn hash(&self) -> BlobHash {
         self.hash
     }
 
-    /// Length in bytes.
+    /// Returns the length in bytes.
     #[must_use]
     pub fn len(&self) -> u64 {
         self.len
     }
 
-    /// True for the body without bytes.
+    /// Returns whether the length is 0.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.len == 0
     }
 
-    /// The bytes of a range, in pieces that pin RocksDB's memory; only the chunks needed are read.
-    /// What lies past the end is left out.
+    /// Reads a byte range, clamped to the length of the blob. Only the necessary chunks are read,
+    /// and the returned buffers pin RocksDB's memory.
     ///
     /// # Errors
-    /// [`Error::Damaged`] if a chunk is missing or has a wrong length or checksum, or if the body is read whole, or has
-    /// one chunk, and does not fit its hash; [`Error::Missing`] if there is no such body (any more, or yet).
+    /// [`Error::Missing`] if the blob is not stored. [`Error::Damaged`] if a chunk is absent or has
+    /// a wrong length or checksum, or if a completely read blob does not match its hash.
     pub fn read(&self, range: Range<u64>) -> Result<Vec<Bytes>, Error> {
         let end = range.end.min(self.len);
         let mut at = range.start;
@@ -100,57 +101,58 @@ impl Body {
             let to = offset(end - chunk_start).min(chunk.len());
             at = chunk_start + chunk.len() as u64;
             if chunk.len() as u64 == self.len {
-                self.prove(std::slice::from_ref(&chunk))?;
+                self.verify_once(std::slice::from_ref(&chunk))?;
             }
             pieces.push(chunk.slice(from..to));
         }
         if range.start == 0 && end == self.len && pieces.len() > 1 {
-            self.prove(&pieces)?;
+            self.verify_once(&pieces)?;
         }
         Ok(pieces)
     }
 
-    /// All bytes, in pieces.
+    /// Reads the whole blob.
     ///
     /// # Errors
-    /// As [`Body::read`].
+    /// As for [`Blob::read`].
     pub fn all(&self) -> Result<Vec<Bytes>, Error> {
         self.read(0..self.len)
     }
 
-    /// Reads the body, chunk by chunk, and compares it with its hash, whatever was found out before.
+    /// Reads the blob chunk by chunk and verifies its hash, even if it was verified before.
     ///
     /// # Errors
-    /// [`Error::Damaged`] if it does not fit.
+    /// As for [`Blob::read`].
     pub fn verify(&self) -> Result<(), Error> {
         let mut hasher = blake3::Hasher::new();
         for number in 0..u64::from(chunks(self.len)) {
             hasher.update(&self.chunk(number)?);
         }
-        self.judge(BodyHash(hasher.finalize().into()))
+        self.check_hash(BlobHash(hasher.finalize().into()))
     }
 
-    /// Compares all its bytes with its hash, unless they were proven since the start.
-    fn prove(&self, pieces: &[Bytes]) -> Result<(), Error> {
-        if self.database.findings().is_proven(&self.place()?) {
+    /// Verifies the complete content, unless it has been verified since startup.
+    fn verify_once(&self, pieces: &[Bytes]) -> Result<(), Error> {
+        if self.database.verification().is_verified(&self.location()?) {
             Ok(())
         } else {
-            self.judge(BodyHash::of(pieces))
+            self.check_hash(BlobHash::of(pieces))
         }
     }
 
-    /// `found`: the hash of the bytes that are stored.
-    pub(crate) fn judge(&self, found: BodyHash) -> Result<(), Error> {
+    /// Compares `found`, the hash of the stored bytes, with the expected hash, and records the
+    /// result.
+    pub(crate) fn check_hash(&self, found: BlobHash) -> Result<(), Error> {
         if found != self.hash {
-            return Err(self.damaged("its bytes do not fit its hash"));
+            return Err(self.damaged("hash mismatch"));
         }
-        self.database.findings().prove(&self.place()?);
+        self.database.verification().mark_verified(&self.location()?);
         Ok(())
     }
 
     pub(crate) fn chunk(&self, number: u64) -> Result<Bytes, Error> {
-        let place = self.place()?;
-        let chunk = match self.chunk_at(&place, number)? {
+        let location = self.location()?;
+        let chunk = match self.chunk_at(&location, number)? {
             Some(chunk) => chunk,
             None => self.chunk_elsewhere(number)?,
         };
@@ -162,9 +164,9 @@ impl Body {
         }
     }
 
-    fn chunk_at(&self, place: &Place, number: u64) -> Result<Option<Bytes>, Error> {
-        let key = chunk_key(place, u32::try_from(number).unwrap_or(u32::MAX));
-        let options = (!self.is_cached).then(|| self.database.past_cache());
+    fn chunk_at(&self, location: &Location, number: u64) -> Result<Option<Bytes>, Error> {
+        let key = chunk_key(location, u32::try_from(number).unwrap_or(u32::MAX));
+        let options = (!self.is_cached).then(|| self.database.uncached());
         match Pinned::find(&self.database, Family::Blob, &key, options) {
             Ok(chunk) => Ok(chunk.map(Pinned::into_bytes)),
             Err(Error::Damaged { reason, .. }) => Err(self.damaged(&format!("chunk {number}: {reason}"))),
@@ -175,23 +177,23 @@ impl Body {
         }
     }
 
-    /// It is not where it was thought to be: the body may have gone since, or have come again.
+    /// Looks the location up again, because the blob may have been deleted or stored anew.
     fn chunk_elsewhere(&self, number: u64) -> Result<Bytes, Error> {
-        let stored = Known::find(&self.database, &self.hash)?.stored();
-        let place = stored.ok_or(Error::Missing { hash: self.hash })?.place;
-        let found = self.chunk_at(&place, number)?;
+        let stored = BlobState::find(&self.database, &self.hash)?.stored();
+        let location = stored.ok_or(Error::Missing { hash: self.hash })?.location;
+        let found = self.chunk_at(&location, number)?;
         found.ok_or_else(|| self.damaged(&format!("chunk {number} is missing")))
     }
 
-    /// Notes that it is damaged.
+    /// Records the blob as corrupt and returns the error.
     fn damaged(&self, reason: &str) -> Error {
-        self.database.findings().damaged(&self.hash, self.place.get(), reason);
-        Error::damaged(format!("body {}", self.hash), reason)
+        self.database.verification().damaged(&self.hash, self.location.get(), reason);
+        Error::damaged(format!("blob {}", self.hash), reason)
     }
 }
 
-impl fmt::Debug for Body {
+impl fmt::Debug for Blob {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Body").field("hash", &self.hash).field("len", &self.len).finish()
+        f.debug_struct("Blob").field("hash", &self.hash).field("len", &self.len).finish()
     }
 }

@@ -1,6 +1,7 @@
-//! Writes that are gathered in memory, seen by the transaction's own reads, and written at once.
+//! Transactions, which buffer writes in memory, see them in their own reads, and are written
+//! atomically.
 //!
-//! There is no locking: whoever applies to a range of keys is the only one who writes there.
+//! There is no locking. Each key range must have a single writer.
 
 use std::ops::Range;
 
@@ -8,59 +9,61 @@ use bytes::Bytes;
 use rocksdb::WriteBatch;
 
 use crate::batch;
-use crate::body::{self, BodyHash, SCOPE_LIMIT};
-use crate::collect;
+use crate::blob::{self, BlobHash, SCOPE_LIMIT};
 use crate::database::Database;
 use crate::error::Error;
 use crate::family::Family;
+use crate::gc;
 use crate::overlay::{self, Entry, Overlay};
 use crate::read::{Cursor, Direction, Pinned, Read, Scan};
-use crate::recent::Recent;
+use crate::row_cache::RowCache;
 use crate::store::Store;
 
-/// Reads see the store and the transaction's own writes. Dropping it leaves nothing behind.
+/// A set of buffered writes. Reads see the store and these writes. Dropping the transaction
+/// discards them.
 pub struct Transaction {
     store: Store,
-    /// What the writer of these rows lately read.
-    recent: Option<Recent>,
+    /// The row cache of the writer, if any.
+    row_cache: Option<RowCache>,
     overlays: [Overlay; Family::ALL.len()],
     undo: Vec<Undo>,
-    /// Bodies that lost a hold or a reference.
-    loosened: Vec<BodyHash>,
-    /// What cannot be written, told by [`Store::apply`], and the number of writes before it.
+    /// Blobs that lose a hold or a reference.
+    released: Vec<BlobHash>,
+    /// The first invalid operation and its position in the undo log. [`Store::apply`] reports it.
     fault: Option<(usize, Error)>,
-    /// Rows that it writes over.
+    /// The number of hot rows that are overwritten.
     rewritten: u64,
 }
 
-/// What takes one write back.
+/// The record that undoes one write.
 enum Undo {
     Row { family: Family, key: Vec<u8>, before: Option<Entry> },
     Range { family: Family },
     Nothing,
 }
 
-/// A point to which a transaction can go back.
+/// A point to which a transaction can be rolled back.
 #[derive(Clone, Copy, Debug)]
 pub struct Savepoint {
     undo: usize,
-    loosened: usize,
+    released: usize,
 }
 
 impl Transaction {
-    pub(crate) fn new(store: Store, recent: Option<Recent>) -> Transaction {
+    pub(crate) fn new(store: Store, row_cache: Option<RowCache>) -> Transaction {
         Transaction {
             store,
-            recent,
+            row_cache,
             overlays: Default::default(),
             undo: Vec::new(),
-            loosened: Vec::new(),
+            released: Vec::new(),
             fault: None,
             rewritten: 0,
         }
     }
 
-    /// Says that a row that it sets is written over, as happens again and again to rows of its kind.
+    /// Reports that the transaction overwrites a frequently rewritten row. After many such writes,
+    /// the store flushes the memtable to drop the old versions.
     pub fn rewrites_row(&mut self) {
         self.rewritten += 1;
     }
@@ -69,17 +72,17 @@ impl Transaction {
         self.rewritten
     }
 
-    /// Sets a row.
+    /// Inserts or replaces a row.
     pub fn put(&mut self, family: Family, key: impl AsRef<[u8]>, value: impl AsRef<[u8]>) {
         self.set(family, key.as_ref().to_vec(), Some(Entry::Put(Bytes::copy_from_slice(value.as_ref()))));
     }
 
-    /// Removes a row; removing one that is not there is no error.
+    /// Deletes a row if it exists.
     pub fn delete(&mut self, family: Family, key: impl AsRef<[u8]>) {
         self.set(family, key.as_ref().to_vec(), Some(Entry::Delete));
     }
 
-    /// Removes all rows of a range; an empty end means up to the end of the family.
+    /// Deletes all rows in a range. An empty end key means the end of the column family.
     pub fn delete_range(&mut self, family: Family, range: Range<Vec<u8>>) {
         if !range.end.is_empty() && range.start >= range.end {
             return;
@@ -90,12 +93,12 @@ impl Transaction {
         for key in keys {
             self.set(family, key, None);
         }
-        self.overlay_mut(family).gone.push(range);
+        self.overlay_mut(family).deleted_ranges.push(range);
         self.undo.push(Undo::Range { family });
     }
 
-    /// Adds to a counter; one that is not there counts as zero. What is not a counter, or a sum that does
-    /// not fit, is told by [`Store::apply`].
+    /// Adds `delta` to a counter. A missing counter counts as zero. If the transaction has set the
+    /// row to something else, or the sum overflows, [`Store::apply`] fails.
     pub fn merge_add(&mut self, family: Family, key: impl AsRef<[u8]>, delta: i64) {
         match self.overlay(family).added(key.as_ref(), delta) {
             Ok(entry) => self.set(family, key.as_ref().to_vec(), Some(entry)),
@@ -103,31 +106,31 @@ impl Transaction {
         }
     }
 
-    /// Changes the number of references that `scope` (a shard, under [`SCOPE_LIMIT`]) has to a body.
-    /// A scope that cannot be is told by [`Store::apply`].
-    pub fn add_body_ref(&mut self, hash: BodyHash, scope: u32, delta: i64) {
+    /// Adds `delta` to the number of references from `scope` (a shard) to a blob. If `scope` is not
+    /// below [`SCOPE_LIMIT`], [`Store::apply`] fails.
+    pub fn add_blob_ref(&mut self, hash: BlobHash, scope: u32, delta: i64) {
         if scope >= SCOPE_LIMIT {
-            return self.refuse(Error::Invalid { reason: "scope of a body reference" });
+            return self.refuse(Error::Invalid { reason: "reserved scope in a blob reference" });
         }
-        self.merge_add(Family::BlobRef, body::ref_key(&hash, scope), delta);
+        self.merge_add(Family::BlobRef, blob::ref_key(&hash, scope), delta);
         if delta < 0 {
-            self.loosened.push(hash);
+            self.released.push(hash);
         }
     }
 
-    /// Ends the hold that a log entry had on a body ([`crate::Batch::hold_body`]).
-    pub fn release_body(&mut self, hash: BodyHash, holder: &[u8]) {
-        self.set(Family::BlobRef, body::hold_key(&hash, holder), Some(Entry::Delete));
-        self.loosened.push(hash);
+    /// Releases the hold that a log entry has on a blob ([`crate::Batch::hold_blob`]).
+    pub fn release_blob(&mut self, hash: BlobHash, holder: &[u8]) {
+        self.set(Family::BlobRef, blob::hold_key(&hash, holder), Some(Entry::Delete));
+        self.released.push(hash);
     }
 
-    /// A point to which [`Transaction::rollback_to`] can go back.
+    /// Returns a savepoint for [`Transaction::rollback_to`].
     #[must_use]
     pub fn savepoint(&self) -> Savepoint {
-        Savepoint { undo: self.undo.len(), loosened: self.loosened.len() }
+        Savepoint { undo: self.undo.len(), released: self.released.len() }
     }
 
-    /// Takes back every write made since the savepoint.
+    /// Undoes all writes made since the savepoint.
     pub fn rollback_to(&mut self, savepoint: Savepoint) {
         while self.undo.len() > savepoint.undo {
             match self.undo.pop() {
@@ -138,29 +141,29 @@ impl Transaction {
                     self.overlay_mut(family).rows.remove(&key);
                 }
                 Some(Undo::Range { family }) => {
-                    self.overlay_mut(family).gone.pop();
+                    self.overlay_mut(family).deleted_ranges.pop();
                 }
                 Some(Undo::Nothing) => {}
                 None => break,
             }
         }
-        self.loosened.truncate(savepoint.loosened);
+        self.released.truncate(savepoint.released);
         self.fault.take_if(|(writes, _)| *writes > savepoint.undo);
     }
 
-    /// True if there is nothing to write.
+    /// Returns whether the transaction has nothing to write.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.fault.is_none() && self.overlays.iter().all(Overlay::is_empty)
     }
 
-    /// The store that it reads.
+    /// Returns the store that the transaction reads from.
     #[must_use]
     pub fn store(&self) -> &Store {
         &self.store
     }
 
-    /// Counts as a write, so that going back to a savepoint before it forgets it.
+    /// Records an invalid operation. It takes a slot in the undo log, so that a rollback clears it.
     fn refuse(&mut self, error: Error) {
         self.undo.push(Undo::Nothing);
         self.fault.get_or_insert((self.undo.len(), error));
@@ -176,7 +179,8 @@ impl Transaction {
     }
 
     fn overlay(&self, family: Family) -> &Overlay {
-        static EMPTY: Overlay = Overlay { rows: std::collections::BTreeMap::new(), gone: Vec::new() };
+        static EMPTY: Overlay =
+            Overlay { rows: std::collections::BTreeMap::new(), deleted_ranges: Vec::new() };
         self.overlays.get(family.index()).unwrap_or(&EMPTY)
     }
 
@@ -189,7 +193,7 @@ impl Transaction {
             search,
             queue,
             directory,
-            traffic,
+            shared_state,
             raft_log,
             raft_meta,
             quarantine,
@@ -202,37 +206,37 @@ impl Transaction {
             Family::Search => search,
             Family::Queue => queue,
             Family::Directory => directory,
-            Family::Traffic => traffic,
+            Family::SharedState => shared_state,
             Family::RaftLog => raft_log,
             Family::RaftMeta => raft_meta,
             Family::Quarantine => quarantine,
         }
     }
 
-    /// The store has what this transaction did.
+    /// Updates the row cache after the transaction has been written.
     pub(crate) fn written(&self) {
-        let Some(recent) = &self.recent else { return };
+        let Some(row_cache) = &self.row_cache else { return };
         for (family, overlay) in Family::ALL.into_iter().zip(&self.overlays) {
             if !overlay.is_empty() {
-                recent.written(family, overlay);
+                row_cache.written(family, overlay);
             }
         }
     }
 
-    /// A row as it was before the transaction.
+    /// Reads a row from the row cache or the store, ignoring the buffered writes.
     fn stored(&self, family: Family, key: &[u8]) -> Result<Option<Pinned>, Error> {
-        let Some(recent) = &self.recent else { return self.store.read(family, key) };
-        if let Some(value) = recent.find(family, key) {
+        let Some(row_cache) = &self.row_cache else { return self.store.read(family, key) };
+        if let Some(value) = row_cache.find(family, key) {
             return Ok(Some(Pinned::owned(value)));
         }
         let found = self.store.read(family, key)?;
         if let Some(value) = &found {
-            recent.keep(family, key, value);
+            row_cache.keep(family, key, value);
         }
         Ok(found)
     }
 
-    /// All writes as one batch of RocksDB.
+    /// Converts all writes to one RocksDB write batch.
     pub(crate) fn to_write(&self, database: &Database, now_ms: u64) -> Result<WriteBatch, Error> {
         if let Some((_, error)) = &self.fault {
             return Err(error.clone());
@@ -240,7 +244,7 @@ impl Transaction {
         let mut out = WriteBatch::default();
         for (family, overlay) in Family::ALL.into_iter().zip(&self.overlays) {
             let handle = database.handle(family);
-            for range in &overlay.gone {
+            for range in &overlay.deleted_ranges {
                 batch::delete_range(database, &mut out, family, &range.start, &range.end)?;
             }
             for (key, entry) in &overlay.rows {
@@ -251,17 +255,17 @@ impl Transaction {
                 }
             }
         }
-        for hash in &self.loosened {
+        for hash in &self.released {
             if !self.adds_ref(hash) {
-                collect::write_candidate(database, &mut out, hash, now_ms);
+                gc::write_candidate(database, &mut out, hash, now_ms);
             }
         }
         Ok(out)
     }
 
-    /// True if this transaction itself adds a reference, so the body is surely no candidate.
-    fn adds_ref(&self, hash: &BodyHash) -> bool {
-        let range = hash.0.to_vec()..body::ref_key(hash, SCOPE_LIMIT).to_vec();
+    /// Returns whether this transaction adds a reference to the blob, which then cannot be garbage.
+    fn adds_ref(&self, hash: &BlobHash) -> bool {
+        let range = hash.0.to_vec()..blob::ref_key(hash, SCOPE_LIMIT).to_vec();
         let mut entries = self.overlay(Family::BlobRef).rows.range::<[u8], _>(overlay::bounds(&range));
         entries.any(|(_, entry)| matches!(entry, Entry::Add(delta) if *delta > 0))
     }

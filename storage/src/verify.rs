@@ -1,14 +1,13 @@
-//! The generic half of a check of the whole store: every body against its hash, every counter against
-//! the references that the rows make.
+//! The storage part of the consistency check: verifies every blob against its hash, and every
+//! reference count against the rows. It writes nothing.
 //!
-//! `blob_ref` and `blob` are walked side by side, once, in the order of hashes, beside the sorted
-//! references; of all families but `blob` the rows are read, also those that were removed as ranges and lie in the tables still,
-//! so that their checksums are. Nothing is written. Bodies that were
-//! staged have their chunks at places of their own: the walk comes upon them there, and knows from the store's own rows
-//! whose they are.
+//! One merge join in hash order covers `blob_ref`, `blob` and the sorted references. The chunks of
+//! spooled blobs lie at random locations, which the internal column family maps to their hashes.
+//! All other column families are read completely, including rows under range tombstones, to verify
+//! their checksums.
 //!
-//! What cannot be read is a problem like others, and the check goes on: in `blob` at the next body that has
-//! a name. In other families the rows behind it are not looked at.
+//! A read error is reported as a problem. In `blob`, the check resumes at the next known blob. In
+//! other column families, the remaining rows are skipped.
 
 use std::collections::HashMap;
 use std::iter::Peekable;
@@ -16,106 +15,108 @@ use std::vec;
 
 use rocksdb::{ColumnFamily, Snapshot};
 
-use crate::body::{self, BodyHash, CHUNK_BYTES, Known, Place, Stored};
+use crate::blob::{self, BlobHash, BlobState, CHUNK_BYTES, Location, Stored};
 use crate::chunks::Chunks;
-use crate::collect::{Names, within};
-use crate::database::{Database, OWN};
+use crate::database::{Database, INTERNAL};
 use crate::error::Error;
 use crate::family::Family;
+use crate::gc::{Referrers, within};
 use crate::key::prefix_range;
 use crate::missing;
 use crate::read::{Cursor, Row, sweeping};
-use crate::stage::{self, Placed};
+use crate::spool::{self, Finalized};
 
-/// A report names no more problems than this; it counts them all.
+/// The maximum number of problems that a report lists. All problems are counted.
 pub const PROBLEMS_MAX: usize = 10_000;
-/// Bodies between two reports of progress.
-const PROGRESS_BODIES: u64 = 256;
+/// The number of blobs between progress reports.
+const PROGRESS_BLOBS: u64 = 256;
 
-/// How far a check is.
+/// The progress of a consistency check.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Progress {
-    /// Bodies looked at.
-    pub bodies: u64,
-    /// Their bytes.
+    /// The number of blobs checked so far.
+    pub blobs: u64,
+    /// The total size of those blobs in bytes.
     pub bytes: u64,
-    /// Bodies in all, as RocksDB estimates it from its files; 0 if it cannot tell.
-    pub bodies_estimated: u64,
+    /// The total number of blobs as RocksDB estimates it. It is at least `blobs`.
+    pub blobs_estimated: u64,
 }
 
-/// What a check found.
+/// The result of a consistency check.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Report {
-    /// Bodies stored.
-    pub bodies: u64,
-    /// Their bytes.
+    /// The number of stored blobs.
+    pub blobs: u64,
+    /// The total size of those blobs in bytes.
     pub bytes: u64,
-    /// References that the rows make.
+    /// The number of references in the rows.
     pub references: u64,
-    /// Holds of log entries that are not applied.
+    /// The number of holds by unapplied log entries.
     pub holds: u64,
-    /// Bodies to be fetched from another node.
+    /// The number of blobs that must be fetched from another node.
     pub missing: u64,
-    /// Bodies that were under way: nobody can read them, and they are removed when nobody takes them.
-    pub under_way: u64,
-    /// Number of problems.
+    /// The number of uncommitted spooled blobs. They are invisible to readers and are deleted if
+    /// abandoned.
+    pub in_flight: u64,
+    /// The number of problems found.
     pub problem_count: u64,
-    /// The first [`PROBLEMS_MAX`] of them.
+    /// The first [`PROBLEMS_MAX`] problems.
     pub problems: Vec<Problem>,
 }
 
-/// Something that should not be.
+/// An inconsistency in the store.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Problem {
-    /// A body is not readable, incomplete, or does not fit its hash.
+    /// A blob is unreadable or incomplete, or does not match its hash.
     Damaged {
-        /// The body.
-        hash: BodyHash,
-        /// What is wrong.
+        /// The hash of the blob.
+        hash: BlobHash,
+        /// A description of the corruption.
         reason: String,
     },
-    /// A body is not here yet: it is to be fetched from another node ([`crate::Store::missing`]).
+    /// A blob must still be fetched from another node ([`crate::Store::missing`]).
     ToFetch {
-        /// The body.
-        hash: BodyHash,
+        /// The hash of the blob.
+        hash: BlobHash,
     },
-    /// Rows name a body that is not there, and it is not listed to be fetched.
+    /// A referenced blob is neither stored nor recorded as missing.
     Missing {
-        /// The body.
-        hash: BodyHash,
-        /// Shard of the rows; `None` for a log entry.
+        /// The hash of the blob.
+        hash: BlobHash,
+        /// The shard that refers to it, or `None` for a log entry.
         scope: Option<u32>,
     },
-    /// A counter does not fit the rows.
+    /// A reference count does not match the rows.
     WrongCount {
-        /// The body.
-        hash: BodyHash,
-        /// The shard.
+        /// The hash of the blob.
+        hash: BlobHash,
+        /// The shard whose count is wrong.
         scope: u32,
-        /// What the counter says.
+        /// The stored count.
         stored: i64,
-        /// How many references the rows make.
+        /// The number of references in the rows.
         counted: i64,
     },
-    /// Nothing names the body, and it is no candidate for collection: see [`crate::Store::release_unnamed`].
-    Unnamed {
-        /// The body.
-        hash: BodyHash,
-        /// Its bytes.
+    /// A blob is unreferenced but is not a candidate for garbage collection. See
+    /// [`crate::Store::release_unreferenced`].
+    Unreferenced {
+        /// The hash of the blob.
+        hash: BlobHash,
+        /// The size of the blob in bytes.
         bytes: u64,
     },
-    /// A piece of a body that is not there.
+    /// A chunk belongs to no stored blob.
     StrayChunk {
-        /// Its key.
+        /// The key prefix of the chunk.
         key: Vec<u8>,
     },
-    /// Rows of a family cannot be read; those behind them (in `blob`: up to the next body with a name) were not
-    /// looked at.
+    /// Rows of a column family cannot be read. The rows after them were skipped (in `blob`, only up
+    /// to the next known blob).
     Unreadable {
-        /// Name of the family.
+        /// The name of the column family.
         family: &'static str,
-        /// What RocksDB says.
+        /// RocksDB's error message.
         reason: String,
     },
 }
@@ -123,7 +124,7 @@ pub enum Problem {
 pub(crate) fn verify(
     database: &Database,
     snapshot: &Snapshot<'_>,
-    references: impl IntoIterator<Item = Result<(u32, BodyHash), Error>>,
+    references: impl IntoIterator<Item = Result<(u32, BlobHash), Error>>,
     progress: &mut dyn FnMut(Progress),
 ) -> Result<Report, Error> {
     let mut sorted = references
@@ -132,77 +133,82 @@ pub(crate) fn verify(
         .collect::<Result<Vec<_>, _>>()?;
     sorted.sort_unstable();
     let report = Report { references: sorted.len() as u64, ..Report::default() };
-    let places = places(database, snapshot)?;
+    let locations = locations(database, snapshot)?;
     let mut check = Check {
         database,
         snapshot,
-        names: Cursor::sweep(database, Family::BlobRef, snapshot).peekable(),
+        referrers: Cursor::sweep(database, Family::BlobRef, snapshot).peekable(),
         chunks: Chunks::new(database, snapshot),
         references: sorted.into_iter().peekable(),
-        placed: places.iter().filter_map(|(place, at)| Some((*place, (*at)?))).collect(),
-        places: places.into_iter().peekable(),
+        finalized: locations.iter().filter_map(|(location, at)| Some((*location, (*at)?))).collect(),
+        locations: locations.into_iter().peekable(),
         report,
     };
     let estimate = database
         .db()
         .property_int_value_cf(database.handle(Family::BlobRef), rocksdb::properties::ESTIMATE_NUM_KEYS);
-    // About three rows for a body: length, counter, and now and then a candidate.
-    let bodies_estimated = estimate.ok().flatten().unwrap_or(0) / 2;
+    // A blob has two or three rows: its length, a reference count and sometimes a GC candidacy.
+    let blobs_estimated = estimate.ok().flatten().unwrap_or(0) / 2;
     while check.step() {
-        let Report { bodies, bytes, .. } = check.report;
-        if bodies % PROGRESS_BODIES == 0 {
-            progress(Progress { bodies, bytes, bodies_estimated: bodies_estimated.max(bodies) });
+        let Report { blobs, bytes, .. } = check.report;
+        if blobs % PROGRESS_BLOBS == 0 {
+            progress(Progress { blobs, bytes, blobs_estimated: blobs_estimated.max(blobs) });
         }
     }
     for family in Family::ALL.into_iter().filter(|family| *family != Family::Blob) {
         check.read_all(database.handle(family), family.name());
     }
-    check.read_all(database.own(), OWN);
-    let Report { bodies, bytes, .. } = check.report;
-    progress(Progress { bodies, bytes, bodies_estimated: bodies });
+    check.read_all(database.internal(), INTERNAL);
+    let Report { blobs, bytes, .. } = check.report;
+    progress(Progress { blobs, bytes, blobs_estimated: blobs });
     Ok(check.report)
 }
 
-/// A place and whose it is: `None` for a body that was under way.
-type At = (Place, Option<Placed>);
+/// A spool location and its blob, or `None` if the blob is uncommitted.
+type At = (Location, Option<Finalized>);
 
-/// The places of all bodies that were staged, in their order.
-fn places(database: &Database, snapshot: &Snapshot<'_>) -> Result<Vec<At>, Error> {
-    let mut places = Vec::new();
-    for kind in [stage::UNDER_WAY, stage::PLACED] {
+/// Returns the locations of all spooled blobs, sorted.
+fn locations(database: &Database, snapshot: &Snapshot<'_>) -> Result<Vec<At>, Error> {
+    let mut locations = Vec::new();
+    for kind in [spool::IN_FLIGHT, spool::FINALIZED] {
         let mut options = within(prefix_range(&[kind]));
         options.set_snapshot(snapshot);
-        let mut rows = database.db().raw_iterator_cf_opt(database.own(), options);
+        let mut rows = database.db().raw_iterator_cf_opt(database.internal(), options);
         rows.seek_to_first();
         while let Some((key, value)) = rows.item() {
-            let unreadable = || Error::damaged(format!("row {key:02x?}"), "unreadable place of a body");
-            let place =
-                key.get(1..).and_then(|place| place.try_into().ok()).map(Place).ok_or_else(unreadable)?;
-            let placed =
-                (kind == stage::PLACED).then(|| Placed::decode(value).ok_or_else(unreadable)).transpose()?;
-            places.push((place, placed));
+            let unreadable = || Error::damaged(format!("row {key:02x?}"), "invalid spool location record");
+            let location = key
+                .get(1..)
+                .and_then(|location| location.try_into().ok())
+                .map(Location)
+                .ok_or_else(unreadable)?;
+            let finalized = (kind == spool::FINALIZED)
+                .then(|| Finalized::decode(value).ok_or_else(unreadable))
+                .transpose()?;
+            locations.push((location, finalized));
             rows.next();
         }
         rows.status()?;
     }
-    places.sort_unstable_by_key(|(place, _)| *place);
-    Ok(places)
+    locations.sort_unstable_by_key(|(location, _)| *location);
+    Ok(locations)
 }
 
 struct Check<'a> {
     database: &'a Database,
     snapshot: &'a Snapshot<'a>,
-    names: Peekable<Cursor<'a>>,
+    referrers: Peekable<Cursor<'a>>,
     chunks: Chunks<'a>,
-    references: Peekable<vec::IntoIter<(BodyHash, u32)>>,
-    places: Peekable<vec::IntoIter<At>>,
-    /// Bodies at places whose names are still to come.
-    placed: HashMap<Place, Placed>,
+    references: Peekable<vec::IntoIter<(BlobHash, u32)>>,
+    locations: Peekable<vec::IntoIter<At>>,
+    /// The committed spooled blobs whose row in `blob_ref` has not been reached yet.
+    finalized: HashMap<Location, Finalized>,
     report: Report,
 }
 
 impl Check<'_> {
-    /// Reads a family's tables whole: rows that were removed as a range stay there until compaction, which will meet them.
+    /// Reads a whole column family, including the rows under range tombstones, which a compaction
+    /// would also read.
     fn read_all(&mut self, family: &ColumnFamily, name: &'static str) {
         let mut options = sweeping(self.snapshot);
         #[expect(
@@ -215,20 +221,20 @@ impl Check<'_> {
         while rows.valid() {
             rows.next();
         }
-        let is_told =
+        let is_reported =
             |problem: &Problem| matches!(problem, Problem::Unreadable { family, .. } if *family == name);
         if let Err(error) = rows.status()
-            && !self.report.problems.iter().any(is_told)
+            && !self.report.problems.iter().any(is_reported)
         {
             self.problem(Problem::Unreadable { family: name, reason: Error::from(error).to_string() });
         }
     }
 
-    /// Looks at the least hash that any of the three sides has; false at the end.
+    /// Checks the smallest hash or location among all inputs. Returns false at the end.
     fn step(&mut self) -> bool {
-        let named = match self.names.peek() {
+        let named = match self.referrers.peek() {
             Some(Ok(row)) => hash_of(&row.key),
-            // Without names, nothing can be said of what else there is of bodies.
+            // Without `blob_ref`, the remaining blobs cannot be checked.
             Some(Err(error)) => {
                 let reason = error.to_string();
                 self.problem(Problem::Unreadable { family: Family::BlobRef.name(), reason });
@@ -238,74 +244,77 @@ impl Check<'_> {
         };
         let stored = self.chunks.key().and_then(hash_of);
         let referred = self.references.peek().map(|(hash, _)| *hash);
-        let placed = self.places.peek().map(|(place, _)| BodyHash(place.0));
-        let Some(hash) = [named, stored, referred, placed].into_iter().flatten().min() else {
+        let finalized = self.locations.peek().map(|(location, _)| BlobHash(location.0));
+        let Some(hash) = [named, stored, referred, finalized].into_iter().flatten().min() else {
             let fault = self.chunks.fault();
             self.unreadable_chunks(fault);
-            self.without_names();
+            self.report_unlinked_locations();
             return false;
         };
         if stored.is_none() {
-            // It may be this body that cannot be read, then it is told of it, or what lies before it.
-            let fault = self.chunks.go_on_at(&hash);
+            // A read error is attributed to this blob if its chunks are unreadable, and otherwise
+            // to the data before it.
+            let fault = self.chunks.resume_at(&hash);
             self.unreadable_chunks(fault);
         }
-        if placed == Some(hash)
-            && let Some(at) = self.places.next()
+        if finalized == Some(hash)
+            && let Some(at) = self.locations.next()
         {
-            self.staged(at);
+            self.spooled(at);
             return true;
         }
-        let name = self.names_of(&hash);
+        let name = self.rows_of(&hash);
         let here = name
             .as_ref()
             .and_then(|name| name.known.stored())
-            .filter(|stored| stored.place == Place::from(hash));
+            .filter(|stored| stored.location == Location::from(hash));
         let chunks = self.chunks_of(&hash.into(), here.map(|stored| (hash, stored.len)));
         let counted = self.references_of(&hash);
         match name {
-            Some(Name { known: Known::Stored(stored), names }) => {
-                self.report.bodies += 1;
+            Some(BlobRows { known: BlobState::Stored(stored), referrers }) => {
+                self.report.blobs += 1;
                 self.report.bytes += stored.len;
-                self.report.holds += names.holds as u64;
-                if let Err(reason) = chunks.and_then(|()| self.leads_to_its_place(&hash, &stored)) {
+                self.report.holds += referrers.holds as u64;
+                if let Err(reason) = chunks.and_then(|()| self.check_location(&hash, &stored)) {
                     self.problem(Problem::Damaged { hash, reason });
                 }
-                self.compare(hash, stored.len, &names, &counted);
+                self.compare(hash, stored.len, &referrers, &counted);
             }
-            Some(Name { known: Known::Missing, names }) => {
-                self.missing(hash, &names, &counted, chunks.is_ok());
+            Some(BlobRows { known: BlobState::Missing, referrers }) => {
+                self.missing(hash, &referrers, &counted, chunks.is_ok());
             }
             name => self.absent(hash, name.as_ref(), &counted, chunks.is_ok()),
         }
         true
     }
 
-    /// Looks at the chunks of a body that was staged.
-    fn staged(&mut self, (place, placed): At) {
-        let Some(Placed { len, hash }) = placed else {
-            self.report.under_way += 1;
-            return self.chunks.pass(&place);
+    /// Checks the chunks of a spooled blob.
+    fn spooled(&mut self, (location, finalized): At) {
+        let Some(Finalized { len, hash }) = finalized else {
+            self.report.in_flight += 1;
+            return self.chunks.skip(&location);
         };
-        if let Err(reason) = self.chunks_of(&place, Some((hash, len))) {
+        if let Err(reason) = self.chunks_of(&location, Some((hash, len))) {
             self.problem(Problem::Damaged { hash, reason });
         }
     }
 
-    /// The name of a body and the row of its place have to fit.
-    fn leads_to_its_place(&mut self, hash: &BodyHash, stored: &Stored) -> Result<(), String> {
-        let expected = Placed { len: stored.len, hash: *hash };
-        if stored.place == Place::from(*hash) || self.placed.remove(&stored.place) == Some(expected) {
+    /// Checks that a blob's row and the record of its location agree.
+    fn check_location(&mut self, hash: &BlobHash, stored: &Stored) -> Result<(), String> {
+        let expected = Finalized { len: stored.len, hash: *hash };
+        if stored.location == Location::from(*hash)
+            || self.finalized.remove(&stored.location) == Some(expected)
+        {
             return Ok(());
         }
-        Err("its chunks are at a place that is not its own".to_owned())
+        Err("the location record does not match the blob".to_owned())
     }
 
-    /// Bodies at places that no name has led to.
-    fn without_names(&mut self) {
-        let mut left: Vec<Place> = self.placed.drain().map(|(place, _)| place).collect();
+    /// Reports the spooled blobs that no row in `blob_ref` points to.
+    fn report_unlinked_locations(&mut self) {
+        let mut left: Vec<Location> = self.finalized.drain().map(|(location, _)| location).collect();
         left.sort_unstable();
-        left.into_iter().for_each(|place| self.problem(Problem::StrayChunk { key: place.0.to_vec() }));
+        left.into_iter().for_each(|location| self.problem(Problem::StrayChunk { key: location.0.to_vec() }));
     }
 
     fn unreadable_chunks(&mut self, fault: Option<String>) {
@@ -321,8 +330,8 @@ impl Check<'_> {
         }
     }
 
-    /// Compares counters with references, and looks for a body that nothing names.
-    fn compare(&mut self, hash: BodyHash, bytes: u64, named: &Names, counted: &[(u32, i64)]) {
+    /// Compares the stored counts with the references, and detects an unreferenced blob.
+    fn compare(&mut self, hash: BlobHash, bytes: u64, named: &Referrers, counted: &[(u32, i64)]) {
         let number = |side: &[(u32, i64)], scope| {
             side.iter().find(|(s, _)| *s == scope).map_or(0, |(_, number)| *number)
         };
@@ -335,39 +344,40 @@ impl Check<'_> {
                 self.problem(Problem::WrongCount { hash, scope, stored, counted });
             }
         }
-        if !named.is_named() && named.candidate_ms.is_none() && counted.is_empty() {
-            self.problem(Problem::Unnamed { hash, bytes });
+        if !named.is_referenced() && named.candidate_ms.is_none() && counted.is_empty() {
+            self.problem(Problem::Unreferenced { hash, bytes });
         }
     }
 
-    /// There is no such body, and that is known.
-    fn missing(&mut self, hash: BodyHash, names: &Names, counted: &[(u32, i64)], no_chunks: bool) {
+    /// Checks a blob that is recorded as missing.
+    fn missing(&mut self, hash: BlobHash, referrers: &Referrers, counted: &[(u32, i64)], no_chunks: bool) {
         self.report.missing += 1;
-        self.report.holds += names.holds as u64;
+        self.report.holds += referrers.holds as u64;
         match missing::was_listed(self.database, self.snapshot, &hash) {
-            // It waits to be collected: nobody has to fetch it, or may even have it.
-            Ok(true) if !names.is_named() && counted.is_empty() => {}
+            // An unreferenced missing blob awaits garbage collection and need not be fetched.
+            Ok(true) if !referrers.is_referenced() && counted.is_empty() => {}
             Ok(true) => self.problem(Problem::ToFetch { hash }),
             listed => {
                 let reason = listed.map_or_else(
                     |error| error.to_string(),
-                    |_| "it is missing, and not listed to be fetched".to_owned(),
+                    |_| "the blob is missing but not listed for fetching".to_owned(),
                 );
                 self.problem(Problem::Damaged { hash, reason });
             }
         }
-        self.compare(hash, 0, names, counted);
+        self.compare(hash, 0, referrers, counted);
         if !no_chunks {
             self.problem(Problem::StrayChunk { key: hash.0.to_vec() });
         }
     }
 
-    /// There is no such body, but something of it or to it. A counter of zero may be left behind.
-    fn absent(&mut self, hash: BodyHash, name: Option<&Name>, counted: &[(u32, i64)], no_chunks: bool) {
+    /// Checks a hash that has chunks or references but no blob row. Leftover zero counts are
+    /// harmless.
+    fn absent(&mut self, hash: BlobHash, name: Option<&BlobRows>, counted: &[(u32, i64)], no_chunks: bool) {
         for (scope, _) in counted {
             self.problem(Problem::Missing { hash, scope: Some(*scope) });
         }
-        let Some(Name { names: named, .. }) = name else {
+        let Some(BlobRows { referrers: named, .. }) = name else {
             if !no_chunks {
                 self.problem(Problem::StrayChunk { key: hash.0.to_vec() });
             }
@@ -386,13 +396,13 @@ impl Check<'_> {
         }
     }
 
-    fn names_of(&mut self, hash: &BodyHash) -> Option<Name> {
-        let mut name: Option<Name> = None;
-        while let Some(row) = next_of(&mut self.names, hash) {
+    fn rows_of(&mut self, hash: &BlobHash) -> Option<BlobRows> {
+        let mut name: Option<BlobRows> = None;
+        while let Some(row) = next_of(&mut self.referrers, hash) {
             let name = name.get_or_insert_default();
             match row.key.get(hash.0.len()..).filter(|rest| !rest.is_empty()) {
-                None => name.known = Known::decode(hash, &row.value).unwrap_or(unreadable(hash)),
-                Some(rest) if name.names.take(rest, &row.value).is_some() => {}
+                None => name.known = BlobState::decode(hash, &row.value).unwrap_or(unreadable(hash)),
+                Some(rest) if name.referrers.take(rest, &row.value).is_some() => {}
                 Some(_) => {
                     self.problem(Problem::Damaged { hash: *hash, reason: "unreadable references".to_owned() })
                 }
@@ -401,14 +411,14 @@ impl Check<'_> {
         name
     }
 
-    /// Reads all chunks of a place; an error says why they are not the body of that hash and length. Without them, `Ok`
-    /// means that there are no chunks.
-    fn chunks_of(&mut self, place: &Place, body: Option<(BodyHash, u64)>) -> Result<(), String> {
-        let len = body.map(|(_, len)| len);
+    /// Verifies the chunks at a location against the expected hash and length. If `blob` is `None`,
+    /// succeeds only if there are no chunks.
+    fn chunks_of(&mut self, location: &Location, blob: Option<(BlobHash, u64)>) -> Result<(), String> {
+        let len = blob.map(|(_, len)| len);
         let mut hasher = blake3::Hasher::new();
         let (mut count, mut bytes, mut fault) = (0_u32, 0_u64, None);
-        while let Some((key, value)) = self.chunks.item().filter(|(key, _)| key.starts_with(&place.0)) {
-            if key != body::chunk_key(place, count).as_slice() {
+        while let Some((key, value)) = self.chunks.item().filter(|(key, _)| key.starts_with(&location.0)) {
+            if key != blob::chunk_key(location, count).as_slice() {
                 fault.get_or_insert(format!("chunk {count} is missing"));
             }
             count = count.saturating_add(1);
@@ -419,24 +429,24 @@ impl Check<'_> {
             hasher.update(value);
             self.chunks.advance();
         }
-        let Some((hash, len)) = body else { return if count == 0 { Ok(()) } else { Err(String::new()) } };
-        // Where chunks are wanting and the walk has come upon an error, that is why.
+        let Some((hash, len)) = blob else { return if count == 0 { Ok(()) } else { Err(String::new()) } };
+        // If chunks are absent and the iterator has failed, report the read error as the cause.
         if bytes < len
             && let Some(reason) = self.chunks.fault()
         {
             return Err(format!("chunk {count}: {reason}"));
         }
         if bytes != len {
-            fault.get_or_insert(format!("{bytes} bytes of {len} are there"));
+            fault.get_or_insert(format!("only {bytes} of {len} bytes are stored"));
         }
         if fault.is_none() && *hasher.finalize().as_bytes() != hash.0 {
-            fault = Some("its bytes do not fit its hash".to_owned());
+            fault = Some("hash mismatch".to_owned());
         }
         fault.map_or(Ok(()), Err)
     }
 
-    /// How often each shard refers to a hash.
-    fn references_of(&mut self, hash: &BodyHash) -> Vec<(u32, i64)> {
+    /// Counts the references to a hash by shard.
+    fn references_of(&mut self, hash: &BlobHash) -> Vec<(u32, i64)> {
         let mut counted: Vec<(u32, i64)> = Vec::new();
         while let Some((_, scope)) = self.references.next_if(|(other, _)| other == hash) {
             match counted.last_mut() {
@@ -450,22 +460,22 @@ impl Check<'_> {
 
 /// The rows of a hash in `blob_ref`.
 #[derive(Default)]
-struct Name {
-    known: Known,
-    names: Names,
+struct BlobRows {
+    known: BlobState,
+    referrers: Referrers,
 }
 
-/// For a row that cannot be read: no body has this length.
-fn unreadable(hash: &BodyHash) -> Known {
-    Known::Stored(Stored { len: u64::MAX, place: Place::from(*hash) })
+/// Returns a placeholder for an undecodable row, with a length that no blob has.
+fn unreadable(hash: &BlobHash) -> BlobState {
+    BlobState::Stored(Stored { len: u64::MAX, location: Location::from(*hash) })
 }
 
-/// The next row, if its key begins with the hash. An error stays for [`Check::step`].
-fn next_of(cursor: &mut Peekable<Cursor<'_>>, hash: &BodyHash) -> Option<Row> {
+/// Returns the next row if its key starts with `hash`. An error is left for [`Check::step`].
+fn next_of(cursor: &mut Peekable<Cursor<'_>>, hash: &BlobHash) -> Option<Row> {
     let row = cursor.next_if(|row| row.as_ref().is_ok_and(|row| row.key.starts_with(&hash.0)));
     row.and_then(Result::ok)
 }
 
-fn hash_of(key: &[u8]) -> Option<BodyHash> {
-    key.first_chunk::<32>().map(|hash| BodyHash(*hash))
+fn hash_of(key: &[u8]) -> Option<BlobHash> {
+    key.first_chunk::<32>().map(|hash| BlobHash(*hash))
 }

@@ -1,7 +1,8 @@
-//! Rows that are written over and over: their old versions leave memory before listings have to pass over many
-//! (`docs/decisions/011-rows-written-over.md`).
+//! Flushes the memtable after many rows were overwritten, so that scans need not skip their old
+//! versions (decision 011).
 //!
-//! How often is bounded by the clock, whatever clients do: each time makes a small file, with its syncs.
+//! The flushes are rate-limited regardless of client activity, because each creates and syncs a
+//! small file.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
@@ -9,12 +10,12 @@ use std::time::{Duration, Instant};
 use crate::committer::Shared;
 use crate::family::Family;
 
-/// So many rows written over are worth a file.
+/// The number of overwritten rows that justifies a flush.
 const ROWS_MIN: u64 = 8192;
-/// Between two times at least.
+/// The minimum interval between flushes.
 const PAUSE: Duration = Duration::from_secs(2);
 
-/// Rows that were written over since their versions were last forgotten.
+/// The number of rows overwritten since the last flush.
 #[derive(Default)]
 pub(crate) struct Rewritten(AtomicU64);
 
@@ -24,7 +25,7 @@ impl Rewritten {
     }
 }
 
-/// Forgets them, on the thread of the committer.
+/// Schedules the flushes, on the committer thread.
 pub(crate) struct Versions {
     next: Instant,
 }
@@ -34,21 +35,21 @@ impl Versions {
         Versions { next: Instant::now() }
     }
 
-    /// Writes the rows in memory out, which leaves one version of each, if many were written over. Does not wait
-    /// for it; nor is it asked for while an earlier one is under way, or room is scarce.
-    pub(crate) fn tend(&mut self, shared: &Shared) {
+    /// Starts a flush, which keeps one version per row, if enough rows were overwritten. It does
+    /// nothing while a flush is running or space is scarce.
+    pub(crate) fn maintain(&mut self, shared: &Shared) {
         if shared.rewritten.0.load(Ordering::Relaxed) < ROWS_MIN || Instant::now() < self.next {
             return;
         }
         self.next = Instant::now() + PAUSE;
-        let under_way = shared.database.number(Family::Row, "rocksdb.num-immutable-mem-table") > 0;
-        if under_way || shared.space.is_scarce() {
+        let in_flight = shared.database.number(Family::Row, "rocksdb.num-immutable-mem-table") > 0;
+        if in_flight || shared.space.is_scarce() {
             return;
         }
         shared.rewritten.0.store(0, Ordering::Relaxed);
         if let Err(error) = shared.database.flush_soon(Family::Row) {
-            // What is wrong with the database shows at the next write.
-            tracing::warn!(%error, "rows in memory could not be written out");
+            // Any underlying failure will surface at the next write.
+            tracing::warn!(%error, "cannot flush memtable");
         }
     }
 }

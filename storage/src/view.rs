@@ -1,4 +1,4 @@
-//! The store as it was at one moment.
+//! Point-in-time views of the store, based on RocksDB snapshots.
 
 use std::fmt;
 use std::ops::Range;
@@ -7,12 +7,12 @@ use std::sync::Arc;
 use rocksdb::{ReadOptions, Snapshot};
 use self_cell::self_cell;
 
-use crate::body::BodyHash;
+use crate::blob::BlobHash;
 use crate::database::Database;
 use crate::error::Error;
 use crate::family::Family;
 use crate::read::{Cursor, Direction, Pinned, Read, Scan};
-use crate::stored::Body;
+use crate::stored::Blob;
 use crate::verify::{self, Progress, Report};
 
 /// A snapshot and the options that read through it.
@@ -29,7 +29,8 @@ self_cell!(
     }
 );
 
-/// The store as it was at one moment. Cheap to clone. Keeps old rows from being removed: let it go soon.
+/// A point-in-time view of the store. It is cheap to clone. Drop it soon, because it keeps
+/// compaction from removing old rows.
 #[derive(Clone)]
 pub struct View(Arc<ViewCell>);
 
@@ -59,30 +60,31 @@ impl View {
         View(Arc::new(cell))
     }
 
-    /// A body, if it is there now: bodies do not change, so they are read past the snapshot.
+    /// Looks up a blob in the current state of the store. Blobs are immutable, so they bypass the
+    /// snapshot.
     ///
     /// # Errors
-    /// [`Error::Damaged`].
-    pub fn body(&self, hash: &BodyHash) -> Result<Option<Body>, Error> {
-        Body::find(self.0.borrow_owner(), hash)
+    /// [`Error::Damaged`] if the blob's metadata cannot be read.
+    pub fn blob(&self, hash: &BlobHash) -> Result<Option<Blob>, Error> {
+        Blob::find(self.0.borrow_owner(), hash)
     }
 
-    /// As [`crate::Store::body_of`].
+    /// Like [`crate::Store::blob_with_len`].
     #[must_use]
-    pub fn body_of(&self, hash: BodyHash, len: u64) -> Body {
-        Body::named(self.0.borrow_owner(), hash, len)
+    pub fn blob_with_len(&self, hash: BlobHash, len: u64) -> Blob {
+        Blob::with_hash(self.0.borrow_owner(), hash, len)
     }
 
-    /// Reads all that is stored of bodies and compares it with their hashes and with the references that
-    /// the rows of the same view make: `references` yields a shard and a hash for each of them, in any
-    /// order. Costs 36 bytes of memory for a reference.
+    /// Verifies all blobs against their hashes, and all reference counts against `references`.
+    ///
+    /// `references` yields the shard and hash of every reference in this view's rows, in any order.
+    /// Each takes 36 bytes of memory. Problems with individual blobs are listed in the report.
     ///
     /// # Errors
-    /// Errors of `references`, and of reading the tables that list the bodies; what is wrong with a
-    /// single body is in the report.
+    /// An error from `references`, or from reading the locations of spooled blobs.
     pub fn verify(
         &self,
-        references: impl IntoIterator<Item = Result<(u32, BodyHash), Error>>,
+        references: impl IntoIterator<Item = Result<(u32, BlobHash), Error>>,
         progress: &mut dyn FnMut(Progress),
     ) -> Result<Report, Error> {
         verify::verify(self.0.borrow_owner(), &self.0.borrow_dependent().snapshot, references, progress)

@@ -1,10 +1,10 @@
-//! The watermark: what this node has acknowledged, kept apart from RocksDB.
+//! The watermark: a record outside RocksDB of what this node has acknowledged.
 //!
-//! A file of two slots of fixed size, written in turn in place, so one whole slot is always there.
-//! It is written after every synced batch and before anyone is told; it is itself synced about once
-//! a second, because it guards against damage, not against power loss: docs/decisions/002-watermark.md. Only what takes
-//! entries back from a log waits until a mark that says so is synced.
-//! Its blocks are written when it is made, so it needs no room on a full disk.
+//! The file has two fixed-size slots that are overwritten alternately, so one valid slot always
+//! exists. It is written after every synced batch and before any caller is notified. It is itself
+//! synced only about once per second, because it guards against corruption and not against power
+//! loss (decision 002). Only a log truncation waits for the lowered watermark to be synced. The
+//! file is preallocated, so it needs no space on a full disk.
 
 use std::collections::BTreeMap;
 use std::fs::{File, OpenOptions};
@@ -13,28 +13,28 @@ use std::path::{Path, PathBuf};
 
 use crate::error::Error;
 
-/// Bytes of a slot: room for [`MARKS_MAX`] groups.
+/// The size of a slot, which holds [`MARKS_MAX`] groups.
 const SLOT_BYTES: usize = 64 * 1024;
 const SLOTS: u64 = 2;
 const MAGIC: [u8; 4] = *b"EWM1";
-/// Magic, CRC-32 of what follows, commit, number of marks.
+/// The size of the magic, the CRC-32 of the rest, the commit number and the number of marks.
 const HEAD_BYTES: usize = 4 + 4 + 8 + 4;
 const MARK_BYTES: usize = 4 + 8 + 8 + 1 + 8;
-/// Most groups that a node can have marks of.
+/// The maximum number of groups in a node's watermark.
 pub const MARKS_MAX: usize = (SLOT_BYTES - HEAD_BYTES) / MARK_BYTES;
 
 /// The last acknowledged log index and vote of a Raft group.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Mark {
-    /// The group.
+    /// The ID of the group.
     pub group: u32,
-    /// Term of the vote.
+    /// The term of the vote.
     pub term: u64,
     /// The node voted for.
     pub voted_for: u64,
-    /// True if a majority granted that vote.
+    /// Whether a quorum granted the vote.
     pub voted_committed: bool,
-    /// Last log index that was acknowledged as durable.
+    /// The last log index that was acknowledged as durable.
     pub last_index: u64,
 }
 
@@ -46,17 +46,18 @@ impl Mark {
     }
 }
 
-/// What a slot says.
+/// The contents of a slot.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Watermark {
-    /// Number of the last acknowledged commit of the store; 0 before the first.
+    /// The number of the last acknowledged commit, or 0 before the first.
     pub(crate) commit: u64,
     /// The mark of each group.
     pub(crate) marks: BTreeMap<u32, Mark>,
 }
 
 impl Watermark {
-    /// The same with no mark of a log ahead of what the next watermark says; none if there is none.
+    /// Returns this watermark with every log index lowered to at most that in `next`, or `None` if
+    /// nothing changes.
     pub(crate) fn lowered(&self, next: &Watermark) -> Option<Watermark> {
         let mut lowered = self.clone();
         for mark in lowered.marks.values_mut() {
@@ -67,7 +68,7 @@ impl Watermark {
     }
 }
 
-/// The open file.
+/// The open watermark file.
 pub(crate) struct WatermarkFile {
     file: File,
     path: PathBuf,
@@ -75,7 +76,7 @@ pub(crate) struct WatermarkFile {
 }
 
 impl WatermarkFile {
-    /// Makes the file of a new data folder, durably.
+    /// Creates and syncs the file for a new data directory.
     pub(crate) fn create(path: &Path) -> Result<(), Error> {
         let io = |e| Error::io(path, e);
         let mut whole = encode(&Watermark::default());
@@ -85,10 +86,10 @@ impl WatermarkFile {
         file.sync_all().map_err(io)
     }
 
-    /// Opens the file and reads the newest whole slot.
+    /// Opens the file and reads the newest valid slot.
     ///
     /// # Errors
-    /// [`Error::Damaged`] if neither slot is whole.
+    /// [`Error::Damaged`] if neither slot is valid.
     pub(crate) fn open(path: &Path) -> Result<(WatermarkFile, Watermark), Error> {
         let io = |e| Error::io(path, e);
         let file = OpenOptions::new().read(true).write(true).open(path).map_err(io)?;
@@ -96,27 +97,27 @@ impl WatermarkFile {
         let mut broken = 0;
         for slot in 0..SLOTS {
             match decode(&read_slot(&file, slot).map_err(io)?) {
-                Slot::Whole(found) if newest.as_ref().is_none_or(|n| n.commit < found.commit) => {
+                Slot::Valid(found) if newest.as_ref().is_none_or(|n| n.commit < found.commit) => {
                     newest = Some(found)
                 }
-                Slot::Whole(_) | Slot::Empty => {}
+                Slot::Valid(_) | Slot::Empty => {}
                 Slot::Broken => broken += 1,
             }
         }
         let newest = newest.ok_or_else(|| {
             Error::damaged(
                 path.display().to_string(),
-                "both slots of the watermark are damaged, so it cannot be told whether the store is whole; \
+                "both slots of the watermark are damaged, so lost writes cannot be detected; \
                  restore a backup, or let the node catch up from its cluster",
             )
         })?;
         if broken > 0 {
-            tracing::warn!(path = %path.display(), commit = newest.commit, "one slot of the watermark is damaged, the other is used");
+            tracing::warn!(path = %path.display(), commit = newest.commit, "one watermark slot is damaged; using the other");
         }
         Ok((WatermarkFile { file, path: path.to_owned(), buffer: Vec::new() }, newest))
     }
 
-    /// Writes the slot whose turn it is. Not synced.
+    /// Writes the slot that the commit number selects, without an fsync.
     pub(crate) fn write(&mut self, watermark: &Watermark) -> Result<(), Error> {
         fail::fail_point!("storage::watermark", |_| Err(Error::io(
             &self.path,
@@ -166,7 +167,7 @@ fn encode(watermark: &Watermark) -> Vec<u8> {
 enum Slot {
     /// Never written.
     Empty,
-    Whole(Watermark),
+    Valid(Watermark),
     Broken,
 }
 
@@ -174,10 +175,10 @@ fn decode(slot: &[u8]) -> Slot {
     if slot.iter().all(|byte| *byte == 0) {
         return Slot::Empty;
     }
-    decode_whole(slot).map_or(Slot::Broken, Slot::Whole)
+    decode_valid(slot).map_or(Slot::Broken, Slot::Valid)
 }
 
-fn decode_whole(slot: &[u8]) -> Option<Watermark> {
+fn decode_valid(slot: &[u8]) -> Option<Watermark> {
     let mut head = Fields(slot);
     if head.take::<4>()? != MAGIC {
         return None;
@@ -205,7 +206,7 @@ fn decode_whole(slot: &[u8]) -> Option<Watermark> {
     Some(Watermark { commit, marks })
 }
 
-/// Fields of fixed size, one after the other.
+/// A reader of consecutive fixed-size fields.
 struct Fields<'a>(&'a [u8]);
 
 impl Fields<'_> {
@@ -278,13 +279,13 @@ mod tests {
     }
 
     #[test]
-    fn room_for_many_groups() {
+    fn a_slot_holds_the_maximum_number_of_marks() {
         let mut watermark = Watermark { commit: 4, ..Watermark::default() };
         for group in 0..u32::try_from(MARKS_MAX).unwrap() {
             watermark.marks.insert(group, Mark { group, ..Mark::default() });
         }
         let bytes = encode(&watermark);
         assert!(bytes.len() <= SLOT_BYTES);
-        assert_eq!(decode_whole(&bytes).unwrap(), watermark);
+        assert_eq!(decode_valid(&bytes).unwrap(), watermark);
     }
 }

@@ -1,10 +1,10 @@
-//! Writes and syncs that fail, and writes that find no room, by failpoints.
+//! Tests of failed writes, failed syncs and a full disk, injected with failpoints.
 #![allow(clippy::unwrap_used)]
 
 use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
-use estafette_storage::{Batch, BodyHash, Error, Family, Health, Mark, Problem, Read, Settings, Store};
+use estafette_storage::{Batch, BlobHash, Error, Family, Health, Mark, Problem, Read, Settings, Store};
 use fail::FailScenario;
 
 fn settings() -> Settings {
@@ -27,8 +27,7 @@ fn mark(last_index: u64) -> Mark {
     Mark { group: 16, last_index, ..Mark::default() }
 }
 
-/// After `point` failed once, nothing is written any more, though the point would let it.
-/// Failures of its own, and an empty store in a folder that goes with the test.
+/// Sets up the failpoints and opens an empty store in a temporary directory.
 fn opened() -> (FailScenario<'static>, tempfile::TempDir, Store) {
     let (scenario, dir) = (FailScenario::setup(), tempfile::tempdir().unwrap());
     let store = Store::open(dir.path(), settings()).unwrap();
@@ -50,7 +49,7 @@ fn refuses_after(point: &str) {
     let mut tx = store.transaction();
     tx.put(Family::Row, b"a", b"5");
     assert!(matches!(store.apply(tx), Err(Error::Failed { .. })));
-    assert!(matches!(store.collect(1), Err(Error::Failed { .. })));
+    assert!(matches!(store.collect_garbage(1), Err(Error::Failed { .. })));
     assert!(matches!(store.flush(), Err(Error::Failed { .. })));
     assert_eq!(store.marks(), [mark(1)]);
     assert!(store.read(Family::Row, b"a").unwrap().is_some(), "reads go on");
@@ -83,7 +82,7 @@ fn failed_apply() {
 }
 
 #[test]
-fn everyone_who_waited_is_told() {
+fn a_failed_sync_fails_all_queued_commits() {
     let (scenario, _dir, store) = opened();
     fail::cfg("storage::sync", "return").unwrap();
     let (tell, told) = mpsc::channel();
@@ -97,9 +96,9 @@ fn everyone_who_waited_is_told() {
     scenario.teardown();
 }
 
-/// No room is no failure: what was handed over waits, in its order, and is written when there is room.
+/// A full disk is not a failure. Commits wait in order and are written when space is available.
 #[test]
-fn without_room_commits_wait_and_the_rest_is_told() {
+fn on_a_full_disk_commits_wait_and_applies_fail() {
     let (scenario, _dir, store) = opened();
     fail::cfg("storage::room", "return").unwrap();
     let (tell, told) = mpsc::channel();
@@ -134,9 +133,9 @@ fn without_room_commits_wait_and_the_rest_is_told() {
     scenario.teardown();
 }
 
-/// A store that is closed does not wait on: it tells that nothing was written.
+/// Closing the store ends the wait, and the commit fails without being written.
 #[test]
-fn a_store_that_is_closed_without_room_tells_so() {
+fn closing_on_a_full_disk_fails_waiting_commits() {
     let (scenario, dir, store) = opened();
     commit(&store, put(b"a", b"1"), vec![mark(1)]).unwrap();
     fail::cfg("storage::room", "return").unwrap();
@@ -150,14 +149,15 @@ fn a_store_that_is_closed_without_room_tells_so() {
     assert_eq!(&*store.read(Family::Row, b"a").unwrap().unwrap(), b"1");
 }
 
-/// The references of a scope, ended by a failed sync after each number of commits: the next call makes up for it.
+/// A rebuild of the reference counts is interrupted after each number of commits, and a second call
+/// completes it.
 #[test]
-fn references_made_anew_after_an_end_anywhere() {
+fn a_reference_rebuild_resumes_after_any_interruption() {
     const SCOPE: u32 = 20;
     let hash = |number: u32| {
         let mut hash = [0x5a; 32];
         hash[..4].copy_from_slice(&number.wrapping_mul(0x9E37_79B9).to_be_bytes());
-        BodyHash(hash)
+        BlobHash(hash)
     };
     let rows = |numbers: std::ops::Range<u32>| {
         let rows = numbers.flat_map(move |number| (0..=number % 2).map(move |_| (hash(number), 9)));
@@ -171,10 +171,9 @@ fn references_made_anew_after_an_end_anywhere() {
         assert!(matches!(ended, Err(Error::Failed { .. })), "{ended:?}");
         drop(store);
         fail::remove("storage::sync");
-        let store =
-            Store::open(dir.path(), Settings { collect_after: Duration::ZERO, ..settings() }).unwrap();
+        let store = Store::open(dir.path(), Settings { gc_grace: Duration::ZERO, ..settings() }).unwrap();
         store.replace_references(SCOPE, rows(1000..4500)).unwrap();
-        while store.collect(10_000).unwrap().more {}
+        while store.collect_garbage(10_000).unwrap().more {}
         let references = rows(1000..4500).into_iter().map(|row| row.map(|(hash, _)| (SCOPE, hash)));
         let report = store.verify(references, &mut |_| {}).unwrap();
         assert!(
@@ -186,9 +185,10 @@ fn references_made_anew_after_an_end_anywhere() {
     }
 }
 
-/// A power loss within a second of a truncated log found a mark that asked for what was taken back.
+/// The watermark must be lowered first. Otherwise a power loss just after a truncation would look
+/// like data loss.
 #[test]
-fn a_mark_goes_back_before_the_entries_do() {
+fn the_watermark_is_lowered_before_a_truncation() {
     let (scenario, dir, store) = opened();
     commit(&store, put(b"a", b"1"), vec![mark(5)]).unwrap();
     fail::cfg("storage::sync", "1*return").unwrap();

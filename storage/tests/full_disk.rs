@@ -1,4 +1,5 @@
-//! A real disk that is full: a small one in memory (mounting it needs root; without, the tests skip).
+//! Tests with a disk that is really full. They mount a small tmpfs, and are skipped without root
+//! privileges.
 #![allow(clippy::unwrap_used, clippy::print_stdout)]
 
 use std::fs::File;
@@ -11,7 +12,7 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use estafette_storage::{
-    Batch, BodyHash, Error, Family, Health, MIN_FREE_BYTES_MIN, Mark, Read, Settings, Store,
+    Batch, BlobHash, Error, Family, Health, MIN_FREE_BYTES_MIN, Mark, Read, Settings, Store,
 };
 use rustix::fs::{FallocateFlags, fallocate, statvfs};
 
@@ -51,7 +52,7 @@ impl Disk {
         stat.f_bavail * stat.f_frsize
     }
 
-    /// Takes all but so many bytes, as fast as it goes; ends when there is nothing more to take.
+    /// Allocates all but `left` bytes of the free space, as fast as possible.
     fn fill(&self, left: u64) {
         let file = File::create(self.0.path().join("filler")).unwrap();
         let mut filled = 0;
@@ -60,7 +61,7 @@ impl Disk {
             if bytes == 0 {
                 return;
             }
-            // Less each time: the store writes meanwhile.
+            // Fall back to smaller sizes, because the store writes concurrently.
             let part = [bytes, bytes / 2, 4096];
             filled += part
                 .into_iter()
@@ -84,15 +85,15 @@ fn settings(min_free_bytes: u64) -> Settings {
     Settings { cache_bytes: 8 << 20, min_free_bytes, ..Settings::default() }
 }
 
-fn body(number: u64) -> Vec<Bytes> {
+fn blob(number: u64) -> Vec<Bytes> {
     vec![Bytes::from(number.to_be_bytes().repeat(12_500))]
 }
 
 fn delivery(number: u64) -> Batch {
-    let pieces = body(number);
+    let pieces = blob(number);
     let mut batch = Batch::new();
-    batch.put_body(BodyHash::of(&pieces), &pieces);
-    batch.hold_body(BodyHash::of(&pieces), b"log");
+    batch.put_blob(BlobHash::of(&pieces), &pieces);
+    batch.hold_blob(BlobHash::of(&pieces), b"log");
     batch.put(Family::Row, number.to_be_bytes(), b"there");
     batch
 }
@@ -110,23 +111,23 @@ fn mark(last_index: u64) -> Mark {
 fn wait_until(what: &str, mut done: impl FnMut() -> bool) {
     let end = Instant::now() + Duration::from_secs(30);
     while !done() {
-        assert!(Instant::now() < end, "waited in vain: {what}");
+        assert!(Instant::now() < end, "timed out waiting for {what}");
         thread::sleep(Duration::from_millis(5));
     }
 }
 
 fn all_there(store: &Store, acknowledged: u64) {
     for number in 1..=acknowledged {
-        let pieces = body(number);
-        let found = store.body(&BodyHash::of(&pieces)).unwrap().unwrap();
+        let pieces = blob(number);
+        let found = store.blob(&BlobHash::of(&pieces)).unwrap().unwrap();
         assert_eq!(found.all().unwrap().concat(), pieces.concat());
         assert!(store.read(Family::Row, &number.to_be_bytes()).unwrap().is_some());
     }
 }
 
-/// Without care for room: a write of RocksDB itself that fails is the end of all writes.
+/// Without the checks of free space, a failed write to the write-ahead log stops the store.
 #[test]
-fn a_log_without_room_is_a_failure() {
+fn a_wal_write_without_space_is_fatal() {
     let Some(disk) = Disk::mount("24m") else { return };
     let store = Store::open(&disk.data(), settings(0)).unwrap();
     let mut acknowledged = 0;
@@ -147,7 +148,7 @@ fn a_log_without_room_is_a_failure() {
     commit(&store, delivery(1 << 40), vec![]).unwrap();
 }
 
-/// Delivers while the store says that it may, and removes all the time; gives the number of the last acknowledged.
+/// Delivers while the store is healthy and deletes continuously, counting both.
 fn load(store: &Store, stop: &AtomicU64, delivered: &AtomicU64, removed: &AtomicU64) {
     while stop.load(Ordering::SeqCst) == 0 {
         let mut waiting = Vec::new();
@@ -175,7 +176,7 @@ fn load(store: &Store, stop: &AtomicU64, delivered: &AtomicU64, removed: &Atomic
     }
 }
 
-/// Ends the load with the scope, however that ends.
+/// Stops the load when the scope ends, even on a panic.
 struct Stop<'a>(&'a AtomicU64);
 
 impl Drop for Stop<'_> {
@@ -184,9 +185,10 @@ impl Drop for Stop<'_> {
     }
 }
 
-/// Over and over: the disk loses its last byte in a moment, at any moment; removals go on; with room again, mail.
+/// The disk repeatedly fills up at once. Deletions continue, and deliveries resume when space is
+/// freed.
 #[test]
-fn a_disk_that_fills_up_in_a_moment_is_a_passing_thing() {
+fn a_suddenly_full_disk_is_transient() {
     let Some(disk) = Disk::mount("700m") else { return };
     let store = Store::open(&disk.data(), settings(MIN_FREE_BYTES_MIN)).unwrap();
     let [stop, delivered, removed] = [(); 3].map(|()| AtomicU64::new(0));
@@ -197,7 +199,7 @@ fn a_disk_that_fills_up_in_a_moment_is_a_passing_thing() {
             let before = delivered.load(Ordering::SeqCst);
             wait_until("deliveries", || delivered.load(Ordering::SeqCst) > before + 50);
             thread::sleep(Duration::from_millis(round * 37));
-            // The last round is of a disk that does not lose all.
+            // The last round leaves some space free.
             let begin = Instant::now();
             disk.fill(if round == 5 { 40 * MIB } else { 0 });
             let took = begin.elapsed();
@@ -207,7 +209,7 @@ fn a_disk_that_fills_up_in_a_moment_is_a_passing_thing() {
             println!("round {round}: filled in {took:?}, {} MiB free then", disk.free() / MIB);
             disk.relieve();
             wait_until("service again", || store.health() == Health::Good);
-            wait_until("all that is kept back", || reserve(&disk) == 4);
+            wait_until("the full reserve", || reserve(&disk) == 4);
         }
     });
     let delivered = delivered.load(Ordering::SeqCst);
@@ -222,7 +224,7 @@ fn reserve(disk: &Disk) -> usize {
     std::fs::read_dir(disk.data().join("reserve")).unwrap().count()
 }
 
-/// What was kept back is there for a start too.
+/// The reserve lets the store open on a full disk.
 #[test]
 fn a_store_opens_on_a_full_disk() {
     let Some(disk) = Disk::mount("600m") else { return };

@@ -1,9 +1,11 @@
-"""What is left out where several nodes are one server (ESTAFETTE_TEST_NODES), and why: it is about one process."""
+"""Lists the single-node tests that are skipped on a cluster (ESTAFETTE_TEST_NODES), with reasons.
+"""
 
 # A file, or a test of one, by the start of its name.
 REASONS = {
     "test_durability.py": "faults of one process and one disk; estafette-chaos does the same with several nodes",
     "test_hostile_start.py": "how one process starts and ends",
+    "test_reference.py": "the reference pages do not depend on the number of nodes",
     "test_soak.py": "what one process keeps in memory",
     "test_large.py": "what one process keeps in memory; test_cluster.py has large messages on several nodes",
     "test_hostile_certificates.py::test_changed_files": "the files of one node",
@@ -18,6 +20,6 @@ REASONS = {
 
 
 def is_alone(item):
-    """Why a test is about one node; `None` if it is not."""
+    """Returns the reason why a test needs a single node, or `None` if it does not."""
     name = f"{item.path.name}::{item.name}"
     return next((reason for start, reason in REASONS.items() if name.startswith(start)), None)

@@ -1,4 +1,4 @@
-"""The HTTP API, over the local socket and over the network."""
+"""A client for the HTTP API, over the Unix socket or the network."""
 
 import base64
 import http.client
@@ -7,7 +7,7 @@ import socket
 
 
 class UnixConnection(http.client.HTTPConnection):
-    """HTTP over the local socket."""
+    """An HTTP connection over the Unix socket."""
 
     def __init__(self, path):
         super().__init__("localhost", timeout=60)
@@ -44,7 +44,7 @@ def network(server, login, method, path, body=None, headers=None):
 
 
 def metrics(node):
-    """The series of one node, each by its name and labels as they are written."""
+    """Returns the metrics of one node, keyed by name and labels in exposition format."""
     connection = UnixConnection(node.data / "control.sock")
     connection.request("GET", "/metrics")
     lines = connection.getresponse().read().decode().splitlines()

@@ -1,4 +1,4 @@
-"""A clock for servers that a test puts forward. Needs gcc."""
+"""A fake clock that lets a test advance a server's time. Requires gcc."""
 
 import pathlib
 import struct

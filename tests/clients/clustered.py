@@ -1,4 +1,4 @@
-"""What the tests of the cluster share: its settings, mail in and out of one node, who leads, whether replicas are equal."""
+"""Shared settings and helpers of the cluster tests: delivery, leader lookup, replica comparison."""
 
 import json
 
@@ -6,13 +6,13 @@ import mail
 from mail import wait_for
 
 ACCOUNTS = 40
-# For what a keeper has to do.
-KEEPER_SECONDS_MAX = 90
+# Timeout for work that the reconciler does.
+RECONCILE_SECONDS_MAX = 90
 CONFIG = """
 [login]
-failure_delay_ms = 10
+failure_delay = "10ms"
 failures_per_address = 1000
-argon2_memory_kib = 64
+argon2_memory = "64KiB"
 argon2_passes = 1
 """
 
@@ -28,7 +28,7 @@ def deliver(node, account, *messages):
 
 
 def found(node, account):
-    """The messages in the inbox as a node tells them."""
+    """Returns the messages in the inbox, as read through one node."""
     client = mail.imap(node, account)
     try:
         return [mail.without_added(message) for message in mail.bodies(client)]
@@ -42,7 +42,7 @@ def group_of(cluster, account):
 
 
 def leader(cluster, name):
-    """The node that leads a group."""
+    """Returns the leader of a Raft group."""
     def look():
         (group,) = [group for group in cluster.status()["groups"] if group["group"] == name]
         return group["leader"] and next((node for node in cluster.nodes if node.number == group["leader"]), None)
@@ -51,7 +51,7 @@ def leader(cluster, name):
 
 
 def equal(cluster):
-    """`cluster compare` finds no two replicas that differ; all are compared once each has all."""
+    """Asserts that `cluster compare` finds no differences once all replicas have caught up."""
     cluster.settle()
 
     def look():
@@ -59,7 +59,7 @@ def equal(cluster):
         assert "different" not in [group["verdict"] for group in groups], groups
         return {group["verdict"] for group in groups} == {"equal"}
 
-    wait_for(look, "a comparison of all replicas", KEEPER_SECONDS_MAX)
+    wait_for(look, "a comparison of all replicas", RECONCILE_SECONDS_MAX)
 
 
 def advice(report, number):

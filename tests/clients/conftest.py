@@ -1,4 +1,4 @@
-"""Gives the tests servers, accounts and programs."""
+"""Fixtures that provide servers, accounts and programs."""
 
 import os
 import pathlib
@@ -36,10 +36,12 @@ def pytest_collection_modifyitems(items):
 
 @pytest.fixture(scope="session")
 def server(tmp_path_factory):
-    """One server for all tests that do no harm to it, with several shards however few processors the machine has."""
+    """A server shared by all non-destructive tests. It has several shards regardless of the CPU
+    count.
+    """
     node = Server(tmp_path_factory.mktemp("server"), accounts=40, shards=4, config="""
 [login]
-failure_delay_ms = 10
+failure_delay = "10ms"
 failures_per_address = 1000
 """).start()
     yield node
@@ -48,7 +50,7 @@ failures_per_address = 1000
 
 @pytest.fixture
 def new_server(tmp_path):
-    """Makes servers of the test's own."""
+    """A factory for servers that are private to one test."""
     made = []
 
     def make(**options):
@@ -71,7 +73,7 @@ def account(server):
 
 
 def beside(name, variable):
-    """A program of the harness: named by a variable, or in the folder of the server's."""
+    """Finds a harness program through an environment variable, or next to the server binary."""
     named = os.environ.get(variable)
     if named:
         return named
@@ -83,7 +85,7 @@ def beside(name, variable):
 
 @pytest.fixture(scope="session")
 def shared_cluster(tmp_path_factory):
-    """Three nodes, for the tests of the cluster itself."""
+    """A three-node cluster shared by the cluster tests."""
     made = Cluster(tmp_path_factory.mktemp("cluster"), nodes=3, accounts=ACCOUNTS, config=CONFIG).start()
     yield made
     made.stop()
@@ -91,7 +93,7 @@ def shared_cluster(tmp_path_factory):
 
 @pytest.fixture
 def cluster(shared_cluster):
-    """The three nodes; whoever stops a node lets it run again at the end."""
+    """The shared three-node cluster. A test that stops a node must restart it before it ends."""
     yield shared_cluster
     for node in shared_cluster.nodes:
         node.no_panic()
@@ -113,7 +115,8 @@ def pytest_runtest_setup(item):
 
 @pytest.fixture(scope="session")
 def difficult_mail():
-    """The paths of our own corpus, and of all files below ESTAFETTE_TEST_MAIL if that is set."""
+    """The paths of the project's corpus, and of all files under ESTAFETTE_TEST_MAIL if it is set.
+    """
     found = sorted(DIFFICULT_MAIL.glob("*.eml"))
     assert len(found) >= 40
     if folder := os.environ.get("ESTAFETTE_TEST_MAIL"):

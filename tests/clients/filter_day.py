@@ -1,8 +1,9 @@
-"""A day of a small provider: real good mail, spam, newsletters and campaigns at three nodes, and people who sort their mail.
+"""Simulates a day at a small provider: ham, spam, newsletters, campaigns and user feedback.
 
     ESTAFETTE_PROGRAM=… python tests/clients/filter_day.py CORPUS [--messages 1500] [--nodes 3] [--seed 1] [--json FILE]
 
-CORPUS has folders whose names say `spam` or `ham`. Tells what was caught, missed, wrongly stopped, and moved afterwards.
+CORPUS contains directories with `spam` or `ham` in their names. The report shows detected spam,
+false negatives, false positives, and messages that were moved after delivery.
 """
 
 import argparse
@@ -25,7 +26,7 @@ PEOPLE = 50
 CAMPAIGNS = 10
 COPIES = 45
 NEWSLETTERS = 6
-# Of what lies in the wrong folder, so much is moved by its reader within the hour.
+# The share of misclassified mail that its reader moves within the hour.
 SORTED_PERCENT = 50
 ZONE = """
 known.test. 60 IN TXT "v=spf1 ip4:127.0.0.0/8 -all"
@@ -37,15 +38,15 @@ CONFIG = """
 [filter]
 allow_clients = []
 greylist = false
-address_lists = []
-link_lists = []
+dnsbl = []
+uribl = []
 dns = ["127.0.0.1:{port}"]
 """
 Letter = collections.namedtuple("Letter", "kind sender text to")
 
 
 def corpus(folder):
-    """Texts of good mail and of spam, by folder."""
+    """Loads the ham and spam messages, classified by directory name."""
     found = collections.defaultdict(list)
     for path in sorted(pathlib.Path(folder).rglob("*.txt")):
         kind = "spam" if "spam" in path.parent.name else "hard" if "hard" in path.parent.name else "good"
@@ -54,7 +55,7 @@ def corpus(folder):
 
 
 def read(path, number):
-    """A message ready to be sent, with a field by which it is known again."""
+    """Reads a message for sending, and adds a header that identifies it later."""
     text = re.sub(rb"\r?\n", b"\r\n", path.read_bytes().replace(b"\0", b""))
     text = re.sub(rb"\r(?!\n)", b"", text)
     if text.startswith(b"From "):
@@ -63,7 +64,7 @@ def read(path, number):
 
 
 def varied(text, dice, words):
-    """A copy of a mass mail for another recipient."""
+    """Returns a variant of a bulk message for another recipient."""
     head, _, body = text.partition(b"\r\n\r\n")
     pieces = re.split(rb"( )", body)
     for at in range(len(pieces)):
@@ -74,7 +75,7 @@ def varied(text, dice, words):
 
 
 def plan(found, people, messages, dice):
-    """All letters of the day, in the order in which they come."""
+    """Returns all messages of the day in order of arrival."""
     words = [word.encode() for word in "garden letter window silver morning bridge paper winter island music".split()]
     letters, number = [], 0
 
@@ -100,7 +101,7 @@ def plan(found, people, messages, dice):
 
 
 def ids(client, mailbox):
-    """UIDs of a mailbox by the numbers of their letters."""
+    """Returns the UIDs of a mailbox, keyed by message number in the plan."""
     client.select(mailbox)
     data = client.uid("FETCH", "1:*", "(BODY.PEEK[HEADER.FIELDS (X-Day)])")[1]
     found = {}
@@ -111,7 +112,7 @@ def ids(client, mailbox):
 
 
 def sort_mail(server, person, kinds, seen, dice):
-    """A reader looks at the folders; notes where mail was found, and moves some of what is in the wrong one."""
+    """Simulates a user: records the folder of each message, and moves some misclassified ones."""
     with mail.imap(server, person) as client:
         for mailbox, wrong, to in (("INBOX", ("spam", "campaign"), "Junk"), ("Junk", ("good", "newsletter"), "INBOX")):
             for number, uid in ids(client, mailbox).items():
@@ -169,12 +170,12 @@ def day(server, options, dice):
             page = local(node, "GET", f"/api/v1/traces?limit=1000{place}")[1]
             traces |= {trace["id"]: trace for trace in page["items"]}
             place = page["next"] and f"&from={page['next']}"
-    at_first = collections.Counter(trace["recipients"][0]["done"] for trace in traces.values())
+    at_first = collections.Counter(trace["recipients"][0]["disposition"] for trace in traces.values())
     report = {kind: collections.Counter() for kind in ("good", "newsletter", "spam", "campaign")}
     for number, kind in kinds.items():
         report[kind]["came"] += 1
         report[kind]["inbox" if seen.get(number) == "INBOX" else "junk"] += number in seen
-    recalled = sum(counts["junk"] for counts in report.values()) - at_first["put into the Junk folder"]
+    recalled = sum(counts["junk"] for counts in report.values()) - at_first["delivered to the Junk folder"]
     report["campaign"]["recalled"] = max(0, recalled)
     fields = ("came", "inbox", "junk", "recalled")
     return {

@@ -1,10 +1,11 @@
-"""What the filter costs a server under load: deliveries with all stages and with none, in turns.
+"""Measures the cost of the filter under load, alternating runs with all stages and with none.
 
     ESTAFETTE_PROGRAM=… python tests/clients/filter_load.py CORPUS [--turns 9] [--seconds 3] [--loads made sized known new signed]
 
-CORPUS is a folder as `estafette-bench filter` has it. Mail comes by SMTP over 20 sessions, on the same processors as the
-server. The statistical judge has learned, the greylist knows the sender, and names are asked of a dnsmasq (package dnsmasq-base) on
-loopback that knows none but the key of the signed mail: so all stages work but those that need another program (clamd, a reader of pictures).
+CORPUS is a directory in the layout of `estafette-bench filter`. Mail arrives over 20 SMTP sessions,
+which share the server's CPUs. The Bayes classifier is trained and the sender has passed
+greylisting. DNS queries go to dnsmasq (package dnsmasq-base) on loopback, which serves only the
+DKIM key. All stages run except those that need an external program (clamd, OCR).
 """
 
 import argparse
@@ -32,16 +33,16 @@ OPERATIONS_MAX = 1_000_000
 NONE = "[filter]\nenabled = false\n"
 ALL = """[filter]
 allow_clients = []
-greylist_delay_seconds = 1
+greylist_delay = "1s"
 dns = ["127.0.0.1:{port}"]
 """
 # What is sent, whether it is the corpus, and settings for it.
 LOADS = {
     "made": ("made mail of 4 KiB", False, ""),
-    "sized": ("real mail of 4 KiB that is new", True, "campaigns_max = 500\n"),
+    "sized": ("real mail of 4 KiB that is new", True, "max_campaigns = 500\n"),
     "known": ("real mail that came before", True, ""),
     # Each is forgotten before its turn comes again.
-    "new": ("real mail that is new", True, "campaigns_max = 1000\n"),
+    "new": ("real mail that is new", True, "max_campaigns = 1000\n"),
     "signed": ("real mail that came before, with a signature (RSA, 2048 bits)", True, ""),
 }
 # Messages of each kind that are marked, and how many at once.
@@ -55,7 +56,7 @@ SIZED = range(3500, 4700)
 
 @contextlib.contextmanager
 def name_server(key):
-    """Has the key that signs, and answers that no other name exists."""
+    """Starts a DNS server that serves the DKIM key and returns NXDOMAIN for all other names."""
     public = subprocess.run(["openssl", "rsa", "-pubout", "-outform", "DER"], input=key, capture_output=True, check=True).stdout
     record = f"key._domainkey.signer.test,v=DKIM1;p={base64.b64encode(public).decode()}"
     port = free_port("127.0.0.1")
@@ -76,7 +77,7 @@ def messages(corpus):
 
 
 def sized(corpus, folder):
-    """A corpus of its messages of 4 KiB."""
+    """Builds a corpus from the messages of about 4 KiB."""
     (into := pathlib.Path(folder, "good")).mkdir()
     for number, path in enumerate(path for path in messages(corpus) if path.stat().st_size in SIZED):
         (into / str(number)).write_bytes(path.read_bytes())
@@ -84,7 +85,7 @@ def sized(corpus, folder):
 
 
 def signed(corpus, key, folder):
-    """A corpus of some of its messages."""
+    """Builds a corpus of DKIM-signed messages from a subset of the corpus."""
     (into := pathlib.Path(folder, "good")).mkdir()
     for number, path in enumerate(messages(corpus)[::SIGNED_ONE_OF]):
         text = b"".join(line + b"\r\n" for line in path.read_bytes().splitlines() if not line.startswith(b"From "))
@@ -94,7 +95,7 @@ def signed(corpus, key, folder):
 
 
 def ingest(node, corpus, operations, seconds):
-    """Deliveries a second, and CPU milliseconds of the server for each."""
+    """Returns deliveries per second, and the server's CPU milliseconds per delivery."""
     host, port = node.address("smtp")
     recipients = ",".join(account["address"] for account in node.accounts)
     done = subprocess.run([BENCH, "ingest", "--protocol", "smtp", "--address", f"{host}:{port}", "--recipients", recipients,
@@ -105,7 +106,7 @@ def ingest(node, corpus, operations, seconds):
 
 
 def teach(node, corpus):
-    """Somebody marks mail of both kinds."""
+    """Trains the Bayes classifier with spam and ham reports."""
     with mail.imap(node, node.accounts[0]) as client:
         # Else the line end after each message waits for an acknowledgement.
         client.socket().setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
@@ -121,7 +122,7 @@ def teach(node, corpus):
 
 
 def knock(node):
-    """The sender of the load is put off, and waits."""
+    """Takes the sender of the load through the greylisting delay."""
     for account in node.accounts:
         with mail.smtp(node) as client:
             client.ehlo("load.test")
@@ -157,10 +158,10 @@ def compare(load, port, real, options):
                 # What the other still writes is not to slow this one.
                 time.sleep(1)
                 found[node].append(ingest(node, corpus, OPERATIONS_MAX, options.seconds))
-        assert any("findings_total" in name and "bayes" in name for name in metrics(with_all)), "the judge had no say"
-        proved = metrics(with_all).get('estafette_filter_findings_total{stage="authentication",effect="for"}', 0)
+        assert any("stage_results_total" in name and "bayes" in name for name in metrics(with_all)), "the judge had no say"
+        proved = metrics(with_all).get('estafette_filter_stage_results_total{stage="spf_dkim",effect="ham"}', 0)
         assert load != "signed" or proved > KNOWN, "the signatures do not hold"
-        known, new = (metrics(with_all).get(f'estafette_filter_campaign_lookups_total{{mail="{kind}"}}', 0) for kind in ("known", "new"))
+        known, new = (metrics(with_all).get(f'estafette_filter_campaign_lookups_total{{result="{kind}"}}', 0) for kind in ("hit", "miss"))
     ratios = [filtered[0] / plain[0] for filtered, plain in zip(*found.values())]
     (rate, cpu), (most, least) = (map(statistics.median, zip(*turns)) for turns in found.values())
     print(f"{title}: {statistics.median(ratios):.0%} (median of {len(ratios)}, {min(ratios):.0%} to {max(ratios):.0%}); "

@@ -1,9 +1,10 @@
-"""How long earlier copies of a mass mail stay in the inboxes once it is known for one, over three nodes.
+"""Measures on three nodes how long delivered copies stay in inboxes after bulk mail is detected.
 
     ESTAFETTE_PROGRAM=… python tests/clients/filter_recall.py [--campaigns 20] [--triplets 50] [--seed 1]
 
-Begins with the answer to the copy that is one too many, ends when the others are in the Junk folders, whatever node is asked.
-Then the greylist: from the attempt at one node until the other two have its triplet.
+The measurement starts at the reply to the copy that exceeds the threshold. It ends when every node
+shows the earlier copies in Junk. A second measurement covers greylisting: the time from an attempt
+on one node until the other two have its triplet.
 """
 
 import argparse
@@ -28,7 +29,7 @@ def text(dice):
 
 
 def measure(three, dice, campaign):
-    """Seconds of one campaign."""
+    """Returns the latency for one campaign, in seconds."""
     people, offer = three.nodes[0].accounts[1:COPIES + 1], text(dice)
     for number, person in enumerate(people):
         send(three.nodes[number % 3], person["address"], f"offer {campaign}", f"Dear {person['username']}, " + offer)
@@ -40,13 +41,17 @@ def measure(three, dice, campaign):
 
 
 def measure_triplet(three, number):
-    """Seconds of one triplet. An attempt would tell a node of it, and gauges are seconds old: so the trace of the refusal
-    is waited for, which travels behind the triplet. One attempt then proves that the node knows it."""
+    """Returns the replication time of one triplet, in seconds.
+
+    Polling with delivery attempts would create the triplet, and gauges lag by seconds. The function
+    therefore waits for the trace of the deferral, which is replicated after the triplet. One
+    attempt then confirms that the node has the triplet.
+    """
     first, sender = three.nodes[number % 3], f"new{number}@sender.test"
     others = [node for node in three.nodes if node is not first]
 
     def known():
-        return sum(metrics(node).get('estafette_greylist_total{state="waiting"}', 0) for node in others)
+        return sum(metrics(node).get('estafette_greylist_checks_total{result="pending"}', 0) for node in others)
 
     before, began = known(), time.monotonic()
     assert is_greylisted(first, three.accounts[1], sender)
@@ -59,7 +64,7 @@ def measure_triplet(three, number):
 
 
 def report(what, config, times, once):
-    """Measures so many times, on three new nodes."""
+    """Repeats a measurement on a new three-node cluster."""
     with tempfile.TemporaryDirectory() as folder:
         three = Cluster(folder, nodes=3, accounts=COPIES + 1, config=config).start()
         try:

@@ -1,4 +1,4 @@
-"""What the hostile tests share: doors of a server, a raw connection, a good client beside it all, and its bounds."""
+"""Helpers of the hostile-client tests: listeners, raw connections, a control client, limits."""
 
 import base64
 import contextlib
@@ -26,27 +26,27 @@ HEADER_BYTES_MAX = 256 * 1024
 SWALLOW_BYTES = 16 * 1024 * 1024
 CONFIG = f"""
 [sessions]
-handshake_timeout_seconds = {COMMAND_SECONDS}
-write_timeout_seconds = {COMMAND_SECONDS}
-drain_timeout_seconds = 5
+handshake_timeout = "{COMMAND_SECONDS}s"
+write_timeout = "{COMMAND_SECONDS}s"
+drain_timeout = "5s"
 [smtp]
-message_max_bytes = {MESSAGE_BYTES_MAX}
-header_max_bytes = {HEADER_BYTES_MAX}
-command_timeout_seconds = {COMMAND_SECONDS}
-data_timeout_seconds = {COMMAND_SECONDS}
+max_message_size = {MESSAGE_BYTES_MAX}
+max_header_size = {HEADER_BYTES_MAX}
+command_timeout = "{COMMAND_SECONDS}s"
+data_timeout = "{COMMAND_SECONDS}s"
 [imap]
-append_max_bytes = {MESSAGE_BYTES_MAX}
-login_timeout_seconds = {COMMAND_SECONDS}
+max_append_size = {MESSAGE_BYTES_MAX}
+login_timeout = "{COMMAND_SECONDS}s"
 [pop3]
-login_timeout_seconds = {COMMAND_SECONDS}
-idle_timeout_seconds = {2 * COMMAND_SECONDS}
+login_timeout = "{COMMAND_SECONDS}s"
+idle_timeout = "{2 * COMMAND_SECONDS}s"
 [storage]
-cache_bytes = 16777216
+cache_size = "16MiB"
 [login]
-failure_delay_ms = 1
-failure_delay_max_ms = 1
+failure_delay = "1ms"
+max_failure_delay = "1ms"
 failures_per_address = 1000000
-argon2_memory_kib = 64
+argon2_memory = "64KiB"
 argon2_passes = 1
 """
 
@@ -79,7 +79,8 @@ def protocol_of(door):
 
 
 class Wire:
-    """A connection that says what it is told to, under TLS if wanted, and keeps what comes back."""
+    """A raw connection, optionally with TLS, that sends arbitrary bytes and buffers the responses.
+    """
 
     def __init__(self, address, timeout=ANSWER_SECONDS_MAX, source=None):
         source = (source, 0) if source else None
@@ -124,7 +125,7 @@ class Wire:
             self.socket.sendall(self.outgoing.read())
 
     def send(self, data):
-        """Sends; False when the other side has hung up."""
+        """Sends data. Returns False if the peer has closed the connection."""
         try:
             if self.tls is None:
                 self.socket.sendall(data)
@@ -137,7 +138,7 @@ class Wire:
             return False
 
     def end_sending(self):
-        """Closes our direction only."""
+        """Half-closes the connection for writing."""
         if self.tls is not None:
             with contextlib.suppress(ssl.SSLError):
                 self.tls.unwrap()
@@ -170,21 +171,21 @@ class Wire:
             self.ended = True
 
     def line(self):
-        """The next line; what there is when the connection has ended."""
+        """Returns the next line, or the remaining bytes if the connection is closed."""
         while b"\n" not in self.plain and not self.ended:
             self._fill()
         line, end, self.plain = self.plain.partition(b"\n")
         return line + end
 
     def reply(self):
-        """A whole SMTP reply, POP3 status line or IMAP line."""
+        """Returns a complete SMTP reply, POP3 status line or IMAP line."""
         line = self.line()
         while re.match(rb"\d{3}-", line):
             line = self.line()
         return line
 
     def tagged(self, tag):
-        """IMAP: reads up to the answer with this tag, or a BYE."""
+        """Reads IMAP responses up to the one with this tag, or up to a BYE."""
         while not (line := self.line()).startswith((tag + b" ", b"* BYE")) and line:
             pass
         return line
@@ -194,14 +195,14 @@ class Wire:
         return self.reply()
 
     def rest(self):
-        """All that comes until the connection ends."""
+        """Reads until the connection is closed."""
         while not self.ended:
             self._fill()
         rest, self.plain = self.plain, b""
         return rest
 
     def goes_on(self, protocol):
-        """True when the session still answers."""
+        """Returns True if the session still responds."""
         command, answer = HARMLESS[protocol]
         if not self.send(command):
             return False
@@ -213,7 +214,7 @@ class Wire:
 
 
 def dial(server, door, greet=True, timeout=ANSWER_SECONDS_MAX, source=None):
-    """A connection through a door, greeted, with TLS when the door has it."""
+    """Connects to a listener and reads the greeting, with TLS if the listener uses it."""
     listener, protocol, tls = DOORS[door]
     wire = Wire(server.address(listener), timeout, source)
     if tls == "implicit":
@@ -231,7 +232,7 @@ def dial(server, door, greet=True, timeout=ANSWER_SECONDS_MAX, source=None):
 
 
 def try_login(wire, protocol, name, password):
-    """Tries a name and a password by SASL PLAIN; the answer."""
+    """Attempts a SASL PLAIN login and returns the response."""
     token = base64.b64encode(b"\0" + name.encode() + b"\0" + password.encode())
     if protocol == "imap":
         wire.send(b"l AUTHENTICATE PLAIN " + token + b"\r\n")
@@ -240,14 +241,14 @@ def try_login(wire, protocol, name, password):
 
 
 def log_in(wire, protocol, account):
-    """Logs in; the connection has TLS."""
+    """Logs in on a connection that already uses TLS."""
     answer = try_login(wire, protocol, account["username"], account["password"])
     assert answer.startswith((b"235", b"+OK", b"l OK")), answer
     return wire
 
 
 def memory(server):
-    """Resident bytes of the server; of several nodes, the mean."""
+    """Returns the server's resident memory in bytes, or the mean over the nodes of a cluster."""
     def of(node):
         status = pathlib.Path(f"/proc/{node.process.pid}/status").read_text()
         return int(re.search(r"VmRSS:\s+(\d+) kB", status).group(1)) * 1024
@@ -260,14 +261,14 @@ def descriptors(server):
 
 
 def healthy(server):
-    """The server runs and nothing in it has panicked."""
+    """Asserts that the server is running and has not panicked."""
     for node in server.nodes:
         assert node.runs, node.log()
         node.no_panic()
 
 
 def deliver(server, account, message):
-    """Puts a message into a mailbox by LMTP; the reply to it."""
+    """Delivers a message over LMTP and returns the reply."""
     with dial(server, "lmtp") as wire:
         assert wire.ask(b"MAIL FROM:<a@elsewhere.test>\r\n").startswith(b"250")
         assert wire.ask(f"RCPT TO:<{account['address']}>\r\n".encode()).startswith(b"250")
@@ -277,7 +278,7 @@ def deliver(server, account, message):
 
 
 def maildrop(server, account, remove=False):
-    """All messages of an account by POP3, without what delivery added."""
+    """Returns all messages of an account over POP3, without the headers added at delivery."""
     client = mail.pop3(server, account)
     poplib._MAXLINE = 4 * MESSAGE_BYTES_MAX
     found = []
@@ -290,7 +291,9 @@ def maildrop(server, account, remove=False):
 
 
 class GoodClient:
-    """Delivers and reads all the time, and keeps how long each turn took."""
+    """A well-behaved client that delivers and reads continuously, and records each round's
+    duration.
+    """
 
     PAUSE_SECONDS = 0.1
 
@@ -311,7 +314,7 @@ class GoodClient:
         self.thread.join(60)
 
     def check(self):
-        """What must be true at any moment."""
+        """Asserts the invariants that must hold at all times."""
         assert self.fault is None, self.fault
         assert self.slowest < LATENCY_SECONDS_MAX, f"a good client waited {self.slowest:.1f} s"
 

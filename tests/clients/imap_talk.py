@@ -1,4 +1,4 @@
-"""A bare IMAP client: sends what it is told, and takes answers apart, literals included."""
+"""A minimal IMAP client that sends raw commands and parses responses, including literals."""
 
 import base64
 import re
@@ -8,7 +8,7 @@ LITERAL_AT_END = re.compile(rb"~?\{(\d+)\}\r\n$")
 
 
 class Talk:
-    """One connection, by implicit TLS; logged in when an account is given."""
+    """An IMAP connection with implicit TLS. It logs in if an account is given."""
 
     def __init__(self, server, account=None, enable=(), timeout=30):
         plain = socket.create_connection(server.address("imaps"), timeout=timeout)
@@ -32,7 +32,7 @@ class Talk:
         self.socket.sendall(data)
 
     def response(self):
-        """One response with its literals; empty when the connection has ended."""
+        """Reads one response with its literals. The result is empty if the connection is closed."""
         whole = b""
         while True:
             line = self.file.readline()
@@ -47,13 +47,15 @@ class Talk:
         return b"t%d" % self.number
 
     def start(self, command):
-        """Sends a command without waiting for its answer; gives its tag."""
+        """Sends a command without waiting for the response, and returns its tag."""
         tag = self.tag()
         self.send(tag + b" " + as_bytes(command) + b"\r\n")
         return tag
 
     def finish(self, tag):
-        """What comes up to the end of a command: the untagged responses and the tagged one without its tag."""
+        """Reads until a command completes. Returns the untagged responses, and the tagged response
+        without its tag.
+        """
         told = []
         while True:
             response = self.response()
@@ -81,7 +83,7 @@ class Talk:
         return told
 
     def select(self, name, verb="SELECT", options=""):
-        """Selects a mailbox; gives EXISTS and the response codes by name."""
+        """Selects a mailbox. Returns EXISTS and the response codes, keyed by name."""
         told, end = self.command(f'{verb} "{name}"{options}')
         assert end.startswith(b"OK"), (name, end)
         codes = {}
@@ -93,7 +95,7 @@ class Talk:
         return exists[0], codes
 
     def append(self, name, message, flags="", date=""):
-        """Appends; gives UIDVALIDITY and UID."""
+        """Appends a message and returns its UIDVALIDITY and UID."""
         head = b'APPEND "%s"%s%s {%d+}\r\n' % (as_bytes(name), spaced(flags), spaced(date), len(message))
         told, end = self.command(head + message)
         code = re.match(rb"OK \[APPENDUID (\d+) (\d+)\]", end)
@@ -101,17 +103,17 @@ class Talk:
         return int(code.group(1)), int(code.group(2))
 
     def fetch(self, numbers, items, uid=False):
-        """The data of each message by its number: a list of items and values."""
+        """Returns a list of items and values for each message, keyed by message number."""
         told = self.ok(f"{'UID ' if uid else ''}FETCH {numbers} {items}")
         return fetched(told)
 
     def values(self, numbers, item, uid=False):
-        """One item of each message, in order."""
+        """Returns one FETCH item of each message, in order."""
         found = self.fetch(numbers, f"({item})", uid)
         return [message[item] for _, message in sorted(found.items()) if item in message]
 
     def search(self, command):
-        """The numbers of a SEARCH response."""
+        """Returns the numbers in a SEARCH response."""
         (line,) = [line for line in self.ok(command) if line.startswith(b"* SEARCH")]
         return [int(word) for word in line.split()[2:]]
 
@@ -125,11 +127,11 @@ def spaced(text):
 
 
 class Atom(bytes):
-    """A word that was not quoted."""
+    """An unquoted IMAP token."""
 
 
 def tokens(line):
-    """A response as nested lists of words."""
+    """Parses a response into nested lists of tokens."""
     at, stack = 0, [[]]
     while at < len(line):
         char = line[at:at + 1]
@@ -159,7 +161,7 @@ def tokens(line):
 
 
 def fetched(told):
-    """FETCH responses by message number: each a dictionary of items."""
+    """Returns the FETCH responses as dictionaries of items, keyed by sequence number."""
     messages = {}
     for line in told:
         if match := re.match(rb"\* (\d+) FETCH ", line):

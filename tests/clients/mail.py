@@ -1,4 +1,4 @@
-"""Small ways to send and read mail with Python's own libraries, for all tests."""
+"""Helpers that send and read mail with Python's standard library."""
 
 import imaplib
 import poplib
@@ -9,7 +9,7 @@ import time
 WAIT_SECONDS_MAX = 20
 # Fields that delivery and the filter put before a message.
 ADDED = (rb"Return-Path|Received|Delivered-To|Authentication-Results|X-Spam-Status|X-Spam-Flag|X-Envelope-From|X-Envelope-To"
-         rb"|X-Client-Address|X-Client-Hello|X-Client-Domain|X-Allowed-Because|X-Trace")
+         rb"|X-Client-Address|X-Client-HELO|X-Authenticated-Domain|X-Allowlist-Reason|X-Queue-ID")
 
 
 def lmtp(server):
@@ -42,7 +42,7 @@ def pop3(server, account):
 
 
 def bodies(client, mailbox="INBOX"):
-    """All messages of a mailbox as bytes, in order."""
+    """Returns all messages of a mailbox as bytes, in order."""
     status, data = client.select(f'"{mailbox}"', readonly=True)
     assert status == "OK", data
     if int(data[0]) == 0:
@@ -53,7 +53,7 @@ def bodies(client, mailbox="INBOX"):
 
 
 def without_added(message):
-    """A delivered message without the fields that delivery put before it."""
+    """Strips the headers that delivery prepended to a message."""
     while True:
         match = re.match(rb"(" + ADDED + rb"):[^\n]*\n([ \t][^\n]*\n)*", message)
         if match is None or (match.group(1) == b"Received" and b"(Estafette)" not in match.group(0)):
@@ -62,7 +62,7 @@ def without_added(message):
 
 
 def wait_for(check, what="it", seconds=WAIT_SECONDS_MAX):
-    """Calls `check` until it is true."""
+    """Polls `check` until it returns a true value."""
     end = time.monotonic() + seconds
     while True:
         result = check()

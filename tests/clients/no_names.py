@@ -1,4 +1,8 @@
-"""A name server for tests that are not about names: no domain says who may send for it, and all else is refused, which adds nothing."""
+"""A stub DNS server for tests that do not depend on DNS.
+
+No domain publishes a sender policy. All other queries are refused, which does not affect the spam
+score.
+"""
 
 import socket
 import threading
@@ -8,7 +12,7 @@ NO_SUCH_NAME, REFUSED = 3, 5
 
 
 def start():
-    """Its port on loopback. It ends with the process."""
+    """Starts the server and returns its loopback port. The server runs until the process exits."""
     listener = socket.socket(type=socket.SOCK_DGRAM)
     listener.bind(("127.0.0.1", 0))
 

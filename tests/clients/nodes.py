@@ -1,7 +1,7 @@
-"""The real program as the tests start it: one node, or several that are one cluster and look like one server.
+"""Runs the server binary for tests, as one node or as a cluster with the same interface.
 
-With ESTAFETTE_TEST_NODES=3 every test gets a cluster of three and each connection, and each command of the program,
-goes to a node of its own choice. Mail is served on 127.0.0.1, the mesh of node N listens on 127.0.0.N.
+With ESTAFETTE_TEST_NODES=3, every test gets a three-node cluster, and each connection or CLI
+command may go to any node. Mail is served on 127.0.0.1. The mesh of node N listens on 127.0.0.N.
 """
 
 import contextlib
@@ -27,7 +27,7 @@ STOP_SECONDS_MAX = 30
 # For a cluster to have all of its replicas.
 SETTLE_SECONDS_MAX = 90
 COMMAND_SECONDS_MAX = 300
-# A keeper that has more to do does it within this.
+# The reconciler starts any remaining work within this time.
 LOOK_SECONDS = 1
 VOTERS_MAX = 3
 # Of the groups that all nodes have.
@@ -37,14 +37,14 @@ FIXED_PORTS = (21_000, 31_000)
 PORT_ATTEMPTS_MAX = 1000
 # Sockets whose names reserve ports against other test processes, until this process ends.
 RESERVATIONS = []
-CHEAP_HASH = "argon2_memory_kib = 64\nargon2_passes = 1\n"
+CHEAP_HASH = "argon2_memory = '64KiB'\nargon2_passes = 1\n"
 
 
 class Node:
     """A node with a demonstration domain, on free loopback ports."""
 
     def __init__(self, folder, config="", accounts=4, environment=None, wrapper=(), shards=None, number=None):
-        """`number`: its place in a cluster."""
+        """`number` is the node's number in its cluster."""
         self.folder = pathlib.Path(folder)
         self.data = self.folder / "data"
         self.ready_file = self.folder / "ready.json"
@@ -61,7 +61,7 @@ class Node:
             lines = ["[node]", f"shards = {shards}"] + lines
         if number is not None:
             host = f"127.0.0.{number}"
-            lines += ["[cluster]", f'listen = "{host}:{free_port(host)}"', f'label = "node{number}"']
+            lines += ["[cluster]", f'listen = "{host}:{free_port(host)}"', f'zone = "node{number}"']
         self.config_file.write_text("\n".join(lines) + "\n" + with_cheap_hash(config))
         self.process = None
 
@@ -135,7 +135,7 @@ class Node:
             self.process.terminate()
 
     def stop(self):
-        """Ends it as an administrator does; it has to end well."""
+        """Stops the node gracefully and asserts a clean exit."""
         if self.process is None:
             return
         self.terminate()
@@ -153,7 +153,7 @@ class Node:
         assert "panicked" not in text, text[max(0, text.index("panicked") - 2000):][:4000]
 
     def command(self, *arguments, check=True, input=None):
-        """Runs a command of the program against this server."""
+        """Runs a CLI command against this server."""
         return subprocess.run([PROGRAM, *arguments, "--data", str(self.data)], capture_output=True, text=True,
                               check=check, timeout=COMMAND_SECONDS_MAX, input=input)
 
@@ -163,7 +163,7 @@ class Node:
 
 
 class Cluster:
-    """Several nodes that look like one server: who asks for an address gets that of any node."""
+    """Several nodes with the interface of one server. An address lookup may return any node."""
 
     def __init__(self, folder, nodes=NODES, **options):
         self.folder = pathlib.Path(folder)
@@ -196,7 +196,7 @@ class Cluster:
         return self.settle()
 
     def settle(self):
-        """Waits until all groups have their leaders and replicas, and nothing more is about to be done."""
+        """Waits until all groups have their leaders and replicas, and the reconciler is idle."""
         end, before = time.monotonic() + SETTLE_SECONDS_MAX, None
         while True:
             report = self.status()
@@ -208,12 +208,12 @@ class Cluster:
             time.sleep(LOOK_SECONDS)
 
     def status(self):
-        """What a node that runs says of the cluster."""
+        """Returns the cluster status as reported by a running node."""
         node = next(node for node in self.nodes if node.runs)
         return json.loads(node.command("cluster", "status", "--json").stdout)
 
     def any(self):
-        """A node that runs."""
+        """Returns a running node."""
         return DICE.choice([node for node in self.nodes if node.runs])
 
     def address(self, name):
@@ -237,7 +237,7 @@ class Cluster:
 
     @property
     def ca(self):
-        """Each node made a certificate of its own: all of them."""
+        """The self-signed certificates of all nodes, combined."""
         path = self.folder / "authorities.pem"
         if not path.exists():
             path.write_text("".join(pathlib.Path(node.ca).read_text() for node in self.nodes))
@@ -264,9 +264,9 @@ class Cluster:
 
 
 def is_whole(report, nodes):
-    """True if each group has a leader, and voters that lack nothing."""
+    """Returns True if every group has a leader and all its voters have caught up."""
     def good(group):
-        voters = [member for member in group["members"] if member["votes"] and member["lag"] is not None]
+        voters = [member for member in group["members"] if member["voter"] and member["lag"] is not None]
         wanted = min(nodes, VOTERS_MAX if group["group"].startswith("shard-") else CONTROL_VOTERS_MAX)
         return group["leader"] is not None and len(voters) == len(group["members"]) == wanted
 

@@ -1,4 +1,4 @@
-"""The command line against the real program: every command, people's words and JSON."""
+"""Tests every CLI command against a running server, with both text and JSON output."""
 
 import base64
 import json
@@ -18,7 +18,7 @@ from conftest import NODES, PROGRAM
 
 @pytest.fixture
 def run(server):
-    """Runs a command and gives its JSON."""
+    """Runs a command and returns its JSON output."""
     def run(*arguments, **options):
         done = server.command(*arguments, "--json", **options)
         return json.loads(done.stdout)
@@ -27,7 +27,7 @@ def run(server):
 
 @pytest.fixture
 def refused(server):
-    """Runs a command that must fail and gives its words."""
+    """Runs a command that must fail, and returns its error message."""
     def refused(*arguments, status=1, **options):
         done = server.command(*arguments, check=False, **options)
         assert done.returncode == status, (done.stdout, done.stderr)
@@ -52,9 +52,9 @@ def test_plans(server, run, refused):
     assert (changed["name"], changed["storage_bytes"], changed["mailboxes"], changed["aliases"]) == ("Silver", None, 7, 3)
     assert "Silver" in server.command("plan", "list").stdout
     assert {"simple", "recommended", "large", "Silver"} <= {plan["name"] for plan in run("plan", "list")}
-    assert "taken" in refused("plan", "create", "silver")
+    assert "already in use" in refused("plan", "create", "silver")
     run("domain", "create", "silver.test", "--plan", "silver", "--administrator-quota", "1G")
-    assert "have this plan" in refused("plan", "delete", "Silver")
+    assert "is in use by" in refused("plan", "delete", "Silver")
     run("domain", "delete", "silver.test", "--confirm", "silver.test")
     run("plan", "delete", "Silver")
     assert "no such plan" in refused("plan", "delete", "Silver")
@@ -64,7 +64,7 @@ def test_domains(server, run, refused, domain):
     name = domain["name"]
     shown = run("domain", "show", name)
     assert shown["domain"]["administrator"] == domain["username"]
-    leads = {entry["address"]: entry["leads_to"] for entry in shown["default_addresses"]}
+    leads = {entry["address"]: entry["destinations"] for entry in shown["default_addresses"]}
     assert leads == {f"{local}@{name}": [domain["username"]] for local in
                      ("abuse", "hostmaster", "postmaster", "webmaster")}
     assert "postmaster@" in server.command("domain", "show", name).stdout
@@ -73,11 +73,11 @@ def test_domains(server, run, refused, domain):
     assert (listed["name"], listed["contact"], listed["plan"]) == (name, "a@example.net", "recommended")
     run("domain", "alias", "add", name, f"other.{name}")
     assert run("domain", "show", f"other.{name}")["domain"]["aliases"] == [f"other.{name}"]
-    assert "taken" in refused("domain", "alias", "add", name, f"other.{name}")
+    assert "already in use" in refused("domain", "alias", "add", name, f"other.{name}")
     run("domain", "alias", "remove", name, f"other.{name}")
     assert "no such domain" in refused("domain", "show", f"other.{name}")
     run("domain", "create", f"sub.{name}", "--subdomain-of", name, "--administrator", domain["username"])
-    assert "sub-domains" in refused("domain", "delete", name, "--confirm", name)
+    assert "subdomains" in refused("domain", "delete", name, "--confirm", name)
     run("domain", "delete", f"sub.{name}", "--confirm", f"sub.{name}")
     run("domain", "suspend", name)
     assert run("domain", "show", name)["domain"]["suspended"]
@@ -103,7 +103,7 @@ def test_accounts(server, run, refused, domain):
     assert not run("account", "create", f"none@{name}", "--no-password")["account"]["has_password"]
     for bad in ("short1", "nodigitsatall", "password1", bob):
         assert "password" in refused("account", "password", bob, "--stdin", input=f"{bad}\n")
-    assert "taken" in refused("account", "create", f"anna@{name}")
+    assert "already in use" in refused("account", "create", f"anna@{name}")
     assert "no such domain" in refused("account", "create", "a@not-here.test")
     assert [account["username"] for account in run("account", "list", "--domain", name, "--search", "anna")] == [username]
     assert "Anna Ä" in server.command("account", "list", "--domain", name).stdout
@@ -136,10 +136,10 @@ def test_addresses_redirections_services_members(server, run, refused, domain):
     assert run("account", "change", one, "--primary", "uno")["addresses"][0]["address"] == f"uno@{name}"
     assert "primary" in refused("account", "address", "remove", one, "uno")
     assert len(run("account", "address", "remove", one, f"one@{name}")["addresses"]) == 1
-    redirected = run("account", "redirect", one, two, "c@example.net", "--keep-copy")
-    assert (redirected["redirect_to"], redirected["redirect_keeps_copy"]) == ([two, "c@example.net"], True)
-    assert "loop" in refused("account", "redirect", two, one)
-    assert run("account", "redirect", one, "--none")["redirect_to"] == []
+    redirected = run("account", "forward", one, two, "c@example.net", "--keep-copy")
+    assert (redirected["forward_to"], redirected["forward_keeps_copy"]) == ([two, "c@example.net"], True)
+    assert "loop" in refused("account", "forward", two, one)
+    assert run("account", "forward", one, "--none")["forward_to"] == []
     services = run("account", "services", one, "--on", "group", "--off", "filter,antivirus")["services"]
     assert services["group"] and services["mailbox"] and not services["filter"] and not services["antivirus"]
     assert run("account", "members", one, "--add", f"{two},d@example.net") == [two, "d@example.net"]
@@ -165,7 +165,7 @@ def test_aliases_and_catch_all(server, run, refused, domain):
     assert run("domain", "show", name)["domain"]["catch_all"] is None
     run("alias", "delete", f"sales@{name}")
     assert "no such alias" in refused("alias", "delete", f"sales@{name}")
-    assert "must stay" in refused("alias", "delete", f"postmaster@{name}")
+    assert "is a required address" in refused("alias", "delete", f"postmaster@{name}")
 
 
 def test_audit_status_operators(server, run, domain):
@@ -178,11 +178,11 @@ def test_audit_status_operators(server, run, domain):
     assert order == sorted(order, reverse=True) and len(set(order)) == len(order)
     assert "watched" in server.command("audit", "--limit", "5").stdout
     status = run("status")
-    assert (status["health"], status["takes_mail"]) == ("good", True)
+    assert (status["health"], status["accepts_mail"]) == ("good", True)
     names = {group["name"] for group in status["groups"]}
-    assert names >= {"control", "traffic"} and any(name.startswith("shard ") for name in names)
+    assert names >= {"control", "shared-state"} and any(name.startswith("shard ") for name in names)
     assert all(group["running"] for group in status["groups"])
-    assert NODES > 1 or all(group["leads"] for group in status["groups"])
+    assert NODES > 1 or all(group["is_leader"] for group in status["groups"])
     assert "shard " in server.command("status").stdout
     made = run("operator", "create", "boss", "--name", "The Boss")
     assert {operator["username"] for operator in run("operator", "list")} >= {"admin", "boss"}
@@ -225,9 +225,9 @@ def test_queue(server, run, refused, account):
     assert run("queue", "show", item["id"])["id"] == item["id"]
     run("queue", "retry", item["id"])
     run("queue", "cancel", item["id"])
-    assert "no such item" in refused("queue", "show", item["id"])
-    assert "no such item" in refused("queue", "retry", item["id"])
-    assert "named by its shard" in refused("queue", "cancel", "nonsense")
+    assert "does not exist" in refused("queue", "show", item["id"])
+    assert "does not exist" in refused("queue", "retry", item["id"])
+    assert "invalid queue entry ID" in refused("queue", "cancel", "nonsense")
 
 
 def equal_messages(found, wanted):
@@ -263,7 +263,7 @@ def test_import_of_an_mbox(server, run, refused, account, tmp_path):
     names = {entry["name"]: entry["messages"] for entry in run("mailbox", "list", account["username"])["items"]}
     assert names["Old mail/Überall"] == 302
     (tmp_path / "text").write_text("no mbox\n")
-    assert "no mbox" in refused("import", "mbox", str(tmp_path / "text"), "--account", account["address"])
+    assert "not an mbox" in refused("import", "mbox", str(tmp_path / "text"), "--account", account["address"])
     assert "no such account" in refused(*arguments[:3], "--account", "nobody@demo.test")
     assert "absent" in refused("import", "mbox", str(tmp_path / "absent"), "--account", account["address"])
 
@@ -294,7 +294,7 @@ def test_import_of_a_maildir(server, run, refused, account, tmp_path):
     assert len(client.search(None, "ANSWERED", "SEEN")[1][0].split()) == 10
     assert len(client.search(None, "ON", "9-Sep-2001")[1][0].split()) == 20
     assert run(*arguments, "--mailbox", "Below")["mailboxes"] == {"Below": 20, "Below/Sent/2024": 5, "Below/Résumé": 5}
-    assert "no Maildir" in refused("import", "maildir", str(tmp_path), "--account", account["username"])
+    assert "not a Maildir" in refused("import", "maildir", str(tmp_path), "--account", account["username"])
 
 
 def test_import_goes_on_where_it_was_stopped(server, run, account, tmp_path):
@@ -358,7 +358,7 @@ def test_rights_over_the_network(server, run, domain):
     other = server.accounts[0]
     get = lambda login, path: network(server, login, "GET", f"/api/v1{path}")
     assert get(None, "/me")[0] == 401
-    assert get((owner[0], "wrong"), "/me") == (401, {"code": "wrong-login", "message": "the username or the password is wrong"})
+    assert get((owner[0], "wrong"), "/me") == (401, {"code": "authentication-failed", "message": "invalid username or password"})
     assert get((f"owner@{name}", owner[1]), "/me")[1]["username"] == owner[0]
     assert get(owner, f"/accounts/{owner[0]}")[0] == 200
     for path in (f"/accounts/{other['username']}", "/accounts/nobody0001", f"/accounts/{domain['username']}",
@@ -384,7 +384,7 @@ def test_rights_over_the_network(server, run, domain):
     assert (entry["actor"], entry["origin"], entry["action"]) == (owner[0], "127.0.0.1", "account.password")
     site = network(server, administrator, "DELETE", f"/api/v1/accounts/{owner[0]}?confirm={owner[0]}",
                    headers={"sec-fetch-site": "cross-site"})
-    assert site == (403, {"code": "other-site", "message": "requests from pages of other sites are refused"})
+    assert site == (403, {"code": "cross-site-request", "message": "cross-site requests are not allowed"})
 
 
 def test_bad_requests(server):
@@ -392,7 +392,7 @@ def test_bad_requests(server):
     for method, path, body, headers, status, code in [
         ("GET", "/api/v1/nothing", None, None, 404, "no-such-path"),
         ("GET", "/nothing", None, None, 404, "no-such-path"),
-        ("PUT", "/api/v1/plans", None, None, 405, "no-such-method"),
+        ("PUT", "/api/v1/plans", None, None, 405, "method-not-allowed"),
         ("POST", "/api/v1/plans", "{", json_type, 400, "invalid-json"),
         ("POST", "/api/v1/plans", "{}", json_type, 422, "invalid-json"),
         ("POST", "/api/v1/plans", '{"name":"x","colour":1}', json_type, 422, "invalid-json"),
@@ -401,7 +401,7 @@ def test_bad_requests(server):
         ("GET", "/api/v1/accounts?limit=x", None, None, 400, "invalid-query"),
         ("GET", "/api/v1/accounts/%ff", None, None, 400, "invalid-path"),
         ("GET", "/api/v1/aliases", None, None, 422, "invalid-value"),
-        ("DELETE", "/api/v1/domains/" + server.domain, None, None, 422, "confirmation-needed"),
+        ("DELETE", "/api/v1/domains/" + server.domain, None, None, 422, "confirmation-required"),
         ("POST", "/api/v1/accounts", '{"address":"no address"}', json_type, 422, "invalid-value"),
     ]:
         found, answer = local(server, method, path, body, headers)
@@ -413,7 +413,7 @@ def test_metrics_and_health(server):
     assert status == 200 and b"estafette_directory_entries" in text
     assert network(server, None, "GET", "/health/live")[0] == 200
     status, text = network(server, None, "GET", "/health/ready")
-    assert status == 200 and json.loads(text) == {"ready": True, "takes_mail": True}
+    assert status == 200 and json.loads(text) == {"ready": True, "accepts_mail": True}
 
 
 def test_the_socket_is_the_owners_alone(server):
@@ -441,13 +441,13 @@ def test_check_finds_what_is_damaged(new_server, tmp_path):
         client.sendmail("a@elsewhere.test", [account["address"], node.accounts[1]["address"]],
                         b"Subject: x\r\n\r\n" + lines.replace(b"\n", b"\r\n"))
     running = node.command("check", check=False)
-    assert running.returncode == 1 and "stop it first" in running.stderr
+    assert running.returncode == 1 and "stop it before" in running.stderr
     node.stop()
     good = node.command("check", "--json")
     report = json.loads(good.stdout)
-    assert report["good"] and report["problem_count"] == 0 and report["references"] == 2 and report["bodies"] == 1
+    assert report["good"] and report["problem_count"] == 0 and report["references"] == 2 and report["blobs"] == 1
     assert sum(shard["messages"] for shard in report["shards"]) == 2
-    assert "all is well" in node.command("check").stdout
+    assert "no problems found" in node.command("check").stdout
     node.start()
     node.stop()
     absent = subprocess.run([PROGRAM, "check", "--data", str(tmp_path / "absent")], capture_output=True, text=True)
@@ -468,7 +468,7 @@ def test_check_finds_what_is_damaged(new_server, tmp_path):
 
 def test_without_a_server(tmp_path):
     done = subprocess.run([PROGRAM, "status", "--data", str(tmp_path)], capture_output=True, text=True, timeout=60)
-    assert done.returncode == 1 and "no server answers" in done.stderr and "--data" in done.stderr
+    assert done.returncode == 1 and "cannot connect to the server" in done.stderr and "--data" in done.stderr
 
 
 def test_a_folder_with_a_long_name(new_server, tmp_path, monkeypatch):
@@ -486,11 +486,11 @@ def test_settings_and_completions(tmp_path):
     def run(*arguments):
         return subprocess.run([PROGRAM, *arguments], capture_output=True, text=True, timeout=60)
     good, bad = tmp_path / "good.toml", tmp_path / "bad.toml"
-    good.write_text("[imap]\nline_max_bytes = 16384\n")
-    bad.write_text("[imap]\nline_max_byte = 16384\n")
+    good.write_text("[imap]\nmax_line_length = '16KiB'\n")
+    bad.write_text("[imap]\nmax_line_lengt = 16384\n")
     assert run("config", "check", str(good)).returncode == 0
     wrong = run("config", "check", str(bad))
-    assert wrong.returncode == 1 and "line_max_bytes" in wrong.stderr
+    assert wrong.returncode == 1 and "max_line_length" in wrong.stderr
     for shell in ("bash", "zsh", "fish"):
         done = run("completions", shell)
         assert done.returncode == 0 and "estafette" in done.stdout and "catch-all" in done.stdout
@@ -502,7 +502,7 @@ def test_settings_and_completions(tmp_path):
 
 
 def test_the_commands_of_the_readme_work(new_server, tmp_path):
-    """Two of them had options that the program does not know."""
+    """Regression: two README commands used options that do not exist."""
     server = new_server()
     for folder in ("cur", "new", "tmp"):
         (tmp_path / "Maildir" / folder).mkdir(parents=True)

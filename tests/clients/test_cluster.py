@@ -1,4 +1,4 @@
-"""Three nodes of one cluster as clients and administrators see them: what one took, the others have."""
+"""Tests replication on a three-node cluster, as seen by clients and administrators."""
 
 import imaplib
 import json
@@ -96,7 +96,9 @@ def test_an_idle_session_is_told_of_what_other_nodes_do(cluster, account):
 
 
 def test_uids_are_given_once_whoever_appends(cluster, account):
-    """Sessions on all nodes append and deliver at once: each UID once, in the order of the answers of each session."""
+    """Sessions on all nodes append and deliver concurrently. UIDs are unique, and ascend in the
+    order of each session's responses.
+    """
     uids, errors = [], []
 
     def work(node):

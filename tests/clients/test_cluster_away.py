@@ -1,4 +1,5 @@
-"""Three nodes of one cluster while one or two are away, and when all come back at once."""
+"""Tests a three-node cluster with one or two nodes down, and a simultaneous restart of all nodes.
+"""
 
 import contextlib
 import imaplib
@@ -29,7 +30,9 @@ def account(shared_cluster):
 
 
 class Senders:
-    """Delivers on some nodes until it is told to stop; keeps what was taken, and the longest time without that."""
+    """Delivers through some nodes until stopped. Records the accepted messages and the longest
+    stall.
+    """
 
     def __init__(self, nodes, account):
         self.account, self.taken, self.doubtful, self.longest = account, [], [], 0
@@ -63,7 +66,7 @@ class Senders:
             time.sleep(0.02)
 
     def more(self, count=20, seconds=FAILOVER_SECONDS_MAX):
-        """Waits until so many more are taken."""
+        """Waits until this many more messages have been accepted."""
         wanted = len(self.taken) + count
         wait_for(lambda: len(self.taken) >= wanted, f"{count} more deliveries", seconds)
 
@@ -141,13 +144,13 @@ def test_each_node_is_stopped_and_started_in_turn(cluster, account):
 def test_status_says_who_may_be_stopped(cluster):
     report = cluster.status()
     assert all(node["safe_to_stop"] and node["advice"].startswith("Yes: ") for node in report["nodes"]), report
-    assert cluster.command("cluster", "status").stdout.count("Yes: all groups go on without it.") == 3
+    assert cluster.command("cluster", "status").stdout.count("Yes: all groups keep their quorum without it.") == 3
     cluster.nodes[2].kill()
 
     def told():
         report = cluster.status()
         rest = [advice(report, number) for number in (1, 2)]
-        only = all(not safe and re.match("No: .* needs 2 replicas .*, and has 1 without it", why) for safe, why in rest)
+        only = all(not safe and re.match("No: .* needs 2 healthy replicas .*, and has 1 without it", why) for safe, why in rest)
         # Until each group has a leader again, nobody may be stopped at all.
         return only and advice(report, 3)[0]
 
@@ -156,11 +159,12 @@ def test_status_says_who_may_be_stopped(cluster):
     assert not gone["reachable"] and gone["problem"]
     shown = cluster.command("cluster", "status").stdout
     assert shown.count("No: ") == 2 and shown.count("Yes: ") == 1, shown
-    assert json.loads(cluster.command("status", "--json").stdout)["takes_mail"]
+    assert json.loads(cluster.command("status", "--json").stdout)["accepts_mail"]
 
 
 def put_off(node, account):
-    """A node without a majority says that it cannot, soon, in each protocol."""
+    """Asserts that a node without a quorum promptly returns a temporary failure in every protocol.
+    """
     def timed(what, act):
         began = time.monotonic()
         result = act()

@@ -1,4 +1,5 @@
-"""A node of three whose database is damaged: it ends, and says what is to be done; the others serve."""
+"""Tests that a node with a corrupt database exits with instructions while the others keep serving.
+"""
 
 import os
 
@@ -12,7 +13,7 @@ END_SECONDS_MAX = 60
 
 
 def flip_rows(node, bit=3):
-    """Damages the first block of every table, as one that a disk gives back wrong."""
+    """Corrupts the first block of every table, as a faulty disk would."""
     tables = list((node.data / "store" / "db").glob("*.sst"))
     assert tables, "no tables were written"
     for table in tables:
@@ -26,7 +27,9 @@ def flip_rows(node, bit=3):
 
 
 def test_a_damaged_node_ends_and_the_others_serve(tmp_path):
-    """It stayed, refused every command, and stood in the status as any other (found by `flip-sst`)."""
+    """Regression (found by `flip-sst`): the node kept running, failed every command, and looked
+    healthy in the status.
+    """
     cluster = Cluster(tmp_path, nodes=3, accounts=4, config=CONFIG).start()
     try:
         account, victim = cluster.accounts[1], cluster.nodes[2]
@@ -41,7 +44,7 @@ def test_a_damaged_node_ends_and_the_others_serve(tmp_path):
         victim.launch()
         assert victim.process.wait(END_SECONDS_MAX) == DAMAGED, victim.log()
         victim.process = None
-        assert "the database of this node is damaged" in victim.log() and "join it anew" in victim.log()
+        assert "the database of this node is damaged" in victim.log() and "join it again" in victim.log()
         for node in cluster.nodes[:2]:
             wait_for(lambda: not advice(cluster.status(), 1)[0], "a status that keeps the others running")
             assert sorted(found(node, account)) == sorted(messages)

@@ -1,4 +1,4 @@
-"""A node whose bodies are still on their way from the others serves what is asked of it."""
+"""Tests that a node serves requests while it is still fetching blobs from other nodes."""
 
 import threading
 
@@ -14,7 +14,7 @@ def test_bodies_that_have_not_come_are_brought_for_who_reads_them(tmp_path_facto
     config = CONFIG + "\n[raft]\nsnapshot_after_entries = 100\n"
     cluster = Cluster(tmp_path_factory.mktemp("fetch"), nodes=3, accounts=2, config=config).start()
     late = Node(tmp_path, accounts=1, config=config, number=4)
-    slow = f"[cluster]\nmove_bytes_per_second = {SLOW_BYTES_PER_SECOND}\n"
+    slow = f"[cluster]\nrepair_rate = {SLOW_BYTES_PER_SECOND}\n"
     late.config_file.write_text(late.config_file.read_text().replace("[cluster]\n", slow))
     try:
         account = cluster.accounts[1]
@@ -34,8 +34,8 @@ def test_bodies_that_have_not_come_are_brought_for_who_reads_them(tmp_path_facto
         assert "has left" in said[0], said
         gone.stop()
         cluster.nodes = [first, second, late]
-        assert any("sending a snapshot" in node.whole_log() for node in (first, second, gone))
-        assert "could not be carried out" not in late.whole_log()
+        assert any("sending snapshot" in node.whole_log() for node in (first, second, gone))
+        assert "IMAP command failed" not in late.whole_log() and "POP3 command failed" not in late.whole_log()
         equal(cluster)
         assert found(late, account) == messages
     finally:

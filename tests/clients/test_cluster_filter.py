@@ -1,4 +1,5 @@
-"""The mail filter on three nodes: they count and remember together, and what is spam on one is taken back on all."""
+"""Tests the filter on three nodes: shared counters and state, and cluster-wide retroactive junking.
+"""
 
 import smtplib
 import time
@@ -32,12 +33,14 @@ def test_copies_at_all_nodes_are_counted_and_taken_back(three):
     send(three.nodes[1], people[5]["address"], "the last", PITCH)
     assert until(lambda: all(count(three.nodes[0], person, "Junk") >= 1 for person in people[:5]), 30)
     assert all(count(node, people[0], "INBOX") == 0 for node in three.nodes)
-    for name, least in (("campaigns", 3), ('campaign_lookups_total{mail="known"}', 1), ("recalled_total", 5)):
+    for name, least in (("campaigns", 3), ('campaign_lookups_total{result="hit"}', 1), ("clawback_messages_total", 5)):
         assert until(lambda: sum(metrics(node).get(f"estafette_filter_{name}", 0) for node in three.nodes) >= least, 30), name
 
 
 def test_a_burst_is_taken_back_to_its_last_copy(three):
-    """Copies that were judged before the nodes knew the count, and told of after it, stayed."""
+    """Regression: copies scanned before the count reached the threshold, but recorded after it,
+    stayed in the inbox.
+    """
     people = three.accounts[9:45]
     text = "Splendid watches from mountain workshops arrive tomorrow: golden cases, leather straps, lifelong warranty, " \
            "engraved initials. Collectors order early, because quantities remain limited throughout winter."
@@ -48,7 +51,7 @@ def test_a_burst_is_taken_back_to_its_last_copy(three):
 
 
 def test_a_triplet_that_one_node_knows_is_known_to_all(three, tmp_path):
-    made = Cluster(tmp_path, nodes=3, accounts=3, config=CONFIG.replace("greylist = false", "greylist_delay_seconds = 3")).start()
+    made = Cluster(tmp_path, nodes=3, accounts=3, config=CONFIG.replace("greylist = false", "greylist_delay = '3s'")).start()
     try:
         to = made.nodes[0].accounts[1]["address"]
         with pytest.raises(smtplib.SMTPRecipientsRefused):
@@ -74,11 +77,11 @@ def test_the_same_recipients_at_all_nodes_at_once_are_counted_once(three):
             trace_of(node, subject)
     for node in three.nodes:
         _, said = judged(node, three.accounts[52], text)
-        assert said["bulk"].startswith(f"{len(people) + 1} people got the same mail"), said
+        assert said["bulk"].startswith(f"{len(people) + 1} recipients received this or a near-identical message"), said
 
 
 def attempts(cluster, person, subject, text):
-    """Tries again when it is put off, as servers do."""
+    """Retries after a deferral, as a mail server does."""
     for attempt in range(1, 31):
         try:
             send(cluster, person["address"], subject, text)
@@ -90,14 +93,14 @@ def attempts(cluster, person, subject, text):
 
 
 def test_a_campaign_is_taken_back_though_the_leader_dies_in_its_middle(three):
-    """Neither half is mass mail by itself."""
+    """Neither half of the campaign reaches the bulk mail threshold alone."""
     early, late = three.accounts[53:58], three.accounts[58:63]
     text = "Roasted coffee from highland farms fills your kitchen with chocolate flavours. Subscribers receive monthly parcels, " \
            "ceramic cups and a copper grinder; cancel whenever another breakfast drink pleases better."
     for number, person in enumerate(early):
         assert not judged(three.nodes[number % 3], person, text)[0]
 
-    dead = leader(three, "traffic")
+    dead = leader(three, "shared-state")
     dead.kill()
     try:
         with ThreadPoolExecutor(len(late)) as pool:
@@ -110,10 +113,10 @@ def test_a_campaign_is_taken_back_though_the_leader_dies_in_its_middle(three):
 
 
 def test_what_a_killed_leader_had_not_told_is_counted_traced_and_taken_back(tmp_path):
-    """The others begin the campaign meanwhile, with copies that are only alike."""
+    """Meanwhile, the other nodes start the campaign with near-duplicate copies."""
     made = Cluster(tmp_path, nodes=3, accounts=6, config=CONFIG).start()
     try:
-        dead, early, late = leader(made, "traffic"), made.accounts[1:4], made.accounts[4:6]
+        dead, early, late = leader(made, "shared-state"), made.accounts[1:4], made.accounts[4:6]
         for person in early:
             send(dead, person["address"], "early-offer", "Good morning, neighbour. " + PITCH)
         dead.kill()
@@ -132,11 +135,11 @@ def test_what_a_killed_leader_had_not_told_is_counted_traced_and_taken_back(tmp_
 
 
 def test_the_greylist_lets_pass_while_nothing_can_be_remembered(tmp_path):
-    """Each attempt was the first, for as long as the traffic group had no leader."""
+    """Regression: every attempt counted as the first while the shared-state group had no leader."""
     made = Cluster(tmp_path, nodes=5, accounts=2, config=CONFIG.replace("greylist = false", "")).start()
     try:
         members = {group["group"]: {member["node"] for member in group["members"]} for group in made.status()["groups"]}
-        # Enough for a shard, so they are not cut off; too few for the traffic group.
+        # The remaining nodes are a quorum for a shard, but not for the shared-state group.
         left = sorted(members["shard-1"])[-2:]
         gone = [node for node in made.nodes if node.number not in left]
         node, person = next(node for node in made.nodes if node.number in left), made.accounts[1]

@@ -1,4 +1,4 @@
-"""How nodes come into a cluster and leave it: join tokens, nodes that do not belong, a fourth node."""
+"""Tests cluster membership: join tokens, foreign nodes, and adding and removing nodes."""
 
 import imaplib
 import base64
@@ -9,7 +9,7 @@ import pytest
 
 import mail
 from api import local
-from clustered import CONFIG, KEEPER_SECONDS_MAX, deliver, equal, found, text
+from clustered import CONFIG, RECONCILE_SECONDS_MAX, deliver, equal, found, text
 from mail import wait_for
 from nodes import Cluster, Node
 
@@ -27,7 +27,7 @@ def cluster(tmp_path_factory):
 
 @pytest.fixture
 def stranger(tmp_path):
-    """A node that is in no cluster yet; its data folder is empty."""
+    """A node with an empty data directory that has not joined a cluster."""
     node = Node(tmp_path, accounts=1, config=CONFIG, number=4)
     yield node
     node.stop()
@@ -48,7 +48,7 @@ def joined(parts):
 
 
 def refused(node, token, words):
-    """The node is not let in, is told why in one line, and has nothing that looks like a member."""
+    """Asserts that the join fails with a one-line reason and leaves no membership state."""
     done = node.join(token)
     assert done.returncode == 1, (done.stdout, done.stderr)
     assert done.stderr.startswith("error: ") and done.stderr.count("\n") == 1, done.stderr
@@ -64,10 +64,10 @@ def test_damaged_tokens_are_refused(cluster, stranger):
     token = new_token(cluster)
     whole = parts(token)
     for damaged in ("", "nonsense", PREFIX, token[:-20], token.upper(), token.replace("join-1", "join-9"), token + "!"):
-        refused(stranger, damaged, "no join token")
+        refused(stranger, damaged, "invalid join token")
     # The secret of nobody, an authority of nobody, a cluster of nobody.
     secret = whole[:ADDRESSES_AT - 1] + bytes([whole[ADDRESSES_AT - 1] ^ 1]) + whole[ADDRESSES_AT:]
-    refused(stranger, joined(secret), "there is no such join token")
+    refused(stranger, joined(secret), "unknown join token")
     authority = whole[:CLUSTER_BYTES] + bytes([whole[CLUSTER_BYTES] ^ 1]) + whole[CLUSTER_BYTES + 1:]
     refused(stranger, joined(authority), "authority|certificate|cluster")
     refused(stranger, joined(bytes([whole[0] ^ 1]) + whole[1:]), "cluster")
@@ -77,7 +77,7 @@ def test_damaged_tokens_are_refused(cluster, stranger):
 def test_a_token_that_has_run_out_is_refused(cluster, stranger):
     status, answer = local(cluster, "POST", "/api/v1/cluster/tokens", {"valid_ms": 1})
     assert status in (200, 201), answer
-    refused(stranger, answer["token"], "run out")
+    refused(stranger, answer["token"], "has expired")
     assert member_ids(cluster) == [1, 2, 3]
 
 
@@ -85,25 +85,27 @@ def test_a_folder_that_is_in_use_does_not_join(cluster, stranger):
     stranger.number = None
     stranger.start()
     done = stranger.join(token := new_token(cluster))
-    assert done.returncode == 1 and "empty folder" in done.stderr, done.stderr
+    assert done.returncode == 1 and "empty data directory" in done.stderr, done.stderr
     stranger.stop()
     done = cluster.nodes[0].join(token)
-    assert done.returncode == 1 and "belongs to a cluster already" in done.stderr, done.stderr
+    assert done.returncode == 1 and "already a member of a cluster" in done.stderr, done.stderr
     assert member_ids(cluster) == [1, 2, 3]
 
 
 def test_a_cluster_is_made_again_until_another_node_has_come(cluster, stranger):
-    """Whoever was cut short before the token came gets one."""
+    """Initialization can be repeated to get a token if the first run was interrupted."""
     stranger.number = None
     stranger.start()
     first, second = [stranger.command("cluster", "init").stdout.strip() for _ in range(2)]
     assert first.startswith(PREFIX) and second.startswith(PREFIX) and first != second
     done = cluster.command("cluster", "init", check=False)
-    assert done.returncode == 1 and "belongs to a cluster already" in done.stderr, done.stderr
+    assert done.returncode == 1 and "already a member of a cluster" in done.stderr, done.stderr
 
 
 def test_a_node_of_another_cluster_is_refused(cluster, tmp_path):
-    """It stands where a member was, as after a mistake with folders: both sides say what is wrong, and none speaks."""
+    """A foreign node takes a member's address, as after a mix-up of data directories. Both sides
+    report the mismatch and refuse to communicate.
+    """
     away = cluster.nodes[2]
     other = Node(tmp_path, accounts=2, config=CONFIG, number=3)
     config = other.config_file.read_text()
@@ -119,7 +121,7 @@ def test_a_node_of_another_cluster_is_refused(cluster, tmp_path):
             (node,) = [node for node in cluster.status()["nodes"] if node["id"] == 3]
             return not node["reachable"] and re.search("cluster", node["problem"] or "")
 
-        wait_for(told, "words about the other cluster", KEEPER_SECONDS_MAX)
+        wait_for(told, "words about the other cluster", RECONCILE_SECONDS_MAX)
         deliver(cluster.any(), cluster.accounts[0], text("beside a stranger"))
     finally:
         other.stop()
@@ -147,15 +149,15 @@ def test_a_fourth_node_joins_takes_its_share_and_leaves(cluster, stranger):
 
     def share():
         groups = [group for group in cluster.status()["groups"] if group["group"].startswith("shard-")]
-        mine = [group for group in groups if any(member["node"] == 4 and member["votes"] for member in group["members"])]
-        return mine and all(sum(member["votes"] for member in group["members"]) == 3 for group in groups)
+        mine = [group for group in groups if any(member["node"] == 4 and member["voter"] for member in group["members"])]
+        return mine and all(sum(member["voter"] for member in group["members"]) == 3 for group in groups)
 
-    wait_for(share, "a share of the shards", KEEPER_SECONDS_MAX)
+    wait_for(share, "a share of the shards", RECONCILE_SECONDS_MAX)
     assert found(stranger, account) == messages
     # The token worked once.
     (again := stranger.folder / "again").mkdir()
     late = Node(again, accounts=1, config=CONFIG, number=5)
-    refused(late, token, "works once")
+    refused(late, token, "already used")
     done = cluster.command("cluster", "leave", "4")
     assert "has left" in done.stdout and "Fewer" not in done.stdout, done.stdout
     assert "has left" in cluster.command("cluster", "leave", "4").stdout, "who was cut off may ask again"
@@ -165,7 +167,7 @@ def test_a_fourth_node_joins_takes_its_share_and_leaves(cluster, stranger):
     for node in cluster.nodes:
         assert found(node, account) == messages, node.number
     equal(cluster)
-    # Who has left does not come back with its old folder.
+    # A removed node cannot rejoin with its old data directory.
     stranger.launch()
     with pytest.raises((RuntimeError, OSError, imaplib.IMAP4.error)):
         stranger.wait_ready()

@@ -1,4 +1,4 @@
-"""Accounts that move from one shard to another while they are used: nothing is lost, doubled or numbered anew."""
+"""Tests live migration of accounts between shards: no message is lost, duplicated or renumbered."""
 
 import json
 import smtplib
@@ -41,7 +41,7 @@ def shard_of(cluster, account):
 
 
 def other_shard(cluster, account):
-    """A shard that another node leads than the account's, and its number."""
+    """Returns a shard whose leader differs from that of the account's shard, and its number."""
     own = shard_of(cluster, account)
     leads = leader(cluster, f"shard-{own}").number
     groups = [group for group in cluster.status()["groups"] if group["group"].startswith("shard-")]
@@ -51,16 +51,18 @@ def other_shard(cluster, account):
 
 
 def move(cluster, account, to, *options):
-    return cluster.command("cluster", "move", account["username"], "--to", str(to), *options)
+    return cluster.command("cluster", "migrate", account["username"], "--to", str(to), *options)
 
 
 def moved(cluster, account, to):
-    wait_for(lambda: not cluster.status()["moves"], "the end of the move", MOVE_SECONDS_MAX)
+    wait_for(lambda: not cluster.status()["migrations"], "the end of the move", MOVE_SECONDS_MAX)
     assert shard_of(cluster, account) == to
 
 
 def contents(node, account):
-    """All that a client can see: of each folder its numbers, of each message UID, flags and bytes."""
+    """Returns the client-visible state: each folder's counters, and each message's UID, flags and
+    bytes.
+    """
     seen = {}
     with Talk(node, account, timeout=60) as talk:
         for line in talk.ok('LIST "" "*"'):
@@ -78,12 +80,12 @@ def test_an_account_moves_and_is_what_it_was(cluster, account):
     before = contents(cluster.nodes[0], account)
     first, to = shard_of(cluster, account), other_shard(cluster, account)
     done = move(cluster, account, to)
-    assert done.stdout == f"{account['username']} has moved to shard {to}\n"
+    assert done.stdout == f"{account['username']} has migrated to shard {to}\n"
     for node in cluster.nodes:
         assert contents(node, account) == before
     # Again, and back: nothing of the first time is in the way.
     assert move(cluster, account, to).stdout == done.stdout
-    assert move(cluster, account, first).stdout == f"{account['username']} has moved to shard {first}\n"
+    assert move(cluster, account, first).stdout == f"{account['username']} has migrated to shard {first}\n"
     for node in cluster.nodes:
         assert contents(node, account) == before
     equal(cluster)
@@ -111,7 +113,7 @@ def test_idle_sessions_go_on_and_are_told(cluster, account):
 
 
 class Busy:
-    """Clients that work in the account until they are told to stop; what they were told is kept."""
+    """Clients that use the account until stopped, and record the responses."""
 
     def __init__(self, cluster, account):
         self.cluster, self.account = cluster, account
@@ -175,7 +177,7 @@ class Busy:
                 assert (rb"\Draft" in flags) == (sign == "+"), (uid, flags)
 
     def poll(self, node):
-        """What a session has seen does not go away."""
+        """Checks that messages a session has seen do not disappear."""
         with Talk(node, self.account, timeout=60) as talk:
             exists, _ = talk.select("INBOX")
             for _ in self.turns():
@@ -190,7 +192,7 @@ class Busy:
                 assert any(line.startswith(b"* STATUS Sent (MESSAGES ") for line in talk.ok("STATUS Sent (MESSAGES)"))
 
     def check(self, before):
-        """Nothing is lost, doubled or changed, on any node."""
+        """Asserts that no message is lost, duplicated or changed on any node."""
         views = [contents(node, self.account) for node in self.cluster.nodes]
         assert views[0] == views[1] == views[2]
         now = views[0]
@@ -217,7 +219,7 @@ def test_an_account_in_use_moves_there_and_back(cluster, account):
         for to in (second, first, second):
             time.sleep(1)
             done = move(cluster, account, to)
-            assert "has moved" in done.stdout, done.stdout
+            assert "has migrated" in done.stdout, done.stdout
         time.sleep(1)
     print(f"longest turn {max(busy.gaps):.2f} s of {len(busy.gaps)}")
     assert len(busy.delivered) > 10 and len(busy.appended) > 10
@@ -227,34 +229,34 @@ def test_an_account_in_use_moves_there_and_back(cluster, account):
 
 def test_a_move_is_given_up(cluster, account):
     before, own = contents(cluster.nodes[0], account), shard_of(cluster, account)
-    cluster.command("cluster", "set", "--move-rate", "1")
+    cluster.command("cluster", "set", "--migration-rate", "1KiB")
     try:
         move(cluster, account, other_shard(cluster, account), "--no-wait")
-        sending = wait_for(lambda: [one for one in cluster.status()["moves"] if one["phase"] == "sending"], "rows on their way")
+        sending = wait_for(lambda: [one for one in cluster.status()["migrations"] if one["phase"] == "copying"], "rows on their way")
         assert [one["username"] for one in sending] == [account["username"]]
         shown = cluster.command("cluster", "status").stdout
-        assert account["username"] in shown and "sending" in shown, shown
-        done = cluster.command("cluster", "move", account["username"], "--abandon")
+        assert account["username"] in shown and "copying" in shown, shown
+        done = cluster.command("cluster", "migrate", account["username"], "--abort")
         assert done.stdout == f"{account['username']} stays in shard {own}\n"
     finally:
-        cluster.command("cluster", "set", "--move-rate", "4096")
-    assert cluster.status()["moves"] == [] and shard_of(cluster, account) == own
+        cluster.command("cluster", "set", "--migration-rate", "4MiB")
+    assert cluster.status()["migrations"] == [] and shard_of(cluster, account) == own
     assert contents(cluster.nodes[0], account) == before
     deliver(cluster.nodes[1], account, text("still here"))
     assert len(contents(cluster.nodes[2], account)["INBOX"][2]) == FOLDERS["INBOX"] + 1
-    refused = cluster.command("cluster", "move", account["username"], "--abandon", check=False)
+    refused = cluster.command("cluster", "migrate", account["username"], "--abort", check=False)
     assert refused.returncode == 1 and refused.stderr.startswith("error: "), refused.stderr
 
 
 def test_the_node_that_moves_is_killed_in_the_middle(cluster, account):
     before, to = contents(cluster.nodes[0], account), other_shard(cluster, account)
     mover = leader(cluster, "control")
-    cluster.command("cluster", "set", "--move-rate", "1")
+    cluster.command("cluster", "set", "--migration-rate", "1KiB")
     move(cluster, account, to, "--no-wait")
-    wait_for(lambda: [one for one in cluster.status()["moves"] if one["phase"] == "sending"], "rows on their way")
+    wait_for(lambda: [one for one in cluster.status()["migrations"] if one["phase"] == "copying"], "rows on their way")
     mover.kill()
     stays = next(node for node in cluster.nodes if node.runs)
-    wait_for(lambda: stays.command("cluster", "set", "--move-rate", "4096", check=False).returncode == 0, "a leader",
+    wait_for(lambda: stays.command("cluster", "set", "--migration-rate", "4MiB", check=False).returncode == 0, "a leader",
              MOVE_SECONDS_MAX)
     moved(cluster, account, to)
     mover.launch()
@@ -266,14 +268,14 @@ def test_the_node_that_moves_is_killed_in_the_middle(cluster, account):
 
 
 def test_an_account_that_is_deleted_on_its_way_is_gone(cluster, account):
-    cluster.command("cluster", "set", "--move-rate", "1")
+    cluster.command("cluster", "set", "--migration-rate", "1KiB")
     try:
         move(cluster, account, other_shard(cluster, account), "--no-wait")
-        wait_for(lambda: [one for one in cluster.status()["moves"] if one["phase"] == "sending"], "rows on their way")
+        wait_for(lambda: [one for one in cluster.status()["migrations"] if one["phase"] == "copying"], "rows on their way")
         cluster.command("account", "delete", account["username"], "--confirm", account["username"])
     finally:
-        cluster.command("cluster", "set", "--move-rate", "4096")
-    wait_for(lambda: not cluster.status()["moves"], "the end of the move", MOVE_SECONDS_MAX)
+        cluster.command("cluster", "set", "--migration-rate", "4MiB")
+    wait_for(lambda: not cluster.status()["migrations"], "the end of the move", MOVE_SECONDS_MAX)
     with pytest.raises(smtplib.SMTPException):
         deliver(cluster.nodes[0], account, text("too late"))
     equal(cluster)
@@ -282,6 +284,6 @@ def test_an_account_that_is_deleted_on_its_way_is_gone(cluster, account):
 def test_rebalance_says_what_would_move(cluster):
     answer = json.loads(cluster.command("cluster", "rebalance", "--dry-run", "--json").stdout)
     assert answer["dry_run"] is True
-    assert not cluster.status()["moves"]
-    for one in answer["moves"]:
+    assert not cluster.status()["migrations"]
+    for one in answer["migrations"]:
         assert one["from"] != one["to"]

@@ -1,4 +1,4 @@
-"""More nodes than a shard has replicas: each node has some shards, and serves every account all the same."""
+"""Tests clusters with more nodes than replicas per shard. Every node must serve every account."""
 
 import contextlib
 import imaplib
@@ -11,7 +11,7 @@ import pytest
 
 import mail
 from api import local
-from clustered import CONFIG, KEEPER_SECONDS_MAX, deliver, equal, found, group_of, text
+from clustered import CONFIG, RECONCILE_SECONDS_MAX, deliver, equal, found, group_of, text
 from imap_talk import Talk
 from mail import wait_for
 from nodes import Cluster, Node
@@ -172,7 +172,9 @@ def test_a_full_account_is_refused_at_rcpt_on_any_node(cluster):
 
 @contextlib.contextmanager
 def used(cluster, accounts, subject):
-    """Meanwhile mail comes for these accounts, by any node; gives what was taken. All of it is to be."""
+    """Delivers to these accounts through any node in the background, and provides the accepted
+    messages. Every delivery must succeed.
+    """
     stop, sent, failed = threading.Event(), [], []
 
     def use():
@@ -203,8 +205,8 @@ def test_an_account_moves_to_nodes_that_had_nothing_of_it(cluster):
     placed, own = shards(cluster), group_of(cluster, account)
     to = min(placed, key=lambda group: len(placed[group] & placed[own]))
     with used(cluster, [account], "while it moves") as sent:
-        done = cluster.command("cluster", "move", account["username"], "--to", to.removeprefix("shard-"))
-        assert f"has moved to shard {to.removeprefix('shard-')}" in done.stdout, done.stdout
+        done = cluster.command("cluster", "migrate", account["username"], "--to", to.removeprefix("shard-"))
+        assert f"has migrated to shard {to.removeprefix('shard-')}" in done.stdout, done.stdout
     for node in cluster.nodes:
         assert found(node, account) == messages + [message for _, message in sent], node.number
     # Who moved it has no more of the two shards than is placed there.
@@ -237,11 +239,13 @@ def test_a_node_goes_and_its_sessions_find_others(cluster):
 
 
 def test_an_answer_with_files_is_left_to_the_nodes_that_have_them(cluster, tmp_path):
-    """It waited for ever in the queue of a shard on other nodes, which had taken it while the account's had no majority."""
+    """Regression: the auto-reply was stuck in the queue of a shard on other nodes, which had
+    accepted it while the account's shard had no quorum.
+    """
     away, friend = cluster.accounts[24:]
     (tmp_path / "map.pdf").write_bytes(b"%PDF-1.4 map")
     cluster.command("account", "file", "add", away["username"], str(tmp_path / "map.pdf"))
-    cluster.command("account", "responder", "set", away["username"], "map", "--text", "Here it is.", "--attach", "map.pdf")
+    cluster.command("account", "auto-reply", "set", away["username"], "map", "--text", "Here it is.", "--attach", "map.pdf")
     having, without = beside(cluster, away)
     gone = having[:2]
     # Other shards than the account's may lie on both, and can have no leader either.
@@ -279,11 +283,11 @@ def test_an_answer_with_files_is_left_to_the_nodes_that_have_them(cluster, tmp_p
             local(without[0], "POST", f"/api/v1/queue/{item['id']}/retry")
         return [body for body in found(without[0], friend) if b"map.pdf" in body]
 
-    wait_for(answers, "the answer", KEEPER_SECONDS_MAX)
-    wait_for(lambda: not queue(), "an empty queue", KEEPER_SECONDS_MAX)
+    wait_for(answers, "the answer", RECONCILE_SECONDS_MAX)
+    wait_for(lambda: not queue(), "an empty queue", RECONCILE_SECONDS_MAX)
     assert len(answers()) == 1
     assert len(found(without[0], away)) == 1
-    assert "an automatic answer is left to the queue of its account's shard" in cluster.log()
+    assert "auto-reply transferred to the account's shard" in cluster.log()
 
 
 def tries(look):
@@ -305,7 +309,7 @@ def test_a_sixth_node_takes_its_share_while_mail_flows_and_leaves(cluster, tmp_p
             mine = sum(6 in nodes for nodes in placed.values())
             return all(len(nodes) == REPLICAS for nodes in placed.values()) and mine >= len(placed) * REPLICAS // 6
 
-        wait_for(share, "a share of the shards", KEEPER_SECONDS_MAX * 2)
+        wait_for(share, "a share of the shards", RECONCILE_SECONDS_MAX * 2)
         done = cluster.command("cluster", "leave", "6")
         assert "has left" in done.stdout, done.stdout
     new.stop()

@@ -1,4 +1,4 @@
-"""What a cluster sees to over months: disks that fill or are lost, certificates that run out, nodes that stay away."""
+"""Tests long-term cluster operation: full or lost disks, expiring certificates, long outages."""
 
 import contextlib
 import imaplib
@@ -14,14 +14,14 @@ import pytest
 import mail
 from api import local
 from clock import Clock
-from clustered import CONFIG, KEEPER_SECONDS_MAX, deliver, equal, found, group_of, leader, text
+from clustered import CONFIG, RECONCILE_SECONDS_MAX, deliver, equal, found, group_of, leader, text
 from conftest import needs
 from imap_talk import Talk
 from mail import wait_for
 from nodes import PROGRAM, Cluster, free_port
 from test_relay import Relay, queued, send, settings
 
-# The keeper has looked at who leads what by then.
+# The reconciler has checked the leaders of all groups by then.
 BALANCE_SECONDS = 7
 # Until an item is free that a dead node may have been sending.
 CLAIM_SECONDS_MAX = 120
@@ -45,7 +45,7 @@ def leaders(cluster):
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="mounting needs root")
 def test_a_full_disk_does_not_stop_the_others(tmp_path):
-    """The node went on leading, and refused the mail of its shards at whichever node that came in."""
+    """Regression: the full node stayed leader, so mail for its shards was refused on every node."""
     cluster = Cluster(tmp_path, nodes=3, accounts=3, config=CONFIG)
     full, *others = cluster.nodes
     full.data.mkdir()
@@ -53,7 +53,7 @@ def test_a_full_disk_does_not_stop_the_others(tmp_path):
         pytest.skip("no file system can be mounted here")
     try:
         account = cluster.start().accounts[1]
-        wait_for(lambda: leader(cluster, group_of(cluster, account)) is full, "the lead", KEEPER_SECONDS_MAX)
+        wait_for(lambda: leader(cluster, group_of(cluster, account)) is full, "the lead", RECONCILE_SECONDS_MAX)
         room = os.statvfs(full.data)
         with open(full.data / "filler", "wb") as filler:
             os.posix_fallocate(filler.fileno(), 0, room.f_bavail * room.f_frsize - (1 << 20))
@@ -67,7 +67,7 @@ def test_a_full_disk_does_not_stop_the_others(tmp_path):
         wanted = [("full", True), ("active", False), ("active", False)]
         wait_for(lambda: [(node["state"], node["safe_to_stop"]) for node in cluster.status()["nodes"]] == wanted, "word of it")
         (full.data / "filler").unlink()
-        wait_for(lambda: full.number in leaders(cluster), "the lead again", KEEPER_SECONDS_MAX)
+        wait_for(lambda: full.number in leaders(cluster), "the lead again", RECONCILE_SECONDS_MAX)
         equal(cluster)
     finally:
         subprocess.run(["umount", "--lazy", full.data], check=True)
@@ -77,7 +77,9 @@ def test_a_full_disk_does_not_stop_the_others(tmp_path):
 
 
 def test_a_minority_lets_nobody_wait(new_cluster):
-    """Each message and each change waited for a leader for eight seconds or more, however long the others had been silent."""
+    """Regression: every write waited at least eight seconds for a leader, even long after quorum
+    loss.
+    """
     cluster = new_cluster()
     (last, *others), account = cluster.nodes, cluster.accounts[1]
     with Talk(last, account, timeout=60) as talk:
@@ -85,7 +87,7 @@ def test_a_minority_lets_nobody_wait(new_cluster):
         try:
             for node in others:
                 node.process.send_signal(signal.SIGSTOP)
-            wait_for(lambda: "reaches no majority" in last.whole_log()[logged:], "that it is noticed", KEEPER_SECONDS_MAX)
+            wait_for(lambda: "quorum lost" in last.whole_log()[logged:], "that it is noticed", RECONCILE_SECONDS_MAX)
             assert local(last, "GET", "/health/ready")[0] == 503
             with mail.smtp(last) as client:
                 client.ehlo()
@@ -101,7 +103,9 @@ def test_a_minority_lets_nobody_wait(new_cluster):
 
 
 def test_a_node_does_not_come_back_without_its_store(new_cluster):
-    """It voted with an empty log, for a replica that may lack what was acknowledged."""
+    """Regression: the node voted with an empty log, and could elect a replica that lacked
+    acknowledged writes.
+    """
     cluster = new_cluster()
     for node in cluster.nodes[:2]:
         node.stop()
@@ -109,9 +113,9 @@ def test_a_node_does_not_come_back_without_its_store(new_cluster):
         aside = store.rename(node.folder / "aside")
         store.mkdir()
         node.launch()
-        assert node.process.wait(60) == 3 and f"the store of node {node.number} is gone" in node.log()
+        assert node.process.wait(60) == 3 and f"the store of node {node.number} is missing" in node.log()
         store.rmdir()
-        assert "is gone" in node.join(cluster.command("cluster", "token").stdout.strip()).stderr
+        assert "is missing" in node.join(cluster.command("cluster", "token").stdout.strip()).stderr
         aside.rename(store)
         node.start()
     equal(cluster)
@@ -124,7 +128,7 @@ def test_a_cluster_that_was_off_until_its_certificates_ran_out_starts(new_cluste
     cluster.stop()
     clock.ahead(days=100)
     for node in cluster.start().nodes:
-        assert "a new certificate for the mesh" in node.whole_log()
+        assert "mesh certificate renewed" in node.whole_log()
         deliver(node, cluster.accounts[1], text(node.number))
     equal(cluster)
 
@@ -138,9 +142,9 @@ def test_a_node_that_stays_away_is_replaced_and_used_again_when_it_is_back(new_c
     living = {node.number for node in cluster.nodes if node.runs}
 
     def replaced():
-        return all({member["node"] for member in group["members"] if member["votes"]} == living for group in cluster.status()["groups"])
+        return all({member["node"] for member in group["members"] if member["voter"]} == living for group in cluster.status()["groups"])
 
-    wait_for(replaced, "three living voters of each group", KEEPER_SECONDS_MAX)
+    wait_for(replaced, "three living voters of each group", RECONCILE_SECONDS_MAX)
     assert all(found(node, account) == messages for node in cluster.nodes if node.runs)
     dead.start()
     equal(cluster)
@@ -150,7 +154,7 @@ def test_a_node_that_stays_away_is_replaced_and_used_again_when_it_is_back(new_c
         with contextlib.suppress(imaplib.IMAP4.error, OSError):
             return found(dead, account)
 
-    assert wait_for(read, "mail by the node that is back", KEEPER_SECONDS_MAX) == messages
+    assert wait_for(read, "mail by the node that is back", RECONCILE_SECONDS_MAX) == messages
 
 
 def test_another_node_sends_the_queue_of_one_that_stays_dead(new_cluster):
@@ -170,7 +174,7 @@ def test_rebalance_empties_a_shard(new_cluster):
         deliver(cluster.any(), account, text(account["username"]))
     shard = group_of(cluster, cluster.accounts[1])
     cluster.command("cluster", "rebalance", "--without", shard.removeprefix("shard-"))
-    wait_for(lambda: not cluster.status()["moves"], "the end of all moves", KEEPER_SECONDS_MAX)
+    wait_for(lambda: not cluster.status()["migrations"], "the end of all moves", RECONCILE_SECONDS_MAX)
     for account in cluster.accounts:
         assert group_of(cluster, account) != shard
         assert text(account["username"]) in found(cluster.any(), account)
@@ -180,20 +184,20 @@ def test_rebalance_empties_a_shard(new_cluster):
 @pytest.mark.skipif(os.geteuid() != 0, reason="namespaces need root")
 @needs("unshare", "ip")
 def test_one_command_brings_up_three_nodes_and_again(tmp_path):
-    """In a network of its own, as its ports are fixed."""
+    """Runs in its own network namespace, because the ports are fixed."""
     script, said = pathlib.Path(__file__).parents[2] / "deploy/cluster", tmp_path / "said"
     environment = os.environ | {"ESTAFETTE_PROGRAM": PROGRAM, "ESTAFETTE_CLUSTER": str(tmp_path)}
 
     def voters():
         status = subprocess.run([PROGRAM, "cluster", "status", "--json", "--data", tmp_path / "node3"], capture_output=True, timeout=60)
-        return {sum(member["votes"] for member in group["members"]) for group in json.loads(status.stdout)["groups"]}
+        return {sum(member["voter"] for member in group["members"]) for group in json.loads(status.stdout)["groups"]}
 
     for _ in range(2):
         with open(said, "w") as out:
             running = subprocess.Popen(["unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$0"', script], env=environment, stdout=out)
         try:
-            wait_for(lambda: "Three nodes serve" in said.read_text(), "three nodes", KEEPER_SECONDS_MAX)
-            wait_for(lambda: voters() == {3}, "three voters", KEEPER_SECONDS_MAX)
+            wait_for(lambda: "Three nodes are running" in said.read_text(), "three nodes", RECONCILE_SECONDS_MAX)
+            wait_for(lambda: voters() == {3}, "three voters", RECONCILE_SECONDS_MAX)
         finally:
             running.terminate()
         assert running.wait(60) == 0

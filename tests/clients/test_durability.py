@@ -1,5 +1,8 @@
-"""Faults on real nodes under load, in short: `estafette-chaos` does it and holds what clients were told against
-what they find. The long form is `estafette-chaos run --rounds 100`; docs/durability.md has what it gave."""
+"""Runs short fault-injection tests on real nodes under load.
+
+`estafette-chaos` injects the faults and compares the acknowledged operations with the stored state.
+The long form is `estafette-chaos run --rounds 100`.
+"""
 
 import collections
 import errno
@@ -23,7 +26,7 @@ needs_gcc = needs("gcc")
 
 
 def chaos(folder, faults, rounds, *options):
-    """Runs so many rounds. Gives the report and the exit status."""
+    """Runs the given number of rounds. Returns the report and the exit status."""
     command = [beside("estafette-chaos", "ESTAFETTE_CHAOS"), "run", "--program", PROGRAM, "--faults", ",".join(faults), "--rounds", str(rounds),
                "--accounts", "6", "--sessions", "8", "--load-ms-max", "500", "--folder", str(folder / "chaos"),
                "--json", *options]
@@ -33,7 +36,7 @@ def chaos(folder, faults, rounds, *options):
 
 
 def run(folder, faults, rounds):
-    """Runs so many rounds; the oracle has to hold. Gives the report."""
+    """Runs the given number of rounds, asserts that the oracle passes, and returns the report."""
     report, status = chaos(folder, faults, rounds)
     assert report["findings"] == [], (report["seed"], report["failed_round"], report["findings"][:5], report["folder"])
     assert status == 0 and report["holds"]
@@ -57,19 +60,21 @@ def test_stopped_and_paused_under_load(tmp_path):
 
 
 def test_the_tail_of_the_log_is_cut_off_or_a_bit_in_it_flipped(tmp_path):
-    """Refused with a clear message, or nothing acknowledged is missing."""
+    """The server either refuses to start with a clear error, or has lost no acknowledged write."""
     report = run(tmp_path, ["cut-wal", "flip-wal"], 6)
     tried = sum(fault["refused_starts"] + fault["taken_starts"] for fault in report["faults"].values())
     assert tried > 0
 
 
 def test_flipped_bits_in_tables_and_blobs_are_told(tmp_path):
-    """An error or the right bytes, never wrong ones; `check` finds what cannot be read."""
+    """A read returns an error or the correct bytes. `check` finds the unreadable data."""
     run(tmp_path, ["flip-sst", "flip-blob"], 4)
 
 
 def test_a_disk_that_fills_up(tmp_path):
-    """In a moment, at any moment, half of the time to the last byte: no new start is needed."""
+    """The disk fills suddenly at a random time, completely in half of the cases. No restart is
+    needed.
+    """
     report = run(tmp_path, ["disk-full"], 3)
     assert report["faults"]["disk-full"]["service_restarts"] == 0
 
@@ -119,12 +124,12 @@ class Load:
 
 
 def ready(node):
-    """What the page for health says: the status and whether mail is taken."""
+    """Returns the status of the readiness endpoint and whether mail is accepted."""
     try:
         with urllib.request.urlopen("http://%s:%d/health/ready" % node.address("http"), timeout=10) as page:
-            return page.status, json.load(page)["takes_mail"]
+            return page.status, json.load(page)["accepts_mail"]
     except urllib.error.HTTPError as error:
-        return error.code, json.load(error)["takes_mail"]
+        return error.code, json.load(error)["accepts_mail"]
 
 
 def until(what, happened, seconds=30):
@@ -135,7 +140,7 @@ def until(what, happened, seconds=30):
 
 
 def fill(folder, left=0):
-    """Takes all room but so many bytes. Gives the seconds that it took."""
+    """Fills the disk except for the given number of bytes. Returns the elapsed seconds."""
     begin = time.monotonic()
     with open(folder / "filler", "wb") as filler:
         while (free := (disk := os.statvfs(folder)).f_bavail * disk.f_frsize - left) >= 4096:
@@ -147,8 +152,8 @@ def fill(folder, left=0):
 
 
 def test_mail_is_removed_while_the_disk_is_full(small_disk, tmp_path):
-    """EXPUNGE, DELETE and the removal of an account, beside a load; then room, and service by itself."""
-    node = Server(small_disk, accounts=6, config="[storage]\nmin_free_bytes = 134217728\n")
+    """EXPUNGE, DELETE and account removal work under load. Service resumes once space is free."""
+    node = Server(small_disk, accounts=6, config="[storage]\nmin_free_space = '128MiB'\n")
     node.log_file = tmp_path / "log.txt"
     node.start()
     try:
@@ -198,7 +203,7 @@ def test_mail_is_removed_while_the_disk_is_full(small_disk, tmp_path):
 
 
 def test_a_node_starts_on_a_full_disk(small_disk, tmp_path):
-    node = Server(small_disk, accounts=2, config="[storage]\nmin_free_bytes = 134217728\n")
+    node = Server(small_disk, accounts=2, config="[storage]\nmin_free_space = '128MiB'\n")
     node.log_file, node.ready_file = tmp_path / "log.txt", tmp_path / "ready.json"
     node.start()
     try:
@@ -222,8 +227,8 @@ def test_a_node_starts_on_a_full_disk(small_disk, tmp_path):
 
 
 def test_too_little_room_to_keep_is_refused(tmp_path):
-    node = Server(tmp_path, config="[storage]\nmin_free_bytes = 1048576\n")
-    with pytest.raises(RuntimeError, match=r"'storage\.min_free_bytes' must be 134217728 \(128 MiB\) or more"):
+    node = Server(tmp_path, config="[storage]\nmin_free_space = '1MiB'\n")
+    with pytest.raises(RuntimeError, match=r"'storage\.min_free_space' must be at least 128MiB"):
         node.start()
 
 
@@ -235,7 +240,7 @@ def test_syncs_that_fail(tmp_path):
 
 @needs_gcc
 def test_power_loss(tmp_path):
-    """What was not synced is taken away."""
+    """Simulates power loss by discarding unsynced writes."""
     report = run(tmp_path, ["power-loss"], 2)
     assert report["faults"]["power-loss"]["unsynced_bytes"] > 0, "nothing was taken away, so nothing was shown"
 
@@ -250,7 +255,7 @@ def test_a_sync_that_is_left_out_is_found(tmp_path):
 @pytest.mark.skipif(os.geteuid() != 0, reason="namespaces need root")
 @needs("nft", "ip", "unshare", "nsenter", "mkfs.ext4")
 def test_three_nodes(tmp_path):
-    """A cluster under overlapping faults; the long form is in docs/durability.md."""
+    """Runs a cluster under overlapping faults. `estafette-chaos run` is the long form."""
     report, status = chaos(tmp_path, ["kill", "cut", "power-loss"], 3, "--nodes", "3", "--probed", "2")
     assert report["findings"] == [], (report["seed"], report["cluster"]["failed"], report["findings"][:5], report["folder"])
     assert status == 0 and report["holds"]

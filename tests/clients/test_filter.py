@@ -1,4 +1,6 @@
-"""The mail filter as people meet it: mass mail that is found and taken back, marks that teach, lists, modes, explanations."""
+"""Tests the filter end to end: bulk mail, retroactive junking, training, lists, modes,
+explanations.
+"""
 
 import email
 import email.mime.application
@@ -30,7 +32,7 @@ greylist = false
 dns = ["127.0.0.1:{no_names.start()}"]
 bulk_recipients = 5
 """
-DEAD_DNS = re.sub("dns = .*", 'dns = ["127.0.0.1:9"]\ndns_timeout_ms = 100', CONFIG)
+DEAD_DNS = re.sub("dns = .*", 'dns = ["127.0.0.1:9"]\ndns_timeout = "100ms"', CONFIG)
 PITCH = """Our wonderful garden furniture makes every summer evening comfortable. Wooden benches, folding chairs and
 sturdy tables leave the factory this weekend at half their former price; visit the showroom before Sunday and bring
 friends along. Delivery reaches every village of the valley."""
@@ -45,7 +47,7 @@ def send(node, to, subject, text, sender="shop@sender.test", extra="", also=()):
 
 
 def until(look, seconds=10):
-    """Waits for something to be so; gives it, or what there was last."""
+    """Polls until a condition holds or time runs out, and returns the last value."""
     end = time.monotonic() + seconds
     while not (found := look()) and time.monotonic() < end:
         time.sleep(0.05)
@@ -64,7 +66,9 @@ def ask(node, method, path, body=None):
 
 
 def known_to_all(server):
-    """Waits until all nodes have the directory as it is now: the API does, but mail does not wait for a node that lags."""
+    """Waits until all nodes have the current directory. Unlike the API, mail delivery does not wait
+    for a lagging node.
+    """
     for node in server.nodes:
         ask(node, "GET", "/filter")
 
@@ -95,13 +99,13 @@ def test_a_message_says_what_was_found_and_can_be_traced(filtering, person):
         text = mail.bodies(client)[0].decode()
     assert re.search(r"^X-Spam-Status: No, hits=[-\d.]+ required=7 tests=", text, re.M) and "forged" not in text
     for field in (f"X-Envelope-To: <{person['address']}>", "X-Envelope-From: <shop@sender.test>", "X-Client-Address: 127.0.0.1",
-                  "X-Client-Hello: mail.sender.test"):
+                  "X-Client-HELO: mail.sender.test"):
         assert field in text, field
-    name = re.search(r"^X-Trace: (\S+)", text, re.M).group(1)
+    name = re.search(r"^X-Queue-ID: (\S+)", text, re.M).group(1)
     traces = until(lambda: ask(filtering, "GET", f"/traces?search={name}")["items"])
-    assert traces[0]["recipients"][0]["done"] == "delivered to the inbox"
+    assert traces[0]["recipients"][0]["disposition"] == "delivered to the inbox"
     said = run("--data", filtering.data, "trace", name)
-    assert "delivered to the inbox, because it has" in said and person["address"] in said
+    assert "delivered to the inbox, because the score of" in said and person["address"] in said
 
 
 def test_mass_mail_is_found_and_earlier_copies_are_taken_back(new_server):
@@ -125,16 +129,16 @@ def test_mass_mail_is_found_and_earlier_copies_are_taken_back(new_server):
 
 
 def test_dead_name_servers_add_nothing_to_mass_mail_until_people_complain(new_server):
-    """A newsletter that came for the first time was spam for that."""
+    """Regression: DNS failures caused a first-time newsletter to be classified as spam."""
     node = new_server(accounts=9, config=DEAD_DNS)
 
     def bulk_of(number):
         send(node, node.accounts[number]["address"], f"issue-{number}", PITCH)
-        findings = until(lambda: ask(node, "GET", f"/traces?search=issue-{number}")["items"])[0]["findings"]
+        findings = until(lambda: ask(node, "GET", f"/traces?search=issue-{number}")["items"])[0]["results"]
         return next((finding for finding in findings if finding["stage"] == "bulk"), None)
 
     last = [bulk_of(number) for number in range(7)][-1]
-    assert (last["effect"], last["says"]) == ("failed", "7 people got the same mail, and its sender could not be looked up")
+    assert (last["effect"], last["description"]) == ("failed", "7 recipients received this or a near-identical message, and a DNS error prevented authentication of the sender")
     assert [count(node, person, "INBOX") for person in node.accounts[:7]] == [1] * 7
     for person in node.accounts[:3]:
         with mail.imap(node, person) as client:
@@ -146,12 +150,12 @@ def test_dead_name_servers_add_nothing_to_mass_mail_until_people_complain(new_se
         return count(node, node.accounts[7], "Junk")
 
     assert until(is_stopped)
-    assert bulk_of(8)["points"] == 7.5
+    assert bulk_of(8)["score"] == 7.5
     assert until(lambda: all(count(node, person, "Junk") == 1 for person in node.accounts[3:7]), 30)
 
 
 def test_a_page_in_an_attachment_is_mass_mail_too(new_server):
-    """Only the bytes of attachments were compared."""
+    """Regression: attachments were compared only by their exact bytes."""
     node = new_server(accounts=9, config=CONFIG)
     for number, person in enumerate(node.accounts[1:8]):
         letter = email.mime.multipart.MIMEMultipart()
@@ -160,22 +164,22 @@ def test_a_page_in_an_attachment_is_mass_mail_too(new_server):
         page = email.mime.text.MIMEText(f"<html><p>Dear {person['username']},</p>{PITCH}<p>{PITCH.upper()}</p><i>{number * 7919:x}</i></html>", "html")
         page.add_header("Content-Disposition", "attachment", filename=f"offer-{number}.html")
         letter.attach(page)
-        # The last is judged by what is known of all before.
+        # The last message is scanned with the state from all earlier ones.
         assert until(lambda: len(ask(node, "GET", "/traces?search=shop")["items"]) == number)
         with mail.smtp(node) as client:
             client.sendmail("shop@sender.test", [person["address"]], letter.as_bytes(policy=email.policy.SMTP))
     assert count(node, node.accounts[7], "Junk") == 1
     trace = until(lambda: ask(node, "GET", "/traces?search=file%206")["items"])[0]
-    assert any("people got its attachment offer-6.html" in finding["says"] for finding in trace["findings"]), trace
+    assert any("recipients received the attachment offer-6.html" in finding["description"] for finding in trace["results"]), trace
 
 
 def test_unknown_senders_are_put_off_once(new_server):
-    node = new_server(accounts=3, config=CONFIG.replace("greylist = false", "greylist_delay_seconds = 2"))
+    node = new_server(accounts=3, config=CONFIG.replace("greylist = false", "greylist_delay = '2s'"))
     to = node.accounts[1]["address"]
     with pytest.raises(smtplib.SMTPRecipientsRefused) as refused:
         send(node, to, "first", "text")
     code, text = refused.value.recipients[to]
-    assert code == 451 and text.startswith(b"4.7.1 greylisted")
+    assert code == 451 and text.startswith(b"4.7.1 Greylisted")
     # The delay begins when the nodes know of the attempt, as they do of its trace then.
     assert until(lambda: ask(node, "GET", "/traces")["items"])
     time.sleep(2.5)
@@ -201,7 +205,7 @@ def test_an_attachment_is_counted_whatever_is_written_around_it(new_server):
     people = node.accounts[1:7]
     assert until(lambda: [count(node, person, "Junk") for person in people] == [1] * 6), node.log()
     traces = until(lambda: ask(node, "GET", "/traces?search=s5@x5.test")["items"])
-    assert "6 people got its attachment invoice.js" in str(traces[0]["findings"])
+    assert "6 recipients received the attachment invoice.js" in str(traces[0]["results"])
 
 
 def put_off(node, to):
@@ -224,12 +228,12 @@ def test_marks_are_of_the_mail_as_it_came_not_of_our_own_words(new_server):
 
     def is_known():
         send(node, node.accounts[4]["address"], *offer)
-        return "the same mail from the same author" in str(ask(node, "GET", "/traces?search=x@marked.test")["items"])
+        return "the same content from the same From address" in str(ask(node, "GET", "/traces?search=x@marked.test")["items"])
     assert until(is_known)
 
 
 def test_who_is_not_wanted_is_told_so_at_once(new_server):
-    node = new_server(accounts=3, config=CONFIG + 'honeypots = ["trap@demo.test"]\n')
+    node = new_server(accounts=3, config=CONFIG + 'spamtraps = ["trap@demo.test"]\n')
     _, one, other = node.accounts[:3]
 
     def refused(to, sender):
@@ -244,8 +248,8 @@ def test_who_is_not_wanted_is_told_so_at_once(new_server):
     assert count(node, other, "INBOX") == 1
     # Who asks why it has not come is told.
     traces = until(lambda: [trace for trace in ask(node, "GET", "/traces?search=good@bad.test")["items"]
-                            if trace["recipients"][0]["done"] == "refused"])
-    assert "the list of unwanted senders has *@bad.test" in str(traces)
+                            if trace["recipients"][0]["disposition"] == "rejected"])
+    assert "the denylist entry *@bad.test matches the sender" in str(traces)
     # Nobody has the hidden address; who writes to it may write to nobody for a while, but to those who want it.
     assert refused("trap@demo.test", "shop@sender.test") == 550
     assert until(lambda: put_off(node, one["address"]) == 451)
@@ -265,14 +269,14 @@ def test_text_in_pictures_is_read(new_server, tmp_path):
     reader = tmp_path / "reader"
     reader.write_text("#!/bin/sh\ncat >/dev/null\necho 'CONGRATULATIONS! You have won the LOTTERY, claim your prize now'\n")
     reader.chmod(0o755)
-    node = new_server(accounts=2, config=CONFIG + f'pictures = "{reader}"\n')
+    node = new_server(accounts=2, config=CONFIG + f'ocr = "{reader}"\n')
     letter = email.mime.multipart.MIMEMultipart()
     letter["Subject"], letter["From"] = "look", "a@x.test"
     letter.attach(email.mime.image.MIMEImage(png(80, lambda x, y: x * y % 256)))
     with mail.smtp(node) as client:
         client.sendmail("a@x.test", [node.accounts[1]["address"]], letter.as_bytes(policy=email.policy.SMTP))
     traces = until(lambda: ask(node, "GET", "/traces?search=a@x.test")["items"])
-    assert [finding for finding in traces[0]["findings"] if finding["stage"] == "pictures" and "in its picture" in finding["says"]], traces
+    assert [finding for finding in traces[0]["results"] if finding["stage"] == "ocr" and "in an image" in finding["description"]], traces
 
 
 def test_moves_into_junk_teach_and_out_of_it_too(filtering, person):
@@ -284,12 +288,12 @@ def test_moves_into_junk_teach_and_out_of_it_too(filtering, person):
         spam = client.search(None, "SUBJECT", "pills")[1][0].replace(b" ", b",").decode()
         assert client._command_complete("MOVE", client._command("MOVE", spam, "Junk"))[0] == "OK"
         client.select("Junk")
-    assert until(lambda: metrics(filtering).get('estafette_filter_learned{kind="spam"}', 0) >= 25, 20)
+    assert until(lambda: metrics(filtering).get('estafette_filter_bayes_training_messages{class="spam"}', 0) >= 25, 20)
 
 
 def test_lists_modes_and_release(filtering, person):
     path = f"/accounts/{person['username']}/filter"
-    assert ask(filtering, "PATCH", path, {"deny": ["*@bad.test"], "mode": "quarantine"})["in_force"]["mode"] == "quarantine"
+    assert ask(filtering, "PATCH", path, {"deny": ["*@bad.test"], "mode": "quarantine"})["effective"]["mode"] == "quarantine"
     send(filtering, person["address"], "one", "text", "x@bad.test")
     assert (count(filtering, person, "INBOX"), count(filtering, person, "Junk")) == (0, 0)
     with mail.imap(filtering, person) as client:
@@ -307,7 +311,7 @@ def test_lists_modes_and_release(filtering, person):
         tagged = email.message_from_bytes(mail.bodies(client)[1])
         assert tagged["Subject"] == "SPAM: two"
         notice, text = (part.get_payload() for part in tagged.get_payload())
-        assert "probably spam" in notice and "deny list" in notice and text.strip() == "text"
+        assert "probably spam" in notice and "denylist" in notice and text.strip() == "text"
     ask(filtering, "PATCH", path, {"mode": "delete"})
     send(filtering, person["address"], "three", "text", "x@bad.test")
     assert count(filtering, person, "INBOX") == 2
@@ -318,9 +322,9 @@ def test_lists_modes_and_release(filtering, person):
         found = ask(filtering, "GET", "/traces?search=x@bad.test")["items"]
         return found if len(found) == 4 else []
 
-    done = [trace["recipients"][0]["done"] for trace in until(traces)]
-    assert done == ["delivered to the inbox", "deleted, as the account wishes", "delivered to the inbox, marked as spam",
-                    "kept in quarantine; it was released into the inbox later"]
+    done = [trace["recipients"][0]["disposition"] for trace in until(traces)]
+    assert done == ["delivered to the inbox", "discarded by the account's policy", "delivered to the inbox, tagged as spam",
+                    "quarantined, then released to the inbox"]
     assert local(filtering, "PATCH", "/api/v1/filter", {"mode": "delete"})[0] == 422
     assert local(filtering, "PATCH", "/api/v1/filter", {"stages": {"nothing": False}})[0] == 422
 
@@ -342,16 +346,16 @@ def test_nobody_sees_the_tag_of_another_in_a_large_message(new_server):
 
     def done(subject):
         trace = until(lambda: ask(node, "GET", f"/traces?search={subject}")["items"])[0]
-        return [recipient["done"] for recipient in trace["recipients"]]
-    assert done("both") == ["delivered to the inbox, marked as spam", "delivered to the inbox"]
-    assert done("one") == ["delivered to the inbox, marked as spam"]
+        return [recipient["disposition"] for recipient in trace["recipients"]]
+    assert done("both") == ["delivered to the inbox, tagged as spam", "delivered to the inbox"]
+    assert done("one") == ["delivered to the inbox, tagged as spam"]
 
 
 def test_explanations_are_in_words(filtering, tmp_path):
     letter = tmp_path / "letter"
     letter.write_text("From: a <a@x.test>\nSubject: YOU HAVE WON THE LOTTERY!!\n\nClaim your prize now, act today.\n")
     said = run("--data", filtering.data, "filter", "explain", letter, "--domain", filtering.domain)
-    assert "it tells of a prize that nobody played for" in said
+    assert "the text announces a prize or lottery win" in said
     without = run("--data", filtering.data, "filter", "explain", letter, "--domain", filtering.domain, "--without", "rules")
     assert "lottery" not in without.lower().replace("you have won the lottery", "")
     run("--data", filtering.data, "filter", "explain", letter, "--without", "nothing", status=1)
@@ -387,7 +391,7 @@ def test_messages_in_files(tmp_path):
 
 
 def test_every_stage_tells_its_runs_its_time_and_its_verdicts(new_server):
-    node = new_server(config=DEAD_DNS.replace("greylist = false", "greylist_delay_seconds = 1"))
+    node = new_server(config=DEAD_DNS.replace("greylist = false", "greylist_delay = '1s'"))
     person = node.accounts[1]
     ask(node, "PATCH", f"/accounts/{person['username']}/filter", {"mode": "quarantine", "threshold": 1, "deny": ["bad.test"]})
 
@@ -403,18 +407,18 @@ def test_every_stage_tells_its_runs_its_time_and_its_verdicts(new_server):
     stages = [stage["name"] for stage in json.loads(run("filter", "stages", "--json"))]
     assert len(stages) > 20
     for stage in stages:
-        assert series[f'estafette_filter_stage_seconds_count{{stage="{stage}"}}'] >= 1
-        within = [runs for name, runs in series.items() if name.startswith(f'estafette_filter_stage_seconds_bucket{{stage="{stage}",')]
-        assert within == sorted(within) and within[-1] == series[f'estafette_filter_stage_seconds_count{{stage="{stage}"}}']
-        assert f'estafette_filter_stage_seconds_sum{{stage="{stage}"}}' in series
-    for name, value in [('stage_seconds_count{stage="bayes"}', 2), ('wait_seconds_count{stage="authentication"}', 2),
-                        ('findings_total{stage="authentication",effect="failed"}', 2),
-                        ('verdicts_total{stage="points",verdict="spam"}', 1), ('verdicts_total{stage="deny_list",verdict="spam"}', 1)]:
+        assert series[f'estafette_filter_stage_duration_seconds_count{{stage="{stage}"}}'] >= 1
+        within = [runs for name, runs in series.items() if name.startswith(f'estafette_filter_stage_duration_seconds_bucket{{stage="{stage}",')]
+        assert within == sorted(within) and within[-1] == series[f'estafette_filter_stage_duration_seconds_count{{stage="{stage}"}}']
+        assert f'estafette_filter_stage_duration_seconds_sum{{stage="{stage}"}}' in series
+    for name, value in [('stage_duration_seconds_count{stage="bayes"}', 2), ('stage_wait_seconds_count{stage="spf_dkim"}', 2),
+                        ('stage_results_total{stage="spf_dkim",effect="error"}', 2),
+                        ('verdicts_total{stage="score",verdict="spam"}', 1), ('verdicts_total{stage="denylist",verdict="spam"}', 1)]:
         assert series["estafette_filter_" + name] == value, name
 
 
 def test_a_search_of_traces_goes_on_where_it_ended(filtering, person):
-    """One that had looked at as many as it may said that there were no more."""
+    """Regression: a search that reached its scan limit reported that there were no more results."""
     # At once, so that pages end within what was noted together.
     with ThreadPoolExecutor(5) as pool:
         list(pool.map(lambda number: send(filtering, person["address"], f"in-pages {number}", f"Page {number}"), range(5)))
@@ -436,4 +440,4 @@ def test_a_picture_that_is_passed_over_is_told_of(filtering, person):
     send(filtering, person["address"], "huge-picture", email.mime.image.MIMEImage(huge, "png").get_payload(),
          extra="Content-Type: image/png\r\nContent-Transfer-Encoding: base64\r\n")
     assert until(lambda: ask(filtering, "GET", "/traces?search=huge-picture")["items"])
-    assert "a picture of it was not looked at" in filtering.command("trace", "huge-picture").stdout
+    assert "an image was not scanned" in filtering.command("trace", "huge-picture").stdout

@@ -1,4 +1,4 @@
-"""Viruses are found by clamd itself, with a signature of the test's own."""
+"""Tests virus scanning against a real clamd with a custom test signature."""
 
 import os
 import shutil
@@ -41,7 +41,7 @@ def clamd(tmp_path):
 
 def test_clamd_finds_a_virus_in_an_attachment_and_is_missed_when_it_is_gone(new_server, clamd):
     socket, process = clamd
-    node = new_server(accounts=2, config=f'[filter]\nantivirus = "{socket}"\nantivirus_timeout_seconds = 5\n')
+    node = new_server(accounts=2, config=f'[filter]\nantivirus = "{socket}"\nantivirus_timeout = "5s"\n')
     account = node.accounts[1]
 
     def send(subject, attachment):
@@ -60,16 +60,16 @@ def test_clamd_finds_a_virus_in_an_attachment_and_is_missed_when_it_is_gone(new_
     assert count(node, account, "INBOX") == 1
     kept = ask(node, "GET", f"/accounts/{account['username']}/quarantine")["items"]
     assert [item["subject"] for item in kept] == ["infected"]
-    assert "Own.Test" in str(trace("infected")["findings"])
-    # A large message is scanned when all of it has come, though its beginning was judged before.
+    assert "Own.Test" in str(trace("infected")["results"])
+    # A large message is scanned for viruses once it is complete, despite the earlier prefix scan.
     send("infected late", os.urandom(1_500_000) + SIGNED.encode())
     kept = ask(node, "GET", f"/accounts/{account['username']}/quarantine")["items"]
     assert sorted(item["subject"] for item in kept) == ["infected", "infected late"]
     # More than it takes: it says so, and the message passes with a mark.
     send("large", os.urandom(3_000_000))
-    assert "size limit exceeded" in str(trace("large")["findings"])
+    assert "size limit exceeded" in str(trace("large")["results"])
     process.kill()
     process.wait()
     send("unscanned", b"\0\1" + SIGNED.encode())
-    assert any(finding["effect"] == "failed" for finding in trace("unscanned")["findings"])
+    assert any(finding["effect"] == "failed" for finding in trace("unscanned")["results"])
     assert count(node, account, "INBOX") == 3

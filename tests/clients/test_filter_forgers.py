@@ -1,4 +1,5 @@
-"""What forgers try: silent name servers, authors that programs read differently, fields in our name."""
+"""Tests forgery attempts: unresponsive DNS servers, ambiguous From headers, spoofed server headers.
+"""
 
 import re
 
@@ -14,7 +15,7 @@ from test_filter_senders import LETTER, key, names, settings  # noqa: F401 (fixt
 @pytest.fixture(scope="module")
 def node(tmp_path_factory, names):  # noqa: F811
     names.silent.add("mute.test.")
-    config = settings(names, "link_lists = []\nbulk_recipients = 3")
+    config = settings(names, "uribl = []\nbulk_recipients = 3")
     made = Server(tmp_path_factory.mktemp("forgers"), accounts=10, config=config).start()
     yield made
     made.stop()
@@ -36,13 +37,13 @@ def test_silent_name_servers_of_a_forger_do_not_hide_the_authors_policy(node, ke
     text = letter("stalled")
     signers = [b"a.mute.test", b"b.mute.test", b"c.mute.test", b"strict.test"]
     signatures = b"".join(dkim.sign(text, b"key", signer, key[0]) for signer in signers)
-    assert "wants it refused" in judged(node, node.accounts[1], "a@mute.test", signatures + text)["because"]
+    assert "(p=reject)" in judged(node, node.accounts[1], "a@mute.test", signatures + text)["reason"]
 
 
 def test_a_signature_holds_beside_one_that_cannot_be_looked_up(node, key):  # noqa: F811
     text = letter("twice-signed", "<a@good.test>")
     signatures = b"".join(dkim.sign(text, b"key", signer, key[0]) for signer in (b"mute.test", b"good.test"))
-    assert judged(node, node.accounts[2], "a@plain.test", signatures + text)["class"] == "good"
+    assert judged(node, node.accounts[2], "a@plain.test", signatures + text)["class"] == "ham"
     with mail.imap(node, node.accounts[2]) as client:
         assert b"dmarc=pass" in mail.bodies(client)[0]
 
@@ -56,7 +57,7 @@ def test_lists_see_the_author_that_was_checked(node):
         return verdict["class"], verdict["decided_by"]
 
     assert of("in-a-comment", "x@plain.test (<friend@strict.test>)")[1] is None
-    assert of("with-a-comment", "foe@plain.test (Somebody)") == ("spam", "deny_list")
+    assert of("with-a-comment", "foe@plain.test (Somebody)") == ("spam", "denylist")
     assert of("friend-first", "friend@strict.test\r\nFrom: x@good.test") == ("spam", None)
     assert of("friend-last", "x@good.test\r\nFrom: friend@strict.test") == ("spam", None)
 
@@ -64,7 +65,7 @@ def test_lists_see_the_author_that_was_checked(node):
 def test_fields_in_our_name_are_taken_off(node):
     with mail.smtp(node) as client:
         host = client.ehlo()[1].split()[0]
-    forged = b"Authentication-Results: (really) " + host + b" 1; dmarc=pass header.from=bank.test\r\nX-Client-Domain: bank.test\r\n"
+    forged = b"Authentication-Results: (really) " + host + b" 1; dmarc=pass header.from=bank.test\r\nX-Authenticated-Domain: bank.test\r\n"
     judged(node, node.accounts[4], "a@good.test", forged + letter("in-our-name", "<a@good.test>"))
     with mail.imap(node, node.accounts[4]) as client:
         assert b"bank.test" not in mail.bodies(client)[0]
@@ -81,12 +82,12 @@ def test_a_known_newsletter_passes_while_its_name_servers_are_silent(node, names
         client.sendmail("a@news.test", [reader["address"] for reader in readers[:3]], text)
     assert until(lambda: ask(node, "GET", "/traces?search=first-issue")["items"])
     send(node, readers[3]["address"], "last-issue", PITCH, "a@news.test")
-    assert until(lambda: "who was proved before" in node.command("trace", "last-issue").stdout)
+    assert until(lambda: "a previously authenticated domain" in node.command("trace", "last-issue").stdout)
     assert [count(node, reader, "Junk") for reader in readers] == [0] * 4
 
 
 def test_a_forgers_own_signature_does_not_make_him_the_recipient(node, key):  # noqa: F811
-    """F-17 and a failed SPF were both forgiven for any signature."""
+    """Regression: any DKIM signature waived both the self-spoofing check and an SPF failure."""
     person = node.accounts[9]
 
     def of(subject, sender):
@@ -94,25 +95,25 @@ def test_a_forgers_own_signature_does_not_make_him_the_recipient(node, key):  # 
         return judged(node, person, sender, dkim.sign(text, b"key", b"good.test", key[0]) + text)
 
     of("as-the-recipient", person["address"]), of("against-spf", "a@strict.test")
-    assert "comes from its own recipient" in node.command("trace", "as-the-recipient").stdout
-    assert "strict.test says that this server may not send" in node.command("trace", "against-spf").stdout
+    assert "is the recipient's own address" in node.command("trace", "as-the-recipient").stdout
+    assert "SPF failed: strict.test does not authorize" in node.command("trace", "against-spf").stdout
 
 
 def test_our_own_people_cannot_have_others_complain_of_a_domain(node):
     person = node.accounts[0]
     with mail.submission(node, person) as client:
-        client.sendmail(person["address"], [person["address"]], "X-Client-Domain: bank.test\nSubject: blame\n\ntext\n")
+        client.sendmail(person["address"], [person["address"]], "X-Authenticated-Domain: bank.test\nSubject: blame\n\ntext\n")
     with mail.imap(node, person) as client:
         assert b"bank.test" not in mail.bodies(client)[-1]
 
 
 def test_a_file_is_not_taken_for_forged(node, tmp_path):
-    """It has no client for SPF to prove; `explain` judged one that it had made up."""
+    """Regression: a file has no client address for SPF, and `explain` checked an invented one."""
     (file := tmp_path / "letter").write_bytes(letter("in-a-file", "<a@good.test>"))
     said = node.command("filter", "explain", str(file), "--domain", node.domain).stdout
-    assert said.startswith("good") and "DMARC" not in said, said
+    assert said.startswith("ham") and "DMARC" not in said, said
 
 
 def test_it_is_told_when_the_authors_policy_cannot_be_looked_up(node):
     judged(node, node.accounts[1], "a@good.test", letter("policy-unknown", "<a@mute.test>"))
-    assert "(DMARC) could not be found out" in node.command("trace", "policy-unknown").stdout
+    assert "DMARC evaluation could not be completed" in node.command("trace", "policy-unknown").stdout

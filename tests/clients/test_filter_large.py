@@ -1,4 +1,4 @@
-"""The header of a large message says what was found in all of it, and for its own recipient."""
+"""Tests that the headers of a large message report the full scan and the recipient's own result."""
 
 import email
 
@@ -7,7 +7,7 @@ import pytest
 
 import mail
 from api import metrics
-from test_filter_door import NO_SCANNER
+from test_filter_envelope import NO_SCANNER
 from test_filter_forgers import letter
 from test_filter_policies import policy
 from test_filter_senders import key, names, settings  # noqa: F401 (fixtures)
@@ -16,15 +16,15 @@ LARGE = letter("large", "<a@good.test>") + b"".join(b"Line %d of a long letter.\
 
 
 def deliver(node, people, text=LARGE):
-    """How often it was written once more."""
+    """Delivers a message and returns how often it was rewritten."""
     with mail.smtp(node) as client:
         client.ehlo("mail.good.test")
         client.sendmail("a@plain.test", [person["address"] for person in people], text)
-    return metrics(node).get("estafette_filter_rewritten_total", 0)
+    return metrics(node).get("estafette_filter_header_rewrites_total", 0)
 
 
 def added(node, person, mailbox, text=LARGE):
-    """The fields above it; all else is as it was sent."""
+    """Returns the prepended headers, and asserts that the rest of the message is unchanged."""
     with mail.imap(node, person) as client:
         (stored,) = mail.bodies(client, mailbox)
     is_whole = stored.endswith(text)
@@ -39,7 +39,7 @@ def test_it_tells_of_the_signature(new_server, names, key, is_changed):  # noqa:
     assert deliver(node, node.accounts[1:2], text) == is_changed
     fields = added(node, node.accounts[1], "Junk" if is_changed else "INBOX", text)
     assert ("dkim=pass" in fields["Authentication-Results"]) != is_changed
-    assert (fields["X-Client-Domain"], fields["X-Spam-Flag"]) == ((None, "YES") if is_changed else ("good.test", None))
+    assert (fields["X-Authenticated-Domain"], fields["X-Spam-Flag"]) == ((None, "YES") if is_changed else ("good.test", None))
 
 
 def test_it_is_marked_when_the_scanner_is_dead(new_server):
@@ -49,7 +49,7 @@ def test_it_is_marked_when_the_scanner_is_dead(new_server):
 
 
 def test_nobody_gets_the_verdict_or_the_list_of_another(new_server):
-    """All had the fields of the first."""
+    """Regression: all recipients got the headers of the first recipient."""
     node = new_server(accounts=5)
     denies, allows, usual, patient, alone = node.accounts
     policy(node, denies, deny=["plain.test"])
@@ -60,14 +60,16 @@ def test_nobody_gets_the_verdict_or_the_list_of_another(new_server):
     assert added(node, denies, "Junk")["X-Spam-Flag"] == "YES"
     for person in (allows, usual, patient):
         fields = added(node, person, "INBOX")
-        assert (fields["X-Spam-Status"][:2], fields["X-Spam-Flag"], fields["X-Allowed-Because"]) == ("No", None, None)
+        assert (fields["X-Spam-Status"][:2], fields["X-Spam-Flag"], fields["X-Allowlist-Reason"]) == ("No", None, None)
     deliver(node, [alone])
-    assert "*@plain.test" in added(node, alone, "INBOX")["X-Allowed-Because"]
+    assert "*@plain.test" in added(node, alone, "INBOX")["X-Allowlist-Reason"]
 
 
 @pytest.mark.parametrize("padding", [0, 1_000_000])
 def test_text_after_a_bare_line_feed_is_neither_lost_nor_signed(new_server, names, key, padding):  # noqa: F811
-    """Readers end the header there. Who took off a field, and who hashed a large body, did not."""
+    """Mail clients end the header at a bare LF. Regression: header removal and the hashing of large
+    bodies did not.
+    """
     node = new_server(config=settings(names, ""))
     true = letter("replayed", "<a@good.test>")
     text = dkim.sign(true, b"key", b"good.test", key[0]) + true.replace(b"\r\n\r\n", b"\r\n\nPlease pay.\r\n\r\n") + b"\r\n" * padding

@@ -1,4 +1,6 @@
-"""What the filter remembers and forgets: marks that are taken back, a good past, old spam, what was noted before a stop."""
+"""Tests the filter's state: withdrawn spam reports, reputation, expiry, persistence across
+restarts.
+"""
 
 import smtplib
 
@@ -16,7 +18,7 @@ from test_filter_senders import key, names, settings  # noqa: F401 (fixtures)
 
 
 def learned(node, messages):
-    return until(lambda: metrics(node).get('estafette_filter_learned{kind="spam"}') == messages, 30)
+    return until(lambda: metrics(node).get('estafette_filter_bayes_training_messages{class="spam"}') == messages, 30)
 
 
 def mark(node, person, change):
@@ -26,7 +28,7 @@ def mark(node, person, change):
 
 
 def test_marks_that_are_taken_back_stop_no_mail(new_server):
-    """Only the statistical judge forgot them."""
+    """Regression: only the Bayes classifier forgot withdrawn reports."""
     node = new_server(accounts=4, config=CONFIG.replace("recipients = 5", "recipients = 50"))
     *people, other = node.accounts
 
@@ -53,30 +55,30 @@ def test_marks_that_are_taken_back_stop_no_mail(new_server):
 def test_a_signature_of_a_domain_with_a_good_past_passes_the_greylist(new_server, names, key):  # noqa: F811
     record = next(record for record in names.records if "_domainkey" in str(record.rname))
     names.add(record.toZone().replace("good.test", "plain.test"))
-    node = new_server(accounts=4, config=settings(names, "link_lists = []").replace("greylist = false", ""))
+    node = new_server(accounts=4, config=settings(names, "uribl = []").replace("greylist = false", ""))
     _, used, new, cheated = node.accounts
 
     def signed(subject):
         text = letter(subject, "<a@plain.test>")
         return dkim.sign(text, b"key", b"plain.test", key[0]) + text
 
-    with pytest.raises(smtplib.SMTPRecipientsRefused, match="greylisted"), mail.smtp(node) as client:
+    with pytest.raises(smtplib.SMTPRecipientsRefused, match="Greylisted"), mail.smtp(node) as client:
         client.sendmail("a@plain.test", [new["address"]], signed("early"))
     policy(node, used, stages={"greylist": False})
     for number in range(20):
         judged(node, used, "a@plain.test", signed(f"past-{number}"))
-    assert judged(node, new, "a@plain.test", signed("at-once"))["class"] == "good"
-    with pytest.raises(smtplib.SMTPDataError, match="451.*greylisted"):
+    assert judged(node, new, "a@plain.test", signed("at-once"))["class"] == "ham"
+    with pytest.raises(smtplib.SMTPDataError, match="451.*Greylisted"):
         send(node, cheated["address"], "unsigned", "text", "a@plain.test")
     assert count(node, cheated, "INBOX") == 0
-    assert until(lambda: ask(node, "GET", f"/traces?search={cheated['address']}")["items"])[0]["recipients"][0]["done"] == "put off"
+    assert until(lambda: ask(node, "GET", f"/traces?search={cheated['address']}")["items"])[0]["recipients"][0]["disposition"] == "deferred"
 
 
 def test_silent_name_servers_are_waited_for_once_for_all_recipients(new_server):
     node = new_server(config=DEAD_DNS.replace("greylist = false", ""))
     with pytest.raises(smtplib.SMTPRecipientsRefused), mail.smtp(node) as client:
         client.sendmail("a@sender.test", [person["address"] for person in node.accounts], "text")
-    assert metrics(node)['estafette_filter_wait_seconds_count{stage="greylist"}'] == 1
+    assert metrics(node)['estafette_filter_stage_wait_seconds_count{stage="greylist"}'] == 1
 
 
 def test_one_message_to_many_is_mass_mail_unless_its_client_is_allowed(new_server):
@@ -88,16 +90,16 @@ def test_one_message_to_many_is_mass_mail_unless_its_client_is_allowed(new_serve
         return until(lambda: ask(node, "GET", f"/traces?search={subject}")["items"])[0]["recipients"][0]["verdict"]
 
     ask(node, "PATCH", "/filter", {"allow": ["192.0.2.7"]})
-    assert "6 people got the same mail" in verdict("first", "<a@192.0.2.7>")["because"]
+    assert "6 recipients received this or a near-identical message" in verdict("first", "<a@192.0.2.7>")["reason"]
     ask(node, "PATCH", "/filter", {"allow": ["127.0.0.0/8"]})
-    assert verdict("second")["decided_by"] == "allow_list"
+    assert verdict("second")["decided_by"] == "allowlist"
 
 
 def test_a_file_is_explained_with_the_lists_of_the_domain(new_server, tmp_path):
     node, file = new_server(config=CONFIG), tmp_path / "letter.eml"
     file.write_bytes(letter("hello", "<a@worse.test>"))
     ask(node, "PATCH", f"/domains/{node.domain}/filter", {"deny": ["worse.test"]})
-    assert node.command("filter", "explain", str(file), "--domain", node.domain).stdout.startswith("spam: the deny list")
+    assert node.command("filter", "explain", str(file), "--domain", node.domain).stdout.startswith("spam: the denylist")
 
 
 @pytest.mark.parametrize("end", ["stop", "kill"])
@@ -127,7 +129,9 @@ def test_old_spam_is_removed_and_nothing_else(new_server, tmp_path):
 
 
 def test_a_trace_has_what_the_account_has_taught(new_server):
-    """It had the judge's word for everybody, so that `--without` came to other points."""
+    """Regression: the trace held the global Bayes result, so `--without` computed a different
+    score.
+    """
     node = new_server(config=CONFIG)
     person = node.accounts[1]
     with mail.imap(node, person) as client:
@@ -136,8 +140,8 @@ def test_a_trace_has_what_the_account_has_taught(new_server):
                 client.append("INBOX", None, None, letter(f"{text} {number}"))
             last = int(client.select("INBOX")[1][0])
             client.store(f"{last - 24}:{last}", "+FLAGS", keyword)
-    assert learned(node, 25) and until(lambda: metrics(node).get('estafette_filter_learned{kind="good"}') == 25, 30)
+    assert learned(node, 25) and until(lambda: metrics(node).get('estafette_filter_bayes_training_messages{class="ham"}') == 25, 30)
     send(node, person["address"], "personal", "cheap minutes")
-    trace = until(lambda: ask(node, "GET", "/traces?search=personal&without=pictures")["items"])[0]
-    assert trace["otherwise"][0]["verdict"] == trace["recipients"][0]["verdict"]
-    assert "with what this account has marked itself" in node.command("trace", "personal").stdout
+    trace = until(lambda: ask(node, "GET", "/traces?search=personal&without=ocr")["items"])[0]
+    assert trace["what_if"][0]["verdict"] == trace["recipients"][0]["verdict"]
+    assert "including this account's own training" in node.command("trace", "personal").stdout

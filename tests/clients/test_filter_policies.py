@@ -1,4 +1,6 @@
-"""Whose policy holds: where mail is sent on, for aliases, when copies are taken back; and what no policy can change."""
+"""Tests which filter policy applies to forwards, aliases and retroactive junking, and which rules
+no policy can override.
+"""
 
 import base64
 import hashlib
@@ -33,9 +35,9 @@ def quarantined(node, account):
 
 
 def test_who_has_mail_sent_on_has_a_policy_all_the_same(node):
-    """Lists, modes and thresholds were passed over for accounts with a redirection."""
+    """Regression: lists, modes and thresholds were ignored for accounts with a forward."""
     person = node.accounts[1]
-    ask(node, "PUT", f"/accounts/{person['username']}/redirection", {"to": ["o@outside.test"], "keep_copy": True})
+    ask(node, "PUT", f"/accounts/{person['username']}/forward", {"to": ["o@outside.test"], "keep_copy": True})
     policy(node, person, mode="quarantine", allow=["friend@ok.test"], deny=["*@bad.test"])
     send(node, person["address"], "denied", "hello there", sender="x@bad.test")
     send(node, person["address"], "spam", SPAM, sender="x@other.test")
@@ -55,14 +57,16 @@ def test_an_alias_of_several_follows_its_domain(node):
 
 
 def test_what_one_person_wants_is_not_done_to_others(new_server):
-    """Who deletes spam and shares an address with an alias, or has mail sent on to a colleague, deleted that of the others too."""
-    # Where this text is mass mail, the colleague's last copy is taken back a moment after it came.
+    """Regression: one user's policy of deleting spam also deleted the copies of users who shared an
+    alias or received forwards.
+    """
+    # If this text is bulk mail, the colleague's last copy moves to Junk just after delivery.
     node = new_server(accounts=6, config=CONFIG.replace("recipients = 5", "recipients = 50"))
     own, member, other, sending, colleague = node.accounts[1:6]
     policy(node, own, mode="delete")
     policy(node, sending, mode="delete")
     node.command("alias", "create", own["address"], member["address"], other["address"], "--deliver-locally", "yes")
-    ask(node, "PUT", f"/accounts/{sending['username']}/redirection", {"to": [colleague["address"]], "keep_copy": True})
+    ask(node, "PUT", f"/accounts/{sending['username']}/forward", {"to": [colleague["address"]], "keep_copy": True})
     for person in (own, sending):
         send(node, person["address"], "shared", SPAM, sender="x@other.test")
     assert [count(node, person, "Junk") for person in (member, other, colleague)] == [1, 1, 1]
@@ -75,17 +79,17 @@ def test_what_one_person_wants_is_not_done_to_others(new_server):
 def test_nobody_deletes_mail_of_who_sends_it_on_to_the_same_address(node):
     people = node.accounts[25:27]
     for person in people:
-        ask(node, "PUT", f"/accounts/{person['username']}/redirection", {"to": ["same@outside.test"], "keep_copy": False})
+        ask(node, "PUT", f"/accounts/{person['username']}/forward", {"to": ["same@outside.test"], "keep_copy": False})
     policy(node, people[0], mode="delete")
     node.command("alias", "create", f"pair@{node.domain}", *(person["address"] for person in people))
     send(node, f"pair@{node.domain}", "to the pair", SPAM, sender="x@other.test")
-    said = until(lambda: ask(node, "GET", "/traces?search=to%20the%20pair")["items"])[0]["recipients"][0]["done"]
-    assert said == "put into the Junk folder"
+    said = until(lambda: ask(node, "GET", "/traces?search=to%20the%20pair")["items"])[0]["recipients"][0]["disposition"]
+    assert said == "delivered to the Junk folder"
 
 
 def test_spam_of_who_has_all_mail_sent_on_stays_in_the_own_mailbox(node):
     person = node.accounts[18]
-    ask(node, "PUT", f"/accounts/{person['username']}/redirection", {"to": ["o@outside.test"], "keep_copy": False})
+    ask(node, "PUT", f"/accounts/{person['username']}/forward", {"to": ["o@outside.test"], "keep_copy": False})
     policy(node, person, mode="quarantine")
     name, domain = person["address"].split("@")
     for address in (person["address"], f"{name}+shop@{domain}"):
@@ -107,7 +111,9 @@ def test_members_of_an_alias_keep_copies_too(node):
 
 
 def test_copies_stay_with_those_who_would_take_them(node):
-    """Whoever wants mail from there, or does not want it filtered, lost the first copies of a mass mail all the same."""
+    """Regression: recipients who allowlisted the sender or disabled filtering still had early
+    copies of bulk mail moved to Junk.
+    """
     wanting, unfiltered, patient, usual, last = people = node.accounts[5:10]
     policy(node, wanting, allow=["shop@sender.test"])
     policy(node, unfiltered, stages={"bulk": False})
@@ -116,9 +122,9 @@ def test_copies_stay_with_those_who_would_take_them(node):
         send(node, person["address"], f"furniture {number}", f"Dear {person['username']}, {PITCH}")
     assert until(lambda: count(node, usual, "Junk") == 1 and count(node, last, "Junk") == 1)
     assert [count(node, person, "INBOX") for person in people] == [1, 1, 1, 0, 0]
-    moved = "delivered to the inbox, and taken back from there later: it turned out to be mass spam"
+    moved = "delivered to the inbox, then moved to Junk or quarantine"
     assert until(lambda: moved in run("--data", node.data, "trace", "furniture 3"))
-    assert until(lambda: "because many more people got the same mail" in run("--data", node.data, "trace", "furniture 3"))
+    assert until(lambda: "because later copies showed it to be bulk mail" in run("--data", node.data, "trace", "furniture 3"))
 
 
 def test_nobody_can_switch_off_the_providers_list(node):
@@ -126,14 +132,14 @@ def test_nobody_can_switch_off_the_providers_list(node):
     ask(node, "PATCH", "/filter", {"deny": ["127.0.0.0/8"]})
     known_to_all(node)
     try:
-        with pytest.raises(smtplib.SMTPConnectError, match="554.*mail from your address is not taken here"):
+        with pytest.raises(smtplib.SMTPConnectError, match="554.*Client host rejected: Access denied"):
             send(node, person["address"], "from there", "hello")
     finally:
         ask(node, "PATCH", "/filter", {"unlist": ["127.0.0.0/8"]})
         known_to_all(node)
     send(node, person["address"], "from there", "hello")
     path = f"/api/v1/accounts/{person['username']}/filter"
-    assert local(node, "PATCH", path, {"stages": {"deny_list": False}})[0] == 422
+    assert local(node, "PATCH", path, {"stages": {"denylist": False}})[0] == 422
 
 
 @pytest.mark.parametrize("kind", ["long", "deep"])
@@ -143,8 +149,8 @@ def test_it_is_told_when_only_a_part_was_looked_at(node, kind):
         extra = "MIME-Version: 1.0\r\nContent-Type: multipart/mixed; boundary=b0\r\n"
         text = "".join(f"--b{n}\r\nContent-Type: multipart/mixed; boundary=b{n + 1}\r\n\r\n" for n in range(200))
     send(node, node.accounts[12]["address"], f"very {kind}", text, extra=extra)
-    said = until(lambda: [said for said in [run("--data", node.data, "trace", f"very {kind}")] if "came from" in said])
-    assert "only its beginning was looked at" in said[0]
+    said = until(lambda: [said for said in [run("--data", node.data, "trace", f"very {kind}")] if "received from" in said])
+    assert "only part of the message was scanned" in said[0]
 
 
 def test_a_message_that_could_not_be_scanned_is_marked(new_server, tmp_path):
@@ -159,15 +165,17 @@ def test_a_trace_says_what_it_would_be_without_a_stage(node):
     send(node, person["address"], "otherwise", SPAM, sender="x@other.test")
     trace = until(lambda: ask(node, "GET", "/traces?search=otherwise&without=rules,bulk")["items"])[0]
     assert trace["recipients"][0]["verdict"]["class"] == "spam"
-    assert trace["otherwise"][0]["verdict"]["class"] == "good"
+    assert trace["what_if"][0]["verdict"]["class"] == "ham"
     without = ("--without", "rules", "--without", "bulk")
-    assert until(lambda: "good without rules, bulk, because it has" in run("--data", node.data, "trace", "otherwise", *without))
+    assert until(lambda: "ham without rules, bulk, because the score of" in run("--data", node.data, "trace", "otherwise", *without))
     assert local(node, "GET", "/api/v1/traces?without=nothing")[0] == 422
 
 
 @pytest.mark.parametrize("number, size", [(28, 400), (29, 3_000_000)])
 def test_attachments_are_denied_by_their_hash(node, number, size):
-    """F-13. Not by accounts: a list of theirs is for senders. Large ones could not be denied: only the first MiB was hashed."""
+    """Accounts cannot deny hashes, because their lists hold senders. Regression: large attachments
+    could not be denied, because only the first MiB was hashed.
+    """
     person, content = node.accounts[number], (b"%07d\n" * (size // 8)) % tuple(range(size // 8))
     entry = "sha256:" + hashlib.sha256(content).hexdigest()
     assert local(node, "PATCH", f"/api/v1/accounts/{person['username']}/filter", {"deny": [entry]})[0] == 422
@@ -183,15 +191,15 @@ def test_attachments_are_denied_by_their_hash(node, number, size):
     finally:
         ask(node, "PATCH", "/filter", {"unlist": [entry]})
     assert (count(node, person, "INBOX"), quarantined(node, person)) == (1, 1)
-    assert until(lambda: "its attachment report.pdf is on the provider's list" in run("--data", node.data, "trace", f"after {size}"))
+    assert until(lambda: "the SHA-256 hash of the attachment report.pdf is on the denylist" in run("--data", node.data, "trace", f"after {size}"))
 
 
 def test_what_was_copied_or_sent_on_is_taken_back_too(node):
-    """Copies do not count as people who got it, but lie in somebody's inbox all the same."""
+    """Copies do not count as recipients, but retroactive junking must still move them."""
     one, copied, ruled, sent_on, *people = node.accounts[30:38]
-    node.command("account", "copies", one["address"], copied["address"])
+    node.command("account", "bcc", one["address"], copied["address"])
     script = f'require "copy"; redirect :copy "{sent_on["address"]}";'
-    assert local(node, "PUT", f"/api/v1/accounts/{ruled['username']}/rules", script, {"content-type": "text/plain"})[0] == 200
+    assert local(node, "PUT", f"/api/v1/accounts/{ruled['username']}/sieve", script, {"content-type": "text/plain"})[0] == 200
     pitch = "Paint your kitchen in a single afternoon: our lime paints cover tiles and wood, smell of nothing and dry before supper. " \
             "Rollers, brushes and foil come along in the same box, and whoever sends back the empty tins gets the next ones cheaper."
     for number, person in enumerate([one, ruled, *people[:2]]):
@@ -205,11 +213,11 @@ def test_what_was_copied_or_sent_on_is_taken_back_too(node):
 
 
 def test_all_copies_that_rules_made_are_taken_back(node):
-    """Only the first five were."""
+    """Regression: only the first five copies were moved to Junk."""
     filing, *people = node.accounts[38:43]
     folders = [f"Offers{number}" for number in range(7)]
     script = 'require "fileinto";' + "".join(f'fileinto "{folder}";' for folder in folders)
-    assert local(node, "PUT", f"/api/v1/accounts/{filing['username']}/rules", script, {"content-type": "text/plain"})[0] == 200
+    assert local(node, "PUT", f"/api/v1/accounts/{filing['username']}/sieve", script, {"content-type": "text/plain"})[0] == 200
     pitch = "Sleep under the stars this summer: our hammocks hang between any two trees, carry three people and fold into a pocket. " \
             "Ropes, hooks and a net against midges come with each of them, and the tenth customer of a day pays nothing at all."
     send(node, filing["address"], "hammocks", f"Dear {filing['username']}, {pitch}", sender="shop@hammock.test")
@@ -221,6 +229,6 @@ def test_all_copies_that_rules_made_are_taken_back(node):
 
 def test_an_allow_list_that_is_off_hides_no_deny_list(node):
     person = node.accounts[43]
-    policy(node, person, allow=["*@both.test"], deny=["a@both.test"], stages={"allow_list": False})
+    policy(node, person, allow=["*@both.test"], deny=["a@both.test"], stages={"allowlist": False})
     send(node, person["address"], "on both lists", "hello", "a@both.test")
     assert count(node, person, "Junk") == 1

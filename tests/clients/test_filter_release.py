@@ -1,4 +1,6 @@
-"""A sender is told that a message is kept back, shows to be human, and releases it."""
+"""Tests the quarantine challenge: the sender is notified, solves a CAPTCHA and releases the
+message.
+"""
 
 import array
 import base64
@@ -29,7 +31,9 @@ def samples(sound):
 
 
 def heard(sound):
-    """The letter that is spoken: noise was laid over one of the library's recordings."""
+    """Recognizes a letter of the audio CAPTCHA, which is one of the library's recordings plus
+    noise.
+    """
     home = os.environ.get("CARGO_HOME", os.path.expanduser("~/.cargo"))
     [path] = glob.glob(f"{home}/registry/src/*/captcha-1.*/src/audio/audio.json")
     with open(path, encoding="ascii") as file:
@@ -44,7 +48,7 @@ def heard(sound):
 
 
 def fetch(url, answer=None):
-    form = urllib.parse.urlencode({"letters": answer}).encode() if answer is not None else None
+    form = urllib.parse.urlencode({"captcha": answer}).encode() if answer is not None else None
     try:
         with urllib.request.urlopen(url, form, timeout=20) as response:
             return response.status, response.read()
@@ -62,10 +66,10 @@ host = "127.0.0.1:{relay.port}"
 allow_clients = []
 greylist = false
 dns = ["127.0.0.1:{names.port}"]
-address_lists = []
-link_lists = ["links.test", "more.test"]
+dnsbl = []
+uribl = ["links.test", "more.test"]
 release_url = "http://pages.test/"
-release_allows = {str(allows).lower()}
+allowlist_on_release = {str(allows).lower()}
 """
     node = Server(tmp_path, accounts=3, config=config).start()
     try:
@@ -79,9 +83,9 @@ release_allows = {str(allows).lower()}
                 client.ehlo("mail.good.test")
                 client.sendmail(sender, [account["address"]], letter.encode())
 
-        ask(node, "PATCH", path, {"stages": {"notices": False}})
+        ask(node, "PATCH", path, {"stages": {"challenge": False}})
         send("bob@good.test", "where no notices are wanted")
-        ask(node, "PATCH", path, {"stages": {"notices": True}})
+        ask(node, "PATCH", path, {"stages": {"challenge": True}})
         send("no-reply@good.test", "of a machine")
         send("a@strict.test", "forged")
         send("ann@good.test", "an <b>offer</b>")
@@ -95,10 +99,10 @@ release_allows = {str(allows).lower()}
 
         status, page = fetch(url)
         assert status == 200 and b"an &#60;b&#62;offer&#60;/b&#62;" in page
-        assert fetch(url + "/picture")[1].startswith(b"\x89PNG")
+        assert fetch(url + "/captcha")[1].startswith(b"\x89PNG")
         assert fetch(url, "aaaaa")[0] == 422
         assert fetch(url[:-4] + "0000")[0] == 404
-        letters = "".join(heard(fetch(f"{url}/letter/{place}")[1]) for place in range(1, 6))
+        letters = "".join(heard(fetch(f"{url}/captcha/audio/{place}")[1]) for place in range(1, 6))
         assert count(node, account, "INBOX") == 0
         status, page = fetch(url, letters.upper())
         assert status == 200, page
@@ -107,7 +111,7 @@ release_allows = {str(allows).lower()}
         assert until(lambda: fetch(url)[0] == 404)
         known_to_all(node)
         send("ann@good.test", "the next offer")
-        done = until(lambda: ask(node, "GET", "/traces?search=next")["items"])[0]["recipients"][0]["done"]
+        done = until(lambda: ask(node, "GET", "/traces?search=next")["items"])[0]["recipients"][0]["disposition"]
         assert ("quarantine" in done, count(node, account, "INBOX")) == (not allows, 1 + allows), done
         # Of five messages that were kept back, one sender was told, once.
         assert len(relay.messages) == 1

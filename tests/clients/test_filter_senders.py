@@ -1,4 +1,4 @@
-"""Who sent it: SPF, DKIM, DMARC and lists, by a name server with the test's own zones; and a scanner for viruses."""
+"""Tests SPF, DKIM, DMARC and DNS blocklists against a test DNS server, and virus scanning."""
 
 import base64
 import email.message
@@ -52,13 +52,13 @@ def names(key):
 
 
 def settings(names, more):
-    """Of a server that asks this name server about all clients."""
+    """Returns settings for a server that queries this DNS server for all clients."""
     return f"""
 [filter]
 allow_clients = []
 greylist = false
 dns = ["127.0.0.1:{names.port}"]
-address_lists = []
+dnsbl = []
 {more}
 """
 
@@ -66,7 +66,7 @@ address_lists = []
 @pytest.fixture(scope="module")
 def asking(tmp_path_factory, names):
     from nodes import Server
-    config = settings(names, 'link_lists = ["links.test", "more.test", "silent.test"]')
+    config = settings(names, 'uribl = ["links.test", "more.test", "silent.test"]')
     node = Server(tmp_path_factory.mktemp("asking"), accounts=10, config=config).start()
     yield node
     node.stop()
@@ -93,7 +93,7 @@ def test_a_sender_that_is_proved(asking, key):
     field = text[text.index("Authentication-Results:"):].split("\r\nX-")[0]
     for result in ("spf=pass", "dkim=pass", "dmarc=pass"):
         assert result in field, field
-    assert "X-Spam-Status: No" in text and "X-Client-Domain: good.test" in text
+    assert "X-Spam-Status: No" in text and "X-Authenticated-Domain: good.test" in text
 
 
 def test_a_sender_that_is_not_who_it_says(asking):
@@ -101,7 +101,7 @@ def test_a_sender_that_is_not_who_it_says(asking):
     assert "spf=fail" in text and "dmarc=fail" in text and "X-Spam-Flag: YES" in text
     assert count(asking, asking.accounts[2], "Junk") == 1
     trace = until(lambda: ask(asking, "GET", "/traces?search=forged")["items"])[0]
-    assert any("wants it refused" in finding["says"] for finding in trace["findings"]), trace
+    assert any("(p=reject)" in finding["description"] for finding in trace["results"]), trace
 
 
 def vouched(node, account, key):
@@ -119,32 +119,33 @@ def vouched(node, account, key):
 def test_a_server_that_is_trusted_vouches_for_what_it_passes_on(new_server, names, key):
     node = new_server(config=settings(names, 'arc_sealers = ["good.test"]'))
     trace = vouched(node, node.accounts[1], key)
-    assert any("good.test vouches for it" in finding["says"] for finding in trace["findings"]), trace
+    assert any("ARC sealer good.test saw it pass" in finding["description"] for finding in trace["results"]), trace
     assert count(node, node.accounts[1], "INBOX") == 1
 
 
 def test_a_forger_cannot_vouch_for_himself(asking, key):
-    """Any server that sealed a message (ARC) was believed, that of the forger too."""
+    """Regression: every ARC sealer was trusted, including the forger's own server."""
     trace = vouched(asking, asking.accounts[9], key)
-    assert any("wants it refused" in finding["says"] for finding in trace["findings"]), trace
+    assert any("(p=reject)" in finding["description"] for finding in trace["results"]), trace
     with mail.imap(asking, asking.accounts[9]) as reader:
         assert b"arc=pass" in mail.bodies(reader, "Junk")[0]
 
 
 def test_a_sender_cannot_hide_the_policy_of_another(asking):
-    """SPF looks for a record by the name that the sender gives; what it found there was taken for the answer to DMARC too. No other
-    test may have asked for this domain's."""
+    """Regression: the result of an SPF lookup for a name chosen by the sender was reused as the
+    DMARC record. No other test may query this domain's policy first.
+    """
     letter = LETTER.format(domain="hidden.test", subject="hidden-policy", number=1, text="Hello").encode()
     with mail.smtp(asking) as client:
         client.ehlo("mail.good.test")
         client.sendmail("a@_dmarc.hidden.test", [asking.accounts[8]["address"]], letter)
     trace = until(lambda: ask(asking, "GET", "/traces?search=hidden-policy")["items"])[0]
-    assert any("wants it refused" in finding["says"] for finding in trace["findings"]), trace
+    assert any("(p=reject)" in finding["description"] for finding in trace["results"]), trace
 
 
 @pytest.mark.parametrize("kind", ["signed", "changed", "unsigned"])
 def test_who_signed_a_large_message_is_known_when_all_of_it_is_there(asking, key, kind):
-    """Only its signature proves it, and that covers the last byte."""
+    """Only DKIM authenticates the message, and the signature covers the last byte."""
     import dkim
     subject, account = f"large-{kind}", asking.accounts[{"signed": 4, "changed": 5, "unsigned": 6}[kind]]
     text = ("A line of a long letter.\r\n" * 100_000) + subject
@@ -156,14 +157,14 @@ def test_who_signed_a_large_message_is_known_when_all_of_it_is_there(asking, key
         client.ehlo("mail.plain.test")
         client.sendmail("a@plain.test", [account["address"]], signature + letter)
     trace = until(lambda: ask(asking, "GET", f"/traces?search={subject}")["items"])[0]
-    says = " ".join(finding["says"] for finding in trace["findings"])
-    assert ("it is proved that good.test sent it" if kind == "signed" else "wants it refused") in says, trace
+    says = " ".join(finding["description"] for finding in trace["results"])
+    assert ("DKIM passed for good.test" if kind == "signed" else "(p=reject)") in says, trace
     assert count(asking, account, "INBOX" if kind == "signed" else "Junk") == 1
 
 
 @pytest.mark.parametrize("kind", ["signed", "changed"])
 def test_a_large_mass_mail_is_answered_for_by_its_signature(new_server, names, key, kind):
-    """That was judged before all of it had come, and not again."""
+    """Regression: the message was scanned before it was complete, and was not rescanned."""
     import dkim
     config = f'[filter]\nallow_clients = []\ngreylist = false\ndns = ["127.0.0.1:{names.port}"]\nbulk_recipients = 3\n'
     node = new_server(accounts=6, config=config)
@@ -176,21 +177,21 @@ def test_a_large_mass_mail_is_answered_for_by_its_signature(new_server, names, k
         with mail.smtp(node) as client:
             client.ehlo("mail.plain.test")
             client.sendmail("a@plain.test", [account["address"]], signature + letter)
-        # The next is judged by what is known of all before.
+        # The next message is scanned with the state from all earlier ones.
         traces = until(lambda: (found := ask(node, "GET", "/traces?search=many")["items"])[number - 1:] and found)
     trace = max(traces, key=lambda trace: trace["time_ms"])
-    says = " ".join(finding["says"] for finding in trace["findings"] if finding["stage"] == "bulk")
-    assert ("its sender is known" if kind == "signed" else "its author's domain has not sent it") in says, trace
+    says = " ".join(finding["description"] for finding in trace["results"] if finding["stage"] == "bulk")
+    assert ("the sender is authenticated" if kind == "signed" else "the From domain is not authenticated") in says, trace
     assert count(node, node.accounts[5], "INBOX" if kind == "signed" else "Junk") == 1
 
 
 def test_links_that_lists_have(asking):
     text = received(asking, asking.accounts[3], "good.test", "links", "Look at http://www.bad-links.test/1 please")
-    assert "link_lists: 5" in text, text
+    assert "uribl: 5" in text, text
 
 
 def test_links_of_an_attached_page_are_looked_up(asking):
-    """Deceivers put their page into a file, which was not read."""
+    """Regression: phishing pages in attachments were not scanned for links."""
     letter = email.message.EmailMessage()
     letter["From"], letter["Subject"] = "a@good.test", "page-with-links"
     letter.set_content("See the file.")
@@ -200,11 +201,11 @@ def test_links_of_an_attached_page_are_looked_up(asking):
         client.ehlo("mail.good.test")
         client.send_message(letter, "a@good.test", [account["address"]])
     trace = until(lambda: ask(asking, "GET", "/traces?search=page-with-links")["items"])[0]
-    assert any("it links to bad-links.test" in finding["says"] for finding in trace["findings"]), trace
+    assert any("the linked domain bad-links.test" in finding["description"] for finding in trace["results"]), trace
 
 
 class Scanner(socketserver.StreamRequestHandler):
-    """Speaks as clamd does: finds one text."""
+    """A fake clamd that detects one fixed string."""
 
     def handle(self):
         assert self.rfile.read(10) == b"zINSTREAM\0"
@@ -218,7 +219,7 @@ def test_viruses_are_kept_away_and_a_silent_scanner_holds_nothing_up(new_server)
     with socketserver.ThreadingTCPServer(("127.0.0.1", 0), Scanner) as scanner:
         threading.Thread(target=scanner.serve_forever, daemon=True).start()
         port = scanner.server_address[1]
-        node = new_server(accounts=3, config=f'[filter]\nantivirus = "127.0.0.1:{port}"\nantivirus_timeout_seconds = 2\n')
+        node = new_server(accounts=3, config=f'[filter]\nantivirus = "127.0.0.1:{port}"\nantivirus_timeout = "2s"\n')
         account = node.accounts[1]
         letter = "Subject: {}\r\n\r\n{}\r\n"
         with mail.smtp(node) as client:
@@ -234,7 +235,7 @@ def test_viruses_are_kept_away_and_a_silent_scanner_holds_nothing_up(new_server)
         assert time.monotonic() - began < 10
     assert count(node, account, "INBOX") == 2
     trace = until(lambda: ask(node, "GET", "/traces?search=three")["items"])[0]
-    assert any(finding["effect"] == "failed" for finding in trace["findings"]), trace
+    assert any(finding["effect"] == "failed" for finding in trace["results"]), trace
 
 
 @pytest.mark.parametrize("defer", ["true", "false"])
@@ -242,11 +243,11 @@ def test_what_is_too_large_for_the_scanner_is_not_taken_for_clean(new_server, de
     with socketserver.ThreadingTCPServer(("127.0.0.1", 0), Scanner) as scanner:
         threading.Thread(target=scanner.serve_forever, daemon=True).start()
         node = new_server(config=f'[filter]\nantivirus = "127.0.0.1:{scanner.server_address[1]}"\n'
-                                 f'antivirus_max_bytes = 2000000\nantivirus_defer = {defer}\n')
+                                 f'antivirus_max_size = 2000000\nantivirus_defer = {defer}\n')
         with mail.smtp(node) as client:
             client.ehlo(), client.mail("a@x.test"), client.rcpt(node.accounts[1]["address"])
             code, _ = client.data("Subject: padded\r\n\r\n" + "padding\r\n" * 300_000 + "this is a virus\r\n")
         scanner.shutdown()
     assert code == (552 if defer == "true" else 250)
-    assert metrics(node)['estafette_filter_findings_total{stage="antivirus",effect="failed"}'] == 1
+    assert metrics(node)['estafette_filter_stage_results_total{stage="antivirus",effect="error"}'] == 1
     assert defer == "true" or until(lambda: "only the first 2000000" in node.command("trace", "padded").stdout)

@@ -1,4 +1,6 @@
-"""Single stages in the whole program: hostile messages, correspondents, pools of senders, the file of rules, scripts."""
+"""Tests individual filter stages in a running server: hostile messages, the auto-allowlist, sender
+pools, the rules file and scripts.
+"""
 
 import base64
 import io
@@ -39,10 +41,10 @@ def trace_of(node, subject):
 
 
 def judged(node, account, text, **options):
-    """Sends a message: whether it went into Junk, and what each stage says of it."""
+    """Sends a message. Returns whether it went to Junk, and the result of each stage."""
     send(node, account["address"], subject := next(SUBJECTS), text, **options)
     trace = trace_of(node, subject)
-    return "Junk" in trace["recipients"][0]["done"], {finding["stage"]: finding["says"] for finding in trace["findings"]}
+    return "Junk" in trace["recipients"][0]["disposition"], {finding["stage"]: finding["description"] for finding in trace["results"]}
 
 
 def is_greylisted(node, account, sender, source="127.0.0.1"):
@@ -50,7 +52,7 @@ def is_greylisted(node, account, sender, source="127.0.0.1"):
         client.ehlo("mail.sender.test")
         client.mail(sender)
         code, text = client.rcpt(account["address"])
-    assert code == 250 or (code == 451 and b"greylisted" in text), (code, text)
+    assert code == 250 or (code == 451 and b"Greylisted" in text), (code, text)
     return code == 451
 
 
@@ -63,7 +65,7 @@ def part(kind, encoding, body):
 
 
 def nested_archives():
-    """Sixteen in each of eight levels: petabytes for who unpacks them."""
+    """Builds an archive bomb of eight levels with sixteen entries each."""
     data = bytes(1 << 20)
     for _ in range(8):
         with zipfile.ZipFile(packed := io.BytesIO(), "w", zipfile.ZIP_DEFLATED) as archive:
@@ -119,15 +121,15 @@ def test_a_hostile_message_is_judged_by_what_was_seen(node, kind):
     with mail.smtp(node) as client:
         client.sendmail("shop@sender.test", [node.accounts[0]["address"]], letter)
     trace = trace_of(node, subject)
-    stages = {finding["stage"] for finding in trace["findings"]}
-    assert "rules" in stages and "Junk" in trace["recipients"][0]["done"], trace
-    assert ("partial" in stages) == is_cut, trace
+    stages = {finding["stage"] for finding in trace["results"]}
+    assert "rules" in stages and "Junk" in trace["recipients"][0]["disposition"], trace
+    assert ("truncated" in stages) == is_cut, trace
     for one, peak in zip(node.nodes, before):
         assert memory_kib(one, "VmHWM") - peak < GROWTH_MAX_KIB
 
 
 def test_who_was_written_to_passes_the_greylist_and_the_points(new_server):
-    """F-24. The greylist lets nobody else pass within the time of a test."""
+    """No other sender can pass greylisting within the duration of the test."""
     friend, nobody = "friend@elsewhere.test", "nobody@elsewhere.test"
     relay = test_relay.Relay({nobody: ["550 5.1.1 no such user"]})
     node = new_server(config=CONFIG.replace("greylist = false", "") + test_relay.settings(relay.port))
@@ -140,14 +142,14 @@ def test_who_was_written_to_passes_the_greylist_and_the_points(new_server):
     assert "the recipient has written to the sender before" in run("--data", node.data, "trace", friend)
     # It holds for who wrote, and for those whose server took the mail.
     assert is_greylisted(node, other, friend) and is_greylisted(node, writer, nobody)
-    policy(node, writer, stages={"correspondents": False, "greylist": False})
+    policy(node, writer, stages={"auto_allowlist": False, "greylist": False})
     assert judged(node, writer, SPAM, sender=friend)[0]
 
 
 def test_the_addresses_of_a_pool_wait_as_one(new_server):
     from zones import Zones
     with Zones('pool.test. 60 IN TXT "v=spf1 ip4:127.64.0.0/10 ~all"') as names:
-        node = new_server(config=settings(names, "").replace("greylist = false", "greylist_delay_seconds = 1"))
+        node = new_server(config=settings(names, "").replace("greylist = false", "greylist_delay = '1s'"))
 
         def waits(source):
             return is_greylisted(node, node.accounts[1], "news@pool.test", source)
@@ -165,7 +167,7 @@ def test_rules_are_read_again_when_their_file_changes(new_server, tmp_path):
     rules, draft = tmp_path / "rules.toml", tmp_path / "draft.toml"
 
     def forbid(pattern):
-        draft.write_text(f'[[rule]]\nname = "FRUIT"\nsays = "it offers fruit"\npoints = 9.0\nany = ["{pattern}"]\n')
+        draft.write_text(f'[[rule]]\nname = "FRUIT"\ndescription = "the text offers fruit"\nscore = 9.0\nany = ["{pattern}"]\n')
         draft.replace(rules)
 
     def is_logged(line):
@@ -178,10 +180,10 @@ def test_rules_are_read_again_when_their_file_changes(new_server, tmp_path):
     node = new_server(config=CONFIG + f'rules = "{rules}"\n')
     assert stopped() == ["apples"]
     forbid("(pears")
-    assert is_logged("the rules changed but cannot be used")
+    assert is_logged("cannot reload the filter rules")
     assert stopped() == ["apples"]
     forbid("pears")
-    assert is_logged("new rules of the mail filter are in use")
+    assert is_logged("filter rules reloaded")
     assert stopped() == ["pears"]
 
 
@@ -202,19 +204,19 @@ def test_a_script_is_stopped_only_for_who_wants_that(node, stage, charset, text)
                       extra=f"MIME-Version: 1.0\r\nContent-Type: text/plain; charset={charset}\r\nContent-Transfer-Encoding: base64\r\n")
 
     is_spam, said = of(wants, text)
-    assert is_spam and said[stage].startswith("it is written in"), said
+    assert is_spam and said[stage].startswith("at least 30% of the text is in"), said
     assert not of(wants_other, text)[0] and not of(usual, text)[0]
     assert not of(wants, f"The sign at the door said {text[:6]} and nobody of us could read it.")[0]
 
 
 def forwarder(node, name):
-    """An alias that leads to nobody here."""
+    """An alias with only external targets."""
     node.command("alias", "create", address := f"{name}@{node.domain}", f"{name}@elsewhere.test")
     return {"address": address}
 
 
 def test_an_alias_that_leads_elsewhere_has_its_domains_policy_at_rcpt(new_server):
-    """Only accounts were asked."""
+    """Regression: only the policies of accounts were checked."""
     node = new_server(config=CONFIG.replace("greylist = false", "") + test_relay.settings(test_relay.Relay({}).port))
     alias, path = forwarder(node, "away"), f"/domains/{node.domain}/filter"
     ask(node, "PATCH", path, {"allow": ["good.test"], "deny": ["bad.test"]})
@@ -226,45 +228,48 @@ def test_an_alias_that_leads_elsewhere_has_its_domains_policy_at_rcpt(new_server
 
 
 def test_aliases_that_lead_elsewhere_count_as_recipients(new_server):
-    """A campaign to them alone was sent on for ever."""
+    """Regression: a campaign addressed only to such aliases was forwarded without limit."""
     node = new_server(config=CONFIG + test_relay.settings(test_relay.Relay({}).port))
     *early, last = (forwarder(node, f"away{number}") for number in range(5))
     for alias in early + early:
         assert "bulk" not in judged(node, alias, PITCH)[1]
-    assert judged(node, last, PITCH)[1]["bulk"].startswith("5 people got the same mail")
-    assert "not sent on, but put into the Junk folder of the domain's administrator" in node.command("trace", last["address"]).stdout
+    assert judged(node, last, PITCH)[1]["bulk"].startswith("5 recipients received this or a near-identical message")
+    assert "not forwarded, but delivered to the domain administrator's Junk folder" in node.command("trace", last["address"]).stdout
 
 
 def found_from(node, address, hello="mail.sender.test", sender="a@sender.test"):
-    """What each stage says of a message from a public address, which a balancer names: others are not asked about."""
+    """Returns the stage results for a message from a public address, supplied by a load balancer.
+    Other addresses are not looked up.
+    """
     with smtplib.SMTP(local_hostname=hello) as client:
         client.sock = socket.create_connection(node.address("smtp"), timeout=30)
         client.send(PROXY_TCP4 + socket.inet_aton(address) + socket.inet_aton("127.0.0.1") + b"\x40\0\0\x19")
         client.getreply()
         client.sendmail(sender, [node.accounts[1]["address"]], f"Subject: {(subject := next(SUBJECTS))}\n\ntext\n")
-    return {finding["stage"]: finding["says"] for finding in trace_of(node, subject)["findings"]}
+    return {finding["stage"]: finding["description"] for finding in trace_of(node, subject)["results"]}
 
 
 def test_half_of_the_lists_have_to_know_a_client(tmp_path):
-    """F-4."""
+    """A client counts as listed only if at least half of the DNSBLs list it."""
     from zones import Zones
     listed = "".join(f"{client}.2.0.192.{name}.test. 60 IN A 127.0.0.2\n" for client, name in ((1, "a"), (2, "a"), (2, "c")))
     with Zones(listed) as names:
-        lists = settings(names, "").replace("address_lists = []", 'address_lists = ["a.test", "b.test", "c.test", "d.test"]')
+        lists = settings(names, "").replace("dnsbl = []", 'dnsbl = ["a.test", "b.test", "c.test", "d.test"]')
         node = Node(tmp_path, config='proxy_from = ["127.0.0.1"]\n' + lists).start()
 
         def said_of(address):
-            return [says for stage, says in found_from(node, address).items() if stage == "address_lists"]
+            return [says for stage, says in found_from(node, address).items() if stage == "dnsbl"]
 
         try:
             assert said_of("192.0.2.1") == []
-            assert said_of("192.0.2.2") == ["2 of 4 lists have the client's address: a.test, c.test"]
+            assert said_of("192.0.2.2") == ["the client 192.0.2.2 is listed in 2 of 4 DNSBLs: a.test, c.test"]
         finally:
             node.stop()
 
 
 def test_a_client_without_a_name_a_false_hello_and_a_sender_without_mail_add_points(tmp_path):
-    """F-7, F-8 and F-9."""
+    """Missing reverse DNS, a false HELO name and a sender domain without MX each raise the score.
+    """
     from zones import Zones
     zone = """
 1.2.0.192.in-addr.arpa. 60 IN PTR mail.named.test.
@@ -276,54 +281,58 @@ closed.test.            60 IN MX 0 .
         node = Node(tmp_path, config='proxy_from = ["127.0.0.1"]\n' + settings(names, "")).start()
 
         def found(address="192.0.2.1", hello="mail.named.test", sender="a@named.test"):
-            return {stage: says for stage, says in found_from(node, address, hello, sender).items() if stage in ("client_name", "hello", "no_mail")}
+            return {stage: says for stage, says in found_from(node, address, hello, sender).items() if stage in ("rdns", "helo", "sender_mx")}
 
         try:
             assert found() == {}
-            assert found(address="192.0.2.2") == {"client_name": "the client's address 192.0.2.2 has no name"}
-            assert found(hello="mail.other.test") == {"hello": "the client calls itself mail.other.test, but its address is mail.named.test"}
+            assert found(address="192.0.2.2") == {"rdns": "the client 192.0.2.2 has no forward-confirmed reverse DNS name"}
+            assert found(hello="mail.other.test") == {"helo": "the HELO name mail.other.test does not match the reverse DNS name mail.named.test"}
             for sender in ("a@closed.test", "a@nowhere.test"):
-                assert found(sender=sender) == {"no_mail": f"no answer can reach {sender}: its domain takes no mail"}
+                assert found(sender=sender) == {"sender_mx": f"the domain of the sender {sender} has a null MX, or no MX or address record"}
         finally:
             node.stop()
 
 
 def test_no_sender_or_the_recipient_as_the_sender_decides_alone(new_server):
-    """F-16 and F-17. They had just enough points, so anything that spoke for the message let it pass."""
+    """Regression: these checks scored exactly the threshold, so any ham signal let the message
+    pass.
+    """
     node = new_server(config=CONFIG)
     person = node.accounts[1]
     ask(node, "PATCH", f"/accounts/{person['username']}/filter", {"threshold": 15.0})
     known_to_all(node)
-    for sender, says in (("", "it has no sender, but is no notice"), (person["address"], "it says that it comes from its own recipient")):
+    for sender, says in (("", "the envelope sender is null, but the message is not marked as a bounce or auto-reply"), (person["address"], "the envelope sender is the recipient's own address and is not authenticated")):
         is_junk, found = judged(node, person, "See you at lunch", sender=sender)
-        assert is_junk and found["own_sender"] == says
+        assert is_junk and found["envelope_sender"] == says
     is_junk, found = judged(node, person, "I am away", sender="", extra="Auto-Submitted: auto-replied\r\n")
-    assert not is_junk and "own_sender" not in found
+    assert not is_junk and "envelope_sender" not in found
 
 
 def test_a_copy_to_its_own_sender_does_not_stop_a_letter_for_the_others(new_server):
-    """F-17. Its verdict held for all recipients."""
+    """Regression: the verdict for the sender's own copy applied to all recipients."""
     node = new_server(config=CONFIG)
     writer, reader = node.accounts[:2]
     known_to_all(node)
     is_junk, found = judged(node, reader, "See you at lunch", sender=writer["address"], also=[writer["address"]])
-    assert not is_junk and found["own_sender"] == "it says that it comes from one of its recipients"
+    assert not is_junk and found["envelope_sender"] == "the envelope sender is one of the recipients and is not authenticated"
 
 
 def test_a_second_recipient_does_not_help_who_writes_in_the_name_of_the_first(new_server):
-    """F-17. With two recipients it gave some points to both, and decided for none."""
+    """Regression: with two recipients, the check added a partial score for both and decided for
+    neither.
+    """
     node = new_server(config=CONFIG)
     victim, other = node.accounts[:2]
     known_to_all(node)
     send(node, other["address"], subject := next(SUBJECTS), "See you at lunch", sender=victim["address"], also=[victim["address"]])
     outcomes = {outcome["address"]: outcome for outcome in trace_of(node, subject)["recipients"]}
     own = outcomes[victim["address"]]
-    assert "Junk" in own["done"] and own["verdict"]["decided_by"] == own["own"]["stage"] == "own_sender"
-    assert outcomes[other["address"]]["done"] == "delivered to the inbox"
+    assert "Junk" in own["disposition"] and own["verdict"]["decided_by"] == own["recipient_result"]["stage"] == "envelope_sender"
+    assert outcomes[other["address"]]["disposition"] == "delivered to the inbox"
 
 
 def test_a_noisy_picture_is_counted_beside_any_text_and_stops_mail_once_people_complain(new_server):
-    """F-12. Twenty words hid it."""
+    """Regression: twenty words of text hid the image from the check."""
     node, chance = new_server(accounts=6, config=CONFIG), random.Random(1)
     greys = [chance.randrange(200) for _ in range(36)]
 
@@ -334,7 +343,7 @@ def test_a_noisy_picture_is_counted_beside_any_text_and_stops_mail_once_people_c
         return judged(node, person, b"\r\n--b\r\n".join(parts).decode() + "--b--", extra="Content-Type: multipart/mixed; boundary=b\r\n")
 
     *people, last = node.accounts
-    assert [got(person) for person in people][-1][1]["bulk"].startswith("5 people got its picture offer.png")
+    assert [got(person) for person in people][-1][1]["bulk"].startswith("5 recipients received the image offer.png")
     assert "bulk" not in got(last, side=120)[1]
     # It may be a logo. A short note that had it was taken for a copy of the letters.
     assert "bulk" not in got(last, lines=8)[1]

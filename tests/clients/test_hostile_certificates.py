@@ -1,4 +1,5 @@
-"""Certificates from files: chosen by the name that a client asks for, changed without a restart, never lost to a bad file."""
+"""Tests certificate files: selection by SNI, reload without a restart, and tolerance of bad files.
+"""
 
 import os
 import ssl
@@ -33,7 +34,8 @@ def der(path):
 
 
 def shown(server, listener, name):
-    """The certificate that a listener shows for a name (None: no name is asked for)."""
+    """Returns the certificate that a listener presents for an SNI name, or without SNI for `None`.
+    """
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
     with Wire(server.address(listener)) as wire:
@@ -53,11 +55,11 @@ def files(tmp_path):
     """The certificates and the settings that name them, the fallback first."""
     wanted = {"first": ("mail.example.org",), "second": ("mail.example.net", "imap.example.net"), "wild": ("*.example.com",)}
     made = {stem: make(tmp_path, stem, *names) for stem, names in wanted.items()}
-    lines = [f"[tls]\nreload_seconds = {RELOAD_SECONDS}"]
+    lines = [f"[tls]\nreload_interval = '{RELOAD_SECONDS}s'"]
     for stem, (chain, key) in made.items():
         names = ", ".join(f'"{name}"' for name in wanted[stem])
         lines.append(f'[[tls.certificates]]\nchain = "{chain}"\nkey = "{key}"\nnames = [{names}]')
-    settings = CONFIG.replace("command_timeout_seconds = 3", "command_timeout_seconds = 60")
+    settings = CONFIG.replace('command_timeout = "3s"', 'command_timeout = "60s"')
     return made, settings + "\n".join(lines) + "\n"
 
 
@@ -95,9 +97,9 @@ def test_changed_files_are_used_without_a_restart_and_broken_ones_never(new_serv
            "a key of another": (chain.read_bytes(), new_key.read_bytes()), "no key": (chain.read_bytes(), b"\0" * 100)}
     good_text, good_key = chain.read_bytes(), key.read_bytes()
     for what, (chain_text, key_text) in bad.items():
-        complaints = server.log_file.read_text().count("the old ones stay")
+        complaints = server.log_file.read_text().count("keeping the old ones")
         write(chain, chain_text), write(key, key_text)
-        mail.wait_for(lambda: server.log_file.read_text().count("the old ones stay") > complaints, what, RELOAD_SECONDS_MAX)
+        mail.wait_for(lambda: server.log_file.read_text().count("keeping the old ones") > complaints, what, RELOAD_SECONDS_MAX)
         assert show() == old, what
     chain.unlink()
     time.sleep(2 * RELOAD_SECONDS)
@@ -112,7 +114,7 @@ def test_changed_files_are_used_without_a_restart_and_broken_ones_never(new_serv
 
 
 def write(path, data):
-    """Replaces a file at once, as tools for certificates do, with a time of its own."""
+    """Replaces a file atomically, as certificate tools do, with a distinct modification time."""
     part = path.with_suffix(".part")
     part.write_bytes(data)
     os.replace(part, path)
@@ -133,7 +135,7 @@ def test_bad_files_at_the_start_are_told(tmp_path, files, fault):
     with pytest.raises(RuntimeError) as told:
         Server(folder, config=config, accounts=1).start()
     text = str(told.value)
-    assert "ended with 1" in text and "cannot be used" in text, text
+    assert "ended with 1" in text and "cannot use the certificate or key file" in text, text
     assert str(key if fault != "garbage" else chain) in text and "panicked" not in text
 
 

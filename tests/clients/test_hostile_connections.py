@@ -1,4 +1,6 @@
-"""Connections that go wrong: half-closed, slow, never read, dropped by the thousand, with the wrong TLS or none."""
+"""Tests misbehaving connections: half-closed, slow, never reading, dropped en masse, or with bad
+TLS.
+"""
 
 import contextlib
 import functools
@@ -153,7 +155,7 @@ def test_a_half_closed_reader_gets_the_whole_message(node, account):
 # --- slow ---
 
 def trickle(wire, data, until):
-    """A byte now and then; seconds until the other side had enough."""
+    """Sends single bytes slowly. Returns the seconds until the server closes the connection."""
     began = time.monotonic()
     for byte in data:
         if time.monotonic() - began > until or not wire.send(bytes([byte])):
@@ -170,7 +172,7 @@ def trickle(wire, data, until):
 
 
 def test_slow_clients_are_sent_away(node):
-    """A byte now and then does not prolong the time for a command, on any port, TLS or not."""
+    """Trickling bytes does not extend the command timeout on any port, with or without TLS."""
     results = {}
 
     def one(door):
@@ -192,7 +194,7 @@ def test_slow_clients_are_sent_away(node):
 
 
 def test_slow_and_silent_handshakes_are_dropped(node):
-    """Nothing is said, or half a ClientHello: the time for a handshake ends it."""
+    """The handshake timeout closes connections that send nothing or half a ClientHello."""
     hello = client_hello()
     wires = []
     for listener in LISTENERS:
@@ -226,7 +228,7 @@ def test_a_message_that_stops_coming_is_given_up(node, account):
 
 
 def test_clients_that_never_read_are_cut_off(node, account):
-    """Answers pile up nowhere: the server stops reading, waits its time, and hangs up."""
+    """Responses do not accumulate: the server stops reading, and disconnects after the timeout."""
     big = b"Subject: big\r\n\r\n" + b"0123456789abcde\r\n" * 300_000
     assert deliver(node, account, big).startswith(b"250")
     before, held = memory(node), descriptors(node)
@@ -260,7 +262,7 @@ def test_clients_that_never_read_are_cut_off(node, account):
 
 @functools.cache
 def client_hello():
-    """What a real client says first."""
+    """Returns the ClientHello of a real TLS client."""
     incoming, outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
     context = ssl.create_default_context()
     client = context.wrap_bio(incoming, outgoing, server_hostname="localhost")
@@ -398,7 +400,7 @@ def test_old_versions_of_tls_are_refused(node):
 # --- HTTP, floods ---
 
 def test_http_on_mail_ports(node, listener):
-    """A browser that was made to post mail commands gets nowhere."""
+    """Mail commands in an HTTP POST from a browser are not executed."""
     host, port = node.address(listener)
     request = (b"POST / HTTP/1.1\r\nHost: %b:%d\r\nContent-Type: text/plain\r\nContent-Length: 200\r\n\r\n" % (host.encode(), port)
                + b"EHLO a.test\r\nMAIL FROM:<a@b.test>\r\nRCPT TO:<user1@demo.test>\r\nDATA\r\nx\r\n.\r\nQUIT\r\n")
@@ -412,7 +414,7 @@ def test_http_on_mail_ports(node, listener):
     if protocol_behind(listener) in ("smtp", "lmtp"):
         assert answers.startswith(b"554 5.5.1") and answers.count(b"\n") == 1, answers
     else:
-        assert not re.search(rb"(?m)^(\+OK|\S+ OK)", re.sub(rb"\+OK [^\n]*bye\r\n", b"", answers)), answers
+        assert not re.search(rb"(?m)^(\+OK|\S+ OK)", re.sub(rb"\+OK Logging out\r\n", b"", answers)), answers
 
 
 def test_thousands_of_connections_opened_and_dropped(node, listener):
@@ -455,7 +457,7 @@ def test_metrics_tell_of_it(node):
 
     def open_sessions():
         text = urllib.request.urlopen(f"http://{host}:{port}/metrics", timeout=10).read().decode()
-        found = re.findall(r"^estafette_sessions\{[^}]*\} (\S+)$", text, re.MULTILINE)
+        found = re.findall(r"^estafette_sessions_active\{[^}]*\} (\S+)$", text, re.MULTILINE)
         assert found
         return sum(map(float, found))
 

@@ -1,4 +1,7 @@
-"""Malformed input on every port, with TLS and without: a clear answer or a closed session, and nobody else is hurt."""
+"""Tests malformed input on every port, with and without TLS.
+
+The server must return a clear error or close the session, without affecting other clients.
+"""
 
 import base64
 import time
@@ -96,11 +99,11 @@ POP3_FAULTS = [
     (b"CAPA\0\r\n", b"-ERR"),
     (b"\xff\xfe\r\n", b"-ERR"),
     (b"CAPA\rQUIT\r\n", b"-ERR"),
-    (b"\rCAPA\r\n", b"-ERR CR "),
-    (b"CAPA\r\r\n", b"-ERR CR "),
-    (b"CAPA\n", b"-ERR a line ends with CR LF"),
-    (b"CAPA\nQUIT\r\n", b"-ERR a line ends with CR LF"),
-    (b"\n", b"-ERR a line ends with CR LF"),
+    (b"\rCAPA\r\n", b"-ERR Bare CR "),
+    (b"CAPA\r\r\n", b"-ERR Bare CR "),
+    (b"CAPA\n", b"-ERR Lines must end with CRLF"),
+    (b"CAPA\nQUIT\r\n", b"-ERR Lines must end with CRLF"),
+    (b"\n", b"-ERR Lines must end with CRLF"),
     (b"USER\r\n", b"-ERR"),
     (b"PASS\r\n", b"-ERR"),
     (b"PASS alone\r\n", b"-ERR"),

@@ -1,4 +1,6 @@
-"""Guessing passwords: refused without TLS, slowed down, limited by address, and no word about who exists."""
+"""Tests defences against password guessing: required TLS, delays, per-address limits, and no user
+enumeration.
+"""
 
 import statistics
 import threading
@@ -15,7 +17,7 @@ RATIO_MAX = 1.5
 ATTEMPTS = 4
 OTHER_ADDRESS = "127.0.0.2"
 # The product's default cost, for tests in which password checks must overlap.
-COSTLY_HASH = "argon2_memory_kib = 19456\nargon2_passes = 2\n"
+COSTLY_HASH = "argon2_memory = '19456KiB'\nargon2_passes = 2\n"
 # By when each node knows of the failures that others counted; what comes meanwhile, each limits for itself.
 SHARED_SECONDS = 1
 
@@ -25,7 +27,7 @@ def config(sessions="", login=""):
 [sessions]
 {sessions}
 [login]
-argon2_memory_kib = 64
+argon2_memory = "64KiB"
 argon2_passes = 1
 {login}
 """
@@ -35,7 +37,7 @@ TLS_DOORS = ("submission+tls", "submissions", "pop3+tls", "pop3s", "imap+tls", "
 
 
 def attempt(server, door, name, password, source=None):
-    """One session with one login; the answer and the seconds that it took."""
+    """Tries one login in a new session. Returns the response and the elapsed seconds."""
     with dial(server, door, source=source) as wire:
         began = time.monotonic()
         answer = try_login(wire, protocol_of(door), name, password)
@@ -81,7 +83,7 @@ def test_no_login_without_tls(new_server):
 
 
 def test_failures_slow_down_and_success_does_not(new_server):
-    server = new_server(config=config(login="failure_delay_ms = 100\nfailure_delay_max_ms = 800"), accounts=2)
+    server = new_server(config=config(login="failure_delay = '100ms'\nmax_failure_delay = '800ms'"), accounts=2)
     account = server.accounts[1]
     took = []
     for turn in range(5):
@@ -97,7 +99,7 @@ def test_failures_slow_down_and_success_does_not(new_server):
 
 
 def test_failures_are_limited_by_address(new_server):
-    limits = "failure_delay_ms = 1\nfailure_delay_max_ms = 1\nfailures_per_address = 6\n"
+    limits = "failure_delay = '1ms'\nmax_failure_delay = '1ms'\nfailures_per_address = 6\n"
     server = new_server(config=config(login=limits), accounts=2)
     account = server.accounts[1]
     for turn in range(6):
@@ -120,7 +122,7 @@ def test_failures_are_limited_by_address(new_server):
 
 
 def test_the_limit_ends_with_its_window(new_server):
-    limits = "failure_delay_ms = 1\nfailure_delay_max_ms = 1\nfailures_per_address = 3\nfailure_window_seconds = 2\n"
+    limits = "failure_delay = '1ms'\nmax_failure_delay = '1ms'\nfailures_per_address = 3\nfailure_window = '2s'\n"
     server = new_server(config=config(login=limits), accounts=2)
     account = server.accounts[1]
     for _ in range(3):
@@ -133,9 +135,9 @@ def test_the_limit_ends_with_its_window(new_server):
 
 
 def test_guesses_at_the_same_time_are_limited_too(new_server):
-    """The limit holds for what is asked at once, before the first failure is known."""
+    """The limit also applies to concurrent attempts that start before the first failure."""
     limit, sessions = 10, 80
-    limits = f"failure_delay_ms = 1\nfailure_delay_max_ms = 1\nfailures_per_address = {limit}\n"
+    limits = f"failure_delay = '1ms'\nmax_failure_delay = '1ms'\nfailures_per_address = {limit}\n"
     server = new_server(config="\n[login]\n" + COSTLY_HASH + limits, accounts=2)
     wires = [dial(server, "pop3s") for _ in range(sessions)]
     for wire in wires:
@@ -184,13 +186,15 @@ def medians(server, door, names):
 
 
 def test_time_does_not_tell_who_exists(new_server):
-    """Known and unknown names, and names that cannot be, take the same time. The hash is large enough to show."""
+    """Known, unknown and invalid names take equally long. The hash is costly enough to reveal a
+    difference.
+    """
     server = new_server(accounts=2, config="""
 [login]
-argon2_memory_kib = 4096
+argon2_memory = "4096KiB"
 argon2_passes = 3
-failure_delay_ms = 0
-failure_delay_max_ms = 0
+failure_delay = 0
+max_failure_delay = 0
 failures_per_address = 1000000
 """)
     account = server.accounts[1]
@@ -228,8 +232,8 @@ def test_sessions_are_limited_by_address(new_server):
 
 
 def test_many_failures_do_not_hold_up_a_login(new_server):
-    """While one address guesses with all its might, another one logs in."""
-    server = new_server(accounts=2, config=f"\n[login]\n{COSTLY_HASH}failure_delay_ms = 1\nfailure_delay_max_ms = 1\n")
+    """One address can log in while another guesses passwords at full speed."""
+    server = new_server(accounts=2, config=f"\n[login]\n{COSTLY_HASH}failure_delay = '1ms'\nmax_failure_delay = '1ms'\n")
     account = server.accounts[1]
     stop = threading.Event()
 

@@ -1,4 +1,7 @@
-"""Hostile messages: smuggled ends, endless headers, parts and nesting without end; whole or refused, never two of one."""
+"""Tests hostile messages: SMTP smuggling, huge headers, and excessive MIME parts or nesting.
+
+A message must be accepted intact or rejected. It must never be split into two messages.
+"""
 
 import itertools
 import random
@@ -73,7 +76,7 @@ def has_bare(text):
 
 
 def endings():
-    """All runs of CR and LF up to three bytes, and some with company."""
+    """Returns all runs of CR and LF of up to three bytes, and some mixed with other bytes."""
     runs = [bytes(run) for size in range(4) for run in itertools.product(b"\r\n", repeat=size)]
     return [*runs, b"\r\n\r\n", b"\n\n\n\n", b"\x00\r\n", b"\r\x00\n", b"\x85", b" \r\n", b"\r \n"]
 
@@ -88,7 +91,7 @@ def split(data, dice):
 
 @pytest.mark.parametrize("way", WAYS)
 def test_no_end_of_data_is_smuggled(node, account, way):
-    """A dot with anything but CR LF on both sides ends nothing, however the bytes are cut."""
+    """Only CRLF, dot, CRLF ends the data, regardless of how the bytes are segmented."""
     sender, victim = account["address"], account["address"]
     smuggled = f"MAIL FROM:<{sender}>\r\nRCPT TO:<{victim}>\r\nDATA\r\n".encode() + HEAD + b"\r\n.\r\n"
     # Real ends of data before commands that are whole: those are a second message by right.
@@ -142,7 +145,7 @@ def test_bare_line_ends_anywhere_in_a_message_are_refused(node, account, way):
 
 @pytest.mark.parametrize("way", ["smtp", "smtp+tls", "lmtp", "submissions"])
 def test_chunks_are_counted_and_nothing_else(node, account, way):
-    """BDAT: a dot ends nothing, bare line ends are refused, sizes that cannot be are told."""
+    """With BDAT, a dot does not end the data. Bare line endings and invalid sizes are rejected."""
     envelope = (f"MAIL FROM:<{account['address']}>\r\nRCPT TO:<{account['address']}>\r\n").encode()
     text = HEAD + b"Subject: chunk\r\n\r\n.\r\nQUIT\r\n"
     with open_way(node, way, account) as wire:
@@ -256,7 +259,7 @@ def read_to(client, tag):
 
 
 def test_a_mailbox_of_hostile_messages_is_served(node, account):
-    """All of them in one mailbox, asked for at once by several clients."""
+    """Several clients concurrently read one mailbox that holds all the hostile messages."""
     messages = [make() for make in HOSTILE.values()]
     for message in messages:
         assert deliver(node, account, message).startswith(b"250")

@@ -1,4 +1,6 @@
-"""Starting and stopping: addresses, ports, settings, the ready file, a folder in use, users, signals."""
+"""Tests startup and shutdown: addresses, ports, settings, the ready file, a locked data directory,
+system users and signals.
+"""
 
 import json
 import os
@@ -23,7 +25,7 @@ from hostile import CONFIG, DOORS, Wire, deliver, descriptors, dial, healthy, lo
 
 DEFAULT_PORTS = {"smtp": 25, "submission": 587, "submissions": 465, "lmtp": 24, "imap": 143, "imaps": 993,
                  "pop3": 110, "pop3s": 995, "http": 80}
-# A stop with sessions that go along ends by then; drain_timeout_seconds bounds the others.
+# A stop with sessions that go along ends by then; drain_timeout bounds the others.
 STOP_SECONDS_MAX = 5
 NOBODY = 65534
 
@@ -33,7 +35,7 @@ def listen(address):
 
 
 def start(server, *more, wrapper=()):
-    """Starts the program with further arguments; the process."""
+    """Starts the server with additional arguments and returns the process."""
     with open(server.log_file, "ab") as log:
         server.process = subprocess.Popen(
             [*wrapper, PROGRAM, "serve", "--data", str(server.data), "--ready-file", str(server.ready_file), *more],
@@ -48,7 +50,7 @@ def start(server, *more, wrapper=()):
 
 
 def fails(*arguments, wrapper=()):
-    """Runs a start that must fail; what it says."""
+    """Runs a start that must fail, and returns the error output."""
     done = subprocess.run([*wrapper, PROGRAM, "serve", *map(str, arguments)], capture_output=True, text=True, timeout=60)
     assert done.returncode not in (0, 101) and done.returncode > 0, done
     assert "panicked" not in done.stderr and "RUST_BACKTRACE" not in done.stderr
@@ -112,14 +114,14 @@ def test_an_offset_that_is_too_large_is_told(tmp_path):
 
 
 @pytest.mark.parametrize("text, said", [
-    ("[smtp]\nmessage_max_byte = 1\n", "did you mean 'smtp.message_max_bytes'?"),
+    ("[smtp]\nmax_message_siz = 1\n", "did you mean 'smtp.max_message_size'?"),
     ("[stmp]\n", "did you mean 'smtp'?"),
     ("[[tls.certificates]]\nchian = \"a\"\n", "did you mean 'tls.certificates.chain'?"),
     ("nonsense_here = 1\n", "nonsense_here"),
-    ("[smtp]\nmessage_max_bytes = \"many\"\n", "message_max_bytes"),
-    ("[smtp]\nmessage_max_bytes = -1\n", "message_max_bytes"),
+    ("[smtp]\nmax_message_size = \"many\"\n", "max_message_size"),
+    ("[smtp]\nmax_message_size = -1\n", "max_message_size"),
     ("[smtp\n", "not valid TOML"),
-    ("[listen]\nsmtp = [\"nowhere:25\"]\n", "no address to listen on"),
+    ("[listen]\nsmtp = [\"nowhere:25\"]\n", "is not a listen address"),
     ("[node]\nshards = 257\n", "node.shards"),
 ])
 def test_wrong_settings_stop_the_start(tmp_path, text, said):
@@ -293,8 +295,8 @@ def lets_in(server):
 
 
 def test_those_who_do_not_go_are_cut_off_at_the_end(new_server):
-    """Neither a message that stops coming nor a client that does not read holds up the end for long."""
-    server = new_server(config=CONFIG.replace("drain_timeout_seconds = 5", "drain_timeout_seconds = 2"), accounts=3)
+    """Neither a stalled upload nor a client that does not read delays shutdown for long."""
+    server = new_server(config=CONFIG.replace('drain_timeout = "5s"', 'drain_timeout = "2s"'), accounts=3)
     account = server.accounts[1]
     assert deliver(server, account, b"Subject: big\r\n\r\n" + b"0123456789abcde\r\n" * 300_000).startswith(b"250")
     stuck = dial(server, "smtp")
@@ -313,7 +315,7 @@ def test_those_who_do_not_go_are_cut_off_at_the_end(new_server):
 
 
 def test_an_end_right_after_the_start(new_server):
-    """From the moment that the ready file is there, a signal means a graceful end."""
+    """Once the ready file exists, a signal causes a graceful shutdown."""
     server = new_server(config=CONFIG, accounts=1)
     for _ in range(5):
         server.stop()
@@ -321,7 +323,9 @@ def test_an_end_right_after_the_start(new_server):
 
 
 def test_descriptors_run_out(tmp_path):
-    """More connections than the system allows: the store keeps what it needs to go on writing, and places come back."""
+    """When connections exceed the descriptor limit, the store can still write, and connection slots
+    are freed afterwards.
+    """
     server = Server(tmp_path, accounts=3, config=CONFIG, wrapper=("prlimit", "--nofile=300:300")).start()
     try:
         account = server.accounts[1]
@@ -378,14 +382,16 @@ print("given" if all(setup(425, 4096, ctypes.create_string_buffer(120)) >= 0 for
 
 
 def locking(kib):
-    """What a program is begun by that may lock so much memory and no more."""
+    """Returns a launcher that limits the locked memory of a program."""
     privilege = ["setpriv", "--bounding-set=-ipc_lock", "--inh-caps=-ipc_lock", "--no-new-privs"]
     return [*privilege, "prlimit", f"--memlock={kib * 1024}:{kib * 1024}"]
 
 
 @pytest.mark.skipif(os.geteuid() != 0 or not shutil.which("setpriv"), reason="takes a privilege away")
 def test_a_limit_of_locked_memory_that_is_too_low_for_the_rings_of_all_threads(plain):
-    """Where the first thread gets a ring and the next does not, all work by epoll; the program does not end over it."""
+    """If only some threads can create an io_uring, all threads fall back to epoll and the server
+    keeps running.
+    """
     plain.config_file.write_text(plain.config_file.read_text() + "\n[node]\nthreads = 8\n")
     ways = []
     for kib in range(256, 2560, 256):
@@ -397,4 +403,4 @@ def test_a_limit_of_locked_memory_that_is_too_low_for_the_rings_of_all_threads(p
     # Linux 7.3 does not count rings as locked memory, 6.18 does.
     many = subprocess.run([*locking(256), sys.executable, "-c", MANY_RINGS], stdout=subprocess.PIPE, text=True, check=True)
     if IO == "uring" and many.stdout.strip() == "refused":
-        assert "not every thread gets a ring" in plain.log(), ways
+        assert "cannot create an io_uring instance for every thread" in plain.log(), ways

@@ -1,4 +1,4 @@
-"""IMAP by a bare client: what several sessions see of each other, and the extensions."""
+"""Tests IMAP with a minimal client: visibility of changes between sessions, and the extensions."""
 
 import re
 import socket
@@ -19,7 +19,7 @@ SOON_SECONDS = 5
 
 @pytest.fixture(scope="module")
 def server(tmp_path_factory):
-    """A server of these tests' own: each takes an account."""
+    """A server private to this module. Each test uses one account."""
     node = Server(tmp_path_factory.mktemp("imap"), accounts=40).start()
     yield node
     node.stop()
@@ -131,7 +131,7 @@ def test_idle_tells_at_once(server, account, talk, other):
 
 
 def test_commands_about_other_mailboxes_are_answered_when_the_selected_one_is_gone(talk, other):
-    """Thunderbird makes a folder by any connection that it has, and got BYE for it."""
+    """Regression: Thunderbird creates folders on any open connection, and received BYE."""
     talk.ok("CREATE gone")
     other.select("gone")
     talk.ok("DELETE gone")

@@ -1,4 +1,4 @@
-"""Real and difficult mail by IMAP: equal to the bit, and shown as Dovecot shows it."""
+"""Tests that IMAP returns real and malformed mail byte for byte, and parses it as Dovecot does."""
 
 import concurrent.futures
 import os
@@ -28,7 +28,7 @@ WINDOW = 20
 
 @pytest.fixture(scope="module")
 def server(tmp_path_factory):
-    """A server of these tests' own: each takes many accounts."""
+    """A server private to this module. Each test uses many accounts."""
     node = Server(tmp_path_factory.mktemp("corpus"), accounts=5 * PARTS).start()
     yield node
     node.stop()
@@ -41,7 +41,9 @@ def accounts_for_parts(server):
 
 
 def in_parts(server, messages, work):
-    """Deals the messages out to accounts, works on all at once, and gives the results in the messages' order."""
+    """Distributes the messages over accounts, processes them concurrently, and returns the results
+    in message order.
+    """
     def one(part):
         return work(accounts[part], messages[part::PARTS])
 
@@ -110,7 +112,9 @@ first_valid_gid = 0
 
 
 def by_dovecot(folder, messages):
-    """The same of Dovecot, which reads a Maildir and speaks on its standard input and output."""
+    """Returns the result of `shown` for Dovecot, which serves a Maildir over standard input and
+    output.
+    """
     for name in ("cur", "new", "tmp"):
         (folder / "Maildir" / name).mkdir(parents=True)
     for number, message in enumerate(messages):
@@ -241,7 +245,7 @@ def by_pop3(server, account):
 
 
 def came_in(got, message):
-    """True when only fields of delivery stand before the message."""
+    """Returns True if only delivery headers were prepended to the message."""
     return got.endswith(message) and mail.without_added(got[:len(got) - len(message)]) == b""
 
 

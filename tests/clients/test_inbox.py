@@ -1,4 +1,6 @@
-"""RENAME of INBOX under the eyes of others, names that are normalized, and POP3 for those without UTF8."""
+"""Tests RENAME of INBOX with concurrent sessions, mailbox name normalization, and POP3 without
+UTF8.
+"""
 
 import poplib
 import time
@@ -26,7 +28,7 @@ def is_removed(pop, number):
     try:
         pop.retr(number)
     except poplib.error_proto as answer:
-        assert b"removed" in answer.args[0], answer
+        assert b"expunged" in answer.args[0], answer
         return True
     return False
 
@@ -147,8 +149,9 @@ def test_a_pop3_message_that_goes_while_nobody_reads_is_told_to_its_end(server, 
 
 
 def test_pop3_messages_in_any_order_are_the_ones_asked_for(server, account):
-    """A client that reads one after the other has the next ones looked up for it; none of them is taken for another,
-    and one that has been removed meanwhile is gone."""
+    """Read-ahead for sequential clients never returns the wrong message, or one that has since been
+    removed.
+    """
     client = mail.imap(server, account)
     for number in range(1, 41):
         assert client.append("INBOX", None, None, b"Subject: %d\r\n\r\nbody %d\r\n" % (number, number))[0] == "OK"
@@ -160,7 +163,7 @@ def test_pop3_messages_in_any_order_are_the_ones_asked_for(server, account):
     assert client.expunge()[0] == "OK"
     # What was looked up counts for a second.
     time.sleep(1.2)
-    with pytest.raises(poplib.error_proto, match="removed|no such"):
+    with pytest.raises(poplib.error_proto, match="expunged|No such"):
         reader.retr(31)
     assert reader.retr(36)[1][0] == b"Subject: 36"
     # The next session starts from what is left, and from what came.

@@ -1,5 +1,7 @@
-"""Messages far larger than what the server may hold of them: they go to the disk while they come, and from it while they
-leave. ESTAFETTE_LARGE_MB sets the size (240; the largest that SPEC P-2 asks for is 600, and needs no more memory)."""
+"""Tests that messages far larger than the server's memory budget are streamed to and from disk.
+
+ESTAFETTE_LARGE_MB sets the message size (default 240). A size of 600 needs no more memory.
+"""
 
 import base64
 import hashlib
@@ -20,13 +22,13 @@ SETTINGS = f"""
 [login]
 allow_plaintext = true
 [smtp]
-message_max_bytes = {(LARGE_MB + 8) << 20}
+max_message_size = {(LARGE_MB + 8) << 20}
 [imap]
-append_max_bytes = {(LARGE_MB + 8) << 20}
+max_append_size = {(LARGE_MB + 8) << 20}
 [storage]
-cache_bytes = 16777216
-stage_from_bytes = 262144
-collect_after_seconds = 5
+cache_size = "16MiB"
+spool_threshold = "256KiB"
+gc_grace = "5s"
 """
 
 
@@ -179,7 +181,9 @@ def literal(talk):
 
 
 def fetched(server, account, number, name="imap"):
-    """The digest of a message without what the server added to its top, read by IMAP."""
+    """Returns the digest of a message read over IMAP, without the headers that the server
+    prepended.
+    """
     talk = imap(server, account, name)
     talk.send("b EXAMINE INBOX\r\n")
     finish(talk, "b")
@@ -205,7 +209,9 @@ def without_added(file):
 
 
 def retrieved(server, account, number, name="pop3"):
-    """The same by POP3."""
+    """Returns the digest of a message read over POP3, without the headers that the server
+    prepended.
+    """
     talk = Talk(server, name)
     assert talk.line().startswith("+OK")
     for command in [f"USER {account['username']}", f"PASS {account['password']}", f"RETR {number}"]:
@@ -221,7 +227,7 @@ def retrieved(server, account, number, name="pop3"):
 
 
 def note(what, **figures):
-    """Figures for who runs this by hand (-s)."""
+    """Prints measurements for manual runs with `-s`."""
     print(json.dumps({"what": what, **figures}))
 
 
@@ -247,12 +253,12 @@ def test_a_large_message_passes_in_bounded_memory(new_server, way):
     assert peak - before < MEMORY_MAX_MB << 10, f"{peak - before} KiB more than at the start"
     server.stop()
     report = json.loads(server.command("check", "--json").stdout)
-    assert report["good"] and report["bodies"] >= 1
+    assert report["good"] and report["blobs"] >= 1
 
 
 def test_what_goes_wrong_leaves_nothing(new_server):
-    """Connections that end, messages that are refused at their end or before: the store holds no body of them."""
-    server = new_server(config=SETTINGS.replace(f"message_max_bytes = {(LARGE_MB + 8) << 20}", "message_max_bytes = 9000000"),
+    """Aborted connections and rejected messages leave no blobs in the store."""
+    server = new_server(config=SETTINGS.replace(f"max_message_size = {(LARGE_MB + 8) << 20}", "max_message_size = 9000000"),
                         accounts=3)
     account, full = server.accounts[1], server.accounts[2]
     server.command("account", "quota", full["username"], "1M")
@@ -295,14 +301,15 @@ def test_what_goes_wrong_leaves_nothing(new_server):
     assert talk.line().startswith("b NO [OVERQUOTA]")
     assert talk.line().startswith("c OK")
     talk.close()
-    wait_for(lambda: "message not taken" in server.log(), "the end of the last one")
+    wait_for(lambda: "message not accepted" in server.log(), "the end of the last one")
     server.stop()
     report = json.loads(server.command("check", "--json").stdout)
-    assert report["good"] and report["bodies"] == 0 and report["under_way"] == 0, report
+    assert report["good"] and report["blobs"] == 0 and report["spooled"] == 0, report
 
 
 def test_killed_while_a_large_message_comes(new_server):
-    """What was not acknowledged is not there after the start, and nothing of it; what was, is."""
+    """After a restart, acknowledged messages are present and unacknowledged ones have left no data.
+    """
     server = new_server(config=SETTINGS, accounts=2)
     account = server.accounts[1]
     whole = Message(4, "whole")
@@ -317,4 +324,4 @@ def test_killed_while_a_large_message_comes(new_server):
     assert fetched(server, account, 1) == whole.digest()
     server.stop()
     report = json.loads(server.command("check", "--json").stdout)
-    assert report["good"] and report["bodies"] == 1 and report["under_way"] == 0, report
+    assert report["good"] and report["blobs"] == 1 and report["spooled"] == 0, report

@@ -1,4 +1,4 @@
-"""Mail programs that people use: swaks, curl, mbsync, neomutt, getmail, fetchmail."""
+"""Tests interoperability with swaks, curl, mbsync, neomutt, getmail and fetchmail."""
 
 import os
 import pathlib

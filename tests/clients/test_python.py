@@ -1,4 +1,4 @@
-"""Python's smtplib, imaplib and poplib against the whole program."""
+"""Tests Python's smtplib, imaplib and poplib against a running server."""
 
 import imaplib
 import poplib

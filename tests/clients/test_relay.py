@@ -1,4 +1,4 @@
-"""Mail for other servers: queued, sent through a relay, tried again, returned when it cannot be sent."""
+"""Tests outbound mail: queueing, delivery through a relay, retries and bounces."""
 
 import json
 import socket
@@ -17,7 +17,7 @@ TEXT = b"From: <x@demo.test>\r\nTo: <far@elsewhere.test>\r\nSubject: going out\r
 
 
 class Relay:
-    """A mail server of few words; `answers` maps recipients to replies given before the usual one."""
+    """A minimal SMTP server. `answers` maps recipients to replies that precede the default one."""
 
     def __init__(self, answers=None, port=0, taking_seconds=0):
         self.answers = answers or {}
@@ -83,8 +83,8 @@ def settings(port, more=""):
 [relay]
 host = "127.0.0.1:{port}"
 [queue]
-retry_first_seconds = 1
-retry_max_seconds = 2
+min_backoff = "1s"
+max_backoff = "2s"
 {more}
 """
 
@@ -141,7 +141,9 @@ def test_the_queue_outlives_a_kill(new_server):
 @pytest.mark.skipif(NODES > 1, reason="one node has the wrong clock")
 @pytest.mark.parametrize("restart", [False, True])
 def test_mail_that_a_clock_which_was_ahead_has_put_off_goes_out(new_server, tmp_path, restart):
-    """The queue's own times were a day ahead, so it waited for a day after the clock was set right."""
+    """Regression: retry times were a day ahead, so the queue stalled for a day after the clock was
+    corrected.
+    """
     clock = Clock(tmp_path)
     clock.ahead(days=26 / 24)
     later = ["451 4.3.0 later"] * 1000
@@ -175,7 +177,7 @@ def test_a_stop_waits_for_the_answer_to_what_was_sent(new_server):
 
 def test_old_mail_comes_back(new_server):
     port = free_port("127.0.0.1")
-    server = new_server(config=settings(port, "lifetime_seconds = 2\ndelay_notice_seconds = 1"))
+    server = new_server(config=settings(port, "lifetime = '2s'\ndelay_warning = '1s'"))
     account = send(server, ["far@elsewhere.test"])
     notices = mail.wait_for(
         lambda: [text for text in mail.bodies(mail.imap(server, account)) if b"Action: failed" in text], "the return")
@@ -186,7 +188,7 @@ def test_a_redirection_leaves_the_server_with_or_without_a_copy(new_server):
     relay = Relay()
     server = new_server(config=settings(relay.port))
     account = server.accounts[0]
-    server.command("account", "redirect", account["username"], "far@elsewhere.test", "--keep-copy")
+    server.command("account", "forward", account["username"], "far@elsewhere.test", "--keep-copy")
     with mail.smtp(server) as client:
         client.sendmail("a@elsewhere.test", [account["address"]], TEXT)
     mail.wait_for(lambda: relay.messages, "passing on")

@@ -1,5 +1,8 @@
-"""Sessions that end in every state and in every way, in short: `estafette-bench soak` does it and counts what the
-server keeps. The long form is `estafette-bench soak --minutes 60`."""
+"""Runs a short soak test in which sessions end in every state and in every way.
+
+`estafette-bench soak` generates the load and checks the server for resource leaks. The long form is
+`estafette-bench soak --minutes 60`.
+"""
 
 import json
 import subprocess
@@ -23,6 +26,6 @@ def test_nothing_is_kept_of_sessions_that_ended(tmp_path):
     assert set(result["tally"]["ended_in"]) >= STATES, result["tally"]
     # What two sessions take from each other is the only thing that may be refused.
     others = [said for said in result["tally"]["refusals"]
-              if "no such message" not in said and "EXPUNGEISSUED" not in said and "no message of this number" not in said
-              and "in use" not in said.lower() and "has been removed" not in said]
+              if "no such message" not in said.lower() and "EXPUNGEISSUED" not in said and "Invalid message sequence number" not in said
+              and "in use" not in said.lower() and "[IN-USE]" not in said and "expunged by another session" not in said]
     assert others == []

@@ -1,7 +1,8 @@
-"""Thunderbird without a screen: it keeps, marks, moves, sends and searches mail, and idles.
+"""Tests headless Thunderbird: offline storage, flags, moves, submission, search and IDLE.
 
-One Thunderbird with three accounts does all of it: one by implicit TLS that sends after STARTTLS and keeps mail as
-maildir; the other the other way round, as mbox, with CONDSTORE; and one by POP3. Needs the Debian package `thunderbird`.
+One instance has three accounts. The first uses IMAP with implicit TLS, submission with STARTTLS,
+and maildir storage. The second swaps the TLS modes, and uses mbox storage and CONDSTORE. The third
+uses POP3. Requires the Debian package `thunderbird`.
 """
 
 import email
@@ -68,7 +69,8 @@ def deliver(server, reader, *messages):
 
 
 def opened_until(reader, path, check, what, seconds=mail.WAIT_SECONDS_MAX):
-    """Opens a folder until `check` is true, for Thunderbird does not look again for what comes while it takes new mail."""
+    """Reopens a folder until `check` is true. Thunderbird misses mail that arrives during a fetch.
+    """
     end = time.monotonic() + seconds
     while time.monotonic() < end:
         reader.call("open", path)
@@ -125,7 +127,9 @@ def mailboxes(reader):
 
 
 def kept_to_the_bit(server, reader, messages):
-    """Delivers messages; the server has them as they were, with fields before them, and Thunderbird as the server."""
+    """Delivers messages. Asserts that the server only prepends headers, and that Thunderbird stores
+    the server's bytes.
+    """
     deliver(server, reader, *messages)
     there = {uid: body for uid, (_, body) in on_server(server, reader, "INBOX").items()}
     for body, message in zip(list(there.values())[-len(messages):], messages):
@@ -341,7 +345,7 @@ def test_pop3_leaves_mail_and_takes_it_once(server, thunderbird, difficult_mail)
 
 
 def test_after_an_absence_it_sees_what_has_changed(server, thunderbird):
-    """Last, as it starts Thunderbird again."""
+    """This test runs last, because it restarts Thunderbird."""
     first, second = thunderbird.accounts[:2]
     uids = {reader: received(server, reader, "changed meanwhile", "gone meanwhile") for reader in (first, second)}
     thunderbird.stop()

@@ -1,7 +1,8 @@
-"""Drives Thunderbird without a screen: a profile made by hand, and Marionette, its port for automation.
+"""Drives headless Thunderbird with a generated profile and Marionette, its automation protocol.
 
-Marionette's messages are JSON after their length and a colon: `[0, number, command, parameters]` are answered with
-`[1, number, error, result]`. Scripts run in Thunderbird's own context, after the functions of thunderbird.js.
+A Marionette message is a length, a colon and JSON. The response to `[0, number, command,
+parameters]` is `[1, number, error, result]`. Scripts run in Thunderbird's own context, with the
+functions of thunderbird.js loaded.
 """
 
 import json
@@ -74,7 +75,7 @@ POP3_SAID = re.compile(r'pop3\.server\d+\.\d+: "([CS]): (.*)"$')
 
 
 class Wire:
-    """What Thunderbird and the server say to each other by IMAP, as its log tells it while it runs."""
+    """The IMAP traffic between Thunderbird and the server, read live from Thunderbird's log."""
 
     def __init__(self, path):
         self.path = path
@@ -86,7 +87,7 @@ class Wire:
         self.refused = []
 
     def said(self):
-        """All lines until now: triples of the connection, `C` or `S`, and the line."""
+        """Returns all lines so far as triples of the connection, `C` or `S`, and the line."""
         if self.path.exists():
             with open(self.path, "rb") as log:
                 log.seek(self.read)
@@ -98,7 +99,7 @@ class Wire:
         return self.lines
 
     def take(self, line):
-        """Takes in a line of the log."""
+        """Parses one line of the log."""
         found = WIRE.search(line)
         if found is None:
             if found := WHOSE.search(line):
@@ -119,7 +120,7 @@ class Wire:
             self.refused.append(("", said))
 
     def idles(self, user, mailbox):
-        """The connection on which a user idles in a mailbox, if there is one."""
+        """Returns the connection on which a user is in IDLE on a mailbox, if there is one."""
         selected, state = {}, {}
         for connection, way, said in self.said():
             if way == "C" and (name := re.match(r'\d+ select "(.*?)"', said)):
@@ -132,7 +133,7 @@ class Wire:
 
 
 def account_preferences(number, server, account):
-    """Those of the account with this number, counted from 1."""
+    """Returns the preferences of the account with this number, counted from 1."""
     name = f"account{number}"
     by_imap = {
         "offline_download": True, "use_idle": True, "delete_model": 1, "autosync_offline_stores": False,
@@ -158,10 +159,13 @@ def account_preferences(number, server, account):
 
 
 class Account:
-    """An account of the server as it is set up in Thunderbird; `thunderbird` is set once that has it."""
+    """A server account configured in Thunderbird. `thunderbird` is set when an instance adopts it.
+    """
 
     def __init__(self, account, reading, submission, store, preferences=None):
-        """`reading` and `submission`: a listener's name and a kind of TLS. `preferences`: more of those of the server."""
+        """`reading` and `submission` are pairs of a listener name and a TLS mode. `preferences`
+        holds additional preferences for the incoming server.
+        """
         self.given = account
         self.address, self.username, self.password = account["address"], account["username"], account["password"]
         self.reading = reading
@@ -173,15 +177,16 @@ class Account:
         self.number = None
 
     def call(self, function, *given):
-        """The value of a function of thunderbird.js that works on this account."""
+        """Calls a function of thunderbird.js on this account and returns its result."""
         return self.thunderbird.run(f"{function}(...given)", f"server{self.number}", *given)
 
     def compose(self, **message):
-        """Sends a message, or keeps a draft: the names of `compose` in thunderbird.js."""
+        """Sends a message or saves a draft. The options are those of `compose` in thunderbird.js.
+        """
         return self.thunderbird.run("compose(...given)", f"id{self.number}", message)
 
     def kept(self, path):
-        """The messages of a folder that are kept in the profile: their bytes by UID."""
+        """Returns the bytes of a folder's messages in the profile's offline store, keyed by UID."""
         folder = pathlib.Path(self.call("storeOf", path))
         messages = [message for message in self.call("messages", path) if message["offline"] or self.kind == "pop3"]
         if self.store == MAILDIR:
@@ -191,12 +196,13 @@ class Account:
 
 
 def without_status(message):
-    """A message without the lines that Thunderbird puts before it."""
+    """Strips the status headers that Thunderbird prepends to a message."""
     return re.sub(rb"\A((X-Mozilla-[A-Za-z0-9-]+|X-Account-Key|X-UIDL):[^\n]*\n)+", b"", message)
 
 
 def from_mbox(whole, start):
-    """The message at this offset, without the quoting of `From ` and the empty line after it."""
+    """Returns the mbox message at this offset, without `From ` quoting or the trailing empty line.
+    """
     begin = whole.index(b"\n", start) + 1
     assert whole[start:begin].startswith(b"From - "), whole[start:begin]
     end = whole.find(b"\nFrom - ", begin - 1)
@@ -208,7 +214,7 @@ class Thunderbird:
     """A running Thunderbird with a profile of its own."""
 
     def __init__(self, folder, server, accounts):
-        """Makes the profile in `folder`; `accounts` are those that it gets."""
+        """Creates a profile with `accounts` in `folder`."""
         self.folder = pathlib.Path(folder)
         self.profile = self.folder / "profile"
         self.profile.mkdir(parents=True)
@@ -242,7 +248,7 @@ class Thunderbird:
             "".join(f"user_pref({json.dumps(name)}, {json.dumps(value)});\n" for name, value in values.items()))
 
     def start(self):
-        """Starts it and waits until it takes scripts."""
+        """Starts Thunderbird and waits until it accepts scripts."""
         active = self.profile / "MarionetteActivePort"
         active.unlink(missing_ok=True)
         environment = os.environ | {
@@ -267,7 +273,7 @@ class Thunderbird:
         return self
 
     def set_up(self):
-        """What a person does once: trusts the server's authority, and has the passwords remembered."""
+        """Does the one-time setup: trusts the server's CA and stores the passwords."""
         text = pathlib.Path(self.server.ca).read_text()
         for authority in re.findall(r"-----BEGIN CERTIFICATE-----(.*?)-----END", text, re.DOTALL):
             self.run("trust(...given)", re.sub(r"\s", "", authority))
@@ -276,7 +282,7 @@ class Thunderbird:
                 self.run("remember(...given)", f"{scheme}://localhost", account.username, account.password)
 
     def answer(self):
-        """The next message from its port."""
+        """Reads the next Marionette message."""
         length = b""
         while not length.endswith(b":"):
             byte = self.answers.read(1)
@@ -286,7 +292,7 @@ class Thunderbird:
         return json.loads(self.answers.read(int(length[:-1])))
 
     def ask(self, command, parameters):
-        """The result of a command of Marionette."""
+        """Sends a Marionette command and returns its result."""
         self.asked += 1
         message = json.dumps([0, self.asked, command, parameters]).encode()
         self.port.sendall(b"%d:%s" % (len(message), message))
@@ -297,21 +303,22 @@ class Thunderbird:
         return result
 
     def run(self, expression, *given):
-        """The value of an expression of JavaScript; `given` are the arguments."""
+        """Evaluates a JavaScript expression with the arguments `given`, and returns its value."""
         script = f"{FUNCTIONS}\nconst given = arguments[0];\nreturn (async () => {expression})();"
         parameters = {"script": script, "args": [list(given)], "sandbox": "system", "newSandbox": True}
         return self.ask("WebDriver:ExecuteScript", parameters)["value"]
 
     def said(self):
-        """The end of its standard output."""
+        """Returns the tail of Thunderbird's standard output."""
         return self.output.read_text(errors="replace")[-20000:]
 
     def smtp(self):
-        """What it and submission servers said to each other: pairs of `C` or `S` and a line."""
+        """Returns the SMTP submission transcript as pairs of `C` or `S` and a line."""
         return self.conversation(SMTP_SAID)
 
     def pop3(self):
-        """The same of POP3, with the lines of messages."""
+        """Returns the POP3 transcript, including message lines, as pairs of `C` or `S` and a line.
+        """
         return self.conversation(POP3_SAID)
 
     def conversation(self, pattern):
@@ -322,7 +329,7 @@ class Thunderbird:
         return told
 
     def stop(self):
-        """Ends it, by force when it does not end by itself."""
+        """Stops Thunderbird, and kills it if it does not exit."""
         if self.process is None or self.process.poll() is not None:
             return
         try:

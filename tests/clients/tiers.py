@@ -33,7 +33,7 @@ TESTS = {
     "test_durability.py::test_three_nodes": "full serial",
     "test_filter.py": "default",
     "test_filter_clamd.py": "long",
-    "test_filter_door.py": "default",
+    "test_filter_envelope.py": "default",
     "test_filter_forgers.py": "default",
     "test_filter_large.py": "default",
     "test_filter_memory.py": "default",
@@ -68,12 +68,14 @@ TESTS = {
     "test_inbox.py": "default three_nodes",
     "test_inbox.py::test_a_large_inbox_is_renamed_whole": "full three_nodes",
     "test_large.py": "full serial",
+    "test_monitoring.py": "full cluster",
     "test_programs.py": "default three_nodes",
     "test_python.py": "default smoke three_nodes",
+    "test_reference.py": "default",
     "test_relay.py": "default three_nodes",
     "test_soak.py": "long serial",
     "test_thunderbird.py": "long",
-    "test_wishes.py": "default five_nodes",
+    "test_user_rules.py": "default five_nodes",
 }
 
 

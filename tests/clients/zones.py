@@ -1,4 +1,4 @@
-"""A name server for tests: zones from a table, on loopback."""
+"""A DNS server for tests that serves zones from a table on loopback."""
 
 import threading
 
@@ -7,7 +7,9 @@ from dnslib.server import BaseResolver, DNSLogger, DNSServer
 
 
 class Zones(BaseResolver):
-    """Answers from lines of a zone file; what is not there does not exist. Of names that end in one of `silent` it says nothing."""
+    """Serves records in zone-file syntax. Unlisted names do not exist. Queries for names with a
+    suffix in `silent` get no response.
+    """
 
     def __init__(self, text):
         self.records = RR.fromZone(text)

@@ -12,7 +12,7 @@ const FILE_LINES_MAX: usize = 800;
 const SERVER_LINES_MAX: usize = 3_500;
 
 /// Every crate of the product, with the crates that it may use. A crate may use only crates that
-/// are listed before it. Adding an edge is a design decision: see `docs/ARCHITECTURE.md`.
+/// are listed before it. Adding an edge is a design decision: see `docs/design/architecture.md`.
 const EDGES: &[(&str, &str)] = &[
     // Protocols: no sockets, clocks or threads.
     ("types", ""),
@@ -190,16 +190,89 @@ fn no_module_has_a_generic_name() {
 
 #[test]
 fn the_rfc_index_names_existing_files() {
-    let text = std::fs::read_to_string(root().join("docs/rfc-index.tsv")).unwrap();
+    let text = std::fs::read_to_string(root().join("docs/reference/rfcs.md")).unwrap();
     let mut rows = 0;
-    for line in text.lines().skip(1).filter(|line| !line.is_empty()) {
-        let columns: Vec<&str> = line.split('\t').collect();
+    for line in text.lines().filter(|line| line.starts_with("| RFC ") && !line.ends_with("source file |")) {
+        let columns: Vec<&str> = line.trim_matches('|').split('|').map(str::trim).collect();
         assert_eq!(columns.len(), 4, "section, title, status, file: {line}");
-        assert!(["done", "part", "later", "no"].contains(&columns[2]), "{line}");
-        if !columns[3].is_empty() {
-            assert!(root().join(columns[3]).exists(), "no such file: {line}");
-        }
+        assert!(["yes", "partial", "no"].contains(&columns[2]), "{line}");
+        assert!(root().join(columns[3].trim_matches('`')).exists(), "no such file: {line}");
         rows += 1;
     }
     assert!(rows > 30);
+}
+
+/// Collects the path and the content of every UTF-8 file below `directory`.
+fn text_files(directory: &Path, found: &mut Vec<(PathBuf, String)>) {
+    for entry in std::fs::read_dir(directory).unwrap() {
+        let path = entry.unwrap().path();
+        if ["target", ".git", "node_modules"].iter().any(|name| path.ends_with(name)) {
+            continue;
+        }
+        if path.is_dir() {
+            text_files(&path, found);
+        } else if let Ok(text) = std::fs::read_to_string(&path) {
+            found.push((path, text));
+        }
+    }
+}
+
+#[test]
+fn links_and_cited_documents_exist() {
+    let mut files = Vec::new();
+    text_files(&root(), &mut files);
+    assert!(files.len() > 50);
+    let mut broken = Vec::new();
+    for (path, text) in &files {
+        for word in text.split(|c: char| !c.is_ascii_alphanumeric() && !"/._-".contains(c)) {
+            let cited = word.trim_end_matches('.');
+            if cited.starts_with("docs/") && cited.ends_with(".md") && !root().join(cited).exists() {
+                broken.push(format!("{}: {cited}", path.display()));
+            }
+        }
+        if path.extension().is_some_and(|extension| extension == "md") {
+            for link in text.split("](").skip(1) {
+                let target = link.split([')', '#']).next().unwrap();
+                if !target.contains(':') && !path.parent().unwrap().join(target).exists() {
+                    broken.push(format!("{}: {target}", path.display()));
+                }
+            }
+        }
+    }
+    assert!(broken.is_empty(), "these references name missing files: {broken:#?}");
+}
+
+/// Words that the project once used in place of the field's own terms; see `docs/glossary.md`.
+const RETIRED_WORDS: &str = "condemned courtesy disbelief doorman doorway errand farewell hindrance \
+    honeypot honeypots keeper lessons mender mishap pardoned sheaf sheaves unheard unpushed unreached wishes";
+
+/// Splits text into lower-case words, also inside `snake_case` and `CamelCase` names.
+fn words(text: &str) -> BTreeSet<String> {
+    let (mut spaced, mut previous) = (String::new(), ' ');
+    for c in text.chars() {
+        if c.is_ascii_uppercase() && previous.is_ascii_lowercase() {
+            spaced.push(' ');
+        }
+        spaced.push(if c.is_ascii_alphabetic() { c.to_ascii_lowercase() } else { ' ' });
+        previous = c;
+    }
+    spaced.split_whitespace().map(str::to_owned).collect()
+}
+
+#[test]
+fn retired_words_stay_retired() {
+    assert!(words("fn start_mender(_: ShardKeeper)").is_superset(&words("mender keeper")));
+    let mut files = Vec::new();
+    text_files(&root(), &mut files);
+    let mut found = Vec::new();
+    for (path, text) in &files {
+        let path = path.strip_prefix(root()).unwrap();
+        let is_written = path.extension().is_none_or(|e| ["rs", "py", "md", "toml"].iter().any(|x| e == *x));
+        if is_written && !path.starts_with("tests/fuzz/seeds") && !path.ends_with("architecture.rs") {
+            let used = words(&format!("{} {text}", path.display()));
+            let retired = RETIRED_WORDS.split_whitespace().filter(|word| used.contains(*word));
+            found.extend(retired.map(|word| format!("{}: {word}", path.display())));
+        }
+    }
+    assert!(found.is_empty(), "use the terms of the glossary instead: {found:#?}");
 }

@@ -1,4 +1,4 @@
-//! The command line of the program, as an operator uses it on a node of a cluster, and what it says.
+//! Runs `estafette` commands on a cluster node as an operator would, and parses their output.
 
 use crate::error::BenchError;
 use serde::Deserialize;
@@ -10,7 +10,7 @@ use tokio::process::Command;
 /// The longest that a command may take.
 const ANSWER_WAIT: Duration = Duration::from_secs(60);
 
-/// What `estafette cluster status --json` says, as far as it is used.
+/// The used fields of `estafette cluster status --json`.
 #[derive(Clone, Debug, Default, Deserialize)]
 pub(super) struct Status {
     nodes: Vec<NodeStatus>,
@@ -35,11 +35,11 @@ struct GroupStatus {
 #[derive(Clone, Debug, Deserialize)]
 struct Replica {
     node: u64,
-    votes: bool,
+    voter: bool,
     lag: Option<u64>,
 }
 
-/// An account and where it is kept.
+/// An account and its shard.
 #[derive(Clone, Debug, Deserialize)]
 pub(super) struct Kept {
     pub(super) username: String,
@@ -47,7 +47,7 @@ pub(super) struct Kept {
 }
 
 impl Status {
-    /// The number that the cluster has given to the node that is reached there; of several the newest.
+    /// Returns the ID of the node with this mesh address, or the newest ID if there are several.
     pub(super) fn id(&self, mesh: &str) -> Option<u64> {
         self.nodes.iter().filter(|node| node.address == mesh).map(|node| node.id).max()
     }
@@ -63,7 +63,7 @@ impl Status {
         self.shard_leaders().count()
     }
 
-    /// How many of them a node leads.
+    /// Returns the number of shards that a node leads.
     pub(super) fn leads(&self, id: u64) -> usize {
         self.shard_leaders().filter(|leader| *leader == Some(id)).count()
     }
@@ -72,13 +72,13 @@ impl Status {
         self.groups.iter().filter(|group| group.group.starts_with("shard-")).map(|group| group.leader)
     }
 
-    /// True if just so many nodes belong, all are reached, and every group has a leader and as many voters as there
-    /// are nodes, of which none is behind.
+    /// Whether the cluster has exactly `nodes` reachable members, and every group has a leader and
+    /// that many voters without lag.
     pub(super) fn is_whole(&self, nodes: usize) -> bool {
-        // A node that is alone lists itself or nobody.
+        // A standalone node lists itself or no nodes.
         let belong = self.nodes.len() == nodes || (nodes == 1 && self.nodes.is_empty());
         let whole = |group: &GroupStatus| {
-            let level = group.members.iter().all(|member| member.votes && member.lag == Some(0));
+            let level = group.members.iter().all(|member| member.voter && member.lag == Some(0));
             group.leader.is_some() && group.members.len() == nodes && level
         };
         belong
@@ -87,13 +87,13 @@ impl Status {
             && self.groups.iter().all(whole)
     }
 
-    /// True if a node votes in every group, with no more entries to come than those under way.
+    /// Whether a node is a voter in every group, which implies that it has caught up.
     pub(super) fn votes_everywhere(&self, id: u64) -> bool {
-        let votes = |group: &GroupStatus| group.members.iter().any(|one| one.node == id && one.votes);
+        let votes = |group: &GroupStatus| group.members.iter().any(|one| one.node == id && one.voter);
         !self.groups.is_empty() && self.groups.iter().all(votes)
     }
 
-    /// True if no node leads many more shards than another.
+    /// Whether the numbers of shards led by the nodes differ by at most one.
     pub(super) fn is_spread(&self) -> bool {
         let counts: Vec<usize> = self.nodes.iter().map(|node| self.leads(node.id)).collect();
         match (counts.iter().min(), counts.iter().max()) {
@@ -102,25 +102,25 @@ impl Status {
         }
     }
 
-    /// The longest time of a request to another node and its answer, as the node that tells has it.
+    /// Returns the longest round-trip time that the reporting node measured.
     pub(super) fn round_trip(&self) -> Option<Duration> {
         self.nodes.iter().filter_map(|node| node.round_trip_us).max().map(Duration::from_micros)
     }
 }
 
-/// What a node says of the cluster; `None` if it says nothing.
+/// Returns the cluster status of a node, or `None` if it does not respond.
 pub(super) async fn status(program: &Path, data: &Path) -> Option<Status> {
     let text = said(program, &["cluster", "status", "--json"], data).await.ok()?;
     serde_json::from_str(&text).ok()
 }
 
-/// Where the accounts of a node are kept.
+/// Lists the accounts and their shards.
 pub(super) async fn kept(program: &Path, data: &Path) -> Result<Vec<Kept>, BenchError> {
     let text = said(program, &["account", "list", "--json"], data).await?;
     Ok(serde_json::from_str(&text)?)
 }
 
-/// What `estafette`, with these words, says of the node with this data.
+/// Runs `estafette` with these arguments on a data directory and returns its output.
 pub(super) async fn said(program: &Path, words: &[&str], data: &Path) -> Result<String, BenchError> {
     let mut command = Command::new(program);
     command.args(words).arg("--data").arg(data).stdin(Stdio::null()).kill_on_drop(true);
@@ -138,11 +138,11 @@ mod tests {
     use super::*;
 
     const TEXT: &str = r#"{"cluster":"c","node":4,"nodes":[
-        {"id":4,"address":"127.0.0.1:1","label":"a","reachable":true,"round_trip_us":null},
-        {"id":7,"address":"127.0.0.2:1","label":"b","reachable":true,"round_trip_us":250}],
+        {"id":4,"address":"127.0.0.1:1","zone":"a","reachable":true,"round_trip_us":null},
+        {"id":7,"address":"127.0.0.2:1","zone":"b","reachable":true,"round_trip_us":250}],
         "groups":[
-        {"group":"control","leader":7,"members":[{"node":4,"votes":true,"lag":0},{"node":7,"votes":true,"lag":0}]},
-        {"group":"shard-3","leader":4,"members":[{"node":4,"votes":true,"lag":0},{"node":7,"votes":VOTES,"lag":LAG}]}]}"#;
+        {"group":"control","leader":7,"members":[{"node":4,"voter":true,"lag":0},{"node":7,"voter":true,"lag":0}]},
+        {"group":"shard-3","leader":4,"members":[{"node":4,"voter":true,"lag":0},{"node":7,"voter":VOTES,"lag":LAG}]}]}"#;
 
     fn parse(votes: &str, lag: &str) -> Status {
         serde_json::from_str(&TEXT.replace("VOTES", votes).replace("LAG", lag)).unwrap()

@@ -1,7 +1,7 @@
-//! How long an account takes no mail when the node that leads its shard is killed.
+//! Measures how long an account accepts no mail after the leader of its shard is killed.
 //!
-//! Clients deliver to the account all the time, by the nodes that stay. The time without service is that between two
-//! deliveries that were acknowledged; the killed node comes back before the next turn.
+//! Clients deliver continuously through the surviving nodes. The outage is the gap between two
+//! acknowledged deliveries. The killed node is restarted before the next kill.
 
 use super::nodes::{Account, Nodes};
 use super::result::{Times, Verdict};
@@ -14,48 +14,48 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::time::{Duration, Instant};
 
-/// Clients, and the pause between two deliveries of all of them.
+/// The number of clients, and the interval between deliveries across all of them.
 const CLIENTS: u32 = 8;
 const EVERY: Duration = Duration::from_millis(20);
 /// Bytes of each message.
 const MESSAGE_BYTES: usize = 2 * 1024;
-/// Before the kill, and after mail is taken again.
+/// The steady load before the kill and after recovery.
 const STEADY: Duration = Duration::from_secs(2);
-/// An account that takes no mail for so long has none again.
+/// Timeout for service to resume.
 const SERVICE_MAX: Duration = Duration::from_secs(60);
-/// Between two looks.
+/// The polling interval.
 const LOOK_PAUSE: Duration = Duration::from_millis(20);
-/// For a killed node to be level again.
+/// Timeout for a killed node to catch up.
 const BACK_MAX: Duration = Duration::from_secs(180);
-/// What the longest may be.
+/// The target for the longest outage.
 const GAP_MOST_MS: f64 = 3_000.0;
 
-/// What was found.
+/// The results of the failover benchmark.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Failover {
-    /// Between two acknowledged deliveries.
+    /// The outages, measured between acknowledged deliveries.
     gap: Option<Times>,
     kills: Vec<Kill>,
-    /// Of how many shards the leader was killed.
+    /// The number of distinct shards whose leader was killed.
     shards: usize,
     wanted_ms: f64,
     verdict: Verdict,
 }
 
-/// One turn.
+/// The result of one kill.
 #[derive(Clone, Copy, Debug, Serialize)]
 struct Kill {
-    /// From 1.
+    /// The killed node, numbered from 1.
     node: usize,
     shard: u32,
     gap_ms: f64,
-    /// The same before the kill, to tell what the trickle itself is like.
+    /// The longest gap before the kill, as a baseline.
     gap_before_ms: f64,
     acknowledged: usize,
     failed: usize,
 }
 
-/// Kills leaders so many times.
+/// Kills a leader `kills` times.
 pub(super) async fn measure(
     kills: usize,
     nodes: &mut Nodes,
@@ -73,7 +73,7 @@ pub(super) async fn measure(
     Ok(Failover { gap, kills: turns, shards, wanted_ms: GAP_MOST_MS, verdict })
 }
 
-/// The accounts in such an order that the next one is in the next shard. As they were made, neighbours share a shard.
+/// Orders the accounts round-robin by shard. In creation order, neighbours share a shard.
 fn in_turns(accounts: &[Account]) -> Vec<Account> {
     let mut taken = BTreeMap::new();
     let mut places: Vec<(usize, &Account)> = Vec::new();
@@ -101,7 +101,7 @@ async fn kill(account: &Account, nodes: &mut Nodes) -> Result<Kill, BenchError> 
     tokio::time::sleep(STEADY).await;
     let killed = Instant::now();
     nodes.kill(victim);
-    // What was under way is acknowledged a moment after the kill: that is no service yet.
+    // Deliveries in flight may be acknowledged just after the kill, which does not show recovery.
     let end = killed + SERVICE_MAX;
     while !trickle.goes_on_after(killed + STEADY) && Instant::now() < end {
         tokio::time::sleep(LOOK_PAUSE).await;
@@ -119,7 +119,7 @@ async fn kill(account: &Account, nodes: &mut Nodes) -> Result<Kill, BenchError> 
 
 impl fmt::Display for Failover {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        // Of so few, the p99 is the longest.
+        // With so few samples, the p99 equals the maximum.
         let told = |gap: Times| {
             let (p50, longest) = (number(gap.p50_ms), number(gap.max_ms));
             format!("p50 {p50} ms, longest of {} kills {longest} ms", gap.count)

@@ -1,4 +1,4 @@
-//! What three nodes take that have nothing to do, by their number of shards.
+//! Measures the resource usage of three idle nodes for different numbers of shards.
 
 use super::nodes::Nodes;
 use super::scrape;
@@ -10,12 +10,12 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::time::{Duration, Instant};
 
-/// For what the making of groups has left to do.
+/// Time for background work to finish after the groups are created.
 const REST: Duration = Duration::from_secs(10);
-/// Ways of a node to another, as its metrics name them.
+/// The mesh channels, as named in the metrics.
 const LANES: [&str; 3] = ["urgent", "entries", "bulk"];
 
-/// With one number of shards.
+/// The results for one number of shards.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Idle {
     shards: usize,
@@ -28,19 +28,19 @@ pub(super) struct Idle {
 struct IdleNode {
     /// Shards that it leads.
     leads: usize,
-    /// Of one processor.
+    /// CPU usage in percent of one CPU.
     cpu_percent: f64,
     pss_mib: f64,
     rss_mib: f64,
     /// Requests that it sends to the others.
     requests_per_second: f64,
-    /// The same by lane.
+    /// Requests per second by channel.
     requests_by_lane: BTreeMap<&'static str, f64>,
-    /// Frames that it sends: requests, answers, and what keeps links alive.
+    /// Frames sent: requests, responses and keepalives.
     frames_per_second: f64,
 }
 
-/// What a node has used and sent up to now.
+/// A sample of a node's cumulative counters.
 struct Reading {
     at: Instant,
     cpu_seconds: f64,
@@ -48,7 +48,7 @@ struct Reading {
     frames: f64,
 }
 
-/// Watches the nodes for so long.
+/// Measures the nodes for `seconds`.
 pub(super) async fn measure(seconds: u64, nodes: &Nodes) -> Result<Idle, BenchError> {
     tokio::time::sleep(REST).await;
     let before = read(nodes).await?;
@@ -69,7 +69,7 @@ async fn read(nodes: &Nodes) -> Result<Vec<Reading>, BenchError> {
         let cpu_seconds = nodes.pid(number).map_or(0.0, |pid| usage(pid).cpu_seconds);
         let text = scrape::text(&nodes.address(number, "http")?).await?;
         let calls = |lane: &'static str| {
-            (lane, scrape::sum(&text, "estafette_mesh_calls_total", &format!("lane=\"{lane}\"")))
+            (lane, scrape::sum(&text, "estafette_mesh_requests_total", &format!("channel=\"{lane}\"")))
         };
         all.push(Reading {
             at: Instant::now(),

@@ -1,7 +1,8 @@
-//! How long a delivery takes when nothing else is to be done, beside what a sync of the same disk takes.
+//! Measures delivery latency on an otherwise idle server, and the fsync latency of the same disk.
 //!
-//! One session goes to the first node; of three nodes, that one leads some of the accounts' shards, and sends the
-//! deliveries to the others' leaders on. Syncs and deliveries take turns, for the disk of a machine drifts.
+//! One session connects to the first node. In a cluster, that node leads some shards and forwards
+//! the other deliveries to their leaders. Fsyncs and deliveries alternate because disk performance
+//! drifts.
 
 use super::nodes::Nodes;
 use super::result::{Times, Verdict};
@@ -16,36 +17,36 @@ use std::time::Duration;
 
 /// Bytes of each message, and of each sync.
 const MESSAGE_BYTES: usize = 4 * 1024;
-/// Turns that all of it is measured in.
+/// The number of rounds.
 const TURNS: usize = 5;
-/// Syncs of a turn that are timed.
+/// Timed fsyncs per round.
 const SYNCS: usize = 60;
-/// Syncs that a delivery may take as long as, with one round trip.
+/// The latency target is this many fsyncs plus one round trip.
 const SYNCS_MOST: f64 = 2.0;
-/// Deliveries of a turn before the first that counts.
+/// Warm-up deliveries per round.
 const WARM: usize = 20;
 
-/// What was found.
+/// The results of the latency benchmark.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Latency {
     alone: Option<Times>,
     three: Option<Times>,
-    /// Of those, to accounts whose shard is led by the node of the session.
+    /// Deliveries to shards that the session's node leads.
     three_led_here: Option<Times>,
-    /// Likewise by another node.
+    /// Deliveries to shards that another node leads.
     three_led_elsewhere: Option<Times>,
     /// One fdatasync, alone on the disk.
     sync: Option<Times>,
-    /// Likewise, with as many at once as there are nodes: here they share one disk.
+    /// One fdatasync with one concurrent writer per node, because the nodes share a disk.
     syncs_at_once: Option<Times>,
-    /// A request to another node and its answer, as nodes measure it themselves.
+    /// The round-trip time between nodes, as the nodes measure it.
     round_trip_ms: Option<f64>,
-    /// What the p50 of three nodes may be.
+    /// The target for the p50 of three nodes.
     wanted_ms: Option<f64>,
     verdict: Verdict,
 }
 
-/// Delivers so many messages on both.
+/// Delivers `messages` messages to each setup.
 pub(super) async fn measure(
     messages: usize,
     folder: &Path,
@@ -79,7 +80,7 @@ pub(super) async fn measure(
     })
 }
 
-/// The syncs of so many writers at the same time.
+/// Times the fsyncs of concurrent writers.
 fn at_once(folder: &Path, writers: usize) -> Result<Vec<Duration>, BenchError> {
     let one = |number: usize| sync_times(&folder.join(format!("sync{number}")), MESSAGE_BYTES, SYNCS);
     std::thread::scope(|scope| {
@@ -90,7 +91,8 @@ fn at_once(folder: &Path, writers: usize) -> Result<Vec<Duration>, BenchError> {
     })
 }
 
-/// Delivers one after the other to the accounts in turn: how long each took, and whether its node led.
+/// Delivers sequentially to the accounts. Returns, per delivery, whether the node led the shard and
+/// the latency.
 async fn deliver(messages: usize, nodes: &Nodes) -> Result<Vec<(bool, Duration)>, BenchError> {
     let status = nodes.status().await.unwrap_or_default();
     let mut courier = Courier::open(&nodes.address(0, "lmtp")?, 0).await?;

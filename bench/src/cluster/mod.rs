@@ -1,8 +1,8 @@
-//! What a cluster costs: three nodes on this machine, beside one.
+//! Measures the overhead of clustering by comparing three local nodes with a single node.
 //!
-//! All nodes share the processors and the disk here, so three of them have three times the work for what one has; what
-//! machines of their own would do is better. Each part stands by itself and can be chosen. Nodes are children of this
-//! program, in a folder that is made for them and removed in the end.
+//! The nodes share the CPUs and the disk, so separate machines would perform better. Each part of
+//! the benchmark can run on its own. The nodes are child processes in a working directory that is
+//! removed afterwards.
 
 mod control;
 mod failover;
@@ -27,85 +27,86 @@ use std::time::Duration;
 
 /// Nodes of a cluster.
 const NODES: usize = 3;
-/// Accounts where there are only to be some.
+/// The number of accounts in the idle benchmark.
 const ACCOUNTS_FEW: usize = 12;
-/// Messages that one session fills a node with.
+/// The limit of messages per session while filling the nodes.
 const SESSION_MESSAGES_MAX: usize = 1_000_000;
 
-/// Measures three nodes beside one: deliveries, idling, and what happens when one is lost.
+/// Compare three nodes with one: deliveries, idle usage and recovery from node failure.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct Cluster {
-    /// The program `estafette`.
+    /// Path of the `estafette` executable.
     #[arg(long, default_value = "estafette")]
     program: PathBuf,
-    /// A folder on the disk to be measured, made anew and removed in the end [default: a temporary one].
+    /// Working directory on the disk under test; must not exist, and is removed afterwards
+    /// [default: a temporary one].
     #[arg(long)]
     folder: Option<PathBuf>,
-    /// What is measured.
+    /// Benchmarks to run.
     #[arg(long, value_enum, value_delimiter = ',', default_values_t = Part::value_variants().to_vec())]
     parts: Vec<Part>,
-    /// Accounts that mail is delivered to.
+    /// Number of recipient accounts.
     #[arg(long, default_value_t = 60)]
     accounts: usize,
-    /// Shards for each of three nodes; 0 for their own choice.
+    /// Shards per node of the cluster; 0 uses the server's default.
     #[arg(long, default_value_t = 0)]
     shards: u32,
-    /// Shards of the node that is alone; 0 for its own choice.
+    /// Shards of the single node; 0 uses the server's default.
     #[arg(long, default_value_t = 0)]
     shards_alone: u32,
-    /// throughput: sessions at the same time, one load for each number.
+    /// throughput: numbers of concurrent sessions, one workload per value.
     #[arg(long, value_delimiter = ',', default_values_t = [20, 1, 100])]
     sessions: Vec<usize>,
-    /// throughput: rounds, in each of which both run every load.
+    /// throughput: number of rounds; each runs every workload on both setups.
     #[arg(long, default_value_t = 3)]
     rounds: usize,
-    /// throughput: seconds that a load lasts.
+    /// throughput: duration of each workload, in seconds.
     #[arg(long, default_value_t = 4.0)]
     seconds: f64,
-    /// latency: messages.
+    /// latency: number of messages.
     #[arg(long, default_value_t = 500)]
     messages: usize,
-    /// idle: shards for each of three nodes, one cluster for each number.
+    /// idle: shards per node, one cluster per value.
     #[arg(long, value_delimiter = ',', default_values_t = [4, 22, 86])]
     idle_shards: Vec<u32>,
-    /// idle: seconds that nodes are watched.
+    /// idle: duration of the measurement, in seconds.
     #[arg(long, default_value_t = 30)]
     idle_seconds: u64,
-    /// failover: how often a leader is killed.
+    /// failover: number of times that a leader is killed.
     #[arg(long, default_value_t = 20)]
     kills: usize,
-    /// wipe: GiB of mail.
+    /// wipe: amount of stored mail, in GiB.
     #[arg(long, default_value_t = 1.0)]
     gib: f64,
-    /// wipe: entries after which the log of a group is made short, so that what was before comes as a snapshot and
-    /// bodies, as in a cluster of some age.
+    /// wipe: compact each Raft log after this many entries, so that older data is transferred as a
+    /// snapshot and blobs, as in a long-running cluster.
     #[arg(long, default_value_t = 1_000)]
     snapshot_after: u64,
     #[command(flatten)]
     returning: Returning,
-    /// A setting of every node, as `SECTION.NAME=VALUE` (VALUE as in the file of settings); again for each.
+    /// Set a setting on every node, as `SECTION.NAME=VALUE` with a TOML value. May be repeated.
     #[arg(long = "set", value_name = "SETTING", value_parser = Setting::parse)]
     settings: Vec<Setting>,
-    /// Write all figures to this file as JSON.
+    /// Write the results to this file as JSON.
     #[arg(long)]
     json: Option<PathBuf>,
-    /// What is measured, as it is told with the figures; without, the commit of the present folder.
+    /// Commit to name in the results [default: the commit of the current directory].
     #[arg(long)]
     commit: Option<String>,
 }
 
-/// What can be measured.
+/// A part of the cluster benchmark.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 enum Part {
-    /// Deliveries a second.
+    /// Deliveries per second.
     Throughput,
-    /// The time of a delivery with nothing else to do.
+    /// Delivery latency without other load.
     Latency,
-    /// What nodes take with nothing to do.
+    /// Resource usage of idle nodes.
     Idle,
-    /// The time without a leader.
+    /// Outage after a leader is killed.
     Failover,
-    /// The time until a node that lost its disk has all again.
+    /// Time to rebuild a node that lost its disk.
     Wipe,
 }
 
@@ -115,7 +116,7 @@ impl std::fmt::Display for Part {
     }
 }
 
-/// A folder that is removed in the end.
+/// A directory that is removed on drop.
 struct Folder(PathBuf);
 
 impl Drop for Folder {
@@ -125,11 +126,11 @@ impl Drop for Folder {
 }
 
 impl Cluster {
-    /// Runs it and prints what was found.
+    /// Runs the benchmarks and prints the results.
     pub(crate) async fn run(self) -> Result<(), BenchError> {
         let name = format!("estafette-cluster-{}", std::process::id());
         let folder = self.folder.clone().unwrap_or_else(|| std::env::temp_dir().join(name));
-        // Not one that holds something else: only what is made here is removed.
+        // Fail if the directory exists, so that only files of this run are removed.
         std::fs::create_dir(&folder)?;
         let folder = Folder(folder);
         let mut report = Report::new(self.head());
@@ -139,13 +140,13 @@ impl Cluster {
         }
         bar.enable_steady_tick(Duration::from_secs(1));
         for part in Part::value_variants() {
-            // A pair of clusters serves both.
+            // Latency and throughput are measured together, on the same nodes.
             let with_throughput = *part == Part::Latency && self.wants(Part::Throughput);
             if self.wants(*part) && !with_throughput {
                 bar.set_message(part.to_string());
                 let measured = self.part(*part, &folder, &mut report, &bar).await;
                 report.failures.extend(measured.err().map(|error| format!("{part}: {error}")));
-                // What is measured is not lost when a later part cannot be.
+                // Save the results so far in case a later part fails.
                 if let Some(path) = &self.json {
                     std::fs::write(path, serde_json::to_vec_pretty(&report)?)?;
                 }
@@ -156,7 +157,7 @@ impl Cluster {
         Ok(())
     }
 
-    /// Of what, where and when. No other server takes part.
+    /// Builds the report header, which lists only Estafette.
     fn head(&self) -> Head {
         let mut head = Head::read(&self.program, self.commit.as_deref());
         head.programs.truncate(1);
@@ -193,7 +194,7 @@ impl Cluster {
                 let mut make = self.make(NODES, self.shards, self.accounts);
                 let own = [
                     Setting::new("raft", "snapshot_after_entries", self.snapshot_after),
-                    Setting::new("smtp", "messages_max", SESSION_MESSAGES_MAX),
+                    Setting::new("smtp", "max_messages", SESSION_MESSAGES_MAX),
                 ];
                 make.settings.splice(0..0, own);
                 let (_own, mut nodes) = start(folder, make).await?;
@@ -203,7 +204,7 @@ impl Cluster {
         }
     }
 
-    /// The parts in which three nodes stand beside one.
+    /// Runs the parts that compare three nodes with one.
     async fn beside_one(
         &self,
         folder: &Folder,
@@ -228,7 +229,7 @@ impl Cluster {
         Ok(())
     }
 
-    /// So many nodes; their folder is given by who starts them.
+    /// Builds the options of a cluster. [`start`] sets the directory.
     fn make(&self, nodes: usize, shards: u32, accounts: usize) -> Make {
         Make {
             program: self.program.clone(),
@@ -241,7 +242,7 @@ impl Cluster {
     }
 }
 
-/// Starts nodes in a folder of their own, which is to go after them.
+/// Starts nodes in their own directory, which must be dropped after them.
 async fn start(folder: &Folder, make: Make) -> Result<(Folder, Nodes), BenchError> {
     let own = Folder(folder.0.join(format!("{}-nodes", make.nodes)));
     std::fs::create_dir(&own.0)?;

@@ -1,7 +1,8 @@
-//! The nodes of one cluster on this machine: child processes, each with a folder of its own and an address of loopback.
+//! Runs the nodes of a local cluster as child processes, each with its own data directory and
+//! loopback address.
 //!
-//! A node that is alone is made by the same hands, so that it has the same settings. Whatever is waited for has an end;
-//! nodes end with this value.
+//! A single node is started by the same code, so that its settings are the same. Every wait has a
+//! timeout, and the nodes are terminated on drop.
 
 use super::control::{self, Status};
 use crate::error::BenchError;
@@ -14,29 +15,29 @@ use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-/// For all replicas to be where they are to be: with hundreds of shards, this takes a while.
+/// Timeout for replica placement, which is slow with hundreds of shards.
 const SETTLE_MAX: Duration = Duration::from_secs(600);
-/// For leaders to be spread afterwards; a cluster that does not is measured as it is.
+/// Timeout for leaders to be balanced. After it, the cluster is measured as it is.
 const SPREAD_MAX: Duration = Duration::from_secs(60);
-/// For accounts to be in their shards.
+/// Timeout for accounts to be rebalanced.
 const EVEN_MAX: Duration = Duration::from_secs(180);
-/// Between two looks.
+/// The polling interval.
 const LOOK_PAUSE: Duration = Duration::from_millis(250);
 
 /// A node by its number, from 0.
 pub(super) type Number = usize;
 
-/// How a cluster is made.
+/// The options of a cluster.
 #[derive(Clone, Debug)]
 pub(super) struct Make {
     pub(super) program: PathBuf,
-    /// Made for it, and removed by whoever owns it.
+    /// The working directory, which the caller creates and removes.
     pub(super) folder: PathBuf,
     pub(super) nodes: usize,
-    /// Shards for each node; 0 for its own choice.
+    /// Shards per node. 0 uses the server's default.
     pub(super) shards: u32,
     pub(super) accounts: usize,
-    /// Further settings; of two for the same, the later one holds.
+    /// Additional settings. Later values override earlier ones.
     pub(super) settings: Vec<Setting>,
 }
 
@@ -45,7 +46,7 @@ pub(super) struct Make {
 pub(super) struct Setting {
     section: String,
     name: String,
-    /// As it stands in the file.
+    /// The value in TOML syntax.
     value: String,
 }
 
@@ -61,7 +62,7 @@ impl Setting {
         Ok(Setting::new(section.trim(), name.trim(), value.trim()))
     }
 
-    /// The file with all of these.
+    /// Renders the settings as a configuration file.
     fn file(settings: &[Setting]) -> String {
         let mut sections: BTreeMap<&str, BTreeMap<&str, &str>> = BTreeMap::new();
         for Setting { section, name, value } in settings {
@@ -75,18 +76,19 @@ impl Setting {
     }
 }
 
-/// How a node that lost all comes back.
+/// Options for rebuilding a wiped node.
 #[derive(Args, Clone, Debug, Default)]
 pub(super) struct Returning {
-    /// wipe: a folder, which is there and empty, for the data of the node that comes back [default: where it was]. On
-    /// another disk, what it writes does not hold up the others, as on machines of their own. It is left there.
+    /// wipe: existing empty directory for the data of the rebuilt node [default: its previous
+    /// location]. On another disk, its writes do not slow down the other nodes. The directory is
+    /// not removed.
     #[arg(id = "returning_data", long = "returning-data")]
     data: Option<PathBuf>,
-    /// wipe: the node that comes back has the processors only while nobody else wants them. What it works then holds up the
-    /// others no more than on a machine of its own; what they do for it still counts.
+    /// wipe: run the rebuilt node at idle CPU priority, as if it had its own machine. The work that
+    /// the other nodes do for it still counts.
     #[arg(id = "returning_apart", long = "returning-apart")]
     apart: bool,
-    /// wipe: seconds that deliveries are watched before the node is lost, and again while it is away.
+    /// wipe: seconds to measure deliveries before the node fails, and again while it is down.
     #[arg(long = "watch-seconds", default_value_t = 60)]
     pub(super) watch_seconds: u64,
 }
@@ -98,7 +100,7 @@ pub(super) struct Account {
     pub(super) shard: u32,
 }
 
-/// A cluster that runs, but for nodes that were killed.
+/// A running cluster, in which some nodes may have been killed.
 pub(super) struct Nodes {
     make: Make,
     members: Vec<Member>,
@@ -107,13 +109,13 @@ pub(super) struct Nodes {
 
 struct Member {
     plan: Plan,
-    /// Where the others reach it.
+    /// The mesh address.
     mesh: String,
     server: Option<Estafette>,
 }
 
 impl Nodes {
-    /// Starts them one after the other, and waits until each has its share.
+    /// Starts the nodes one by one, and waits until replicas and accounts are balanced.
     pub(super) async fn start(make: Make) -> Result<Nodes, BenchError> {
         let mut nodes = Nodes { members: Vec::new(), accounts: Vec::new(), make };
         for number in 0..nodes.make.nodes {
@@ -130,7 +132,7 @@ impl Nodes {
         Ok(nodes)
     }
 
-    /// Has the accounts, which the first node made alone, spread over the shards of all.
+    /// Rebalances the accounts, which the first node created, over all shards.
     async fn even_out(&mut self) -> Result<(), BenchError> {
         if self.members.len() > 1 {
             self.say(0, &["cluster", "rebalance"]).await?;
@@ -142,7 +144,7 @@ impl Nodes {
             let of = |shard| self.accounts.iter().filter(|account| account.shard == shard).count();
             let used: BTreeMap<u32, usize> =
                 self.accounts.iter().map(|account| (account.shard, of(account.shard))).collect();
-            // As even as whole accounts allow, and one more.
+            // Allow one account more than a perfectly even distribution.
             if used.values().all(|count| *count <= self.accounts.len().div_ceil(shards) + 1) {
                 return Ok(());
             }
@@ -168,7 +170,7 @@ impl Nodes {
         let mut settings = vec![
             Setting::new("node", "shards", self.make.shards),
             Setting::new("cluster", "listen", format!("{mesh:?}")),
-            Setting::new("cluster", "label", format!("\"node{last}\"")),
+            Setting::new("cluster", "zone", format!("\"node{last}\"")),
         ];
         settings.extend_from_slice(&self.make.settings);
         plan.configure(&Setting::file(&settings))?;
@@ -180,7 +182,8 @@ impl Nodes {
         self.members.get(number).ok_or_else(unknown)
     }
 
-    /// A node with an empty folder joins; another one gives the token, by `init` or `token`.
+    /// Joins a node with an empty data directory. `word` is the command, `init` or `token`, that
+    /// gets the token from another node.
     pub(super) async fn join(&self, number: Number, word: &str) -> Result<(), BenchError> {
         let by = self.running().find(|other| *other != number).unwrap_or_default();
         let token = self.say(by, &["cluster", word]).await?;
@@ -205,7 +208,7 @@ impl Nodes {
         }
     }
 
-    /// Nothing of a node's data is left; it does not run. How it is to come back is said.
+    /// Kills a node, removes its data, and applies the options for its rebuild.
     pub(super) fn wipe(&mut self, number: Number, returning: &Returning) -> Result<(), BenchError> {
         self.kill(number);
         if let Some(member) = self.members.get_mut(number) {
@@ -225,23 +228,23 @@ impl Nodes {
         self.members.iter().enumerate().filter(|(_, one)| one.server.is_some()).map(|(number, _)| number)
     }
 
-    /// Those, but one.
+    /// Returns the running nodes except `number`.
     pub(super) fn others(&self, number: Number) -> Vec<Number> {
         self.running().filter(|other| *other != number).collect()
     }
 
-    /// Where a node listens for this.
+    /// Returns the address of a node's listener.
     pub(super) fn address(&self, number: Number, service: &'static str) -> Result<String, BenchError> {
         let address = self.member(number)?.server.as_ref().and_then(|server| server.listener(service));
         address.ok_or_else(|| BenchError::Unknown { what: "listener", name: service.to_owned() })
     }
 
-    /// Where these nodes take mail.
+    /// Returns the LMTP addresses of these nodes.
     pub(super) fn doors(&self, of: &[Number]) -> Result<Vec<String>, BenchError> {
         of.iter().map(|number| self.address(*number, "lmtp")).collect()
     }
 
-    /// The same for a load, of all that run.
+    /// Returns the LMTP targets of all running nodes.
     pub(super) fn targets(&self) -> Result<Vec<Target>, BenchError> {
         let doors = self.doors(&self.running().collect::<Vec<_>>())?;
         Ok(doors.iter().map(|door| Target::plain(door)).collect())
@@ -257,13 +260,13 @@ impl Nodes {
         self.members.get(number)?.server.as_ref()?.pids().first().copied()
     }
 
-    /// CPU seconds that each node has used; 0 of one that does not run.
+    /// Returns the CPU seconds that each node has used, or 0 for a stopped node.
     pub(super) fn cpu_seconds(&self) -> Vec<f64> {
         let of = |number| self.pid(number).map_or(0.0, |pid| usage(pid).cpu_seconds);
         (0..self.members.len()).map(of).collect()
     }
 
-    /// Where a node's data lies.
+    /// Returns the data directory of a node.
     pub(super) fn data(&self, number: Number) -> Result<PathBuf, BenchError> {
         Ok(self.member(number)?.plan.data())
     }
@@ -272,12 +275,12 @@ impl Nodes {
         &self.make.program
     }
 
-    /// What the program says on a node, with these words.
+    /// Runs `estafette` with these arguments on a node and returns its output.
     pub(super) async fn say(&self, number: Number, words: &[&str]) -> Result<String, BenchError> {
         control::said(self.program(), words, &self.data(number)?).await
     }
 
-    /// What the first of these nodes that answers says.
+    /// Returns the status from the first of these nodes that responds.
     pub(super) async fn status_of(&self, of: &[Number]) -> Option<Status> {
         for number in of {
             if let Some(status) = control::status(self.program(), &self.data(*number).ok()?).await {
@@ -287,12 +290,12 @@ impl Nodes {
         None
     }
 
-    /// The same of all that run.
+    /// Returns the status from the first running node that responds.
     pub(super) async fn status(&self) -> Option<Status> {
         self.status_of(&self.running().collect::<Vec<_>>()).await
     }
 
-    /// The number that the cluster has given to a node.
+    /// Returns the cluster's ID of a node.
     pub(super) fn id(&self, status: &Status, number: Number) -> Option<u64> {
         status.id(&self.members.get(number)?.mesh)
     }
@@ -315,7 +318,8 @@ impl Nodes {
         (0..self.members.len()).map(of).collect()
     }
 
-    /// Waits until all nodes have all of all groups and vote, then for leaders to be spread.
+    /// Waits until all nodes are up-to-date voters in all groups, and then until leaders are
+    /// balanced.
     pub(super) async fn settle(&self, wait: Duration) -> Result<Status, BenchError> {
         let end = Instant::now() + wait;
         let mut spread_end = None;
@@ -333,7 +337,7 @@ impl Nodes {
         }
     }
 
-    /// The accounts of the demonstration, with their shards.
+    /// Returns the demo accounts with their shards.
     async fn kept(&self) -> Result<Vec<Account>, BenchError> {
         let kept = control::kept(self.program(), &self.data(0)?).await?;
         let shards: BTreeMap<String, u32> =
@@ -353,10 +357,15 @@ mod tests {
 
     #[test]
     fn settings_are_put_together_by_section() {
-        let given =
-            ["raft.company_wait_ms=3", "node.shards = 4", "cluster.listen=\"[::1]:1=2\"", "node.shards=5"];
+        let given = [
+            "raft.snapshot_after_entries=3",
+            "node.shards = 4",
+            "cluster.listen=\"[::1]:1=2\"",
+            "node.shards=5",
+        ];
         let settings: Vec<Setting> = given.iter().map(|text| Setting::parse(text).unwrap()).collect();
-        let file = "[cluster]\nlisten = \"[::1]:1=2\"\n[node]\nshards = 5\n[raft]\ncompany_wait_ms = 3\n";
+        let file =
+            "[cluster]\nlisten = \"[::1]:1=2\"\n[node]\nshards = 5\n[raft]\nsnapshot_after_entries = 3\n";
         assert_eq!(Setting::file(&settings), file);
         assert!(Setting::parse("shards=5").is_err() && Setting::parse("node.shards").is_err());
     }

@@ -1,4 +1,4 @@
-//! What the parts have found, as text and as JSON.
+//! The results of the cluster benchmark, as text and as JSON.
 
 use super::{failover::Failover, idle::Idle, latency::Latency, throughput::Throughput, wipe::Wipe};
 pub(super) use crate::report::Verdict;
@@ -7,7 +7,7 @@ use serde::Serialize;
 use std::fmt;
 use std::time::Duration;
 
-/// All of it; parts that were not asked for are left out.
+/// The results of all parts that were run.
 #[derive(Debug, Serialize)]
 pub(super) struct Report {
     pub(super) head: Head,
@@ -26,7 +26,7 @@ pub(super) struct Report {
 }
 
 impl Report {
-    /// Without figures yet.
+    /// Creates an empty report.
     pub(super) fn new(head: Head) -> Report {
         Report {
             head,
@@ -53,7 +53,7 @@ impl fmt::Display for Report {
     }
 }
 
-/// How long many of the same took.
+/// A summary of latencies.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize)]
 pub(super) struct Times {
     pub(super) count: usize,
@@ -63,12 +63,12 @@ pub(super) struct Times {
 }
 
 impl Times {
-    /// Of these; `None` of none.
+    /// Summarizes the samples. `None` if there are none.
     pub(super) fn of(times: impl IntoIterator<Item = Duration>) -> Option<Times> {
         let mut times: Vec<Duration> = times.into_iter().collect();
         times.sort_unstable();
         let last = times.len().checked_sub(1)?;
-        // As many of a hundred take no longer.
+        // Nearest-rank percentile.
         let ms = |percent: usize| {
             let rank = (times.len() * percent).div_ceil(100).saturating_sub(1).min(last);
             times.get(rank).map_or(0.0, |time| time.as_secs_f64() * 1000.0)

@@ -1,7 +1,7 @@
-//! How many deliveries a second three nodes take, beside one.
+//! Compares the delivery throughput of three nodes with that of one.
 //!
-//! Both run all the time and are loaded in turns, seconds apart; another begins in each round. The load takes its part of
-//! the same processors.
+//! Both setups run throughout and are loaded alternately, seconds apart, in an order that changes
+//! each round. The load generator shares their CPUs.
 
 use super::nodes::Nodes;
 use super::result::{Verdict, percent};
@@ -15,16 +15,16 @@ use std::time::{Duration, Instant};
 
 /// Bytes of each message.
 const MESSAGE_BYTES: usize = 4 * 1024;
-/// Deliveries a second that three nodes have to reach, as a share of those of one.
+/// The target throughput of three nodes, as a fraction of that of one.
 const SHARE_LEAST: f64 = 1.0 / 3.0;
-/// After a load, for what nodes have put off until then.
+/// Time for deferred work to finish after a workload.
 const REST: Duration = Duration::from_secs(2);
-/// How long nodes are watched that have nothing to do: what they take then is no part of a message.
+/// The duration of the idle measurement, whose CPU usage is subtracted from that of deliveries.
 const IDLE: Duration = Duration::from_secs(5);
-/// How long both are loaded before anything counts.
+/// The duration of the warm-up.
 const WARM_SECONDS: f64 = 1.0;
 
-/// What is to be measured.
+/// The options of the throughput benchmark.
 #[derive(Clone, Debug)]
 pub(super) struct Order {
     pub(super) sessions: Vec<usize>,
@@ -32,43 +32,43 @@ pub(super) struct Order {
     pub(super) seconds: f64,
 }
 
-/// With one number of sessions.
+/// The results for one number of sessions.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Throughput {
     sessions: usize,
     alone: Side,
     three: Side,
-    /// Three nodes' deliveries a second as a share of one's, by rounds.
+    /// The throughput of three nodes as a fraction of that of one, over all rounds.
     share: Option<Spread>,
     wanted: f64,
     verdict: Verdict,
 }
 
-/// One node, or three: medians of the rounds.
+/// The results of one setup, over all rounds.
 #[derive(Clone, Debug, Default, Serialize)]
 struct Side {
     per_second: Option<Spread>,
     p50_ms: Option<Spread>,
     p99_ms: Option<Spread>,
-    /// CPU time of each node for a message of all, without what it takes when idle.
+    /// Each node's CPU time per message delivered to the cluster, excluding idle usage.
     cpu_ms_each: Vec<Spread>,
     /// How many shards each node leads.
     leads: Vec<usize>,
 }
 
-/// One load on one of both.
+/// The result of one workload on one setup.
 struct Run {
     load: LoadResult,
     cpu_ms_each: Vec<f64>,
 }
 
-/// A side, and the share of a processor that each of its nodes takes when idle.
+/// A setup and the idle CPU usage of each of its nodes.
 struct Loaded<'a> {
     nodes: &'a Nodes,
     idle: Vec<f64>,
 }
 
-/// Loads both in turns.
+/// Loads both setups alternately.
 pub(super) async fn measure(
     order: &Order,
     alone: &Nodes,
@@ -80,7 +80,7 @@ pub(super) async fn measure(
     for sessions in order.sessions.iter().copied() {
         let (mut of_alone, mut of_three) = (Vec::new(), Vec::new());
         for round in 0..order.rounds.max(1) {
-            // Another one begins in each round.
+            // Alternate the order in each round.
             if round % 2 == 0 {
                 of_alone.push(alone.load(sessions, order.seconds).await?);
                 of_three.push(three.load(sessions, order.seconds).await?);
@@ -104,7 +104,7 @@ pub(super) async fn measure(
 }
 
 impl Loaded<'_> {
-    /// Loads it once for nothing, and then watches it at rest.
+    /// Runs a warm-up and then measures idle CPU usage.
     async fn warm(nodes: &Nodes, sessions: usize) -> Result<Loaded<'_>, BenchError> {
         let mut side = Loaded { nodes, idle: Vec::new() };
         side.load(sessions, WARM_SECONDS).await?;
@@ -123,7 +123,7 @@ impl Loaded<'_> {
             recipients: self.nodes.recipients(),
             size: MESSAGE_BYTES,
             span: Span::seconds(seconds),
-            // CPU is read by nodes here, and nodes of a cluster never rest wholly.
+            // CPU time is measured per node here, and cluster nodes are never completely idle.
             meter: Meter::default(),
         };
         let (before, began) = (self.nodes.cpu_seconds(), Instant::now());

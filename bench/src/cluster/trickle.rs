@@ -1,6 +1,7 @@
-//! A steady trickle of deliveries by several clients, who go on with another session when one fails.
+//! A steady, low rate of deliveries from several clients, which reconnect after a failure.
 //!
-//! Each client is due at its own moments, whatever became of its last message; it never has two under way.
+//! Each client follows a fixed schedule regardless of earlier outcomes, and has at most one message
+//! in flight.
 
 use crate::error::BenchError;
 use crate::load::Courier;
@@ -10,22 +11,23 @@ use std::time::{Duration, Instant};
 use tokio::task::JoinSet;
 use tokio::time::{MissedTickBehavior, interval_at, sleep, timeout};
 
-/// A client waits so long for an acknowledgement, and then tries another node: longer than a node looks for a leader.
+/// The timeout after which a client tries another node. It exceeds a node's timeout for finding a
+/// leader.
 const PATIENCE: Duration = Duration::from_secs(12);
-/// After a session that failed.
+/// The delay after a failed session.
 const FAILED_PAUSE: Duration = Duration::from_millis(20);
 
-/// What a trickle is.
+/// The parameters of the load.
 #[derive(Clone, Debug)]
 pub(super) struct Flow {
-    /// Where nodes take mail, host:port.
+    /// LMTP addresses, as host:port.
     pub(super) doors: Vec<String>,
-    /// Taken in turn.
+    /// Recipients, used round-robin.
     pub(super) recipients: Vec<String>,
-    /// Between two deliveries of all clients together.
+    /// The interval between deliveries across all clients.
     pub(super) every: Duration,
     pub(super) clients: u32,
-    /// Of each message.
+    /// The message size.
     pub(super) bytes: usize,
 }
 
@@ -36,7 +38,7 @@ pub(super) struct Delivered {
     pub(super) took: Duration,
 }
 
-/// What is seen so far.
+/// The outcomes so far.
 #[derive(Debug, Default)]
 struct Seen {
     delivered: Vec<Delivered>,
@@ -44,7 +46,7 @@ struct Seen {
 }
 
 impl Seen {
-    /// An attempt that took so long, or failed.
+    /// Records the latency of an attempt, or a failure for `None`.
     fn note(&mut self, took: Option<Duration>) {
         match took {
             Some(took) => self.delivered.push(Delivered { at: Instant::now(), took }),
@@ -53,7 +55,7 @@ impl Seen {
     }
 }
 
-/// A trickle under way.
+/// A running load.
 pub(super) struct Trickle {
     stop: Arc<AtomicBool>,
     seen: Arc<Mutex<Seen>>,
@@ -61,7 +63,6 @@ pub(super) struct Trickle {
 }
 
 impl Trickle {
-    /// Begins one.
     pub(super) fn start(flow: Flow) -> Trickle {
         let (stop, seen) = (Arc::<AtomicBool>::default(), Arc::<Mutex<Seen>>::default());
         let mut clients = JoinSet::new();
@@ -77,7 +78,7 @@ impl Trickle {
         seen.delivered.iter().any(|delivered| delivered.at > moment)
     }
 
-    /// Ends it: all that was acknowledged, in order, and how many attempts failed.
+    /// Stops the load. Returns the acknowledged deliveries in order, and the number of failures.
     pub(super) async fn stop(mut self) -> Result<(Vec<Delivered>, usize), BenchError> {
         self.stop.store(true, Ordering::Relaxed);
         while let Some(ended) = self.clients.join_next().await {
@@ -115,7 +116,7 @@ async fn client(flow: Flow, number: u32, stop: Arc<AtomicBool>, seen: Arc<Mutex<
     }
 }
 
-/// One of a list that begins anew at its end.
+/// Indexes a list cyclically.
 fn nth(list: &[String], at: usize) -> &str {
     list.get(at % list.len().max(1)).map(String::as_str).unwrap_or_default()
 }
@@ -136,7 +137,8 @@ async fn deliver(
     Ok(began.elapsed())
 }
 
-/// The longest time without an acknowledgement that ends after this moment, or does not end until the trickle does.
+/// Returns the longest gap between acknowledgements that ends after `after`. The last gap ends at
+/// `end`.
 pub(super) fn longest_gap(delivered: &[Delivered], after: Instant, end: Instant) -> Duration {
     let moments = || delivered.iter().map(|delivered| delivered.at);
     let ends = moments().skip(1).chain([end]);

@@ -1,4 +1,5 @@
-//! How long a node that has lost its disk takes to have all mail again, and what others notice of it.
+//! Measures the time to rebuild a node that lost its disk, and the effect of the rebuild on
+//! deliveries.
 
 use super::nodes::{Nodes, Number, Returning};
 use super::result::Times;
@@ -15,57 +16,59 @@ use std::fmt;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-/// Sizes of messages, and the share of all bytes that each gets, in percent; the small ones last, so that little of it
-/// is in the entries that logs keep.
+/// Message sizes, each with its percentage of all bytes. Small messages come last, so that little
+/// data remains in the retained log entries.
 const SIZES: [(usize, usize); 4] = [(2 << 20, 20), (256 << 10, 30), (32 << 10, 30), (4 << 10, 20)];
-/// Sessions that fill.
+/// The number of sessions that fill the cluster.
 const FILLERS: usize = 12;
-/// The trickle: clients, the pause between two deliveries, bytes of each.
+/// The background load: clients, interval between deliveries, and message size.
 const CLIENTS: u32 = 8;
 const EVERY: Duration = Duration::from_millis(20);
 const MESSAGE_BYTES: usize = 4 << 10;
-/// For what the filling has left to do.
+/// Time for background work to finish.
 const REST: Duration = Duration::from_secs(10);
 /// See [`Wipe::during_pieces`].
 const PIECE: Duration = Duration::from_secs(10);
-/// Between two looks at how far the node is.
+/// The polling interval.
 const LOOK_PAUSE: Duration = Duration::from_millis(500);
-/// The longest that the node may take, and how much longer for each GiB.
+/// The timeout of the rebuild, and its extension per GiB.
 const WHOLE_MAX: Duration = Duration::from_secs(600);
 const WHOLE_MAX_OF_GIB: Duration = Duration::from_secs(600);
 
-/// What was found.
+/// The results of the rebuild benchmark.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Wipe {
     /// Bytes of mail, each message once.
     bytes: u64,
     messages: u64,
     fill_seconds: f64,
-    /// From when it is put back, with an empty folder, until it has joined.
+    /// Time from the start of the rebuild until the node has joined.
     joined_seconds: f64,
-    /// From then until it serves.
+    /// Time from the start of the rebuild until the node serves.
     serving_seconds: f64,
-    /// From then until it votes in every group, which it does when it has all entries and bodies.
+    /// Time from the start of the rebuild until the node votes in every group, which requires all
+    /// entries and blobs.
     whole_seconds: f64,
-    /// Mail that came to it, from its start until it is whole.
+    /// The transfer rate of mail between joining and completion.
     mb_per_second: f64,
-    /// Bodies that it fetched by themselves; the others came with entries of logs.
+    /// Blobs that the node fetched separately. The others arrived with log entries.
     bodies_fetched: f64,
-    /// Files of the wiped node in the end, and of another one.
+    /// The final size of the data directories of the rebuilt node and of another node.
     folder_bytes: u64,
     other_folder_bytes: u64,
-    /// Deliveries by the nodes that stayed.
+    /// Delivery latency on the surviving nodes before the failure.
     before: Option<Times>,
-    /// With nobody in the place of the node that went: each waits for both of those that stayed.
+    /// Delivery latency while the node is down, when every commit needs both survivors.
     by_two: Option<Times>,
     during: Option<Times>,
-    /// Likewise, in pieces of [`PIECE`]; none of one in which nothing was delivered.
+    /// Latency during the rebuild, per interval of [`PIECE`]. `None` for an interval without
+    /// deliveries.
     during_pieces: Vec<Option<Times>>,
     /// Attempts that failed meanwhile.
     failed: usize,
 }
 
-/// Fills the nodes, wipes the last one, and watches it come back.
+/// Fills the cluster, wipes the last node, and measures its rebuild.
 pub(super) async fn measure(
     gib: f64,
     returning: &Returning,
@@ -118,7 +121,7 @@ pub(super) async fn measure(
         serving_seconds,
         whole_seconds,
         mb_per_second: bytes as f64 / 1e6 / (whole_seconds - joined_seconds).max(1e-3),
-        bodies_fetched: scrape::sum(&metrics, "estafette_bodies_fetched_total", ""),
+        bodies_fetched: scrape::sum(&metrics, "estafette_storage_blobs_fetched_total", ""),
         folder_bytes: size(&nodes.data(victim)?),
         other_folder_bytes: stay.first().map_or(Ok(0), |other| nodes.data(*other).map(|data| size(&data)))?,
         before: times(&before),
@@ -129,7 +132,7 @@ pub(super) async fn measure(
     })
 }
 
-/// These by when they were acknowledged.
+/// Groups deliveries into intervals by the time of their acknowledgement.
 fn pieces(delivered: &[Delivered], since: Instant) -> Vec<Option<Times>> {
     let place = |one: &Delivered| one.at.saturating_duration_since(since).as_secs() / PIECE.as_secs();
     let last = delivered.iter().map(place).max();
@@ -137,7 +140,7 @@ fn pieces(delivered: &[Delivered], since: Instant) -> Vec<Option<Times>> {
     last.map_or(Vec::new(), |last| (0..=last).map(|number| Times::of(piece(number))).collect())
 }
 
-/// Delivers so much mail by all nodes; bytes and messages.
+/// Delivers `gib` GiB through all nodes. Returns the numbers of bytes and messages.
 async fn fill(gib: f64, nodes: &Nodes, bar: &ProgressBar) -> Result<(u64, u64), BenchError> {
     #[allow(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a number of bytes")]
     let total = (gib.max(0.0) * f64::from(1 << 30)) as usize;
@@ -159,7 +162,7 @@ async fn fill(gib: f64, nodes: &Nodes, bar: &ProgressBar) -> Result<(u64, u64), 
     Ok((bytes, messages))
 }
 
-/// A node loses all and is given up; the number that it had.
+/// Wipes a node and starts its removal. Returns its old ID.
 async fn give_up(victim: Number, returning: &Returning, nodes: &mut Nodes) -> Result<u64, BenchError> {
     let status = nodes.status().await.unwrap_or_default();
     let unknown = || BenchError::Unknown { what: "node", name: (victim + 1).to_string() };
@@ -170,7 +173,7 @@ async fn give_up(victim: Number, returning: &Returning, nodes: &mut Nodes) -> Re
     Ok(old)
 }
 
-/// Waits until a node that has come back as another one votes in every group.
+/// Waits until the rejoined node votes in every group under its new ID.
 async fn until_it_votes(victim: Number, old: u64, nodes: &Nodes, wait: Duration) -> Result<(), BenchError> {
     let (end, stay) = (Instant::now() + wait, nodes.others(victim));
     loop {
@@ -186,7 +189,7 @@ async fn until_it_votes(victim: Number, old: u64, nodes: &Nodes, wait: Duration)
     }
 }
 
-/// Bytes of all files in a folder; those that go meanwhile do not count.
+/// Returns the total size of the files in a directory, ignoring files that are removed meanwhile.
 fn size(folder: &Path) -> u64 {
     let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
     let of_entry = |entry: std::fs::DirEntry| match entry.metadata() {

@@ -1,30 +1,30 @@
-//! What Estafette has to reach, row by row.
+//! The performance targets for each row of the comparison.
 //!
-//! The load generator shares the processors with the server. So reading is judged by what a second of the
-//! server's CPU brings, deliveries by their rate and by their CPU, logins by their rate.
+//! The load generator shares the CPUs with the server. Reads are therefore rated per CPU second of
+//! the server, deliveries by both rate and CPU time, and logins by rate.
 
 use super::works::{LARGE_BYTES, PROFILES, SMALL_BYTES, Work};
 use crate::load::{ConnectKind, ImapProfile, Mailbox, Protocol, Shape};
 use crate::report::{Figure, Goal, Wanted};
 use crate::servers::Kind;
 
-/// Deliveries a second, times those of Dovecot by LMTP.
+/// The delivery rate, as a multiple of Dovecot's over LMTP.
 const DELIVERIES_TO_DOVECOT: f64 = 8.0;
-/// Deliveries a second, times those of Postfix with Dovecot.
+/// The delivery rate, as a multiple of that of Postfix with Dovecot.
 const DELIVERIES_TO_POSTFIX: f64 = 15.0;
-/// CPU of a delivery goes into that of Dovecot so many times.
+/// Dovecot's CPU time per delivery, as a multiple of Estafette's.
 const DELIVERY_CPU: f64 = 10.0;
-/// What the disk is given for a delivery goes into that of Dovecot so many times.
+/// Dovecot's disk writes per delivery, as a multiple of Estafette's.
 const DELIVERY_DISK: f64 = 2.0;
-/// Commands for a second of CPU, times those of Dovecot.
+/// Commands per CPU second, as a multiple of Dovecot's.
 const IMAP_PER_CPU: f64 = 3.0;
-/// Retrievals for a second of CPU, times those of Dovecot.
+/// Retrievals per CPU second, as a multiple of Dovecot's.
 const POP3_PER_CPU: f64 = 2.0;
 /// Memory of an idle session.
 const IDLE_KIB: f64 = 4.0;
-/// Likewise, with TLS.
+/// Memory of an idle TLS session.
 const IDLE_TLS_KIB: f64 = 24.0;
-/// Logins a second, times those of Dovecot.
+/// The login rate, as a multiple of Dovecot's.
 const LOGINS: f64 = 20.0;
 
 fn deliveries(protocol: Protocol, sessions: usize) -> Work {
@@ -36,10 +36,10 @@ fn goal(measure: &'static str, work: Work, figure: Figure, peer: (Kind, Work), w
     Goal { measure, load: work.label(), figure, peer: kind.name(), peer_load: peer_work.label(), wanted }
 }
 
-/// All goals; those without a number are only told.
+/// Returns all rows of the comparison. Rows without a target are informational.
 pub(super) fn goals() -> Vec<Goal> {
     let mut goals = delivery_goals();
-    // Without a goal: how it is with one session, larger messages, and storms.
+    // Informational rows: single sessions, larger messages, fan-in and fan-out.
     for protocol in [Protocol::Lmtp, Protocol::Smtp] {
         let peer =
             |work| if protocol == Protocol::Lmtp { (Kind::Dovecot, work) } else { (Kind::Postfix, work) };
@@ -57,7 +57,7 @@ pub(super) fn goals() -> Vec<Goal> {
         let wanted = Wanted::Times(IMAP_PER_CPU);
         goals.push(goal("IMAP commands", work, Figure::PerCpuSecond, (Kind::Dovecot, work), wanted));
     }
-    // With what it writes made durable before it answers, as ours is.
+    // Compare with a Dovecot that syncs its writes before it responds, as Estafette does.
     for profile in [ImapProfile::Store, ImapProfile::Append, ImapProfile::Mixed] {
         let work = Work::Imap { profile, size: SMALL_BYTES };
         let peer = (Kind::DovecotSynced, work);

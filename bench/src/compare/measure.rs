@@ -1,4 +1,4 @@
-//! Runs one load on one server.
+//! Runs one workload against one server.
 
 use super::works::{LARGE_BYTES, SMALL_BYTES, Work};
 use super::{Compare, Running};
@@ -13,20 +13,20 @@ use crate::servers::{Kind, Server};
 use indicatif::ProgressBar;
 use std::time::Instant;
 
-/// Accounts with small messages that are read, and sessions that read them.
+/// The number of accounts with small messages, and of sessions that read them.
 const READERS: usize = 10;
-/// Accounts that are read: those, and as many with large messages.
+/// The number of accounts that are read: half with small and half with large messages.
 const READ_ACCOUNTS: usize = 2 * READERS;
-/// Sessions of a storm: Debian's Dovecot and Postfix serve no more at a time.
+/// Fan-in sessions. Debian's Dovecot and Postfix serve no more concurrently.
 const STORM_SESSIONS: usize = 100;
-/// Recipients that many senders of a storm write to.
+/// Fan-in recipients.
 const STORM_FEW: usize = 2;
-/// Recipients of each message of a storm.
+/// Fan-out recipients per message.
 const STORM_RECIPIENTS: usize = 100;
-/// A share of the idle sessions that servers with a process for each hold before.
+/// Process-per-session servers get this fraction (1/N) of their idle sessions as a baseline.
 const PEERS_BEFORE_SHARE: usize = 5;
 
-/// Everything of a server that loads are told.
+/// A server and the options common to its workloads.
 struct Peer<'a> {
     server: &'a dyn Server,
     meter: Meter,
@@ -46,7 +46,7 @@ impl Compare {
             bar.set_message(format!("{}: fill", kind.name()));
             let Some(lmtp) = server.services().lmtp.as_deref() else { continue };
             let recipients = server.recipients();
-            // As many bytes of each size would be too few large messages to go through.
+            // Equal byte totals would give too few large messages.
             for (size, messages) in [(SMALL_BYTES, self.messages), (LARGE_BYTES, self.messages / 4)] {
                 let from = if size == SMALL_BYTES { 0 } else { READERS };
                 let recipients: Vec<String> = recipients.iter().skip(from).take(READERS).cloned().collect();
@@ -123,7 +123,7 @@ impl Compare {
 }
 
 impl Peer<'_> {
-    /// Those that are delivered to.
+    /// Returns the accounts that receive deliveries.
     fn recipients(&self) -> Vec<String> {
         self.server.recipients().into_iter().skip(READ_ACCOUNTS).collect()
     }
@@ -134,7 +134,7 @@ impl Peer<'_> {
         Mail { protocol, target, recipients, size, span: self.span, meter }
     }
 
-    /// Logins of accounts that are read, from one of them on.
+    /// Returns the logins of the accounts to read, starting at index `from`.
     fn logins(&self, from: usize) -> Vec<String> {
         self.server.logins().into_iter().skip(from).take(READERS).collect()
     }
@@ -155,7 +155,7 @@ impl Peer<'_> {
         size: usize,
     ) -> Result<Option<Figures>, BenchError> {
         let Some(address) = address_of(self.server, protocol) else { return Ok(None) };
-        // What waits in a queue is not delivered yet: the clock runs until it is.
+        // Queued mail is not delivered yet, so the time includes draining the queue.
         let queues = self.server.queues();
         let meter = if queues { Meter::default() } else { self.meter.clone() };
         let load = Ingest::of(self.mail(protocol, address, size, meter), sessions);

@@ -1,9 +1,8 @@
-//! Runs the same loads against several servers in turns and puts the figures side by side, with what they have
-//! to reach.
+//! Runs the same workloads against several servers and compares the results with the targets.
 //!
-//! All servers of a round run at the same time but are loaded one after the other, so that one load meets each
-//! of them within seconds: a machine that drifts drifts for all. Idle sessions are held by servers of their own
-//! that have done nothing else.
+//! All servers of a round run at the same time but are loaded in turn, seconds apart, so that drift
+//! in the machine's performance affects them equally. Idle sessions are measured on separate,
+//! freshly started servers.
 
 mod goals;
 mod measure;
@@ -19,56 +18,58 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use works::{Work, works};
 
-/// The same loads against each server; all are durable before they answer.
+/// Run the same workloads against each server. All servers sync a delivery before they acknowledge
+/// it.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct Compare {
-    /// The program `estafette`.
+    /// Path of the `estafette` executable.
     #[arg(long)]
     program: PathBuf,
-    /// An empty folder on the disk to be measured.
+    /// Empty working directory on the disk under test.
     #[arg(long)]
     folder: PathBuf,
-    /// Rounds; in each, every server runs every load once.
+    /// Number of rounds; each runs every workload once on every server.
     #[arg(long, default_value_t = 3)]
     rounds: usize,
-    /// Seconds that a load lasts.
+    /// Duration of each workload, in seconds.
     #[arg(long, default_value_t = 4.0)]
     seconds: f64,
-    /// Accounts of each server; the first twenty are read from and hold the same on all, the others are
-    /// delivered to.
+    /// Accounts per server. The first 20 have identical contents on all servers and are read; the
+    /// rest receive deliveries.
     #[arg(long, default_value_t = 120, value_parser = clap::value_parser!(u16).range(21..))]
     accounts: u16,
-    /// Messages in each mailbox that is read.
+    /// Number of messages in each mailbox that is read.
     #[arg(long, default_value_t = 200)]
     messages: usize,
-    /// Idle sessions that are measured.
+    /// Number of idle sessions to measure.
     #[arg(long, default_value_t = 5_000)]
     idle_sessions: usize,
-    /// Idle sessions that are held before.
+    /// Number of idle sessions to open before measuring.
     #[arg(long, default_value_t = 1_000)]
     idle_before: usize,
-    /// Idle sessions of servers that have a process for each.
+    /// Number of idle sessions for servers that use one process per session.
     #[arg(long, default_value_t = 500)]
     idle_sessions_peers: usize,
-    /// Only loads with one of these in their names (`imap`, `fetch`, `lmtp 4 KiB in 20`); all, when none is given.
+    /// Run only workloads whose name contains one of these strings, such as `imap`, `fetch` or
+    /// `lmtp 4 KiB in 20` [default: all].
     #[arg(long, value_delimiter = ',')]
     loads: Vec<String>,
-    /// The servers.
+    /// Servers to compare.
     #[arg(long, value_enum, value_delimiter = ',',
         default_values = ["estafette", "estafette-epoll", "dovecot", "dovecot-hibernate", "postfix"])]
     servers: Vec<Kind>,
-    /// Write all figures to this file as JSON.
+    /// Write the results to this file as JSON.
     #[arg(long)]
     json: Option<PathBuf>,
-    /// Write a page with tables and plots to this file.
+    /// Write an HTML report with tables and plots to this file.
     #[arg(long)]
     html: Option<PathBuf>,
-    /// What is measured, as it is told with the figures; without, the commit of the present folder.
+    /// Commit to name in the results [default: the commit of the current directory].
     #[arg(long)]
     commit: Option<String>,
 }
 
-/// The servers of a round that run.
+/// The running servers of a round.
 type Running = Vec<(Kind, Box<dyn Server>)>;
 
 impl Compare {
@@ -95,7 +96,7 @@ impl Compare {
                     std::fs::remove_dir_all(self.folder_of(*kind, round))?;
                 }
             }
-            // What is measured is not lost when a later round cannot be.
+            // Save the results so far in case a later round fails.
             report.rows = report::rows(&goals(), &report.measurements);
             self.write(&report)?;
         }
@@ -138,7 +139,7 @@ impl Compare {
         Ok(running)
     }
 
-    /// The idle loads, each on servers of its own.
+    /// Runs each idle workload on freshly started servers.
     async fn idle(
         &self,
         round: usize,
@@ -166,7 +167,7 @@ impl Compare {
         Ok(())
     }
 
-    /// Every load on every server; another server begins in each round.
+    /// Runs every workload on every server, rotating the order of the servers each round.
     async fn turns(
         &self,
         round: usize,

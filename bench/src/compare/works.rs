@@ -1,4 +1,4 @@
-//! The loads of the comparison, by name.
+//! The named workloads of the comparison.
 
 use crate::load::{ConnectKind, ImapProfile, Mailbox, Protocol, Shape};
 
@@ -17,7 +17,7 @@ pub(super) enum Work {
     Login { protocol: Mailbox, tls: bool },
     /// TLS handshakes.
     Handshake { kind: ConnectKind },
-    /// Deliveries that fall on few mailboxes, or on many at once.
+    /// Fan-in or fan-out deliveries.
     Storm { shape: Shape },
 }
 
@@ -27,7 +27,7 @@ pub(super) const SMALL_BYTES: usize = 4 * 1024;
 pub(super) const LARGE_BYTES: usize = 64 * 1024;
 
 impl Work {
-    /// It needs a fresh server.
+    /// Whether this is an idle workload, which needs a freshly started server.
     pub(super) fn is_idle(&self) -> bool {
         matches!(self, Work::Idle { .. })
     }

@@ -1,7 +1,7 @@
-//! What a server holds: descriptors, connections, sessions, threads, memory.
+//! Counts the resources of a server: file descriptors, connections, sessions, threads and memory.
 //!
-//! Sessions under io_uring have no descriptors that `/proc/PID/fd` shows, so connections are counted in the
-//! kernel's table of TCP too.
+//! With io_uring, the descriptors of sessions do not appear in `/proc/PID/fd`, so connections are
+//! also counted in the kernel's TCP table.
 
 use super::node::Node;
 use crate::error::BenchError;
@@ -13,25 +13,25 @@ use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-/// Services whose connections are counted; that of /metrics is our own.
+/// The services whose connections are counted. HTTP is excluded because the benchmark scrapes it.
 pub(super) const SERVICES: [&str; 8] =
     ["smtp", "submission", "submissions", "lmtp", "imap", "imaps", "pop3", "pop3s"];
 
-/// States of TCP in which nobody holds a connection any more: TIME_WAIT, and LISTEN which is none.
+/// The TCP states that are not open connections: TIME_WAIT and LISTEN.
 const NOBODYS: [&str; 2] = ["06", "0A"];
 
-/// How often it is tried to count, and the pause before it is tried again.
+/// The number of attempts to take a sample, and the delay between them.
 const TRIES: usize = 5;
 const RETRY: Duration = Duration::from_secs(2);
 
-/// What is held at one moment.
+/// A sample of the server's resources.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
 pub(super) struct Counts {
     /// Descriptors of sockets.
     pub(super) sockets: usize,
     /// Descriptors of pipes, events, timers, rings.
     pub(super) others: usize,
-    /// Descriptors of files outside of the store, whose tables come and go.
+    /// Descriptors of files outside the store, whose number of open files varies.
     pub(super) files: usize,
     /// Connections at the ports of the services.
     pub(super) connections: usize,
@@ -43,13 +43,13 @@ pub(super) struct Counts {
     pub(super) threads: u64,
     /// Proportional set size.
     pub(super) pss_kib: u64,
-    /// What caches and the store's write buffers say they hold; they fill up for long, and have limits.
+    /// The reported size of the caches and memtables, which are bounded but fill slowly.
     pub(super) store_kib: u64,
 }
 
 impl Counts {
-    /// Counts now. A connection that the kernel resets, as it does when others have taken all memory of TCP,
-    /// must not end a long run: it is tried again.
+    /// Takes a sample. I/O errors are retried, so that a reset under TCP memory pressure does not
+    /// end a long run.
     pub(super) async fn of(node: &Node) -> Result<Counts, BenchError> {
         let mut tried = 1;
         loop {
@@ -64,17 +64,20 @@ impl Counts {
     async fn now(node: &Node) -> Result<Counts, BenchError> {
         let mut counts = Counts { connections: connections(node)?, ..Counts::default() };
         let metrics = metrics(node).await?;
-        counts.sessions = sum(&metrics, "estafette_sessions{");
-        counts.watches = sum(&metrics, "estafette_watches");
-        let store =
-            ["estafette_storage_cache_bytes", "estafette_storage_memtable_bytes", "estafette_cache_bytes"];
+        counts.sessions = sum(&metrics, "estafette_sessions_active{");
+        counts.watches = sum(&metrics, "estafette_mailbox_watches");
+        let store = [
+            "estafette_storage_block_cache_bytes",
+            "estafette_storage_memtable_bytes",
+            "estafette_cache_bytes",
+        ];
         counts.store_kib = store.iter().map(|name| sum(&metrics, name)).sum::<u64>() / 1024;
         let pid = node.pid();
         counts.pss_kib = pss_kib(pid).unwrap_or_default();
         let status = fs::read_to_string(format!("/proc/{pid}/status"))?;
         counts.threads = number_after(&status, "Threads:").unwrap_or_default();
         for entry in fs::read_dir(format!("/proc/{pid}/fd"))? {
-            // One that was closed meanwhile counts no more.
+            // Skip descriptors that were closed meanwhile.
             let Ok(target) = fs::read_link(entry?.path()) else { continue };
             let target = target.to_string_lossy();
             match () {
@@ -87,7 +90,7 @@ impl Counts {
         Ok(counts)
     }
 
-    /// Nothing is held that was not held at an earlier moment of rest.
+    /// Whether the server holds no more resources than in an earlier idle sample.
     pub(super) fn rests(&self, earlier: &Counts) -> bool {
         self.connections == 0
             && self.sessions == 0
@@ -98,13 +101,13 @@ impl Counts {
             && self.threads <= earlier.threads_max()
     }
 
-    /// Nothing but threads keeps it from resting.
+    /// Whether only the number of threads exceeds the earlier idle sample.
     pub(super) fn has_only_more_threads(&self, earlier: &Counts) -> bool {
         !self.rests(earlier) && Counts { threads: earlier.threads, ..*self }.rests(earlier)
     }
 
-    /// Threads that may be there at a later moment of rest: a pool that works a little all the time takes its threads in
-    /// turn, so that one more of them may stay.
+    /// Returns the threads allowed in a later idle sample. A lightly loaded pool uses its threads
+    /// in rotation, so extra ones may stay alive.
     pub(super) fn threads_max(&self) -> u64 {
         self.threads.saturating_add(POOL_THREADS_MORE)
     }
@@ -115,7 +118,7 @@ const POOL_THREADS_MORE: u64 = 2;
 
 /// The server's ends of connections at its services.
 fn connections(node: &Node) -> Result<usize, BenchError> {
-    // The whole address: a client of somebody else may have the same port at another one.
+    // Match the whole address, because another socket may use the same port on another IP address.
     let mut ours = Vec::new();
     for service in SERVICES {
         ours.extend(in_table(node.address(service)?));
@@ -131,7 +134,7 @@ fn connections(node: &Node) -> Result<usize, BenchError> {
     Ok(table.lines().filter(held).filter(|line| !closed(line)).count())
 }
 
-/// An address as the kernel's table writes it: the bytes of the machine's own order.
+/// Formats an address as in `/proc/net/tcp`, with the IP address in native byte order.
 fn in_table(address: SocketAddr) -> Option<String> {
     let SocketAddr::V4(address) = address else { return None };
     Some(format!("{:08X}:{:04X}", u32::from_ne_bytes(address.ip().octets()), address.port()))
@@ -146,7 +149,7 @@ async fn metrics(node: &Node) -> Result<String, BenchError> {
     Ok(page)
 }
 
-/// The sum of all values whose line begins so.
+/// Sums the values of all lines that start with `name`.
 fn sum(page: &str, name: &str) -> u64 {
     let values = page.lines().filter(|line| line.starts_with(name));
     let values = values.filter_map(|line| line.rsplit_once(' ')?.1.parse::<f64>().ok());
@@ -161,10 +164,10 @@ mod tests {
 
     #[test]
     fn metrics_are_added_up() {
-        let page = "# HELP x\nestafette_sessions{listener=\"imap\"} 2\nestafette_sessions{listener=\"pop3\"} 1\n\
-                    estafette_sessions_total{listener=\"imap\"} 9\nestafette_watches 4\n";
-        assert_eq!(sum(page, "estafette_sessions{"), 3);
-        assert_eq!(sum(page, "estafette_watches"), 4);
+        let page = "# HELP x\nestafette_sessions_active{listener=\"imap\"} 2\nestafette_sessions_active{listener=\"pop3\"} 1\n\
+                    estafette_sessions_total{listener=\"imap\"} 9\nestafette_mailbox_watches 4\n";
+        assert_eq!(sum(page, "estafette_sessions_active{"), 3);
+        assert_eq!(sum(page, "estafette_mailbox_watches"), 4);
     }
 
     #[test]

@@ -1,7 +1,7 @@
-//! Clients that do honest work at a steady pace, whatever others do meanwhile.
+//! Well-behaved clients that work at a fixed rate alongside other load.
 //!
-//! What they are told is timed from when it was due, and not from when its client got round to it: a server
-//! that stands still delays all that was due meanwhile.
+//! Latency is measured from the scheduled start of each operation, which avoids coordinated
+//! omission when the server stalls.
 
 use super::node::{Account, Node};
 use super::script::{Author, Script, Step};
@@ -13,12 +13,12 @@ use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 use tokio::task::JoinSet;
 
-/// What they do in turn: a whole session of each.
+/// The services, used in rotation for one complete session each.
 pub(super) const WORKS: [&str; 4] = ["smtp", "lmtp", "imap", "pop3"];
 /// The longest that one session may take.
 const SESSION_MAX: Duration = Duration::from_secs(30);
 
-/// How they were served.
+/// The results of the well-behaved clients.
 #[derive(Debug, Default, Serialize)]
 pub(super) struct Served {
     sessions: usize,
@@ -31,7 +31,7 @@ pub(super) struct Served {
     max_ms: f64,
 }
 
-/// Lets a client of each account work for so long, all together with so many sessions a second.
+/// Runs one client per account for `long`, at a total of `per_second` sessions per second.
 pub(super) async fn work(
     node: &Node,
     accounts: &[Account],
@@ -55,7 +55,8 @@ pub(super) async fn work(
                     break;
                 }
                 tokio::time::sleep_until(due.into()).await;
-                // A turn on, or each account would be served by one protocol for ever.
+                // Shift by one each cycle, so that an account does not always use the same
+                // protocol.
                 let at = (turn + turn / step) % services.len();
                 let Some((service, address)) = services.get(at) else { break };
                 let session = session(*address, service, number, &account);
@@ -83,7 +84,7 @@ pub(super) async fn work(
     Ok(served)
 }
 
-/// Delivers a message to each of these accounts, and what does not fit into buffers to another.
+/// Delivers one message to each of `accounts`, and more than socket buffers hold to `large`.
 pub(super) async fn fill(
     node: &Node,
     accounts: &[Account],

@@ -1,4 +1,5 @@
-//! Crowds of half-open and dribbling sessions, and how clients are served beside them.
+//! Floods the server with half-open and slow sessions, and measures the service to well-behaved
+//! clients.
 
 use super::counts::Counts;
 use super::good::{self, Served};
@@ -12,45 +13,47 @@ use std::time::Duration;
 use tokio::sync::mpsc::{self, UnboundedReceiver};
 use tokio::task::JoinSet;
 
-/// Clients that do honest work.
+/// The number of well-behaved clients.
 const GOOD: usize = 100;
-/// Messages to each of them beforehand, and fillings of the mailbox that the crowd reads.
+/// The number of times that the mailbox read by the flood is filled.
 const FILLINGS: usize = 2;
-/// The longest that a crowd may take to come.
+/// Timeout for opening the connections of a flood.
 const OPEN_MAX: Duration = Duration::from_secs(120);
-/// For a crowd to have left.
+/// Time for the connections of a flood to close.
 const LEAVE: Duration = Duration::from_secs(5);
-/// As many as a crowd needs; rings of io_uring take some 20,000 sessions where the limit of open files is that.
+/// Limits that admit a whole flood. An io_uring ring holds about 20,000 sessions under an open file
+/// limit of that size.
 const SETTINGS: &str = "[node]\nthreads = 2\n[sessions]\nmax = 60000\n";
 
-/// Holds crowds that do harm, a state and a service after the other, and times clients that work beside them.
+/// Flood each service with sessions stalled in each state in turn, and measure the latency of
+/// well-behaved clients.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct Crowd {
     #[command(flatten)]
     node: NodeOptions,
-    /// The states; all, if none is named.
+    /// States in which the sessions stall [default: all].
     #[arg(long, value_enum, value_delimiter = ',')]
     stages: Vec<Stage>,
-    /// The size of each crowd.
+    /// Number of connections in each flood.
     #[arg(long, default_value_t = 10_000)]
     size: usize,
-    /// The size of one that is deaf: what it does not read waits in memory of the kernel.
+    /// Number of connections in the `deaf` flood, whose unread responses use kernel memory.
     #[arg(long, default_value_t = 2_000)]
     deaf: usize,
-    /// Seconds for which each crowd is held.
+    /// Duration of each flood, in seconds.
     #[arg(long, default_value_t = 10)]
     seconds: u64,
-    /// Sessions of clients that work, a second.
+    /// Well-behaved sessions per second.
     #[arg(long, default_value_t = 50)]
     per_second: u32,
 }
 
-/// One crowd.
+/// The results of one flood.
 #[derive(Debug, Serialize)]
 struct Row {
     stage: Option<Stage>,
     service: &'static str,
-    /// Sessions that the server held in the end, those of clients that work among them.
+    /// Sessions open at the end, including well-behaved ones.
     held: u64,
     /// Sessions that the server ended or refused.
     ended: usize,
@@ -63,7 +66,7 @@ struct Row {
 }
 
 impl Crowd {
-    /// Runs it; fails when a client that worked was not served.
+    /// Runs all floods. Fails if any well-behaved session fails.
     pub(crate) async fn run(self) -> Result<(), BenchError> {
         let node = Node::start(&self.node, GOOD + 1, SETTINGS)?;
         let mut accounts = node.accounts();
@@ -80,7 +83,7 @@ impl Crowd {
         if failures == 0 { Ok(()) } else { Err(BenchError::Unserved(failures)) }
     }
 
-    /// One crowd; the failures of clients beside it.
+    /// Runs one flood and returns the number of failed well-behaved sessions.
     async fn crowd(
         &self,
         node: &Node,
@@ -128,7 +131,7 @@ impl Crowd {
         failures
     }
 
-    /// Times the clients that work, and prints how they were served.
+    /// Measures the well-behaved clients and prints the results.
     async fn beside(
         &self,
         node: &Node,
@@ -153,7 +156,7 @@ impl Crowd {
     }
 }
 
-/// What the workers of a crowd have told.
+/// The events received from the workers of a flood.
 #[derive(Default)]
 struct Seen {
     ready: usize,

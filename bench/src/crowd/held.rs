@@ -1,4 +1,4 @@
-//! The part of a worker that means harm: sessions that take a place and do nothing with it.
+//! The abusive sessions of a worker process, which occupy a connection without making progress.
 
 use super::node::Account;
 use super::script::{Author, Script, Step};
@@ -17,32 +17,32 @@ use tokio::task::JoinSet;
 
 /// Sessions that are opened at the same time.
 const OPENED_AT_ONCE: usize = 16;
-/// Until one that the server has ended comes back.
+/// The delay before reconnecting after the server closes a session.
 const RETURN: Duration = Duration::from_secs(1);
-/// Between two bytes of one that dribbles.
+/// The interval between the bytes of a slow session.
 const DRIBBLE: Duration = Duration::from_secs(5);
-/// The longest that one may take to get to its place.
+/// Timeout for a session to reach its state.
 const OPEN_MAX: Duration = Duration::from_secs(30);
 
-/// Where sessions stop.
+/// The state in which a session stalls.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ValueEnum)]
 pub(crate) enum Stage {
-    /// Connected, and silent.
+    /// Connect and send nothing.
     Silent,
-    /// In a command that comes byte by byte.
+    /// Send a command byte by byte.
     Command,
-    /// In the middle of a ClientHello.
+    /// Stall in the middle of the TLS ClientHello.
     Handshake,
-    /// After STARTTLS, where a ClientHello should come.
+    /// Stall after STARTTLS, before the ClientHello.
     Starttls,
-    /// In DATA that comes byte by byte.
+    /// Send DATA byte by byte.
     Data,
-    /// Logged in, with much asked for and nothing read.
+    /// Log in, request much data, and never read it.
     Deaf,
 }
 
 impl Stage {
-    /// The services that have it.
+    /// Returns the services that have this state.
     pub(super) fn services(self) -> &'static [&'static str] {
         match self {
             Stage::Silent => &["smtp", "lmtp", "imap", "pop3", "submissions", "imaps", "pop3s"],
@@ -54,7 +54,7 @@ impl Stage {
         }
     }
 
-    /// What a session says next, a byte at a time, once it is there.
+    /// Returns the byte that a session sends repeatedly in this state, if any.
     fn dribble(self) -> Option<u8> {
         match self {
             Stage::Command | Stage::Data => Some(b'x'),
@@ -74,14 +74,14 @@ pub(super) struct Held {
     pub(super) stage: Stage,
     /// The number of the first session.
     pub(super) first: usize,
-    /// How many.
+    /// The number of sessions.
     pub(super) count: usize,
-    /// Whose they are, where a login is needed.
+    /// The account for states that need a login.
     pub(super) account: Account,
 }
 
 impl Held {
-    /// Opens them all, and opens those anew that the server ends.
+    /// Opens all sessions, and reopens those that the server closes.
     pub(super) async fn run(self, told: UnboundedSender<Event>) -> Result<(), BenchError> {
         let (connector, name) = Target::tls("127.0.0.1:0").connector(false)?;
         let (job, tls) = (Arc::new(self), Tls { connector, name });
@@ -103,7 +103,7 @@ impl Held {
         Ok(())
     }
 
-    /// Stays, and comes back.
+    /// Holds one session, and reconnects whenever it ends.
     async fn hold(
         self: Arc<Held>,
         number: usize,
@@ -138,7 +138,7 @@ impl Held {
         Box::pin(tokio::time::timeout(OPEN_MAX, opening)).await.unwrap_or(Err(Heard::Silence))
     }
 
-    /// What brings a session to its place.
+    /// Builds the script that brings a session into its state.
     fn script(&self, tls: &Tls) -> Result<Script, Heard> {
         let (mut dice, mut messages) = (Dice::new(0), Messages::new(0));
         let mut author = Author { dice: &mut dice, messages: &mut messages, account: &self.account };
@@ -155,7 +155,7 @@ impl Held {
         })
     }
 
-    /// Stays as long as the server lets it.
+    /// Holds a session until the server closes it.
     async fn stay(&self, mut wire: Wire) -> Heard {
         let Some(byte) = self.stage.dribble() else {
             if self.stage == Stage::Deaf {

@@ -1,41 +1,41 @@
-//! Whether memory grows for good, that of the store apart: a line is laid through what was read in the second
-//! half of a run.
+//! Detects memory leaks by fitting a line to the samples of the second half of a run. The memory of
+//! the store is excluded.
 
 use serde::Serialize;
 use std::time::{Duration, Instant};
 
 /// Readings of a run.
 const READINGS: f64 = 240.0;
-/// The shortest pause between two of them: reading it costs the server time.
+/// The minimum interval between samples, which cost the server CPU time.
 const PAUSE_MIN: Duration = Duration::from_secs(1);
-/// Runs that are shorter tell nothing: the store's own buffers have not been filled once.
+/// The minimum duration for a verdict. In shorter runs, the store's buffers have not filled once.
 const JUDGED_FROM: Duration = Duration::from_secs(20 * 60);
-/// Growth by which a run fails. Arenas of the allocator come and go in steps as large.
+/// The growth at which a run fails. The allocator's arenas vary in steps of this size.
 const GROWTH_KIB_MAX: f64 = 32.0 * 1024.0;
 
-/// Readings.
+/// The memory samples of a run.
 pub(super) struct Memory {
     began: Instant,
     pause: Duration,
-    /// Seconds, KiB, sessions up to then.
+    /// Elapsed seconds, KiB, and the cumulative number of sessions.
     readings: Vec<(f64, f64, f64)>,
 }
 
-/// What they tell.
+/// The trend of the memory samples.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Trend {
-    /// The run was long enough to judge by it.
+    /// Whether the run was long enough for a verdict.
     judged: bool,
-    /// The line through the second half: what it grew by over that half, in KiB.
+    /// The growth of the fitted line over the second half, in KiB.
     growth_kib: f64,
-    /// The same for one session that was ended, in bytes.
+    /// The growth per finished session, in bytes.
     growth_bytes_per_session: f64,
-    /// The middle reading of each quarter, in KiB.
+    /// The median of each quarter, in KiB.
     quarters_kib: [f64; 4],
 }
 
 impl Trend {
-    /// Says that it grows.
+    /// Describes the leak if the growth exceeds the limit.
     pub(super) fn leak(&self) -> Option<String> {
         let grows = self.judged && self.growth_kib > GROWTH_KIB_MAX;
         grows.then(|| format!("memory: {:.0} KiB more over the second half", self.growth_kib))
@@ -43,24 +43,24 @@ impl Trend {
 }
 
 impl Memory {
-    /// Of a run that is this long.
+    /// Prepares for a run of `seconds`.
     pub(super) fn new(seconds: f64) -> Memory {
         let pause = Duration::from_secs_f64(seconds / READINGS).max(PAUSE_MIN);
         Memory { began: Instant::now(), pause, readings: Vec::new() }
     }
 
-    /// Until the next reading.
+    /// Returns the time until the next sample.
     pub(super) fn pause(&self) -> Duration {
         let next = self.began + self.pause * u32::try_from(self.readings.len() + 1).unwrap_or(u32::MAX);
         next.saturating_duration_since(Instant::now())
     }
 
-    /// A reading.
+    /// Records a sample.
     pub(super) fn add(&mut self, kib: u64, sessions: u64) {
         self.readings.push((self.began.elapsed().as_secs_f64(), kib as f64, sessions as f64));
     }
 
-    /// What they tell.
+    /// Computes the trend.
     pub(super) fn trend(&self) -> Trend {
         let half = self.readings.get(self.readings.len() / 2..).unwrap_or_default();
         let (Some(first), Some(last)) = (half.first(), half.last()) else { return Trend::default() };

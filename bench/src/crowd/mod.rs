@@ -1,7 +1,7 @@
-//! What many clients at once do to Estafette: a soak in which sessions end in every state, crowds that watch,
-//! and crowds that mean harm.
+//! Tests with many concurrent connections: a soak test, large numbers of IDLE sessions, and
+//! connection floods.
 //!
-//! Unlike the loads, these start the server themselves: they count what it holds.
+//! Unlike the workloads, these tests start the server themselves, because they count its resources.
 
 mod counts;
 mod good;

@@ -1,4 +1,5 @@
-//! A node of Estafette for a crowd, and the words of it that a crowd needs.
+//! Starts an Estafette node for the connection tests and provides the details that their clients
+//! need.
 
 use crate::error::BenchError;
 use crate::servers::{Estafette, Server};
@@ -7,16 +8,16 @@ use serde::{Deserialize, Serialize};
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
-/// How the server is started.
+/// Options for starting the server.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct NodeOptions {
-    /// The program.
+    /// Path of the `estafette` executable.
     #[arg(long, default_value = "estafette")]
     program: PathBuf,
-    /// Its way of moving bytes.
+    /// I/O backend of the server.
     #[arg(long, default_value = "auto")]
     io: String,
-    /// A folder for its data, made anew and removed in the end.
+    /// Directory for the server's data; must not exist, and is removed afterwards.
     #[arg(long, default_value = "/tmp/estafette-crowd")]
     folder: PathBuf,
 }
@@ -36,10 +37,10 @@ pub(super) struct Node {
 }
 
 impl Node {
-    /// Starts it with so many accounts and these settings.
+    /// Starts a node with `accounts` demo accounts and additional settings.
     pub(super) fn start(options: &NodeOptions, accounts: usize, settings: &str) -> Result<Node, BenchError> {
         let folder = options.folder.clone();
-        // Not one that holds something else: only what is made here is removed.
+        // Fail if the directory exists, so that only files of this run are removed.
         std::fs::create_dir(&folder)?;
         let server = Estafette::start(&options.program, &folder, accounts, &options.io, settings)?;
         Ok(Node { server, folder })
@@ -50,7 +51,7 @@ impl Node {
         self.server.pids().first().copied().unwrap_or_default()
     }
 
-    /// How it moves bytes.
+    /// Returns the I/O backend in use.
     pub(super) fn io(&self) -> String {
         self.server.io().to_owned()
     }

@@ -1,4 +1,5 @@
-//! What a session of a soak says and awaits, step by step, each with the state that it puts the session in.
+//! The scripts of soak test sessions. Each step has the data to send, the expected response and the
+//! resulting session state.
 
 use super::node::Account;
 use crate::message::{Dice, Messages};
@@ -6,29 +7,29 @@ use base64::Engine;
 
 /// A step of a session.
 pub(super) enum Step {
-    /// Reads up to a line that begins so.
+    /// Reads up to a line with this prefix.
     Await(&'static str),
     /// Sends.
     Send(Vec<u8>),
-    /// Shakes hands.
+    /// Performs the TLS handshake.
     Tls,
-    /// Reads nothing for a while, whatever comes.
+    /// Stops reading for a while.
     Deaf,
-    /// Sends this again and again without reading an answer, until every buffer on the way is full; the last step.
+    /// Repeats this command without reading until all buffers are full. Must be the last step.
     Flood(&'static [u8]),
 }
 
 /// Steps, each with the name of the state that it belongs to.
 pub(super) type Script = Vec<(&'static str, Step)>;
 
-/// Messages that are as large as most, that go beyond small buffers, and that are staged on the disk.
+/// Message sizes, from typical to large enough for the spool.
 const SIZES: [usize; 4] = [2_048, 30_000, 300_000, 1_500_000];
-/// How seldom the largest are, so that the store does not grow without end.
+/// Indexes into [`SIZES`], weighted towards small messages to limit the growth of the store.
 const SIZE_ODDS: [usize; 20] = [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1, 1, 1, 1, 2, 2, 3];
-/// The sizes of what a mailbox is filled with: more than buffers on the way to a client hold.
+/// The message sizes for filling a mailbox, together more than socket buffers hold.
 const FILL: [usize; 4] = [2_048, 30_000, 300_000, 3_000_000];
 
-/// A message of honest work.
+/// The message size of well-behaved clients.
 const GOOD_BYTES: usize = 4_096;
 
 /// Makes scripts.
@@ -76,7 +77,7 @@ impl Author<'_> {
         script
     }
 
-    /// The beginning of a session in plain, up to the end of this state.
+    /// Builds the start of a plaintext session, up to the end of the state `last`.
     pub(super) fn up_to(&mut self, service: &str, last: &str) -> Script {
         let mut script = Script::new();
         match service {
@@ -88,14 +89,14 @@ impl Author<'_> {
                 say(&mut script, "DATA", "DATA\r\n", "354");
             }
         }
-        // Where TLS is offered by another name, its state has that name.
+        // POP3 calls this command STLS.
         let last = if service == "pop3" && last == "STARTTLS" { "STLS" } else { last };
         let end = script.iter().rposition(|(state, _)| *state == last).map_or(0, |at| at + 1);
         script.truncate(end);
         script
     }
 
-    /// A session that asks for much.
+    /// Builds a session that requests much data and does not read it.
     pub(super) fn deaf(&mut self, service: &str) -> Script {
         let mut script = Script::new();
         let command = if service == "imap" {
@@ -109,7 +110,7 @@ impl Author<'_> {
         script
     }
 
-    /// A whole session that does honest work.
+    /// Builds a complete, well-behaved session.
     pub(super) fn good(&mut self, service: &str) -> Script {
         let mut script = Script::new();
         match service {

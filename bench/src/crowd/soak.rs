@@ -1,9 +1,9 @@
-//! A soak: sessions of all protocols end in every state and in every way, for long; then everything that the
-//! server held for them has to be given back.
+//! A soak test that ends sessions of all protocols in every state and in every way, and then checks
+//! that the server has released their resources.
 //!
-//! What is compared is counted while nobody is connected: after a warm-up, when caches and pools are as full as
-//! they get, and in the end. Memory, which never returns to the same figure, is judged by what it grew by over
-//! the second half of the run, and only in runs that are long enough for that.
+//! Resources are counted with no client connected: once after a warm-up that fills caches and
+//! pools, and again at the end. Memory never returns to exactly the same value, so it is assessed
+//! by its growth over the second half of the run, and only in sufficiently long runs.
 
 use super::counts::{Counts, SERVICES};
 use super::memory::{Memory, Trend};
@@ -22,66 +22,67 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 use tokio::task::JoinSet;
 
-/// The part of the whole that is warm-up.
+/// The fraction of the duration that is warm-up.
 const WARM_UP: f64 = 0.15;
-/// How often it is done at most: again when there are only more threads than before: a pool grows to what was needed at once and then
-/// stays, as its threads take turns; a leak grows each time.
+/// The maximum number of laps. A lap is repeated if only the number of threads grew, because a pool
+/// stops growing at its peak demand whereas a leak grows in every lap.
 const LAPS_MAX: usize = 3;
-/// The longest that the server may take to give everything back; its own limits for lingering, and the threads
-/// of pools that end when they are not needed, are far below.
+/// Timeout for the server to release all resources. Its linger and idle thread timeouts are much
+/// shorter.
 const REST_MAX: Duration = Duration::from_secs(60);
-/// A session of a soak that takes longer hangs: the server does not say what it owes.
+/// A session that takes longer is considered hung.
 const SESSION_MAX: Duration = Duration::from_secs(60);
-/// The longest that nothing is read.
+/// The longest time for which a client stops reading.
 const DEAF_MS: usize = 800;
 /// The longest that a session waits before its end.
 const PAUSE_MS: usize = 200;
-/// How long it is tried to fill every buffer.
+/// How long a client tries to fill all buffers.
 const FLOOD_MAX: Duration = Duration::from_millis(800);
-/// Of so many sessions one fills a mailbox, and of so many one empties it.
+/// The inverse probabilities that a session fills a mailbox, and that it empties one.
 const FILL_ODDS: usize = 60;
 const TIDY_ODDS: usize = 200;
-/// Bodies go soon after their last message, or the disk would fill. Passwords of few accounts are known.
-/// Small caches are full early: what grows after that is no cache.
+/// A short garbage collection grace period keeps the disk from filling. Small caches fill early, so
+/// that later growth cannot be due to them.
 const SETTINGS: &str =
-    "[storage]\ncollect_after_seconds = 30\ncache_bytes = 33554432\nstructures_cache_bytes = 8388608\n";
+    "[storage]\ngc_grace = \"30s\"\ncache_size = \"32MiB\"\nstructure_cache_size = \"8MiB\"\n";
 
-/// Connects, and ends sessions in every state, over and over; fails when the server keeps anything of them.
+/// Repeatedly open sessions and end them in every state. Fails if the server leaks resources.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct Soak {
     #[command(flatten)]
     node: NodeOptions,
-    /// How long, without the rests.
+    /// Duration in minutes, excluding idle periods.
     #[arg(long, default_value_t = 60.0)]
     minutes: f64,
-    /// What the choices are made from.
+    /// Random seed.
     #[arg(long, default_value_t = 1)]
     seed: u64,
-    /// Sessions at the same time.
+    /// Number of concurrent sessions.
     #[arg(long, default_value_t = 200)]
     sessions: usize,
-    /// The longest pause of a client between two sessions; more spare the machine.
+    /// Maximum delay between two sessions of a client, in milliseconds. Higher values reduce the
+    /// load.
     #[arg(long, default_value_t = 20)]
     pause_ms: usize,
-    /// Accounts that are used.
+    /// Number of accounts.
     #[arg(long, default_value_t = 20)]
     accounts: usize,
 }
 
-/// What came of it.
+/// The results of a soak test.
 #[derive(Debug, Serialize)]
 struct SoakResult {
     io: String,
     seed: u64,
     tally: Tally,
-    /// At rest before the last lap.
+    /// The idle sample before the last lap.
     before: Counts,
-    /// At rest in the end.
+    /// The final idle sample.
     after: Counts,
-    /// How long it took until everything was given back, or was waited for in vain.
+    /// The time until all resources were released or the wait timed out.
     rest_seconds: f64,
     memory: Trend,
-    /// What the server kept, in words; nothing, when it is well.
+    /// Descriptions of the leaks. Empty if the test passed.
     leaks: Vec<String>,
 }
 
@@ -93,9 +94,9 @@ struct Tally {
     ended_in: BTreeMap<&'static str, u64>,
     /// Sessions that went to their end.
     whole: u64,
-    /// What the server said in place of what was awaited.
+    /// Unexpected responses, with their counts.
     refusals: BTreeMap<String, u64>,
-    /// Sessions in which the server did not say what it owed.
+    /// Sessions in which the server failed to respond.
     hung: BTreeMap<String, u64>,
 }
 
@@ -113,11 +114,12 @@ impl Shared {
     }
 }
 
-/// How a session went: to its end, or to a step at which it was ended, or what came between.
+/// `Ok(true)` for a complete session, `Ok(false)` for one aborted on purpose, or an unexpected
+/// response.
 type Ended = Result<bool, Heard>;
 
 impl Tally {
-    /// A session, and the state that it was in at last; `None` if it hung.
+    /// Counts a session and its last state. `ended` is `None` if it hung.
     fn add(&mut self, service: &str, state: &'static str, ended: Option<Ended>) {
         self.sessions += 1;
         match ended {
@@ -134,7 +136,7 @@ impl Tally {
 }
 
 impl Soak {
-    /// Runs it; whether nothing leaked.
+    /// Runs the test. Fails if anything leaked.
     pub(crate) async fn run(self) -> Result<(), BenchError> {
         let node = Node::start(&self.node, self.accounts, SETTINGS)?;
         let (connector, name) = Target::tls("127.0.0.1:0").connector(true)?;
@@ -153,7 +155,7 @@ impl Soak {
         let fresh = Counts::of(&node).await?;
         let mut memory = Memory::new(seconds);
         self.clients(&shared, &node, seconds * WARM_UP, &mut memory).await?;
-        // Threads of pools are no yardstick here: it is not waited until they end.
+        // Do not wait for the threads of pools to exit here.
         let (mut before, _) = rest(&node, &Counts { others: usize::MAX, threads: u64::MAX, ..fresh }).await?;
         let mut lap = 1;
         let (after, rested) = loop {
@@ -180,7 +182,7 @@ impl Soak {
         if failed { Err(BenchError::Leak(result.leaks.join(", "))) } else { Ok(()) }
     }
 
-    /// Lets the clients run for so long, and reads the memory meanwhile.
+    /// Runs the clients for `seconds` and samples the memory meanwhile.
     async fn clients(
         &self,
         shared: &Arc<Shared>,
@@ -210,7 +212,8 @@ impl Soak {
     }
 }
 
-/// Waits until the server holds nothing that it did not hold at an earlier rest, as long as that may take.
+/// Waits, up to [`REST_MAX`], until the server holds no more resources than in an earlier idle
+/// sample.
 async fn rest(node: &Node, earlier: &Counts) -> Result<(Counts, Duration), BenchError> {
     let began = Instant::now();
     loop {
@@ -222,7 +225,7 @@ async fn rest(node: &Node, earlier: &Counts) -> Result<(Counts, Duration), Bench
     }
 }
 
-/// What is held in the end beyond what was held before.
+/// Describes the resources that grew between two idle samples.
 fn leaks(before: &Counts, after: &Counts) -> Vec<String> {
     let pairs = [
         ("connections", 0, after.connections as u64),
@@ -250,7 +253,7 @@ async fn client(shared: Arc<Shared>, number: usize, seed: u64, end: Instant) {
     }
 }
 
-/// Where to connect to, and what to say there.
+/// Picks a service and a script.
 fn choose(shared: &Shared, dice: &mut Dice, messages: &mut Messages) -> (&'static str, Script) {
     let service = shared.services.get(dice.below(shared.services.len())).map_or("imap", |(name, _)| *name);
     let Some(account) = shared.accounts.get(dice.below(shared.accounts.len())) else {
@@ -265,7 +268,7 @@ fn choose(shared: &Shared, dice: &mut Dice, messages: &mut Messages) -> (&'stati
     }
 }
 
-/// One session, up to a step by chance; keeps the state that it is in.
+/// Runs a session up to a random step, and tracks its state in `in_state`.
 async fn session(
     shared: &Shared,
     address: SocketAddr,
@@ -335,7 +338,7 @@ fn beginning<'a>(bytes: &'a [u8], dice: &mut Dice) -> &'a [u8] {
     bytes.get(..dice.below(bytes.len() + 1)).unwrap_or_default()
 }
 
-/// Sends until nothing goes any more.
+/// Sends until the connection fails or [`FLOOD_MAX`] has passed.
 async fn flood(wire: &mut Wire, command: &[u8]) {
     let commands = command.repeat(1_000);
     let sending = async { while wire.send(&commands).await.is_ok() {} };

@@ -1,5 +1,5 @@
-//! Connections from many addresses: one address has some 28,000 ports for a destination, and servers limit
-//! the sessions of one.
+//! Spreads connections over many source addresses. One address has only about 28,000 ephemeral
+//! ports per destination, and servers limit the sessions per address.
 
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};

@@ -1,4 +1,4 @@
-//! Very many sessions in IDLE, and mail for some of them: how long until each is told, and what each costs.
+//! Measures the notification latency and the per-session cost of many IMAP sessions in IDLE.
 
 use super::node::{Account, Node, NodeOptions};
 use super::watcher::Watched;
@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
-/// Accounts that the sessions share to which no mail comes.
+/// Accounts shared by the sessions that receive no mail.
 const QUIET_ACCOUNTS: usize = 100;
 /// Sessions that deliver.
 const SENDERS: usize = 4;
@@ -22,36 +22,36 @@ const SENDERS: usize = 4;
 const MESSAGE_BYTES: usize = 4_096;
 /// For the server to come to rest before its memory is read.
 const SETTLE: Duration = Duration::from_secs(5);
-/// The longest that the last sessions may take to be told.
+/// Timeout for the last notifications.
 const TOLD_MAX: Duration = Duration::from_secs(20);
 /// The longest that all sessions may take to be opened.
 const OPEN_MAX: Duration = Duration::from_secs(600);
-/// A ring of io_uring takes some 20,000 sessions where the limit of open files is that.
+/// An io_uring ring holds about 20,000 sessions under an open file limit of that size.
 const SETTINGS: &str = "[node]\nthreads = 3\n[sessions]\nmax = 60000\n";
 
-/// Holds sessions in IDLE, delivers mail to some of them, and tells how soon they heard of it.
+/// Hold sessions in IDLE, deliver mail to some of them, and measure the notification latency.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct Watch {
     #[command(flatten)]
     node: NodeOptions,
-    /// Sessions in IDLE.
+    /// Number of sessions in IDLE.
     #[arg(long, default_value_t = 50_000)]
     sessions: usize,
-    /// Sessions to whose accounts mail comes, each with an account of its own.
+    /// Number of sessions that receive mail, each with its own account.
     #[arg(long, default_value_t = 1_000)]
     mailed: usize,
-    /// Messages to each.
+    /// Number of messages for each of those sessions.
     #[arg(long, default_value_t = 3)]
     rounds: usize,
-    /// Deliveries a second.
+    /// Deliveries per second.
     #[arg(long, default_value_t = 200)]
     per_second: u32,
-    /// TLS from the first byte.
+    /// Use implicit TLS.
     #[arg(long)]
     tls: bool,
 }
 
-/// What came of it.
+/// The results of the IDLE benchmark.
 #[derive(Debug, Default, Serialize)]
 struct WatchResult {
     io: String,
@@ -60,14 +60,14 @@ struct WatchResult {
     /// Sessions that could not be opened, or were ended by the server.
     lost: usize,
     open_seconds: f64,
-    /// The proportional set size of the server for one session more.
+    /// The increase of the server's proportional set size per session.
     session_kib: f64,
     pss_kib: u64,
     delivered: usize,
     deliver_seconds: f64,
-    /// Deliveries of which the session was told.
+    /// Deliveries that the session was notified of.
     told: usize,
-    /// Of these, before the delivery had been acknowledged.
+    /// Notifications that arrived before the delivery was acknowledged.
     told_before: usize,
     told_p50_ms: f64,
     told_p99_ms: f64,
@@ -117,7 +117,7 @@ impl Watch {
         crate::print(&result)
     }
 
-    /// The shares of the workers: a small one first, for memory is compared from there on.
+    /// Divides the sessions among workers. The first job is small and provides the memory baseline.
     fn jobs(&self, node: &Node) -> Result<Vec<Watched>, BenchError> {
         let job = Watched {
             address: node.address(if self.tls { "imaps" } else { "imap" })?,
@@ -138,7 +138,8 @@ impl Watch {
         Ok(jobs)
     }
 
-    /// Delivers all messages at the pace; when each was acknowledged, by session and number.
+    /// Delivers all messages at the configured rate. Returns the acknowledgement times by session
+    /// and message number.
     async fn deliver(&self, node: &Node) -> Result<BTreeMap<(usize, u64), u64>, BenchError> {
         let accounts: Vec<Account> = node.accounts().into_iter().take(self.mailed).collect();
         let address = node.address("lmtp")?;
@@ -179,7 +180,7 @@ impl Watch {
         Ok(all)
     }
 
-    /// Holds what sessions were told against what was delivered.
+    /// Matches the notifications with the deliveries.
     async fn compare(
         &self,
         mut delivered: BTreeMap<(usize, u64), u64>,
@@ -192,7 +193,7 @@ impl Watch {
         while !delivered.is_empty() {
             match tokio::time::timeout_at(end, events.recv()).await {
                 Ok(Some(Event::Exists { session, count, at_us })) => {
-                    // One word may tell of several messages.
+                    // One EXISTS response may cover several messages.
                     for number in 1..=count {
                         let Some(acknowledged) = delivered.remove(&(session, number)) else { continue };
                         result.told_before += usize::from(at_us < acknowledged);

@@ -1,4 +1,4 @@
-//! The part of a worker that watches mailboxes: IMAP sessions in IDLE.
+//! The IMAP IDLE sessions of a worker process.
 
 use super::node::Account;
 use super::wire::{Heard, Tls, Wire};
@@ -19,20 +19,20 @@ const OPENED_AT_ONCE: usize = 16;
 pub(super) struct Watched {
     /// The server.
     pub(super) address: SocketAddr,
-    /// TLS from the first byte.
+    /// Whether to use implicit TLS.
     pub(super) tls: bool,
     /// The number of the first session.
     pub(super) first: usize,
-    /// How many.
+    /// The number of sessions.
     pub(super) count: usize,
-    /// So many sessions have an account of their own; the others share what accounts are left.
+    /// The number of sessions with their own account. The others share the remaining accounts.
     pub(super) own: usize,
     /// The accounts.
     pub(super) accounts: Vec<Account>,
 }
 
 impl Watched {
-    /// Opens them all, and tells of each what it hears.
+    /// Opens all sessions and reports their notifications.
     pub(super) async fn run(self, told: UnboundedSender<Event>) -> Result<(), BenchError> {
         let (connector, name) = Target::tls("127.0.0.1:0").connector(false)?;
         let (job, tls) = (Arc::new(self), Tls { connector, name });
@@ -87,7 +87,8 @@ fn lost(told: &UnboundedSender<Event>, heard: &Heard) {
     let _ = told.send(Event::Lost { count: 1, why: format!("{heard:?}") });
 }
 
-/// Tells what one session hears, until it ends. Little is held for it: there are many.
+/// Reports the notifications of one session until it ends. Uses little memory, because there are
+/// many sessions.
 async fn watch(session: usize, mut wire: Wire, told: UnboundedSender<Event>) {
     loop {
         match wire.chunk().await {

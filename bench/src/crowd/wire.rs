@@ -1,4 +1,4 @@
-//! A connection that can be ended in every way, in plain and in TLS.
+//! A plaintext or TLS connection that can be closed cleanly or aborted in several ways.
 
 use super::source;
 use rustls::pki_types::ServerName;
@@ -18,7 +18,7 @@ pub(super) struct Tls {
 }
 
 impl Tls {
-    /// The first flight of a client.
+    /// Builds a ClientHello.
     pub(super) fn hello(&self) -> io::Result<Vec<u8>> {
         let mut client = rustls::ClientConnection::new(self.connector.config().clone(), self.name.clone())
             .map_err(io::Error::other)?;
@@ -33,14 +33,14 @@ enum Stream {
     Tls(Box<TlsStream<TcpStream>>),
 }
 
-/// What a server said in place of what was awaited.
+/// An unexpected outcome of waiting for a response.
 #[derive(Debug)]
 pub(super) enum Heard {
-    /// It refused.
+    /// An error response.
     Refusal(String),
     /// The connection ended.
     End(String),
-    /// Nothing came, neither answers nor an end.
+    /// Neither a response nor a close arrived in time.
     Silence,
 }
 
@@ -61,9 +61,9 @@ pub(super) enum Ending {
     HalfClose,
 }
 
-/// How long what comes after a half-close is read. Much may have been asked for before.
+/// How long to keep reading after a half-close, as many responses may be pending.
 const END_READ: Duration = Duration::from_secs(3);
-/// The longest that nothing comes after a half-close, neither answers nor the end.
+/// The read timeout after a half-close.
 const SILENCE_MAX: Duration = Duration::from_secs(20);
 
 /// A connection.
@@ -73,13 +73,13 @@ pub(super) struct Wire {
 }
 
 impl Wire {
-    /// Connects, from an address that belongs to this number.
+    /// Connects from the source address selected by `number`.
     pub(super) async fn open(address: SocketAddr, number: usize) -> io::Result<Wire> {
         let stream = source::connect(address, number).await?;
         Ok(Wire { stream: Stream::Plain(stream), input: Vec::new() })
     }
 
-    /// Shakes hands.
+    /// Performs the TLS handshake.
     pub(super) async fn handshake(self, tls: &Tls) -> io::Result<Wire> {
         let stream = match self.stream {
             Stream::Plain(stream) => Box::new(tls.connector.connect(tls.name.clone(), stream).await?),
@@ -112,7 +112,7 @@ impl Wire {
                     return Err(Heard::Refusal(String::from_utf8_lossy(&line).trim_end().to_owned()));
                 }
             }
-            // Lines that are not awaited are many in large answers: only what may be one is kept.
+            // Large responses have many irrelevant lines, so keep only possible matches.
             let mut room = vec![0; 16 * 1024];
             let count = self.read(&mut room).await?;
             if count == 0 {
@@ -122,7 +122,7 @@ impl Wire {
         }
     }
 
-    /// Keeps what of these bytes begins at a line that is awaited or refuses.
+    /// Buffers input, discarding the complete lines before the first expected or error line.
     fn keep(&mut self, bytes: &[u8], awaited: &str) -> Result<(), Heard> {
         self.input.extend_from_slice(bytes);
         let mut start = 0;
@@ -137,7 +137,7 @@ impl Wire {
         Ok(())
     }
 
-    /// What comes next, little of it; nothing is held while it is waited for.
+    /// Reads a small chunk of input, without a heap buffer while waiting.
     pub(super) async fn chunk(&mut self) -> Result<Vec<u8>, Heard> {
         if let Stream::Plain(stream) = &self.stream {
             stream.readable().await?;
@@ -175,11 +175,12 @@ impl Wire {
     }
 }
 
-/// Closes our direction and reads what comes, both at once: a server that waits for us to read takes nothing.
+/// Shuts down the sending direction while reading, because a server blocked on writing does not
+/// read.
 async fn half_close(stream: impl AsyncRead + AsyncWrite) -> io::Result<()> {
     let (mut from, mut to) = tokio::io::split(stream);
     let close = async {
-        // One that has ended on the other side already cannot be closed.
+        // Shutdown fails if the server has already closed the connection.
         let _ = to.shutdown().await;
         std::future::pending().await
     };
@@ -196,7 +197,7 @@ async fn half_close(stream: impl AsyncRead + AsyncWrite) -> io::Result<()> {
     tokio::select! { read = read => read, () = close => Ok(()) }
 }
 
-/// This line refuses, in any of the protocols. The messages of a soak have no line that looks so.
+/// Whether a line is an error response in any protocol. Generated messages contain no such lines.
 fn refuses(line: &[u8]) -> bool {
     let by_code = matches!(line.first(), Some(b'4' | b'5')) && matches!(line.get(3), Some(b' ' | b'-'));
     by_code || [&b"a NO"[..], b"a BAD", b"* BYE", b"-ERR"].iter().any(|start| line.starts_with(start))

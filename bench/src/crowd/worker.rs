@@ -1,7 +1,7 @@
-//! Processes that hold many connections each: one process may open no more files than its limit.
+//! Worker processes that share the connections, because each process has a limit on open files.
 //!
-//! A worker is this program again, with a hidden subcommand. It reads one job from its standard input as a line
-//! of JSON, tells what happens as lines of JSON, and ends with its input.
+//! A worker is this program, run with a hidden subcommand. It reads one job from standard input as
+//! a JSON line, writes events as JSON lines, and exits when its input is closed.
 
 use super::held::Held;
 use super::watcher::Watched;
@@ -14,7 +14,7 @@ use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader, Lines};
 use tokio::process::{Child, ChildStdin, ChildStdout, Command};
 use tokio::sync::{mpsc, oneshot};
 
-/// Connections of one process at most; it may open some thousands of files more.
+/// The maximum connections per process, a few thousand below the open file limit.
 pub(super) const CONNECTIONS_MAX: usize = 12_500;
 
 /// What a worker does.
@@ -26,25 +26,25 @@ pub(super) enum Job {
     Hold(Held),
 }
 
-/// What it tells.
+/// An event that a worker reports.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) enum Event {
-    /// All connections are as they should be.
+    /// All connections have been opened.
     Ready,
-    /// A session was told that its mailbox holds so many messages.
+    /// A session received an EXISTS response.
     Exists {
-        /// Its number.
+        /// The session number.
         session: usize,
-        /// How many.
+        /// The number of messages in the mailbox.
         count: u64,
-        /// When, by the clock of the machine.
+        /// The wall-clock time in microseconds.
         at_us: u64,
     },
     /// The server ended connections, or refused them.
     Lost {
-        /// How many since the last word.
+        /// The number of connections since the last event.
         count: usize,
-        /// How the last one went.
+        /// The reason for the last one.
         why: String,
     },
 }
@@ -78,7 +78,7 @@ impl Worker {
         Ok(Worker { child, input: Some(input), output: BufReader::new(output).lines() })
     }
 
-    /// What it tells next; an error if it has ended.
+    /// Reads the next event. Fails if the worker has exited.
     pub(super) async fn event(&mut self) -> Result<Event, BenchError> {
         match self.output.next_line().await? {
             Some(line) => Ok(serde_json::from_str(&line)?),
@@ -97,17 +97,17 @@ impl Worker {
 /// The name of the hidden subcommand.
 const SUBCOMMAND: &str = "worker";
 
-/// The hidden subcommand: does the job that its input names.
+/// The hidden subcommand that runs the job given on standard input.
 #[derive(clap::Args, Clone, Copy, Debug)]
 pub(crate) struct Work;
 
 impl Work {
-    /// Does it.
+    /// Runs the job until it finishes or standard input is closed.
     pub(crate) async fn run(self) -> Result<(), BenchError> {
         let mut line = String::new();
         std::io::stdin().read_line(&mut line)?;
         let job = serde_json::from_str(&line)?;
-        // Who started us has ended, or has enough.
+        // End of input means that the parent has exited or wants the worker to stop.
         let (ends, mut ended) = oneshot::channel();
         std::thread::spawn(move || {
             let _ = std::io::stdin().read_line(&mut String::new());

@@ -1,11 +1,12 @@
-//! Copies of a mass mail as its senders vary them, from a seed: each is a whole new message. A third have the identifiers of
-//! the first, a third have one of their own, and a third pretend to answer something besides.
+//! Generates variants of a bulk message from a seed, as spammers do. Each variant is a complete
+//! message. A third keep the identifiers of the original, a third have their own, and a third also
+//! pose as replies.
 
 use crate::message::Dice;
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use estafette_filter::Message;
 
-/// A way to vary.
+/// A technique for varying a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
     Names,
@@ -25,7 +26,7 @@ pub(super) enum Kind {
     Sentences,
 }
 
-/// All of them, with what they do.
+/// The techniques that have a target, with their descriptions.
 pub(super) const KINDS: [(Kind, &str); 13] = [
     (Kind::Names, "the recipient's name in greeting, text and subject"),
     (Kind::Words, "a random word after every tenth"),
@@ -42,22 +43,22 @@ pub(super) const KINDS: [(Kind, &str); 13] = [
     (Kind::Several, "three or four of these at once"),
 ];
 
-/// Ways that are known to hide many copies. They have no goal.
+/// Techniques that are known to evade detection often. They have no target.
 pub(super) const HARDER: [(Kind, &str); 2] = [
     (Kind::AnyWord, "harder: every seventh word replaced, the short ones too"),
     (Kind::Sentences, "harder: 40 to 240 words of good mail at the end"),
 ];
 
-/// What copies are varied with.
+/// The text used to vary messages.
 pub(super) struct Stock {
-    /// Each once.
+    /// Distinct words.
     pub(super) words: Vec<String>,
-    /// As they follow one another in good mail.
+    /// The running text of ham.
     pub(super) prose: Vec<String>,
 }
 
 struct Draft {
-    /// Fields that tell which message it is and what it answers.
+    /// The Message-ID and threading headers.
     ids: String,
     subject: String,
     text: String,
@@ -98,7 +99,7 @@ pub(super) fn copy(of: &Message<'_>, kind: Kind, stock: &Stock, dice: &mut Dice)
     draft.write(dice)
 }
 
-/// Its fields of identifiers, and what stands before the subject.
+/// Picks the identifying headers and the subject prefix of a variant.
 fn identity(of: &Message<'_>, dice: &mut Dice) -> (String, &'static str) {
     let new = format!("Message-ID: <{}@{}.example>\r\n", token(12, dice), token(6, dice));
     match dice.below(3) {
@@ -210,7 +211,7 @@ impl Draft {
         }
     }
 
-    /// So many of a hundred words that are long enough.
+    /// Replaces `percent` of the words that have at least `letters_min` letters.
     fn replace(&mut self, percent: usize, letters_min: usize, words: &[String], dice: &mut Dice) {
         self.text = edited(&self.text, self.is_page, |word, out| {
             let is_word = word.len() >= letters_min && word.bytes().all(|byte| byte.is_ascii_alphabetic());
@@ -230,7 +231,7 @@ impl Draft {
         self.text = format!("Dear {name},\n{}", self.text);
     }
 
-    /// Puts something behind so many of a hundred words.
+    /// Inserts text after `percent` of the words.
     fn insert(&mut self, percent: usize, dice: &mut Dice, mut more: impl FnMut(&mut Dice) -> String) {
         self.text = edited(&self.text, self.is_page, |word, out| {
             out.push_str(word);

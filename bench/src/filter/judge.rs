@@ -1,17 +1,18 @@
-//! The statistical judge: how much spam it catches at given rates of false alarm, and how fast; the pipeline's time.
+//! Measures the Bayes classifier's detection rate at given false positive rates, its speed, and the
+//! time of the filter pipeline.
 
 use super::{Letter, Row, cpu, each, per_second, row, share};
 use estafette_filter::bayes::{Model, Sample};
-use estafette_filter::evidence::{Looked, Remembered};
-use estafette_filter::facts::facts;
+use estafette_filter::builtin_rules::matching_builtins;
+use estafette_filter::evidence::{History, Lookups};
 use estafette_filter::rules::Rules;
 use estafette_filter::sketch::Checksums;
-use estafette_filter::verdict::{Terms, decide};
+use estafette_filter::verdict::{EffectivePolicy, decide};
 use estafette_filter::{Evidence, Message, stages};
 use std::net::{IpAddr, Ipv4Addr};
 use std::time::Duration;
 
-/// Bytes of messages by which 4 KiB are measured.
+/// The range of sizes that count as 4 KiB.
 const ABOUT_4_KIB: std::ops::Range<usize> = 3500..4700;
 
 fn mixed(seed: u64, hash: u64) -> u64 {
@@ -26,7 +27,7 @@ struct Caught {
     false_alarms: f64,
 }
 
-/// Of spam, the share above all but this share of good mail.
+/// Returns the percentage of spam detected at the false positive rate `rate`.
 fn caught_at(rate: f64, good: &[f64], spam: &[f64]) -> f64 {
     #[expect(
         clippy::cast_possible_truncation,
@@ -53,7 +54,7 @@ fn split(letters: &[Letter], seed: u64, times: &mut (Duration, Duration, usize, 
     let (mut good, mut spam) = (Vec::new(), Vec::new());
     let began = cpu();
     for letter in letters.iter().filter(|letter| !is_learned(letter)) {
-        let judged = model.judge(&Sample::of(&Message::read(&letter.bytes, true)));
+        let judged = model.classify(&Sample::of(&Message::read(&letter.bytes, true)));
         if letter.is_spam { spam.push(judged.probability) } else { good.push(judged.probability) }
     }
     times.1 += cpu() - began;
@@ -92,7 +93,7 @@ pub(super) fn measure(letters: &[Letter], splits: u64) -> Vec<Row> {
     rows
 }
 
-/// What the server does for a message of 4 KiB, but for the network and what other nodes remember.
+/// Times the filter pipeline for a 4 KiB message, without network lookups or shared state.
 fn pipeline(letters: &[Letter]) -> Duration {
     let Ok(rules) = Rules::shipped() else { return Duration::MAX };
     let mut model = Model::default();
@@ -105,26 +106,26 @@ fn pipeline(letters: &[Letter]) -> Duration {
         let began = cpu();
         for letter in &small {
             let message = Message::read(&letter.bytes, true);
-            let hits = rules.hits(&message, &facts(&message));
+            let hits = rules.hits(&message, &matching_builtins(&message));
             let checksums = Checksums::of(&message);
-            let bayes = Some(model.judge(&Sample::of(&message)));
-            let remembered = Remembered { bayes, ..Remembered::default() };
-            let findings = stages::judge(&Evidence {
+            let bayes = Some(model.classify(&Sample::of(&message)));
+            let history = History { bayes, ..History::default() };
+            let results = stages::evaluate(&Evidence {
                 client: IpAddr::V4(Ipv4Addr::LOCALHOST),
                 hello: "mail.example.org",
                 sender: "a@example.org",
                 recipients: &[],
                 message: &message,
                 hits: &hits,
-                looked: &Looked::default(),
-                remembered: &remembered,
+                lookups: &Lookups::default(),
+                history: &history,
                 sealers: &[],
             });
-            std::hint::black_box((decide(&findings, &Terms::default()), checksums));
+            std::hint::black_box((decide(&results, &EffectivePolicy::default()), checksums));
         }
         each(cpu() - began, small.len())
     };
-    // The first builds the automata of the rules.
+    // The first pass compiles the automata of the rules.
     turn();
     turn()
 }

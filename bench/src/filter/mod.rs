@@ -1,6 +1,8 @@
-//! How good and how fast the mail filter is, on real mail: one table, each measure beside its goal.
+//! Measures the accuracy and speed of the spam filter on real mail, and prints each result with its
+//! target.
 //!
-//! No server runs: it is the same code that the server has. Splits, copies and their order follow from seeds.
+//! The benchmark calls the filter's code directly, without a server. Seeds determine the splits,
+//! the variants and their order.
 
 mod copies;
 mod judge;
@@ -15,16 +17,16 @@ use std::io::Write;
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// Measures the mail filter on a corpus of real mail.
+/// Measure the spam filter on a corpus of real mail.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct Filter {
-    /// A folder with folders of spam and of good mail, told by their names.
+    /// Directory with subdirectories of spam and ham, distinguished by name.
     #[arg(long)]
     corpus: PathBuf,
-    /// Halves into which the corpus is split, one to learn and one to judge, each time others.
+    /// Number of different splits of the corpus into a training half and a test half.
     #[arg(long, default_value_t = 12)]
     splits: u64,
-    /// Campaigns that are kept at once when that is measured.
+    /// Number of campaigns to hold in the capacity measurement.
     #[arg(long, default_value_t = 1_000_000)]
     campaigns: u32,
     /// Write the table to this file as JSON.
@@ -37,7 +39,7 @@ pub(crate) struct Filter {
 struct Row {
     measure: String,
     measured: String,
-    /// Empty for what has none.
+    /// The target, or empty if there is none.
     goal: String,
 }
 
@@ -67,7 +69,7 @@ impl Filter {
     }
 }
 
-/// What this thread has had of a processor so far.
+/// Returns the CPU time of this thread.
 fn cpu() -> Duration {
     let time = rustix::time::clock_gettime(rustix::time::ClockId::ThreadCPUTime);
     let part = |number: i64| u64::try_from(number).unwrap_or_default();
@@ -79,7 +81,7 @@ fn share(part: usize, of: usize) -> f64 {
     100.0 * part as f64 / of.max(1) as f64
 }
 
-/// A time for each of so many.
+/// Returns the mean time per item.
 fn each(time: Duration, count: usize) -> Duration {
     time / u32::try_from(count.max(1)).unwrap_or(u32::MAX)
 }

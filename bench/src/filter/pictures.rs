@@ -1,7 +1,7 @@
-//! Spam whose text stands in a picture, and the noise by which its senders make each copy another file.
+//! Generates image spam, with the noise that spammers add to make each copy a different file.
 //!
-//! The letters are of no real script: each has a pattern of its own, with as much ink as a real one. All pictures have one layout,
-//! which makes them harder to tell apart than real ones are.
+//! The glyphs are synthetic patterns with the density of real letters. All images share one layout,
+//! which makes them harder to distinguish than real ones.
 
 use crate::message::Dice;
 use base64::prelude::{BASE64_STANDARD, Engine as _};
@@ -9,7 +9,7 @@ use image::imageops::{FilterType, resize};
 use image::{ImageFormat, Rgb, RgbImage};
 use std::io::Cursor;
 
-/// Pixels of the picture, of a letter with the room around it, and of a margin.
+/// The sizes in pixels of the image, of a glyph with its spacing, and of the margin.
 const SIZE: (u32, u32) = (420, 220);
 const LETTER: (u32, u32) = (8, 18);
 const MARGIN: u32 = 12;
@@ -21,13 +21,13 @@ const LINE_LETTERS: usize = 46;
 /// How a copy differs; the default is the original.
 #[derive(Default)]
 pub(super) struct Noise {
-    /// Pixels of a thousand that get any colour.
+    /// Pixels with a random colour, per thousand.
     specks: u32,
     /// How far the colours of paper and ink are from white and black.
     tint: [u8; 3],
     /// More pixels to the left, above, to the right and below.
     margins: [u32; 4],
-    /// Of a hundred.
+    /// The reduction in size, in percent.
     smaller: u32,
     is_jpeg: bool,
 }
@@ -41,7 +41,7 @@ fn colour(limit: u32, dice: &mut Dice) -> [u8; 3] {
 }
 
 impl Noise {
-    /// Some of each kind.
+    /// Picks random noise of every kind.
     pub(super) fn by(dice: &mut Dice) -> Noise {
         Noise {
             specks: 1 + below(30, dice),
@@ -64,7 +64,7 @@ fn lines_of(text: &str) -> Vec<String> {
     lines
 }
 
-/// Whether there is ink so far from the first letter.
+/// Whether the pixel at this offset from the first glyph is inked.
 fn has_ink(lines: &[String], x: u32, y: u32) -> bool {
     let line = lines.get((y / LETTER.1) as usize);
     let letter = line.and_then(|line| line.as_bytes().get((x / LETTER.0) as usize).copied()).unwrap_or(b' ');
@@ -73,7 +73,7 @@ fn has_ink(lines: &[String], x: u32, y: u32) -> bool {
     letter != b' ' && x < INKED.0 && y < INKED.1 && pattern >> (y / DOT * INKED.0 + x / DOT) & 1 == 1
 }
 
-/// A message with a picture of a text, and a subject by chance.
+/// Builds a message with an image of `text` and a random subject.
 pub(super) fn drawn(text: &str, noise: &Noise, dice: &mut Dice) -> Option<Vec<u8>> {
     let (lines, [left, top, right, bottom]) = (lines_of(text), noise.margins);
     let (width, height) = (SIZE.0 + left + right, SIZE.1 + top + bottom);

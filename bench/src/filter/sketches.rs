@@ -1,4 +1,4 @@
-//! Checksums and sketches: copies that are found, different mails that are confused, time and memory.
+//! Measures checksums and MinHash sketches: detected duplicates, false matches, time and memory.
 
 use super::copies::{HARDER, KINDS, Stock, copy};
 use super::pictures::{Noise, drawn};
@@ -11,7 +11,7 @@ use std::time::Duration;
 
 /// Spam of which copies are made, for each kind.
 const ORIGINALS: usize = 600;
-/// Different mails that are held against one another.
+/// The number of distinct messages compared with each other.
 const DIFFERENT: usize = 3000;
 /// Different texts of which pictures are made.
 const PICTURES: usize = 300;
@@ -55,7 +55,7 @@ fn stock(messages: &[(Message<'_>, bool)]) -> Stock {
     Stock { words: words.into_iter().collect(), prose: prose.map(str::to_owned).collect() }
 }
 
-/// Copies that are known by the spam that they were made of, and by another copy that was varied as much.
+/// Counts the variants that match their original, and those that match another variant.
 #[derive(Clone, Copy, Default)]
 struct Known {
     copies: usize,
@@ -80,7 +80,7 @@ fn checksums(bytes: &[u8]) -> Checksums {
     Checksums::of(&Message::read(bytes, true))
 }
 
-/// Copies that are known by the first, beside all good mail.
+/// Measures how many variants match their original, with the whole corpus indexed.
 fn found(messages: &[(Message<'_>, bool)]) -> Vec<Row> {
     let mut campaigns = Campaigns::default();
     for (number, (message, _)) in (1u32..).zip(messages) {
@@ -95,7 +95,8 @@ fn found(messages: &[(Message<'_>, bool)]) -> Vec<Row> {
         let mut known = Known::default();
         for original in (0..ORIGINALS.min(spam.len())).filter_map(|at| spam.get(at * 7 % spam.len())) {
             let [one, another] = [(); 2].map(|()| checksums(&copy(original, kind, &stock, &mut dice)));
-            // By its own first copy too: the corpus has others of many a spam.
+            // Require a match with the variant's own original, because the corpus contains
+            // duplicates.
             let by_original = campaigns.find(&one).is_some() && is_copy(&one, Checksums::of(original));
             let by_copy = is_copy(&one, another);
             known.add(by_original, by_copy);
@@ -109,7 +110,7 @@ fn found(messages: &[(Message<'_>, bool)]) -> Vec<Row> {
     rows
 }
 
-/// Spam that is sent as a picture: noisy copies that are known, and different pictures that are confused.
+/// Measures image spam: detected noisy copies, and false matches between different images.
 fn pictured(messages: &[(Message<'_>, bool)]) -> [Row; 2] {
     let (mut texts, mut pictures) = (Campaigns::default(), Campaigns::default());
     let (mut known, mut alike, mut dice) = (Known::default(), 0, Dice::new(3));
@@ -143,8 +144,8 @@ fn is_copy(one: &Checksums, of: Checksums) -> bool {
     alone.find(one).is_some()
 }
 
-/// Whether half of both texts, and half of the shorter one, is the same word for word: by all runs of three words, which no sketch has
-/// a say in.
+/// Returns whether the texts share half of their word trigrams, and whether they share half of
+/// those of the shorter text. The result is independent of the sketches.
 fn have_half_in_common(one: &Message<'_>, other: &Message<'_>) -> (bool, bool) {
     let [one, other] = [one, other].map(|message| {
         let words = message.shown().flat_map(|text| text.split(|c: char| !c.is_alphabetic()));
@@ -155,7 +156,8 @@ fn have_half_in_common(one: &Message<'_>, other: &Message<'_>) -> (bool, bool) {
     (4 * common >= (one.len() + other.len()).max(1), 2 * common >= one.len().min(other.len()).max(1))
 }
 
-/// Good mails that are taken for another: each is held against one by chance, against all spam, and against all before it.
+/// Counts false matches of each ham message against a random one, against all spam, and against all
+/// earlier ham.
 fn confused(messages: &[(Message<'_>, bool)]) -> [Row; 3] {
     let good = messages.iter().filter(|(_, is_spam)| !is_spam).take(DIFFERENT);
     let good: Vec<_> = good.map(|(message, _)| (message, Checksums::of(message))).collect();
@@ -203,7 +205,7 @@ fn kept(messages: &[(Message<'_>, bool)], count: u32) -> Vec<Row> {
     let before = resident();
     let mut campaigns = Campaigns::default();
     for (number, original) in (1..=count).zip(originals.iter().cycle()) {
-        // Others that have as much to say, but not the same.
+        // Derive distinct checksums with the same number of features.
         let mut other = original.clone();
         let turn = number.wrapping_mul(0x9e37_79b1);
         other.sketch.features.iter_mut().for_each(|feature| *feature ^= turn);

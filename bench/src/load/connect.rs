@@ -1,4 +1,4 @@
-//! Connections that come and go: logins, and TLS handshakes.
+//! Workloads of short connections: logins and TLS handshakes.
 
 use super::LoadResult;
 use super::greeting::Login;
@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// By which protocol.
+/// The mailbox access protocol.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Mailbox {
     /// RFC 9051
@@ -20,10 +20,10 @@ pub(crate) enum Mailbox {
     Pop3,
 }
 
-/// What each connection is for.
+/// The operation that each connection performs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum ConnectKind {
-    /// Greeting, login, logout. Every login is used once before.
+    /// Greeting, login and logout. Each account logs in once beforehand as a warm-up.
     Login,
     /// A full TLS handshake, and the greeting.
     Handshake,
@@ -31,23 +31,23 @@ pub(crate) enum ConnectKind {
     Resume,
 }
 
-/// Opens connections one after the other, logs in or only shakes hands, and closes them.
+/// Repeatedly connect, log in or complete a TLS handshake, and disconnect.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct Connect {
     /// The protocol.
     #[arg(long, value_enum, default_value = "imap")]
     pub(crate) protocol: Mailbox,
-    /// What each connection is for.
+    /// Operation that each connection performs.
     #[arg(long, value_enum, default_value = "login")]
     pub(crate) kind: ConnectKind,
-    /// `user:password` of the accounts, taken in turn.
+    /// Accounts as `user:password`, used round-robin.
     #[arg(long, value_delimiter = ',', required_if_eq("kind", "login"))]
     pub(crate) logins: Vec<String>,
     #[command(flatten)]
     pub(crate) clients: Clients,
 }
 
-/// What came of it.
+/// The results of the workload.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct ConnectResult {
     /// The figures; an operation is a connection.
@@ -66,7 +66,7 @@ impl Connect {
         }
         let resume = self.kind == ConnectKind::Resume;
         let resumed = Arc::new(AtomicU64::new(0));
-        // Each has a memory of its own of what can be resumed, as clients do.
+        // Each client has its own TLS session cache.
         let dialers = (0..sessions.max(1)).map(|_| target.dialer(resume));
         let dialers = dialers.collect::<Result<Vec<_>, _>>()?;
         if let (ConnectKind::Login, Some(dialer)) = (self.kind, dialers.first()) {
@@ -97,7 +97,7 @@ impl Connect {
                     Some(login) => log_in(&dialer, self.protocol, login).await?,
                     None => false,
                 },
-                // What a session is resumed with comes before the greeting.
+                // The session ticket arrives before the greeting.
                 _ => match self.protocol {
                     Mailbox::Imap => dialer.imap().await?.is_resumed(),
                     Mailbox::Pop3 => dialer.pop3().await?.is_resumed(),

@@ -1,8 +1,8 @@
-//! A connection of lines.
+//! A line-oriented client connection with minimal overhead.
 //!
-//! What it costs is taken from the server that is measured beside it: nothing is allocated for a command
-//! or a line, and no timer is set for an answer. Instead, [`READS`] counts what arrives anywhere, and
-//! `run` ends a load in which it stands still.
+//! The client competes with the server for CPU, so it allocates nothing per command or line and
+//! sets no timer per response. Instead, [`READS`] counts the reads of all connections, and `run`
+//! aborts a workload if that counter stalls.
 
 use crate::error::BenchError;
 use rustls::HandshakeKind;
@@ -14,14 +14,14 @@ use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
-/// Reads that brought something, on all connections together.
+/// The number of successful reads on all connections.
 pub(super) static READS: AtomicU64 = AtomicU64::new(0);
 
-/// Room for what arrives at first; it doubles whenever one read fills it.
+/// The initial size of the input buffer, which doubles whenever a read fills it.
 const INPUT_BYTES: usize = 4 * 1024;
-/// Room for what arrives at most, unless a line is longer.
+/// The maximum size of the input buffer, unless a line is longer.
 const INPUT_BYTES_MAX: usize = 256 * 1024;
-/// What ends an answer of many lines, but for one without any.
+/// The terminator of a non-empty multi-line response.
 const DOTTED_END: &[u8] = b"\r\n.\r\n";
 /// How much of the last command stands in an error.
 const SHOWN_BYTES: usize = 60;
@@ -29,7 +29,7 @@ const SHOWN_BYTES: usize = 60;
 enum Stream {
     Plain(TcpStream),
     Tls(Box<TlsStream<TcpStream>>),
-    /// In a handshake that failed.
+    /// The state during a handshake, and after a failed one.
     Gone,
 }
 
@@ -37,7 +37,7 @@ enum Stream {
 pub(super) struct Connection {
     stream: Stream,
     input: Vec<u8>,
-    /// What of the input has arrived and was not taken yet.
+    /// The range of unconsumed input.
     waiting: Range<usize>,
     /// The line that was read last, without its end, in the input.
     line: Range<usize>,
@@ -45,7 +45,7 @@ pub(super) struct Connection {
 }
 
 impl Connection {
-    /// In plain.
+    /// Wraps a plaintext stream.
     pub(super) fn new(stream: TcpStream) -> Connection {
         Connection {
             stream: Stream::Plain(stream),
@@ -56,7 +56,7 @@ impl Connection {
         }
     }
 
-    /// Goes on with TLS.
+    /// Upgrades the connection to TLS.
     pub(super) async fn handshake(
         &mut self,
         connector: &TlsConnector,
@@ -96,7 +96,7 @@ impl Connection {
         write(&mut self.stream, bytes).await
     }
 
-    /// Reads a line; [`Connection::line`] is what it was.
+    /// Reads a line, which [`Connection::line`] then returns.
     pub(super) async fn read_line(&mut self) -> Result<(), BenchError> {
         let mut seen = 0;
         loop {
@@ -118,7 +118,7 @@ impl Connection {
         self.input.get(self.line.clone()).unwrap_or_default()
     }
 
-    /// Reads and forgets so many bytes.
+    /// Discards `count` bytes of input.
     pub(super) async fn skip(&mut self, count: usize) -> Result<(), BenchError> {
         let mut left = count;
         loop {
@@ -132,7 +132,7 @@ impl Connection {
         }
     }
 
-    /// Reads and forgets lines up to the one with a single dot.
+    /// Discards a multi-line response, including its terminating dot.
     pub(super) async fn skip_dotted(&mut self) -> Result<(), BenchError> {
         loop {
             let waiting = self.input.get(self.waiting.clone()).unwrap_or_default();
@@ -175,7 +175,7 @@ impl Connection {
         BenchError::Answer { sent: String::from_utf8_lossy(sent).into_owned(), answer: answer.to_owned() }
     }
 
-    /// Reads more behind what waits.
+    /// Appends more data to the unconsumed input.
     async fn fill(&mut self) -> Result<(), BenchError> {
         if self.waiting.is_empty() {
             self.waiting = 0..0;

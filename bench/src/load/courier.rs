@@ -1,4 +1,4 @@
-//! One LMTP session that delivers whenever it is told to, for those who time each message themselves.
+//! An LMTP session that delivers on demand, for callers that time each message themselves.
 
 use super::connection::Connection;
 use super::ingest::{Protocol, transaction};
@@ -15,14 +15,14 @@ pub(crate) struct Courier {
 }
 
 impl Courier {
-    /// Opens one to this server, host:port. Messages of equal workers differ by the moment of this alone.
+    /// Connects to host:port. Messages with the same `worker` differ only by the time of this call.
     pub(crate) async fn open(address: &str, worker: usize) -> Result<Courier, BenchError> {
         let connection = Target::plain(address).dialer(false)?.mail(Protocol::Lmtp).await?;
         Ok(Courier { connection, messages: Messages::new(worker), message: Vec::new() })
     }
 
-    /// Delivers a message of so many bytes; how long its acknowledgement took. After an error the session is of no
-    /// more use.
+    /// Delivers a message of `bytes` bytes and returns the latency. After an error, the session is
+    /// unusable.
     pub(crate) async fn deliver(&mut self, recipient: &str, bytes: usize) -> Result<Duration, BenchError> {
         self.messages.write(bytes, &mut self.message);
         self.message.extend_from_slice(b".\r\n");

@@ -1,4 +1,4 @@
-//! How commands on one mailbox take longer, or not, as it grows.
+//! Measures how command latency scales with the size of a mailbox.
 
 use super::connection::Connection;
 use super::greeting::Login;
@@ -14,16 +14,16 @@ use serde::{Deserialize, Serialize};
 use std::io::Write;
 use std::time::{Duration, Instant};
 
-/// Measurements of each command at each size; the median is told.
+/// Samples per command and mailbox size. The median is reported.
 const TURNS: usize = 201;
 
-/// Fills one mailbox by LMTP and measures IMAP commands and deliveries at several sizes on the way.
+/// Fill one mailbox over LMTP, and measure IMAP commands and deliveries at several sizes.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct Curve {
-    /// Where LMTP is: host:port.
+    /// LMTP address, as host:port.
     #[arg(long)]
     pub(crate) lmtp: String,
-    /// Where IMAP is: host:port, in plain.
+    /// Plaintext IMAP address, as host:port.
     #[arg(long)]
     pub(crate) imap: String,
     /// The account's address.
@@ -32,13 +32,13 @@ pub(crate) struct Curve {
     /// `user:password` of the account.
     #[arg(long)]
     pub(crate) login: String,
-    /// The sizes of the mailbox, ascending.
+    /// Mailbox sizes at which to measure, in messages, ascending.
     #[arg(long, value_delimiter = ',', default_values = ["1000", "10000", "100000", "1000000"])]
     pub(crate) sizes: Vec<usize>,
-    /// Bytes of each message.
+    /// Message size in bytes.
     #[arg(long, default_value_t = 512)]
     pub(crate) size: usize,
-    /// Sessions that fill it.
+    /// Number of sessions that fill the mailbox.
     #[arg(long, default_value_t = 64)]
     pub(crate) sessions: usize,
 }

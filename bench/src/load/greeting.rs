@@ -1,5 +1,4 @@
-//! How sessions of each protocol begin: the greeting, STARTTLS where it is wanted, the login; and how the
-//! answers of each protocol are read.
+//! Opens a session of each protocol (greeting, optional STARTTLS, login) and reads its responses.
 
 use super::connection::Connection;
 use super::ingest::Protocol;
@@ -15,7 +14,7 @@ pub(super) struct Login {
 }
 
 impl Login {
-    /// Those of a session: the logins are taken in turn.
+    /// Picks the login of a session, round-robin.
     pub(super) fn of(logins: &[String], worker: usize) -> Login {
         let login = logins.get(worker % logins.len().max(1)).map(String::as_str).unwrap_or_default();
         let (user, password) = login.split_once(':').unwrap_or((login, ""));
@@ -24,7 +23,7 @@ impl Login {
 }
 
 impl Connection {
-    /// The last line of an SMTP reply with this code.
+    /// Reads an SMTP reply and requires this code.
     pub(super) async fn reply(&mut self, code: &[u8; 3]) -> Result<(), BenchError> {
         loop {
             self.read_line().await?;
@@ -37,13 +36,14 @@ impl Connection {
         }
     }
 
-    /// A POP3 response with `+OK`; it is the last line.
+    /// Reads a POP3 status line and requires `+OK`.
     pub(super) async fn pop3_ok(&mut self) -> Result<(), BenchError> {
         self.read_line().await?;
         if self.line().starts_with(b"+OK") { Ok(()) } else { Err(self.unexpected()) }
     }
 
-    /// An IMAP command, without tag, up to its OK; untagged responses are passed over.
+    /// Sends an IMAP command, given without a tag, and waits for its OK. Untagged responses are
+    /// skipped.
     pub(super) async fn imap(&mut self, command: &str) -> Result<(), BenchError> {
         let out = self.command();
         out.extend_from_slice(b"a ");
@@ -67,7 +67,7 @@ impl Connection {
         }
     }
 
-    /// A continuation of IMAP.
+    /// Reads an IMAP continuation request.
     pub(super) async fn imap_go_on(&mut self) -> Result<(), BenchError> {
         self.read_line().await?;
         if self.line().starts_with(b"+") { Ok(()) } else { Err(self.unexpected()) }
@@ -145,7 +145,7 @@ impl Dialer {
         Ok(connection)
     }
 
-    /// An SMTP or LMTP session that has said hello.
+    /// Opens an SMTP or LMTP session and sends EHLO or LHLO.
     pub(super) async fn mail(&self, protocol: Protocol) -> Result<Connection, BenchError> {
         let hello: &[u8] = match protocol {
             Protocol::Smtp => b"EHLO load.test\r\n",

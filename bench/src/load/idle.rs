@@ -1,4 +1,4 @@
-//! What idle IMAP sessions cost a server in memory.
+//! Measures the server's memory usage per idle IMAP session.
 
 use super::connection::Connection;
 use super::greeting::Login;
@@ -12,41 +12,41 @@ use indicatif::ProgressBar;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
-/// For a server to come to rest after logins, at least; some hibernate sessions only after a while.
+/// The default delay before a sample. Some servers hibernate sessions only after a while.
 const SETTLE: Duration = Duration::from_secs(3);
 
 /// Steps in which sessions are added.
 pub(crate) const IDLE_STEPS: usize = 5;
 
-/// Holds IMAP sessions in IDLE, then more of them step by step, and reads what memory these take. The server
-/// has to be fresh: sessions find room that others have left behind, and seem to cost nothing.
+/// Add IMAP sessions in IDLE step by step and measure their memory usage. Use a freshly started
+/// server: reuse of freed memory would hide the cost.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct Idle {
     #[command(flatten)]
     pub(crate) target: Target,
-    /// `user:password` of the accounts, taken in turn.
+    /// Accounts as `user:password`, used round-robin.
     #[arg(long, required = true, value_delimiter = ',')]
     pub(crate) logins: Vec<String>,
-    /// Sessions that are held before the first reading.
+    /// Number of sessions to open before the first sample.
     #[arg(long, default_value_t = 1_000)]
     pub(crate) before: usize,
-    /// Sessions that are added, and measured.
+    /// Number of sessions to add and measure.
     #[arg(long, default_value_t = 5_000)]
     pub(crate) sessions: usize,
-    /// Steps in which they are added.
+    /// Number of steps in which to add the sessions.
     #[arg(long, default_value_t = IDLE_STEPS)]
     pub(crate) steps: usize,
-    /// Seconds to wait before each reading, beside those until the server rests.
+    /// Seconds to wait before each sample, in addition to waiting until the server is idle.
     #[arg(long, default_value_t = SETTLE.as_secs())]
     pub(crate) settle_seconds: u64,
     #[command(flatten)]
     pub(crate) meter: Meter,
-    /// A bar shows how far it is.
+    /// Whether to show a progress bar.
     #[arg(skip = true)]
     pub(crate) shown: bool,
 }
 
-/// What a server took with so many sessions.
+/// A sample of the server's memory usage.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(crate) struct Reading {
     /// Sessions held.
@@ -64,9 +64,9 @@ pub(crate) struct IdleResult {
     pub(crate) session_kib: f64,
 }
 
-/// What one session takes, in KiB: over all steps, or in the median of them when that is more. The first steps
-/// may have found room that the logins before them had left, so that the whole would tell too little; what
-/// grows by leaps (a table that doubles) shows in the whole.
+/// Returns the memory per session in KiB: the larger of the overall mean and the median step. The
+/// mean is too low if early steps reuse freed memory, and the median misses sudden growth such as a
+/// table that doubles.
 fn session_kib(readings: &[Reading]) -> f64 {
     let each = |from: &Reading, to: &Reading| {
         (to.kib as f64 - from.kib as f64) / (to.sessions.saturating_sub(from.sessions).max(1) as f64)
@@ -136,7 +136,7 @@ mod tests {
 
     #[test]
     fn room_that_was_left_hides_no_session() {
-        // Two of five steps found room.
+        // Two of five steps reused freed memory.
         assert_eq!(session_kib(&readings(&[50_000, 50_000, 50_000, 54_000, 58_000, 62_000])), 4.0);
         assert_eq!(session_kib(&readings(&[50_000, 54_000, 58_000, 62_000])), 4.0);
     }

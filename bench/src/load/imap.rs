@@ -1,4 +1,4 @@
-//! IMAP commands by profiles.
+//! The IMAP workload, which runs the commands of a profile.
 
 use super::LoadResult;
 use super::imap_profile::{ImapProfile, Reader};
@@ -7,15 +7,15 @@ use super::run;
 use crate::error::BenchError;
 use clap::Args;
 
-/// Runs IMAP commands in sessions that have logged in; the mailbox must hold messages.
+/// Run IMAP commands in authenticated sessions. The mailbox must not be empty.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct Imap {
     #[command(flatten)]
     pub(crate) readers: Readers,
-    /// What to do.
+    /// Commands to run.
     #[arg(long, value_enum, default_value = "fetch")]
     pub(crate) profile: ImapProfile,
-    /// Bytes of each message that is added.
+    /// Size of each appended message, in bytes.
     #[arg(long, default_value_t = 4_096)]
     pub(crate) size: usize,
 }

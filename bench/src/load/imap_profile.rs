@@ -1,4 +1,4 @@
-//! What clients say over IMAP: one command after the other, for each profile.
+//! The sequence of IMAP commands for each workload profile.
 
 use super::connection::Connection;
 use crate::error::BenchError;
@@ -6,30 +6,30 @@ use crate::message::Messages;
 use clap::ValueEnum;
 use std::io::Write;
 
-/// What the sessions do.
+/// An IMAP workload profile.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum ImapProfile {
-    /// Whole messages, one a command.
+    /// Fetch one whole message per command.
     Fetch,
-    /// Envelopes, flags and sizes of 50 messages a command.
+    /// Fetch the envelopes, flags and sizes of 50 messages per command.
     Headers,
-    /// Searches for flags, dates, sizes and header fields, in turn.
+    /// Search by flags, dates, sizes and headers in turn.
     Search,
-    /// Searches for words in the text.
+    /// Search for words in the message text.
     SearchText,
-    /// A flag on and off.
+    /// Set and clear a flag.
     Store,
-    /// Selecting and leaving the mailbox.
+    /// Select and leave the mailbox.
     Select,
-    /// Adding messages.
+    /// Append messages.
     Append,
-    /// Counting what is unseen elsewhere.
+    /// Count unseen messages with STATUS.
     Status,
-    /// What a client does in a day, in turn: see [`MIXED`].
+    /// A mix of commands typical of a mail client: see [`MIXED`].
     Mixed,
 }
 
-/// Messages of a command that lists them.
+/// The number of messages per header FETCH.
 const LISTED: u64 = 50;
 
 /// A round of the mixed profile: more reading than writing, as clients do.
@@ -52,7 +52,7 @@ const MIXED: [ImapProfile; 16] = [
     ImapProfile::Fetch,
 ];
 
-/// What is searched for: every message of the loads is from one of them and has one of these words.
+/// The search criteria and words, chosen to fit the generated messages.
 const SEARCHES: [&str; 6] = [
     "UNSEEN",
     "SINCE 1-Nov-2026 UNDELETED",
@@ -73,7 +73,7 @@ pub(super) struct Reader {
 }
 
 impl Reader {
-    /// In a mailbox with so many messages; those that it adds have this size.
+    /// Starts in a mailbox of `exists` messages. Appended messages have `size` bytes.
     pub(super) fn new(worker: usize, exists: u64, size: usize) -> Reader {
         Reader { exists: exists.max(1), turns: [0; 9], messages: Messages::new(worker), size }
     }

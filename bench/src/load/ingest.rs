@@ -1,4 +1,4 @@
-//! Deliveries over SMTP and LMTP.
+//! Generates deliveries over SMTP and LMTP.
 
 use super::LoadResult;
 use super::connection::Connection;
@@ -14,7 +14,7 @@ use std::io::Write;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-/// By which protocol.
+/// The delivery protocol.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Protocol {
     /// RFC 5321
@@ -23,7 +23,7 @@ pub(crate) enum Protocol {
     Lmtp,
 }
 
-/// What loads of deliveries are told: what goes where, and for how long.
+/// Options common to the delivery workloads.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct Mail {
     /// The protocol.
@@ -31,10 +31,10 @@ pub(crate) struct Mail {
     pub(crate) protocol: Protocol,
     #[command(flatten)]
     pub(crate) target: Target,
-    /// The recipients, taken in turn.
+    /// Recipient addresses, used round-robin.
     #[arg(long, required = true, value_delimiter = ',')]
     pub(crate) recipients: Vec<String>,
-    /// Bytes of each message.
+    /// Message size in bytes.
     #[arg(long, default_value_t = 4_096)]
     pub(crate) size: usize,
     #[command(flatten)]
@@ -43,21 +43,22 @@ pub(crate) struct Mail {
     pub(crate) meter: Meter,
 }
 
-/// Delivers messages; each is acknowledged before its session sends the next.
+/// Deliver messages. Each session waits for the acknowledgement before it sends the next message.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct Ingest {
     #[command(flatten)]
     pub(crate) mail: Mail,
-    /// Recipients of each message.
+    /// Number of recipients per message.
     #[arg(long, default_value_t = 1)]
     pub(crate) recipients_each: usize,
-    /// Different senders, taken in turn.
+    /// Number of distinct senders, used round-robin.
     #[arg(long, default_value_t = 1)]
     pub(crate) senders: usize,
-    /// Sessions at the same time.
+    /// Number of concurrent sessions.
     #[arg(long, default_value_t = 20)]
     pub(crate) sessions: usize,
-    /// Real mail in place of made mail: a folder as `filter` has it, whose messages are sent in turn.
+    /// Send the messages of this corpus instead of generated ones. The layout is the same as for
+    /// `filter`.
     #[arg(long)]
     pub(crate) corpus: Option<PathBuf>,
 }
@@ -133,7 +134,7 @@ impl Ingest {
     }
 }
 
-/// One message to these recipients, up to the last of its replies. It ends with the dot.
+/// Runs one mail transaction and reads all replies. `message` must end with the terminating dot.
 pub(super) async fn transaction(
     connection: &mut Connection,
     protocol: Protocol,

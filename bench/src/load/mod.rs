@@ -1,4 +1,4 @@
-//! The loads: each opens its sessions, runs operations in them and tells how long they took.
+//! The workloads. Each opens its sessions, runs operations in them and reports their latency.
 
 mod connect;
 mod connection;
@@ -37,15 +37,15 @@ use std::time::Duration;
 pub(crate) struct LoadResult {
     /// Operations that were done and acknowledged.
     pub operations: u64,
-    /// From the first to the last, in seconds; logins and connecting are not in it.
+    /// The duration in seconds, excluding connecting and logging in.
     pub seconds: f64,
     /// Operations a second.
     pub per_second: f64,
-    /// The time of one operation, in ms: half took less.
+    /// The median latency, in milliseconds.
     pub p50_ms: f64,
-    /// Likewise: 99 of 100 took less.
+    /// The 99th percentile of the latency, in milliseconds.
     pub p99_ms: f64,
-    /// What the server used meanwhile, when its processes were named.
+    /// The server's resource usage, if its process IDs were given.
     pub(crate) used: Usage,
 }
 

@@ -1,4 +1,4 @@
-//! Retrievals over POP3.
+//! Generates POP3 retrievals.
 
 use super::LoadResult;
 use super::connection::Connection;
@@ -8,7 +8,7 @@ use crate::error::BenchError;
 use clap::Args;
 use std::io::Write;
 
-/// Retrieves messages over POP3 in sessions that have logged in.
+/// Retrieve messages in authenticated POP3 sessions.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct Pop3 {
     #[command(flatten)]

@@ -1,4 +1,4 @@
-//! What loads on mailboxes are told: whose, by how many sessions, and for how long.
+//! Options common to the IMAP and POP3 workloads: accounts, concurrency and duration.
 
 use super::connection::Connection;
 use super::greeting::Login;
@@ -9,22 +9,23 @@ use crate::process::Meter;
 use clap::Args;
 use std::future::Future;
 
-/// Accounts that are read, and how.
+/// The accounts to read and the clients that read them.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct Readers {
-    /// `user:password` of the accounts, taken in turn; no account by two POP3 sessions where the server locks.
+    /// Accounts as `user:password`, used round-robin. If the server locks maildrops, give one
+    /// account per POP3 session.
     #[arg(long, required = true, value_delimiter = ',')]
     pub(crate) logins: Vec<String>,
     #[command(flatten)]
     pub(crate) clients: Clients,
 }
 
-/// Clients of a mailbox server, whoever they are.
+/// Client options that do not depend on the accounts.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct Clients {
     #[command(flatten)]
     pub(crate) target: Target,
-    /// Sessions at the same time.
+    /// Number of concurrent sessions.
     #[arg(long, default_value_t = 10)]
     pub(crate) sessions: usize,
     #[command(flatten)]
@@ -34,7 +35,7 @@ pub(crate) struct Clients {
 }
 
 impl Readers {
-    /// Opens the sessions: each by `open`, with a connection's maker and its login.
+    /// Opens the sessions by calling `open` with a dialer and a login.
     pub(super) async fn open<F>(
         &self,
         open: impl Fn(Dialer, Login) -> F,

@@ -1,4 +1,4 @@
-//! Runs the sessions of a load side by side, for so many operations or so long.
+//! Runs the sessions of a workload concurrently, up to a number of operations or a time limit.
 
 use super::LoadResult;
 use super::connection::READS;
@@ -12,39 +12,39 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 use tokio::task::JoinSet;
 
-/// The longest that a server may say nothing at all.
+/// The timeout for a server that sends nothing on any connection.
 const SILENCE_SECONDS_MAX: u64 = 60;
-/// How often it is looked whether anything arrives.
+/// The interval between progress checks.
 const LOOK: Duration = Duration::from_secs(1);
 /// Connections that are opened at the same time.
 const OPENED_AT_ONCE: usize = 8;
 
-/// How long a load lasts: until one of both is reached.
+/// The limits of a workload, which ends when either is reached.
 #[derive(Args, Clone, Copy, Debug)]
 pub(crate) struct Span {
-    /// Operations in all.
+    /// Total number of operations.
     #[arg(long, default_value_t = 5_000)]
     pub(crate) operations: usize,
-    /// Seconds after which no operation is begun any more.
+    /// Time limit in seconds, after which no operation is started.
     #[arg(long, default_value_t = 3_600.0)]
     pub(crate) seconds: f64,
-    /// A bar shows how far it is.
+    /// Whether to show a progress bar.
     #[arg(skip = true)]
     pub(crate) shown: bool,
 }
 
 impl Span {
-    /// So many operations, however long they take.
+    /// Limits only the number of operations.
     pub(crate) fn operations(operations: usize) -> Span {
         Span { operations, seconds: f64::from(u32::MAX), shown: false }
     }
 
-    /// As many operations as there can be in this time.
+    /// Limits only the duration.
     pub(crate) fn seconds(seconds: f64) -> Span {
         Span { operations: usize::MAX, seconds, shown: false }
     }
 
-    /// Begins now.
+    /// Starts the clock.
     pub(super) fn turns(self) -> Turns {
         let long = Duration::try_from_secs_f64(self.seconds).unwrap_or(Duration::from_secs(3_600));
         Turns { next: Arc::default(), count: self.operations, end: Instant::now() + long }
@@ -76,7 +76,7 @@ impl Turns {
 /// The times that the operations of one session took.
 pub(super) type Latencies = Vec<Duration>;
 
-/// Opens so many sessions, a few at a time, in order.
+/// Opens the sessions, a few at a time, and returns them in order.
 pub(super) async fn open<T, F>(sessions: usize, open: impl Fn(usize) -> F) -> Result<Vec<T>, BenchError>
 where
     T: Send + 'static,
@@ -125,7 +125,7 @@ where
     Ok(LoadResult::of(latencies, took, meter.read_at_rest().await?.since(before)))
 }
 
-/// What the next task that ends gives. An error when nothing arrives from the server for too long.
+/// Returns the result of the next finished task. Fails if the server is silent for too long.
 async fn next<T: 'static>(
     tasks: &mut JoinSet<Result<T, BenchError>>,
     meanwhile: impl Fn(),

@@ -1,34 +1,34 @@
-//! Deliveries that fall on few mailboxes, or on many at once.
+//! Fan-in and fan-out delivery workloads.
 
 use super::LoadResult;
 use super::ingest::{Ingest, Mail};
 use crate::error::BenchError;
 use clap::{Args, ValueEnum};
 
-/// Which storm.
+/// The delivery pattern.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Shape {
-    /// Many senders, each with a session, write to few recipients.
+    /// Many senders, each with its own session, deliver to few recipients.
     ManySenders,
-    /// One sender writes to many recipients with each message.
+    /// One sender delivers each message to many recipients.
     ManyRecipients,
 }
 
-/// Delivers messages of many senders to few recipients, or of one sender to many.
+/// Deliver from many senders to few recipients, or from one sender to many.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct Storm {
-    /// Which of both.
+    /// Delivery pattern.
     #[arg(long, value_enum, default_value = "many-senders")]
     pub(crate) shape: Shape,
     #[command(flatten)]
     pub(crate) mail: Mail,
-    /// Senders, each with a session of its own.
+    /// many-senders: number of senders, each with its own session.
     #[arg(long, default_value_t = 200)]
     pub(crate) senders: usize,
-    /// Recipients that many senders write to.
+    /// many-senders: number of recipients.
     #[arg(long, default_value_t = 2)]
     pub(crate) few: usize,
-    /// Recipients of each message of one sender.
+    /// many-recipients: number of recipients per message.
     #[arg(long, default_value_t = 100)]
     pub(crate) many: usize,
 }

@@ -1,4 +1,4 @@
-//! Where a server is, and how connections to it are made: in plain, with TLS, or with STARTTLS.
+//! The address of a server and how to connect to it: plaintext, implicit TLS or STARTTLS.
 
 use super::connection::Connection;
 use crate::error::BenchError;
@@ -14,19 +14,20 @@ use std::sync::Arc;
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 
-/// A server, as a load is told of it.
+/// The server under test.
 #[derive(Args, Clone, Debug, Default)]
 pub(crate) struct Target {
-    /// Where: host:port.
+    /// Server address, as host:port.
     #[arg(long)]
     pub(crate) address: String,
-    /// TLS from the first byte.
+    /// Use implicit TLS.
     #[arg(long)]
     pub(crate) tls: bool,
-    /// TLS after STARTTLS (STLS in POP3).
+    /// Use STARTTLS (STLS in POP3).
     #[arg(long, conflicts_with = "tls")]
     pub(crate) starttls: bool,
-    /// PEM file of the authority that the server's certificate must come from; without, any is taken.
+    /// PEM file of the CA that must have issued the server's certificate [default: accept any
+    /// certificate].
     #[arg(long)]
     pub(crate) ca: Option<PathBuf>,
 }
@@ -35,23 +36,23 @@ pub(crate) struct Target {
 const REMEMBERED_SESSIONS: usize = 32;
 
 impl Target {
-    /// A server in plain.
+    /// A plaintext server.
     pub(crate) fn plain(address: &str) -> Target {
         Target { address: address.to_owned(), ..Target::default() }
     }
 
-    /// A server with TLS from the first byte.
+    /// A server with implicit TLS.
     pub(crate) fn tls(address: &str) -> Target {
         Target { tls: true, ..Target::plain(address) }
     }
 
-    /// What opens connections. One that resumes offers what it was given in earlier handshakes of its own.
+    /// Creates a dialer. With `resume`, it resumes its own earlier TLS sessions.
     pub(super) fn dialer(&self, resume: bool) -> Result<Dialer, BenchError> {
         let tls = if self.tls || self.starttls { Some(self.connector(resume)?) } else { None };
         Ok(Dialer { address: self.address.clone(), implicit: self.tls, tls })
     }
 
-    /// What makes a connection one of TLS, and the name that the server is called by.
+    /// Returns the TLS connector and the server name.
     pub(crate) fn connector(&self, resume: bool) -> Result<(TlsConnector, ServerName<'static>), BenchError> {
         let host = self.address.rsplit_once(':').map_or(self.address.as_str(), |(host, _)| host);
         let host = host.trim_start_matches('[').trim_end_matches(']').to_owned();
@@ -88,7 +89,7 @@ pub(super) struct Dialer {
 }
 
 impl Dialer {
-    /// A connection; with TLS from the first byte, the handshake is done.
+    /// Connects, and completes the handshake for implicit TLS.
     pub(super) async fn open(&self) -> Result<Connection, BenchError> {
         let stream = TcpStream::connect(&self.address).await?;
         stream.set_nodelay(true)?;
@@ -101,7 +102,7 @@ impl Dialer {
         Ok(connection)
     }
 
-    /// STARTTLS is to be said before anything else.
+    /// Whether sessions must begin with STARTTLS.
     pub(super) fn starts_tls(&self) -> bool {
         self.tls.is_some() && !self.implicit
     }
@@ -115,7 +116,7 @@ impl Dialer {
     }
 }
 
-/// Takes every certificate, but only from who holds its key.
+/// Accepts any certificate, but still verifies the handshake signature.
 #[derive(Debug)]
 struct Anyone(Arc<CryptoProvider>);
 

@@ -1,4 +1,4 @@
-//! What clients say over IMAP and POP3, and what they are answered.
+//! Microbenchmarks of IMAP and POP3 commands and responses.
 
 use super::arrival::{arrives, arriving};
 use super::driver::Driver;
@@ -13,7 +13,7 @@ use estafette_imap::codec::flag::Flag;
 use estafette_imap::codec::framer::{Framed, Framer, Limits};
 use estafette_imap::codec::parse;
 use estafette_mime::Structure;
-use estafette_pop3::{Answer, Ask, Config, Failure, Session, Snapshot};
+use estafette_pop3::{Config, Failure, Request, Response, Session, Snapshot};
 use estafette_types::{AccountId, Uid, UidSet, UidValidity};
 use std::cell::RefCell;
 use std::hint::black_box;
@@ -39,7 +39,7 @@ const STORE: &[u8] = b"a1 UID STORE 17,19:23 +FLAGS.SILENT (\\Seen $Forwarded)\r
 const SEARCH: &[u8] =
     b"a1 UID SEARCH RETURN (MIN COUNT) UNSEEN SINCE 1-Nov-2026 OR FROM \"a\" SUBJECT \"b\"\r\n";
 
-/// Messages of a command that lists them.
+/// The number of messages per listing response.
 const LISTED: u32 = 50;
 
 fn read(command: &'static [u8]) -> Turn {
@@ -111,7 +111,7 @@ fn write_body(size: usize, _: usize) -> Turn {
     })
 }
 
-/// The first UID stands in for what cannot be one.
+/// Converts a number to a UID. 0 becomes 1.
 fn uid(number: u32) -> Uid {
     Uid::new(number).unwrap_or(Uid::MIN)
 }
@@ -122,20 +122,20 @@ thread_local! {
 }
 
 /// A maildrop with one message.
-fn maildrop(ask: Ask) -> Answer {
+fn maildrop(ask: Request) -> Response {
     let message = MESSAGE.with_borrow(Bytes::clone);
     match ask {
-        Ask::Authenticate { .. } => Answer::LoggedIn(AccountId(1)),
-        Ask::Open { .. } => Answer::Opened(Snapshot {
+        Request::Authenticate { .. } => Response::LoggedIn(AccountId(1)),
+        Request::Open { .. } => Response::Opened(Snapshot {
             uid_validity: UidValidity(NonZeroU32::MIN),
             uids: UidSet::from_iter([uid(1)]).into(),
             sizes: [u32::try_from(message.len()).unwrap_or(u32::MAX)].into(),
         }),
-        Ask::Read { range, .. } => {
+        Request::Read { range, .. } => {
             let at = |place: u64| usize::try_from(place).unwrap_or(usize::MAX).min(message.len());
-            Answer::Data(vec![message.slice(at(range.start)..at(range.end))])
+            Response::Data(vec![message.slice(at(range.start)..at(range.end))])
         }
-        Ask::Delete { .. } => Answer::Failed(Failure::Permanent),
+        Request::Delete { .. } => Response::Failed(Failure::Permanent),
     }
 }
 

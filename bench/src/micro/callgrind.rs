@@ -1,9 +1,10 @@
-//! Runs this program under callgrind and reads what it counted.
+//! Runs this program under callgrind and parses the instruction count.
 
 use crate::error::BenchError;
 use std::process::Command;
 
-/// How many instructions a process takes that prepares a case for so many turns and takes so many of them.
+/// Counts the instructions of a process that prepares `prepared` iterations of a case and runs
+/// `taken` of them.
 pub(super) fn instructions(
     case: &str,
     size: usize,
@@ -25,7 +26,7 @@ pub(super) fn instructions(
     }
 }
 
-/// The count in what callgrind says at its end: `==1234== Collected : 567`.
+/// Parses the count from callgrind's summary: `==1234== Collected : 567`.
 fn collected(said: &str) -> Option<u64> {
     let line = said.lines().find_map(|line| line.split_once("Collected :"))?.1;
     line.split_whitespace().next()?.parse().ok()

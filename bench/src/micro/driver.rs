@@ -1,4 +1,4 @@
-//! The least that runs a protocol session: what it asks is answered at once, what it sends is thrown away.
+//! A minimal session driver that answers backend requests immediately and discards the output.
 
 use super::arrival::arrives;
 use bytes::BytesMut;
@@ -7,26 +7,26 @@ use std::time::Duration;
 
 const NOW: Now = Now { monotonic: Duration::from_secs(1000), unix_ms: 1_700_000_000_000 };
 
-/// A session and what answers it.
+/// A session and its backend.
 pub(super) struct Driver<M: Machine> {
     machine: M,
-    answer: fn(M::Ask) -> M::Answer,
+    answer: fn(M::Request) -> M::Response,
     input: BytesMut,
-    actions: Actions<M::Ask>,
+    actions: Actions<M::Request>,
     /// Bytes that were sent.
     pub(super) sent: usize,
 }
 
 impl<M: Machine> Driver<M> {
     /// A session that is open.
-    pub(super) fn new(machine: M, answer: fn(M::Ask) -> M::Answer) -> Driver<M> {
+    pub(super) fn new(machine: M, answer: fn(M::Request) -> M::Response) -> Driver<M> {
         let mut driver = Driver { machine, answer, input: BytesMut::new(), actions: Vec::new(), sent: 0 };
         driver.machine.opened(NOW, &mut driver.actions);
         driver.settle();
         driver
     }
 
-    /// Gives it what arrived, and carries out everything that comes of it.
+    /// Passes input to the session and performs all resulting actions.
     pub(super) fn receive(&mut self, bytes: BytesMut) {
         arrives(&mut self.input, bytes);
         loop {
@@ -47,7 +47,9 @@ impl<M: Machine> Driver<M> {
             for action in std::mem::take(&mut self.actions) {
                 match action {
                     Action::Send(bytes) => self.sent += bytes.len(),
-                    Action::Ask(ask) => self.machine.answered(NOW, (self.answer)(ask), &mut self.actions),
+                    Action::Request(ask) => {
+                        self.machine.responded(NOW, (self.answer)(ask), &mut self.actions)
+                    }
                     Action::StartTls | Action::Arm(_) | Action::Close => {}
                 }
             }

@@ -1,17 +1,17 @@
-//! The way of a message into the store, stage by stage, and the way of one to another server.
+//! Microbenchmarks of each stage of inbound delivery, and of outbound delivery.
 
 use super::arrival::{READ_BYTES, arrives, arriving};
 use super::driver::Driver;
 use super::{Case, Turn};
 use crate::message::Messages;
 use bytes::{Bytes, BytesMut};
-use estafette_machine::Deposit;
+use estafette_machine::SpoolHandle;
 use estafette_mailbox::{KeywordSet, MessageRow, SystemFlags};
 use estafette_mime::Structure;
 use estafette_smtp::Reply;
 use estafette_smtp::codec::{BodyLimits, DotEncoder, Framing, Progress, Receiver};
-use estafette_smtp::server::{Answer, Ask, Kind, ServerConfig, Session};
-use estafette_storage::BodyHash;
+use estafette_smtp::server::{Kind, Request, Response, ServerConfig, Session};
+use estafette_storage::BlobHash;
 use estafette_types::{EmailId, ModSeq};
 use std::hint::black_box;
 use std::sync::Arc;
@@ -43,14 +43,16 @@ fn pieces(size: usize) -> Vec<Bytes> {
 
 /// All that the session does for a message: commands, framing, replies.
 fn session(size: usize, turns: usize) -> Turn {
-    fn answer(ask: Ask) -> Answer {
+    fn answer(ask: Request) -> Response {
         match ask {
-            Ask::Deliver(delivery) => {
+            Request::Deliver(delivery) => {
                 black_box(delivery.size);
-                Answer::Delivered(vec![Reply::accepted("name")])
+                Response::Delivered(vec![Reply::accepted("name")])
             }
-            Ask::Part(part) => Answer::Taken(part.deposit.unwrap_or_else(|| Deposit::new(()))),
-            _ => Answer::Accepted,
+            Request::Part(part) => {
+                Response::Spooled(part.spool_handle.unwrap_or_else(|| SpoolHandle::new(())))
+            }
+            _ => Response::Accepted,
         }
     }
     let config = Arc::new(ServerConfig::new(Kind::Mx, "mx.load.test"));
@@ -97,7 +99,7 @@ fn chunk(size: usize, turns: usize) -> Turn {
 fn hash(size: usize, _: usize) -> Turn {
     let pieces = pieces(size);
     Box::new(move || {
-        black_box(BodyHash::of(black_box(&pieces)));
+        black_box(BlobHash::of(black_box(&pieces)));
     })
 }
 
@@ -151,7 +153,7 @@ fn message_row() -> MessageRow {
         internal_date_ms: 1_795_000_000_000,
         save_date_ms: 1_795_000_000_000,
         size: 4_096,
-        body: BodyHash([7; 32]),
+        blob: BlobHash([7; 32]),
         email: EmailId(98_765),
     }
 }

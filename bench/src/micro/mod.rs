@@ -1,9 +1,9 @@
-//! What the codecs cost, counted in instructions.
+//! Measures the codecs in CPU instructions.
 //!
-//! Instructions do not depend on what else the machine does, so that a change of one in a hundred shows. They
-//! are counted by callgrind, for which the program runs itself: a case N times and then 2 N times, with what it
-//! needs prepared for 2 N in both. The difference is what N times take, without the start of the program.
-//! Callgrind counts each instruction as one, whatever it does, and knows no AVX-512.
+//! Instruction counts do not depend on other load on the machine, so a change of 1% is visible. The
+//! program runs itself under callgrind, with N and then 2N iterations of a case, and prepares input
+//! for 2N both times. The difference is the cost of N iterations without startup. Callgrind weighs
+//! all instructions equally and does not support AVX-512.
 
 mod access;
 mod arrival;
@@ -21,41 +21,42 @@ use std::path::PathBuf;
 
 /// The sizes of messages.
 const SIZES: [usize; 3] = [4 * 1024, 64 * 1024, 10 * 1024 * 1024];
-/// Bytes that a case is given in all, about; the number of its turns follows.
+/// The approximate total input per case, which determines the number of iterations.
 const BYTES: usize = 8 * 1024 * 1024;
-/// Turns of a case at most, and at least.
+/// The maximum and minimum number of iterations.
 const TURNS: (usize, usize) = (500, 2);
 
-/// Counts the instructions that the codecs take; needs valgrind.
+/// Count the instructions of the codecs. Needs valgrind.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct Micro {
-    /// Only cases with one of these in their names (`data`, `imap`); all, when none is given.
+    /// Run only cases whose name contains one of these strings, such as `data` or `imap` [default:
+    /// all].
     #[arg(long, value_delimiter = ',')]
     cases: Vec<String>,
     /// Write the counts to this file as JSON.
     #[arg(long)]
     json: Option<PathBuf>,
-    /// Run the one case of this name, without counting.
+    /// Run only the named case, without counting.
     #[arg(long, hide = true, requires_all = ["size", "turns"])]
     only: Option<String>,
-    /// Bytes of its message.
+    /// Message size of that case, in bytes.
     #[arg(long, hide = true)]
     size: Option<usize>,
-    /// Turns it is prepared for, and turns it takes.
+    /// Number of iterations to prepare, and number to run.
     #[arg(long, hide = true, num_args = 2)]
     turns: Vec<usize>,
 }
 
-/// Something that is repeated.
+/// One iteration of a case.
 type Turn = Box<dyn FnMut()>;
 
-/// Something whose cost is counted.
+/// A microbenchmark.
 #[derive(Clone, Copy)]
 struct Case {
     name: &'static str,
-    /// What it costs depends on the size of a message.
+    /// Whether the cost depends on the message size.
     sized: bool,
-    /// Prepares so many turns, for a message of this size.
+    /// Prepares `turns` iterations with a message of `size` bytes.
     prepare: fn(size: usize, turns: usize) -> Turn,
 }
 
@@ -119,12 +120,13 @@ impl Micro {
         for _ in 0..*taken {
             turn();
         }
-        // What was prepared and not taken would cost its release in one of both runs only.
+        // Skip destructors, because freeing the unused input would count in only one of the two
+        // runs.
         std::process::exit(0)
     }
 }
 
-/// What one turn of a case costs.
+/// Measures the cost of one iteration.
 fn count(case: &Case, size: usize) -> Result<Count, BenchError> {
     let turns = (BYTES / size).clamp(TURNS.1, TURNS.0);
     let once = instructions(case.name, size, 2 * turns, turns)?;

@@ -1,4 +1,5 @@
-//! What a comparison found: figures, what they come to beside each other, and whether that is enough.
+//! The results of a comparison: measurements, ratios between servers, and whether the targets are
+//! met.
 
 pub(crate) mod html;
 mod plot;
@@ -15,31 +16,31 @@ use std::process::Command;
 /// All of a comparison.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Report {
-    /// Of what, where and when.
+    /// The date, versions and machine of the run.
     pub(crate) head: Head,
     /// The goals and what was reached.
     pub(crate) rows: Vec<Row>,
     /// Everything that was measured.
     pub(crate) measurements: Vec<Measurement>,
-    /// What could not be.
+    /// The measurements that failed.
     pub(crate) failures: Vec<Failure>,
 }
 
 impl Report {
-    /// Without figures yet.
+    /// Creates an empty report.
     pub(crate) fn new(head: Head) -> Report {
         Report { head, rows: Vec::new(), measurements: Vec::new(), failures: Vec::new() }
     }
 }
 
-/// Of what, where and when.
+/// The date, versions and machine of the run.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Head {
     /// The day (UTC).
     pub(crate) date: String,
     /// The commit that was measured.
     pub(crate) commit: String,
-    /// The versions of all programs, as they tell them.
+    /// The versions that the programs report.
     pub(crate) programs: Vec<String>,
     /// Processors, their kind, and the kernel.
     pub(crate) machine: String,
@@ -72,7 +73,7 @@ impl Head {
     }
 }
 
-/// The first line that a program says.
+/// Returns the first output line of a program.
 fn said(program: &Path, arguments: &[&str]) -> Option<String> {
     let output = Command::new(program).args(arguments).output().ok()?;
     let text = String::from_utf8(output.stdout).ok()?;
@@ -102,18 +103,18 @@ pub(crate) struct Failure {
     pub(crate) server: String,
     /// The load.
     pub(crate) load: String,
-    /// Why.
+    /// The reason.
     pub(crate) why: String,
 }
 
 impl Failure {
-    /// Of this load on this server.
+    /// Records the failure of a workload on a server.
     pub(crate) fn new(round: usize, server: Kind, load: &str, why: &dyn std::fmt::Display) -> Failure {
         Failure { round, server: server.name().to_owned(), load: load.to_owned(), why: why.to_string() }
     }
 }
 
-/// Figures of a load; those that it has.
+/// The measurements of a workload. Those that do not apply are `None`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct Figures {
@@ -132,10 +133,10 @@ pub(crate) struct Figures {
     /// Flushes of the disk for one operation.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) flushes_each: Option<f64>,
-    /// Half of the operations took less, in ms.
+    /// The median latency, in milliseconds.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) p50_ms: Option<f64>,
-    /// 99 of 100 took less, in ms.
+    /// The 99th percentile of the latency, in milliseconds.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) p99_ms: Option<f64>,
     /// Memory for one idle session, in KiB.
@@ -146,7 +147,7 @@ pub(crate) struct Figures {
     pub(crate) resumed_share: Option<f64>,
 }
 
-/// One of them, by which servers are compared.
+/// A measurement by which servers are compared.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Figure {
@@ -156,7 +157,7 @@ pub(crate) enum Figure {
     PerCpuSecond,
     /// CPU time of an operation.
     CpuMs,
-    /// What the disk is given for an operation.
+    /// Disk writes per operation.
     DiskKib,
     /// Flushes for an operation.
     Flushes,
@@ -165,7 +166,7 @@ pub(crate) enum Figure {
 }
 
 impl Figure {
-    /// Its value among these.
+    /// Extracts this measurement.
     pub(crate) fn of(self, figures: &Figures) -> Option<f64> {
         match self {
             Figure::Rate => figures.per_second,
@@ -177,7 +178,7 @@ impl Figure {
         }
     }
 
-    /// In what it is told.
+    /// Returns the unit for display.
     pub(crate) fn unit(self) -> &'static str {
         match self {
             Figure::Rate => "a second",
@@ -189,20 +190,20 @@ impl Figure {
         }
     }
 
-    /// More of it is better.
+    /// Whether higher values are better.
     pub(crate) fn is_better_large(self) -> bool {
         matches!(self, Figure::Rate | Figure::PerCpuSecond)
     }
 }
 
-/// The middle of several figures, and the outermost.
+/// The median and range of several measurements.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Spread {
-    /// The middle.
+    /// The median.
     pub(crate) median: f64,
-    /// The least.
+    /// The minimum.
     pub(crate) low: f64,
-    /// The greatest.
+    /// The maximum.
     pub(crate) high: f64,
 }
 
@@ -217,7 +218,7 @@ impl Spread {
         Some(Spread { median, low: *figures.first()?, high: *figures.last()? })
     }
 
-    /// How far the outermost lie from each other, relative to the middle.
+    /// Returns the range divided by the median.
     pub(crate) fn relative(&self) -> f64 {
         if self.median > 0.0 { (self.high - self.low) / self.median } else { 0.0 }
     }

@@ -1,21 +1,21 @@
-//! Holds what was measured against what has to be reached.
+//! Evaluates the measurements against the targets.
 //!
-//! A ratio is made in each round, of figures that were measured within seconds of each other; the median of
-//! these is judged. It is always such that more is better for Estafette.
+//! Each round yields a ratio of measurements taken seconds apart, and the median ratio is compared
+//! with the target. A higher ratio is always better for Estafette.
 
 use super::{Figure, Measurement, Spread, spread};
 use crate::servers::Kind;
 use serde::{Deserialize, Serialize};
 
-/// What has to be reached.
+/// A performance target.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Wanted {
-    /// To be so many times better than the peer.
+    /// The minimum factor by which Estafette must beat the peer.
     Times(f64),
-    /// To be no more than this, whatever the peer's is.
+    /// An absolute maximum, regardless of the peer.
     AtMost(f64),
-    /// Nothing: the figure is told.
+    /// No target. The row is informational.
     Told,
 }
 
@@ -29,39 +29,39 @@ impl std::fmt::Display for Wanted {
     }
 }
 
-/// A goal: a load of ours beside one of a peer.
+/// A target that compares a workload on Estafette with one on a peer.
 #[derive(Clone, Debug)]
 pub(crate) struct Goal {
     /// What is measured.
     pub(crate) measure: &'static str,
-    /// By this load.
+    /// The workload on Estafette.
     pub(crate) load: String,
-    /// By this figure of it.
+    /// The compared measurement.
     pub(crate) figure: Figure,
-    /// Beside this server.
+    /// The peer server.
     pub(crate) peer: &'static str,
-    /// By this load of it.
+    /// The workload on the peer.
     pub(crate) peer_load: String,
-    /// What has to be reached.
+    /// The target.
     pub(crate) wanted: Wanted,
 }
 
-/// Whether it was reached.
+/// Whether the target was met.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Verdict {
-    /// It was.
+    /// The target was met.
     Reached,
-    /// It was not.
+    /// The target was missed.
     Missed,
-    /// One of both was not measured.
+    /// A required measurement is missing.
     Unmeasured,
     /// There is no goal.
     Told,
 }
 
 impl Verdict {
-    /// Of a figure that has to be so large.
+    /// Compares a measurement with a minimum.
     pub(crate) fn at_least(figure: Option<f64>, least: f64) -> Verdict {
         match figure {
             Some(figure) if figure >= least => Verdict::Reached,
@@ -70,12 +70,12 @@ impl Verdict {
         }
     }
 
-    /// Of a figure that may be so large.
+    /// Compares a measurement with a maximum.
     pub(crate) fn at_most(figure: Option<f64>, most: f64) -> Verdict {
         Verdict::at_least(figure.map(|figure| -figure), -most)
     }
 
-    /// As a word.
+    /// Returns the verdict for display.
     pub(crate) fn word(self) -> &'static str {
         match self {
             Verdict::Reached => "reached",
@@ -87,7 +87,7 @@ impl Verdict {
 }
 
 impl Row {
-    /// There is something to show: without a goal, that is a peer to stand beside.
+    /// Whether the row is shown. A row without a target needs a peer measurement.
     pub(crate) fn is_shown(&self) -> bool {
         self.ours.is_some() && (self.wanted != Wanted::Told || self.theirs.is_some())
     }
@@ -98,31 +98,31 @@ impl Row {
 pub(crate) struct Row {
     /// What is measured.
     pub(crate) measure: String,
-    /// By this load.
+    /// The workload on Estafette.
     pub(crate) load: String,
-    /// By this figure of it.
+    /// The compared measurement.
     pub(crate) figure: Figure,
-    /// Whose figures these are.
+    /// The Estafette configuration.
     pub(crate) server: String,
-    /// They.
+    /// Estafette's results.
     pub(crate) ours: Option<Spread>,
-    /// The server beside.
+    /// The peer server.
     pub(crate) peer: String,
-    /// The load by which it was measured.
+    /// The workload on the peer.
     pub(crate) peer_load: String,
-    /// Its figures.
+    /// The peer's results.
     pub(crate) theirs: Option<Spread>,
-    /// How many times ours are better, by rounds.
+    /// The factor by which Estafette is better, over all rounds.
     pub(crate) times: Option<Spread>,
-    /// What has to be reached.
+    /// The target.
     pub(crate) wanted: Wanted,
-    /// Whether it was.
+    /// Whether the target was met.
     pub(crate) verdict: Verdict,
 }
 
-/// What less than this is can no more be told from nothing, in KiB or ms.
+/// The smallest divisor of a ratio, in KiB or milliseconds. Smaller values are noise.
 const LEAST: f64 = 1e-3;
-/// The epoll driver may be worse than io_uring by this.
+/// The fraction by which epoll may be worse than io_uring.
 const TWIN_SLACK: f64 = 0.25;
 
 /// All goals for Estafette, then the same figures of its epoll driver beside those with io_uring.
@@ -181,7 +181,7 @@ fn row(goal: &Goal, server: &str, measurements: &[Measurement]) -> Row {
     }
 }
 
-/// How many times ours is better, in each round that has both.
+/// Returns the factor by which Estafette is better, for each round with both measurements.
 fn rounds<'a>(
     goal: &'a Goal,
     server: &'a str,

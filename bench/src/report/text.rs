@@ -1,4 +1,4 @@
-//! The tables of a comparison as text.
+//! Renders the tables of a comparison as text.
 
 use super::{Figures, Report, Row, Spread, distinct, spread};
 use crate::error::BenchError;
@@ -19,7 +19,7 @@ const COLUMNS: [Column; 8] = [
     ("mem KiB", |figures| figures.session_kib),
 ];
 
-/// Prints all of it.
+/// Prints the whole report.
 pub(crate) fn print(report: &Report) -> Result<(), BenchError> {
     let mut out = std::io::stdout().lock();
     let head = &report.head;
@@ -92,14 +92,14 @@ pub(super) fn median(spread: Option<&Spread>) -> String {
     spread.map_or("-".to_owned(), |spread| number(spread.median))
 }
 
-/// A ratio with the outermost of its rounds.
+/// Formats a ratio with its range.
 pub(super) fn times(times: Option<Spread>) -> String {
     times.map_or("-".to_owned(), |times| {
         format!("{} ({} to {})", number(times.median), number(times.low), number(times.high))
     })
 }
 
-/// A number with as many digits as say something.
+/// Formats a number with three decimals below 1, and otherwise at least three significant digits.
 pub(crate) fn number(value: f64) -> String {
     let size = value.abs();
     if size >= 100.0 {

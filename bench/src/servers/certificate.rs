@@ -1,4 +1,5 @@
-//! The certificate that all servers of a comparison show: of one kind and size, so that handshakes compare.
+//! The certificate of a comparison. All servers use the same key type and size, so that handshakes
+//! are comparable.
 
 use crate::error::BenchError;
 use std::path::{Path, PathBuf};

@@ -1,4 +1,5 @@
-//! Dovecot as Debian ships it: Maildir, its default of syncing before it answers a delivery.
+//! Runs Debian's Dovecot with Maildir and its default of syncing a delivery before acknowledging
+//! it.
 
 use super::certificate::Certificate;
 use super::{Server, Services, answers, free_port, pid_in, wait_for};
@@ -7,10 +8,10 @@ use std::fmt::Write;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// How it differs from what Debian ships.
+/// A variant of Dovecot's configuration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Flavour {
-    /// It makes durable what is delivered or added, but neither flags nor its indexes.
+    /// Deliveries and appends are synced, but flags and indexes are not.
     AsShipped,
     /// All that is written is durable before it answers (`mail_fsync = always`), as with Estafette.
     Synced,
@@ -18,7 +19,7 @@ pub(super) enum Flavour {
     Hibernating,
 }
 
-/// The pause after which a session in IDLE is put to sleep.
+/// The delay after which a session in IDLE is hibernated.
 pub(super) const HIBERNATE_SECONDS: u64 = 5;
 
 /// A private Dovecot.
@@ -67,7 +68,7 @@ impl Ports {
 }
 
 impl Dovecot {
-    /// Starts it with so many accounts in a folder that is empty.
+    /// Starts Dovecot with `accounts` accounts in an empty directory.
     pub(super) fn start(folder: &Path, accounts: usize, flavour: Flavour) -> Result<Dovecot, BenchError> {
         let ports = Ports::free()?;
         let mail = folder.join("mail");
@@ -79,7 +80,7 @@ impl Dovecot {
         let certificate = Certificate::make(folder)?;
         let config = folder.join("dovecot.conf");
         std::fs::write(&config, settings(folder, &mail, &ports, &certificate, flavour)?)?;
-        // A daemon keeps what it is given open, so its words go to a file and not to a pipe.
+        // Send the output to a file, because the daemon would keep a pipe open.
         let words = folder.join("start.txt");
         let said = std::fs::File::create(&words)?;
         let started =

@@ -1,4 +1,5 @@
-//! Estafette itself, with its defaults but for logins in plain, which the loads use on all servers.
+//! Runs Estafette with its default settings, except that plaintext logins are allowed, as on all
+//! compared servers.
 
 use super::certificate::Certificate;
 use super::{Server, Services, wait_for};
@@ -9,10 +10,10 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-/// The longest that it may take to end by itself.
+/// Timeout for a clean shutdown.
 const END_MAX: Duration = Duration::from_secs(30);
 
-/// Between two looks whether it has ended.
+/// The polling interval during shutdown.
 const LOOK_PAUSE: Duration = Duration::from_millis(10);
 
 /// A private node.
@@ -25,40 +26,41 @@ pub(crate) struct Estafette {
 const LISTENERS: [&str; 9] =
     ["smtp", "submission", "submissions", "lmtp", "imap", "imaps", "pop3", "pop3s", "http"];
 
-/// How a node is started, once and again.
+/// The options for starting and restarting a node.
 #[derive(Clone, Debug)]
 pub(crate) struct Plan {
     /// The program.
     pub(crate) program: PathBuf,
-    /// Its data, settings, certificate, ready file and log lie here.
+    /// The directory for the data, configuration, certificate, ready file and log.
     pub(crate) folder: PathBuf,
     /// The address of loopback whose free ports it listens on.
     pub(crate) host: Ipv4Addr,
-    /// Accounts of the demonstration domain; 0 for what is there already.
+    /// The number of demo accounts. 0 keeps the existing accounts.
     pub(crate) accounts: usize,
-    /// Its way of moving bytes.
+    /// The I/O backend.
     pub(crate) io: String,
-    /// Has the processors only while nobody else wants them (`SCHED_IDLE`).
+    /// Whether to run at idle CPU priority (`SCHED_IDLE`).
     pub(crate) is_idle: bool,
 }
 
 impl Plan {
-    /// Where its data lies.
+    /// Returns the data directory.
     pub(crate) fn data(&self) -> PathBuf {
         self.folder.join("data")
     }
 
-    /// Where its settings are.
+    /// Returns the path of the configuration file.
     pub(crate) fn config(&self) -> PathBuf {
         self.folder.join("estafette.toml")
     }
 
-    /// Writes its settings: these in sections of their own (but `login`, `log`, `listen`), and what loads need.
+    /// Writes the configuration. `settings` holds additional TOML sections, except `login`, `log`
+    /// and `listen`.
     pub(crate) fn configure(&self, settings: &str) -> Result<(), BenchError> {
         let certificate = Certificate::make(&self.folder)?;
         let host = self.host;
         let listen: String = LISTENERS.iter().map(|name| format!("{name} = [\"{host}:0\"]\n")).collect();
-        // What is compared with it has no filter; programs before it had none either.
+        // Disable the filter, if the program has one, because the compared servers have none.
         let help = Command::new(&self.program).args(["filter", "stages"]).output()?;
         let is_set = settings.contains("[filter]") || !help.status.success();
         let filter = if is_set { "" } else { "[filter]\nenabled = false\n" };
@@ -112,8 +114,8 @@ impl Plan {
 }
 
 impl Estafette {
-    /// Starts it in a folder that is empty, with this way of moving bytes, and with settings in sections of
-    /// their own (but `login`, `log`, `listen`).
+    /// Starts a node in an empty directory, with the I/O backend `io`. `settings` is as for
+    /// [`Plan::configure`].
     pub(crate) fn start(
         program: &Path,
         folder: &Path,
@@ -155,7 +157,7 @@ impl Estafette {
         self.ready.get("listeners")?.get(name)?.as_str().map(str::to_owned)
     }
 
-    /// The way in which it moves bytes, as it says itself.
+    /// Returns the I/O backend that the node reports.
     pub(crate) fn io(&self) -> &str {
         self.ready.get("io").and_then(Value::as_str).unwrap_or("unknown")
     }
@@ -166,7 +168,7 @@ impl Estafette {
     }
 }
 
-/// `--io`, when the program knows it. One that does not has a single way of moving bytes, and no twin.
+/// Returns the `--io` arguments. A program without that option supports only `auto`.
 fn io_arguments(program: &Path, io: &str) -> Result<Vec<String>, BenchError> {
     let help = Command::new(program).args(["serve", "--help"]).stderr(Stdio::null()).output()?;
     if String::from_utf8_lossy(&help.stdout).contains("--io") {

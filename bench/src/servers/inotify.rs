@@ -1,5 +1,6 @@
-//! The kernel's limit of watchers: Dovecot watches the mailbox of each session in IDLE, and cannot put one to sleep
-//! that it has no watcher for. Its operators raise the limit; Estafette needs none.
+//! Handles the kernel's inotify limit. Dovecot watches the mailbox of each IDLE session and cannot
+//! hibernate a session without a watch, so its operators raise the limit. Estafette does not use
+//! inotify.
 
 use std::path::Path;
 
@@ -7,7 +8,7 @@ const LIMIT: &str = "/proc/sys/fs/inotify/max_user_instances";
 /// More than the idle sessions of any comparison.
 const WANTED: u64 = 65_536;
 
-/// The limit is raised for as long as this lives.
+/// A guard that keeps the limit raised until it is dropped.
 pub(crate) struct InotifyLimit {
     before: Option<String>,
 }

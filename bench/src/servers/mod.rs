@@ -1,4 +1,4 @@
-//! Servers that the comparison starts: each private, on loopback, in a folder of its own.
+//! Starts the compared servers as private instances on loopback, each in its own directory.
 
 mod certificate;
 mod dovecot;
@@ -20,18 +20,18 @@ use std::time::{Duration, Instant};
 /// The longest that a server may take to start or to end.
 const START_SECONDS_MAX: u64 = 60;
 
-/// The servers there are.
+/// A server configuration to compare.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
 pub(crate) enum Kind {
-    /// As it starts by itself: with io_uring, where that can be had.
+    /// Estafette with its default I/O backend: io_uring, if available.
     Estafette,
-    /// The same with epoll.
+    /// Estafette with epoll.
     EstafetteEpoll,
-    /// As Debian ships it, with Maildir.
+    /// Dovecot as packaged by Debian, with Maildir.
     Dovecot,
-    /// Likewise, but flags and indexes are durable too, as with Estafette.
+    /// Dovecot with flags and indexes synced too, as in Estafette.
     DovecotSynced,
-    /// Likewise, with `imap_hibernate_timeout`.
+    /// Dovecot with `imap_hibernate_timeout`.
     DovecotHibernate,
     /// Postfix in front of Dovecot.
     Postfix,
@@ -50,7 +50,8 @@ impl Kind {
         }
     }
 
-    /// A session costs it a process, so that fewer sessions tell as much.
+    /// Whether the server uses one process per session, so that fewer sessions suffice for a
+    /// measurement.
     pub(crate) fn has_process_for_session(self) -> bool {
         !matches!(self, Kind::Estafette | Kind::EstafetteEpoll)
     }
@@ -60,7 +61,7 @@ impl Kind {
         if self == Kind::DovecotHibernate { dovecot::HIBERNATE_SECONDS + 5 } else { 3 }
     }
 
-    /// Starts one with so many accounts in a folder that is empty.
+    /// Starts the server with `accounts` accounts in an empty directory.
     pub(crate) fn start(
         self,
         program: &Path,
@@ -81,23 +82,23 @@ impl Kind {
 /// Where a server can be reached, host:port; `None` where it has no such service.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Services {
-    /// LMTP in plain.
+    /// Plaintext LMTP.
     pub(crate) lmtp: Option<String>,
-    /// SMTP in plain.
+    /// Plaintext SMTP.
     pub(crate) smtp: Option<String>,
-    /// IMAP in plain.
+    /// Plaintext IMAP.
     pub(crate) imap: Option<String>,
-    /// IMAP with TLS from the first byte.
+    /// IMAP with implicit TLS.
     pub(crate) imaps: Option<String>,
-    /// POP3 in plain.
+    /// Plaintext POP3.
     pub(crate) pop3: Option<String>,
-    /// POP3 with TLS from the first byte.
+    /// POP3 with implicit TLS.
     pub(crate) pop3s: Option<String>,
 }
 
 /// A running server.
 pub(crate) trait Server {
-    /// The first processes of all that belong to it.
+    /// Returns the IDs of the server's top-level processes.
     fn pids(&self) -> Vec<u32>;
     /// Where it can be reached.
     fn services(&self) -> &Services;
@@ -105,7 +106,8 @@ pub(crate) trait Server {
     fn recipients(&self) -> Vec<String>;
     /// `user:password` of the accounts, in the same order.
     fn logins(&self) -> Vec<String>;
-    /// It answers before it has delivered; [`Server::settled`] tells when it has.
+    /// Whether the server acknowledges mail before delivering it. [`Server::settled`] waits for the
+    /// delivery.
     fn queues(&self) -> bool {
         false
     }
@@ -122,7 +124,7 @@ fn free_port() -> Result<u16, BenchError> {
     free_port_of(Ipv4Addr::LOCALHOST)
 }
 
-/// The same at this address.
+/// Returns a currently unused port of this address.
 pub(crate) fn free_port_of(host: Ipv4Addr) -> Result<u16, BenchError> {
     Ok(TcpListener::bind((host, 0))?.local_addr()?.port())
 }

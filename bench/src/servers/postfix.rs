@@ -1,4 +1,4 @@
-//! Postfix as Debian ships it, in front of a Dovecot that it delivers to by LMTP.
+//! Runs Debian's Postfix, which delivers to Dovecot over LMTP.
 
 use super::dovecot::{Dovecot, Flavour};
 use super::{Server, Services, answers, free_port, pid_in, wait_for};
@@ -22,7 +22,7 @@ pub(super) struct Postfix {
 }
 
 impl Postfix {
-    /// Starts both in a folder that is empty.
+    /// Starts Postfix and Dovecot in an empty directory.
     pub(super) fn start(folder: &Path, accounts: usize) -> Result<Postfix, BenchError> {
         let dovecot_folder = folder.join("dovecot");
         std::fs::create_dir_all(&dovecot_folder)?;

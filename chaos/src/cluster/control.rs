@@ -1,4 +1,4 @@
-//! The command line of the cluster, as an operator uses it, and what `status` says.
+//! Runs the `estafette cluster` commands as an operator would, and parses the output of `status`.
 
 use super::member::Member;
 use super::net::{self, Number};
@@ -12,18 +12,18 @@ use std::time::Duration;
 use tokio::process::Command;
 use tokio::time::timeout;
 
-/// For a command that has only to be answered, and for one that waits until data has moved: gigabytes, after many rounds,
-/// over processors and disks that all share.
+/// Timeouts for ordinary commands, and for commands that wait for a data transfer. A transfer may
+/// be gigabytes, on shared CPUs and disks.
 const ANSWER_WAIT: Duration = Duration::from_secs(20);
 pub(super) const MOVE_WAIT: Duration = Duration::from_secs(600);
-/// For all rows of all replicas to be read.
+/// Timeout for comparing all rows of all replicas.
 const COMPARE_WAIT: Duration = Duration::from_secs(60);
-/// What the comparison says of replicas that it could not compare.
-const UNKNOWN: &str = "not known";
-/// As much of an output as findings carry.
+/// The result of `cluster compare` for replicas that it could not compare.
+const UNKNOWN: &str = "unknown";
+/// The length of the output excerpt in a finding.
 const OUTPUT_BYTES: usize = 2000;
 
-/// What `estafette cluster status --json` says, as far as it is used.
+/// The used fields of `estafette cluster status --json`.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Status {
     pub(crate) text: String,
@@ -35,7 +35,7 @@ pub(crate) struct Status {
 struct Node {
     id: u64,
     number: Number,
-    /// It belongs to the cluster, and is neither leaving nor given up.
+    /// Whether the node is an active member.
     active: bool,
     reachable: bool,
     safe_to_stop: bool,
@@ -43,7 +43,7 @@ struct Node {
 
 #[derive(Clone, Debug)]
 struct Group {
-    /// Not the control group, nor that of counts.
+    /// False for the control group and the shared state group.
     is_of_shard: bool,
     leader: Option<u64>,
     members: Vec<Replica>,
@@ -53,12 +53,12 @@ struct Group {
 struct Replica {
     node: u64,
     votes: bool,
-    /// Entries that it lacks, where that is known.
+    /// The replication lag in log entries, if known.
     lag: Option<u64>,
 }
 
 impl Status {
-    /// From the output of the command.
+    /// Parses the output of the command.
     pub(crate) fn parse(text: &str) -> Option<Status> {
         let value: Value = serde_json::from_str(text).ok()?;
         let nodes = value.get("nodes")?.as_array()?.iter().filter_map(node).collect();
@@ -75,12 +75,12 @@ impl Status {
         self.groups.iter().filter_map(|group| self.number(group.leader?)).collect()
     }
 
-    /// The identifier of a node, for commands. Of several, as after it was wiped, the newest.
+    /// Returns the ID of a node. If it was wiped and has several, returns the newest.
     pub(crate) fn id(&self, number: Number) -> Option<u64> {
         self.nodes.iter().filter(|node| node.number == number).map(|node| node.id).max()
     }
 
-    /// True if a node with this identifier belongs, even if it is leaving.
+    /// Whether a node with this ID is a member, even a leaving one.
     pub(crate) fn knows(&self, id: u64) -> bool {
         self.nodes.iter().any(|node| node.id == id)
     }
@@ -92,20 +92,20 @@ impl Status {
         self.groups.iter().any(|group| group.is_of_shard && votes(group))
     }
 
-    /// Who leads the group of a shard that a node with this identifier only learns, and lacks entries of.
+    /// Returns the leader of a shard in which node `id` is a lagging learner.
     pub(crate) fn leader_of_learner(&self, id: u64) -> Option<Number> {
         let learns = |replica: &Replica| replica.node == id && !replica.votes && replica.lag > Some(0);
         let group = self.groups.iter().find(|group| group.is_of_shard && group.members.iter().any(learns))?;
         self.number(group.leader?)
     }
 
-    /// True if it says that the node may be stopped now.
+    /// Whether the status reports the node as safe to stop.
     pub(crate) fn safe_to_stop(&self, number: Number) -> bool {
         self.nodes.iter().any(|node| node.number == number && node.safe_to_stop)
     }
 
-    /// True if all nodes belong and are reachable, all groups have a leader, and no replica is behind or only
-    /// learns.
+    /// Whether all nodes are active and reachable, all groups have a leader, and all replicas are
+    /// voters without lag.
     pub(crate) fn settled(&self) -> bool {
         let is_level = |replica: &Replica| replica.votes && replica.lag.unwrap_or(0) == 0;
         let whole = |group: &Group| {
@@ -135,9 +135,9 @@ fn group(value: &Value) -> Group {
     let members = value.get("members").and_then(Value::as_array).map(Vec::as_slice).unwrap_or_default();
     let name = value.get("group").and_then(Value::as_str).unwrap_or_default();
     let replica = |replica: &Value| Replica {
-        // One that has no number is nobody's, and still counts.
+        // A replica without a node ID matches no node, but still counts.
         node: replica.get("node").and_then(Value::as_u64).unwrap_or(0),
-        votes: replica.get("votes") == Some(&Value::Bool(true)),
+        votes: replica.get("voter") == Some(&Value::Bool(true)),
         lag: replica.get("lag").and_then(Value::as_u64),
     };
     Group {
@@ -147,14 +147,14 @@ fn group(value: &Value) -> Group {
     }
 }
 
-/// Runs `estafette cluster` by the control socket of a running node.
+/// Runs `estafette cluster` through the control socket of a running node.
 async fn cluster(program: &Path, data: &Path, words: &[&str], wait: Duration) -> Result<String, String> {
     let mut command = Command::new(program);
     command.arg("cluster").args(words).arg("--data").arg(data);
     finish(command, wait).await
 }
 
-/// What a command printed; what it said when it failed or did not end.
+/// Returns the output of a command, or its error output if it fails or times out.
 async fn finish(mut command: Command, wait: Duration) -> Result<String, String> {
     command.kill_on_drop(true).stdin(std::process::Stdio::null());
     let output = match timeout(wait, command.output()).await {
@@ -170,13 +170,13 @@ async fn finish(mut command: Command, wait: Duration) -> Result<String, String> 
     Err(text.chars().rev().take(OUTPUT_BYTES).collect::<Vec<_>>().into_iter().rev().collect())
 }
 
-/// What a node says of the cluster; `None` if it says nothing.
+/// Returns the cluster status of a node, or `None` if it does not respond.
 pub(crate) async fn status(program: &Path, data: &Path) -> Option<Status> {
     let text = cluster(program, data, &["status", "--json"], ANSWER_WAIT).await.ok()?;
     Status::parse(&text)
 }
 
-/// Compares the replicas of all groups at one node; what it said when some are unequal, or could not be compared.
+/// Compares the replicas of all groups. Fails with the output if some differ or cannot be compared.
 pub(crate) async fn compare(program: &Path, data: &Path) -> Result<(), String> {
     let text = cluster(program, data, &["compare", "--json"], COMPARE_WAIT).await?;
     if text.contains(UNKNOWN) { Err(text) } else { Ok(()) }
@@ -186,12 +186,12 @@ fn finding(command: &str) -> impl FnOnce(String) -> Stop {
     move |output| Finding::Command { command: format!("estafette cluster {command}"), output }.into()
 }
 
-/// Makes a running node the first of a cluster; a token for the next one.
+/// Initializes a cluster on a running node and returns a join token.
 pub(crate) async fn init(program: &Path, data: &Path) -> Result<String, Stop> {
     cluster(program, data, &["init"], ANSWER_WAIT).await.map_err(finding("init"))
 }
 
-/// A token for another node.
+/// Creates a join token.
 pub(crate) async fn token(program: &Path, data: &Path) -> Result<String, Stop> {
     cluster(program, data, &["token"], ANSWER_WAIT).await.map_err(finding("token"))
 }
@@ -209,34 +209,37 @@ pub(crate) async fn usernames(program: &Path, data: &Path) -> Result<Vec<String>
     Ok(list.iter().filter_map(name).collect())
 }
 
-/// Begins to move an account to the emptiest other shard, if it does not move already.
+/// Starts migrating an account to the emptiest other shard, unless it is already migrating.
 pub(crate) async fn move_account(program: &Path, data: &Path, name: &str) -> Result<(), Stop> {
-    cluster(program, data, &["move", name, "--no-wait"], ANSWER_WAIT).await.map(drop).map_err(finding("move"))
+    cluster(program, data, &["migrate", name, "--no-wait"], ANSWER_WAIT)
+        .await
+        .map(drop)
+        .map_err(finding("move"))
 }
 
-/// Says so while accounts are on their way.
+/// Fails while any migration is in progress.
 pub(crate) async fn moves_ended(program: &Path, data: &Path) -> Result<(), Stop> {
     let text = cluster(program, data, &["status", "--json"], ANSWER_WAIT).await.map_err(finding("status"))?;
     let status: Value = serde_json::from_str(&text).unwrap_or_default();
-    match status.get("moves").and_then(Value::as_array) {
+    match status.get("migrations").and_then(Value::as_array) {
         Some(moves) if moves.is_empty() => Ok(()),
         _ => Err(finding("move")(text)),
     }
 }
 
-/// A node leaves: ends when its data is elsewhere.
+/// Removes a node and waits until its replicas have moved.
 pub(crate) async fn leave(program: &Path, data: &Path) -> Result<(), Stop> {
     cluster(program, data, &["leave"], MOVE_WAIT).await.map(|_| ()).map_err(finding("leave"))
 }
 
-/// Another node, whose folder is gone, begins to leave for good.
+/// Starts the removal of a node whose data directory is lost.
 pub(crate) async fn leave_soon(program: &Path, data: &Path, id: u64) -> Result<(), Stop> {
     let id = id.to_string();
     let words = ["leave", &id, "--no-wait"];
     cluster(program, data, &words, ANSWER_WAIT).await.map(drop).map_err(finding("leave"))
 }
 
-/// A node with an empty folder joins by a token; it does not run yet.
+/// Joins a stopped node with an empty data directory to the cluster.
 pub(crate) async fn join(member: &mut Member, token: &str, random: &mut Random) -> Result<(), Stop> {
     let joining = member.command(random)?;
     let mut command = Command::from(joining.command);
@@ -251,9 +254,9 @@ mod tests {
     use super::*;
 
     const TEXT: &str = r#"{"nodes":[
-        {"id":4,"address":"10.77.0.101:7400","label":"a","state":"active","reachable":true,"safe_to_stop":false},
-        {"id":7,"address":"10.77.0.102:7400","label":"b","state":"active","reachable":true,"safe_to_stop":true}],
-        "groups":[{"group":"control","leader":7,"members":[{"node":4,"votes":true,"lag":0},{"node":7,"votes":true,"lag":LAG}]}]}"#;
+        {"id":4,"address":"10.77.0.101:7400","zone":"a","state":"active","reachable":true,"safe_to_stop":false},
+        {"id":7,"address":"10.77.0.102:7400","zone":"b","state":"active","reachable":true,"safe_to_stop":true}],
+        "groups":[{"group":"control","leader":7,"members":[{"node":4,"voter":true,"lag":0},{"node":7,"voter":true,"lag":LAG}]}]}"#;
 
     fn parse(lag: &str) -> Status {
         Status::parse(&TEXT.replace("LAG", lag)).unwrap()
@@ -276,9 +279,9 @@ mod tests {
                 .replace("control", "shard-1")
                 .replace("LAG", "5")
                 .replace(r#""leader":7"#, r#""leader":4"#);
-            Status::parse(&text.replace(r#""node":7,"votes":true"#, votes)).unwrap()
+            Status::parse(&text.replace(r#""node":7,"voter":true"#, votes)).unwrap()
         };
-        let (voter, learner) = (of_shard(r#""node":7,"votes":true"#), of_shard(r#""node":7,"votes":false"#));
+        let (voter, learner) = (of_shard(r#""node":7,"voter":true"#), of_shard(r#""node":7,"voter":false"#));
         assert_eq!((voter.has_share(2), voter.leader_of_learner(7)), (true, None));
         assert_eq!((learner.has_share(2), learner.leader_of_learner(7)), (false, Some(1)));
         assert!(!parse("0").has_share(2), "the control group is no share");

@@ -1,9 +1,10 @@
-//! The disk of one node: a file system in an image, so that a power loss can be had at any moment.
+//! The disk of one node: a file system in an image file, so that power loss can be simulated at any
+//! time.
 //!
-//! A power loss is what the image holds at that moment: what was written but not yet brought to the disk lies
-//! in the page cache of the mounted file system and is lost. The node is stopped while the image is copied, and the
-//! file system commits by itself only rarely, so the copy is of one moment. What reached the image counts as
-//! durable: a real disk may lose what its cache held, so the model is milder there.
+//! A power loss keeps only the contents of the image. Unflushed writes are in the page cache of the
+//! mounted file system and are lost. The copy of the image is consistent because the node is paused
+//! meanwhile and the file system rarely commits on its own. Everything in the image counts as
+//! durable, so the model is milder than a real disk, which may lose its write cache.
 
 use super::enter::tool;
 use crate::error::ChaosError;
@@ -12,9 +13,9 @@ use rustix::mount::{UnmountFlags, unmount};
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 
-/// The size of a node's disk, with room for what an hour of load leaves; the image has holes.
+/// The size of a node's sparse disk image, enough for an hour of load.
 const DISK_BYTES: u64 = 6 * 1024 * 1024 * 1024;
-/// Metadata is committed with syncs; by itself only after so long.
+/// Mount options. Without an fsync, metadata is committed only every 600 seconds.
 const OPTIONS: &str = "loop,noatime,commit=600";
 const FILLER: &str = "filler";
 
@@ -26,7 +27,7 @@ pub(crate) struct Disk {
 }
 
 impl Disk {
-    /// Makes an empty one, mounted on a folder of its name.
+    /// Creates an empty file system and mounts it on `folder/name`.
     pub(crate) fn make(folder: &Path, name: &str) -> Result<Disk, ChaosError> {
         let disk = Disk { image: folder.join(format!("{name}.img")), at: folder.join(name) };
         fs::create_dir_all(&disk.at).map_err(ChaosError::file(&disk.at))?;
@@ -42,13 +43,13 @@ impl Disk {
         tool("mount", &["-o", OPTIONS, &text(&self.image), &text(&self.at)]).map(|_| ())
     }
 
-    /// The data folder on it.
+    /// Returns the path of the data directory.
     pub(crate) fn data(&self) -> PathBuf {
         self.at.join("data")
     }
 
-    /// The power fails now: what is left is what the image holds. The node must be stopped (SIGSTOP) before, and
-    /// killed by `kill` once the image is copied.
+    /// Simulates power loss by keeping only the contents of the image. The node must be paused with
+    /// SIGSTOP. `kill` must kill it, and is called once the image is copied.
     pub(crate) fn lose_power(&self, kill: impl FnOnce()) -> Result<(), ChaosError> {
         let copy = self.image.with_extension("copy");
         let copied = tool("cp", &["--sparse=always", &text(&self.image), &text(&copy)]);
@@ -59,7 +60,7 @@ impl Disk {
         self.mount()
     }
 
-    /// Fills it, so that so many bytes are left. Nodes write at the same time, so room may go meanwhile.
+    /// Fills the disk until `left` bytes are free. The node may use up more space concurrently.
     pub(crate) fn fill(&self, left: u64) -> Result<(), ChaosError> {
         let path = self.at.join(FILLER);
         let file = File::create(&path).map_err(ChaosError::file(&path))?;
@@ -71,7 +72,7 @@ impl Disk {
         }
     }
 
-    /// Gives the room back.
+    /// Frees the space that `fill` allocated.
     pub(crate) fn relieve(&self) {
         let _ = fs::remove_file(self.at.join(FILLER));
     }
@@ -79,7 +80,7 @@ impl Disk {
 
 impl Drop for Disk {
     fn drop(&mut self) {
-        // The namespace's end does the same.
+        // The mount also disappears with the namespace.
         let _ = unmount(&self.at, UnmountFlags::DETACH);
     }
 }

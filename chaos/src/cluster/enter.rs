@@ -1,5 +1,5 @@
-//! Namespaces of the harness's own (network, mounts, processes), so that nothing of a run is left on the
-//! machine: interfaces, mounts, loop devices and nodes end with the harness, even when it is killed.
+//! Moves the harness into private network, mount and PID namespaces. Interfaces, mounts, loop
+//! devices and nodes then disappear with the harness, even if it is killed.
 
 use crate::error::ChaosError;
 use std::io::Write;
@@ -7,13 +7,13 @@ use std::os::unix::process::CommandExt;
 use std::process::{Command, Stdio};
 use tokio::signal::unix::{SignalKind, signal};
 
-/// Says to the program that it runs inside already.
+/// The environment variable that shows that the program is already in its namespaces.
 const INSIDE: &str = "ESTAFETTE_CHAOS_INSIDE";
-/// What the first process of such a namespace ends with when it is told to stop.
+/// The exit status after a termination signal.
 const STOPPED: i32 = 2;
 
-/// Becomes the same program within new namespaces; returns when it is there. Needs root and `unshare` of
-/// util-linux.
+/// Re-executes the program in new namespaces, or returns if it is already in them. Needs root and
+/// `unshare` from util-linux.
 pub(crate) fn enter() -> Result<(), ChaosError> {
     if std::env::var_os(INSIDE).is_some() && std::process::id() == 1 {
         return Ok(());
@@ -30,7 +30,7 @@ pub(crate) fn enter() -> Result<(), ChaosError> {
     Err(failed(error))
 }
 
-/// The first process of a namespace obeys only the signals that it asks for.
+/// Installs handlers for termination signals, which PID 1 of a namespace would otherwise ignore.
 pub(crate) fn obey_signals() -> Result<(), ChaosError> {
     for kind in [SignalKind::interrupt(), SignalKind::terminate(), SignalKind::hangup()] {
         let mut stop = signal(kind).map_err(ChaosError::system("signal"))?;
@@ -42,12 +42,12 @@ pub(crate) fn obey_signals() -> Result<(), ChaosError> {
     Ok(())
 }
 
-/// Runs a program of the system to its end; what it printed.
+/// Runs a system tool and returns its output.
 pub(crate) fn tool(program: &str, arguments: &[&str]) -> Result<String, ChaosError> {
     tool_with(program, arguments, "")
 }
 
-/// The same with something on its standard input.
+/// Runs a system tool with `input` on standard input and returns its output.
 pub(crate) fn tool_with(program: &str, arguments: &[&str], input: &str) -> Result<String, ChaosError> {
     let failed = |source| ChaosError::Program { program: program.to_owned(), source };
     let mut child = Command::new(program)
@@ -58,7 +58,7 @@ pub(crate) fn tool_with(program: &str, arguments: &[&str], input: &str) -> Resul
         .spawn()
         .map_err(failed)?;
     if let Some(mut stdin) = child.stdin.take() {
-        // One that has ended without reading says so by its status.
+        // If the tool exits without reading, its exit status reports the failure.
         let _ = stdin.write_all(input.as_bytes());
     }
     let output = child.wait_with_output().map_err(failed)?;

@@ -1,11 +1,12 @@
-//! The time without service: between two successes of an account's clients.
+//! Measures unavailability as the longest gap between two successful probes of an account.
 
 use super::prober::Seen;
 use crate::oracle::Account;
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-/// The longest time without a success of each account, from the begin to the end of the probes.
+/// Returns, for each account, the longest time without a successful probe between `begin` and
+/// `end`.
 pub(crate) fn longest(seen: &[Seen], begin: Instant, end: Instant) -> Vec<Duration> {
     let mut times: BTreeMap<Account, Vec<Instant>> = BTreeMap::new();
     for client in seen {
@@ -20,7 +21,7 @@ pub(crate) fn longest(seen: &[Seen], begin: Instant, end: Instant) -> Vec<Durati
     times.into_values().map(gap).collect()
 }
 
-/// The value that so many of a hundred do not exceed; 0 of none.
+/// Returns the nearest-rank percentile, or 0 if there are no values.
 pub(crate) fn percentile(values: &[u64], percent: usize) -> u64 {
     let mut sorted = values.to_vec();
     sorted.sort_unstable();

@@ -1,4 +1,5 @@
-//! What clients were told, against what every node shows after healing.
+//! Verifies the state of every node, after the faults have ended, against the responses that
+//! clients received.
 
 use super::net::Number;
 use super::prober::Seen;
@@ -14,41 +15,42 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// For replicas to come together, and nodes to show the same.
+/// Timeout for the replicas to converge.
 const SETTLE_WAIT: Duration = Duration::from_secs(90);
-/// What nodes show may differ for a moment: a proposal without an answer takes effect late.
+/// Number of comparisons. Nodes may differ briefly, because an unanswered proposal can commit late.
 const LOOKS: u32 = 4;
-/// Mail that a shard could not take at once waits in the queue of another one for its next attempt.
+/// Number of comparisons while mail is missing. Deferred mail waits in another shard's queue for
+/// its next attempt.
 const LOOKS_LATE: u32 = 30;
 const LOOK_PAUSE: Duration = Duration::from_secs(2);
-/// Findings kept of one comparison; more say nothing new.
+/// The maximum number of findings kept from one comparison.
 const FINDINGS_MAX: usize = 30;
 
-/// Copies of messages, by account and number.
+/// Message copies, by account and UID.
 type Copies = BTreeSet<(Account, u32)>;
 
-/// How a judge looks.
+/// Options for the verification.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Sight {
-    /// At each message to the bit, whenever it was read before.
+    /// Verify every message byte for byte, even if it was verified before.
     pub(crate) all: bool,
-    /// Bodies were damaged: until they are mended, there are errors in their place, and never other bytes.
+    /// Blobs were corrupted. Reads may fail until the repair, but must never return wrong data.
     pub(crate) mends: bool,
 }
 
-/// All that was told and seen in a cluster.
+/// The client history of a cluster and the state of its verification.
 #[derive(Debug, Default)]
 pub(crate) struct Judge {
     oracle: Oracle,
-    /// What sessions were told wrong while there was load.
+    /// Violations that sessions detected during the load.
     wrong: Vec<Violation>,
-    /// What was read to the bit at each node in its present life.
+    /// The messages verified byte for byte, by node and incarnation.
     read: BTreeMap<(Number, u64), Arc<Copies>>,
     pub(crate) counts: Counts,
 }
 
 impl Judge {
-    /// Takes in what the load and the probes were told.
+    /// Records the responses that the load and the probes received.
     pub(crate) fn record(&mut self, history: History, seen: &[Seen]) {
         self.oracle.record(history.sent);
         self.oracle.record_erased(history.erased);
@@ -62,8 +64,8 @@ impl Judge {
         }
     }
 
-    /// Waits until replicas have come together and judges every node. One that comes upon damage meanwhile is made anew,
-    /// and all are looked at again.
+    /// Waits for convergence and verifies every node. If a node detects corruption meanwhile, it is
+    /// rebuilt and the verification starts again.
     pub(crate) async fn judge(
         &mut self,
         cluster: &Arc<Cluster>,
@@ -77,7 +79,7 @@ impl Judge {
             looks += 1;
             let (violations, differ) = self.look(cluster, all).await?;
             if !violations.is_empty() && cluster.has_flipped().await {
-                // For a node to say that it has met damage.
+                // Give the node time to report corruption.
                 tokio::time::sleep(LOOK_PAUSE).await;
             }
             if operator::replace_damaged(cluster, random).await? {
@@ -85,7 +87,8 @@ impl Judge {
                 looks = 0;
                 continue;
             }
-            // What is wrong stays wrong; what differs, or is not there yet, may be under way.
+            // Retry only for states that may be transient: differences and missing or unrepaired
+            // mail.
             let passes = |finding: &Finding| is_loss(finding) || (mends && is_unreadable(finding));
             let on_its_way = !violations.is_empty() && violations.iter().all(passes) && looks < LOOKS_LATE;
             let settling = violations.is_empty() && !differ.is_empty() && looks < LOOKS;
@@ -114,7 +117,8 @@ impl Judge {
         if findings.is_empty() { Ok(()) } else { Err(Stop::Found(findings)) }
     }
 
-    /// Reads every node once: what is wrong at one, and what differs between two.
+    /// Reads every node once. Returns the violations on each node and the differences between
+    /// nodes.
     async fn look(&mut self, cluster: &Cluster, all: bool) -> Result<(Vec<Finding>, Vec<Violation>), Stop> {
         let mut findings = Vec::new();
         let mut readings: Vec<(Number, Vec<Outcome>)> = Vec::new();
@@ -127,7 +131,8 @@ impl Judge {
             let outcomes = reader::read(&door, &cluster.accounts.logins, &wanted).await;
             *known = Arc::new(listed(&outcomes));
             let verdict = self.oracle.judge(&outcomes, Tolerance::None);
-            // Whose a message is that gave an error is not known: such a reading is none to compare others with.
+            // An unreadable message cannot be identified, so such a reading must not become a
+            // baseline.
             self.oracle.absorb(outcomes.iter().filter(|outcome| !has_unreadable(outcome)));
             self.counts = verdict.counts;
             let of_node =
@@ -143,13 +148,13 @@ impl Judge {
     }
 }
 
-/// What is told when [`settle`] fails.
+/// Builds the finding for a failure of [`settle`].
 pub(super) async fn not_settled(cluster: &Cluster) -> Finding {
     let status = cluster.status().await.map_or_else(|| "none".to_owned(), |status| status.text);
     Finding::NotSettled { seconds: SETTLE_WAIT.as_secs(), status }
 }
 
-/// Waits until replicas have come together; nodes that are damaged are made anew first.
+/// Waits until the replicas converge, rebuilding corrupt nodes first.
 pub(super) async fn settle(cluster: &Arc<Cluster>, random: &mut Random) -> Result<bool, Stop> {
     loop {
         let settled = cluster.settle(SETTLE_WAIT).await;
@@ -174,8 +179,9 @@ fn is_unreadable(finding: &Finding) -> bool {
     matches!(**found, Finding::Mail(Violation::Unreadable { .. }))
 }
 
-/// What the first node says of replicas that are not equal. They were looked at while nothing changed, so that they
-/// can be compared; a few looks, because what waits for its time (a queue, a counter) may change just then.
+/// Compares the replicas through the first node, and returns its output if they differ. The
+/// comparison is retried, because a timer (of a queue or a counter) may change data even without
+/// load.
 async fn unequal(cluster: &Cluster) -> Option<String> {
     if !cluster.manner.mesh {
         return None;

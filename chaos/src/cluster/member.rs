@@ -1,4 +1,4 @@
-//! One node of a cluster: its disk, its process, its wrong clock.
+//! One node of the test cluster: its disk, its process and its clock offset.
 
 use super::disk::Disk;
 use super::net::{self, Number};
@@ -16,22 +16,22 @@ use std::path::{Path, PathBuf};
 
 const SYNC: &str = include_str!("../../shim/sync.c");
 const CLOCK: &str = include_str!("../../shim/clock.c");
-/// Messages from this size on are staged; loads have such now and then.
+/// The spool threshold, low enough that some messages of the load exceed it.
 const STAGE_FROM_BYTES: u64 = 256 * 1024;
-/// The disk is small: the least that may be kept free.
+/// The smallest permitted disk reserve, because the test disk is small.
 const MIN_FREE_BYTES: u64 = 128 * 1024 * 1024;
 
-/// Words of a node that has met damage which it cannot mend: it has to be emptied, and joined anew.
+/// Log messages of a node with unrepairable corruption, which must be wiped and rejoined.
 const DAMAGED: [&str; 1] = ["the database of this node is damaged"];
 
-/// How nodes are started.
+/// Options for starting nodes.
 #[derive(Clone, Debug)]
 pub(crate) struct Manner {
     pub(crate) program: PathBuf,
     pub(crate) folder: PathBuf,
-    /// Of the demonstration domain, which the first node makes.
+    /// The number of accounts in the demo domain, which the first node creates.
     pub(crate) accounts: usize,
-    /// False for a node that knows nothing of clusters.
+    /// False for a standalone node.
     pub(crate) mesh: bool,
     pub(crate) planted: Option<Planted>,
 }
@@ -42,12 +42,13 @@ pub(crate) struct Member {
     pub(crate) number: Number,
     pub(crate) disk: Disk,
     pub(crate) starts: u64,
-    /// Counts up when the folder may hold less than it did: what was read from it has to be read again.
+    /// The incarnation, incremented whenever the node may have lost data and must be verified
+    /// again.
     pub(crate) life: u64,
-    /// A fault damaged its files, and they were not removed since: it may say so at any time, for not all damage is found by a
-    /// check.
+    /// A fault corrupted files that have not been wiped since. The node may report this at any
+    /// time, because a check does not find all corruption.
     pub(crate) flipped: bool,
-    /// The same, and no check found them whole.
+    /// A fault corrupted files, and no check has passed since.
     pub(crate) suspect: bool,
     manner: Manner,
     libraries: [PathBuf; 2],
@@ -55,7 +56,7 @@ pub(crate) struct Member {
 }
 
 impl Member {
-    /// A node with an empty disk, which does not run.
+    /// Creates a stopped node with an empty disk.
     pub(crate) fn make(manner: Manner, number: Number) -> Result<Member, Stop> {
         let libraries = [("sync", SYNC), ("clock", CLOCK)]
             .map(|(name, source)| shim::compile(&manner.folder, name, source));
@@ -85,23 +86,24 @@ impl Member {
         self.disk.data()
     }
 
-    /// How it is started next, with settings that make rare things frequent.
+    /// Plans the next start, with random settings that exercise rare code paths.
     fn plan(&mut self, random: &mut Random) -> Plan {
         self.starts += 1;
         let mut pick = |from: &[u64]| random.pick(from).copied().unwrap_or(1);
         let storage = vec![
-            format!("collect_after_seconds = {}", pick(&[5, 3600])),
-            format!("stage_from_bytes = {STAGE_FROM_BYTES}"),
-            format!("min_free_bytes = {MIN_FREE_BYTES}"),
+            format!("gc_grace = \"{}s\"", pick(&[5, 3600])),
+            format!("spool_threshold = {STAGE_FROM_BYTES}"),
+            format!("min_free_space = {MIN_FREE_BYTES}"),
         ];
         let raft = vec![
             format!("snapshot_after_entries = {}", pick(&[200, 2000, 50_000])),
-            format!("company_wait_ms = {}", pick(&[0, 1, 20])),
-            format!("commit_wait_ms = {}", pick(&[0, 2, 100])),
-            format!("recent_bytes = {}", pick(&[0, 2_000, 1 << 20])),
+            format!("batch_delay = \"{}ms\"", pick(&[0, 1, 20])),
+            format!("commit_notify_delay = \"{}ms\"", pick(&[0, 2, 100])),
+            format!("row_cache_size = {}", pick(&[0, 2_000, 1 << 20])),
         ];
-        // What a shard could not take goes by the queue of another one: soon enough to be waited for.
-        let queue = vec!["retry_first_seconds = 1".to_owned(), "retry_max_seconds = 4".to_owned()];
+        // Deferred mail goes through another shard's queue. Retry soon, so that the test can wait
+        // for it.
+        let queue = vec!["min_backoff = \"1s\"".to_owned(), "max_backoff = \"4s\"".to_owned()];
         let mut settings = BTreeMap::from([("storage", storage), ("raft", raft), ("queue", queue)]);
         if self.manner.mesh {
             let address = |address| format!("\"{address}:{MESH_PORT}\"");
@@ -110,7 +112,7 @@ impl Member {
                 vec![
                     format!("listen = {}", address(net::own(self.number))),
                     format!("advertise = {}", address(net::front(self.number))),
-                    format!("label = \"place{}\"", self.number),
+                    format!("zone = \"place{}\"", self.number),
                 ],
             );
         }
@@ -141,7 +143,7 @@ impl Member {
         environment
     }
 
-    /// Starts it without waiting for it to serve; nothing if it runs.
+    /// Starts the node unless it is running. Does not wait until it serves.
     pub(crate) fn launch(&mut self, random: &mut Random) -> Result<(), ChaosError> {
         if self.running.is_none() {
             let plan = self.plan(random);
@@ -151,7 +153,8 @@ impl Member {
         Ok(())
     }
 
-    /// Waits until it serves; a finding if it does not. Gives what it told of the demonstration, if it did.
+    /// Waits until the node serves, and returns the demo accounts if it printed any. A failure to
+    /// start is a finding.
     pub(crate) async fn serving(&mut self, after: &'static str) -> Result<Option<Accounts>, Stop> {
         let Some((plan, process)) = self.running.take() else { return Ok(None) };
         let node = plan.serving(process).await?.serving(after)?;
@@ -160,7 +163,8 @@ impl Member {
         Ok(Some(accounts).filter(|accounts| !accounts.logins.is_empty()))
     }
 
-    /// The same for a folder that may be damaged: `Some` is the log of one that did not start.
+    /// Waits for a node whose data directory may be corrupt. Returns its log if it refused to
+    /// start.
     pub(crate) async fn refused(&mut self) -> Result<Option<String>, Stop> {
         let Some((plan, process)) = self.running.take() else { return Ok(None) };
         match plan.serving(process).await? {
@@ -176,31 +180,32 @@ impl Member {
         }
     }
 
-    /// True if any of these words is in what it printed since it was started.
+    /// Whether the log of the current process contains any of these strings.
     pub(crate) fn says(&self, words: &[&str]) -> bool {
         self.running.as_ref().is_some_and(|(_, process)| process.log_says(words))
     }
 
-    /// The whole lines that it printed behind this place of its log, which moves on. A new start has a new log.
+    /// Returns the complete log lines after the offset `place`, and advances the offset. Each start
+    /// has a new log.
     pub(crate) fn lines_since(&self, place: &mut u64) -> Vec<String> {
         let Some((plan, _)) = &self.running else { return Vec::new() };
         let text = read_from(&plan.file("log"), place).unwrap_or_default();
         String::from_utf8_lossy(&text).lines().map(str::to_owned).collect()
     }
 
-    /// True if a fault damaged it, and it has said that it is damaged.
+    /// Whether a fault corrupted the node and the node has reported corruption.
     pub(crate) fn says_damaged(&self) -> bool {
         self.flipped && self.says(&DAMAGED)
     }
 
-    /// Sends it a signal, if it runs.
+    /// Sends a signal to the node if it is running.
     pub(crate) fn signal(&self, signal: Signal) {
         if let Some((_, process)) = &self.running {
             process.signal(signal);
         }
     }
 
-    /// A finding if it was started and has ended by itself.
+    /// Returns a finding if the node has exited unexpectedly.
     pub(crate) fn alive(&mut self) -> Result<(), Stop> {
         self.running.as_mut().map_or(Ok(()), |(_, process)| process.alive())
     }
@@ -212,7 +217,7 @@ impl Member {
         }
     }
 
-    /// SIGTERM; it has to end well.
+    /// Sends SIGTERM and requires a clean exit.
     pub(crate) async fn stop(&mut self) -> Result<(), Stop> {
         match self.running.take() {
             Some((_, mut process)) => process.stop().await,
@@ -220,14 +225,14 @@ impl Member {
         }
     }
 
-    /// SIGTERM to one that has failed: it only has to end.
+    /// Sends SIGTERM to a failed node and accepts any exit status.
     pub(crate) async fn end(&mut self) -> Result<(), Stop> {
         let Some((_, mut process)) = self.running.take() else { return Ok(()) };
         process.signal(Signal::TERM);
         process.wait().await.map(|_| ())
     }
 
-    /// Loses power: what was not on the disk is gone.
+    /// Simulates power loss, which discards unflushed writes.
     pub(crate) fn lose_power(&mut self) -> Result<(), ChaosError> {
         self.life += 1;
         self.signal(Signal::STOP);
@@ -235,7 +240,7 @@ impl Member {
         self.disk.lose_power(|| drop(running))
     }
 
-    /// SIGKILL, and nothing of its data is left.
+    /// Kills the node and removes its data directory.
     pub(crate) fn wipe(&mut self) -> Result<(), ChaosError> {
         self.life += 1;
         (self.flipped, self.suspect) = (false, false);
@@ -243,27 +248,27 @@ impl Member {
         folder::remove(&self.data())
     }
 
-    /// Sets its clock wrong by so many seconds.
+    /// Sets the offset of the node's wall clock.
     pub(crate) fn set_clock(&self, seconds: i64) -> Result<(), ChaosError> {
         use std::io::Write;
         let path = self.file("clock");
-        // In place: the node has it mapped.
+        // Write in place, because the node has the file mapped.
         let file = fs::OpenOptions::new().write(true).create(true).truncate(false).open(&path);
         let ns = seconds.saturating_mul(1_000_000_000);
         file.and_then(|mut file| file.write_all(&ns.to_ne_bytes())).map_err(ChaosError::file(&path))
     }
 
-    /// Each sync takes so much longer; 0 for no longer.
+    /// Delays each fsync by `ms` milliseconds. 0 removes the delay.
     pub(crate) fn slow_disk(&self, ms: u64) -> Result<(), ChaosError> {
         switch(&self.file("slow"), (ms > 0).then(|| ms.to_string()))
     }
 
-    /// Syncs fail from now on, or no more.
+    /// Enables or disables fsync failures.
     pub(crate) fn fail_syncs(&self, fail: bool) -> Result<(), ChaosError> {
         switch(&self.file("syncs-fail"), fail.then(String::new))
     }
 
-    /// Nothing of what was done to it goes on: it runs, with a whole disk and the right time.
+    /// Reverts all process, disk and clock faults, and starts the node if necessary.
     pub(crate) fn heal(&mut self, random: &mut Random) -> Result<(), ChaosError> {
         self.signal(Signal::CONT);
         self.set_clock(0)?;
@@ -273,7 +278,7 @@ impl Member {
         self.launch(random)
     }
 
-    /// `estafette` with other arguments, as on this node's machine.
+    /// Prepares an `estafette` command in the node's namespace and environment.
     pub(crate) fn command(&mut self, random: &mut Random) -> Result<Joining, ChaosError> {
         let plan = self.plan(random);
         let config = plan.configure()?;
@@ -283,14 +288,14 @@ impl Member {
     }
 }
 
-/// What the demonstration's accounts are.
+/// The demo accounts.
 #[derive(Clone, Debug)]
 pub(crate) struct Accounts {
     pub(crate) logins: Vec<crate::reader::Login>,
     pub(crate) addresses: Vec<String>,
 }
 
-/// A command that is about to be run on a node's machine.
+/// A prepared command in a node's namespace.
 pub(crate) struct Joining {
     pub(crate) command: std::process::Command,
     pub(crate) data: PathBuf,
@@ -308,7 +313,8 @@ fn switch(path: &Path, content: Option<String>) -> Result<(), ChaosError> {
     }
 }
 
-/// What a file has behind a place, up to its last end of a line, to which the place moves; all of it if it is shorter by now.
+/// Reads the complete lines after the offset `place`, and advances the offset. Starts from the
+/// beginning if the file has shrunk.
 fn read_from(path: &Path, place: &mut u64) -> std::io::Result<Vec<u8>> {
     use std::io::{Read, Seek, SeekFrom};
     let mut file = fs::File::open(path)?;

@@ -1,9 +1,10 @@
-//! A cluster of real nodes: each in a network namespace of its own with a disk of its own, on links that can be
-//! cut, lossy or slow.
+//! A test cluster of real server processes. Each node has its own network namespace and disk, and
+//! the links between nodes can be partitioned, lossy or slow.
 //!
-//! Rounds ([`rounds`]) draw one to three faults ([`faults`]), which overlap under load; then all is healed, and
-//! what clients were told is held against what every node shows ([`judge`]). Faults take hold of members by
-//! their locks; two that touch the same node's process or disk never run at once.
+//! Each round ([`rounds`]) injects one to three overlapping faults ([`faults`]) under load. The
+//! faults are then reverted, and every node is verified against the responses that clients received
+//! ([`judge`]). A fault locks the node that it changes. Two faults never affect the process or disk
+//! of one node at the same time.
 
 mod control;
 mod disk;
@@ -39,34 +40,34 @@ use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 use tokio::sync::{Mutex, MutexGuard};
 
-/// A client of a cluster waits so long for an answer: longer than any fault holds.
+/// The clients' response timeout, which is longer than any fault.
 const PATIENCE: Duration = Duration::from_secs(25);
 
-/// For the shards of a new cluster to be spread over its nodes.
+/// Timeout for the shards of a new cluster to be replicated across its nodes.
 const SPREAD_WAIT: Duration = Duration::from_secs(180);
 
-/// The nodes and what is between them.
+/// The nodes and the network between them.
 #[derive(Debug)]
 pub(crate) struct Cluster {
     manner: Manner,
     net: Net,
     links: Links,
-    /// Those of the cluster from the start, then the one that joins and leaves.
+    /// The initial nodes, followed by the spare node that joins and leaves.
     members: Vec<Mutex<Member>>,
     nodes: usize,
     accounts: Accounts,
     next_id: Arc<AtomicU64>,
-    /// Bits that a fault flips which flips any, and those that were flipped in this round.
+    /// The number of bits that each flip fault flips, and the number flipped in this round.
     flips: u64,
     flipped: AtomicU64,
-    /// Nodes that were emptied in this round because they said that they are damaged, or the check did.
+    /// The number of nodes wiped in this round because they or the check reported corruption.
     replaced: AtomicU64,
     /// Leaders that were killed in this round while they sent a snapshot.
     snapshots_interrupted: AtomicU64,
 }
 
 impl Cluster {
-    /// Brings up so many nodes of one cluster. One more place is made ready when there are several.
+    /// Starts a cluster of `nodes` nodes. A spare node is prepared unless the node is standalone.
     async fn start(manner: Manner, nodes: usize, flips: u64, random: &mut Random) -> Result<Cluster, Stop> {
         let places = if manner.mesh { nodes + 1 } else { nodes };
         let net = Net::build(places)?;
@@ -108,7 +109,7 @@ impl Cluster {
             member.launch(random)?;
             member.serving("after it joined").await?;
         }
-        // Until shards are spread, some have one replica only, and faults would take that.
+        // Until replication completes, a fault could destroy the only replica of a shard.
         if !cluster.settle(SPREAD_WAIT).await {
             let status = cluster.status().await.map_or_else(|| "none".to_owned(), |status| status.text);
             return Err(Finding::NotSettled { seconds: SPREAD_WAIT.as_secs(), status }.into());
@@ -116,7 +117,7 @@ impl Cluster {
         Ok(cluster)
     }
 
-    /// Takes hold of a node.
+    /// Locks a node.
     async fn member(&self, number: Number) -> Result<MutexGuard<'_, Member>, ChaosError> {
         match self.members.get(number.saturating_sub(1)) {
             Some(member) => Ok(member.lock().await),
@@ -132,12 +133,13 @@ impl Cluster {
         self.manner.folder.join(format!("n{number}")).join("data")
     }
 
-    /// What the first node that answers says of the cluster. `None` where nodes know of no cluster, too.
+    /// Returns the cluster status from the first node that responds. `None` if none does or the
+    /// node is standalone.
     async fn status(&self) -> Option<Status> {
         self.status_but(0).await
     }
 
-    /// The same, of any node but one.
+    /// Returns the cluster status from any node except `number`.
     async fn status_but(&self, number: Number) -> Option<Status> {
         if !self.manner.mesh {
             return None;
@@ -150,8 +152,8 @@ impl Cluster {
         None
     }
 
-    /// Waits until all nodes serve, then until no replica is behind; true if that came in time. A node that is damaged
-    /// ends it: somebody has to act first.
+    /// Waits until all nodes serve and no replica lags. Returns false on timeout, or if a corrupt
+    /// node needs the operator.
     async fn settle(&self, wait: Duration) -> bool {
         if !self.manner.mesh {
             return true;
@@ -168,7 +170,7 @@ impl Cluster {
         }
     }
 
-    /// True if a node says that it is damaged, and was damaged by a fault.
+    /// Whether a node that a fault corrupted has reported corruption.
     async fn has_damaged(&self) -> bool {
         for member in &self.members {
             if member.lock().await.says_damaged() {
@@ -188,8 +190,8 @@ impl Cluster {
         false
     }
 
-    /// Where clients go, and to whom. Those that remove messages or flag them have all accounts but those that
-    /// are probed.
+    /// Returns the addresses and accounts for the load. The clients that delete or flag messages do
+    /// not get the probed accounts.
     fn target(&self, probed: usize) -> Target {
         let logins: Vec<_> = self.accounts.logins.clone();
         let kept = logins.len().saturating_sub(probed);

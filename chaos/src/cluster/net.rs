@@ -1,8 +1,10 @@
-//! The network of a cluster: a namespace for each node, a bridge in the harness's own, and what is cut.
+//! The network of the test cluster: one namespace per node, a bridge in the harness's namespace,
+//! and packet filter rules for partitions.
 //!
-//! All of it lies within the harness's namespaces ([`super::enter`]). What a node sends to others goes to
-//! their proxies ([`super::proxy`]) and what it answers goes back through them; both addresses of a pair are
-//! cut together, in the namespace of the sender. Clients speak to nodes directly and are never cut off.
+//! Everything is created inside the harness's namespaces ([`super::enter()`]). Requests and responses
+//! between nodes pass through proxies ([`super::proxy`]). A partition blocks both proxy addresses
+//! of the peer, in the sender's namespace. Clients connect to nodes directly and are never
+//! partitioned.
 
 use super::enter::{tool, tool_with};
 use crate::error::ChaosError;
@@ -11,14 +13,14 @@ use std::net::Ipv4Addr;
 use std::path::PathBuf;
 use std::sync::{Mutex, PoisonError};
 
-/// A node by its number, from 1 on; 0 is the harness.
+/// The number of a node, starting at 1. 0 is the harness.
 pub(crate) type Number = usize;
 
-/// Most nodes of a cluster: their addresses have room for no more.
+/// The maximum number of nodes, limited by the address plan.
 pub(crate) const NODES_MAX: usize = 40;
 
-/// The last byte of addresses: a node's own, that of the proxy in front of it, and that from which its
-/// requests come out of proxies.
+/// Bases of the last address octet: of the node, of its proxy, and of its requests as forwarded by
+/// a proxy.
 const OWN: usize = 10;
 const FRONT: usize = 100;
 const BEHIND: usize = 200;
@@ -27,53 +29,53 @@ fn address(base: usize, number: Number) -> Ipv4Addr {
     Ipv4Addr::new(10, 77, 0, u8::try_from(base + number.min(NODES_MAX)).unwrap_or(0))
 }
 
-/// Where a node lives.
+/// Returns the node's own address.
 pub(crate) fn own(number: Number) -> Ipv4Addr {
     address(OWN, number)
 }
 
-/// Where others reach its mesh.
+/// Returns the proxy address at which other nodes reach the node's mesh port.
 pub(crate) fn front(number: Number) -> Ipv4Addr {
     address(FRONT, number)
 }
 
-/// Where its requests come from when they have gone through a proxy.
+/// Returns the source address of the node's requests after a proxy has forwarded them.
 pub(crate) fn behind(number: Number) -> Ipv4Addr {
     address(BEHIND, number)
 }
 
-/// Which node lives there.
+/// Returns the node that has this address, or 0.
 pub(crate) fn number_of(address: Ipv4Addr) -> Number {
     let [.., last] = address.octets();
     usize::from(last).checked_sub(OWN).filter(|number| *number <= NODES_MAX).unwrap_or(0)
 }
 
-/// The namespace of a node, as a file.
+/// Returns the path of the node's network namespace.
 pub(crate) fn namespace(number: Number) -> PathBuf {
     PathBuf::from(format!("/run/netns/n{number}"))
 }
 
-/// What becomes of packets from one node to another.
+/// The faults of one direction of a link.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Way {
     pub(crate) cut: bool,
-    /// Of a hundred packets, so many are lost.
+    /// Packet loss in percent.
     pub(crate) lost_percent: u8,
 }
 
-/// The network. It ends with the namespaces.
+/// The network, which is destroyed with the namespaces.
 #[derive(Debug)]
 pub(crate) struct Net {
     nodes: usize,
-    /// By sender and receiver.
+    /// Indexed by sender, then receiver.
     ways: Mutex<Vec<Vec<Way>>>,
 }
 
 impl Net {
-    /// Builds namespaces, interfaces and addresses for so many nodes.
+    /// Creates the namespaces, interfaces and addresses for `nodes` nodes.
     pub(crate) fn build(nodes: usize) -> Result<Net, ChaosError> {
         let nodes = nodes.min(NODES_MAX);
-        // Names of namespaces are files here; those of the machine are not ours.
+        // Mount a private directory to keep the host's named namespaces separate.
         tool("mkdir", &["-p", "/run/netns"])?;
         tool("mount", &["-t", "tmpfs", "tmpfs", "/run/netns"])?;
         let mut hub = String::from("link set lo up\nlink add hub type bridge\nlink set hub up\n");
@@ -93,7 +95,7 @@ impl Net {
         Ok(Net { nodes, ways: Mutex::new(vec![vec![Way::default(); nodes + 1]; nodes + 1]) })
     }
 
-    /// Changes what becomes of packets from one node to another.
+    /// Changes the faults of the link from one node to another.
     pub(crate) fn change(
         &self,
         from: Number,
@@ -108,7 +110,7 @@ impl Net {
         apply(from, of_sender)
     }
 
-    /// Cuts a node off from all others, or joins it to them again.
+    /// Partitions a node from all others, or reconnects it.
     pub(crate) fn isolate(&self, node: Number, cut: bool) -> Result<(), ChaosError> {
         for other in self.others(node) {
             self.change(node, other, |way| way.cut = cut)?;
@@ -122,7 +124,7 @@ impl Net {
         (1..=self.nodes).filter(move |other| *other != node)
     }
 
-    /// Nothing is cut or lost any more.
+    /// Removes all partitions and packet loss.
     pub(crate) fn heal(&self) -> Result<(), ChaosError> {
         let mut ways = self.ways.lock().unwrap_or_else(PoisonError::into_inner);
         for (from, of_sender) in ways.iter_mut().enumerate().skip(1) {
@@ -133,7 +135,7 @@ impl Net {
     }
 }
 
-/// Puts one sender's rules in place, all at once.
+/// Atomically replaces the packet filter rules of one sender.
 fn apply(from: Number, ways: &[Way]) -> Result<(), ChaosError> {
     let namespace = format!("--net={}", namespace(from).display());
     tool_with("nsenter", &[&namespace, "--", "nft", "-f", "-"], &rules(ways)).map(|_| ())

@@ -1,7 +1,9 @@
-//! What an operator does about nodes whose database is damaged: such a node says so and ends, and is emptied and joined anew.
+//! The operator's response to database corruption: a node that reports corruption and exits is
+//! wiped and rejoined.
 //!
-//! Two damaged nodes of three are more than a cluster survives, and damage may lie where nobody reads for long. So after a
-//! round whose faults damaged a node, `estafette check` looks through its folder before another one is damaged.
+//! A three-node cluster cannot survive two corrupt nodes, and corruption in rarely read data can
+//! stay latent. After a round that corrupted a node, `estafette check` therefore verifies its data
+//! directory before another node is corrupted.
 
 use super::Cluster;
 use super::faults::Scene;
@@ -14,7 +16,8 @@ use crate::world::{Checked, check};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-/// Empties nodes that were damaged and have said that they are, and joins them anew; true if there were any.
+/// Wipes and rejoins the nodes that have reported injected corruption. Returns whether there were
+/// any.
 pub(super) async fn replace_damaged(cluster: &Arc<Cluster>, random: &mut Random) -> Result<bool, Stop> {
     let mut some = false;
     for number in 1..=cluster.nodes {
@@ -32,8 +35,8 @@ async fn replace(cluster: &Arc<Cluster>, victim: Number, random: &mut Random) ->
     empty_and_join(&mut scene).await
 }
 
-/// Looks through the folders of nodes that were damaged and have not been emptied since, and waits until all copies of the
-/// data are whole again.
+/// Checks the data directories of corrupted nodes that have not been wiped since, and waits until
+/// all replicas are complete again.
 pub(super) async fn inspect(cluster: &Arc<Cluster>, random: &mut Random) -> Result<(), Stop> {
     let mut some = false;
     for number in 1..=cluster.nodes {
@@ -49,10 +52,10 @@ pub(super) async fn inspect(cluster: &Arc<Cluster>, random: &mut Random) -> Resu
     Ok(())
 }
 
-/// A node in whose folder the check finds nothing goes on.
+/// Restarts the node if the check passes, and rebuilds it otherwise.
 async fn inspect_one(cluster: &Arc<Cluster>, number: Number, random: &mut Random) -> Result<(), Stop> {
     let mut member = cluster.member(number).await?;
-    // It may come upon its damage just now.
+    // The node may detect its corruption during shutdown, so accept any exit status.
     member.end().await?;
     if !matches!(check(cluster.program(), &member.data()).await?, Checked::Clean) {
         drop(member);

@@ -1,9 +1,9 @@
-//! Whether there is service, and whether what one node told is known to the others: for each account that is probed,
-//! one client for each node delivers a message there, and looks for it by a session at another.
+//! Probes availability and consistency across nodes. For each probed account, one client per node
+//! delivers a message to that node and looks for it through an IMAP session on a random node.
 //!
-//! An account has service at a moment if any of its clients succeeds: mail is taken and found. Sessions stay
-//! open over probes half of the time, so that a change of the leader under an open session is seen too. What a
-//! session is told when it opens the mailbox must not be older than what any session was told before.
+//! An account is available if any of its clients can deliver and then find a message. Half of the
+//! probes reuse their session, to cover leader changes during a session. The mailbox state that
+//! SELECT reports must not be older than the state reported to any earlier session.
 
 use crate::load::{Doors, Target};
 use crate::message::{self, Digest, MessageId};
@@ -17,15 +17,15 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 use tokio::task::JoinSet;
 
-/// Between two probes of one client, and after one that failed.
+/// The delay after a probe, and after a failed probe.
 const PAUSE: Duration = Duration::from_millis(250);
 const PAUSE_FAILED: Duration = Duration::from_millis(50);
-/// A client waits so long for an answer before it tries another session.
+/// The response timeout, after which a client opens another session.
 const PATIENCE: Duration = Duration::from_secs(3);
-/// One message in so many stays in the mailbox.
+/// Inverse probability that a probe message is kept in the mailbox.
 const KEPT_ONE_IN: u64 = 8;
 
-/// What one client saw.
+/// The observations of one client.
 #[derive(Debug, Default)]
 pub(crate) struct Seen {
     pub(crate) account: Account,
@@ -47,7 +47,7 @@ pub(crate) struct Probes {
 }
 
 impl Probes {
-    /// Probes the accounts from `first` on, of which `target.recipients` has the addresses.
+    /// Starts probing the accounts from index `first` on. `target.recipients` has their addresses.
     pub(crate) fn start(
         target: &Target,
         first: Account,
@@ -78,7 +78,7 @@ impl Probes {
         Probes { stop, clients, last, first }
     }
 
-    /// Accounts without a success since then.
+    /// Returns the first account that has had no successful probe after `since`.
     pub(crate) fn without_service(&self, since: Instant) -> Option<Account> {
         let served = |last: &Mutex<Option<Instant>>| {
             last.lock().unwrap_or_else(PoisonError::into_inner).is_some_and(|last| last > since)
@@ -86,7 +86,7 @@ impl Probes {
         self.last.iter().position(|last| !served(last)).map(|at| self.first + at)
     }
 
-    /// Ends them all.
+    /// Stops all clients and returns their observations.
     pub(crate) async fn stop(mut self) -> Vec<Seen> {
         self.stop.store(true, Ordering::SeqCst);
         let mut seen = Vec::new();
@@ -100,11 +100,11 @@ impl Probes {
 struct Client {
     target: Target,
     login: crate::reader::Login,
-    /// The node to deliver to, and the node to ask.
+    /// The node to deliver to, and the node to read from.
     told: usize,
     asked: usize,
     random: Random,
-    /// The newest that any session of this account was told.
+    /// The newest mailbox state reported to any session of this account.
     floor: Arc<Mutex<Glimpse>>,
     delivery: Option<Connection>,
     session: Option<Reading>,
@@ -114,7 +114,7 @@ struct Client {
 /// An open session.
 struct Reading {
     imap: Imap,
-    /// Messages from this UID on were not looked at.
+    /// The first UID that has not been examined.
     from: u32,
 }
 
@@ -132,7 +132,7 @@ impl Client {
         self.seen
     }
 
-    /// True if a message was taken and found.
+    /// Returns whether a message was accepted and then found.
     async fn probe(&mut self) -> io::Result<bool> {
         let Some(id) = self.deliver().await? else { return Ok(false) };
         if self.session.is_none() || self.random.one_in(2) {
@@ -160,8 +160,9 @@ impl Client {
         Ok(true)
     }
 
-    /// A message that a session did not find may be in a queue still. But once a session at the node that took it
-    /// finds it, the other one has to find it too. No success either way.
+    /// Handles a message that a session did not find, which may still be queued. If the accepting
+    /// node shows it, the other session must show it too. The probe counts as failed in either
+    /// case.
     async fn elsewhere(&mut self, mut session: Reading, id: MessageId) -> io::Result<bool> {
         let (account, told, asked) = (self.seen.account, self.told, self.asked);
         let mut there = self.open(told).await?;
@@ -178,7 +179,7 @@ impl Client {
         self.target.doors.get(number.saturating_sub(1)).ok_or_else(|| io::ErrorKind::NotFound.into())
     }
 
-    /// Delivers one message; its identifier if it was taken.
+    /// Delivers one message, and returns its identifier if it was accepted.
     async fn deliver(&mut self) -> io::Result<Option<MessageId>> {
         let mut connection = match self.delivery.take() {
             Some(connection) => connection,
@@ -199,7 +200,7 @@ impl Client {
         let told = transaction(&mut connection, &address, &text).await;
         let (said, told) = match told {
             Ok(told) => (Ok(()), told),
-            // The last byte may have been handed over.
+            // The last byte may have been sent.
             Err(error) => (Err(error), Told::Unanswered),
         };
         if let Some(sent) = self.seen.sent.last_mut() {
@@ -210,7 +211,8 @@ impl Client {
         Ok((told == Told::Acknowledged).then_some(id))
     }
 
-    /// A new session at a node. It must not be told less than one before it.
+    /// Opens a session, and checks that its mailbox state is not older than that of an earlier
+    /// session.
     async fn open(&mut self, asked: usize) -> io::Result<Reading> {
         let mut imap = Imap::open(&self.door(asked)?.imap, &self.login, PATIENCE).await?;
         let floor = *self.floor.lock().unwrap_or_else(PoisonError::into_inner);
@@ -234,13 +236,13 @@ impl Client {
         floor.highest_modseq = floor.highest_modseq.max(now.highest_modseq);
         self.seen.glimpses.push(now);
         self.asked = asked;
-        // The message was delivered before: it is among the last.
+        // The message was just delivered, so it has one of the highest UIDs.
         let from = now.uid_next.saturating_sub(u32::try_from(opened.exists).unwrap_or(u32::MAX)).max(1);
         Ok(Reading { imap, from: from.max(now.uid_next.saturating_sub(LOOK_BACK)) })
     }
 }
 
-/// UIDs that a new session looks back over for a message that was delivered a moment before.
+/// The number of recent UIDs that a new session searches for the delivered message.
 const LOOK_BACK: u32 = 300;
 
 async fn transaction(connection: &mut Connection, address: &str, text: &[u8]) -> io::Result<Told> {
@@ -265,7 +267,7 @@ async fn transaction(connection: &mut Connection, address: &str, text: &[u8]) ->
     })
 }
 
-/// The UID of a message among those that were not looked at yet.
+/// Searches the unexamined messages for `wanted` and returns its UID.
 async fn find(session: &mut Reading, wanted: MessageId) -> io::Result<Option<u32>> {
     let mut found = None;
     let mut highest = 0;

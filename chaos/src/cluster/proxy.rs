@@ -1,8 +1,8 @@
-//! Links between nodes that can be made slow: a TCP proxy in front of each node's mesh.
+//! A TCP proxy in front of each node's mesh port, used to simulate slow links.
 //!
-//! It stands on the harness's side and knows who connects by the address. Bytes are held back by the delay of
-//! the link, and come out no faster than its rate; both may change while connections stand. Ends of
-//! connections are passed on as they come.
+//! The proxy runs in the harness's namespace and identifies the sending node by its source address.
+//! It applies the latency and the rate limit of the link, both of which may change on open
+//! connections. A close is forwarded when it arrives.
 
 use super::net::{self, Number};
 use crate::error::ChaosError;
@@ -17,21 +17,21 @@ use tokio::time::{Instant, sleep_until, timeout};
 
 /// The port of the mesh.
 pub(crate) const MESH_PORT: u16 = 7400;
-/// Bytes taken at once, and so many pieces under way on a connection in each direction.
+/// The read size, and the maximum number of chunks in flight per connection and direction.
 const PIECE_BYTES: usize = 16 * 1024;
 const PIECES_MAX: usize = 256;
-/// For the node behind to take a connection.
+/// Timeout for connecting to the target node.
 const CONNECT_WAIT: Duration = Duration::from_secs(10);
 const LISTEN_BACKLOG: u32 = 1024;
 
-/// How slow one direction between two nodes is; 0 for not at all.
+/// The latency and rate limit of one direction of a link. 0 disables either.
 #[derive(Debug, Default)]
 pub(crate) struct Link {
     delay_ms: AtomicU64,
     bytes_per_second: AtomicU64,
-    /// The same by another fault; the lower of both holds.
+    /// A second rate limit, set by another fault. The lower limit applies.
     narrow_bytes_per_second: AtomicU64,
-    /// Counts up when what is under way is lost, and its connections end.
+    /// Incremented to drop the data in flight and close the link's connections.
     severed: watch::Sender<u64>,
 }
 
@@ -40,7 +40,7 @@ impl Link {
         Duration::from_millis(self.delay_ms.load(Ordering::Relaxed))
     }
 
-    /// How long so many bytes take.
+    /// Returns the transmission time of `bytes` at the current rate limit.
     fn time_of(&self, bytes: usize) -> Duration {
         let rates = [&self.bytes_per_second, &self.narrow_bytes_per_second];
         let rates = rates.map(|rate| rate.load(Ordering::Relaxed));
@@ -56,7 +56,7 @@ impl Link {
 pub(crate) struct Links(Arc<Vec<Vec<Arc<Link>>>>);
 
 impl Links {
-    /// Listens in front of each node's mesh.
+    /// Starts a proxy for each node's mesh port.
     pub(crate) async fn open(nodes: usize) -> Result<Links, ChaosError> {
         let row = || (0..=nodes).map(|_| Arc::new(Link::default())).collect();
         let links = Links(Arc::new((0..=nodes).map(|_| row()).collect()));
@@ -73,26 +73,26 @@ impl Links {
         self.0.get(from).and_then(|row| row.get(to)).cloned().unwrap_or_default()
     }
 
-    /// Makes one direction slow, or quick again by zeros.
+    /// Sets the latency and rate limit of one direction. 0 disables either.
     pub(crate) fn slow(&self, from: Number, to: Number, delay_ms: u64, bytes_per_second: u64) {
         let link = self.link(from, to);
         link.delay_ms.store(delay_ms, Ordering::Relaxed);
         link.bytes_per_second.store(bytes_per_second, Ordering::Relaxed);
     }
 
-    /// Makes one direction narrow whatever else makes it slow, or ends that by 0.
+    /// Sets the second rate limit of one direction. 0 removes it.
     pub(crate) fn narrow(&self, from: Number, to: Number, bytes_per_second: u64) {
         self.link(from, to).narrow_bytes_per_second.store(bytes_per_second, Ordering::Relaxed);
     }
 
-    /// What is under way between two nodes is lost, as with the host of one of them; connections can be made again.
+    /// Drops the data in flight between two nodes, as a host failure would. They can reconnect.
     pub(crate) fn sever(&self, one: Number, other: Number) {
         for link in [self.link(one, other), self.link(other, one)] {
             link.severed.send_modify(|count| *count += 1);
         }
     }
 
-    /// All are quick again.
+    /// Removes all latency and rate limits.
     pub(crate) fn heal(&self) {
         for link in self.0.iter().flatten() {
             link.delay_ms.store(0, Ordering::Relaxed);
@@ -119,7 +119,7 @@ fn bound(address: SocketAddrV4) -> std::io::Result<TcpSocket> {
     Ok(socket)
 }
 
-/// Carries one connection to the node behind, as if it came from the sender's second address.
+/// Forwards one connection to the target node, from the sender's second address.
 async fn carry(client: TcpStream, source: Ipv4Addr, node: SocketAddrV4, there: Arc<Link>, back: Arc<Link>) {
     let Ok(socket) = bound(SocketAddrV4::new(source, 0)) else { return };
     let Ok(Ok(server)) = timeout(CONNECT_WAIT, socket.connect(node.into())).await else { return };
@@ -132,7 +132,7 @@ async fn carry(client: TcpStream, source: Ipv4Addr, node: SocketAddrV4, there: A
     }
 }
 
-/// Carries one direction until its end.
+/// Forwards one direction until end of stream.
 async fn pump(mut from: impl AsyncRead + Unpin, mut to: impl AsyncWrite + Unpin, link: Arc<Link>) {
     let (sender, mut pieces) = mpsc::channel::<(Instant, Vec<u8>)>(PIECES_MAX);
     let reading = Arc::clone(&link);
@@ -152,7 +152,7 @@ async fn pump(mut from: impl AsyncRead + Unpin, mut to: impl AsyncWrite + Unpin,
         while let Some((due, piece)) = pieces.recv().await {
             sleep_until(due).await;
             if to.write_all(&piece).await.is_err() {
-                // Nobody takes it any more: the reading side sees the channel closed.
+                // Dropping the receiver makes the reading side stop too.
                 return;
             }
         }

@@ -1,19 +1,21 @@
-//! What a node has found damaged among its bodies, and mended, since it was started: as it tells itself.
+//! Reads a node's own counts of the corrupt blobs that it has detected and repaired since it
+//! started.
 
 use super::net::{self, Number};
 use crate::node;
 use crate::wire;
 
-/// Counts of bodies.
+/// Blob counts.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Repairs {
     pub(super) damaged: u64,
     pub(super) repaired: u64,
-    /// Known to be damaged now. What is neither repaired nor left was removed before it was repaired.
+    /// Blobs known to be corrupt now. Corrupt blobs that are neither repaired nor left were deleted
+    /// before their repair.
     pub(super) left: u64,
 }
 
-/// Asks a node; nothing of one that does not answer.
+/// Scrapes a node's metrics. All counts are 0 if it does not respond.
 pub(super) async fn of(number: Number) -> Repairs {
     let page = wire::page(&node::door(net::own(number), "http"), "/metrics").await;
     parse(&page)
@@ -25,9 +27,9 @@ fn parse(page: &str) -> Repairs {
         line.and_then(|rest| rest.trim().parse().ok()).unwrap_or(0)
     };
     Repairs {
-        damaged: value("estafette_storage_bodies_damaged_total "),
-        repaired: value("estafette_storage_bodies_repaired_total "),
-        left: value("estafette_storage_bodies_damaged "),
+        damaged: value("estafette_storage_blob_corruptions_total "),
+        repaired: value("estafette_storage_blobs_repaired_total "),
+        left: value("estafette_storage_corrupt_blobs "),
     }
 }
 
@@ -37,8 +39,8 @@ mod tests {
 
     #[test]
     fn counters_are_read() {
-        let page = "HTTP/1.1 200 OK\r\n\r\n# TYPE estafette_storage_bodies_damaged_total counter\n\
-                    estafette_storage_bodies_damaged_total 12\nestafette_storage_bodies_damaged 2\n";
+        let page = "HTTP/1.1 200 OK\r\n\r\n# TYPE estafette_storage_blob_corruptions_total counter\n\
+                    estafette_storage_blob_corruptions_total 12\nestafette_storage_corrupt_blobs 2\n";
         assert_eq!(parse(page), Repairs { damaged: 12, repaired: 0, left: 2 });
     }
 }

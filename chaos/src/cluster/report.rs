@@ -1,4 +1,4 @@
-//! What a run over a cluster gave, for people and for programs.
+//! The report of a cluster run, as text and as JSON.
 
 use super::faults::Fault;
 use super::gaps::percentile;
@@ -8,39 +8,39 @@ use serde::Serialize;
 use std::collections::BTreeMap;
 use std::fmt;
 
-/// Of all rounds.
+/// The totals of all rounds.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(crate) struct ClusterReport {
     pub(crate) nodes: usize,
-    /// Rounds in which each fault took part, and the time without service in them.
+    /// The number of rounds and the outages for each fault.
     pub(crate) faults: BTreeMap<Fault, OfFault>,
     pub(crate) rounds: Vec<OfRound>,
-    /// The longest times without service of accounts in rounds, in milliseconds.
+    /// Percentiles of the longest outage per account and round, in milliseconds.
     pub(crate) gap_p50_ms: u64,
     pub(crate) gap_p99_ms: u64,
     pub(crate) gap_max_ms: u64,
     pub(crate) probes: u64,
-    /// Bits that were flipped in files, and bodies that nodes found damaged afterwards and mended.
+    /// The number of flipped bits, followed by the numbers of blobs found corrupt and repaired.
     pub(crate) flipped: u64,
     pub(crate) bodies_damaged: u64,
     pub(crate) bodies_repaired: u64,
-    /// Those that nodes knew to be damaged when they had been judged. The others were removed before they were mended.
+    /// Blobs still known to be corrupt after verification. Other unrepaired blobs were deleted.
     pub(crate) bodies_left: u64,
-    /// Nodes that were emptied and joined anew, since their database was damaged.
+    /// Nodes that were wiped and rejoined because their database was corrupt.
     pub(crate) replaced: u64,
-    /// Leaders that were killed while they sent a snapshot: what `snapshot` is for, and cannot always have.
+    /// Leaders killed during a snapshot transfer. Not every `snapshot` round achieves this.
     pub(crate) snapshots_interrupted: u64,
-    /// The faults of the round that found something.
+    /// The faults of the round that failed.
     pub(crate) failed: Option<Vec<Fault>>,
 }
 
-/// Of one kind of fault; other faults may have been there at the same time.
+/// The totals of one kind of fault, including rounds in which it overlapped with others.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(crate) struct OfFault {
     pub(crate) rounds: u64,
-    /// In how many of them it was alone.
+    /// The number of rounds in which it was the only fault.
     pub(crate) alone: u64,
-    /// The longest time without service of accounts in rounds in which it was alone.
+    /// Percentiles of the longest outage per account in the rounds without other faults.
     pub(crate) alone_gap_p50_ms: u64,
     pub(crate) alone_gap_p99_ms: u64,
     pub(crate) gap_max_ms: u64,
@@ -48,18 +48,18 @@ pub(crate) struct OfFault {
     alone_gaps: Vec<u64>,
 }
 
-/// Of one round.
+/// The results of one round.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(crate) struct OfRound {
     pub(crate) round: u64,
     pub(crate) faults: Vec<Fault>,
-    /// What the nodes had was held against what clients were told, and fitted.
+    /// Whether the round passed verification.
     pub(crate) judged: bool,
     pub(crate) seconds: u64,
     pub(crate) told: Tally,
     /// Probes that succeeded.
     pub(crate) probes: u64,
-    /// The longest time without service of each account that was probed, in milliseconds.
+    /// The longest outage of each probed account, in milliseconds.
     pub(crate) gaps_ms: Vec<u64>,
     /// See [`ClusterReport::flipped`].
     pub(crate) flipped: u64,
@@ -86,12 +86,12 @@ impl OfRound {
 }
 
 impl ClusterReport {
-    /// Rounds with `snapshot`, if there were any, and snapshots that were interrupted.
+    /// Returns the numbers of `snapshot` rounds and of interrupted snapshots, if that fault ran.
     pub(crate) fn of_snapshots(&self) -> Option<(u64, u64)> {
         self.faults.get(&Fault::Snapshot).map(|of| (of.rounds, self.snapshots_interrupted))
     }
 
-    /// Takes in a round.
+    /// Adds a round to the totals.
     pub(super) fn take(&mut self, round: OfRound, failed: bool) {
         for fault in &round.faults {
             let of = self.faults.entry(*fault).or_default();

@@ -1,4 +1,5 @@
-//! Rounds over a cluster: load and probes, one to three faults that overlap, healing, the oracle on every node.
+//! Runs the rounds of a cluster test. Each round starts the load and the probes, injects one to
+//! three overlapping faults, reverts them, and checks every node with the oracle.
 
 use super::faults::{Claim, Fault, Scene};
 use super::gaps;
@@ -23,29 +24,29 @@ use std::time::{Duration, Instant};
 use tokio::task::{JoinSet, LocalSet};
 use tokio::time::sleep;
 
-/// Faults of one round.
+/// The maximum number of faults in one round.
 const FAULTS_MAX: u64 = 3;
-/// When faults of a round begin, after its load has.
+/// The delay from the start of the load to the start of a fault.
 const BEGIN_MS: std::ops::Range<u64> = 100..2500;
-/// For accounts to have service again after healing.
+/// Timeout for accounts to become available after the faults have ended.
 const SERVICE_WAIT: Duration = Duration::from_secs(60);
 const LOOK_PAUSE: Duration = Duration::from_millis(50);
-/// One comparison in so many is of all bytes of all messages.
+/// Inverse probability that a round verifies every message byte for byte.
 const ALL_ONE_IN: u64 = 8;
 
-/// What is to be done.
+/// The options of a cluster run.
 #[derive(Clone, Debug)]
 pub(crate) struct Order {
     pub(crate) program: PathBuf,
     pub(crate) nodes: usize,
     pub(crate) rounds: u64,
-    /// By name; none for all that there are.
+    /// Fault names. An empty list selects all faults.
     pub(crate) faults: Vec<String>,
     pub(crate) sessions: usize,
     pub(crate) accounts: usize,
     pub(crate) probed: usize,
     pub(crate) load_ms_max: u64,
-    /// Bits that a fault flips which flips any.
+    /// The number of bits that each flip fault flips.
     pub(crate) flips: u64,
     pub(crate) planted: Option<Planted>,
 }
@@ -59,7 +60,7 @@ impl Order {
     }
 }
 
-/// Runs it all within the harness's own namespaces.
+/// Runs all rounds. The harness must already be in its private namespaces.
 pub(crate) async fn run(order: &Order, folder: &Path, seed: u64, report: &mut Report) -> Result<(), Stop> {
     let faults = order.draw_from()?;
     enter::obey_signals()?;
@@ -80,7 +81,7 @@ pub(crate) async fn run(order: &Order, folder: &Path, seed: u64, report: &mut Re
         bar.set_message(format!("{}, {} acknowledged", round.names(), report.told.acknowledged));
         let mut of_round = OfRound { round: number, faults: round.faults(), ..OfRound::default() };
         let result = round.run(order, &cluster, &mut judge, &mut random, &mut of_round).await;
-        // One that was not judged shows nothing.
+        // Only verified rounds count.
         report.rounds += u64::from(of_round.judged);
         report.told += of_round.told;
         report.compared = judge.counts;
@@ -99,7 +100,7 @@ pub(crate) async fn run(order: &Order, folder: &Path, seed: u64, report: &mut Re
     Ok(())
 }
 
-/// Everything once more, to the bit; then all have to end well.
+/// Verifies every message byte for byte, and requires a clean shutdown of all nodes.
 async fn finish(
     cluster: &Arc<Cluster>,
     judge: &mut Judge,
@@ -119,7 +120,7 @@ struct Round {
     drawn: Vec<(Fault, usize)>,
 }
 
-/// Draws one to three faults; each kind has its turn as the first of a round.
+/// Picks one to three faults. The first fault of a round is chosen in rotation.
 async fn draw(cluster: &Cluster, from: &[Fault], round: u64, random: &mut Random) -> Round {
     let mut drawn: Vec<(Fault, usize)> = Vec::new();
     let turn = usize::try_from(round - 1).unwrap_or(0) % from.len().max(1);
@@ -138,7 +139,7 @@ async fn draw(cluster: &Cluster, from: &[Fault], round: u64, random: &mut Random
             let same = |(other, victim): &(Fault, usize)| other.claim() == Claim::Victim && victim == number;
             fault.claim() != Claim::Victim || !drawn.iter().any(same)
         };
-        // Leaders have more to lose.
+        // Prefer leaders, whose failure has more effect.
         let led: Vec<usize> =
             leaders.iter().copied().filter(free).filter(|one| *one <= cluster.nodes).collect();
         let every: Vec<usize> = (1..=cluster.nodes).filter(free).collect();
@@ -179,7 +180,7 @@ impl Round {
         let struck = self.strike(cluster, random).await;
         let ms = random.within(0..order.load_ms_max.max(1));
         sleep(Duration::from_millis(ms)).await;
-        // A finding is told before the nodes are touched again, so that the evidence is as it was.
+        // After a finding, leave the nodes untouched to preserve the evidence.
         let served = match struck {
             Ok(()) => healed(cluster, &probes, random).await,
             found => found,
@@ -200,7 +201,7 @@ impl Round {
         judged
     }
 
-    /// What the nodes have is held against what clients were told; then damaged nodes are looked through.
+    /// Verifies the nodes against the client history, and then checks the corrupted nodes.
     async fn judged(
         &self,
         cluster: &Arc<Cluster>,
@@ -213,7 +214,7 @@ impl Round {
         let judged = judge.judge(cluster, Sight { all, mends }, random).await;
         of_round.judged = judged.is_ok();
         for victim in self.flipped() {
-            // It was started after the flips, so it has counted from there.
+            // The node restarted after the flips, so its counters cover only this round.
             let of_node = repairs::of(victim).await;
             of_round.bodies_damaged += of_node.damaged;
             of_round.bodies_repaired += of_node.repaired;
@@ -223,13 +224,13 @@ impl Round {
         operator::inspect(cluster, random).await
     }
 
-    /// Nodes of whose files bits were flipped.
+    /// Returns the nodes whose files were corrupted.
     fn flipped(&self) -> impl Iterator<Item = usize> {
         self.drawn.iter().filter(|(fault, _)| fault.flips()).map(|(_, victim)| *victim)
     }
 
-    /// Does all faults, each at its moment, and waits until they are undone. They stay on this thread: some
-    /// block it, as copying a disk does, and the load must not notice.
+    /// Injects each fault at its scheduled time and waits until all are reverted. The faults run on
+    /// this thread, because some block (when copying a disk) and must not stall the load.
     async fn strike(&self, cluster: &Arc<Cluster>, random: &mut Random) -> Result<(), Stop> {
         let mut under_way = JoinSet::new();
         let here = LocalSet::new();
@@ -245,7 +246,7 @@ impl Round {
         let all = async {
             let mut result = Ok(());
             while let Some(done) = under_way.join_next().await {
-                // A fault that panicked is the harness's own failure.
+                // A panic in a fault is a failure of the harness.
                 let done = done.unwrap_or_else(|error| Err(ChaosError::system("fault")(error).into()));
                 result = result.and(done);
             }
@@ -255,7 +256,7 @@ impl Round {
     }
 }
 
-/// Nothing is cut, slow, lost, stopped or down any more, nodes that are damaged are made anew, and every node serves.
+/// Reverts all faults, waits until every node serves, and rebuilds corrupt nodes.
 async fn heal(cluster: &Arc<Cluster>, random: &mut Random) -> Result<(), Stop> {
     cluster.net.heal()?;
     cluster.links.heal();
@@ -269,13 +270,13 @@ async fn heal(cluster: &Arc<Cluster>, random: &mut Random) -> Result<(), Stop> {
     Ok(())
 }
 
-/// All is undone, and every probed account has service again.
+/// Reverts all faults and waits until every probed account is available.
 async fn healed(cluster: &Arc<Cluster>, probes: &Probes, random: &mut Random) -> Result<(), Stop> {
     heal(cluster, random).await?;
     service(probes).await
 }
 
-/// Waits until every probed account has service after healing.
+/// Waits until every probed account is available.
 async fn service(probes: &Probes) -> Result<(), Stop> {
     let healed = Instant::now();
     while let Some(account) = probes.without_service(healed) {

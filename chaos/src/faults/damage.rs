@@ -1,4 +1,5 @@
-//! Damage to files. It is done to a copy of the folder, so that the folder itself goes on whole.
+//! File corruption faults. They are applied to a copy of the data directory, so that later rounds
+//! use the intact original.
 
 use crate::error::{ChaosError, Stop};
 use crate::finding::Finding;
@@ -8,14 +9,14 @@ use crate::oracle::Tolerance;
 use crate::world::{Checked, World, check};
 use std::path::{Path, PathBuf};
 
-/// The largest cut.
+/// The range of the number of bytes to truncate.
 const CUT_BYTES: std::ops::Range<u64> = 1024..64 * 1024 + 1;
-/// Words of which a refusal has one at least: it has to say what is wrong with the data.
+/// The error of a refused start must contain one of these words.
 pub(crate) const CLEAR: [&str; 4] = ["acknowledged", "damaged", "corrupt", "missing"];
-/// A refusal for a log says up to where it is whole.
+/// The words expected when the start is refused because of a corrupt write-ahead log.
 const CLEAR_FOR_LOGS: [&str; 2] = ["acknowledged", "damaged"];
 
-/// Load, SIGKILL, and a copy of what is left. Nothing is read in between.
+/// Applies load, kills the node, and copies its data directory without reading any mail first.
 async fn killed(world: &mut World, node: Node) -> Result<PathBuf, Stop> {
     let load = world.load(&node)?;
     world.some_time().await;
@@ -58,7 +59,8 @@ fn flip(world: &mut World, path: &Path, at: u64) -> Result<String, ChaosError> {
     Ok(format!("bit {bit} of byte {at} of {} flipped", name(path)))
 }
 
-/// A damaged log: refused with a clear message, again and again, or nothing is missing.
+/// Starts on a corrupt write-ahead log. The node must either refuse clearly and consistently, or
+/// have lost nothing.
 async fn log_trial(world: &mut World, trial: &Path, what: String) -> Result<(), Stop> {
     match world.try_start(trial).await? {
         Started::Serving(node) => {
@@ -80,7 +82,7 @@ async fn log_trial(world: &mut World, trial: &Path, what: String) -> Result<(), 
     }
 }
 
-/// A finding unless the log of a refused start names what is wrong.
+/// Returns a finding unless the log of a refused start names the problem.
 pub(crate) fn clear(log: &str, what: &str, words: &[&str]) -> Result<(), Stop> {
     let said = log.lines().any(|line| line.starts_with("error:") || line.contains("ERROR"));
     let lower = log.to_lowercase();
@@ -90,13 +92,14 @@ pub(crate) fn clear(log: &str, what: &str, words: &[&str]) -> Result<(), Stop> {
     Err(Finding::UnclearRefusal { what: what.to_owned(), log: log.to_owned() }.into())
 }
 
-/// A damaged table or blob file: errors, never wrong bytes, never silence.
+/// Corrupts an SST or blob file. Reads may fail, but must not return wrong data or silently omit
+/// mail.
 pub(super) async fn flip_file(world: &mut World, node: Node, ending: &str) -> Result<Node, Stop> {
     let load = world.load(&node)?;
     world.some_time().await;
     node.kill();
     world.end_load(load).await;
-    // Starting writes what the logs held to files.
+    // A start flushes the write-ahead log to SST and blob files.
     let mut node = world.start("after SIGKILL").await?;
     world.judge(&mut node).await?;
     node.stop().await?;
@@ -131,7 +134,7 @@ async fn file_trial(world: &mut World, trial: &Path, what: String) -> Result<(),
     Ok(())
 }
 
-/// Goes on with the folder itself.
+/// Resumes with the original data directory.
 async fn resume(world: &mut World, trial: &Path, after: &'static str) -> Result<Node, Stop> {
     let mut node = world.start(after).await?;
     world.judge(&mut node).await?;

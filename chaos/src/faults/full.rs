@@ -1,7 +1,8 @@
-//! A disk that fills up in a moment, at any moment: a small tmpfs with a node of its own.
+//! Fills the disk abruptly at a random time. The fault uses a separate node on a small tmpfs.
 //!
-//! It is a passing thing: removals go on meanwhile, and with room again mail is taken without a new start. The node may make room
-//! itself, of logs, tables and what it kept back: then it is right to take mail, until that room is taken too.
+//! Expected: the failure is transient. Deletions still work, and the node accepts mail again
+//! without a restart once space is free. The node may free space itself, from logs, SST files and
+//! its disk reserve, and may then accept mail until that space is used up too.
 
 use crate::error::{ChaosError, Stop};
 use crate::finding::Finding;
@@ -18,24 +19,24 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-/// The disk, and the room that the node has to keep free on it: the least that may be set.
+/// The size of the disk, and the smallest permitted disk reserve.
 const DISK: &std::ffi::CStr = c"size=512m";
 const MIN_FREE_BYTES: u64 = 128 * 1024 * 1024;
-/// Taken before the load begins, so that the rest goes in a moment.
+/// Allocated before the load starts, so that the remainder can be filled quickly.
 const TAKEN_BYTES: u64 = 128 * 1024 * 1024;
-/// What the filler leaves when the disk becomes nearly full.
+/// Free space on a nearly full disk.
 const LEFT_BYTES: u64 = 100 * 1024 * 1024;
-/// Less than this is not worth filling.
+/// The smallest amount that is worth allocating.
 const FILL_BYTES_MIN: u64 = 4096;
-/// For the node to notice, in either direction.
+/// Time for the node to notice a change in free space.
 const NOTICE: Duration = Duration::from_secs(3);
-/// For so long after the disk had room, mail may still be taken.
+/// How long the node may still accept mail after the disk last had enough free space.
 const ROOM_LINGERS: Duration = Duration::from_secs(1);
-/// For removals to go on, and for service to come back.
+/// Timeout for deletions to succeed and for service to resume.
 const BACK_WAIT: Duration = Duration::from_secs(20);
-/// Acknowledged before the disk fills up, so that there is something to remove until the end.
+/// Deliveries to make before the disk fills, so that messages remain for deletion.
 const ENOUGH: u64 = 2_000;
-/// Between two looks.
+/// The polling interval.
 const LOOK_PAUSE: Duration = Duration::from_millis(20);
 
 /// A mounted tmpfs; unmounted when dropped.
@@ -59,8 +60,8 @@ impl Disk {
         self.0.join("filler")
     }
 
-    /// Leaves so many bytes free. The node writes at the same time, so room may go while it is asked for.
-    /// Gives the most that was free meanwhile.
+    /// Fills the disk until `left` bytes are free, retrying if the node writes concurrently.
+    /// Returns the largest free space seen.
     fn fill(&self, left: u64) -> Result<u64, ChaosError> {
         let path = self.filler();
         let file = File::options().create(true).append(true).open(&path).map_err(ChaosError::file(&path))?;
@@ -81,7 +82,8 @@ impl Disk {
         }
     }
 
-    /// Keeps it nearly full while something is done. Also gives when it last had room for mail all the same.
+    /// Keeps the disk nearly full while `during` runs. Also returns when it last had enough free
+    /// space for mail.
     async fn kept_full<T>(
         &self,
         during: impl Future<Output = T>,
@@ -97,7 +99,7 @@ impl Disk {
         }
     }
 
-    /// Takes what is not part of the sudden loss.
+    /// Preallocates [`TAKEN_BYTES`].
     fn take(&self) -> Result<(), ChaosError> {
         let path = self.0.join("taken");
         let file = File::create(&path).map_err(ChaosError::file(&path))?;
@@ -115,7 +117,7 @@ impl Drop for Disk {
     }
 }
 
-/// The world's own node goes on untouched; another one gets the disk that fills up.
+/// Runs the fault on a separate node. The main node is unaffected.
 pub(super) async fn disk_full(world: &mut World, node: Node) -> Result<Node, Stop> {
     let at = world.folder.join("disk");
     let disk = Disk::mount(&at)?;
@@ -131,7 +133,7 @@ pub(super) async fn disk_full(world: &mut World, node: Node) -> Result<Node, Sto
     world.figures.longest_start = world.figures.longest_start.max(inner.figures.longest_start);
     world.figures.longest_fill = inner.figures.longest_fill;
     if result.is_err() {
-        // The disk goes away; what is on it is evidence.
+        // Preserve the evidence before the disk is unmounted.
         let _ = folder::copy(&inner.data, &world.folder.join("disk-data"));
     }
     drop(disk);
@@ -153,14 +155,14 @@ async fn filled(world: &mut World, disk: &Disk) -> Result<(), Stop> {
     let Watched { marked, removed, codes } = watched;
     let was_full = had_room.is_none_or(|last| last + ROOM_LINGERS < marked);
     let (taken, put_off) = (codes.get(&250).copied().unwrap_or(0), codes.get(&452).copied().unwrap_or(0));
-    // Reads go on, and nothing is missing.
+    // Reads must still work, and no mail may be missing.
     world.judge_to(&mut node, Depth::All).await?;
     if (was_full && taken > 0) || put_off == 0 {
         return Err(Finding::FullDiskTaken { count: taken, refused: put_off }.into());
     }
     disk.relieve()?;
-    if node.log_says(&["no more writes"]) {
-        // The one case that needs a new start: the last byte went while the log itself was written.
+    if node.log_says(&["the store is read-only"]) {
+        // A restart is needed only if the disk filled up during a write to the log.
         failed(&node).await?;
         world.figures.service_restarts += 1;
     } else if !removed {
@@ -178,7 +180,7 @@ async fn filled(world: &mut World, disk: &Disk) -> Result<(), Stop> {
     node.stop().await
 }
 
-/// What a load was told once the node had had time to notice.
+/// The responses to the load after the node had time to notice the full disk.
 struct Watched {
     marked: Instant,
     removed: bool,
@@ -194,7 +196,7 @@ async fn watch(world: &mut World, load: Load) -> Watched {
     Watched { marked, removed, codes: codes_after_mark(&world.end_load(load).await) }
 }
 
-/// The page for health says that the node needs help, as its log does.
+/// Checks that the readiness endpoint reports the failure.
 async fn failed(node: &Node) -> Result<(), Stop> {
     let page = "/health/ready";
     let text = wire::page(&node.listener("http")?, page).await;
@@ -204,13 +206,13 @@ async fn failed(node: &Node) -> Result<(), Stop> {
     Err(Finding::SilentPage { page, of: "the end of service", text }.into())
 }
 
-/// The page for health says within the time it has that the node serves and takes mail.
+/// Waits until the readiness endpoint reports that the node accepts mail.
 async fn ready(node: &Node) -> Result<(), Stop> {
     let (page, address) = ("/health/ready", node.listener("http")?);
     let end = Instant::now() + BACK_WAIT;
     loop {
         let text = wire::page(&address, page).await;
-        if text.contains(" 200 ") && text.contains("\"takes_mail\":true") {
+        if text.contains(" 200 ") && text.contains("\"accepts_mail\":true") {
             return Ok(());
         }
         if Instant::now() > end {
@@ -230,13 +232,13 @@ async fn service(world: &mut World, node: &Node, after: &'static str) -> Result<
     Err(Finding::NoService { after, answers: format!("{:?}", codes_after_mark(&sent)) }.into())
 }
 
-/// Delivers until a message is taken, or so long.
+/// Delivers until a message is accepted or `wait` has passed.
 async fn until_taken(world: &mut World, load: Load, wait: Duration) -> (History, bool) {
     let taken = until(wait, || load.acknowledged() > 0).await;
     (world.end_load(load).await, taken)
 }
 
-/// True if it happens within so long.
+/// Polls a condition and returns whether it became true within `wait`.
 async fn until(wait: Duration, mut happened: impl FnMut() -> bool) -> bool {
     let end = Instant::now() + wait;
     while !happened() && Instant::now() < end {

@@ -1,4 +1,5 @@
-//! The faults, each a round of its own: load, fault, start, oracle.
+//! The single-node faults. Each round applies load, injects one fault, restarts the node and runs
+//! the oracle.
 
 pub(crate) mod damage;
 mod full;
@@ -13,41 +14,42 @@ use crate::world::World;
 use clap::ValueEnum;
 use serde::Serialize;
 
-/// What is done to a node.
+/// A fault that can be injected into a single node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, ValueEnum, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Fault {
-    /// SIGKILL at a random moment, now and then once more while it starts.
+    /// Send SIGKILL at a random time, and sometimes again during startup.
     Kill,
-    /// SIGTERM at a random moment.
+    /// Send SIGTERM at a random time.
     Term,
-    /// SIGSTOP and SIGCONT.
+    /// Pause the node with SIGSTOP and resume it with SIGCONT.
     Pause,
-    /// The tail of the newest write-ahead log is cut off after SIGKILL.
+    /// Truncate the newest write-ahead log after SIGKILL.
     CutWal,
-    /// One bit in a write-ahead log is flipped after SIGKILL.
+    /// Flip one bit in a write-ahead log after SIGKILL.
     FlipWal,
-    /// One bit in a table file is flipped.
+    /// Flip one bit in an SST file.
     FlipSst,
-    /// One bit in a blob file is flipped.
+    /// Flip one bit in a blob file.
     FlipBlob,
-    /// The disk is filled while mail comes in (a tmpfs; needs root).
+    /// Fill the disk during deliveries (uses a tmpfs; needs root).
     DiskFull,
-    /// Syncs begin to fail while mail comes in (needs gcc).
+    /// Make fsync fail during deliveries (needs gcc).
     SyncFails,
-    /// SIGKILL, and all that was not synced is lost (needs gcc).
+    /// Send SIGKILL and discard all unsynced writes (needs gcc).
     PowerLoss,
 }
 
-/// A bug that the oracle has to find.
+/// A deliberate bug that the oracle must detect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Planted {
-    /// The write-ahead log is not synced, and the node believes that it is (for `power-loss`).
+    /// Skip the fsync of the write-ahead log but report success (for `power-loss`).
     SyncLeftOut,
 }
 
 impl Fault {
-    /// One round. The node runs before and after it; only [`Fault::DiskFull`] has a node of its own.
+    /// Runs one round. The node is running before and after it. Only [`Fault::DiskFull`] uses a
+    /// separate node.
     pub(crate) async fn round(self, world: &mut World, node: Node) -> Result<Node, Stop> {
         match self {
             Fault::Kill => process::kill(world, node).await,

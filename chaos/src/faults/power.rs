@@ -1,10 +1,10 @@
-//! Power loss: what was not synced is gone. SIGKILL alone leaves it in the kernel's cache, so that a
-//! missing sync is never seen.
+//! Simulates power loss by discarding unsynced writes. SIGKILL alone leaves them in the page cache
+//! and so cannot reveal a missing fsync.
 //!
-//! The library writes down how long each file was when it was last synced; after SIGKILL all files are cut
-//! to that, and those whose folder was not synced since they were made are removed. Writes in the middle of
-//! a file are taken to have reached the disk, and removed files stay removed: the model is milder than a
-//! real loss there.
+//! The preloaded library records the size of each file at its last fsync. After SIGKILL, every file
+//! is truncated to that size, and files whose directory was not synced after their creation are
+//! removed. The model is milder than real power loss: overwrites within a file and file removals
+//! count as durable.
 
 use super::shim;
 use crate::error::{ChaosError, Stop};
@@ -17,14 +17,14 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::{SystemTime, UNIX_EPOCH};
 
-/// What is known to be on the disk. Times are nanoseconds since 1970.
+/// The state known to be durable. Times are nanoseconds since the Unix epoch.
 #[derive(Debug, Default)]
 struct Synced {
-    /// By inode, because files are renamed: when it was last synced, and its size then.
+    /// The time and size at the last fsync, keyed by inode because files are renamed.
     files: BTreeMap<u64, (u128, u64)>,
-    /// When folders were last synced.
+    /// The time of the last fsync of each directory.
     folders: BTreeMap<PathBuf, u128>,
-    /// Files whose names were there before.
+    /// The paths that existed before the node started.
     names: BTreeSet<PathBuf>,
 }
 
@@ -38,7 +38,7 @@ struct File {
 }
 
 impl Synced {
-    /// What there is before a node starts counts as synced.
+    /// Treats all existing files as synced.
     fn before(folder: &Path) -> Result<Synced, ChaosError> {
         let mut synced = Synced::default();
         let now = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_nanos());
@@ -49,7 +49,7 @@ impl Synced {
         Ok(synced)
     }
 
-    /// Takes in a line of the journal: time, size, inode, path.
+    /// Records a line of the journal: time, size, inode and path.
     fn take(&mut self, line: &str) -> Option<()> {
         let mut parts = line.splitn(4, ' ');
         let time = parts.next()?.parse().ok()?;
@@ -59,17 +59,17 @@ impl Synced {
         Some(())
     }
 
-    /// As much of a file as a power loss leaves; `None`: not even its name.
+    /// Returns the size of the file after a power loss, or `None` if its directory entry is lost.
     fn left(&self, file: &File) -> Option<u64> {
         let folder = file.path.parent().and_then(|folder| self.folders.get(folder));
         let named = self.names.contains(&file.path) || folder.is_some_and(|synced| file.made_ns <= *synced);
-        // An inode may have belonged to another file, synced before this one was made.
+        // Ignore a sync of an earlier file that had the same inode.
         let synced = self.files.get(&file.inode).filter(|(time, _)| file.made_ns <= *time);
         named.then(|| synced.map_or(0, |(_, size)| file.size.min(*size)))
     }
 }
 
-/// All files of a folder.
+/// Lists the files under a directory, recursively.
 fn files(folder: &Path) -> Result<Vec<File>, ChaosError> {
     let mut found = Vec::new();
     for entry in fs::read_dir(folder).map_err(ChaosError::file(folder))? {
@@ -86,7 +86,7 @@ fn files(folder: &Path) -> Result<Vec<File>, ChaosError> {
     Ok(found)
 }
 
-/// Takes away what was not synced.
+/// Discards unsynced data and returns the number of bytes lost.
 fn lose(folder: &Path, synced: &Synced) -> Result<u64, ChaosError> {
     let mut lost = 0;
     for file in files(folder)? {
@@ -155,18 +155,18 @@ mod tests {
 
     #[test]
     fn what_was_not_synced_is_lost() {
-        // There before, and longer now.
+        // Files that existed before and changed in size.
         assert_eq!(left("/d/old", 1, 25, 1), Some(10));
         assert_eq!(left("/d/old", 1, 4, 1), Some(4));
         assert_eq!(left("/e/old", 2, 25, 1), Some(12));
-        // Synced twice; the folder after it was made.
+        // Synced twice, and its directory was synced after its creation.
         assert_eq!(left("/d/new", 3, 400, 40), Some(300));
-        // Synced, but the folder only before it was made, or never.
+        // Synced, but its directory was not synced after its creation.
         assert_eq!(left("/d/later", 4, 5, 75), None);
         assert_eq!(left("/e/alone", 5, 7, 1), None);
         // Synced under another name.
         assert_eq!(left("/d/renamed", 7, 9, 62), Some(9));
-        // Named, but never synced; its inode was another file's before.
+        // The directory entry is durable but the data is not, even if the inode was reused.
         assert_eq!(left("/d/unsynced", 6, 8, 62), Some(0));
         assert_eq!(left("/d/unsynced", 3, 8, 62), Some(0));
         assert_eq!(left("/d/unnamed", 6, 8, 71), None);

@@ -1,11 +1,11 @@
-//! Signals.
+//! Faults that send signals to the server process.
 
 use crate::error::Stop;
 use crate::node::Node;
 use crate::world::World;
 use std::time::Duration;
 
-/// One round in so many kills the node once more while it starts.
+/// Inverse probability that the node is killed again during startup.
 const AGAIN_ONE_IN: u64 = 3;
 
 pub(super) async fn kill(world: &mut World, node: Node) -> Result<Node, Stop> {

@@ -1,4 +1,4 @@
-//! The library that stands in front of the C library's sync calls (`shim/sync.c`).
+//! The `LD_PRELOAD` library that intercepts the C library's sync calls (`shim/sync.c`).
 
 use crate::error::{ChaosError, Stop};
 use crate::node::Plan;
@@ -7,7 +7,7 @@ use crate::world::World;
 
 const SOURCE: &str = include_str!("../../shim/sync.c");
 
-/// How to start the world's node behind the library. Skipped where gcc is missing.
+/// Plans a start with the library preloaded. The fault is skipped if gcc is missing.
 pub(super) fn plan(world: &mut World) -> Result<Plan, Stop> {
     let library = match shim::compile(&world.folder, "sync", SOURCE) {
         Err(ChaosError::Program { .. }) => return Err(Stop::Skipped("gcc is not installed")),

@@ -1,4 +1,4 @@
-//! Syncs that fail: a library in front of the C library's calls gives EIO once a file is there.
+//! Makes fsync fail: a preloaded library returns EIO once a trigger file exists.
 
 use super::shim;
 use crate::error::{ChaosError, Stop};
@@ -25,7 +25,7 @@ pub(super) async fn sync_fails(world: &mut World, node: Node) -> Result<Node, St
     if world.random.one_in(2) {
         node.kill();
     } else {
-        // It has failed, so it does not end with success; it only has to end.
+        // A failed node exits with an error, so accept any exit status.
         node.terminate();
         node.wait().await?;
     }
@@ -48,14 +48,14 @@ async fn failing(world: &mut World, node: &mut Node, trigger: &Path) -> Result<(
     if count > 0 {
         return Err(Finding::AcknowledgedUnsynced { count }.into());
     }
-    if !node.log_says(&["no more writes", "disk failed", "sync failed"]) {
+    if !node.log_says(&["the store is read-only", "disk failed", "sync failed"]) {
         return Err(Finding::SilentLog { of: "failed syncs", log: node.log() }.into());
     }
     pages(node).await?;
     world.judge(node).await
 }
 
-/// Health and metrics have to say it, where the node has them.
+/// Checks that the readiness endpoint and the metrics, if served, report the failure.
 async fn pages(node: &Node) -> Result<(), Stop> {
     let Ok(address) = node.listener("http") else { return Ok(()) };
     let of = "failed syncs";

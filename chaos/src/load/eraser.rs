@@ -1,6 +1,7 @@
-//! A client that removes messages while others come in, over POP3 (RFC 1939: DELE takes effect at QUIT).
+//! A POP3 client that deletes messages during deliveries. DELE takes effect at QUIT (RFC 1939).
 //!
-//! It looks at a message before it removes it, so that what is gone is known by its identifier.
+//! The client reads the identifier of each message first, so that the oracle knows which message
+//! was deleted.
 
 use super::{Shared, Target};
 use crate::message;
@@ -12,9 +13,9 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-/// Between two rounds of removing.
+/// The delay between two sessions.
 const PAUSE: Duration = Duration::from_millis(40);
-/// Most messages of one round.
+/// The maximum number of messages deleted per session.
 const MESSAGES_MAX: u64 = 12;
 
 pub(super) struct Eraser {
@@ -34,7 +35,7 @@ impl Eraser {
             let account = self.random.below(self.target.logins.len());
             let mut removed = Vec::new();
             let result = self.remove(account, &mut removed).await;
-            // QUIT was answered: they are gone. It failed before QUIT was sent: none is.
+            // An error means that QUIT was not sent, so nothing was deleted.
             if let Ok(sure) = result {
                 let marked = removed.iter().filter(|erased| sure && erased.after_mark).count() as u64;
                 self.shared.removed.fetch_add(marked, Ordering::Relaxed);
@@ -45,7 +46,7 @@ impl Eraser {
         self.history
     }
 
-    /// True if the removal was acknowledged; false without an answer.
+    /// Returns whether QUIT acknowledged the deletions. If not, their outcome is unknown.
     async fn remove(&mut self, account: Account, removed: &mut Vec<Erased>) -> io::Result<bool> {
         let after_mark = self.shared.marked();
         let Some(login) = self.target.logins.get(account) else { return Ok(false) };

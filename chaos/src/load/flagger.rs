@@ -1,7 +1,7 @@
-//! A client that gives messages flags over IMAP while others come in, and looks for them by another session, at
-//! another node where there is one.
+//! An IMAP client that sets flags during deliveries and verifies them in a second session, on
+//! another node if there is one.
 //!
-//! It alone changes flags in the accounts of its own, so that it knows what they have to be.
+//! No other client changes flags in its accounts, so the expected flags are known.
 
 use super::{Shared, Target};
 use crate::oracle::{Account, Flags, Stored, Violation};
@@ -11,12 +11,12 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Between two rounds, and after a failure.
+/// The delay after each round, whether or not it failed.
 const PAUSE: Duration = Duration::from_millis(60);
-/// Most messages of one round.
+/// The maximum number of messages flagged per round.
 const MESSAGES_MAX: u64 = 4;
 
-/// What was stored, in order, and what another session should have seen.
+/// The STORE commands in order, and the changes that a second session failed to see.
 #[derive(Debug, Default)]
 pub(super) struct Flagged {
     pub(super) stored: Vec<Stored>,
@@ -38,7 +38,7 @@ impl Flagger {
     pub(super) async fn run(mut self) -> Flagged {
         while !self.shared.stopped() {
             let account = self.random.below(self.target.logins.len());
-            // What failed is written down where it matters.
+            // `round` has already recorded any failure that the oracle needs.
             let _ = self.round(account).await;
             tokio::time::sleep(PAUSE).await;
         }
@@ -66,7 +66,7 @@ impl Flagger {
         Ok(())
     }
 
-    /// Another session has to see what was stored, unless the message is gone.
+    /// Checks that another session sees the stored flags, unless the message was deleted.
     async fn look(&mut self, login: &Login, stored: Stored, told: usize) -> io::Result<()> {
         let (asked, door) = self.target.numbered_door(&mut self.random)?;
         let mut session = Imap::open(&door.imap, login, self.target.patience).await?;
@@ -76,7 +76,7 @@ impl Flagger {
         let fetch = format!("UID FETCH {uid} (UID RFC822.SIZE FLAGS MODSEQ)");
         session.command(&fetch, |answer| now = listed(&answer.text).or(now)).await?;
         let Some(now) = now.map(|listed| listed.state.flags) else { return Ok(()) };
-        // One without an answer before may take effect late.
+        // An earlier unanswered STORE may take effect late.
         let unsure = self.history.stored.iter().filter(|other| !other.sure && other.uid == uid);
         if now == flags || unsure.filter(|other| other.account == account).any(|other| other.flags == now) {
             return Ok(());

@@ -1,4 +1,4 @@
-//! A load of deliveries that writes down what it was told for each recipient.
+//! Generates deliveries and records the server's reply for each recipient.
 
 mod eraser;
 mod flagger;
@@ -19,13 +19,13 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 use tokio::task::{JoinHandle, JoinSet};
 
-/// What sessions share.
+/// State shared by all sessions.
 #[derive(Debug, Default)]
 pub(crate) struct Shared {
     stop: AtomicBool,
     mark: AtomicBool,
     acknowledged: AtomicU64,
-    /// Messages whose removal was begun after the mark, and acknowledged.
+    /// Acknowledged deletions that began after the mark.
     removed: AtomicU64,
 }
 
@@ -48,14 +48,14 @@ pub(crate) struct Doors {
     pub(crate) imap: String,
 }
 
-/// Where to deliver, and to whom.
+/// The nodes and accounts that the load uses.
 #[derive(Clone, Debug)]
 pub(crate) struct Target {
-    /// Each session takes one of them.
+    /// The nodes. Each session picks one.
     pub(crate) doors: Arc<[Doors]>,
-    /// The longest wait for an answer.
+    /// The response timeout.
     pub(crate) patience: Duration,
-    /// Who removes messages, and changes flags: accounts from the first on.
+    /// The accounts in which messages are deleted and flagged: a prefix of all accounts.
     pub(crate) logins: Arc<[Login]>,
     /// Addresses of the accounts.
     pub(crate) recipients: Arc<[String]>,
@@ -64,12 +64,12 @@ pub(crate) struct Target {
 }
 
 impl Target {
-    /// One of the nodes; an error if there is none.
+    /// Picks a random node. Fails if there is none.
     pub(crate) fn door(&self, random: &mut Random) -> io::Result<&Doors> {
         self.numbered_door(random).map(|(_, door)| door)
     }
 
-    /// The same with its number, from 1 on.
+    /// Picks a random node and also returns its number, starting at 1.
     pub(crate) fn numbered_door(&self, random: &mut Random) -> io::Result<(usize, &Doors)> {
         let at = random.below(self.doors.len());
         let door = self.doors.get(at).ok_or(io::ErrorKind::NotFound)?;
@@ -85,19 +85,20 @@ pub(crate) struct Load {
     flagger: Option<JoinHandle<Flagged>>,
 }
 
-/// What clients did and were told.
+/// The operations of the clients and their outcomes.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct History {
     pub(crate) sent: Vec<Sent>,
     pub(crate) erased: Vec<Erased>,
-    /// In the order of each account.
+    /// STORE commands, in order within each account.
     pub(crate) stored: Vec<Stored>,
-    /// What sessions should have seen and did not.
+    /// Changes that a session failed to see.
     pub(crate) unseen: Vec<Violation>,
 }
 
 impl Load {
-    /// Starts so many sessions, half of each protocol, one that removes messages and one that flags them.
+    /// Starts `sessions` delivery sessions, half SMTP and half LMTP, plus one deleting and one
+    /// flagging client.
     pub(crate) fn start(target: &Target, sessions: usize, random: &mut Random) -> Load {
         let shared = Arc::new(Shared::default());
         let mut set = JoinSet::new();
@@ -128,7 +129,7 @@ impl Load {
         self.shared.removed.load(Ordering::Relaxed)
     }
 
-    /// Lets each session finish what it is at; gives all that was done.
+    /// Lets each session finish its current operation, and returns the history.
     pub(crate) async fn stop(mut self) -> History {
         self.shared.stop.store(true, Ordering::SeqCst);
         let mut sent = Vec::new();
@@ -144,7 +145,7 @@ impl Load {
     }
 }
 
-/// What a load was told, in recipients.
+/// The outcomes of a load, counted per recipient.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize)]
 pub(crate) struct Tally {
     pub(crate) messages: u64,
@@ -153,9 +154,9 @@ pub(crate) struct Tally {
     pub(crate) unanswered: u64,
     pub(crate) refused: u64,
     pub(crate) unfinished: u64,
-    /// Removed by clients, those without an answer included.
+    /// Deletions, including unanswered ones.
     pub(crate) erased: u64,
-    /// Flags that were acknowledged.
+    /// Acknowledged STORE commands.
     pub(crate) stored: u64,
 }
 
@@ -190,7 +191,7 @@ impl std::ops::AddAssign for Tally {
     }
 }
 
-/// How often each code was answered to marked messages; 0 for no answer, 250 for acknowledged.
+/// Counts the reply codes of marked messages. 0 stands for no reply and 250 for any success.
 pub(crate) fn codes_after_mark(history: &History) -> BTreeMap<u16, u64> {
     let mut codes = BTreeMap::new();
     for (_, told) in history.sent.iter().filter(|sent| sent.after_mark).flat_map(|sent| &sent.told) {

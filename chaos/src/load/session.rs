@@ -1,7 +1,7 @@
-//! One session of the load, over SMTP or LMTP (RFC 5321, RFC 2033), with DATA or BDAT (RFC 3030).
+//! One delivery session over SMTP (RFC 5321) or LMTP (RFC 2033), with DATA or BDAT (RFC 3030).
 //!
-//! What is written down errs to the side of the node only where the sender cannot know: a message whose
-//! last byte was handed to the kernel may have arrived, one whose last byte was not cannot.
+//! An outcome is recorded as unknown only if the sender cannot know it: a message may have arrived
+//! once its last byte was passed to the kernel, and cannot have arrived before.
 
 use super::{Shared, Target};
 use crate::message::{self, Digest, MessageId};
@@ -13,12 +13,12 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-/// Before a new connection is tried, and after a message was put off.
+/// The delay before reconnecting, and after a message that was not accepted.
 const PAUSE: Duration = Duration::from_millis(10);
-/// One message in so many goes to several accounts, up to the second.
+/// The inverse probability of multiple recipients, and their maximum number.
 const SEVERAL_ONE_IN: u64 = 4;
 const RECIPIENTS_MAX: u64 = 5;
-/// One message in so many is sent by BDAT; one in so many is broken off by its sender.
+/// The inverse probabilities of using BDAT and of aborting a transfer.
 const BDAT_ONE_IN: u64 = 4;
 const BROKEN_ONE_IN: u64 = 40;
 
@@ -69,7 +69,7 @@ impl Session {
         Ok(connection)
     }
 
-    /// Sends one message and writes down what came of it. An error ends the connection.
+    /// Sends one message and records the outcome. An error ends the connection.
     async fn message(&mut self, connection: &mut Connection) -> io::Result<()> {
         let id = MessageId(self.target.next_id.fetch_add(1, Ordering::Relaxed));
         let bytes = message::size(&mut self.random);
@@ -134,7 +134,8 @@ impl Session {
         Ok(())
     }
 
-    /// MAIL and all RCPT in one go. True if a recipient was accepted; the others are written down.
+    /// Pipelines MAIL and RCPT and records the rejections. Returns whether any recipient was
+    /// accepted.
     async fn envelope(
         &mut self,
         connection: &mut Connection,
@@ -163,7 +164,7 @@ impl Session {
         Ok(accepted)
     }
 
-    /// Chunks of random sizes. True if all was sent.
+    /// Sends the message in chunks of random size. Returns true once it is completely sent.
     async fn bdat(
         &mut self,
         connection: &mut Connection,
@@ -201,7 +202,8 @@ async fn reset(connection: &mut Connection) -> io::Result<()> {
     connection.reply().await.map(|_| ())
 }
 
-/// DATA with the dots doubled. True if all was sent; an error when it was broken off.
+/// Sends the dot-stuffed message with DATA. Returns false if DATA is rejected, and an error if the
+/// transfer is aborted.
 async fn data(
     connection: &mut Connection,
     text: &[u8],

@@ -1,9 +1,9 @@
-//! Whether two nodes show the same of an account.
+//! Compares the state of an account between two nodes.
 
 use super::{Found, Outcome, Reading, Violation};
 use std::collections::BTreeMap;
 
-/// How the readings of one node differ from those of another, taken while nothing changed.
+/// Returns the differences between the readings of two nodes, taken without concurrent changes.
 pub(crate) fn differences(one: (usize, &[Outcome]), other: (usize, &[Outcome])) -> Vec<Violation> {
     let readings = |outcomes: &[Outcome]| -> BTreeMap<usize, Reading> {
         let read = outcomes.iter().filter_map(|outcome| match outcome {

@@ -1,24 +1,24 @@
-//! What senders were told.
+//! The history of the responses that clients received.
 
 use crate::message::{Digest, MessageId};
 use serde::Serialize;
 use std::fmt;
 
-/// An account, by its place in the list of accounts.
+/// An index into the list of accounts.
 pub(crate) type Account = usize;
 
-/// What the sender of a message knows for one recipient.
+/// The outcome of a delivery for one recipient, as known to the sender.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Told {
-    /// 2xx after the message: it has to be there.
+    /// 2xx after the data: the message must exist.
     Acknowledged,
-    /// 4xx after the message: it may be there.
+    /// 4xx after the data: the message may exist.
     PutOff(u16),
-    /// Wholly sent, no answer: it may be there.
+    /// Completely sent but unanswered: the message may exist.
     Unanswered,
-    /// Refused for good, or before the message was sent: it must not be there.
+    /// Rejected permanently, or before the data: the message must not exist.
     Refused(u16),
-    /// Never wholly sent: it must not be there.
+    /// Not completely sent: the message must not exist.
     Unfinished,
 }
 
@@ -32,12 +32,12 @@ impl Told {
     }
 }
 
-/// A message that was sent, or was to be.
+/// An attempted delivery.
 #[derive(Clone, Debug)]
 pub(crate) struct Sent {
     pub(crate) id: MessageId,
     pub(crate) digest: Digest,
-    /// True if its transaction began after the moment that the load was told to mark.
+    /// Whether the transaction began after the load's mark was set.
     pub(crate) after_mark: bool,
     pub(crate) told: Vec<(Account, Told)>,
 }
@@ -48,9 +48,9 @@ pub(crate) struct Erased {
     pub(crate) account: Account,
     pub(crate) uid: u32,
     pub(crate) id: MessageId,
-    /// True if the client was told that it is gone; false without an answer.
+    /// Whether the deletion was acknowledged. If not, its outcome is unknown.
     pub(crate) sure: bool,
-    /// As with [`Sent`].
+    /// Whether the deletion began after the load's mark was set.
     pub(crate) after_mark: bool,
 }
 
@@ -61,7 +61,7 @@ pub(crate) struct Flags(u8);
 const FLAGS: [&str; 4] = ["\\Seen", "\\Answered", "\\Flagged", "\\Draft"];
 
 impl Flags {
-    /// Some of them, by the low bits of a number.
+    /// Builds a set from the low four bits.
     pub(crate) fn from_bits(bits: u64) -> Flags {
         Flags(u8::try_from(bits & 0xf).unwrap_or(0))
     }
@@ -74,7 +74,7 @@ impl Flags {
     }
 }
 
-/// As they are written in commands.
+/// Formats the flags as in an IMAP command, without parentheses.
 impl fmt::Display for Flags {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let named = FLAGS.iter().enumerate().filter(|(bit, _)| self.0 & (1 << bit) != 0);
@@ -83,17 +83,17 @@ impl fmt::Display for Flags {
     }
 }
 
-/// Flags that a client gave a message, in place of those it had.
+/// A STORE command that replaces the flags of a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Stored {
     pub(crate) account: Account,
     pub(crate) uid: u32,
     pub(crate) flags: Flags,
-    /// True if the client was told OK; false without an answer.
+    /// Whether the command was acknowledged. If not, its outcome is unknown.
     pub(crate) sure: bool,
 }
 
-/// What a session was told of a mailbox when it opened it.
+/// The mailbox state that SELECT reported to a session.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Glimpse {
     pub(crate) account: Account,

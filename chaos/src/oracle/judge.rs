@@ -1,4 +1,4 @@
-//! The comparison itself.
+//! Compares the contents of mailboxes with the recorded history.
 
 use super::history::{Account, Told};
 use super::violation::Violation;
@@ -8,34 +8,34 @@ use serde::Serialize;
 use std::collections::BTreeMap;
 use std::ops::AddAssign;
 
-/// What an error from the server counts as.
+/// Whether server errors are violations.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Tolerance {
     /// Errors are violations.
     None,
-    /// The files were damaged: an error is a right answer; a wrong or a missing message is not.
+    /// Files were corrupted, so errors are acceptable. Wrong or missing messages are not.
     Errors,
 }
 
-/// What a comparison gave.
+/// The result of a comparison.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(crate) struct Verdict {
     pub(crate) violations: Vec<Violation>,
     pub(crate) counts: Counts,
 }
 
-/// How much was compared, in recipients of messages.
+/// The compared deliveries, counted per recipient.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 pub(crate) struct Counts {
-    /// Acknowledged, so they had to be there.
+    /// Acknowledged deliveries.
     pub(crate) acknowledged: u64,
-    /// Without an answer or put off, and there.
+    /// Unanswered or deferred deliveries that were found.
     pub(crate) unsure_there: u64,
-    /// Without an answer or put off, and not there.
+    /// Unanswered or deferred deliveries that were not found.
     pub(crate) unsure_absent: u64,
-    /// Removed by clients, or perhaps so.
+    /// Messages that clients deleted or tried to delete.
     pub(crate) erased: u64,
-    /// Errors in place of messages, mailboxes that gave an error included.
+    /// Messages and mailboxes that could not be read.
     pub(crate) unreadable: u64,
 }
 
@@ -50,7 +50,7 @@ impl AddAssign for Counts {
 }
 
 impl Oracle {
-    /// Compares what was read with all that was told and seen before.
+    /// Compares readings with all recorded responses and earlier readings.
     pub(crate) fn judge(&self, outcomes: &[Outcome], tolerance: Tolerance) -> Verdict {
         let mut verdict = Verdict::default();
         let unknown = Mailbox::default();
@@ -114,7 +114,7 @@ impl Bench<'_> {
         self.verdict.violations.push(violation);
     }
 
-    /// Which message it is; says so when it is not as it should be.
+    /// Identifies a message and reports any violations in it.
     fn identify(&mut self, found: &Found) -> Option<MessageId> {
         let (account, uid) = (self.account, found.uid);
         let erased = self.known.erased.get(&uid).copied();
@@ -153,7 +153,7 @@ impl Bench<'_> {
         }
     }
 
-    /// What was seen before has to be listed still.
+    /// Checks that all previously seen messages are still listed, unless deleted.
     fn vanished(&mut self, reading: &Reading) {
         let listed: std::collections::BTreeSet<u32> = reading.found.iter().map(|found| found.uid).collect();
         let gone: Vec<(u32, MessageId)> = self.known.uids.iter().map(|(uid, id)| (*uid, *id)).collect();
@@ -163,8 +163,8 @@ impl Bench<'_> {
         }
     }
 
-    /// What was told, against how often it is there. So many of those missing as could not be identified
-    /// are not called lost.
+    /// Checks the number of copies of each message against its delivery outcome. Up to
+    /// `unidentified` missing messages are assumed to be the unreadable ones.
     fn presence(&mut self, times: &BTreeMap<MessageId, usize>, mut unidentified: u64) {
         let account = self.account;
         for (&id, &count) in times {

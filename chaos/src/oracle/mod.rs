@@ -1,13 +1,16 @@
-//! The oracle: what senders were told, against what readers find. Pure: it reads no clock, file or socket.
+//! The oracle checks the contents of mailboxes against the responses that clients received. It
+//! performs no I/O and reads no clock. The invariants are:
 //!
-//! - An acknowledged message is there exactly once for each recipient, to the bit.
-//! - One without an answer, or put off, is there once or not at all, and never in part.
-//! - One that was refused, or never wholly sent, is not there.
-//! - What was seen once stays until it is removed, and what was removed does not come back. A UID is never
-//!   given to a second message; UIDVALIDITY is stable; UIDNEXT does not fall, and new messages get UIDs that
-//!   are not below it. HIGHESTMODSEQ does not fall, and what is new or changed is above what it was.
-//! - Flags are those that a client was told to be stored, or that one without an answer asked for.
-//! - All nodes show the same.
+//! - An acknowledged message exists exactly once per recipient, byte for byte.
+//! - An unanswered or deferred message exists at most once, and never partially.
+//! - A rejected or incompletely sent message does not exist.
+//! - A message that was seen remains until it is deleted, and a deleted message never reappears.
+//! - UIDs are never reused and UIDVALIDITY is stable. UIDNEXT never decreases, and new messages get
+//!   UIDs at or above its previous value.
+//! - HIGHESTMODSEQ never decreases, and new or changed messages have a MODSEQ above its previous
+//!   value.
+//! - Flags are those of an acknowledged STORE, or of a STORE that was not answered.
+//! - All nodes return the same state.
 
 mod equal;
 mod history;
@@ -30,7 +33,7 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(crate) struct Reading {
     pub(crate) account: Account,
     pub(crate) uid_validity: u32,
-    /// `None` when the protocol does not tell (POP3).
+    /// `None` if the protocol does not report it (POP3).
     pub(crate) uid_next: Option<u32>,
     pub(crate) highest_modseq: Option<u64>,
     /// In the order in which they were listed.
@@ -42,33 +45,33 @@ pub(crate) struct Reading {
 pub(crate) struct Found {
     pub(crate) uid: u32,
     pub(crate) content: Content,
-    /// `None` where the protocol does not tell (POP3).
+    /// `None` if the protocol does not report it (POP3).
     pub(crate) state: Option<State>,
 }
 
-/// What can change of a message.
+/// The mutable state of a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct State {
     pub(crate) flags: Flags,
     pub(crate) modseq: u64,
 }
 
-/// What reading a message gave.
+/// The result of reading a message.
 #[derive(Clone, Debug)]
 pub(crate) enum Content {
-    /// Not read this time; its UID was.
+    /// Only the UID was listed.
     Listed,
-    /// A message of ours, with the digest of what was read.
+    /// A test message, with the digest of the bytes read.
     Ours(MessageId, Digest),
-    /// Its size as listed is not the size of what was read.
+    /// The listed size differs from the number of bytes read.
     WrongSize(MessageId),
-    /// No message of ours, or one without its head.
+    /// A message without a test identifier.
     Foreign,
     /// The server gave an error.
     Unreadable,
 }
 
-/// What a reader got of a mailbox.
+/// The result of reading a mailbox.
 #[derive(Clone, Debug)]
 pub(crate) enum Outcome {
     Read(Reading),
@@ -76,7 +79,7 @@ pub(crate) enum Outcome {
     Refused(Account, String),
 }
 
-/// All that was told and seen so far.
+/// All recorded responses and readings.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Oracle {
     sent: BTreeMap<MessageId, Digest>,
@@ -84,18 +87,18 @@ pub(crate) struct Oracle {
     mailboxes: BTreeMap<Account, Mailbox>,
 }
 
-/// What was seen of a mailbox.
+/// The known state of a mailbox.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Mailbox {
     uid_validity: Option<u32>,
-    /// Of the last reading of everything: what was below it then is known.
+    /// UIDNEXT at the last complete reading. All messages below it are known.
     uid_next: u32,
-    /// The highest that any session was told.
+    /// The highest UIDNEXT reported to any session.
     told_uid_next: u32,
     uids: BTreeMap<u32, MessageId>,
-    /// Removed, by UID; true if the client was told so.
+    /// Deleted messages by UID, and whether the deletion is confirmed.
     erased: BTreeMap<u32, (MessageId, bool)>,
-    /// The highest MODSEQ that any session was told, and that of the last reading of everything.
+    /// The highest MODSEQ reported to any session, and the highest at the last complete reading.
     told_modseq: u64,
     read_modseq: u64,
     states: BTreeMap<u32, Known>,
@@ -104,17 +107,17 @@ pub(crate) struct Mailbox {
 /// What is known of a message's flags.
 #[derive(Clone, Debug, Default)]
 struct Known {
-    /// As last read or stored; `None`: neither.
+    /// The flags as last read or stored, if any.
     flags: Option<Flags>,
-    /// As last read, until they are stored anew.
+    /// The state at the last reading.
     read: Option<State>,
-    /// Asked for without an answer. A reading does not settle it: what a failed sync has left behind may take
-    /// effect at the next start.
+    /// Flags of unanswered STORE commands. A reading does not resolve them, because a write whose
+    /// fsync failed may take effect after a restart.
     unsure: BTreeSet<Flags>,
 }
 
 impl Oracle {
-    /// Takes in what senders were told.
+    /// Records delivery outcomes.
     pub(crate) fn record(&mut self, sent: impl IntoIterator<Item = Sent>) {
         for sent in sent {
             self.sent.insert(sent.id, sent.digest);
@@ -124,7 +127,7 @@ impl Oracle {
         }
     }
 
-    /// Takes in what clients removed.
+    /// Records deletions.
     pub(crate) fn record_erased(&mut self, erased: impl IntoIterator<Item = Erased>) {
         for Erased { account, uid, id, sure, .. } in erased {
             let of_uid = &mut self.mailboxes.entry(account).or_default().erased;
@@ -133,7 +136,7 @@ impl Oracle {
         }
     }
 
-    /// Takes in what clients stored, in the order of each account.
+    /// Records STORE commands, which must be in order within each account.
     pub(crate) fn record_stored(&mut self, stored: impl IntoIterator<Item = Stored>) {
         for Stored { account, uid, flags, sure } in stored {
             let known = self.mailboxes.entry(account).or_default().states.entry(uid).or_default();
@@ -145,7 +148,7 @@ impl Oracle {
         }
     }
 
-    /// Takes in what sessions were told.
+    /// Records the mailbox states reported to sessions.
     pub(crate) fn record_glimpses(&mut self, glimpses: impl IntoIterator<Item = Glimpse>) {
         for glimpse in glimpses {
             let mailbox = self.mailboxes.entry(glimpse.account).or_default();
@@ -155,12 +158,12 @@ impl Oracle {
         }
     }
 
-    /// True if the message behind this UID is known, so that listing it is enough.
+    /// Whether the message with this UID has been read before.
     pub(crate) fn knows(&self, account: Account, uid: u32) -> bool {
         self.mailboxes.get(&account).is_some_and(|mailbox| mailbox.uids.contains_key(&uid))
     }
 
-    /// Takes in what was seen, for later readings to be compared with.
+    /// Records readings as the baseline for later comparisons.
     pub(crate) fn absorb<'a>(&mut self, outcomes: impl IntoIterator<Item = &'a Outcome>) {
         for outcome in outcomes {
             let Outcome::Read(reading) = outcome else { continue };
@@ -186,8 +189,8 @@ impl Oracle {
 }
 
 impl Mailbox {
-    /// A removal without an answer has taken place once a reading does not find the message. The opposite
-    /// cannot be known: what a failed sync has left behind may still take effect at the next start.
+    /// Confirms the unanswered deletions of messages that are no longer listed. A listed message
+    /// proves nothing, because a write whose fsync failed may take effect after a restart.
     fn settle(&mut self, listed: &BTreeSet<u32>) {
         for (uid, (_, sure)) in self.erased.iter_mut().filter(|(uid, _)| !listed.contains(uid)) {
             *sure = true;

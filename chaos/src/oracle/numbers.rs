@@ -1,4 +1,4 @@
-//! The part of the comparison that is about numbers and flags: UID, UIDNEXT, UIDVALIDITY, MODSEQ.
+//! The oracle's checks of flags, UID, UIDNEXT, UIDVALIDITY and MODSEQ.
 
 use super::judge::Bench;
 use super::violation::Violation;
@@ -54,7 +54,7 @@ impl Bench<'_> {
                 self.breach(Violation::FlagsLost { account, uid, told, now });
             }
         }
-        // What is not as it was at the last reading has to be above what all was then.
+        // A new or changed message needs a MODSEQ above the HIGHESTMODSEQ of the last reading.
         let changed = match known.and_then(|known| known.read) {
             Some(read) => read.flags != now.flags || now.modseq < read.modseq,
             None => !self.known.uids.contains_key(&uid) && !self.known.erased.contains_key(&uid),

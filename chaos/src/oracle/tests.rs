@@ -1,4 +1,4 @@
-//! Histories good and bad, each with the verdict that it has to get.
+//! Tests the oracle with valid and invalid histories.
 
 use super::*;
 
@@ -116,7 +116,7 @@ fn damaged_or_in_part() {
     assert_eq!(violations(&oracle, read(0, 2, vec![wrong.clone()])), damaged);
     let size = Found { uid: 1, content: Content::WrongSize(MessageId(1)), state: None };
     assert_eq!(violations(&oracle, read(0, 2, vec![size])), damaged);
-    // Damage is never excused, not even where errors are.
+    // Wrong data is a violation even when errors are tolerated.
     assert_eq!(oracle.judge(&[read(0, 2, vec![wrong])], Tolerance::Errors).violations, damaged);
     let headless = Found { uid: 2, content: Content::Foreign, state: None };
     assert_eq!(
@@ -168,7 +168,7 @@ fn what_was_seen_stays_even_when_it_was_never_acknowledged() {
         violations(&oracle, read(0, 8, vec![ours(5, 1)])),
         [Violation::Vanished { account: 0, id: MessageId(2), uid: 7 }]
     );
-    // Without UIDNEXT (POP3) the highest UID stands for it.
+    // Without UIDNEXT (POP3), the oracle derives it from the highest UID.
     let Outcome::Read(mut reading) = read(0, 0, vec![ours(5, 1), ours(6, 5), ours(7, 2)]) else {
         unreachable!()
     };
@@ -190,13 +190,13 @@ fn errors_count_only_where_files_are_whole() {
     );
     let verdict = oracle.judge(&outcome, Tolerance::Errors);
     assert_eq!((verdict.violations, verdict.counts.unreadable), (vec![], 1));
-    // A message that is silently gone is lost all the same.
+    // A silently missing message is still a violation.
     assert_eq!(oracle.judge(&[read(0, 6, vec![])], Tolerance::Errors).violations.len(), 2);
     let refused = [Outcome::Refused(0, "NO".to_owned())];
     assert_eq!(oracle.judge(&refused, Tolerance::None).violations.len(), 1);
     assert_eq!(oracle.judge(&refused, Tolerance::Errors).violations, []);
     assert_eq!(oracle.judge(&[], Tolerance::Errors).violations, [Violation::Unread { account: 0 }]);
-    // One that was not seen before may be the one that cannot be read, but only one.
+    // One unreadable message excuses only one missing message.
     let mut fresh = super::tests::oracle();
     fresh.record([sent(6, &[(0, Told::Acknowledged)])]);
     let verdict = fresh.judge(&[read(0, 9, vec![unreadable(1)])], Tolerance::Errors);
@@ -216,13 +216,13 @@ fn what_was_removed_stays_away() {
         violations(&oracle, read(0, 6, vec![ours(5, 1)])),
         [Violation::Returned { account: 0, id: MessageId(1), uid: 5 }]
     );
-    // Nor may its UID go to another, or UIDNEXT fall.
+    // Its UID must not be reused, and UIDNEXT must not decrease.
     assert_eq!(violations(&oracle, read(0, 6, vec![ours(5, 2)])).len(), 2);
     assert_eq!(
         violations(&oracle, read(0, 5, vec![])),
         [Violation::UidNextFell { account: 0, before: 6, now: 5 }]
     );
-    // One that was never read before it was removed.
+    // A message that was deleted before it was ever read.
     oracle.record_erased(erased(6, 2, true));
     assert_eq!(violations(&oracle, read(0, 7, vec![])), []);
 }
@@ -267,14 +267,14 @@ fn flags_are_as_they_were_told() {
     oracle.absorb(&[with_state(9, Flags::default(), 9)]);
     let lost = |oracle: &Oracle, outcome| violations(oracle, outcome).len();
     assert_eq!(lost(&oracle, with_state(9, Flags::default(), 9)), 0);
-    // Nobody asked for it.
+    // No client stored this flag.
     assert_eq!(lost(&oracle, with_state(12, seen, 12)), 1);
     oracle.record_stored(stored("\\Flagged", false));
     assert_eq!(lost(&oracle, with_state(9, Flags::default(), 9)), 0);
     assert_eq!(lost(&oracle, with_state(12, flagged, 12)), 0);
     oracle.record_stored(stored("\\Seen", true));
     assert_eq!(lost(&oracle, with_state(12, seen, 12)), 0);
-    // One without an answer may take effect late.
+    // An unanswered STORE may take effect late.
     assert_eq!(lost(&oracle, with_state(12, flagged, 12)), 0);
     assert_eq!(lost(&oracle, with_state(12, Flags::default(), 12)), 1);
     oracle.absorb(&[with_state(12, seen, 12)]);
@@ -293,7 +293,7 @@ fn modification_sequences_only_grow() {
     let stale = Violation::ModSeqStale { account: 0, uid: 5, modseq: 9, before: 9 };
     assert_eq!(violations(&oracle, with_state(10, seen, 9)), [stale]);
     assert_eq!(violations(&oracle, with_state(10, seen, 10)), []);
-    // What a session was told counts too.
+    // The state reported by SELECT counts too.
     let glimpse = Glimpse { account: 0, uid_validity: VALIDITY, uid_next: 6, highest_modseq: 20 };
     oracle.record_glimpses([glimpse]);
     let fell = Violation::ModSeqFell { account: 0, before: 20, now: 10 };

@@ -1,10 +1,10 @@
-//! What a node must never do to mail.
+//! The violations of mail invariants that the oracle reports.
 
 use super::history::Account;
 use crate::message::MessageId;
 use serde::Serialize;
 
-/// One breach of the rules.
+/// A violation of a mail invariant.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, thiserror::Error)]
 #[serde(tag = "kind", rename_all = "snake_case")]
 pub(crate) enum Violation {

@@ -1,7 +1,7 @@
-//! Reads an INBOX by IMAP (RFC 9051): the list of UIDs and sizes first, then messages by UID.
+//! Reads an INBOX over IMAP (RFC 9051): first the UIDs and sizes, then the messages by UID.
 //!
-//! A message that gives an error does not hide the others: what a large FETCH did not bring is asked for
-//! one by one.
+//! Messages missing from a bulk FETCH are fetched individually, so that one unreadable message does
+//! not hide the others.
 
 use super::{Login, content, unexpected};
 use crate::oracle::{Account, Content, Flags, Found, Outcome, Reading, State};
@@ -10,21 +10,21 @@ use std::collections::BTreeMap;
 use std::io;
 use std::time::Duration;
 
-/// Messages of one FETCH.
+/// The number of messages per FETCH.
 const FETCH_MESSAGES: usize = 500;
 
-/// A session after its login.
+/// An authenticated session.
 pub(crate) struct Imap {
     connection: Connection,
 }
 
-/// An untagged answer: its text, with the literals apart.
+/// A response, with its literals separated from the text.
 pub(crate) struct Answer {
     pub(crate) text: String,
     pub(crate) literals: Vec<Vec<u8>>,
 }
 
-/// What was opened.
+/// The mailbox state reported by SELECT or EXAMINE.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Opened {
     pub(crate) uid_validity: u32,
@@ -114,7 +114,8 @@ impl Imap {
         Ok(opened)
     }
 
-    /// UIDs, sizes and flags, in the order of the mailbox, which has so many messages at least.
+    /// Lists UIDs, sizes and flags in mailbox order. Fails if there are fewer than `exists`
+    /// messages.
     pub(crate) async fn list(&mut self, exists: usize) -> io::Result<Vec<Listed>> {
         if exists == 0 {
             return Ok(Vec::new());
@@ -144,7 +145,7 @@ impl Imap {
         .await
     }
 
-    /// Sends a command and takes its untagged answers until it is completed. Anything but OK is an error.
+    /// Sends a command and passes its untagged responses to `take`. Any status but OK is an error.
     pub(crate) async fn command(&mut self, text: &str, mut take: impl FnMut(Answer)) -> io::Result<()> {
         self.connection.send(format!("a {text}\r\n").as_bytes()).await?;
         loop {
@@ -174,7 +175,7 @@ impl Imap {
     }
 }
 
-/// A line of the list.
+/// Parses a FETCH response with UID, size, flags and MODSEQ.
 pub(crate) fn listed(text: &str) -> Option<Listed> {
     let flags = text.split_once("FLAGS (").and_then(|(_, rest)| rest.split_once(')'));
     let flags = flags.map_or(Flags::default(), |(flags, _)| Flags::parse(flags));

@@ -1,4 +1,4 @@
-//! Reads all mailboxes for the oracle: by IMAP when the node serves it, else by POP3.
+//! Reads all mailboxes for the oracle, over IMAP if the node offers it and otherwise over POP3.
 
 mod imap;
 mod pop3;
@@ -17,14 +17,14 @@ use tokio::task::JoinSet;
 /// Mailboxes read at the same time.
 const AT_ONCE: usize = 4;
 
-/// Where to read.
+/// The protocol and address for reading mail.
 #[derive(Clone, Debug)]
 pub(crate) enum Door {
     Imap(String),
     Pop3(String),
 }
 
-/// Who reads.
+/// The credentials of an account.
 #[derive(Clone, Debug)]
 pub(crate) struct Login {
     pub(crate) username: String,
@@ -40,7 +40,7 @@ pub(crate) enum Depth {
     New,
 }
 
-/// Says which messages are read to the bit; of the others only the UID is.
+/// Selects the messages to verify byte for byte. Other messages are only listed.
 pub(crate) type Wanted = Arc<dyn Fn(Account, u32) -> bool + Send + Sync>;
 
 /// Reads the mailboxes of all accounts.
@@ -66,7 +66,7 @@ pub(crate) async fn read(door: &Door, logins: &[Login], wanted: &Wanted) -> Vec<
     outcomes
 }
 
-/// What a stored message is. `size`: as it was listed.
+/// Classifies a stored message. `size` is its listed size.
 fn content(stored: &[u8], size: Option<usize>) -> Content {
     match message::recognise(stored) {
         Some((id, _)) if size.is_some_and(|size| size != stored.len()) => Content::WrongSize(id),

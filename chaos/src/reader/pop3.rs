@@ -1,4 +1,4 @@
-//! Reads an INBOX by POP3 (RFC 1939). The node's unique identifiers are UIDVALIDITY and UID.
+//! Reads an INBOX over POP3 (RFC 1939). The server's UIDL values consist of UIDVALIDITY and UID.
 
 use super::{Login, content, unexpected};
 use crate::oracle::{Account, Content, Found, Outcome, Reading};
@@ -6,12 +6,12 @@ use crate::wire::{ANSWER_WAIT, Connection};
 use std::io;
 use std::time::Duration;
 
-/// A session after its login.
+/// An authenticated session.
 pub(crate) struct Pop3 {
     connection: Connection,
 }
 
-/// A message as UIDL tells it.
+/// A line of the UIDL response.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Name {
     pub(crate) number: usize,
@@ -92,7 +92,7 @@ impl Pop3 {
         self.message(&format!("TOP {number} 0")).await
     }
 
-    /// One message; after an error the connection is replaced when it is gone.
+    /// Retrieves one message, and reconnects if the connection fails.
     async fn retrieve(
         &mut self,
         address: &str,
@@ -114,7 +114,7 @@ impl Pop3 {
         self.command(&format!("DELE {number}")).await
     }
 
-    /// True if it was answered well: what was marked as deleted is gone.
+    /// Sends QUIT and returns whether the server acknowledged the deletions.
     pub(crate) async fn quit(&mut self) -> bool {
         self.command("QUIT").await.is_ok()
     }

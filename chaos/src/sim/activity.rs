@@ -68,15 +68,15 @@ impl Observer {
         let mut newest = BTreeMap::new();
         loop {
             for status in cluster.all().iter().flat_map(|live| live.groups()).map(|group| group.status()) {
-                if !status.leads || status.joint {
+                if !status.is_leader || status.joint {
                     continue;
                 }
                 let (term, voters) =
-                    newest.entry(status.group).or_insert_with(|| (status.term, status.voting()));
+                    newest.entry(status.group).or_insert_with(|| (status.term, status.voter_ids()));
                 // A deposed leader may still report its old voters.
                 if status.term >= *term {
-                    self.activity.lock().membership_changes += u64::from(*voters != status.voting());
-                    (*term, *voters) = (status.term, status.voting());
+                    self.activity.lock().membership_changes += u64::from(*voters != status.voter_ids());
+                    (*term, *voters) = (status.term, status.voter_ids());
                 }
             }
             tokio::time::sleep(SAMPLE_INTERVAL).await;
@@ -100,7 +100,7 @@ impl Recorder for Observer {
 
     fn register_counter(&self, key: &Key, _: &metrics::Metadata<'_>) -> Counter {
         match key.name() {
-            "estafette_bodies_fetched_total" => Counter::from_arc(Arc::clone(&self.repaired_blobs)),
+            "estafette_storage_blobs_fetched_total" => Counter::from_arc(Arc::clone(&self.repaired_blobs)),
             _ => Counter::noop(),
         }
     }
@@ -111,7 +111,7 @@ impl Recorder for Observer {
 
     fn register_histogram(&self, key: &Key, _: &metrics::Metadata<'_>) -> Histogram {
         match key.name() {
-            "estafette_move_sealed_seconds" => Histogram::from_arc(Arc::new(self.clone())),
+            "estafette_migration_cutover_duration_seconds" => Histogram::from_arc(Arc::new(self.clone())),
             _ => Histogram::noop(),
         }
     }

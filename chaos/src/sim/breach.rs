@@ -1,53 +1,53 @@
-//! What the cluster must never do.
+//! The invariant violations that the simulation reports.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// A rule that was broken.
+/// An invariant. Each variant is named after its violation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Rule {
-    /// What was acknowledged is there.
+    /// Acknowledged data exists.
     Lost,
     /// The blob of an acknowledged message is on a quorum.
     NotReplicated,
-    /// Nothing is there twice.
+    /// No message is duplicated.
     Doubled,
-    /// What was refused, removed or never sent is not there.
+    /// Rejected, deleted and unsent data does not exist.
     Unwanted,
     /// Every byte is as it was sent.
     Damaged,
-    /// A UID belongs to one message for ever.
+    /// A UID is never reused.
     UidReused,
     /// UIDVALIDITY never changes.
     UidValidity,
-    /// UIDNEXT and HIGHESTMODSEQ never fall.
+    /// UIDNEXT and HIGHESTMODSEQ never decrease.
     WentBack,
     /// A change gets a new ModSeq.
     NoNewModSeq,
-    /// Who asks for what is fresh sees all that anybody was told before.
+    /// A linearizable read sees everything reported to any client before it.
     Stale,
-    /// Flags that were acknowledged are there.
+    /// Acknowledged flags persist.
     FlagLost,
-    /// All replicas hold the same.
+    /// All replicas are equal.
     ReplicasDiffer,
-    /// Rows and references fit each other.
+    /// Rows and references are consistent.
     Inconsistent,
     /// An account is live in the shard that the directory names, and in no other.
     Misplaced,
     /// The cluster reaches its placement, migrations end, and missing blobs arrive.
     NoConvergence,
-    /// A node comes back after any crash.
+    /// A node restarts after any crash.
     NoStart,
-    /// Groups work again when everything is healed.
+    /// All Raft groups serve again after the faults have ended.
     NoService,
-    /// Nothing stops for good.
+    /// No component fails permanently.
     Fatal,
     /// The same seed gives the same run.
     NotReproducible,
 }
 
-/// One breach.
+/// A violation of an invariant.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Breach {
     pub(super) rule: Rule,

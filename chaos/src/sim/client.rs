@@ -1,4 +1,4 @@
-//! What clients do, and what they write down of the answers.
+//! The simulated clients, which issue operations and record the responses.
 
 use super::cluster::Cluster;
 use super::history::{Queued, Sent, Told, key};
@@ -10,20 +10,20 @@ use estafette_mailbox::{
     AccountRef, Action, DeliveryId, FlagChange, Flags, MailboxName, MailboxRef, NewMessage, Refusal,
     Response, SystemFlags, Target,
 };
-use estafette_mailstore::{Error, NewItem, NewRecipient};
-use estafette_queue::{ItemId, ItemKey};
-use estafette_raft::NewBody;
-use estafette_storage::BodyHash;
+use estafette_mailstore::{Error, NewQueueEntry, NewRecipient};
+use estafette_queue::{EntryId, EntryKey};
+use estafette_raft::NewBlob;
+use estafette_storage::BlobHash;
 use estafette_types::{AccountId, Address, BodyType, ReversePath, ShardId, Uid, UidSet};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// How often a client tries what it may repeat.
+/// The maximum number of attempts of an idempotent request.
 const TRIES_MAX: u32 = 8;
 /// A response within this time comes before a migration or repair can have moved the blob.
 const PROMPT: Duration = Duration::from_millis(100);
-/// Bytes of a message: most, some, few.
+/// Message size classes, from most to least frequent.
 const SMALL_BYTES: std::ops::Range<u64> = 60..2_000;
 const MIDDLE_BYTES: std::ops::Range<u64> = 2_000..40_000;
 const LARGE_BYTES: std::ops::Range<u64> = 270_000..600_000;
@@ -33,21 +33,21 @@ pub(super) struct Client {
     pub(super) cluster: Cluster,
     pub(super) random: Random,
     pub(super) accounts: Vec<AccountId>,
-    /// Tells its names from those of others.
+    /// Makes this client's identifiers unique.
     pub(super) number: u64,
     made: u64,
 }
 
-/// What a request led to.
+/// The outcome of a request.
 enum Answer<T> {
     Given(T),
-    /// It was not taken: nothing has happened.
+    /// The request was rejected and had no effect.
     Refused,
-    /// It may happen, or have happened.
+    /// The request may have taken effect, or may do so later.
     Unknown,
 }
 
-/// Sorts an answer of the engine.
+/// Classifies a response of the engine.
 fn sort<T>(answer: Option<Result<T, Error>>) -> Answer<T> {
     use estafette_raft::Error as Raft;
     match answer {
@@ -55,7 +55,7 @@ fn sort<T>(answer: Option<Result<T, Error>>) -> Answer<T> {
         Some(Err(Error::Raft(Raft::NotLeader { .. } | Raft::Unavailable { .. } | Raft::Full))) => {
             Answer::Refused
         }
-        Some(Err(Error::NoShard(_) | Error::NoQueue | Error::Moving(_))) => Answer::Refused,
+        Some(Err(Error::NoShard(_) | Error::NoQueue | Error::Migrating(_))) => Answer::Refused,
         Some(Err(_)) | None => Answer::Unknown,
     }
 }
@@ -96,7 +96,7 @@ impl Client {
         self.cluster.history().counts.acknowledged > before
     }
 
-    /// Some node that is up.
+    /// Picks a running node.
     fn node(&mut self) -> Option<Arc<Live>> {
         let all = self.cluster.all();
         self.random.pick(&all).cloned()
@@ -106,7 +106,7 @@ impl Client {
         self.random.pick(&self.accounts).copied()
     }
 
-    /// A name that nobody else has.
+    /// Generates a unique identifier.
     fn name(&mut self) -> [u8; 16] {
         self.made += 1;
         let mut name = [0; 16];
@@ -116,7 +116,7 @@ impl Client {
         name
     }
 
-    /// The bytes of a message that is like no other.
+    /// Generates a unique message.
     fn message(&mut self) -> Bytes {
         let range = match self.random.within(0..100) {
             0 => LARGE_BYTES,
@@ -126,7 +126,7 @@ impl Client {
         let length = usize::try_from(self.random.within(range)).unwrap_or_default();
         let mut bytes = Vec::with_capacity(length + 32);
         bytes.extend_from_slice(&self.name());
-        // Every fourth number is enough to make each chunk unlike all others, and quick.
+        // Eight random bytes in every 32 make each chunk unique and are cheap to generate.
         while bytes.len() < length {
             bytes.extend_from_slice(&self.random.next().to_le_bytes());
             bytes.extend_from_slice(b"and so on and so forth. ");
@@ -134,37 +134,37 @@ impl Client {
         bytes.into()
     }
 
-    /// The message as this node's store takes it: large ones are written while they come.
-    fn body(&mut self, live: &Live, bytes: &Bytes) -> Option<NewBody> {
+    /// Builds the blob of a message. Large messages go through the node's spool.
+    fn body(&mut self, live: &Live, bytes: &Bytes) -> Option<NewBlob> {
         if bytes.len() as u64 >= LARGE_BYTES.start {
-            let mut staging = live.store.stage().ok()?;
+            let mut staging = live.store.spool().ok()?;
             bytes.chunks(64 << 10).try_for_each(|part| staging.push(part)).ok()?;
             return staging.finish().ok();
         }
-        Some(NewBody::of(vec![bytes.clone()]))
+        Some(NewBlob::of(vec![bytes.clone()]))
     }
 
-    fn begin(&self, hash: BodyHash, account: AccountRef) {
+    fn begin(&self, hash: BlobHash, account: AccountRef) {
         let account = account.account;
         let sent = Sent { account, there: Told::No, gone: Told::No, removals: 0, flags: SystemFlags::NONE };
         self.cluster.history().messages.insert(hash, sent);
     }
 
-    fn told(&self, hash: BodyHash, told: Told) {
+    fn told(&self, hash: BlobHash, told: Told) {
         if let Some(sent) = self.cluster.history().messages.get_mut(&hash) {
             sent.there.or(told);
         }
     }
 
-    fn new_message(bytes: &Bytes, hash: BodyHash) -> NewMessage {
+    fn new_message(bytes: &Bytes, hash: BlobHash) -> NewMessage {
         let (flags, size) = (Flags::default(), bytes.len() as u64);
-        NewMessage { flags, internal_date_ms: None, size, body: hash }
+        NewMessage { flags, internal_date_ms: None, size, blob: hash }
     }
 
-    /// Delivers a message, and again under the same name when the answer is not known.
+    /// Delivers a message, retrying with the same delivery ID until it is acknowledged.
     async fn deliver(&mut self, account: AccountRef) {
         let bytes = self.message();
-        let hash = BodyHash::of(std::slice::from_ref(&bytes));
+        let hash = BlobHash::of(std::slice::from_ref(&bytes));
         let id = DeliveryId { message: self.name(), recipient: 0 };
         self.begin(hash, account);
         let mut told = Told::No;
@@ -174,7 +174,7 @@ impl Client {
             {
                 let message = Client::new_message(&bytes, hash);
                 let action = Action::Deliver { id, target: Target::Inbox, message, quota: None };
-                // Before the answer, others may read it.
+                // Other clients may read the message before the response arrives.
                 self.told(hash, Told::Maybe);
                 let first_sent = (told == Told::No).then(Instant::now);
                 match sort(live.ask(live.mail.execute(account, action, vec![body])).await) {
@@ -204,12 +204,12 @@ impl Client {
         }
     }
 
-    /// Adds a message to some mailbox; a client cannot repeat that without having two.
+    /// Appends a message to a random mailbox. APPEND is not idempotent and is not retried.
     async fn append(&mut self, live: &Live, account: AccountRef) {
         let boxes = read::mailboxes(live, account);
         let Some(at) = self.random.pick(&boxes).copied() else { return };
         let bytes = self.message();
-        let hash = BodyHash::of(std::slice::from_ref(&bytes));
+        let hash = BlobHash::of(std::slice::from_ref(&bytes));
         let Some(body) = self.body(live, &bytes) else { return };
         self.begin(hash, account);
         self.told(hash, Told::Maybe);
@@ -235,13 +235,13 @@ impl Client {
         }
     }
 
-    /// Some message of some mailbox, as this node shows it.
-    fn some_message(&mut self, live: &Live, account: AccountRef) -> Option<(MailboxRef, Uid, BodyHash)> {
+    /// Picks a random message as this node sees it.
+    fn some_message(&mut self, live: &Live, account: AccountRef) -> Option<(MailboxRef, Uid, BlobHash)> {
         let boxes = read::mailboxes(live, account);
         let at = *self.random.pick(&boxes)?;
         let messages = read::messages(live, at);
         let message = self.random.pick(&messages)?;
-        Some((at, message.uid, message.row.body))
+        Some((at, message.uid, message.row.blob))
     }
 
     /// Adds a flag.
@@ -356,7 +356,7 @@ impl Client {
         history.folders.insert((account.account, text), told);
     }
 
-    /// Puts an item into the queue.
+    /// Adds an entry to the queue.
     async fn enqueue(&mut self, live: &Live) {
         let Ok(address) = Address::parse("somebody@elsewhere.example") else { return };
         let bytes = self.message();
@@ -368,15 +368,15 @@ impl Client {
             notify: None,
             original: None,
             forwarded: false,
-            errand: None,
+            local_action: None,
         };
-        let item = NewItem {
+        let item = NewQueueEntry {
             part: 0,
             message,
             shard: Some(self.some_shard(live)),
             reverse_path: ReversePath::Null,
             recipients: vec![recipient],
-            body: body.hash(),
+            blob: body.hash(),
             size: body.len(),
             body_type: BodyType::SevenBit,
             smtputf8: false,
@@ -386,12 +386,12 @@ impl Client {
             submitter: None,
         };
         let there = Queued { there: Told::Maybe, gone: Told::No };
-        self.cluster.history().items.insert(ItemId(message), there);
+        self.cluster.history().items.insert(EntryId(message), there);
         let answer = sort(live.ask(live.queue.enqueue(item, vec![body])).await);
         let told = told_of(&answer);
         let mut history = self.cluster.history();
         history.count(told);
-        if let Some(item) = history.items.get_mut(&ItemId(message)) {
+        if let Some(item) = history.items.get_mut(&EntryId(message)) {
             item.there = told;
         }
     }
@@ -401,10 +401,10 @@ impl Client {
         self.random.pick(&shards).copied().unwrap_or(ShardId(1))
     }
 
-    /// Gives an item up.
+    /// Cancels a random queue entry.
     async fn cancel(&mut self, live: &Live) {
-        let listed = live.queue.list(&live.store, None, 50).map(|page| page.items).unwrap_or_default();
-        let Some(key) = self.random.pick(&listed).and_then(|item| item.id.parse::<ItemKey>().ok()) else {
+        let listed = live.queue.list(&live.store, None, 50).map(|page| page.entries).unwrap_or_default();
+        let Some(key) = self.random.pick(&listed).and_then(|item| item.id.parse::<EntryKey>().ok()) else {
             return;
         };
         if let Some(item) = self.cluster.history().items.get_mut(&key.id) {
@@ -418,7 +418,7 @@ impl Client {
         }
     }
 
-    /// Makes an account.
+    /// Creates an account.
     async fn open_account(&mut self) {
         let text = format!("u{}x{}", self.number, self.made);
         self.made += 1;
@@ -436,7 +436,7 @@ impl Client {
         history.accounts.insert(text, told);
     }
 
-    /// An answer that the load does not expect: worth a line, and no more.
+    /// Traces an unexpected response, which is not a violation.
     fn odd(&self, what: std::fmt::Arguments<'_>) {
         self.cluster.trace().say(format_args!("odd answer: {what}"));
     }

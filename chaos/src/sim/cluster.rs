@@ -1,4 +1,4 @@
-//! All nodes of a run: started, crashed and started again.
+//! Starts, crashes and restarts the nodes of a simulation.
 
 use super::breach::Rule;
 use super::disk::Loss;
@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// See the head of this module. Cheap to clone.
+/// The nodes, network and history of a run. Cheap to clone.
 #[derive(Clone)]
 pub(super) struct Cluster(Arc<Inner>);
 
@@ -31,7 +31,7 @@ struct Inner {
     opening: tokio::sync::Mutex<()>,
 }
 
-/// Where a node is.
+/// The state of a node across restarts.
 #[derive(Default)]
 struct Place {
     /// `None` while it is down.
@@ -72,7 +72,7 @@ impl Cluster {
         self.0.history.lock()
     }
 
-    /// Why the harness cannot go on, if so.
+    /// Takes the error that stopped the harness, if any.
     pub(super) fn failure(&self) -> Option<ChaosError> {
         self.0.failed.lock().take()
     }
@@ -92,7 +92,7 @@ impl Cluster {
         self.0.places.lock().keys().copied().collect()
     }
 
-    /// Starts a new node on an empty folder.
+    /// Starts a new node on an empty data directory.
     pub(super) async fn add(&self, id: u64) {
         self.0.places.lock().entry(id).or_default();
         self.start(id).await;
@@ -125,9 +125,9 @@ impl Cluster {
         self.0.folder.join(format!("node-{id}-{life}"))
     }
 
-    /// Starts a node on what its last life left. Does nothing if it is up.
+    /// Starts a node on the data directory that its last crash left. Does nothing if it is up.
     pub(super) async fn start(&self, id: u64) {
-        // Two may see that it is down: it is opened once, and both find it up afterwards.
+        // Two tasks may start the same node. The lock ensures that it is opened only once.
         let _one = self.0.opening.lock().await;
         let life = match self.0.places.lock().get(&id) {
             Some(place) if place.live.is_none() && !place.broken => place.lives,
@@ -158,7 +158,7 @@ impl Cluster {
         }
     }
 
-    /// Ends a node where it stands.
+    /// Crashes a node immediately.
     pub(super) fn crash(&self, id: u64, loss: Loss, random: &mut Random) {
         let Some((live, life)) = self.take(id) else { return };
         self.0.trace.say(format_args!("node {id} crashes: {loss:?}"));
@@ -166,9 +166,9 @@ impl Cluster {
         live.die();
         let mut disks = self.0.plan.disks.lock();
         let crashed = disks.freeze(&live.folder).and_then(|()| {
-            // What waited for the disk may have been written, and not synced.
+            // A pending commit may have been written but not synced.
             if random.one_in(2) {
-                live.store.turn();
+                live.store.commit_step();
             }
             disks.crash(&live.folder, &self.folder(id, life), loss, random)
         });
@@ -181,7 +181,7 @@ impl Cluster {
         });
     }
 
-    /// Takes a node out of its place, which gets its next life.
+    /// Marks a node as down. Returns its instance and the number of its next incarnation.
     fn take(&self, id: u64) -> Option<(Arc<Live>, u32)> {
         let mut places = self.0.places.lock();
         let place = places.get_mut(&id)?;

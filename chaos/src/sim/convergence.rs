@@ -35,7 +35,7 @@ pub(super) async fn wait(cluster: &Cluster) -> Result<(), String> {
 /// The state of all groups on all nodes, for the text of a breach.
 pub(super) fn describe(cluster: &Cluster) -> String {
     let group = |status: estafette_raft::Status| {
-        let (leader, voters) = (status.leader, status.voting());
+        let (leader, voters) = (status.leader, status.voter_ids());
         format!("{} {leader:?} {voters:?} {:?}/{:?}", status.group, status.last, status.applied)
     };
     let node = |live: &Arc<Live>| {
@@ -53,7 +53,7 @@ fn check(nodes: &[Arc<Live>]) -> Result<(), String> {
     for live in nodes {
         for shard in live.shard_ids() {
             let is_placed = desired.get(&group_of(shard)).is_some_and(|on| on.contains(&NodeId(live.id)));
-            if live.mail.shards().is_here(shard) != is_placed {
+            if live.mail.shards().is_local(shard) != is_placed {
                 return Err(format!("node {} does not follow the placement of shard {shard}", live.id));
             }
         }
@@ -67,7 +67,7 @@ fn check(nodes: &[Arc<Live>]) -> Result<(), String> {
 /// The members of every group, once the directory of `live` has no change in progress.
 fn desired_members(live: &Live) -> Result<BTreeMap<GroupId, BTreeSet<NodeId>>, String> {
     let directory = live.mail.directory().read();
-    if let Some(migration) = directory.moves().next() {
+    if let Some(migration) = directory.migrations().next() {
         return Err(format!("{migration:?} has not ended"));
     }
     if let Some(node) = directory.nodes().find(|node| node.state != NodeState::Active) {
@@ -84,7 +84,7 @@ fn desired_members(live: &Live) -> Result<BTreeMap<GroupId, BTreeSet<NodeId>>, S
     // A standalone node is not listed in its directory. No run has more nodes than may vote.
     let all: BTreeSet<NodeId> = directory.nodes().map(|node| node.id).chain([NodeId(live.id)]).collect();
     let shards = placements.into_iter().map(|(shard, on)| (group_of(shard), on.into_iter().collect()));
-    Ok(shards.chain([(GroupId::CONTROL, all.clone()), (GroupId::TRAFFIC, all)]).collect())
+    Ok(shards.chain([(GroupId::CONTROL, all.clone()), (GroupId::SHARED_STATE, all)]).collect())
 }
 
 /// Exactly `members` have the group open, all of them vote, and all have applied the same whole log.
@@ -94,10 +94,13 @@ fn check_group(nodes: &[Arc<Live>], group: GroupId, members: &BTreeSet<NodeId>) 
     if !replicas.keys().eq(members) {
         return Err(format!("{group} is open on {:?} instead of {members:?}", replicas.keys()));
     }
-    let end =
-        replicas.values().find(|status| status.leads).ok_or_else(|| format!("{group} has no leader"))?.last;
+    let end = replicas
+        .values()
+        .find(|status| status.is_leader)
+        .ok_or_else(|| format!("{group} has no leader"))?
+        .last;
     for (node, status) in &replicas {
-        if status.joint || status.voting() != *members || status.members.len() != members.len() {
+        if status.joint || status.voter_ids() != *members || status.members.len() != members.len() {
             return Err(format!("{group} on node {node} has the members {:?}", status.members));
         }
         if status.last != end || status.applied != end {

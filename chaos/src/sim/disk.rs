@@ -1,8 +1,9 @@
-//! What a crash leaves of a node's folder.
+//! Models the state of a node's data directory after a crash.
 //!
-//! The library in front of the system's calls (`shim/sim.c`) notes each sync in a journal: which file, and how long it was.
-//! After a killed process all that was written is there. After a power loss, what was synced, and of the rest a part that
-//! may be torn. What was overwritten in place (the watermark) is there as it was when it was last synced, or as it is.
+//! The preloaded library (`shim/sim.c`) records the file and its size at each fsync in a journal. A
+//! process kill preserves all writes. A power loss preserves the synced data and a possibly torn
+//! part of the rest. Data that is overwritten in place (the watermark) has either its last synced
+//! value or its current value.
 
 use crate::error::ChaosError;
 use crate::random::Random;
@@ -12,24 +13,25 @@ use std::io::{BufRead, BufReader, Read};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-/// How a node ends.
+/// The kind of crash.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Loss {
-    /// Its process; the kernel keeps what was written.
+    /// The process is killed, and the kernel keeps all writes.
     Process,
-    /// Its power.
+    /// Power is lost, and unsynced writes may be lost with it.
     Power,
 }
 
-/// What torn parts consist of.
+/// The unit of torn writes.
 const SECTOR_BYTES: u64 = 512;
 /// The file that is written in place.
 const IN_PLACE: &str = "watermark";
 
-/// What the names of files begin with that nobody reads back; their lengths are not the same in equal runs.
+/// Name prefixes of files that are never read back. Their sizes differ between otherwise identical
+/// runs.
 const NOT_READ: [&str; 3] = ["LOG", "LOCK", "OPTIONS"];
 
-/// The journal of syncs, as far as it was read, and the disks of all nodes.
+/// The durable state of all nodes' disks, derived from the sync journal.
 pub(super) struct Disks {
     journal: PathBuf,
     reader: Option<BufReader<fs::File>>,
@@ -39,7 +41,7 @@ pub(super) struct Disks {
     synced: BTreeMap<u64, u64>,
     /// Content of files that are written in place, at their last sync.
     contents: BTreeMap<u64, (PathBuf, Vec<u8>)>,
-    /// The same as they were at the moment of a crash.
+    /// Content of the same files at the moment of a crash.
     at_crash: BTreeMap<u64, Vec<u8>>,
     pub(super) lost_bytes: u64,
 }
@@ -51,7 +53,7 @@ impl Disks {
         Disks { journal, reader: None, unparsed: String::new(), synced, contents, at_crash, lost_bytes: 0 }
     }
 
-    /// All of a folder is on the disk.
+    /// Treats all files in a directory as synced.
     pub(super) fn adopt(&mut self, folder: &Path) -> Result<(), ChaosError> {
         for path in files(folder)? {
             let about = fs::metadata(&path).map_err(ChaosError::file(&path))?;
@@ -61,7 +63,7 @@ impl Disks {
         Ok(())
     }
 
-    /// Looks after what is written in place in a folder that was made anew.
+    /// Starts tracking the files of a new directory that are written in place.
     pub(super) fn watch(&mut self, folder: &Path) -> Result<(), ChaosError> {
         for path in files(folder)? {
             let inode = fs::metadata(&path).map_err(ChaosError::file(&path))?.ino();
@@ -78,8 +80,8 @@ impl Disks {
         Ok(())
     }
 
-    /// Takes in what was synced since the last call. Called often, so that the content of files that are written in place
-    /// is that of the sync.
+    /// Processes new journal lines. It must be called often, to capture files that are written in
+    /// place as they were at the sync.
     pub(super) fn look(&mut self) -> Result<(), ChaosError> {
         let error = |cause| ChaosError::file(&self.journal)(cause);
         let reader = match &mut self.reader {
@@ -108,7 +110,7 @@ impl Disks {
         Ok(())
     }
 
-    /// The moment of a crash: what is synced or written in place after it has not happened.
+    /// Marks the moment of a crash. Later syncs and in-place writes are ignored.
     pub(super) fn freeze(&mut self, folder: &Path) -> Result<(), ChaosError> {
         self.look()?;
         self.at_crash.clear();
@@ -118,7 +120,7 @@ impl Disks {
         Ok(())
     }
 
-    /// Copies a folder as a crash leaves it, after [`Disks::freeze`].
+    /// Copies a directory in its state after the crash. Call [`Disks::freeze`] first.
     pub(super) fn crash(
         &mut self,
         from: &Path,
@@ -145,8 +147,8 @@ impl Disks {
         self.adopt(to)
     }
 
-    /// Takes away of a file what was not synced, or a part of that. Of logs, what is left may be torn: the store reads them
-    /// itself. RocksDB's list of its files it leaves to RocksDB, which takes a torn end for damage, and says so.
+    /// Discards some or all unsynced data of a file. Only write-ahead logs may be torn, because the
+    /// store reads them itself. RocksDB would report a torn end of its MANIFEST as corruption.
     fn lose(&mut self, content: &mut Vec<u8>, inode: u64, is_log: bool, random: &mut Random) {
         if let Some((_, synced)) = self.contents.get(&inode) {
             let written = self.at_crash.get(&inode).unwrap_or(synced);
@@ -170,7 +172,7 @@ impl Disks {
     }
 }
 
-/// A sector of what was not synced has not reached the disk, though one behind it may have.
+/// Zeroes one unsynced sector. Later sectors may still have reached the disk.
 fn tear(content: &mut [u8], synced: u64, left: u64, random: &mut Random) {
     let begin = random.within(synced..left);
     let end = (begin / SECTOR_BYTES + 1) * SECTOR_BYTES;
@@ -180,7 +182,7 @@ fn tear(content: &mut [u8], synced: u64, left: u64, random: &mut Random) {
     }
 }
 
-/// All files of a folder, in the order of their names.
+/// Lists the files under a directory recursively, sorted by path.
 fn files(folder: &Path) -> Result<Vec<PathBuf>, ChaosError> {
     let mut found = Vec::new();
     for entry in fs::read_dir(folder).map_err(ChaosError::file(folder))? {
@@ -199,7 +201,7 @@ fn files(folder: &Path) -> Result<Vec<PathBuf>, ChaosError> {
 mod tests {
     use super::*;
 
-    /// What is left of a log of which 6 of 10 bytes were synced, over many power losses.
+    /// Simulates many power losses on a log of which 6 of 10 bytes were synced.
     #[test]
     fn a_power_loss_leaves_what_was_synced_and_perhaps_more() {
         let dir = tempfile::tempdir().unwrap();
@@ -226,7 +228,7 @@ mod tests {
         assert_eq!(fs::read(to.join("000001.log")).unwrap(), b"0123456789");
     }
 
-    /// What is written in place is there as it was synced, or as it was at the crash, but never later.
+    /// A file written in place has its content of the last sync or of the crash, never a later one.
     #[test]
     fn nothing_is_written_in_place_after_a_crash() {
         let dir = tempfile::tempdir().unwrap();

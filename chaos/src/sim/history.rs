@@ -1,32 +1,33 @@
-//! What clients were told, and what anybody saw: kept while the run goes on, and breaches that show at once.
+//! Records the responses and reads of all clients during a run, and reports the violations that are
+//! detectable immediately.
 //!
-//! A message is known by the hash of its bytes, which no other message has.
+//! Every message is unique and is identified by the hash of its bytes.
 
 use super::breach::{Breach, Rule};
 use super::trace::Trace;
 use estafette_mailbox::{MailboxRef, MailboxRow, SystemFlags};
-use estafette_queue::ItemId;
-use estafette_storage::BodyHash;
+use estafette_queue::EntryId;
+use estafette_storage::BlobHash;
 use estafette_types::{AccountId, MailboxId, ModSeq, Uid, UidValidity};
 use std::collections::BTreeMap;
 
-/// Breaches that are kept of a run; the first ones tell most.
+/// The maximum number of violations kept per run. The first ones are the most informative.
 const BREACHES_MAX: usize = 20;
 
-/// What is known of something that was asked for.
+/// The known outcome of a request.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Told {
-    /// It was refused, or never asked for: it has not happened.
+    /// The request was rejected or never sent.
     #[default]
     No,
-    /// There was no clear answer: it may happen, or have happened.
+    /// The outcome is unknown: the request may have taken effect, or may do so later.
     Maybe,
-    /// It has happened.
+    /// The request took effect.
     Yes,
 }
 
 impl Told {
-    /// Together with what is known of another attempt.
+    /// Merges the outcome of another attempt.
     pub(super) fn or(&mut self, other: Told) {
         *self = (*self).max(other);
     }
@@ -39,20 +40,20 @@ pub(super) struct Sent {
     pub(super) there: Told,
     /// Removed by a client.
     pub(super) gone: Told,
-    /// Removals under way.
+    /// Deletions that are in flight or whose outcome is unknown.
     pub(super) removals: u32,
-    /// Flags that it has for ever.
+    /// Acknowledged flags, which are never removed.
     pub(super) flags: SystemFlags,
 }
 
-/// An item of the queue.
+/// A queue entry.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Queued {
     pub(super) there: Told,
     pub(super) gone: Told,
 }
 
-/// What a mailbox has reached.
+/// The UIDNEXT and HIGHESTMODSEQ of a mailbox.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Reached {
     pub(super) uid_next: u32,
@@ -60,7 +61,7 @@ pub(super) struct Reached {
 }
 
 impl Reached {
-    /// Behind nothing.
+    /// A value that never counts as lagging.
     pub(super) const MAX: Reached = Reached { uid_next: u32::MAX, modseq: u64::MAX };
 
     pub(super) fn of(row: &MailboxRow) -> Reached {
@@ -84,19 +85,19 @@ pub(super) fn key(at: MailboxRef) -> MailboxKey {
     (at.account, at.mailbox)
 }
 
-/// One life of a node, from its start to its crash.
+/// One incarnation of a node: its ID and the number of earlier crashes.
 pub(super) type Life = (u64, u32);
 
-/// How often something was asked for, by what came of it.
+/// Request counts by outcome.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub(super) struct Counts {
     pub(super) acknowledged: u64,
     pub(super) unanswered: u64,
     pub(super) refused: u64,
     pub(super) reads: u64,
-    /// Answers of nodes that could not yet show what they had answered for.
+    /// Acknowledged writes that were not yet visible on the acknowledging node.
     pub(super) lagging: u64,
-    /// Bodies of messages that could not yet be read where the message was seen.
+    /// Blobs that were still missing on a node that listed their message.
     pub(super) absent: u64,
 }
 
@@ -111,17 +112,17 @@ impl std::ops::AddAssign for Counts {
     }
 }
 
-/// See the head of this module.
+/// The responses and reads of all clients in a run.
 pub(super) struct History {
     trace: Trace,
-    pub(super) messages: BTreeMap<BodyHash, Sent>,
-    pub(super) items: BTreeMap<ItemId, Queued>,
+    pub(super) messages: BTreeMap<BlobHash, Sent>,
+    pub(super) items: BTreeMap<EntryId, Queued>,
     /// Mailboxes that were created, by their names.
     pub(super) folders: BTreeMap<(AccountId, String), Told>,
     /// Accounts that were created, by their names.
     pub(super) accounts: BTreeMap<String, Told>,
     pub(super) counts: Counts,
-    seen: BTreeMap<(MailboxKey, Uid), BodyHash>,
+    seen: BTreeMap<(MailboxKey, Uid), BlobHash>,
     validity: BTreeMap<MailboxKey, UidValidity>,
     reached: BTreeMap<MailboxKey, Reached>,
     /// By shard as well: the replicas of two shards on one node lag independently.
@@ -153,7 +154,7 @@ impl History {
         }
     }
 
-    /// A request was answered, or was not.
+    /// Counts the outcome of a request.
     pub(super) fn count(&mut self, told: Told) {
         match told {
             Told::Yes => self.counts.acknowledged += 1,
@@ -162,13 +163,13 @@ impl History {
         }
     }
 
-    /// What all mailboxes have reached as far as anybody knows.
+    /// Returns the newest state of each mailbox that any client has seen.
     pub(super) fn reached(&self) -> BTreeMap<MailboxKey, Reached> {
         self.reached.clone()
     }
 
-    /// A message stands under this UID.
-    pub(super) fn uid(&mut self, at: MailboxRef, uid: Uid, message: BodyHash) {
+    /// Records the message that has this UID, and checks that the UID is not reused.
+    pub(super) fn uid(&mut self, at: MailboxRef, uid: Uid, message: BlobHash) {
         let before = *self.seen.entry((key(at), uid)).or_insert(message);
         if before != message {
             self.breach(Rule::UidReused, format!("UID {uid:?} of {at:?} was {before} and is {message}"));
@@ -182,21 +183,22 @@ impl History {
         }
     }
 
-    /// A client was told that a mailbox has reached this; `here`: what the node that told it shows. It may lag, and says so
-    /// in its log; what is fresh must show it from now on.
+    /// Records an acknowledged mailbox state, which later linearizable reads must see. `here` is
+    /// the state on the acknowledging node, which may lag.
     pub(super) fn told_reached(&mut self, at: MailboxRef, reached: Reached, here: Reached) {
         self.reached.entry(key(at)).or_default().join(reached);
         self.counts.lagging += u64::from(here.is_behind(reached));
     }
 
     /// A message was added under a UID.
-    pub(super) fn arrived(&mut self, at: MailboxRef, uid: Uid, message: BodyHash, here: Reached) {
+    pub(super) fn arrived(&mut self, at: MailboxRef, uid: Uid, message: BlobHash, here: Reached) {
         self.uid(at, uid, message);
         let uid_next = uid.value().saturating_add(1);
         self.told_reached(at, Reached { uid_next, modseq: 0 }, here);
     }
 
-    /// A change was acknowledged with this ModSeq; `before` is what the mailbox had reached when it was asked for.
+    /// Records a change acknowledged with `modseq`. `before` is the known state when the request
+    /// was sent.
     pub(super) fn changed(&mut self, at: MailboxRef, modseq: ModSeq, before: Option<Reached>, here: Reached) {
         if before.is_some_and(|before| modseq.0 <= before.modseq) {
             self.breach(
@@ -207,7 +209,8 @@ impl History {
         self.told_reached(at, Reached { uid_next: 0, modseq: modseq.0 }, here);
     }
 
-    /// A mailbox was read. `fresh`: what must be seen at least, because it was known before the reader asked.
+    /// Records a read of a mailbox. For a linearizable read, `fresh` is the state known before the
+    /// read began.
     pub(super) fn read_row(&mut self, life: Life, at: MailboxRef, row: &MailboxRow, fresh: Option<Reached>) {
         let now = Reached::of(row);
         self.validity(at, row.uid_validity);
@@ -250,11 +253,11 @@ mod tests {
     async fn uids_and_numbers_are_watched() {
         let mut history = History::new(Trace::new(false));
         let uid = |number| Uid::new(number).unwrap();
-        history.arrived(at(), uid(3), BodyHash([1; 32]), Reached { uid_next: 4, modseq: 2 });
+        history.arrived(at(), uid(3), BlobHash([1; 32]), Reached { uid_next: 4, modseq: 2 });
         assert_eq!((rules(&history), history.counts.lagging), (vec![], 0));
-        history.arrived(at(), uid(4), BodyHash([2; 32]), Reached { uid_next: 4, modseq: 2 });
+        history.arrived(at(), uid(4), BlobHash([2; 32]), Reached { uid_next: 4, modseq: 2 });
         assert_eq!((rules(&history), history.counts.lagging), (vec![], 1));
-        history.uid(at(), uid(3), BodyHash([2; 32]));
+        history.uid(at(), uid(3), BlobHash([2; 32]));
         assert_eq!(rules(&history), [Rule::UidReused]);
         let mut row = MailboxRow {
             uid_validity: UidValidity(std::num::NonZeroU32::MIN),
@@ -273,7 +276,7 @@ mod tests {
         history.read_row(LIFE, at(), &row, floor);
         assert_eq!(rules(&history).len(), 1);
         row.highest_modseq = ModSeq(6);
-        // Another node may lag, unless it was asked for what is fresh.
+        // Another node may lag, unless the read is linearizable.
         history.read_row((2, 0), at(), &row, None);
         assert_eq!(rules(&history).len(), 1);
         history.read_row((2, 0), at(), &row, floor);
@@ -287,9 +290,9 @@ mod tests {
     async fn a_mailbox_keeps_its_history_in_another_shard() {
         let mut history = History::new(Trace::new(false));
         let migrated = MailboxRef { shard: ShardId(2), ..at() };
-        history.uid(at(), Uid::MIN, BodyHash([1; 32]));
+        history.uid(at(), Uid::MIN, BlobHash([1; 32]));
         history.validity(at(), UidValidity(std::num::NonZeroU32::MIN));
-        history.uid(migrated, Uid::MIN, BodyHash([2; 32]));
+        history.uid(migrated, Uid::MIN, BlobHash([2; 32]));
         history.validity(migrated, UidValidity(std::num::NonZeroU32::MAX));
         assert_eq!(rules(&history), [Rule::UidReused, Rule::UidValidity]);
     }

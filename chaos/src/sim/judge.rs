@@ -11,7 +11,7 @@ use crate::random::Random;
 use estafette_mailbox::{AccountRef, AccountState, MailboxName, SystemFlags};
 use estafette_queue as queue;
 use estafette_raft::{Checksum, GroupId};
-use estafette_storage::BodyHash;
+use estafette_storage::BlobHash;
 use estafette_types::{AccountId, ShardId};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -19,19 +19,19 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// How long the oracle waits for the removal of rows that migrations left behind. The server may
-/// leave them until its hourly sweep, so rows that remain are no breach.
+/// leave them until its hourly orphan cleanup, so remaining rows are not a violation.
 const CLEANUP_TIMEOUT: Duration = Duration::from_secs(6);
 const CLEANUP_POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// A leader purges its log only after the requests to an unreachable follower have timed out.
 const PURGE_DELAY: Duration = Duration::from_millis(3_500);
 
 /// The flags of each copy of each message.
-type Found = BTreeMap<BodyHash, Vec<SystemFlags>>;
+type Found = BTreeMap<BlobHash, Vec<SystemFlags>>;
 
-/// Waits until the cluster has converged, and records every breach in its history.
+/// Waits until the cluster has converged, and records every violation in its history.
 pub(super) async fn judge(cluster: &Cluster, accounts: &[AccountId]) {
     if !cluster.down().is_empty() {
-        // A node that does not start is breach enough.
+        // The failure to start has already been recorded as a violation.
         return;
     }
     let random = Random::new(cluster.plan().seed ^ 0xfeed);
@@ -100,7 +100,7 @@ async fn served(cluster: &Cluster, client: &mut Client, accounts: &[AccountId]) 
 async fn served_across_snapshot(cluster: &Cluster, client: &mut Client, accounts: &[AccountId]) -> bool {
     let (nodes, Some(&account)) = (cluster.all(), accounts.first()) else { return true };
     let group = |live: &Live| live.mail.shards().group(local_home(live, account)?.shard).ok();
-    let follower = nodes.iter().find(|live| group(live).is_some_and(|group| !group.leads()));
+    let follower = nodes.iter().find(|live| group(live).is_some_and(|group| !group.is_leader()));
     // Two deliveries are enough only if the log is kept that short.
     let Some(follower) = follower.filter(|_| cluster.plan().keep_entries <= 1) else { return true };
     cluster.trace().say(format_args!("node {} is isolated until it needs a snapshot", follower.id));
@@ -119,7 +119,7 @@ async fn served_across_snapshot(cluster: &Cluster, client: &mut Client, accounts
 
 /// The account in its current shard, if this node holds that shard.
 fn local_home(live: &Live, account: AccountId) -> Option<AccountRef> {
-    live.mail.account_ref(account).filter(|home| live.mail.shards().is_here(home.shard))
+    live.mail.account_ref(account).filter(|home| live.mail.shards().is_local(home.shard))
 }
 
 /// The shards other than its current one in which this node has rows of an account.
@@ -144,7 +144,7 @@ fn placed_once(cluster: &Cluster, live: &Live, account: AccountId) {
     }
 }
 
-/// Checksums of replicas at equal indexes.
+/// Checks that the replicas of each group have equal checksums.
 async fn sums(cluster: &Cluster) {
     let mut sums: BTreeMap<GroupId, Vec<(u64, Checksum)>> = BTreeMap::new();
     for live in cluster.all() {
@@ -164,7 +164,7 @@ async fn sums(cluster: &Cluster) {
     }
 }
 
-/// Rows fit each other, and references of bodies fit the rows; all bodies are whole.
+/// Checks the consistency of rows and blob references, and the integrity of all blobs.
 fn consistent(cluster: &Cluster, live: &Live) {
     let view = live.store.view();
     let mut references = Vec::new();
@@ -200,13 +200,13 @@ fn found(live: &Live, account: AccountRef) -> Found {
     let mut found = Found::new();
     for at in read::mailboxes(live, account) {
         for message in read::messages(live, at) {
-            found.entry(message.row.body).or_default().push(message.row.flags);
+            found.entry(message.row.blob).or_default().push(message.row.flags);
         }
     }
     found
 }
 
-/// Every message of an account is there as often as it has to be.
+/// Checks the number of copies and the flags of every message in an account.
 fn mail(cluster: &Cluster, live: &Live, account: AccountRef) {
     let found = found(live, account);
     let mut history = cluster.history();
@@ -237,9 +237,9 @@ fn mail(cluster: &Cluster, live: &Live, account: AccountRef) {
 
 /// Every queue entry is in exactly one shard. Each shard is read from its replica number `rank`.
 fn items(cluster: &Cluster, nodes: &[Arc<Live>], rank: usize) {
-    let mut times: BTreeMap<queue::ItemId, usize> = BTreeMap::new();
+    let mut times: BTreeMap<queue::EntryId, usize> = BTreeMap::new();
     for shard in nodes.first().map(|live| live.shard_ids()).unwrap_or_default() {
-        let replicas = nodes.iter().filter(|live| live.mail.shards().is_here(shard));
+        let replicas = nodes.iter().filter(|live| live.mail.shards().is_local(shard));
         let Some(live) = replicas.cycle().nth(rank) else { continue };
         for (id, _) in queue::read::list(&live.store, shard, None, usize::MAX).unwrap_or_default() {
             *times.entry(id).or_default() += 1;

@@ -1,10 +1,13 @@
-//! `estafette-chaos sim`: the real engine, groups and storage over a simulated network, clock and disk, by seeds.
+//! `estafette-chaos sim` is a deterministic simulation of the real engine, Raft groups and storage
+//! over a simulated network, clock and disk.
 //!
-//! Each seed runs in a process of its own, whose one thread has time, random numbers and syncs from a library in front of
-//! the system's calls (`shim/sim.c`). So a seed and a commit give the same run, and time that would be waited costs nothing.
-//! What blocks is done in place, as commits are made by hand: on threads of its own its moment would be left to chance.
-//! Every node runs the real reconciler, account migration and blob repair (`node`).
-//! Clients write down what they are told; afterwards each node is held against it (`judge`).
+//! Each seed runs on one thread in its own process. A preloaded library (`shim/sim.c`) replaces
+//! that thread's clock, random numbers and fsync. A seed and a commit therefore determine the run,
+//! and waiting takes no real time. Blocking work runs inline and commits are driven explicitly,
+//! because other threads would make the timing nondeterministic.
+//!
+//! Every node runs the real reconciler, account migration and blob repair (`node`). Clients record
+//! their responses, and each node is finally verified against that history (`judge`).
 
 mod activity;
 mod breach;
@@ -41,41 +44,41 @@ use std::process::{Child, Command, Stdio};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-/// A seed that takes longer hangs.
+/// A seed that runs longer is considered hung.
 const SEED_TIMEOUT: Duration = Duration::from_secs(180);
-/// Between two looks whether a seed has ended.
+/// The polling interval for the exit of a seed's process.
 const LOOK_EVERY: Duration = Duration::from_millis(5);
-/// The variable that says which bug is planted.
+/// The environment variable that selects the planted bug.
 const PLANTED: &str = "ESTAFETTE_PLANTED";
 
-/// Seeded simulation of a cluster: engine, groups and storage over a simulated network, clock and disk.
+/// Simulate a cluster deterministically, with a simulated network, clock and disk.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct Sim {
-    /// Seeds, FIRST..LAST, both included
+    /// Inclusive range of seeds, as FIRST..LAST
     #[arg(long, value_parser = seeds, conflicts_with = "seed")]
     seeds: Option<(u64, u64)>,
-    /// One seed
+    /// Run a single seed
     #[arg(long)]
     seed: Option<u64>,
-    /// Print what happens in the run of the seed
+    /// Print the event trace of the seed
     #[arg(long, requires = "seed")]
     trace: bool,
-    /// Seeds at the same time [default: as many as there are processors]
+    /// Number of seeds to run in parallel [default: the number of CPUs]
     #[arg(long)]
     jobs: Option<usize>,
-    /// Run every so many-th seed twice, and see that both runs are the same; 0: none
+    /// Run every Nth seed twice to check determinism; 0 disables the check
     #[arg(long, default_value_t = 20)]
     repeat_every: u64,
-    /// Plant a bug, which has to be found (needs the feature `planted`)
+    /// Plant a bug that the oracle must detect (needs the feature `planted`)
     #[arg(long)]
     planted: Option<String>,
-    /// End with the first seed that breaks a rule
+    /// Stop at the first seed that violates an invariant
     #[arg(long)]
     stop: bool,
-    /// Where runs have their folders [default: memory, where there is such a place]
+    /// Working directory for the runs [default: a memory file system, if available]
     #[arg(long)]
     folder: Option<PathBuf>,
-    /// What the report calls the commit [default: that of the present folder]
+    /// Commit to name in the report [default: the commit of the current directory]
     #[arg(long)]
     commit: Option<String>,
     /// Print the report as JSON
@@ -92,7 +95,7 @@ fn seeds(text: &str) -> Result<(u64, u64), String> {
     range.filter(|(first, last)| first <= last).ok_or_else(|| "not a range like 1..200".to_owned())
 }
 
-/// An error if there is no such bug to plant.
+/// Fails if no planted bug has this name.
 #[cfg(feature = "planted")]
 fn plantable(name: &str) -> Result<(), ChaosError> {
     let names = estafette_storage::planted::NAMES;
@@ -105,11 +108,11 @@ fn plantable(_: &str) -> Result<(), ChaosError> {
     Err(ChaosError::NotPlanted)
 }
 
-/// Folders in memory, on systems that have them.
+/// The memory file system, if the system has one.
 const IN_MEMORY: &str = "/dev/shm";
 
 impl Sim {
-    /// Runs all seeds. The report says whether the oracle holds.
+    /// Runs all seeds. The report says whether the oracle passed.
     pub(crate) fn run(&self) -> Result<Report, ChaosError> {
         let begin = Instant::now();
         self.planted.as_deref().map_or(Ok(()), plantable)?;
@@ -171,7 +174,7 @@ impl Sim {
         ProgressBar::new(seeds).with_style(style.unwrap_or_else(|_| ProgressStyle::default_bar()))
     }
 
-    /// Runs a seed; some of them twice.
+    /// Runs a seed, twice if it is selected for the determinism check.
     fn seed(
         &self,
         seed: u64,
@@ -257,7 +260,7 @@ fn finish(mut child: Child, seed: u64, trace: bool) -> Result<Outcome, ChaosErro
 fn gather(from: Option<impl Read>) -> String {
     let mut bytes = Vec::new();
     if let Some(mut from) = from {
-        // What was read until an error is what there is.
+        // After an error, keep the output read so far.
         let _ = from.read_to_end(&mut bytes);
     }
     String::from_utf8_lossy(&bytes).into_owned()
@@ -292,7 +295,8 @@ mod tests {
     #[test]
     #[cfg(feature = "planted")]
     fn bugs_that_are_planted_have_names_that_are_known() {
-        // As it is now: the test may have been compiled in another checkout.
+        // Read the variable at run time, because the test may have been compiled in another
+        // checkout.
         let folder = std::env::var("CARGO_MANIFEST_DIR").unwrap();
         let above = Path::new(&folder).parent().unwrap();
         let mut files = Vec::new();

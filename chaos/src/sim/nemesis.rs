@@ -1,9 +1,9 @@
-//! Faults, drawn from the seed, one after the other and over each other.
+//! Injects sequential and overlapping faults, chosen by the seed.
 
 use super::cluster::Cluster;
 use super::disk::Loss;
 use crate::random::Random;
-use estafette_raft::{GroupId, NodeId, Order};
+use estafette_raft::{GroupId, NodeId, Reconfiguration};
 use std::collections::BTreeMap;
 use std::os::unix::fs::FileExt;
 use std::sync::Arc;
@@ -13,12 +13,12 @@ use tokio::task::JoinSet;
 
 /// How long a fault lasts, in milliseconds.
 const LASTS_MS: std::ops::Range<u64> = 50..6_000;
-/// The longest pause between two syncs of a slow disk, in microseconds.
+/// The longest interval between two syncs of a slow disk, in microseconds.
 const SLOW_DISK_US: u64 = 400_000;
-/// How far the time of day may be wrong, in milliseconds.
+/// The maximum offset of the wall clock, in milliseconds.
 const WRONG_MS: u64 = 3_600_000;
 
-/// What can go wrong.
+/// The faults of the simulation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Fault {
     Kill,
@@ -63,13 +63,13 @@ const TOGETHER: [Fault; 15] = [
     Fault::Transfer,
 ];
 
-/// See the head of this module.
+/// The fault injector of a run.
 pub(super) struct Nemesis {
     pub(super) cluster: Cluster,
     pub(super) random: Random,
-    /// Where the library in front of the system's calls looks how wrong the time of day is.
+    /// The file from which the preloaded library reads the clock offset.
     pub(super) clock: Arc<std::fs::File>,
-    /// Faults that last.
+    /// The tasks of faults that are still in effect.
     lasting: JoinSet<()>,
     pub(super) done: BTreeMap<String, u64>,
 }
@@ -79,7 +79,8 @@ impl Nemesis {
         Nemesis { cluster, random, clock, lasting: JoinSet::new(), done: BTreeMap::new() }
     }
 
-    /// Does its work until the time is over; ends all that lasts then, and starts what is down.
+    /// Injects faults for the given time, then ends them and restarts all nodes. Returns the count
+    /// of each fault.
     pub(super) async fn run(mut self, lasts: Duration) -> BTreeMap<String, u64> {
         let end = tokio::time::Instant::now() + lasts;
         let calm_ms_max = self.cluster.plan().calm_ms_max;
@@ -140,7 +141,7 @@ impl Nemesis {
         }
     }
 
-    /// Crashes nodes; they come back after a while, one after the other.
+    /// Crashes nodes, and restarts them one by one after `lasts`.
     fn crash(&mut self, nodes: &[u64], loss: Loss, lasts: Duration) {
         nodes.iter().for_each(|node| self.cluster.crash(*node, loss, &mut self.random));
         let (cluster, nodes) = (self.cluster.clone(), nodes.to_vec());
@@ -154,7 +155,7 @@ impl Nemesis {
         });
     }
 
-    /// Turns something on, and off again after a while.
+    /// Enables a fault and disables it after `lasts`.
     fn last(&mut self, lasts: Duration, mut set: impl FnMut(bool) + Send + 'static) {
         set(true);
         self.lasting.spawn(async move {
@@ -163,18 +164,20 @@ impl Nemesis {
         });
     }
 
-    /// Work that comes now and then, at this moment of all.
+    /// Triggers a snapshot, log compaction or leadership transfer in a random group.
     fn maintain(&mut self, fault: Fault, node: u64, other: u64) {
         let Some(live) = self.cluster.live(node) else { return };
         let mut groups = live.groups();
-        groups.retain(|group| group.id() != GroupId::TRAFFIC);
+        groups.retain(|group| group.id() != GroupId::SHARED_STATE);
         let Some(group) = self.random.pick(&groups).cloned() else { return };
         self.lasting.spawn(async move {
-            // It may end with the node.
+            // The node may crash before the operation completes.
             let work = async {
                 match fault {
                     Fault::Snapshot => group.snapshot().await,
-                    Fault::Transfer => group.order(Order::LeadBy(NodeId(other))).await,
+                    Fault::Transfer => {
+                        group.reconfigure(Reconfiguration::TransferLeadership(NodeId(other))).await
+                    }
                     _ => group.compact().await,
                 }
             };

@@ -1,12 +1,13 @@
-//! The network between nodes: requests in memory, late, lost or cut off as the seed wants.
+//! The simulated in-memory network. The seed determines delays, losses and partitions.
 //!
-//! Requests of a node to another in one lane arrive in the order in which they were sent, as over a connection; different
-//! lanes pass each other. A request that is lost is never answered; its sender gives up after a while.
+//! Requests from one node to another on the same channel arrive in order, as on a TCP connection.
+//! Requests on different channels may be reordered. A lost request gets no response, and its sender
+//! times out.
 
 use crate::random::Random;
 use bytes::{Buf, Bytes};
 use estafette_peers::{Handlers, Service};
-use estafette_raft::{Call, Lane, Node, NodeId, Transport, Unreached};
+use estafette_raft::{Call, Channel, Node, NodeId, Transport, TransportError};
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -15,13 +16,13 @@ use std::time::Duration;
 use tokio::sync::{oneshot, watch};
 use tokio::time::Instant;
 
-/// How long a sender waits for an answer.
+/// The response timeout.
 const CALL_TIMEOUT: Duration = Duration::from_secs(3);
 /// How long a link is cut before its two ends notice, as by a missed keepalive.
 const KEEPALIVE_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a request takes on a good link, in microseconds.
 const DELAY_US: Range<u64> = 100..2_000;
-/// And on a slow one.
+/// The delay on a slow link, in microseconds.
 const SLOW_US: Range<u64> = 20_000..400_000;
 
 /// All links. Cheap to clone.
@@ -34,14 +35,14 @@ struct Links {
     /// Since when each direction has been cut.
     cut: BTreeMap<(u64, u64), Instant>,
     slow: BTreeSet<(u64, u64)>,
-    /// Of a thousand requests so many are lost.
+    /// The loss rate, per thousand.
     lost_per_mille: u64,
-    /// When the last request of a lane arrives.
+    /// The arrival time of the last request on each channel.
     busy_until: BTreeMap<(u64, u64, u8), Instant>,
     sent: u64,
 }
 
-/// A life of a node that can be reached.
+/// A reachable incarnation of a node.
 #[derive(Clone)]
 struct Station {
     node: Weak<Node>,
@@ -62,13 +63,13 @@ impl Network {
         })))
     }
 
-    /// A node is there from now on. While `running` says false it stands still, and so does all that is sent to it.
+    /// Attaches a node. While `running` is false, the node is paused and requests to it wait.
     pub(super) fn join(&self, endpoint: &Endpoint, node: &Arc<Node>) {
         let (handlers, running) = (Arc::clone(&endpoint.handlers), endpoint.running.clone());
         self.0.lock().nodes.insert(endpoint.id, Station { node: Arc::downgrade(node), handlers, running });
     }
 
-    /// It is gone.
+    /// Detaches a node.
     pub(super) fn leave(&self, id: u64) {
         self.0.lock().nodes.remove(&id);
     }
@@ -99,7 +100,7 @@ impl Network {
         self.0.lock().lost_per_mille = per_mille;
     }
 
-    /// All links are good again.
+    /// Removes all network faults.
     pub(super) fn heal(&self) {
         let mut links = self.0.lock();
         links.cut.clear();
@@ -118,7 +119,7 @@ impl Network {
         links.nodes.contains_key(&to) && !is_broken((from, to)) && !is_broken((to, from))
     }
 
-    /// When something that is sent now arrives; `None`: never.
+    /// Returns the arrival time of a message sent now, or `None` if it is lost.
     fn arrival(&self, from: u64, to: u64, lane: u8) -> Option<Instant> {
         let mut links = self.0.lock();
         links.sent += 1;
@@ -133,10 +134,10 @@ impl Network {
         Some(*busy_until)
     }
 
-    /// Waits until a life of a node does not stand still; `None` if it ended meanwhile.
+    /// Waits until an incarnation is not paused. Returns `None` if it has crashed.
     async fn awake(&self, id: u64, life: &mut Station) -> Option<Arc<Node>> {
         life.running.wait_for(|running| *running).await.ok()?;
-        // What is left of a life after its end runs on, but nobody hears of it.
+        // Tasks of a crashed incarnation may still run, but must not communicate.
         let is_here = self.0.lock().nodes.get(&id).is_some_and(|here| Weak::ptr_eq(&here.node, &life.node));
         life.node.upgrade().filter(|_| is_here)
     }
@@ -153,14 +154,14 @@ impl Network {
             life.handlers.dispatch(NodeId(from), request).await
         };
         self.awake(to, &mut life).await?;
-        // Answers come back beside the requests of the other direction.
+        // Responses are ordered independently of the requests in the same direction.
         let arrival = self.arrival(to, from, lane + 100)?;
         tokio::time::sleep_until(arrival).await;
         Some(answer)
     }
 }
 
-/// The network as one life of a node sees it; the counterpart of the mesh.
+/// The network interface of one incarnation of a node. It replaces the mesh.
 pub(super) struct Endpoint {
     /// False for a standalone node.
     pub(super) is_joined: bool,
@@ -175,7 +176,7 @@ pub(super) struct Endpoint {
 }
 
 impl Transport for Endpoint {
-    fn call(&self, to: NodeId, lane: Lane, request: Vec<Bytes>) -> Call {
+    fn call(&self, to: NodeId, lane: Channel, request: Vec<Bytes>) -> Call {
         estafette_peers::Network::call(self, to, Service::Raft, lane, request)
     }
 }
@@ -202,33 +203,33 @@ impl estafette_peers::Network for Endpoint {
         &self.handlers
     }
 
-    fn call(&self, to: NodeId, service: Service, lane: Lane, mut request: Vec<Bytes>) -> Call {
+    fn call(&self, to: NodeId, service: Service, lane: Channel, mut request: Vec<Bytes>) -> Call {
         let (network, from, to) = (self.network.clone(), self.id, to.0);
         let (mut running, dead) = (self.running.clone(), self.dead.clone());
         let lane = match lane {
-            Lane::Urgent => 0,
-            Lane::Entries => 1,
-            Lane::Bulk => 2,
+            Channel::Urgent => 0,
+            Channel::Entries => 1,
+            Channel::Bulk => 2,
         };
         request.insert(0, Bytes::from(vec![service as u8]));
         let request: Bytes = request.concat().into();
         Box::pin(async move {
             if *dead.borrow() || running.wait_for(|running| *running).await.is_err() {
-                return Err(Unreached::NotSent);
+                return Err(TransportError::NotSent);
             }
             let (done, wait) = oneshot::channel();
-            // What was sent arrives, whether its sender still waits for the answer or not.
+            // The request is delivered even if its sender stops waiting.
             tokio::spawn(async move {
                 if let Some(answer) = network.carry(from, to, lane, request).await {
                     let _ = done.send(answer);
                 } else {
-                    // No word comes back; the sender's patience ends it.
+                    // No response arrives, so the sender times out.
                     done_never(done).await;
                 }
             });
             match tokio::time::timeout(CALL_TIMEOUT, wait).await {
                 Ok(Ok(answer)) if !*dead.borrow() => Ok(answer),
-                _ => Err(Unreached::NoAnswer),
+                _ => Err(TransportError::NoResponse),
             }
         })
     }

@@ -1,5 +1,5 @@
-//! One life of a node, from its start to its crash: the real store, groups, mail store and
-//! controllers, wired as the server wires them.
+//! One incarnation of a node, from start to crash: the real store, Raft groups, mail store and
+//! controllers, wired as in the server.
 
 use super::disk::Disks;
 use super::network::{Endpoint, Network};
@@ -13,7 +13,7 @@ use estafette_peers::{FIRST_NODE, Peers};
 use estafette_raft::{
     Context, Error, Group, GroupClient, GroupId, Machine, MachineError, Node, NodeId, Timeouts,
 };
-use estafette_storage::{BodyHash, Committing, Family, Read, Store, Transaction};
+use estafette_storage::{BlobHash, CommitMode, Family, Read, Store, Transaction};
 use estafette_types::ShardId;
 use parking_lot::Mutex;
 use std::future::Future;
@@ -25,23 +25,23 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
-/// The longest answer that a client waits for.
+/// The clients' response timeout.
 const PATIENCE: Duration = Duration::from_secs(8);
-/// Rounds of the committer between two collections of bodies, about.
+/// The average number of committer rounds between two garbage collections.
 const TURNS_PER_COLLECTION: u64 = 40;
-/// Bodies that one collection looks at.
+/// The maximum number of blobs examined per garbage collection.
 const COLLECT_MAX: usize = 100;
-/// How long a body is kept after its last name went.
+/// The grace period of unreferenced blobs.
 const COLLECT_AFTER: Duration = Duration::from_secs(3);
 /// The rate limits of blob repair and of the scrub, in bytes per second.
 const REPAIR_RATE: u64 = 1 << 20;
 const SCRUB_RATE: u64 = 16 << 10;
-/// Rounds of the committer after the end of a life.
+/// The number of committer rounds after a crashed node is dropped.
 const ROUNDS_AFTER_DEATH: u32 = 200;
-/// Batches that are written in one go, at most.
+/// The maximum number of batches written per committer round.
 const TURNS_MAX: usize = 100;
 
-/// See the head of this module.
+/// One running incarnation of a node.
 pub(super) struct Live {
     pub(super) id: u64,
     pub(super) life: u32,
@@ -59,7 +59,7 @@ pub(super) struct Live {
 }
 
 impl Live {
-    /// Opens the folder. Does not wait until groups have leaders.
+    /// Opens the data directory. Does not wait until groups have leaders.
     pub(super) async fn open(
         plan: &Plan,
         id: u64,
@@ -80,7 +80,7 @@ impl Live {
             running: is_running.clone(),
             dead: is_dead,
         });
-        // From here on somebody has to turn the committer.
+        // Commits are manual, so a task must drive the committer from here on.
         let sync_us_max = Arc::new(AtomicU64::new(plan.sync_us_max));
         let random = Random::new(plan.seed ^ (id << 32) ^ u64::from(life));
         let turning = tokio::spawn(turn(
@@ -114,7 +114,7 @@ impl Live {
         self.mail.directory().read().shards().to_vec()
     }
 
-    /// Which life of which node this is.
+    /// Returns the node ID and the incarnation number.
     pub(super) fn name(&self) -> (u64, u32) {
         (self.id, self.life)
     }
@@ -125,7 +125,7 @@ impl Live {
         let answered = async {
             running.wait_for(|running| *running).await.ok()?;
             let answer = question.await;
-            // A node that stands still says nothing.
+            // A paused node does not respond.
             running.wait_for(|running| *running).await.ok()?;
             Some(answer)
         };
@@ -136,16 +136,16 @@ impl Live {
         }
     }
 
-    /// It stands still, or goes on.
+    /// Pauses or resumes the node.
     pub(super) fn set_running(&self, running: bool) {
         self.running.send_replace(running);
     }
 
-    /// Nobody hears of it any more.
+    /// Marks the node as crashed, so that it no longer communicates.
     pub(super) fn die(&self) {
         self.dead.send_replace(true);
         self.tasks.lock().abort_all();
-        // What is left of it may end.
+        // Resume the remaining tasks so that they can finish.
         self.running.send_replace(true);
     }
 
@@ -163,9 +163,9 @@ fn store_settings() -> estafette_storage::Settings {
     estafette_storage::Settings {
         cache_bytes: 1 << 20,
         min_free_bytes: 0,
-        collect_after: COLLECT_AFTER,
+        gc_grace: COLLECT_AFTER,
         background_jobs: 1,
-        committing: Committing::ByHand,
+        commit_mode: CommitMode::Manual,
         ..estafette_storage::Settings::default()
     }
 }
@@ -186,7 +186,7 @@ async fn start_services(
     let machine = DirectoryMachine::new();
     let directory = machine.view();
     let control = open_group(&raft, GroupId::CONTROL, Box::new(machine), bootstrap).await?;
-    open_group(&raft, GroupId::TRAFFIC, Box::new(EmptyMachine), bootstrap).await?;
+    open_group(&raft, GroupId::SHARED_STATE, Box::new(EmptyMachine), bootstrap).await?;
     let timeouts = Timeouts::default();
     let peers = Peers::new(endpoint, raft, GroupClient::new(control, timeouts), directory);
     peers.sync_nodes();
@@ -221,7 +221,7 @@ impl Machine for EmptyMachine {
         &mut self,
         _: &Context,
         _: &[u8],
-        _: &[BodyHash],
+        _: &[BlobHash],
         _: &mut Transaction,
     ) -> Result<Bytes, MachineError> {
         Ok(Bytes::new())
@@ -236,7 +236,7 @@ impl Machine for EmptyMachine {
     }
 }
 
-/// The committer of a node: syncs now and then, and collects bodies.
+/// Drives the committer of a node at random intervals, and runs garbage collection.
 async fn turn(
     store: Store,
     mut random: Random,
@@ -245,7 +245,7 @@ async fn turn(
     dead: watch::Receiver<bool>,
     disks: Arc<Mutex<Disks>>,
 ) {
-    // When the life itself has gone, what is left of it may still wait for the disk.
+    // Remaining tasks of a dropped node may still be waiting for a commit.
     let mut rounds_left = ROUNDS_AFTER_DEATH;
     while rounds_left > 0 {
         rounds_left -= u32::from(dead.has_changed().is_err());
@@ -255,16 +255,16 @@ async fn turn(
             break;
         }
         for _ in 0..TURNS_MAX {
-            let more = store.turn();
-            // A journal that cannot be read shows at the next crash.
+            let more = store.commit_step();
+            // An unreadable journal is reported at the next crash.
             let _ = disks.lock().look();
             if !more {
                 break;
             }
         }
         if random.one_in(TURNS_PER_COLLECTION) {
-            // What fails here fails every write after it.
-            let _ = store.collect(COLLECT_MAX);
+            // A failure here also fails all later writes.
+            let _ = store.collect_garbage(COLLECT_MAX);
         }
     }
 }

@@ -38,18 +38,18 @@ pub(super) async fn migrate(cluster: Cluster, mut random: Random, accounts: Vec<
         let mut targets = live.shard_ids();
         targets.retain(|shard| live.mail.account_ref(account).is_some_and(|at| at.shard != *shard));
         let Some(&to) = random.pick(&targets) else { continue };
-        if !propose(&cluster, live, Change::BeginMove { account, to }).await {
+        if !propose(&cluster, live, Change::StartMigration { account, to }).await {
             continue;
         }
         let (directory, burst_end) = (live.mail.directory().clone(), Instant::now() + BURST);
-        let is_done = move || Instant::now() > burst_end || directory.read().move_of(account).is_none();
+        let is_done = move || Instant::now() > burst_end || directory.read().migration_of(account).is_none();
         let client = Client::new(cluster.clone(), random.fork(), vec![account], client_number);
         bursts.spawn(client.run(BURST_THINK_MS_MAX, is_done));
         if random.one_in(4) {
             sleep(Duration::from_millis(random.within(0..ABANDON_MS_MAX))).await;
-            let migration = live.mail.directory().read().move_of(account).copied();
+            let migration = live.mail.directory().read().migration_of(account).copied();
             if let Some(migration) = migration {
-                propose(&cluster, live, Change::AbandonMove(migration)).await;
+                propose(&cluster, live, Change::AbortMigration(migration)).await;
             }
         }
     }
@@ -66,7 +66,7 @@ async fn propose(cluster: &Cluster, live: &Live, change: Change) -> bool {
 /// Carries out `event` at some time in the first half of the load.
 ///
 /// # Errors
-/// The reason, if the directory does not accept a change although it is retried until after the faults.
+/// The reason, if the directory rejects a change that is retried until after the faults.
 pub(super) async fn change_nodes(
     cluster: Cluster,
     mut random: Random,

@@ -1,4 +1,4 @@
-//! What a seed decides before the run begins.
+//! The parameters of a run, derived from its seed before it starts.
 
 use super::disk::Disks;
 use crate::random::Random;
@@ -20,11 +20,11 @@ pub(super) enum NodeEvent {
     Leave,
     /// A node leaves while it is still running, and a new one joins.
     Replace,
-    /// A node and its disk are gone for good; it is told to leave, and a new one joins.
+    /// A node and its disk are lost permanently. The operator removes it, and a new one joins.
     Lose,
 }
 
-/// See the head of this module.
+/// The parameters of one run.
 pub(super) struct Plan {
     pub(super) seed: u64,
     /// Nodes at the start. A single node is standalone.
@@ -88,7 +88,7 @@ impl Plan {
             entries_in_flight: usize::try_from(pick(&[1, 1, 4])).unwrap_or(1),
             max_entry_commands: usize::try_from(pick(&[1, 4, 256])).unwrap_or(1),
             commit_wait_ms: pick(&[0, 2, 2, 50]),
-            // The second has room for a few rows, so that they come and go.
+            // The second size holds only a few rows, which exercises eviction.
             recent_bytes: usize::try_from(pick(&[0, 2_000, 1 << 20])).unwrap_or(0),
             disks: Arc::new(Mutex::new(disks)),
         }
@@ -105,8 +105,8 @@ impl Plan {
             keep_entries: self.keep_entries,
             entries_in_flight: self.entries_in_flight,
             max_entry_commands: self.max_entry_commands,
-            commit_wait_ms: self.commit_wait_ms,
-            recent_bytes: self.recent_bytes,
+            commit_notify_delay_ms: self.commit_wait_ms,
+            row_cache_bytes: self.recent_bytes,
             ..estafette_raft::Settings::new(snapshots)
         }
     }

@@ -1,4 +1,4 @@
-//! Reading: what a session on a node would see, held against what is known.
+//! Reads from a node as a session would, and checks the result against the history.
 
 use super::breach::Rule;
 use super::cluster::Cluster;
@@ -6,7 +6,7 @@ use super::history::{History, Reached, Told, key};
 use super::node::Live;
 use estafette_mailbox::read::Message;
 use estafette_mailbox::{AccountRef, AccountState, MailboxRef, MailboxRow, read};
-use estafette_storage::{BodyHash, Read};
+use estafette_storage::{BlobHash, Read};
 use estafette_types::{AccountId, Uid};
 
 /// The mailboxes of an account, as this node shows them.
@@ -36,13 +36,14 @@ pub(super) fn state(view: &impl Read, account: AccountRef) -> Option<AccountStat
 
 /// What a mailbox has reached on this node. A node without the shard does not count as lagging.
 pub(super) fn reached(live: &Live, at: MailboxRef) -> Reached {
-    if !live.mail.shards().is_here(at.shard) {
+    if !live.mail.shards().is_local(at.shard) {
         return Reached::MAX;
     }
     read::mailbox(&live.store, at).ok().flatten().map(|row| Reached::of(&row)).unwrap_or_default()
 }
 
-/// Reads an account on a node: `fresh` as a session at its start would, else as it goes on.
+/// Reads an account on a node. `fresh` adds a read barrier, as at the start of a session, and
+/// `bodies` verifies the blobs.
 pub(super) async fn read(cluster: &Cluster, live: &Live, account: AccountId, fresh: bool, bodies: bool) {
     let floors = cluster.history().reached();
     let Some(mut account) = live.mail.account_ref(account) else { return };
@@ -59,8 +60,8 @@ pub(super) async fn read(cluster: &Cluster, live: &Live, account: AccountId, fre
     }
     let view = live.store.view();
     // A session would be redirected to the account's new shard, or to another node.
-    if !live.mail.shards().is_here(account.shard)
-        || state(&view, account).is_some_and(AccountState::is_elsewhere)
+    if !live.mail.shards().is_local(account.shard)
+        || state(&view, account).is_some_and(AccountState::is_relocated)
     {
         return;
     }
@@ -76,7 +77,7 @@ pub(super) async fn read(cluster: &Cluster, live: &Live, account: AccountId, fre
         let floor = floors.get(&key(at)).copied().filter(|_| fresh);
         history.read_row(live.name(), at, &row, floor);
         for message in messages_of(&view, at) {
-            let hash = message.row.body;
+            let hash = message.row.blob;
             history.uid(at, message.uid, hash);
             if bodies {
                 check_body(&mut history, live, hash, message.row.size);
@@ -94,12 +95,12 @@ pub(super) async fn read(cluster: &Cluster, live: &Live, account: AccountId, fre
 
 /// The blob of a delivery that has just been acknowledged is on more than one node. Blob repair would
 /// hide a violation from the final checks.
-pub(super) fn check_replicated(cluster: &Cluster, hash: BodyHash) {
+pub(super) fn check_replicated(cluster: &Cluster, hash: BlobHash) {
     let (plan, nodes) = (cluster.plan(), cluster.all());
     // A new shard begins with one replica, and a node that is down cannot be inspected.
     let is_inspectable =
         plan.nodes > 1 && plan.shards_per_node == 0 && plan.node_event.is_none() && cluster.down().is_empty();
-    let copies = nodes.iter().filter(|live| matches!(live.store.body(&hash), Ok(Some(_)))).count();
+    let copies = nodes.iter().filter(|live| matches!(live.store.blob(&hash), Ok(Some(_)))).count();
     let mut history = cluster.history();
     let is_kept = history.messages.get(&hash).is_some_and(|sent| sent.gone == Told::No && sent.removals == 0);
     if is_inspectable && is_kept && copies < 2 {
@@ -107,12 +108,13 @@ pub(super) fn check_replicated(cluster: &Cluster, hash: BodyHash) {
     }
 }
 
-/// The bytes behind a message.
-fn check_body(history: &mut History, live: &Live, hash: BodyHash, size: u64) {
-    let body = live.store.body_of(hash, size);
+/// Verifies the blob of a message.
+fn check_body(history: &mut History, live: &Live, hash: BlobHash, size: u64) {
+    let body = live.store.blob_with_len(hash, size);
     let wrong = match body.all() {
-        Ok(pieces) if BodyHash::of(&pieces) == hash => return,
-        // Named by a snapshot, and on its way. Whether it comes is seen at the end.
+        Ok(pieces) if BlobHash::of(&pieces) == hash => return,
+        // A snapshot references the blob, which has not been fetched yet. The final checks require
+        // it.
         Err(estafette_storage::Error::Missing { .. }) => {
             history.counts.absent += 1;
             return;

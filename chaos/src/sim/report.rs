@@ -1,4 +1,4 @@
-//! What a simulation found, for people and for programs.
+//! The report of a simulation, as text and as JSON.
 
 use super::activity::Activity;
 use super::breach::Breach;
@@ -9,7 +9,7 @@ use serde::Serialize;
 use std::collections::BTreeMap;
 use std::fmt;
 
-/// Seeds with breaches that are told one by one.
+/// The maximum number of failed seeds in the report.
 const FAILED_MAX: usize = 100;
 
 /// The report of a simulation.
@@ -39,7 +39,7 @@ pub(crate) struct Report {
     pub(super) failed: Vec<Failed>,
 }
 
-/// A seed that broke rules.
+/// A seed that violated invariants.
 #[derive(Debug, Serialize)]
 pub(super) struct Failed {
     pub(super) seed: u64,
@@ -63,12 +63,12 @@ impl Report {
         }
     }
 
-    /// Whether no seed has broken a rule so far.
+    /// Whether no seed has violated an invariant so far.
     pub(super) fn all_hold(&self) -> bool {
         self.failed.is_empty()
     }
 
-    /// The sum is made.
+    /// Computes the final totals.
     pub(super) fn end(&mut self, seconds: f64) {
         self.failed.sort_by_key(|failed| failed.seed);
         self.holds = self.failed.is_empty();

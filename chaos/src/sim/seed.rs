@@ -1,4 +1,5 @@
-//! The run of one seed, in a process of its own whose clock and random numbers are the library's (`shim/sim.c`).
+//! Runs one seed in its own process, with the clock and random numbers of the preloaded library
+//! (`shim/sim.c`).
 
 use super::activity::{Activity, Log, Observer};
 use super::breach::{Breach, Rule};
@@ -19,32 +20,32 @@ use std::path::PathBuf;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
-/// The journal and the clock in the folder of a run.
+/// The names of the journal and clock files in the working directory.
 pub(super) const JOURNAL: &str = "journal";
 pub(super) const CLOCK: &str = "clock";
-/// Beside nothing else on its line: the outcome follows.
+/// The prefix of the output line that holds the outcome.
 pub(super) const OUTCOME: &str = "outcome: ";
 
-/// One seed, started by `sim`.
+/// Run one seed. `sim` starts this command internally.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct Seed {
-    /// Which
+    /// The seed to run
     #[arg(long)]
     seed: u64,
-    /// An empty folder, with the clock in it
+    /// Working directory, empty except for the clock file
     #[arg(long)]
     folder: PathBuf,
-    /// Print what happens
+    /// Print the event trace
     #[arg(long)]
     trace: bool,
 }
 
-/// What became of a seed.
+/// The result of one seed.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Outcome {
     pub(super) seed: u64,
     pub(super) nodes: u64,
-    /// Equal for equal runs.
+    /// The hash of the event trace.
     pub(super) trace: String,
     pub(super) virtual_ms: u64,
     pub(super) told: Counts,
@@ -60,13 +61,14 @@ impl Seed {
     pub(crate) fn run(&self) -> Result<String, ChaosError> {
         let runtime = tokio::runtime::Builder::new_current_thread()
             .enable_all()
-            // What comes from other threads waits until there is nothing else to do, so that its moment does not matter.
+            // Poll wake-ups from other threads only when idle, so that their timing cannot affect
+            // the run.
             .global_queue_interval(u32::MAX)
             .max_blocking_threads(1)
             .build()
             .map_err(ChaosError::system("runtime"))?;
         let outcome = runtime.block_on(self.simulate())?;
-        // What is left of crashed nodes is nobody's any more.
+        // Do not wait for the remaining tasks of crashed nodes.
         runtime.shutdown_background();
         Ok(format!("{OUTCOME}{}\n", serde_json::to_string(&outcome)?))
     }

@@ -7,8 +7,8 @@ use super::cluster::Cluster;
 use super::convergence;
 use super::node::Live;
 use estafette_directory::{
-    Administrator, AuthorityKey, Change, NewAccount, NewCluster, NewDomain, PlanFields, PlanId, QuotaChoice,
-    Reply, Role, Standing,
+    Administrator, AuthorityKey, Change, NewAccount, NewCluster, NewDomain, PlanFields, PlanId, PlanSource,
+    QuotaChoice, Reply, Role,
 };
 use estafette_peers::{Error, FIRST_NODE};
 use estafette_types::{AccountId, Address, Domain, LocalPart, ShardId};
@@ -59,10 +59,10 @@ fn address(node: u64) -> String {
 /// Admits and starts a node. `node` must be the id that the directory assigns next.
 pub(super) async fn admit(cluster: &Cluster, node: u64) -> Result<(), String> {
     let hash = dummy_hash(node);
-    insist(cluster, Change::CreateJoinToken { secret_hash: hash, valid_ms: TOKEN_VALID_MS, label: None })
+    insist(cluster, Change::CreateJoinToken { secret_hash: hash, valid_ms: TOKEN_VALID_MS, zone: None })
         .await?;
     let admit =
-        Change::AdmitNode { secret_hash: hash, key_hash: hash, address: address(node), label: String::new() };
+        Change::AdmitNode { secret_hash: hash, key_hash: hash, address: address(node), zone: String::new() };
     insist(cluster, admit).await?;
     cluster.add(node).await;
     Ok(())
@@ -104,10 +104,10 @@ pub(super) async fn build(cluster: &Cluster) -> Result<Vec<AccountId>, String> {
             authority_key: AuthorityKey::new(Vec::new()),
             node: FIRST_NODE,
             address: address(FIRST_NODE.0),
-            label: String::new(),
+            zone: String::new(),
             key_hash: dummy_hash(FIRST_NODE.0),
         };
-        insist(cluster, Change::FoundCluster(new)).await?;
+        insist(cluster, Change::InitCluster(new)).await?;
         let (replicas, replace_after_ms) = (plan.replicas, plan.replace_after_ms);
         insist(cluster, Change::SetClusterSettings { replicas, replace_after_ms }).await?;
     }
@@ -125,7 +125,7 @@ async fn create_accounts(cluster: &Cluster) -> Result<Vec<AccountId>, String> {
     let domain = NewDomain {
         name: Domain::parse(DOMAIN).map_err(|error| error.to_string())?,
         prefix: None,
-        standing: Standing::Plan(PlanId(1)),
+        plan_source: PlanSource::Plan(PlanId(1)),
         description: String::new(),
         contact: None,
         default_quota_bytes: None,

@@ -1,4 +1,5 @@
-//! What happened in a run, in order: its hash tells whether two runs were the same, and its words what led to a breach.
+//! The ordered event trace of a run. Its hash shows whether two runs were identical, and its text
+//! shows the events that led to a violation.
 
 use parking_lot::Mutex;
 use std::fmt::Arguments;
@@ -6,7 +7,7 @@ use std::io::Write;
 use std::sync::Arc;
 use tokio::time::Instant;
 
-/// The history of a run. Cheap to clone.
+/// The event trace of a run. Cheap to clone.
 #[derive(Clone)]
 pub(super) struct Trace(Arc<Mutex<State>>);
 
@@ -22,7 +23,7 @@ impl Trace {
         Trace(Arc::new(Mutex::new(State { began: Instant::now(), hasher: blake3::Hasher::new(), loud })))
     }
 
-    /// Milliseconds of the run so far, in its own time.
+    /// Returns the simulated time since the start, in milliseconds.
     pub(super) fn now_ms(&self) -> u64 {
         u64::try_from(self.0.lock().began.elapsed().as_millis()).unwrap_or(u64::MAX)
     }
@@ -32,12 +33,12 @@ impl Trace {
         let line = format!("{:>9.3} {what}\n", state.began.elapsed().as_secs_f64());
         state.hasher.update(line.as_bytes());
         if state.loud {
-            // Who reads it may have gone.
+            // The reader may have closed the pipe.
             let _ = std::io::stdout().write_all(line.as_bytes());
         }
     }
 
-    /// Equal for equal runs.
+    /// Returns the hash of the trace, which is equal for identical runs.
     pub(super) fn hash(&self) -> String {
         let hash = self.0.lock().hasher.finalize().to_hex();
         hash.as_str().get(..16).unwrap_or_default().to_owned()

@@ -2,6 +2,16 @@
 //!
 //! The protocol crates parse and sequence commands, and `mailstore` implements them. This crate joins
 //! the two, and decides what a client is told about an error.
+//!
+//! ```no_run
+//! use estafette_access::Access;
+//! use estafette_reactor::{Listener, Sessions};
+//! use std::sync::Arc;
+//!
+//! async fn serve(access: Arc<Access>, imap: Listener, sessions: &Sessions) {
+//!     tokio::join!(access.serve_imap(imap, sessions), access.serve_proxied(sessions));
+//! }
+//! ```
 #![forbid(unsafe_code)]
 
 mod imap;
@@ -22,9 +32,8 @@ use imap::ImapProtocol;
 use pop3::Pop3Protocol;
 use proxy::ProxyAcceptor;
 use std::sync::Arc;
-use std::time::Duration;
 
-/// What the IMAP and POP3 sessions of a node share.
+/// The settings and services that the IMAP and POP3 sessions of a node share.
 pub struct Access {
     /// The `[imap]` settings.
     pub imap: ImapSettings,
@@ -54,9 +63,9 @@ impl Access {
     /// Accepts the sessions that other nodes proxy here, until the node stops and they have drained.
     pub fn serve_proxied(self: &Arc<Self>, sessions: &Sessions) -> BoxFuture<'static, ()> {
         let (imap, imap_drained): (Vec<_>, Vec<_>) =
-            [false, true].map(|tls| sessions.adopter(self.imap_protocol(tls))).into_iter().unzip();
+            [false, true].map(|tls| sessions.injector(self.imap_protocol(tls))).into_iter().unzip();
         let (pop3, pop3_drained): (Vec<_>, Vec<_>) =
-            [false, true].map(|tls| sessions.adopter(self.pop3_protocol(tls))).into_iter().unzip();
+            [false, true].map(|tls| sessions.injector(self.pop3_protocol(tls))).into_iter().unzip();
         let acceptor = Arc::new(ProxyAcceptor { access: Arc::clone(self), imap, pop3 });
         self.mail.peers().network().handlers().register_stream(StreamService::MailSession, &acceptor);
         Box::pin(async move {
@@ -66,15 +75,15 @@ impl Access {
     }
 
     fn imap_protocol(self: &Arc<Self>, implicit_tls: bool) -> ImapProtocol {
-        let mut limits = Limits::after_login(self.imap.append_max_bytes);
-        limits.line = self.imap.line_max_bytes;
+        let mut limits = Limits::after_login(self.imap.max_append_size.bytes());
+        limits.line = self.imap.max_line_length.as_usize();
         limits.part_from = self.spool_threshold as u64;
         let config = estafette_imap::session::Config {
             host_name: self.hostname.to_string(),
             starttls: !implicit_tls,
             login_without_tls: self.auth.allows_plaintext(),
-            login_timeout: Duration::from_secs(self.imap.login_timeout_seconds),
-            idle_timeout: Duration::from_secs(self.imap.idle_timeout_seconds),
+            login_timeout: self.imap.login_timeout.get(),
+            idle_timeout: self.imap.idle_timeout.get(),
             limits,
             ..estafette_imap::session::Config::default()
         };
@@ -87,8 +96,8 @@ impl Access {
             greeting: format!("{} POP3 ready", self.hostname),
             offer_stls: !implicit_tls,
             require_tls_for_auth: !self.auth.allows_plaintext(),
-            login_timeout: Duration::from_secs(self.pop3.login_timeout_seconds),
-            idle_timeout: Duration::from_secs(self.pop3.idle_timeout_seconds),
+            login_timeout: self.pop3.login_timeout.get(),
+            idle_timeout: self.pop3.idle_timeout.get(),
             ..estafette_pop3::Config::default()
         };
         let name = if implicit_tls { "pop3s" } else { "pop3" };

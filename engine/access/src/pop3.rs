@@ -1,16 +1,16 @@
-//! Answers POP3 sessions from the INBOX of the account.
+//! Connects POP3 sessions to the INBOX of their account, or proxies them to a node with its shard.
 
 use crate::{Access, proxy};
 use bytes::Bytes;
 use estafette_auth::Outcome as Login;
 use estafette_mailbox::Maildrop;
 use estafette_mailstore::{Error, MaildropSession};
-use estafette_pop3::{Answer, Ask, Config, Failure, Refusal, Session, Snapshot};
-use estafette_reactor::{Elsewhere, Peer, Protocol, Refusal as Full, Service};
+use estafette_pop3::{Config, Failure, Refusal, Request, Response, Session, Snapshot};
+use estafette_reactor::{Peer, Protocol, ProxyTarget, Refusal as Full, Service};
 use estafette_types::AccountId;
 use std::sync::Arc;
 
-/// The sessions of one listener.
+/// Creates the POP3 sessions of one listener.
 pub(crate) struct Pop3Protocol {
     pub(crate) name: &'static str,
     pub(crate) access: Arc<Access>,
@@ -30,14 +30,15 @@ impl Protocol for Pop3Protocol {
     }
 
     fn refusal(&self, _: Full) -> Bytes {
-        Bytes::from_static(b"-ERR [SYS/TEMP] too many connections\r\n")
+        Bytes::from_static(b"-ERR [SYS/TEMP] Too many connections\r\n")
     }
 }
 
 impl Pop3Protocol {
-    /// A session whose login at another node is still to be answered.
-    pub(crate) fn admitted(&self, peer: Peer, account: AccountId) -> (Session, Pop3Service) {
-        (Session::admitted(Arc::clone(&self.config), account), self.service(peer))
+    /// Creates a proxied session, which was authenticated by another node and still owes the login
+    /// reply.
+    pub(crate) fn proxied(&self, peer: Peer, account: AccountId) -> (Session, Pop3Service) {
+        (Session::proxied(Arc::clone(&self.config), account), self.service(peer))
     }
 
     fn service(&self, peer: Peer) -> Pop3Service {
@@ -46,92 +47,93 @@ impl Pop3Protocol {
             access: Arc::clone(&self.access),
             peer,
             maildrop: MaildropSession::new(Arc::clone(&self.access.mail)),
-            elsewhere: None,
+            proxy_target: None,
         }
     }
 }
 
-/// Answers one session.
+/// The backend of one POP3 session.
 pub(crate) struct Pop3Service {
     name: &'static str,
     access: Arc<Access>,
     peer: Peer,
     maildrop: MaildropSession,
-    /// Where the session goes on, if its login has found that.
-    elsewhere: Option<Box<Elsewhere>>,
+    /// The connection to the backend node, if the login decided to proxy the session.
+    proxy_target: Option<Box<ProxyTarget>>,
 }
 
 impl Service<Session> for Pop3Service {
-    const QUESTIONS: &'static [&'static str] = &["auth", "open", "read", "delete"];
+    const REQUEST_KINDS: &'static [&'static str] = &["auth", "open", "read", "delete"];
 
-    fn question(ask: &Ask) -> usize {
-        match ask {
-            Ask::Authenticate { .. } => 0,
-            Ask::Open { .. } => 1,
-            Ask::Read { .. } => 2,
-            Ask::Delete { .. } => 3,
+    fn request_kind(request: &Request) -> usize {
+        match request {
+            Request::Authenticate { .. } => 0,
+            Request::Open { .. } => 1,
+            Request::Read { .. } => 2,
+            Request::Delete { .. } => 3,
         }
     }
 
-    async fn answer(&mut self, ask: Ask) -> Answer {
-        match ask {
-            Ask::Authenticate { authzid, authcid, password, .. } => {
+    async fn handle(&mut self, request: Request) -> Response {
+        match request {
+            Request::Authenticate { authzid, authcid, password, .. } => {
                 self.login(&authzid, &authcid, &password.0).await
             }
-            Ask::Open { account } => match self.maildrop.open(account).await {
+            Request::Open { account } => match self.maildrop.open(account).await {
                 Ok(Some((uid_validity, maildrop))) => {
                     let Maildrop { uids, sizes } = Maildrop::clone(&maildrop);
-                    Answer::Opened(Snapshot { uid_validity, uids, sizes })
+                    Response::Opened(Snapshot { uid_validity, uids, sizes })
                 }
-                Ok(None) => Answer::Refused(Refusal::Failed(Failure::Permanent)),
-                Err(error) => Answer::Refused(Refusal::Failed(failure(&error))),
+                Ok(None) => Response::Refused(Refusal::Failed(Failure::Permanent)),
+                Err(error) => Response::Refused(Refusal::Failed(failure(&error))),
             },
-            Ask::Read { .. } | Ask::Delete { .. } if self.maildrop.is_remote() => {
-                Answer::Failed(Failure::Temporary)
+            Request::Read { .. } | Request::Delete { .. } if self.maildrop.is_remote() => {
+                Response::Failed(Failure::Temporary)
             }
-            Ask::Read { uid, range } => match self.maildrop.read(uid, range).await {
-                Ok(Some(pieces)) => Answer::Data(pieces),
-                Ok(None) => Answer::Gone,
-                Err(error) => Answer::Failed(failure(&error)),
+            Request::Read { uid, range } => match self.maildrop.read(uid, range).await {
+                Ok(Some(pieces)) => Response::Data(pieces),
+                Ok(None) => Response::Gone,
+                Err(error) => Response::Failed(failure(&error)),
             },
-            Ask::Delete { uids } => match self.maildrop.delete(&uids).await {
-                Ok(()) => Answer::Deleted,
-                Err(error) => Answer::Failed(failure(&error)),
+            Request::Delete { uids } => match self.maildrop.delete(&uids).await {
+                Ok(()) => Response::Deleted,
+                Err(error) => Response::Failed(failure(&error)),
             },
         }
     }
 
-    fn handed_over(&mut self) -> Option<Box<Elsewhere>> {
-        self.elsewhere.take()
+    fn take_proxy_target(&mut self) -> Option<Box<ProxyTarget>> {
+        self.proxy_target.take()
     }
 }
 
 impl Pop3Service {
-    async fn login(&mut self, authzid: &str, authcid: &str, password: &str) -> Answer {
+    async fn login(&mut self, authzid: &str, authcid: &str, password: &str) -> Response {
         if !authzid.is_empty() && authzid != authcid {
-            return Answer::Refused(Refusal::Credentials);
+            return Response::Refused(Refusal::Credentials);
         }
         match self.access.auth.login(self.name, authcid, password, self.peer.remote.ip()).await {
-            Login::Accepted(account) => self.welcome(account.id).await,
-            Login::Wrong | Login::Disabled => Answer::Refused(Refusal::Credentials),
-            Login::TooMany => Answer::Refused(Refusal::LoginDelay),
-            Login::Unavailable => Answer::Refused(Refusal::Failed(Failure::Temporary)),
+            Login::Accepted(account) => self.open_session(account.id).await,
+            Login::InvalidCredentials | Login::Disabled => Response::Refused(Refusal::Credentials),
+            Login::RateLimited => Response::Refused(Refusal::LoginDelay),
+            Login::Unavailable => Response::Refused(Refusal::Failed(Failure::Temporary)),
         }
     }
 
-    /// The maildrop is opened next, where it is.
-    async fn welcome(&mut self, account: AccountId) -> Answer {
+    /// Proxies the session if the account's shard is remote. The maildrop is opened by the next
+    /// request.
+    async fn open_session(&mut self, account: AccountId) -> Response {
         let mail = &self.access.mail;
         let Some(remote) = mail.account_ref(account).and_then(|at| mail.remote_location(at)) else {
-            return Answer::LoggedIn(account);
+            return Response::LoggedIn(account);
         };
         let taken = Box::pin(proxy::connect(mail, proxy::Protocol::Pop3, self.name, self.peer, remote)).await;
         match taken {
-            Some(proxy::Backend { elsewhere, .. }) => {
-                self.elsewhere = Some(elsewhere);
-                Answer::LoggedIn(account)
+            Some(proxy::Backend { proxy_target, .. }) => {
+                self.proxy_target = Some(proxy_target);
+                Response::LoggedIn(account)
             }
-            None => Answer::Refused(Refusal::Failed(Failure::Temporary)),
+            None => Response::Refused(Refusal::Failed(Failure::Temporary)),
         }
     }
 }
@@ -139,8 +141,8 @@ impl Pop3Service {
 /// Logs an error of the mail store. POP3 has only one way to report it.
 fn failure(error: &Error) -> Failure {
     match error.is_transient() {
-        true => tracing::warn!(%error, "a POP3 command could not be carried out now"),
-        false => tracing::error!(%error, "a POP3 command could not be carried out"),
+        true => tracing::warn!(%error, "POP3 command failed temporarily"),
+        false => tracing::error!(%error, "POP3 command failed"),
     }
     Failure::Temporary
 }

@@ -1,46 +1,46 @@
 //! The `[imap]` and `[pop3]` sections of the settings.
 
-use estafette_types::{OutOfRange, check_range};
+use estafette_types::{OutOfRange, Size, TimeSpan, check_range};
 use serde::{Deserialize, Serialize};
 
-/// IMAP.
+/// Limits of IMAP.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct ImapSettings {
-    /// The largest message that APPEND takes.
-    pub append_max_bytes: u64,
-    /// A line of a command.
-    pub line_max_bytes: usize,
-    /// For a client to log in.
-    pub login_timeout_seconds: u64,
-    /// For a client to send its next command (RFC 9051 §5.4: at least 30 minutes).
-    pub idle_timeout_seconds: u64,
+    /// The maximum size of a message in APPEND.
+    pub max_append_size: Size,
+    /// The maximum length of a command line. Minimum: 8KiB (RFC 7162 §4).
+    pub max_line_length: Size,
+    /// The timeout for logging in.
+    pub login_timeout: TimeSpan,
+    /// The inactivity timeout after login. RFC 9051 §5.4 requires at least 30 minutes. Minimum: 1s.
+    pub idle_timeout: TimeSpan,
 }
 
 impl Default for ImapSettings {
     fn default() -> Self {
         ImapSettings {
-            append_max_bytes: 50 * 1024 * 1024,
-            line_max_bytes: 64 * 1024,
-            login_timeout_seconds: 60,
-            idle_timeout_seconds: 1_860,
+            max_append_size: Size::mib(50),
+            max_line_length: Size::kib(64),
+            login_timeout: TimeSpan::minutes(1),
+            idle_timeout: TimeSpan::minutes(31),
         }
     }
 }
 
-/// POP3.
+/// Limits of POP3.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Pop3Settings {
-    /// For a client to log in.
-    pub login_timeout_seconds: u64,
-    /// For a client to send its next command (RFC 1939 §3: at least 10 minutes).
-    pub idle_timeout_seconds: u64,
+    /// The timeout for logging in.
+    pub login_timeout: TimeSpan,
+    /// The inactivity timeout after login. RFC 1939 §3 requires at least 10 minutes.
+    pub idle_timeout: TimeSpan,
 }
 
 impl Default for Pop3Settings {
     fn default() -> Self {
-        Pop3Settings { login_timeout_seconds: 60, idle_timeout_seconds: 600 }
+        Pop3Settings { login_timeout: TimeSpan::minutes(1), idle_timeout: TimeSpan::minutes(10) }
     }
 }
 
@@ -48,9 +48,13 @@ impl ImapSettings {
     /// Checks the ranges of all values.
     ///
     /// # Errors
-    /// The first setting that is out of range.
+    /// [`OutOfRange`] for the first setting that is out of range.
     pub fn validate(&self) -> Result<(), OutOfRange> {
-        check_range("imap.line_max_bytes", self.line_max_bytes >= 8_192, "8192 or more (RFC 9051 §4)")?;
-        check_range("imap.idle_timeout_seconds", self.idle_timeout_seconds >= 1, "1 or more")
+        check_range(
+            "imap.max_line_length",
+            self.max_line_length >= Size::kib(8),
+            "at least 8KiB (RFC 7162 §4)",
+        )?;
+        check_range("imap.idle_timeout", self.idle_timeout >= TimeSpan::seconds(1), "at least 1s")
     }
 }

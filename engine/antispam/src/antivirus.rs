@@ -1,33 +1,38 @@
-//! Asks the programs beside: the scanner for viruses (F-23), and who reads what stands in pictures (F-12).
+//! Calls the external scanners: clamd for viruses, and the OCR program for text in images.
 
-use super::envelope_checks::Refused;
-use super::stats::{count_finding, waited};
+use super::envelope_checks::Rejection;
+use super::stats::{count_result, waited};
 use super::{Caller, Group, ScanResult};
 use crate::Antispam;
 use estafette_filter::Message;
 use estafette_filter::antivirus::ScanError;
 use estafette_filter::evidence::Answer;
 use estafette_filter::rules::{Hit, Rules};
-use estafette_filter::sketch::instead_of_text;
+use estafette_filter::sketch::main_image;
 use estafette_filter::verdict::Class;
 use estafette_smtp::Reply;
 use futures_util::Stream;
 use std::io;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 pub(crate) const ANTIVIRUS: &str = "antivirus";
 
-/// Why it is not known whether a message has a virus.
+/// The reason why a virus scan was inconclusive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Unscanned {
-    /// The scanner did not say; it may the next time.
+    /// clamd failed or timed out. A retry may succeed.
     NoAnswer,
-    /// It found none in as much as it is given.
+    /// The message exceeds the scan limit, and the scanned prefix was clean.
     TooLarge,
 }
 
 impl Antispam {
-    /// Whether a message is taken that may not have been scanned. One recipient who wants the scan holds it up for all.
+    /// Decides whether to accept a message whose virus scan may have been inconclusive. The
+    /// decision applies to all recipients, even if only one of them has virus scanning enabled.
+    ///
+    /// # Errors
+    /// With `filter.antivirus_defer`, a 451 reply if clamd failed, or a 552 reply if the message
+    /// exceeds the scan limit.
     pub fn check_virus_scan(
         &self,
         caller: &Caller<'_>,
@@ -39,43 +44,41 @@ impl Antispam {
         let reply = match scan.unscanned.filter(|_| is_needed) {
             None => return Ok(()),
             Some(Unscanned::NoAnswer) => {
-                Reply::new(451, (4, 7, 1), "temporary failure: the message cannot be scanned for viruses now")
+                Reply::new(451, (4, 7, 1), "Virus scanner unavailable, try again later")
             }
-            Some(Unscanned::TooLarge) => {
-                Reply::new(552, (5, 3, 4), "the message is too large to be scanned for viruses")
-            }
+            Some(Unscanned::TooLarge) => Reply::new(552, (5, 3, 4), "Message too big for the virus scanner"),
         };
-        scan.findings.iter().for_each(count_finding);
-        let found = scan.findings.iter().find(|finding| finding.stage == ANTIVIRUS);
-        let says = found.map(|finding| finding.says.clone()).unwrap_or_default();
-        let refused = Refused { stage: ANTIVIRUS, says, reply, class: Class::Good, is_told: true };
+        scan.results.iter().for_each(count_result);
+        let found = scan.results.iter().find(|result| result.stage == ANTIVIRUS);
+        let description = found.map(|result| result.description.clone()).unwrap_or_default();
+        let refused = Rejection { stage: ANTIVIRUS, description, reply, class: Class::Ham, is_traced: true };
         Err(self.refuse(caller, recipients, refused))
     }
 }
 
 impl Antispam {
-    /// The name of a virus in a message of so many bytes, if it has one.
+    /// Scans a message of `size` bytes, and returns the name of the virus if one is found.
     pub(crate) async fn scan<P: AsRef<[u8]>>(
         &self,
         pieces: impl Stream<Item = io::Result<P>>,
         size: u64,
     ) -> (Answer<Option<String>>, Option<Unscanned>) {
         let Some(scanner) = &self.scanner else { return (Answer::NotAsked, None) };
-        let within = Duration::from_secs(self.config.antivirus_timeout_seconds);
-        let limit = self.config.antivirus_max_bytes;
+        let within = self.config.antivirus_timeout.get();
+        let limit = self.config.antivirus_max_size.as_usize();
         let began = Instant::now();
         let scanned = Box::pin(scanner.scan(pieces, limit, within)).await;
         waited(ANTIVIRUS, began.elapsed());
         match scanned {
             Ok(None) if size > limit as u64 => (
-                Answer::Failed(format!("only the first {limit} of its {size} bytes were scanned")),
+                Answer::Failed(format!("only the first {limit} of {size} bytes were scanned")),
                 Some(Unscanned::TooLarge),
             ),
             Ok(virus) => (Answer::Got(virus), None),
             Err(error) => {
-                tracing::warn!(%error, "a message was not scanned");
+                tracing::warn!(%error, "virus scan failed");
                 let why = match error {
-                    ScanError::Late(_) => "the scanner did not answer in time".to_owned(),
+                    ScanError::Timeout(_) => "clamd timed out".to_owned(),
                     other => other.to_string(),
                 };
                 (Answer::Failed(why), Some(Unscanned::NoAnswer))
@@ -83,14 +86,15 @@ impl Antispam {
         }
     }
 
-    /// Rules that hold for what stands in the picture of a message that says little else.
+    /// Runs OCR on the image of a message with little text, and applies the text rules to the
+    /// output.
     pub(crate) async fn read_picture(&self, message: &Message<'_>, rules: &Rules) -> Answer<Vec<Hit>> {
         let Some(reader) = &self.reader else { return Answer::NotAsked };
-        let Some(picture) = instead_of_text(message) else { return Answer::NotAsked };
-        let within = Duration::from_secs(self.config.pictures_timeout_seconds);
+        let Some(picture) = main_image(message) else { return Answer::NotAsked };
+        let within = self.config.ocr_timeout.get();
         let began = Instant::now();
         let read = Box::pin(reader.read(&picture, within)).await;
-        waited("pictures", began.elapsed());
+        waited("ocr", began.elapsed());
         match read {
             Ok(text) => Answer::Got(rules.hits_in(&text)),
             Err(error) => Answer::Failed(error.to_string()),

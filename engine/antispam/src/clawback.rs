@@ -1,12 +1,12 @@
-//! Moves copies that were delivered before a mail turned out to be mass spam.
+//! Clawback (retroactive junking): moves delivered copies of a campaign that turned out to be spam.
 //!
-//! The node that leads the traffic group does it, so that it is done once; another goes on when that one is gone. A copy that
-//! was read, answered, flagged or moved stays where it is: its mailbox decides that when the move is applied.
+//! Only the leader of the shared-state group runs it, and a new leader resumes the work. The
+//! mailbox state machine skips copies that were read, answered, flagged or moved in the meantime.
 
 use super::{Disposition, PolicyOwner};
 use crate::Antispam;
 use estafette_delivery::{Place, delivery_id};
-use estafette_filter::memory::{Condemned, Note};
+use estafette_filter::state::{Clawback, Event};
 use estafette_mailbox::{Action, Response};
 use estafette_mailstore::Error;
 use estafette_types::AccountId;
@@ -15,38 +15,38 @@ use futures_util::{StreamExt, stream};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Pause between two looks.
-const PAUSE: Duration = Duration::from_millis(200);
-/// Copies that rules may have made for one account.
+/// The interval between polls for pending clawbacks.
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
+/// The most copies of one message that a Sieve script can create in an account.
 #[allow(clippy::cast_possible_truncation)] // Some dozens.
 const COPIES_MAX: u32 = estafette_sieve::MAILBOXES_MAX as u32 + 1;
-/// Copies of a campaign that are moved at the same time.
+/// The number of copies of one campaign that are moved concurrently.
 const AT_ONCE: usize = 32;
-/// Campaigns likewise.
+/// The number of campaigns that are processed concurrently.
 const CAMPAIGNS_AT_ONCE: usize = 8;
 
-/// Does so until the node stops.
+/// Processes pending clawbacks until the node stops.
 pub(crate) async fn run(antispam: Arc<Antispam>) {
     loop {
-        tokio::time::sleep(PAUSE).await;
-        if !antispam.shared_state.leads() {
+        tokio::time::sleep(POLL_INTERVAL).await;
+        if !antispam.shared_state.is_leader() {
             continue;
         }
-        let condemned = antispam.memory().read().campaigns().condemned();
-        if condemned.is_empty() {
+        let clawbacks = antispam.state().read().campaigns().clawbacks();
+        if clawbacks.is_empty() {
             continue;
         }
-        stream::iter(condemned)
+        stream::iter(clawbacks)
             .for_each_concurrent(CAMPAIGNS_AT_ONCE, |campaign| antispam.move_copies(campaign))
             .await;
-        // They are settled here once the others know.
-        tokio::time::sleep(PAUSE).await;
+        // Give the `ClawbackDone` events time to commit before the next poll.
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
 impl Antispam {
-    async fn move_copies(&self, condemned: Condemned) {
-        let Condemned { campaign, copies } = condemned.clone();
+    async fn move_copies(&self, clawbacks: Clawback) {
+        let Clawback { campaign, copies } = clawbacks.clone();
         let count = copies.len();
         let moves = stream::iter(copies).map(|(account, message)| async move {
             let is_moved = self.move_copy(AccountId(account), message).await?;
@@ -56,21 +56,21 @@ impl Antispam {
         let (moved, errors): (Vec<_>, Vec<_>) = outcomes.into_iter().partition(Result::is_ok);
         let moved: Vec<_> = moved.into_iter().flatten().flatten().collect();
         let moved_count = moved.len();
-        metrics::counter!("estafette_filter_recalled_total").increment(moved_count as u64);
+        metrics::counter!("estafette_filter_clawback_messages_total").increment(moved_count as u64);
         if !moved.is_empty() {
-            self.note(Note::Moved(moved));
+            self.publish(Event::Moved(moved));
         }
         if let Some(error) = errors.into_iter().filter_map(Result::err).find(Error::is_transient) {
-            tracing::warn!(%error, "copies of mass spam could not be moved now; they are tried again");
+            tracing::warn!(%error, "retroactive junking failed, will retry");
             return;
         }
         tracing::info!(
             campaign = format!("{campaign:016x}"),
             copies = count,
             moved = moved_count,
-            "mass spam: earlier copies were moved"
+            "retroactive junking completed"
         );
-        self.note(Note::Recalled(condemned));
+        self.publish(Event::ClawbackDone(clawbacks));
     }
 
     async fn move_copy(&self, account: AccountId, message: [u8; 16]) -> Result<bool, Error> {
@@ -78,12 +78,12 @@ impl Antispam {
         let target = match self.spam_disposition(PolicyOwner::Account(account)) {
             Disposition::Deliver | Disposition::Tag => return Ok(false),
             disposition => match disposition.place() {
-                Place::Aside(target) => target,
+                Place::Spam(target) => target,
                 Place::Inbox => return Ok(false),
             },
         };
-        let has_rules = self.directory.read().wishes(account).is_some_and(|wishes| wishes.rules.is_some());
-        // All at once, so that they share log entries.
+        let has_rules = self.directory.read().user_rules(account).is_some_and(|user| user.rules.is_some());
+        // Concurrent proposals can share a log entry.
         let moves = (0..if has_rules { COPIES_MAX } else { 1 }).map(|copy| {
             let action = Action::Withdraw { id: delivery_id(message, account, copy), target: target.clone() };
             self.mail.execute(at, action, Vec::new())

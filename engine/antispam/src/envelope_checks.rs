@@ -1,16 +1,18 @@
-//! Refusals, each as early as it can be decided. At connect: clients that the provider does not want (F-19). At RCPT, since a recipient
-//! may wish what_if: clients that wrote to hidden addresses (F-18), senders that a domain or the provider does not want (D-15),
-//! unknown senders (F-1).
+//! The checks that reject or defer mail before DATA.
 //!
-//! Whom the recipient wants mail from passes; whether they are who they say is seen with the message. What an account itself does not
-//! want is taken, and goes where its spam goes, so that a mistake in its list loses nothing. Who asks why a message has not
-//! come finds the refusal among the traces. One decision waits for the message: whether a signature spares it the greylist.
+//! Denylisted clients are rejected at connect. The other stages run at RCPT, because they depend on
+//! the recipient's policy: spamtrap hits, the denylists of the domain and the cluster, and
+//! greylisting. Greylisting may be postponed until a DKIM signature can be verified.
+//!
+//! Allowlisted senders pass here, and are authenticated after DATA. A match on an account's own
+//! denylist does not reject: the message is treated as spam, so that a wrong entry can be noticed
+//! and corrected. Rejections are recorded as traces.
 
 use super::{MailTransaction, PolicyOwner, ResolvedRecipient, spamtrap};
 use crate::Antispam;
 use estafette_directory::{FilterScope, matches_entry};
-use estafette_filter::memory::{Correspondence, Note, Outcome, Trace};
-use estafette_filter::verdict::{Class, DENY_LIST, Effect, Finding, THRESHOLD, Terms, Verdict};
+use estafette_filter::state::{ContactHash, Event, Outcome, Trace};
+use estafette_filter::verdict::{Class, DENYLIST, Effect, EffectivePolicy, StageResult, THRESHOLD, Verdict};
 use estafette_smtp::Reply;
 use estafette_storage::now_ms;
 use estafette_types::{Network, ReversePath};
@@ -18,7 +20,7 @@ use std::collections::BTreeSet;
 use std::fmt::Display;
 use std::net::IpAddr;
 
-/// A client, and what it has said so far.
+/// The SMTP client and its current transaction.
 pub struct Caller<'a> {
     /// The client's IP address.
     pub client: IpAddr,
@@ -26,41 +28,41 @@ pub struct Caller<'a> {
     pub hello: &'a str,
     /// The envelope sender.
     pub sender: &'a ReversePath,
-    /// A name for this attempt that no other has.
+    /// The queue ID of this delivery attempt.
     pub trace: &'a str,
 }
 
-/// Why a recipient may not be written to.
-pub(crate) struct Refused {
+/// A rejection or deferral.
+pub(crate) struct Rejection {
     pub(crate) stage: &'static str,
-    /// For people who ask later.
-    pub(crate) says: String,
-    /// For the client.
+    /// The reason, for the trace.
+    pub(crate) description: String,
+    /// The reply to the client.
     pub(crate) reply: Reply,
-    /// What it is taken for.
+    /// The classification that the trace shows.
     pub(crate) class: Class,
-    /// It is kept among the traces.
-    pub(crate) is_told: bool,
+    /// Whether a trace is recorded.
+    pub(crate) is_traced: bool,
 }
 
-impl Refused {
-    fn by_deny_list(says: String, whom: impl Display) -> Refused {
-        let reply = Reply::new(550, (5, 7, 1), format!("mail from {whom} is not taken here"));
-        Refused { stage: DENY_LIST, says, reply, class: Class::Spam, is_told: true }
+impl Rejection {
+    fn by_denylist(description: String, whom: impl Display) -> Rejection {
+        let reply = Reply::new(550, (5, 7, 1), format!("{whom} rejected: Access denied"));
+        Rejection { stage: DENYLIST, description, reply, class: Class::Spam, is_traced: true }
     }
 }
 
-/// What a recipient thinks of the sender.
-enum Opinion {
-    Wanted,
-    /// By this entry of the domain's or the provider's list.
-    Unwanted(String),
+/// The result of looking up a sender in a recipient's lists.
+enum SenderStatus {
+    Allowlisted,
+    /// Holds the matching denylist entry of the domain or the cluster.
+    Denylisted(String),
     None,
 }
 
-/// The entry of a list that is a client's address or network.
+/// Returns the first entry of `list` that is an IP address or network containing `client`.
 fn entry_for(client: IpAddr, list: &BTreeSet<String>) -> Option<&String> {
-    // Most entries are domains and addresses of people: they are known by less than reading them.
+    // Most entries are domains or mail addresses, which this test skips without parsing.
     let may_be_network =
         |entry: &&String| entry.contains(':') || entry.ends_with(|last: char| last.is_ascii_digit());
     list.iter()
@@ -69,65 +71,70 @@ fn entry_for(client: IpAddr, list: &BTreeSet<String>) -> Option<&String> {
 }
 
 impl Antispam {
-    /// Whether a client that connects is served. `trace`: makes the name of a refusal.
+    /// Returns whether a connecting client is accepted. `trace` generates the queue ID under which
+    /// a rejection is recorded.
     pub fn check_client(&self, client: IpAddr, trace: impl FnOnce() -> String) -> bool {
         let config = &self.config;
-        // Who is cut off may have an old list; it puts all mail off.
-        if !config.enabled || !config.refuse_at_connect || self.mail.peers().is_partitioned() {
+        // Without quorum the denylist may be stale, and the node defers all mail anyway.
+        if !config.enabled || !config.reject_at_connect || self.mail.peers().is_partitioned() {
             return true;
         }
-        let Some(refused) = self.unwanted_client(client) else { return true };
-        let caller = Caller { client, hello: "it gave no name", sender: &ReversePath::Null, trace: &trace() };
-        let says = format!("refused as it connected, because {}", refused.says);
-        self.refuse(&caller, &[], Refused { says, ..refused });
+        let Some(refused) = self.denylisted_client(client) else { return true };
+        let caller = Caller { client, hello: "no HELO", sender: &ReversePath::Null, trace: &trace() };
+        let description = format!("{}, which is rejected at connect", refused.description);
+        self.refuse(&caller, &[], Rejection { description, ..refused });
         false
     }
 
-    /// Whether a recipient may be written to now; the reply if not.
+    /// Applies the denylists, the spamtrap stage and greylisting to one RCPT command.
+    ///
+    /// # Errors
+    /// The SMTP reply: 550 for a denylist match, 451 for a spamtrap hit or greylisting.
     pub async fn check_recipient(
         &self,
         caller: &Caller<'_>,
         transaction: &mut MailTransaction,
         recipient: &str,
-        leads: &ResolvedRecipient,
+        resolved: &ResolvedRecipient,
     ) -> Result<(), Reply> {
         let config = &self.config;
         if !config.enabled {
             return Ok(());
         }
         let sender = caller.sender.to_string();
-        let may_write = match self.unwanted_client(caller.client) {
+        let may_write = match self.denylisted_client(caller.client) {
             Some(refused) => Err(refused),
             None if config.allow_clients.contain(caller.client)
-                || self.wanted_client(caller.client).is_some() =>
+                || self.allowlisted_client(caller.client).is_some() =>
             {
                 Ok(())
             }
-            None => self.may_write(caller, transaction, &sender, recipient, leads).await,
+            None => self.may_write(caller, transaction, &sender, recipient, resolved).await,
         };
         may_write.map_err(|refused| self.refuse(caller, &[recipient.to_owned()], refused))
     }
 
-    /// Counts a refusal, and tells of it.
-    pub(crate) fn refuse(&self, caller: &Caller<'_>, recipients: &[String], refused: Refused) -> Reply {
-        metrics::counter!("estafette_filter_refused_total", "stage" => refused.stage).increment(1);
-        if refused.is_told {
-            self.tell_refusal(caller, recipients, &refused);
+    /// Counts a rejection, records its trace if required, and returns its reply.
+    pub(crate) fn refuse(&self, caller: &Caller<'_>, recipients: &[String], refused: Rejection) -> Reply {
+        metrics::counter!("estafette_filter_envelope_rejections_total", "stage" => refused.stage)
+            .increment(1);
+        if refused.is_traced {
+            self.trace_rejection(caller, recipients, &refused);
         }
         refused.reply
     }
 
-    /// The entry of the provider's allow list that has the client's address or network.
-    pub(crate) fn wanted_client(&self, client: IpAddr) -> Option<String> {
+    /// Returns the entry of the cluster's allowlist that matches the client's IP address.
+    pub(crate) fn allowlisted_client(&self, client: IpAddr) -> Option<String> {
         entry_for(client, &self.directory.read().filter_policy(FilterScope::Cluster)?.allow).cloned()
     }
 
-    /// Whether the provider's list has the client's address or network (F-19).
-    fn unwanted_client(&self, client: IpAddr) -> Option<Refused> {
+    /// Returns a rejection if the cluster's denylist matches the client's IP address.
+    fn denylisted_client(&self, client: IpAddr) -> Option<Rejection> {
         let directory = self.directory.read();
         let entry = entry_for(client, &directory.filter_policy(FilterScope::Cluster)?.deny)?;
-        let says = format!("the list of unwanted senders has {entry}, which the client is of");
-        Some(Refused::by_deny_list(says, client.to_canonical()))
+        let description = format!("the denylist entry {entry} matches the client");
+        Some(Rejection::by_denylist(description, format!("[{}]: Client host", client.to_canonical())))
     }
 
     async fn may_write(
@@ -136,25 +143,30 @@ impl Antispam {
         transaction: &mut MailTransaction,
         sender: &str,
         recipient: &str,
-        leads: &ResolvedRecipient,
-    ) -> Result<(), Refused> {
-        let terms: Vec<Terms> = leads.asked().map(|whose| whose.terms(&self.directory.read())).collect();
-        // As lists have it.
+        resolved: &ResolvedRecipient,
+    ) -> Result<(), Rejection> {
+        let policy: Vec<EffectivePolicy> =
+            resolved.asked().map(|owner| owner.policy(&self.directory.read())).collect();
+        // List entries are stored in lower case.
         let listed = sender.to_lowercase();
-        let opinions: Vec<Opinion> =
-            leads.asked().zip(&terms).map(|(whose, terms)| self.opinion(whose, terms, &listed)).collect();
-        if opinions.iter().any(|opinion| matches!(opinion, Opinion::Wanted)) {
+        let statuses: Vec<SenderStatus> = resolved
+            .asked()
+            .zip(&policy)
+            .map(|(owner, policy)| self.sender_status(owner, policy, &listed))
+            .collect();
+        if statuses.iter().any(|sender_status| matches!(sender_status, SenderStatus::Allowlisted)) {
             return Ok(());
         }
-        // One of several who would take it is enough.
-        if opinions.iter().all(|opinion| matches!(opinion, Opinion::Unwanted(_)))
-            && let Some(Opinion::Unwanted(entry)) = opinions.first()
+        // An alias is rejected only if every one of its members denies the sender.
+        if statuses.iter().all(|sender_status| matches!(sender_status, SenderStatus::Denylisted(_)))
+            && let Some(SenderStatus::Denylisted(entry)) = statuses.first()
         {
-            return Err(Refused::by_deny_list(format!("the list of unwanted senders has {entry}"), sender));
+            let description = format!("the denylist entry {entry} matches the sender");
+            return Err(Rejection::by_denylist(description, format!("<{sender}>: Sender address")));
         }
-        let is_off = |stage: &str| terms.iter().any(|terms| !terms.counts(stage));
-        if !is_off(spamtrap::STAGE) && self.has_fallen(caller.client) {
-            return Err(spamtrap::put_off(caller.client));
+        let is_off = |stage: &str| policy.iter().any(|policy| !policy.counts(stage));
+        if !is_off(spamtrap::STAGE) && self.has_spamtrap_hit(caller.client) {
+            return Err(spamtrap::defer(caller.client));
         }
         if self.config.greylist && !is_off("greylist") {
             self.greylist(caller, transaction, sender, recipient).await?;
@@ -162,46 +174,50 @@ impl Antispam {
         Ok(())
     }
 
-    fn opinion(&self, whose: PolicyOwner, terms: &Terms, sender: &str) -> Opinion {
+    fn sender_status(&self, owner: PolicyOwner, policy: &EffectivePolicy, sender: &str) -> SenderStatus {
         if sender.is_empty() {
-            return Opinion::None;
+            return SenderStatus::None;
         }
         let entry_of =
             |list: &BTreeSet<String>| list.iter().find(|entry| matches_entry(entry, sender)).cloned();
-        let allows = |list: &BTreeSet<String>| terms.counts("allow_list") && entry_of(list).is_some();
+        let allows = |list: &BTreeSet<String>| policy.counts("allowlist") && entry_of(list).is_some();
         let directory = self.directory.read();
-        let own = whose.account().and_then(|account| directory.filter_policy(FilterScope::Account(account)));
+        let own = owner.account().and_then(|account| directory.filter_policy(FilterScope::Account(account)));
         if own.is_some_and(|own| !allows(&own.allow) && entry_of(&own.deny).is_some()) {
-            return Opinion::None;
+            return SenderStatus::None;
         }
-        for policy in whose.policies(&directory) {
+        for policy in owner.policies(&directory) {
             if allows(&policy.allow) {
-                return Opinion::Wanted;
+                return SenderStatus::Allowlisted;
             }
             if let Some(entry) = entry_of(&policy.deny) {
-                return Opinion::Unwanted(entry);
+                return SenderStatus::Denylisted(entry);
             }
         }
         drop(directory);
-        let Some(account) = whose.account() else { return Opinion::None };
-        let has_written = self.memory.read().has_written(&Correspondence::new(account.0, sender));
-        if has_written && terms.counts("correspondents") { Opinion::Wanted } else { Opinion::None }
+        let Some(account) = owner.account() else { return SenderStatus::None };
+        let has_written = self.state.read().has_written(&ContactHash::new(account.0, sender));
+        if has_written && policy.counts("auto_allowlist") {
+            SenderStatus::Allowlisted
+        } else {
+            SenderStatus::None
+        }
     }
 
-    fn tell_refusal(&self, caller: &Caller<'_>, recipients: &[String], refused: &Refused) {
+    fn trace_rejection(&self, caller: &Caller<'_>, recipients: &[String], refused: &Rejection) {
         let verdict = Verdict {
             class: refused.class,
-            points: 0.0,
+            score: 0.0,
             threshold: THRESHOLD,
             decided_by: Some(refused.stage.to_owned()),
-            because: refused.says.clone(),
+            reason: refused.description.clone(),
         };
         let outcome = |address: &String| Outcome {
             address: address.clone(),
             accounts: Vec::new(),
-            own: None,
+            recipient_result: None,
             verdict: verdict.clone(),
-            done: if refused.reply.code >= 500 { "refused" } else { "put off" }.to_owned(),
+            disposition: if refused.reply.code >= 500 { "rejected" } else { "deferred" }.to_owned(),
         };
         let trace = Trace {
             id: caller.trace.to_owned(),
@@ -213,13 +229,13 @@ impl Antispam {
             message_id: String::new(),
             size: 0,
             delivery: None,
-            findings: vec![Finding {
+            results: vec![StageResult {
                 stage: refused.stage.to_owned(),
                 effect: if refused.class == Class::Spam { Effect::Deny } else { Effect::Nothing },
-                says: refused.says.clone(),
+                description: refused.description.clone(),
             }],
             recipients: recipients.iter().map(outcome).collect(),
         };
-        self.note_refusal(Note::Judged { id: trace.id.clone(), trace: trace.encode() });
+        self.publish_rejection(Event::Traced { id: trace.id.clone(), trace: trace.encode() });
     }
 }

@@ -1,10 +1,10 @@
-//! Removes what has lain in quarantine and in Junk for too long (SPEC S-5).
+//! Expunges messages from the quarantine and from Junk folders after their retention period.
 //!
-//! Each node sees to the accounts whose shard it leads. What counts is when a message was put there.
+//! Each node handles the accounts of the shards that it leads. Age is measured from the time at
+//! which the message was saved to the mailbox.
 
 use super::HOUR_MS;
 use crate::Antispam;
-use estafette_filter::memory::DAY_MS;
 use estafette_mailbox::{AccountRef, Action, MailboxRef, SpecialUse, read};
 use estafette_mailstore::Error;
 use estafette_storage::now_ms;
@@ -12,16 +12,17 @@ use estafette_types::{Uid, UidSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Pause between two looks at the clock. A round begins with each of its hours, however often the node starts.
-const PAUSE: Duration = Duration::from_secs(5);
-/// Messages of a mailbox that are looked at in a round, the oldest.
+/// The interval between clock checks. Expiry runs when the hour changes, so restarts do not delay
+/// it.
+const POLL_INTERVAL: Duration = Duration::from_secs(5);
+/// The number of oldest messages that one run examines in each mailbox.
 const LOOKED_MAX: usize = 2000;
 
-/// Does so until the node stops.
+/// Runs expiry every hour until the node stops.
 pub(crate) async fn run(antispam: Arc<Antispam>) {
     let mut hour = now_ms() / HOUR_MS;
     loop {
-        tokio::time::sleep(PAUSE).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
         if std::mem::replace(&mut hour, now_ms() / HOUR_MS) == hour {
             continue;
         }
@@ -32,11 +33,11 @@ pub(crate) async fn run(antispam: Arc<Antispam>) {
         };
         for at in accounts {
             tokio::task::yield_now().await;
-            if !antispam.mail.shards().group(at.shard).is_ok_and(|group| group.leads()) {
+            if !antispam.mail.shards().group(at.shard).is_ok_and(|group| group.is_leader()) {
                 continue;
             }
             if let Err(error) = antispam.clean_account(at, now_ms()).await {
-                tracing::warn!(account = at.account.0, %error, "old spam could not be removed; it is tried again");
+                tracing::warn!(account = at.account.0, %error, "cannot expire old spam, will retry");
             }
         }
     }
@@ -46,23 +47,18 @@ impl Antispam {
     async fn clean_account(&self, at: AccountRef, now_ms: u64) -> Result<(), Error> {
         let config = &self.config;
         for (name, row) in read::names(self.mail.store(), at)? {
-            let days = match row.special_use {
-                _ if name.is_hidden() => config.quarantine_days,
-                Some(SpecialUse::Junk) => config.junk_days,
+            let retention_ms = match row.special_use {
+                _ if name.is_hidden() => config.quarantine_retention.millis(),
+                Some(SpecialUse::Junk) => config.junk_retention.millis(),
                 _ => 0,
             };
-            let (Some(mailbox), 1..) = (row.mailbox, days) else { continue };
-            let old = self.older(at.mailbox(mailbox), now_ms.saturating_sub(days * DAY_MS))?;
+            let (Some(mailbox), 1..) = (row.mailbox, retention_ms) else { continue };
+            let old = self.older(at.mailbox(mailbox), now_ms.saturating_sub(retention_ms))?;
             if !old.is_empty() {
                 let removed = old.len();
                 let action = Action::Expunge { mailbox, uids: old, only_deleted: false };
                 self.mail.execute(at, action, Vec::new()).await?;
-                tracing::info!(
-                    account = at.account.0,
-                    mailbox = name.as_str(),
-                    removed,
-                    "old spam was removed"
-                );
+                tracing::info!(account = at.account.0, mailbox = name.as_str(), removed, "old spam expired");
             }
         }
         Ok(())

@@ -1,51 +1,53 @@
-//! F-1 at RCPT: unknown senders are put off once; servers try again, programs that send spam mostly do not.
+//! Greylisting (RFC 6647): defers the first attempt of an unknown sender at RCPT. Mail servers
+//! retry, whereas most spam software does not.
 
-use super::envelope_checks::{Caller, Refused};
+use super::envelope_checks::{Caller, Rejection};
 use super::stats::{Run, waited};
 use crate::Antispam;
-use estafette_filter::evidence::Check;
-use estafette_filter::memory::{Grey, Note, Standing, Triplet};
+use estafette_filter::evidence::AuthResult;
+use estafette_filter::state::{Event, GreylistStatus, Reputation, Triplet};
 use estafette_filter::verdict::Class;
 use estafette_smtp::Reply;
 use estafette_storage::now_ms;
 use std::time::Instant;
 
 const STAGE: &str = "greylist";
-/// Recipients of a transaction that wait for its signature; more are put off at once.
-const ON_TRIAL_MAX: usize = 100;
+/// The most recipients per transaction whose decision waits for DKIM. Others are deferred at RCPT.
+const POSTPONED_MAX: usize = 100;
 
-/// What is kept from MAIL to the end of a message (RFC 5321 §3.3).
+/// The greylisting state of one mail transaction, from MAIL to the end of data (RFC 5321 §3.3).
 #[derive(Default)]
 pub struct MailTransaction {
-    /// SPF lets the client send. Asked once, so that silent name servers do not delay each recipient.
-    is_of_pool: Option<bool>,
-    /// Recipients who would be put off, had the sender's domain no good past: a signature may yet prove it.
-    on_trial: Vec<(String, Refused)>,
+    /// Whether SPF passed. It is cached so that a DNS timeout is not repeated for each recipient.
+    spf_passes: Option<bool>,
+    /// Deferrals that are postponed because the sender's domain has a good reputation, and a DKIM
+    /// signature may still authenticate it.
+    postponed: Vec<(String, Rejection)>,
 }
 
 impl Antispam {
-    /// Whether a sender may write to a recipient now.
+    /// Greylists one recipient.
     pub(crate) async fn greylist(
         &self,
         caller: &Caller<'_>,
         transaction: &mut MailTransaction,
         sender: &str,
         recipient: &str,
-    ) -> Result<(), Refused> {
+    ) -> Result<(), Rejection> {
         let plain = Triplet::new(caller.client, None, sender, recipient);
         let mut run = Run::default();
         let known = run.timed(STAGE, || self.grey(&plain));
-        if matches!(known, Grey::Ready | Grey::Trusted) {
+        if matches!(known, GreylistStatus::Ready | GreylistStatus::Trusted) {
             return self.pass(known, plain);
         }
-        // Large senders try again from other addresses: all that SPF lets send for the domain count as one.
-        if transaction.is_of_pool.is_none() {
-            transaction.is_of_pool = Some(Box::pin(self.is_of_pool(caller, sender)).await);
+        // Large senders retry from other addresses, so all clients that pass SPF share one triplet.
+        if transaction.spf_passes.is_none() {
+            transaction.spf_passes = Some(Box::pin(self.spf_passes(caller, sender)).await);
         }
         let domain = sender.rsplit('@').next().unwrap_or_default().to_ascii_lowercase();
-        let has_good_past = self.has_good_past(&domain);
-        let (triplet, known) = match transaction.is_of_pool {
-            Some(true) if has_good_past => (plain, Grey::Ready),
+        let has_good_reputation = self.has_good_reputation(&domain);
+        let (triplet, known) = match transaction.spf_passes {
+            Some(true) if has_good_reputation => (plain, GreylistStatus::Ready),
             Some(true) => {
                 let triplet = Triplet::new(caller.client, Some(&domain), sender, recipient);
                 (triplet, run.timed(STAGE, || self.grey(&triplet)))
@@ -53,95 +55,97 @@ impl Antispam {
             _ => (plain, known),
         };
         let refused = match known {
-            Grey::Ready | Grey::Trusted => return self.pass(known, triplet),
-            // It would be new each time that it comes.
-            Grey::New if self.is_unheard() => {
+            GreylistStatus::Ready | GreylistStatus::Trusted => return self.pass(known, triplet),
+            // The triplet cannot be stored, so every retry would be deferred again.
+            GreylistStatus::New if self.is_replication_stalled() => {
                 count("unchecked");
                 return Ok(());
             }
-            Grey::New => {
-                self.note_refusal(Note::Tried(triplet));
+            GreylistStatus::New => {
+                self.publish_rejection(Event::Tried(triplet));
                 count("new");
-                put_off(self.config.greylist_delay_seconds, true)
+                defer(self.config.greylist_delay.millis().div_ceil(1000), true)
             }
-            Grey::Waiting { left_ms } => {
-                count("waiting");
-                put_off(left_ms.div_ceil(1000), false)
+            GreylistStatus::Waiting { left_ms } => {
+                count("pending");
+                defer(left_ms.div_ceil(1000), false)
             }
         };
-        if !has_good_past || transaction.on_trial.len() >= ON_TRIAL_MAX {
+        if !has_good_reputation || transaction.postponed.len() >= POSTPONED_MAX {
             return Err(refused);
         }
-        transaction.on_trial.push((recipient.to_owned(), refused));
+        transaction.postponed.push((recipient.to_owned(), refused));
         Ok(())
     }
 
-    /// Whether a message is taken now, by the domain that is proved to have sent it.
+    /// Decides the deferrals that were postponed at RCPT, now that the authenticated domain is
+    /// known.
+    ///
+    /// # Errors
+    /// A 451 reply if deferrals are pending and no domain with a good reputation is authenticated.
     pub fn finish_greylisting(
         &self,
         caller: &Caller<'_>,
         transaction: MailTransaction,
-        proved: Option<&str>,
+        authenticated: Option<&str>,
     ) -> Result<(), Reply> {
-        if transaction.on_trial.is_empty() || proved.is_some_and(|domain| self.has_good_past(domain)) {
-            transaction.on_trial.iter().for_each(|_| count("passed"));
+        if transaction.postponed.is_empty()
+            || authenticated.is_some_and(|domain| self.has_good_reputation(domain))
+        {
+            transaction.postponed.iter().for_each(|_| count("passed"));
             return Ok(());
         }
         let mut reply = Ok(());
-        for (number, (recipient, refused)) in transaction.on_trial.into_iter().enumerate() {
+        for (number, (recipient, refused)) in transaction.postponed.into_iter().enumerate() {
             let trace = format!("{}.{number}", caller.trace);
             reply = Err(self.refuse(&Caller { trace: &trace, ..*caller }, &[recipient], refused));
         }
         reply
     }
 
-    /// Whether the client may send for the sender's domain.
-    async fn is_of_pool(&self, caller: &Caller<'_>, sender: &str) -> bool {
+    /// Returns whether SPF authorizes the client for the sender's domain.
+    async fn spf_passes(&self, caller: &Caller<'_>, sender: &str) -> bool {
         let Some(network) = self.network().filter(|_| !sender.is_empty()) else { return false };
         let began = Instant::now();
         let check = network.spf(caller.client, caller.hello, sender).await;
         waited(STAGE, began.elapsed());
-        check == Check::Pass
+        check == AuthResult::Pass
     }
 }
 
 impl Antispam {
-    fn has_good_past(&self, domain: &str) -> bool {
-        self.memory.read().standing(domain).is_some_and(Standing::is_good)
+    fn has_good_reputation(&self, domain: &str) -> bool {
+        self.state.read().reputation(domain).is_some_and(Reputation::is_good)
     }
 
-    fn grey(&self, triplet: &Triplet) -> Grey {
+    fn grey(&self, triplet: &Triplet) -> GreylistStatus {
         let limits = self.limits();
-        let delay_ms = self.config.greylist_delay_seconds * 1000;
-        self.memory.read().grey(triplet, now_ms(), delay_ms, limits.grey_trusted_ms)
+        let delay_ms = self.config.greylist_delay.millis();
+        self.state.read().grey(triplet, now_ms(), delay_ms, limits.grey_trusted_ms)
     }
 
-    fn pass(&self, known: Grey, triplet: Triplet) -> Result<(), Refused> {
-        count(if known == Grey::Trusted { "trusted" } else { "passed" });
-        if !self.memory.read().is_renewed(&triplet, now_ms()) {
-            self.note(Note::Passed(triplet));
+    fn pass(&self, known: GreylistStatus, triplet: Triplet) -> Result<(), Rejection> {
+        count(if known == GreylistStatus::Trusted { "trusted" } else { "passed" });
+        if !self.state.read().is_renewed(&triplet, now_ms()) {
+            self.publish(Event::Passed(triplet));
         }
         Ok(())
     }
 }
 
 fn count(state: &'static str) {
-    metrics::counter!("estafette_greylist_total", "state" => state).increment(1);
+    metrics::counter!("estafette_greylist_checks_total", "result" => state).increment(1);
 }
 
-/// `is_new`: nobody was told of it yet.
-fn put_off(seconds: u64, is_new: bool) -> Refused {
+/// Only the first attempt (`is_new`) gets a trace.
+fn defer(seconds: u64, is_new: bool) -> Rejection {
     let wait =
         if seconds > 90 { format!("{} minutes", seconds.div_ceil(60)) } else { format!("{seconds} seconds") };
-    Refused {
+    Rejection {
         stage: STAGE,
-        says: format!("its sender was not known yet, and may come again in {wait}"),
-        reply: Reply::new(
-            451,
-            (4, 7, 1),
-            format!("greylisted: we do not know you yet, please try again in {wait}"),
-        ),
-        class: Class::Good,
-        is_told: is_new,
+        description: format!("the unknown sender was greylisted and may retry in {wait}"),
+        reply: Reply::new(451, (4, 7, 1), format!("Greylisted, please try again in {wait}")),
+        class: Class::Ham,
+        is_traced: is_new,
     }
 }

@@ -1,14 +1,23 @@
-//! The spam filter's runtime: gathers evidence for the checks of `estafette-filter`, and acts on the result.
+//! The spam filter's runtime: gathers evidence for the stages of `estafette-filter`, and acts on
+//! the result.
 //!
 //! - `envelope_checks`, `greylist` and `spamtrap` decide at connect and at RCPT.
-//! - `scan` runs all checks on a message, on the threads of `pool`. `rescan` completes the scan of a
-//!   large message, and `antivirus` calls clamd and the OCR program.
+//! - `scan` runs all stages on a message, on the threads of `pool`. `rescan` completes the scan of
+//!   a large message, and `antivirus` calls clamd and the OCR program.
 //! - `policy` turns the result into a disposition for each recipient.
 //! - `feedback` trains the filter from users' spam and ham reports.
 //! - `journal` and `replicate` carry events to the shared-state group, whose machine is `state`.
 //! - `clawback`, `challenge` and `expiry` are background tasks on stored spam.
 //!
-//! Invariant: no failure here loses a message, or delays it beyond the check's timeout.
+//! Invariant: no failure here loses a message, or delays it beyond the stage's timeout.
+//!
+//! ```no_run
+//! use estafette_antispam::{Antispam, ScanInput};
+//!
+//! async fn count_results(antispam: std::sync::Arc<Antispam>, input: ScanInput) -> usize {
+//!     antispam.scan_message(input).await.results.len()
+//! }
+//! ```
 #![forbid(unsafe_code)]
 
 mod antivirus;
@@ -33,7 +42,7 @@ mod stats;
 pub use antivirus::Unscanned;
 pub use challenge::link_name;
 pub use envelope_checks::Caller;
-pub use feedback::{PROVED_FIELD, Report};
+pub use feedback::{AUTHENTICATED_DOMAIN_HEADER, Report};
 pub use greylist::MailTransaction;
 pub use policy::{Disposition, Group, PolicyOwner, ResolvedRecipient};
 pub use record::Record;
@@ -46,10 +55,10 @@ use arc_swap::ArcSwap;
 use estafette_delivery::{Acceptor, SentObserver};
 use estafette_directory::View;
 use estafette_filter::antivirus::Scanner;
-use estafette_filter::memory::{Correspondence, DAY_MS, Limits, Note};
 use estafette_filter::network::Network;
-use estafette_filter::pictures::Reader;
+use estafette_filter::ocr::Ocr;
 use estafette_filter::rules::{RuleError, Rules};
+use estafette_filter::state::{ContactHash, Event, Limits};
 use estafette_mailstore::MailStore;
 use estafette_types::{AccountId, Address};
 use journal::Journal;
@@ -64,7 +73,7 @@ use tokio::runtime::Handle;
 use tokio::task::JoinSet;
 
 /// The interval between checks of the rules file for changes.
-const RULES_PAUSE: Duration = Duration::from_secs(5);
+const RULES_POLL_INTERVAL: Duration = Duration::from_secs(5);
 const HOUR_MS: u64 = 3600 * 1000;
 
 /// The spam filter of one node.
@@ -74,26 +83,26 @@ pub struct Antispam {
     mail: Arc<MailStore>,
     directory: View,
     shared_state: estafette_raft::Group,
-    memory: StateView,
+    state: StateView,
     journal: Journal,
     pool: WorkerPool,
     /// Held while events are proposed.
     sharing: tokio::sync::Mutex<()>,
     /// Since when the oldest journal segment has been waiting for its commit.
-    unheard_since: Mutex<Option<Instant>>,
+    pending_since: Mutex<Option<Instant>>,
     /// The last spamtrap hit of each client on this node, in ms since 1970.
-    fallen: Cache<IpAddr, u64>,
+    spamtrap_hits: Cache<IpAddr, u64>,
     rules: ArcSwap<Rules>,
     /// The DNS resolver, started on first use; `None` if the system has no name servers.
     network: OnceLock<Option<Network>>,
     scanner: Option<Scanner>,
-    reader: Option<Reader>,
+    reader: Option<Ocr>,
 }
 
 impl Antispam {
     /// Opens the event journal and starts `threads` scan threads. Blocks, and needs a tokio runtime.
     ///
-    /// `memory` is the view of the [`StateMachine`] that runs in `shared_state`.
+    /// `state` is the view of the [`StateMachine`] that runs in `shared_state`.
     ///
     /// # Errors
     /// If a thread cannot be started.
@@ -103,10 +112,10 @@ impl Antispam {
         threads: usize,
         mail: Arc<MailStore>,
         shared_state: estafette_raft::Group,
-        memory: StateView,
+        state: StateView,
     ) -> std::io::Result<Arc<Antispam>> {
         let rules = read_rules(&config.rules).unwrap_or_else(|error| {
-            tracing::error!(%error, "the rules of the mail filter cannot be used; those of the program are");
+            tracing::error!(%error, "cannot load the filter rules, using the built-in rules");
             Rules::shipped().unwrap_or_default()
         });
         let antispam = Arc::new(Antispam {
@@ -117,15 +126,15 @@ impl Antispam {
             journal: Journal::open(mail.store().dir().join("notes")),
             mail,
             shared_state,
-            memory,
+            state,
             pool: WorkerPool::start(threads, &Handle::current())?,
             sharing: tokio::sync::Mutex::default(),
-            unheard_since: Mutex::default(),
-            fallen: Cache::new(spamtrap::FALLEN_MAX),
+            pending_since: Mutex::default(),
+            spamtrap_hits: Cache::new(spamtrap::HITS_MAX),
             rules: ArcSwap::from_pointee(rules),
             network: OnceLock::new(),
             scanner: Scanner::parse(&config.antivirus),
-            reader: Reader::find(&config.pictures),
+            reader: Ocr::find(&config.ocr),
         });
         antispam.mail.observe(&antispam);
         Ok(antispam)
@@ -146,48 +155,48 @@ impl Antispam {
     }
 
     /// The local replica of the shared state.
-    pub fn memory(&self) -> StateView {
-        Arc::clone(&self.memory)
+    pub fn state(&self) -> StateView {
+        Arc::clone(&self.state)
     }
 
     /// Updates the gauges of the shared state.
     #[expect(clippy::cast_precision_loss, reason = "metrics are floating point")]
     pub fn record_metrics(&self) {
-        let memory = self.memory.read();
-        let (waiting, trusted) = memory.triplets();
-        let (spam, good) = memory.lessons().learned();
-        metrics::gauge!("estafette_filter_campaigns").set(memory.campaigns().len() as f64);
-        metrics::gauge!("estafette_greylist_entries", "state" => "waiting").set(waiting as f64);
+        let state = self.state.read();
+        let (waiting, trusted) = state.triplets();
+        let (spam, ham) = state.training().learned();
+        metrics::gauge!("estafette_filter_campaigns").set(state.campaigns().len() as f64);
+        metrics::gauge!("estafette_greylist_entries", "state" => "pending").set(waiting as f64);
         metrics::gauge!("estafette_greylist_entries", "state" => "trusted").set(trusted as f64);
-        metrics::gauge!("estafette_filter_learned", "kind" => "spam").set(f64::from(spam));
-        metrics::gauge!("estafette_filter_learned", "kind" => "good").set(f64::from(good));
+        metrics::gauge!("estafette_filter_bayes_training_messages", "class" => "spam").set(f64::from(spam));
+        metrics::gauge!("estafette_filter_bayes_training_messages", "class" => "ham").set(f64::from(ham));
     }
 
-    /// Tells the other nodes, soon.
-    pub fn note(&self, note: Note) {
-        self.note_all(vec![note]);
+    /// Queues an event for replication to all nodes.
+    pub fn publish(&self, event: Event) {
+        self.publish_all(vec![event]);
     }
 
-    /// The same for all that is to be said of one message.
-    pub fn note_all(&self, notes: Vec<Note>) {
-        self.journal.write(notes);
+    /// Queues several events for replication, as one journal record.
+    pub fn publish_all(&self, events: Vec<Event>) {
+        self.journal.write(events);
     }
 
-    /// Tells them when there is little else to tell.
-    fn note_refusal(&self, note: Note) {
-        if self.journal.is_crowded() {
+    /// Queues an event about a rejected client, unless the journal is backlogged.
+    fn publish_rejection(&self, event: Event) {
+        if self.journal.is_backlogged() {
             return stats::count_lost(1);
         }
-        self.note(note);
+        self.publish(event);
     }
 
     fn limits(&self) -> Limits {
         Limits {
             bulk_recipients: self.config.bulk_recipients,
-            bulk_window_ms: self.config.bulk_window_hours * HOUR_MS,
-            campaigns_max: self.config.campaigns_max,
-            grey_trusted_ms: self.config.greylist_trust_days * DAY_MS,
-            traces_ms: self.config.traces_days * DAY_MS,
+            bulk_window_ms: self.config.bulk_window.millis(),
+            campaigns_max: self.config.max_campaigns,
+            grey_trusted_ms: self.config.greylist_lifetime.millis(),
+            traces_ms: self.config.trace_retention.millis(),
         }
     }
 
@@ -196,13 +205,13 @@ impl Antispam {
             let settings = estafette_filter::network::Settings {
                 servers: self.config.dns.clone(),
                 hostname: self.hostname.clone(),
-                address_lists: self.config.address_lists.clone(),
-                link_lists: self.config.link_lists.clone(),
-                within: Duration::from_millis(self.config.dns_timeout_ms),
+                dnsbl: self.config.dnsbl.clone(),
+                uribl: self.config.uribl.clone(),
+                within: self.config.dns_timeout.get(),
                 waited: stats::waited,
             };
             let started = Network::new(settings);
-            started.map_err(|error| tracing::warn!(%error, "senders are not looked up")).ok()
+            started.map_err(|error| tracing::warn!(%error, "DNS checks are disabled")).ok()
         };
         self.network.get_or_init(start).as_ref()
     }
@@ -217,13 +226,13 @@ fn read_rules(path: &Path) -> Result<Rules, RulesError> {
 
 #[derive(Debug, thiserror::Error)]
 enum RulesError {
-    #[error("the file with the rules cannot be read: {0}")]
+    #[error("cannot read the rules file: {0}")]
     File(#[from] std::io::Error),
     #[error(transparent)]
     Rule(#[from] RuleError),
 }
 
-/// Reads the rules again when their file has changed, until the node stops.
+/// Reloads the rules whenever their file changes, until the node stops.
 async fn reload_rules(antispam: Arc<Antispam>) {
     let path = antispam.config.rules.clone();
     if path.as_os_str().is_empty() {
@@ -234,7 +243,7 @@ async fn reload_rules(antispam: Arc<Antispam>) {
     };
     let mut last = changed(&path);
     loop {
-        tokio::time::sleep(RULES_PAUSE).await;
+        tokio::time::sleep(RULES_POLL_INTERVAL).await;
         let now = changed(&path);
         if now == last {
             continue;
@@ -243,9 +252,11 @@ async fn reload_rules(antispam: Arc<Antispam>) {
         match read_rules(&path) {
             Ok(rules) => {
                 antispam.rules.store(Arc::new(rules));
-                tracing::info!("new rules of the mail filter are in use");
+                tracing::info!("filter rules reloaded");
             }
-            Err(error) => tracing::error!(%error, "the rules changed but cannot be used; the old ones stay"),
+            Err(error) => {
+                tracing::error!(%error, "cannot reload the filter rules, keeping the previous rules")
+            }
         }
     }
 }
@@ -259,7 +270,7 @@ impl SentObserver for Antispam {
             domain.is_some() && directory.domain_named(&to.domain).map(|domain| domain.id) == domain
         };
         if !is_own {
-            self.note(Note::Wrote(Correspondence::new(account.0, &to.to_string())));
+            self.publish(Event::MailSent(ContactHash::new(account.0, &to.to_string())));
         }
     }
 }

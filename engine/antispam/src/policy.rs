@@ -1,4 +1,7 @@
-//! What is done with a message for each recipient: by the recipient's policy, lists and marks.
+//! Applies each recipient's policy, lists and training to a scan result, and chooses a disposition.
+//!
+//! An account's policy overrides its domain's, which overrides the cluster's. Mail that also
+//! reaches other people is never discarded by one account's policy.
 
 use super::antivirus::ANTIVIRUS;
 use super::scan::ScanResult;
@@ -8,92 +11,92 @@ use estafette_delivery::Place;
 use estafette_directory::{
     Directory, FilterPolicy, FilterScope, Resolution, Services, SpamMode, Targets, Via, matches_entry,
 };
-use estafette_filter::memory::Correspondence;
 use estafette_filter::stages;
+use estafette_filter::state::ContactHash;
 use estafette_filter::verdict::{
-    Class, DENY_LIST, Effect, Finding, Listed, Terms, Verdict, class_of, decide,
+    Class, DENYLIST, Effect, EffectivePolicy, ListMatch, StageResult, Verdict, class_of, decide,
 };
 use estafette_mailbox::{MailboxName, SpecialUse, Target};
 use estafette_types::{AccountId, Address, DomainId, ForwardPath};
 
-/// What is done with a message.
+/// The action taken on a message for a recipient.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Disposition {
-    /// Into the inbox.
+    /// Deliver to the inbox.
     Deliver,
-    /// Into the inbox, marked.
+    /// Deliver to the inbox with a tag in the subject.
     Tag,
-    /// Into the Junk folder.
+    /// Deliver to the Junk folder.
     Junk,
-    /// Kept back.
+    /// Hold in the quarantine.
     Quarantine,
-    /// Nowhere, as the account wishes.
+    /// Discard. Only an account's own policy can choose this.
     Delete,
 }
 
-/// Recipients for whom the same is done.
+/// Recipients with the same policy, stage results and disposition.
 #[derive(Clone, Debug)]
 pub struct Group {
-    /// Their places in the envelope.
+    /// Their indexes in the envelope.
     pub recipients: Vec<usize>,
-    /// What is done with the message.
+    /// The action taken for them.
     pub disposition: Disposition,
     /// Their effective policy.
-    pub terms: Terms,
-    /// The check results that apply to them.
-    pub findings: Vec<Finding>,
+    pub policy: EffectivePolicy,
+    /// The stage results that apply to them.
+    pub results: Vec<StageResult>,
     /// The classification that follows from those.
     pub verdict: Verdict,
-    /// It is no spam whatever the recipient alone lets pass: others may get it through them.
-    pub may_spread: bool,
-    /// One of them wants mail scanned for viruses.
+    /// Whether the message may be forwarded: it is ham even without the account's own exceptions.
+    pub may_forward: bool,
+    /// Whether any of them has virus scanning enabled.
     pub(crate) wants_scan: bool,
 }
 
-/// By whose policy the mail of a recipient is treated.
+/// The owner of the policy that applies to a recipient.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PolicyOwner {
-    /// The address is of an account, which may have it sent on; or it leads to one alone.
+    /// The address belongs to this account, or is an alias with it as the only target.
     Account(AccountId),
-    /// An alias leads to several, or elsewhere: that of its domain.
+    /// The address is an alias with several or external targets, so its domain's policy applies.
     Domain(Option<DomainId>),
 }
 
-/// Where a recipient leads to.
+/// The targets of a recipient address, and the owner of its policy.
 pub struct ResolvedRecipient {
-    /// Whose policy applies.
-    pub whose: PolicyOwner,
-    /// The local accounts that it leads to.
+    /// The owner of the policy.
+    pub owner: PolicyOwner,
+    /// The local accounts that receive the message.
     pub accounts: Vec<u64>,
-    /// Others get it too: nobody may delete their mail.
+    /// Whether the message has other targets too, in which case it must not be discarded.
     pub is_shared: bool,
-    /// It leads to no account, only elsewhere: the number of the alias or group that does so.
+    /// The ID of the alias or group, if all targets are external.
     forwarder: Option<u64>,
 }
 
-/// Tells the number of an alias from that of an account.
+/// The bit that distinguishes an alias ID from an account ID.
 const OF_ALIAS: u64 = 1 << 63;
 
 impl ResolvedRecipient {
-    /// Who counts as having got a message (F-2).
+    /// Returns the IDs that count as recipients for bulk detection.
     pub fn counted(&self) -> impl Iterator<Item = u64> {
         self.accounts.iter().copied().chain(self.forwarder)
     }
 
-    /// All who have a say in whether it may be written to: one at least.
+    /// Returns the owners whose lists are consulted at RCPT. There is always at least one.
     pub(crate) fn asked(&self) -> impl Iterator<Item = PolicyOwner> {
         let accounts = self.accounts.iter().map(|account| PolicyOwner::Account(AccountId(*account)));
-        accounts.chain(self.accounts.is_empty().then_some(self.whose))
+        accounts.chain(self.accounts.is_empty().then_some(self.owner))
     }
 
-    /// The one person whom it is for.
+    /// Returns the addressed account, if it is the only local target.
     pub fn sole(&self) -> Option<AccountId> {
-        self.whose.account().filter(|account| self.accounts == [account.0])
+        self.owner.account().filter(|account| self.accounts == [account.0])
     }
 }
 
 impl PolicyOwner {
-    /// The account, if the policy is that of one.
+    /// Returns the account, unless the owner is a domain.
     pub fn account(self) -> Option<AccountId> {
         match self {
             PolicyOwner::Account(account) => Some(account),
@@ -101,7 +104,7 @@ impl PolicyOwner {
         }
     }
 
-    /// The first that says something counts.
+    /// Returns the applicable policies, the most specific first.
     pub(crate) fn policies(self, directory: &Directory) -> Vec<&FilterPolicy> {
         match self {
             PolicyOwner::Account(account) => directory.filter_policies(account).collect(),
@@ -112,61 +115,62 @@ impl PolicyOwner {
         }
     }
 
-    pub(crate) fn terms(self, directory: &Directory) -> Terms {
-        terms_by(&self.policies(directory))
+    pub(crate) fn policy(self, directory: &Directory) -> EffectivePolicy {
+        merge_policies(&self.policies(directory))
     }
 }
 
 impl Group {
-    /// What a stage says otherwise for them than for all. Of two it is the later: F-17, which decides alone.
-    pub fn own_finding(&self, scan: &ScanResult) -> Option<&Finding> {
-        self.findings.iter().rfind(|finding| !scan.findings.contains(finding))
+    /// Returns the stage result that is specific to this group. If there are two, the later one is
+    /// returned: `envelope_sender`, which decides the verdict alone.
+    pub fn recipient_result(&self, scan: &ScanResult) -> Option<&StageResult> {
+        self.results.iter().rfind(|result| !scan.results.contains(result))
     }
 
-    /// It lies in quarantine as spam, and its sender may be told. A virus stays there, and so does mail of senders that somebody does
-    /// not want.
+    /// Returns whether the sender may be offered a quarantine challenge. Viruses and mail from
+    /// denylisted senders never qualify.
     pub fn may_be_released(&self) -> bool {
-        let is_unwanted = matches!(self.terms.listed, Some(Listed::Denied(_)));
-        let is_told = self.terms.counts(stages::NOTICES);
+        let is_denylisted = matches!(self.policy.listed, Some(ListMatch::Denied(_)));
+        let is_challenge_enabled = self.policy.counts(stages::CHALLENGE);
         self.disposition == Disposition::Quarantine
             && self.verdict.class == Class::Spam
-            && !is_unwanted
-            && is_told
+            && !is_denylisted
+            && is_challenge_enabled
     }
 }
 
 impl Disposition {
-    /// Where delivery puts the message.
+    /// Returns where delivery stores the message.
     pub fn place(self) -> Place {
         match self {
             Disposition::Deliver => Place::Inbox,
-            Disposition::Tag => Place::Aside(Target::Inbox),
-            Disposition::Junk => Place::Aside(Target::Use(SpecialUse::Junk)),
+            Disposition::Tag => Place::Spam(Target::Inbox),
+            Disposition::Junk => Place::Spam(Target::Use(SpecialUse::Junk)),
             Disposition::Quarantine | Disposition::Delete => {
-                Place::Aside(Target::Name { name: MailboxName::quarantine(), create: true })
+                Place::Spam(Target::Name { name: MailboxName::quarantine(), create: true })
             }
         }
     }
 
-    /// For people who ask what became of it.
-    pub fn done(self, leads: &ResolvedRecipient) -> &'static str {
-        let has_no_mailbox = leads.accounts.is_empty();
+    /// Describes the disposition for a trace, for example `delivered to the inbox`.
+    pub fn done(self, resolved: &ResolvedRecipient) -> &'static str {
+        let has_no_mailbox = resolved.accounts.is_empty();
         match self {
-            Disposition::Deliver if has_no_mailbox => "taken to be sent on",
+            Disposition::Deliver if has_no_mailbox => "accepted for forwarding",
             Disposition::Tag if has_no_mailbox => {
-                "not sent on, but delivered to the domain's administrator, marked as spam"
+                "not forwarded, but tagged as spam and delivered to the domain administrator"
             }
             Disposition::Junk if has_no_mailbox => {
-                "not sent on, but put into the Junk folder of the domain's administrator"
+                "not forwarded, but delivered to the domain administrator's Junk folder"
             }
             Disposition::Quarantine if has_no_mailbox => {
-                "not sent on, but kept in the quarantine of the domain's administrator"
+                "not forwarded, but quarantined for the domain administrator"
             }
             Disposition::Deliver => "delivered to the inbox",
-            Disposition::Tag => "delivered to the inbox, marked as spam",
-            Disposition::Junk => "put into the Junk folder",
-            Disposition::Quarantine => "kept in quarantine",
-            Disposition::Delete => "deleted, as the account wishes",
+            Disposition::Tag => "delivered to the inbox, tagged as spam",
+            Disposition::Junk => "delivered to the Junk folder",
+            Disposition::Quarantine => "quarantined",
+            Disposition::Delete => "discarded by the account's policy",
         }
     }
 
@@ -180,29 +184,29 @@ impl Disposition {
     }
 }
 
-/// Whoever does not want the filter may still want the scanner.
-fn counts_for(finding: &Finding, services: Services) -> bool {
-    services.filter || (services.antivirus && finding.effect == Effect::Virus)
+/// Virus results also apply to an account that has only the antivirus service.
+fn counts_for(result: &StageResult, services: Services) -> bool {
+    services.filter || (services.antivirus && result.effect == Effect::Virus)
 }
 
-/// The first policy that says something counts.
-fn terms_by(policies: &[&FilterPolicy]) -> Terms {
-    let mut terms = Terms { off: stages::off_by_default(), ..Terms::default() };
+/// Merges policies. For each setting, the first policy that defines it wins.
+fn merge_policies(policies: &[&FilterPolicy]) -> EffectivePolicy {
+    let mut policy = EffectivePolicy { off: stages::off_by_default(), ..EffectivePolicy::default() };
     if let Some(tenths) = policies.iter().find_map(|policy| policy.threshold_tenths) {
-        terms.threshold = f64::from(tenths) / 10.0;
+        policy.threshold = f64::from(tenths) / 10.0;
     }
-    terms.level = policies.iter().find_map(|policy| policy.level).unwrap_or(terms.level);
+    policy.level = policies.iter().find_map(|policy| policy.level).unwrap_or(policy.level);
     for (stage, is_on) in policies.iter().rev().flat_map(|policy| &policy.stages) {
-        terms.off.retain(|off| off != stage);
-        if !is_on && stage != DENY_LIST {
-            terms.off.push(stage.clone());
+        policy.off.retain(|off| off != stage);
+        if !is_on && stage != DENYLIST {
+            policy.off.push(stage.clone());
         }
     }
-    terms
+    policy
 }
 
 impl Antispam {
-    /// Of a recipient that has these targets.
+    /// Determines the policy owner and the accounts of a recipient from its resolved `targets`.
     pub fn resolved_recipient(&self, path: &ForwardPath, targets: &Targets) -> ResolvedRecipient {
         let domain = || match path {
             ForwardPath::Address(address) => {
@@ -210,21 +214,21 @@ impl Antispam {
             }
             ForwardPath::Postmaster => None,
         };
-        let whose = targets.addressee().map_or_else(|| PolicyOwner::Domain(domain()), PolicyOwner::Account);
+        let owner = targets.addressee().map_or_else(|| PolicyOwner::Domain(domain()), PolicyOwner::Account);
         let accounts: Vec<u64> = targets.accounts().into_iter().map(|account| account.0).collect();
         let forwarder =
             targets.outside.first().filter(|_| accounts.is_empty()).map(|target| match target.via {
                 Via::Alias(alias) => alias.0 | OF_ALIAS,
-                Via::Group(account) | Via::Redirection(account) | Via::Copy(account) => account.0,
+                Via::Group(account) | Via::Forwarding(account) | Via::Copy(account) => account.0,
             });
-        ResolvedRecipient { whose, accounts, is_shared: targets.sole().is_none(), forwarder }
+        ResolvedRecipient { owner, accounts, is_shared: targets.sole().is_none(), forwarder }
     }
 
-    /// The terms of whose an address is today, without lists, and the services of the account.
-    fn terms_at(&self, address: &str) -> (Terms, Option<Services>) {
+    /// Returns the current policy of an address without list matches, and its account's services.
+    fn policy_at(&self, address: &str) -> (EffectivePolicy, Option<Services>) {
         let directory = self.directory.read();
         let Ok(address) = Address::parse(address) else {
-            return (PolicyOwner::Domain(None).terms(&directory), None);
+            return (PolicyOwner::Domain(None).policy(&directory), None);
         };
         let domain = directory.domain_named(&address.domain).map(|domain| domain.id);
         let account = match directory.resolve(&address) {
@@ -232,130 +236,151 @@ impl Antispam {
             _ => None,
         };
         let services = account.and_then(|account| Some(directory.account(account)?.services));
-        (account.map_or(PolicyOwner::Domain(domain), PolicyOwner::Account).terms(&directory), services)
+        (account.map_or(PolicyOwner::Domain(domain), PolicyOwner::Account).policy(&directory), services)
     }
 
-    /// What is to be done with spam.
-    pub fn spam_disposition(&self, whose: PolicyOwner) -> Disposition {
+    /// Returns the disposition of spam under the policy of `owner`.
+    pub fn spam_disposition(&self, owner: PolicyOwner) -> Disposition {
         let directory = self.directory.read();
-        let mode = whose.policies(&directory).into_iter().find_map(|policy| policy.mode);
+        let mode = owner.policies(&directory).into_iter().find_map(|policy| policy.mode);
         Disposition::of(mode.unwrap_or_default())
     }
 
-    /// What is done for a recipient.
-    fn decide_one(&self, scan: &ScanResult, sender: &str, address: &str, leads: &ResolvedRecipient) -> Group {
-        let whose = leads.whose;
-        let mut findings = scan.findings.clone();
-        if let Some(own) = scan.for_sender.as_ref().filter(|_| address.eq_ignore_ascii_case(sender)) {
-            findings
+    /// Computes the verdict and the disposition for one recipient.
+    fn decide_one(
+        &self,
+        scan: &ScanResult,
+        sender: &str,
+        address: &str,
+        resolved: &ResolvedRecipient,
+    ) -> Group {
+        let owner = resolved.owner;
+        let mut results = scan.results.clone();
+        if let Some(own) = scan.self_spoof_result.as_ref().filter(|_| address.eq_ignore_ascii_case(sender)) {
+            results
                 .iter_mut()
                 .filter(|of_all| of_all.stage == own.stage)
                 .for_each(|of_all| of_all.clone_from(own));
         }
-        let terms = self.terms_with_lists(scan, sender, whose);
+        let policy = self.policy_with_lists(scan, sender, owner);
         let services =
-            whose.account().and_then(|account| Some(self.directory.read().account(account)?.services));
-        let for_others = self.terms_for_others(scan, sender, whose, services);
-        let may_spread = for_others.is_none_or(|terms| class_of(&findings, &terms) == Class::Good);
-        if let Some(account) = whose.account() {
-            self.let_judge(&mut findings, scan, account);
+            owner.account().and_then(|account| Some(self.directory.read().account(account)?.services));
+        let for_others = self.forwarding_policy(scan, sender, owner, services);
+        let may_forward = for_others.is_none_or(|policy| class_of(&results, &policy) == Class::Ham);
+        if let Some(account) = owner.account() {
+            self.apply_personal_bayes(&mut results, scan, account);
         }
         if let Some(services) = services {
-            findings.retain(|finding| counts_for(finding, services));
+            results.retain(|result| counts_for(result, services));
         }
-        let verdict = decide(&findings, &terms);
+        let verdict = decide(&results, &policy);
         let disposition = match verdict.class {
-            Class::Good => Disposition::Deliver,
+            Class::Ham => Disposition::Deliver,
             Class::Virus => Disposition::Quarantine,
-            Class::Spam => match self.spam_disposition(whose) {
-                Disposition::Delete if leads.is_shared => Disposition::Junk,
+            Class::Spam => match self.spam_disposition(owner) {
+                Disposition::Delete if resolved.is_shared => Disposition::Junk,
                 disposition => disposition,
             },
         };
         let wants_scan =
-            terms.counts(ANTIVIRUS) && services.is_none_or(|services| services.filter || services.antivirus);
-        Group { recipients: Vec::new(), disposition, terms, findings, verdict, may_spread, wants_scan }
+            policy.counts(ANTIVIRUS) && services.is_none_or(|services| services.filter || services.antivirus);
+        Group { recipients: Vec::new(), disposition, policy, results, verdict, may_forward, wants_scan }
     }
 
-    /// What an account lets pass by its own wish is scanned for others by its domain's policy. `None`: it has no wish of its own.
-    fn terms_for_others(
+    /// Returns the domain's policy, which decides whether an account may forward the message.
+    /// Returns `None` if the account has no exceptions of its own.
+    fn forwarding_policy(
         &self,
         scan: &ScanResult,
         sender: &str,
-        whose: PolicyOwner,
+        owner: PolicyOwner,
         services: Option<Services>,
-    ) -> Option<Terms> {
+    ) -> Option<EffectivePolicy> {
         let domain = {
-            let (directory, account) = (self.directory.read(), whose.account()?);
+            let (directory, account) = (self.directory.read(), owner.account()?);
             let has_policy = directory.filter_policy(FilterScope::Account(account)).is_some();
             if services.is_none_or(|services| services.filter) && !has_policy {
                 return None;
             }
             directory.account(account).and_then(|account| account.domain)
         };
-        Some(self.terms_with_lists(scan, sender, PolicyOwner::Domain(domain)))
+        Some(self.policy_with_lists(scan, sender, PolicyOwner::Domain(domain)))
     }
 
-    /// What a message would be for an address by what was found then, on the terms of today and without some stages.
+    /// Recomputes a verdict from recorded results, under the current policy of `address`, with the
+    /// given `threshold`, and ignoring the stages in `without`.
     pub fn what_if(
         &self,
         address: &str,
-        findings: &[Finding],
+        results: &[StageResult],
         threshold: f64,
         without: &[String],
     ) -> Verdict {
-        let (mut terms, services) = self.terms_at(address);
-        terms.threshold = threshold;
-        terms.off.extend_from_slice(without);
-        let counts = |finding: &&Finding| services.is_none_or(|services| counts_for(finding, services));
-        decide(findings.iter().filter(counts), &terms)
+        let (mut policy, services) = self.policy_at(address);
+        policy.threshold = threshold;
+        policy.off.extend_from_slice(without);
+        let counts = |result: &&StageResult| services.is_none_or(|services| counts_for(result, services));
+        decide(results.iter().filter(counts), &policy)
     }
 
-    /// Whether an account would keep a copy if many turned out to have got it and nobody answered for it.
+    /// Returns whether the account would still treat the message as ham if it turned out to be
+    /// unauthenticated bulk mail. Such a copy is exempt from clawback.
     pub fn would_keep(&self, scan: &ScanResult, sender: &str, account: AccountId) -> bool {
-        let whose = PolicyOwner::Account(account);
-        let terms = self.terms_with_lists(scan, sender, whose);
-        // What speaks for it now may not once people complain.
+        let owner = PolicyOwner::Account(account);
+        let policy = self.policy_with_lists(scan, sender, owner);
+        // Negative scores are ignored, because spam reports can cancel them.
         let speaks_for_it =
-            |finding: &Finding| matches!(finding.effect, Effect::Points(points) if points < 0.0);
-        let is_other = |finding: &&Finding| finding.stage != stages::BULK && !speaks_for_it(finding);
-        let unanswered = stages::unanswered_bulk();
-        let findings = scan.findings.iter().filter(is_other).chain([&unanswered]);
+            |result: &StageResult| matches!(result.effect, Effect::Score(score) if score < 0.0);
+        let is_other = |result: &&StageResult| result.stage != stages::BULK && !speaks_for_it(result);
+        let unanswered = stages::unauthenticated_bulk();
+        let results = scan.results.iter().filter(is_other).chain([&unanswered]);
         let is_filtered =
             self.directory.read().account(account).is_some_and(|account| account.services.filter);
-        !is_filtered || class_of(findings, &terms) == Class::Good
+        !is_filtered || class_of(results, &policy) == Class::Ham
     }
 
-    /// What the account has taught the statistical judge itself.
-    fn let_judge(&self, findings: &mut [Finding], scan: &ScanResult, account: AccountId) {
+    /// Replaces the Bayes result with one that includes the account's own training.
+    fn apply_personal_bayes(&self, results: &mut [StageResult], scan: &ScanResult, account: AccountId) {
         let Some((sample, of_all)) = &scan.bayes else { return };
-        let Some(own) = self.memory.read().lessons().judge_for(account.0, sample, of_all) else {
+        let Some(own) = self.state.read().training().classify_for(account.0, sample, of_all) else {
             return;
         };
-        if let Some(finding) = findings.iter_mut().find(|finding| finding.stage == "bayes") {
-            (finding.effect, finding.says) = stages::of_judgement(&own);
-            finding.says.push_str(", with what this account has marked itself");
+        if let Some(result) = results.iter_mut().find(|result| result.stage == "bayes") {
+            (result.effect, result.description) = stages::bayes_result(&own);
+            result.description.push_str(", including this account's own training");
         }
     }
 
-    /// The terms of a domain, or of everybody, for a message that nobody sent, without some stages.
-    pub fn terms_for_file(&self, scan: &ScanResult, domain: Option<DomainId>, without: &str) -> Terms {
-        let whose = PolicyOwner::Domain(domain);
-        let mut terms = whose.terms(&self.directory.read());
-        terms.off.extend(without.split(',').filter(|stage| !stage.is_empty()).map(str::to_owned));
-        Terms { listed: self.listed(scan, "", whose, &terms), ..terms }
+    /// Returns the policy of a domain, or of the cluster, for a message without an SMTP session.
+    /// `without` lists stages to disable, separated by commas.
+    pub fn policy_for_file(
+        &self,
+        scan: &ScanResult,
+        domain: Option<DomainId>,
+        without: &str,
+    ) -> EffectivePolicy {
+        let owner = PolicyOwner::Domain(domain);
+        let mut policy = owner.policy(&self.directory.read());
+        policy.off.extend(without.split(',').filter(|stage| !stage.is_empty()).map(str::to_owned));
+        EffectivePolicy { listed: self.listed(scan, "", owner, &policy), ..policy }
     }
 
-    fn terms_with_lists(&self, scan: &ScanResult, sender: &str, whose: PolicyOwner) -> Terms {
-        let terms = whose.terms(&self.directory.read());
-        Terms { listed: self.listed(scan, sender, whose, &terms), ..terms }
+    fn policy_with_lists(&self, scan: &ScanResult, sender: &str, owner: PolicyOwner) -> EffectivePolicy {
+        let policy = owner.policy(&self.directory.read());
+        EffectivePolicy { listed: self.listed(scan, sender, owner, &policy), ..policy }
     }
 
-    /// The entry of the lists that is for the sender or the author (F-25): the account's own first. Nobody who is not
-    /// who it says is let pass.
-    fn listed(&self, scan: &ScanResult, sender: &str, whose: PolicyOwner, terms: &Terms) -> Option<Listed> {
-        if let Some(entry) = scan.wanted_client.clone().filter(|_| terms.counts("allow_list")) {
-            return Some(Listed::Allowed(entry));
+    /// Finds the list entry that matches the envelope sender or the From address, in the most
+    /// specific policy first. Allowlisted senders do not match if SPF or DMARC failed.
+    fn listed(
+        &self,
+        scan: &ScanResult,
+        sender: &str,
+        owner: PolicyOwner,
+        policy: &EffectivePolicy,
+    ) -> Option<ListMatch> {
+        if let Some(entry) = scan.allowlisted_client.clone().filter(|_| policy.counts("allowlist")) {
+            return Some(ListMatch::Allowed(entry));
         }
         let addresses = [sender.to_lowercase(), scan.author.clone()];
         let entry_of = |list: &std::collections::BTreeSet<String>| {
@@ -366,40 +391,39 @@ impl Antispam {
         };
         let directory = self.directory.read();
         let mut run = Run::default();
-        // An entry that does not count must not hide the deny lists behind it.
-        let may_allow = !scan.is_forged && terms.counts("allow_list");
-        for policy in whose.policies(&directory) {
-            if may_allow && let Some(entry) = run.timed("allow_list", || entry_of(&policy.allow)) {
-                return Some(Listed::Allowed(entry));
+        // An inapplicable allowlist entry must not hide the denylists that follow it.
+        let may_allow = !scan.is_forged && policy.counts("allowlist");
+        for policy in owner.policies(&directory) {
+            if may_allow && let Some(entry) = run.timed("allowlist", || entry_of(&policy.allow)) {
+                return Some(ListMatch::Allowed(entry));
             }
-            if let Some(entry) = run.timed(DENY_LIST, || entry_of(&policy.deny)) {
-                return Some(Listed::Denied(entry));
+            if let Some(entry) = run.timed(DENYLIST, || entry_of(&policy.deny)) {
+                return Some(ListMatch::Denied(entry));
             }
         }
         drop(directory);
-        let account = whose.account()?;
-        let memory = &self.memory;
-        let has_written =
-            |address: &String| memory.read().has_written(&Correspondence::new(account.0, address));
+        let account = owner.account()?;
+        let state = &self.state;
+        let has_written = |address: &String| state.read().has_written(&ContactHash::new(account.0, address));
         let knows =
             || !scan.is_forged && addresses.iter().any(|address| !address.is_empty() && has_written(address));
-        run.timed("correspondents", knows).then_some(Listed::Correspondent)
+        run.timed("auto_allowlist", knows).then_some(ListMatch::AutoAllowlisted)
     }
 
-    /// Recipients by what is done for them.
+    /// Decides the disposition for each recipient, and groups recipients with identical outcomes.
     pub fn decide(
         &self,
         scan: &ScanResult,
         sender: &str,
         addresses: &[String],
-        leads: &[ResolvedRecipient],
+        resolved: &[ResolvedRecipient],
     ) -> Vec<Group> {
         let mut groups: Vec<Group> = Vec::new();
-        for (place, (address, leads)) in addresses.iter().zip(leads).enumerate() {
-            let mut new = self.decide_one(scan, sender, address, leads);
+        for (place, (address, resolved)) in addresses.iter().zip(resolved).enumerate() {
+            let mut new = self.decide_one(scan, sender, address, resolved);
             let same = groups.iter_mut().find(|group| {
-                (group.disposition, group.may_spread) == (new.disposition, new.may_spread)
-                    && (&group.terms, &group.findings) == (&new.terms, &new.findings)
+                (group.disposition, group.may_forward) == (new.disposition, new.may_forward)
+                    && (&group.policy, &group.results) == (&new.policy, &new.results)
             });
             match same {
                 Some(group) => {

@@ -1,11 +1,11 @@
-//! The threads on which messages are scan: one that takes long holds up no session, and whichever thread is free takes the next,
-//! however the sessions are divided (`docs/decisions/031-threads-that-judge.md`).
+//! The thread pool that scans messages. A slow scan blocks no session, and load is balanced across
+//! the threads however the sessions are distributed (decision 031).
 //!
-//! A thread takes its share of the messages that wait. Where one yields, the next of them has its turn: so they take each step one after another,
-//! while its code and tables are in the processor's caches. One that has waited for others, as for name servers, has a deadline:
-//! its turn is the next of any thread.
+//! A thread takes a batch of waiting scans and switches between them at each yield. The batch thus
+//! passes through each step together, while that step's code and tables are in the CPU caches. A
+//! scan that resumes after I/O, such as a DNS lookup, has priority on every thread.
 //!
-//! Invariant: no more wait than there are sessions and requests. What runs here must not sleep but by awaiting.
+//! The queues are bounded by the number of sessions and requests. Tasks must not block.
 
 use async_task::{Builder, Runnable, ScheduleInfo, WithInfo};
 use crossbeam_channel::{Receiver, Sender, select_biased, unbounded};
@@ -14,11 +14,11 @@ use std::collections::VecDeque;
 use std::io;
 use tokio::runtime::Handle;
 
-/// Messages that a thread takes at once; they wait for the slowest of them.
+/// The largest batch. Its scans wait for the slowest among them.
 const TAKEN_MAX: usize = 8;
 
 thread_local! {
-    /// What this thread has taken, in the order of its turns.
+    /// This thread's batch, in round-robin order.
     static TAKEN: RefCell<VecDeque<Runnable>> = RefCell::default();
 }
 
@@ -111,7 +111,7 @@ mod tests {
         WorkerPool::start(count, &Handle::current()).unwrap()
     }
 
-    /// Gives some work to the threads, without waiting for it.
+    /// Submits work to the pool without waiting for its result.
     fn begun<F: Future>(work: F) -> impl Future<Output = F::Output> {
         let mut work = Box::pin(futures_util::future::maybe_done(work));
         work.as_mut().now_or_never();
@@ -133,7 +133,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn work_that_takes_long_holds_up_neither_who_asked_nor_other_work() {
+    async fn a_slow_task_blocks_neither_its_caller_nor_other_tasks() {
         let pool = pool(2);
         let (release, long) = busy(&pool);
         pool.run(async { tokio::time::sleep(Duration::from_millis(1)).await }).await;
@@ -142,11 +142,11 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn steps_are_taken_in_turn_and_who_has_waited_goes_first() {
+    async fn tasks_alternate_and_woken_tasks_have_priority() {
         let (pool, steps) = (pool(1), Arc::new(Mutex::new(String::new())));
         let ((answer, answered), noted) = (oneshot::channel(), Arc::clone(&steps));
         let old = begun(pool.run(async move { answered.await.map(|step| noted.lock().push(step)) }));
-        // By the time of this one, the other waits for its answer.
+        // Once this task runs, the first one is waiting on its channel.
         let (release, _long) = busy(&pool);
         let new = [['a', 'A'], ['b', 'B']].map(|[first, second]| {
             let steps = Arc::clone(&steps);
@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_panic_is_of_who_asked_and_ends_no_thread() {
+    async fn a_panic_reaches_the_caller_and_spares_the_thread() {
         let pool = pool(1);
         let panicked = AssertUnwindSafe(pool.run(async { panic!("planned") })).catch_unwind().await;
         assert!(panicked.is_err());
@@ -172,7 +172,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn work_that_nobody_waits_for_is_dropped_and_the_threads_end() {
+    async fn cancelled_tasks_are_dropped_and_the_threads_end() {
         let pool = pool(1);
         let (held, dropped) = oneshot::channel::<()>();
         drop(begun(pool.run(async move { (held, std::future::pending::<()>().await) })));

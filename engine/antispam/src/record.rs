@@ -1,8 +1,8 @@
 //! Records a delivered message in the shared state: its trace, its campaign and its sender's reputation.
 
-use crate::stats::{count_finding, count_verdict};
+use crate::stats::{count_result, count_verdict};
 use crate::{Antispam, Caller, ScanResult};
-use estafette_filter::memory::{Copy, DomainNote, Note, Outcome, Trace};
+use estafette_filter::state::{CampaignHit, DomainUpdate, Event, Outcome, Trace};
 use estafette_filter::verdict::Class;
 use estafette_storage::now_ms;
 use estafette_types::AccountId;
@@ -27,13 +27,15 @@ impl Antispam {
     pub fn record(&self, caller: &Caller<'_>, mut scan: ScanResult, record: Record) {
         let Record { message, size, accounts, indirect, recipients } = record;
         let sender = caller.sender.to_string();
-        scan.findings.iter().for_each(count_finding);
+        scan.results.iter().for_each(count_result);
         recipients.iter().for_each(|recipient| count_verdict(&recipient.verdict));
-        let is_ham = |recipient: &&Outcome| recipient.verdict.class == Class::Good;
-        let mut notes = Vec::new();
+        let is_ham = |recipient: &&Outcome| recipient.verdict.class == Class::Ham;
+        let mut events = Vec::new();
         if !accounts.is_empty() {
-            if let Some(domain) = scan.proved.clone().filter(|_| recipients.iter().all(|one| is_ham(&one))) {
-                notes.push(Note::Domain(DomainNote { domain, good: 1, complained: None }));
+            if let Some(domain) =
+                scan.authenticated.clone().filter(|_| recipients.iter().all(|one| is_ham(&one)))
+            {
+                events.push(Event::Domain(DomainUpdate { domain, ham: 1, complained: None }));
             }
             let in_inbox: HashSet<u64> = recipients
                 .iter()
@@ -46,10 +48,17 @@ impl Antispam {
             let stays = |account: &u64| {
                 !in_inbox.contains(account) || self.would_keep(&scan, &sender, AccountId(*account))
             };
-            let stays_with: Vec<u64> = accounts.iter().chain(&indirect).copied().filter(stays).collect();
-            for (of, is_suspect) in scan.take_firsts() {
-                let (accounts, also, stays_with) = (accounts.clone(), indirect.clone(), stays_with.clone());
-                notes.push(Note::Came(Copy { of, accounts, message, is_suspect, also, stays_with }));
+            let exempt: Vec<u64> = accounts.iter().chain(&indirect).copied().filter(stays).collect();
+            for (of, is_suspect) in scan.take_campaigns() {
+                let (accounts, indirect, exempt) = (accounts.clone(), indirect.clone(), exempt.clone());
+                events.push(Event::Delivered(CampaignHit {
+                    of,
+                    accounts,
+                    message,
+                    is_suspect,
+                    indirect,
+                    exempt,
+                }));
             }
         }
         let trace = Trace {
@@ -62,10 +71,10 @@ impl Antispam {
             message_id: scan.message_id,
             size,
             delivery: Some(message),
-            findings: scan.findings,
+            results: scan.results,
             recipients,
         };
-        notes.push(Note::Judged { id: trace.id.clone(), trace: trace.encode() });
-        self.note_all(notes);
+        events.push(Event::Traced { id: trace.id.clone(), trace: trace.encode() });
+        self.publish_all(events);
     }
 }

@@ -1,93 +1,96 @@
-//! Tells the other nodes what was noted: page after page of the journal, each until the traffic group has it.
+//! Replicates the journal: proposes its segments to the shared-state group in order, and retries
+//! each one until it is committed.
 
-use super::journal::Page;
+use super::journal::Segment;
 use super::stats::count_lost;
 use crate::Antispam;
 use crate::state::encode_command;
-use estafette_filter::memory::{Batch, Copy, First, Note};
+use estafette_filter::state::{Batch, CampaignHit, CampaignRef, Event};
 use estafette_raft::{Error, Proposal};
 use estafette_storage::now_ms;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::task::spawn_blocking;
 
-/// Pause in which notes are gathered into one proposal.
-const GATHER: Duration = Duration::from_millis(100);
-/// After so long, others may have begun the campaigns that a page takes for new, and earlier than the group looks back.
+/// The interval over which events are batched into one proposal.
+const FLUSH_INTERVAL: Duration = Duration::from_millis(100);
+/// The age at which a segment's new campaigns are looked up again. Other nodes may have created
+/// them by then, outside the window in which the state machine merges duplicates.
 const LATE: Duration = Duration::from_millis(500);
-/// Longer than an election takes.
-const UNHEARD: Duration = Duration::from_secs(10);
+/// The replication delay at which the group counts as unavailable. It exceeds an election.
+const STALL_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Does so until the node stops.
+/// Flushes the journal periodically until the node stops.
 pub(crate) async fn run(antispam: Arc<Antispam>) {
     loop {
-        tokio::time::sleep(GATHER).await;
+        tokio::time::sleep(FLUSH_INTERVAL).await;
         antispam.flush().await;
     }
 }
 
-async fn share(antispam: &Antispam, page: &mut Page) -> Result<(), Error> {
-    if page.begun.is_none_or(|begun| begun.elapsed() >= LATE) {
-        antispam.shared_state.fresh().await?;
-        antispam.look_again(&mut page.notes);
+async fn share(antispam: &Antispam, segment: &mut Segment) -> Result<(), Error> {
+    if segment.begun.is_none_or(|begun| begun.elapsed() >= LATE) {
+        antispam.shared_state.read_barrier().await?;
+        antispam.rematch_campaigns(&mut segment.events);
     }
-    let count = page.notes.len();
-    let mut notes = vec![Note::Page { node: antispam.mail.peers().id().0, name: page.name }];
-    notes.append(&mut page.notes);
-    let mut batch = Batch { limits: antispam.limits(), notes };
-    // Aside: deliveries wait for the threads of the runtime.
+    let count = segment.events.len();
+    let mut events = vec![Event::Segment { node: antispam.mail.peers().id().0, name: segment.name }];
+    events.append(&mut segment.events);
+    let mut batch = Batch { limits: antispam.limits(), events };
+    // Encode on a blocking thread, because deliveries need the runtime's threads.
     let encoded = spawn_blocking(move || {
         let command = encode_command(&batch);
-        // What no node can read would stop the group.
-        Batch::decode(command.get(1..)?).ok().map(|_| (command, batch.notes.split_off(1)))
+        // A command that cannot be decoded would halt the group on every node.
+        Batch::decode(command.get(1..)?).ok().map(|_| (command, batch.events.split_off(1)))
     });
-    let Ok(Some((command, notes))) = encoded.await else { return lost(count) };
-    page.notes = notes;
-    match antispam.shared_state.propose(Proposal { command: command.into(), bodies: Vec::new() }).await {
+    let Ok(Some((command, events))) = encoded.await else { return lost(count) };
+    segment.events = events;
+    match antispam.shared_state.propose(Proposal { command: command.into(), blobs: Vec::new() }).await {
         Err(Error::TooLarge { .. }) => lost(count),
         outcome => outcome.map(drop),
     }
 }
 
-/// No further try would help, and the pages after it are not to wait.
-fn lost(notes: usize) -> Result<(), Error> {
-    tracing::error!("what the mail filter noted cannot be told to others, and is lost");
-    count_lost(notes);
+/// Drops a segment that can never be committed, so that it does not block later ones.
+fn lost(events: usize) -> Result<(), Error> {
+    tracing::error!("filter events dropped: the batch is too large or cannot be encoded");
+    count_lost(events);
     Ok(())
 }
 
 impl Antispam {
-    /// Proposes what was noted so far, after what is under way.
+    /// Proposes all queued events, after any flush in progress. Stops at the first failure, and
+    /// leaves the remaining events in the journal.
     pub async fn flush(&self) {
         let journal = &self.journal;
         let _turn = self.sharing.lock().await;
         for _ in 0..journal.waiting() {
-            let Some(mut page) = journal.take() else { return };
-            self.unheard_since.lock().get_or_insert_with(Instant::now);
-            if let Err(error) = share(self, &mut page).await {
-                tracing::debug!(%error, "what the mail filter noted waits for the next try");
-                return journal.put_back(page);
+            let Some(mut segment) = journal.take() else { return };
+            self.pending_since.lock().get_or_insert_with(Instant::now);
+            if let Err(error) = share(self, &mut segment).await {
+                tracing::debug!(%error, "cannot replicate filter events, will retry");
+                return journal.put_back(segment);
             }
-            *self.unheard_since.lock() = None;
-            let _ = spawn_blocking(|| page.remove()).await;
+            *self.pending_since.lock() = None;
+            let _ = spawn_blocking(|| segment.remove()).await;
         }
     }
 
-    /// The traffic group takes no notes: what is noted now is not remembered for a time that nobody knows.
-    pub(crate) fn is_unheard(&self) -> bool {
-        self.unheard_since.lock().is_some_and(|since| since.elapsed() >= UNHEARD)
+    /// Returns whether the shared-state group has been unable to commit for [`STALL_TIMEOUT`].
+    pub(crate) fn is_replication_stalled(&self) -> bool {
+        self.pending_since.lock().is_some_and(|since| since.elapsed() >= STALL_TIMEOUT)
     }
 
-    /// Counts copies that were the first of their kind to the campaigns that are known by now.
-    fn look_again(&self, notes: &mut [Note]) {
+    /// Reassigns hits on new campaigns to matching campaigns that have appeared since the scan.
+    fn rematch_campaigns(&self, events: &mut [Event]) {
         let limits = self.limits();
-        for note in notes {
-            if let Note::Came(Copy { of, .. }) = note
-                && let First::New(checksums) = of
+        for event in events {
+            if let Event::Delivered(CampaignHit { of, .. }) = event
+                && let CampaignRef::New(checksums) = of
                 && let Some((campaign, _)) =
-                    self.memory.read().campaigns().find(checksums, &[], now_ms(), &limits)
+                    self.state.read().campaigns().find(checksums, &[], now_ms(), &limits)
             {
-                *of = First::Known(campaign);
+                *of = CampaignRef::Known(campaign);
             }
         }
     }

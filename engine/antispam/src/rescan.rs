@@ -1,47 +1,50 @@
-//! What needs all of a large message: who signed it (F-6), the scan for viruses (F-23), and its attachments' hashes (F-13).
+//! The second pass over a large message: DKIM body hashes, the virus scan and attachment hashes.
 //!
-//! Such a message is scan by its beginning while the rest still comes, as if its body were what its signatures claim. Once all of it
-//! lies on the disk, it is read from there in pieces. Nothing may be done with it, or noted of it, before that.
+//! The first pass scans a prefix while the rest is still arriving, and assumes that the body
+//! matches its signatures. This pass reads the spooled message in chunks. The message must not be
+//! delivered or recorded before it has finished.
 
 use super::Caller;
 use super::scan::{PrefixScan, ScanResult, suspicion};
 use crate::Antispam;
 use bytes::Bytes;
-use estafette_filter::evidence::{Answer, Authentication, Check, Looked, Remembered};
-use estafette_filter::fingerprints::denied_files;
-use estafette_filter::network::{Question, Seen};
+use estafette_filter::attachment_hashes::denied_files;
+use estafette_filter::evidence::{Answer, AuthResult, Authentication, History, Lookups};
+use estafette_filter::network::{Query, SignedInput};
 use estafette_filter::signed::{BodyHashes, BodyHashing};
-use estafette_filter::{Evidence, Message, courtesy, stages};
-use estafette_raft::NewBody;
+use estafette_filter::{Evidence, Message, backscatter, stages};
+use estafette_raft::NewBlob;
 use futures_util::{Stream, StreamExt, stream};
 use std::io;
 use std::ops::Range;
 
-/// Bytes that are read from the disk at once. The header ends within the first of them, or no signature fits.
+/// The chunk size. If the header section does not end in the first chunk, no signature verifies.
 const READ_BYTES: usize = 1024 * 1024;
 
 impl Antispam {
-    /// WorkerPool what needs all of a message whose beginning was scanned.
+    /// Completes a prefix scan with the stages that need the whole message. Does nothing if the
+    /// whole message was scanned already.
     pub async fn rescan(
         &self,
         scan: &mut ScanResult,
         caller: &Caller<'_>,
         recipients: &[String],
-        body: &NewBody,
+        body: &NewBlob,
     ) {
-        let Some(PrefixScan { header, remembered, authentication }) = scan.beginning.take() else { return };
+        let Some(PrefixScan { header, history, authentication }) = scan.beginning.take() else { return };
         let sender = &caller.sender.to_string();
         let (authentication, (virus, unscanned), denied_files) = tokio::join!(
-            self.who_sent(caller, &header, body, authentication),
+            self.authenticate(caller, &header, body, authentication),
             self.scan(pieces_of(body), body.len()),
             denied_files_of(body, self.denied_hashes())
         );
-        let looked = Looked { authentication, virus, ..Looked::default() };
+        let lookups = Lookups { authentication, virus, ..Lookups::default() };
         let message = Message::read(&header, false);
-        scan.note_sender(sender, &message, looked.authentication.got());
+        scan.set_authentication(sender, &message, lookups.authentication.got());
         scan.unscanned = unscanned;
-        let standing = scan.proved.as_deref().and_then(|domain| self.memory.read().standing(domain));
-        let remembered = Remembered { standing, denied_files, ..remembered };
+        let reputation =
+            scan.authenticated.as_deref().and_then(|domain| self.state.read().reputation(domain));
+        let history = History { reputation, denied_files, ..history };
         let evidence = Evidence {
             client: caller.client.to_canonical(),
             hello: caller.hello,
@@ -49,23 +52,23 @@ impl Antispam {
             recipients,
             message: &message,
             hits: &[],
-            looked: &looked,
-            remembered: &remembered,
+            lookups: &lookups,
+            history: &history,
             sealers: &self.config.arc_sealers,
         };
-        stages::judge_whole(&evidence, &mut scan.findings);
-        scan.for_sender = stages::for_sender(&evidence);
-        scan.suspicion = suspicion(&evidence, &scan.findings, self);
+        stages::reevaluate(&evidence, &mut scan.results);
+        scan.self_spoof_result = stages::self_spoof_result(&evidence);
+        scan.suspicion = suspicion(&evidence, &scan.results, self);
     }
 }
 
 impl Antispam {
-    /// Name servers are asked again only if the body is not what was claimed.
-    async fn who_sent(
+    /// Repeats authentication only if the body hashes differ from those in the signatures.
+    async fn authenticate(
         &self,
         caller: &Caller<'_>,
         header: &[u8],
-        body: &NewBody,
+        body: &NewBlob,
         as_claimed: Answer<Authentication>,
     ) -> Answer<Authentication> {
         let (client, hello) = (caller.client.to_canonical(), caller.hello);
@@ -75,8 +78,8 @@ impl Antispam {
         match hashes_of(body, BodyHashing::of_header(header)).await {
             Ok(hashes) if hashes == BodyHashes::claimed(header) => as_claimed,
             Ok(hashes) => {
-                let (sender, message) = (&caller.sender.to_string(), Seen::Header(header, &hashes));
-                network.who_sent(Question { client, hello, sender, message, links: &[] }).await
+                let (sender, message) = (&caller.sender.to_string(), SignedInput::Header(header, &hashes));
+                network.authenticate(Query { client, hello, sender, message, links: &[] }).await
             }
             Err(error) => Answer::Failed(error.to_string()),
         }
@@ -84,22 +87,23 @@ impl Antispam {
 }
 
 impl ScanResult {
-    /// Notes what is known of who sent it, in the place of all that was.
-    pub(crate) fn note_sender(
+    /// Replaces all fields that derive from sender authentication.
+    pub(crate) fn set_authentication(
         &mut self,
         sender: &str,
         message: &Message<'_>,
         found: Option<&Authentication>,
     ) {
-        self.proved = found.and_then(Authentication::domain).map(str::to_owned);
-        self.results = found.map(|found| found.results.clone());
-        self.is_forged = found.is_some_and(|found| found.spf == Check::Fail || found.dmarc == Check::Fail);
-        self.may_be_told = found.is_some_and(|found| courtesy::may_be_told(sender, message, found));
+        self.authenticated = found.and_then(Authentication::domain).map(str::to_owned);
+        self.auth_results = found.map(|found| found.auth_results.clone());
+        self.is_forged =
+            found.is_some_and(|found| found.spf == AuthResult::Fail || found.dmarc == AuthResult::Fail);
+        self.may_challenge = found.is_some_and(|found| backscatter::may_challenge(sender, message, found));
     }
 }
 
-/// Hashes the body of a message as it lies on the disk, after its header.
-async fn hashes_of(body: &NewBody, mut hashing: BodyHashing) -> io::Result<BodyHashes> {
+/// Computes the DKIM body hashes of a spooled message.
+async fn hashes_of(body: &NewBlob, mut hashing: BodyHashing) -> io::Result<BodyHashes> {
     if hashing.is_needless() {
         return Ok(hashing.finish());
     }
@@ -110,7 +114,7 @@ async fn hashes_of(body: &NewBody, mut hashing: BodyHashing) -> io::Result<BodyH
             let piece = read(&body, start)?;
             let mut rest = &piece[..];
             if std::mem::take(&mut is_header) {
-                // Of a header without an end all is hashed, so that no signature fits.
+                // If the header section has no end, hash it too, so that verification fails.
                 rest = after_header(rest).unwrap_or(rest);
             }
             hashing.push(rest);
@@ -120,14 +124,14 @@ async fn hashes_of(body: &NewBody, mut hashing: BodyHashing) -> io::Result<BodyH
     hashed.await.map_err(io::Error::other)?
 }
 
-/// Where readers take the body to begin: no text may hide before what is hashed.
+/// Returns the body as mail clients delimit it, so that no displayed text escapes the hash.
 fn after_header(message: &[u8]) -> Option<&[u8]> {
     let rest = message.get(estafette_mime::fields(message).last()?.raw.end..)?;
     rest.strip_prefix(b"\r\n").or_else(|| rest.strip_prefix(b"\n"))
 }
 
-/// Attachments whose hashes the provider does not want.
-async fn denied_files_of(body: &NewBody, denied: Vec<String>) -> Answer<Vec<String>> {
+/// Returns the names of the attachments whose hashes are on the denylist.
+async fn denied_files_of(body: &NewBlob, denied: Vec<String>) -> Answer<Vec<String>> {
     if denied.is_empty() {
         return Answer::NotAsked;
     }
@@ -141,17 +145,17 @@ async fn denied_files_of(body: &NewBody, denied: Vec<String>) -> Answer<Vec<Stri
     }
 }
 
-fn read(body: &NewBody, start: u64) -> io::Result<Bytes> {
+fn read(body: &NewBlob, start: u64) -> io::Result<Bytes> {
     read_range(body, start..start + READ_BYTES as u64)
 }
 
-fn read_range(body: &NewBody, range: Range<u64>) -> io::Result<Bytes> {
+fn read_range(body: &NewBlob, range: Range<u64>) -> io::Result<Bytes> {
     let pieces = body.read(range).map_err(io::Error::other)?;
     Ok(Bytes::from(pieces.concat()))
 }
 
-/// A body as it lies on the disk.
-fn pieces_of(body: &NewBody) -> impl Stream<Item = io::Result<Bytes>> {
+/// Streams a spooled message in chunks.
+fn pieces_of(body: &NewBlob) -> impl Stream<Item = io::Result<Bytes>> {
     let body = body.clone();
     stream::iter((0..body.len()).step_by(READ_BYTES)).then(move |start| {
         let body = body.clone();

@@ -1,6 +1,6 @@
-//! From a message that came to what the stages found. Asked once for a message, whatever its recipients want.
+//! Gathers the evidence on a message and runs all stages, once for all recipients.
 //!
-//! It is done on the threads of `judges`, where a message yields to others between its steps. No lock is held meanwhile.
+//! A scan runs on the worker pool and yields between its steps. No lock is held across a yield.
 
 use super::antivirus::Unscanned;
 use super::spamtrap;
@@ -8,16 +8,16 @@ use super::stats::{self, Run};
 use crate::Antispam;
 use bytes::Bytes;
 use estafette_directory::{FILE_ENTRY, FilterScope};
-use estafette_filter::bayes::{Judgement, Sample};
-use estafette_filter::evidence::{Answer, Authentication, Bulk, Looked, Remembered};
-use estafette_filter::facts::facts;
-use estafette_filter::fingerprints::denied_files;
-use estafette_filter::memory::First;
-use estafette_filter::network::{LINKS_MAX, Question, Seen, is_domain};
+use estafette_filter::attachment_hashes::denied_files;
+use estafette_filter::bayes::{Prediction, Sample};
+use estafette_filter::builtin_rules::matching_builtins;
+use estafette_filter::evidence::{Answer, Authentication, Bulk, History, Lookups};
+use estafette_filter::network::{LINKS_MAX, Query, SignedInput, is_domain};
 use estafette_filter::rules::{Hit, Rules};
 use estafette_filter::signed::BodyHashes;
 use estafette_filter::sketch::{Checksum, Checksums, counted_files};
-use estafette_filter::verdict::{Class, Finding, Terms, class_of};
+use estafette_filter::state::CampaignRef;
+use estafette_filter::verdict::{Class, EffectivePolicy, StageResult, class_of};
 use estafette_filter::{Attachment, Evidence, Link, Message, READ_MAX_BYTES, stages};
 use estafette_storage::now_ms;
 use futures_util::stream;
@@ -31,65 +31,66 @@ use tracing::Instrument;
 
 const SUBJECT_MAX_CHARS: usize = 200;
 
-/// A message as it came.
+/// A received message and its SMTP envelope.
 pub struct ScanInput {
     /// The client's IP address.
     pub client: IpAddr,
     /// The argument of its HELO or EHLO.
     pub hello: String,
-    /// The envelope's sender; empty for notices.
+    /// The envelope sender, or an empty string for the null sender.
     pub sender: String,
     /// The envelope recipients.
     pub recipients: Vec<String>,
-    /// The accounts that they lead to.
+    /// The IDs that count as recipients for bulk detection.
     pub accounts: Vec<u64>,
-    /// The message, or its beginning.
+    /// The message, or a prefix of it.
     pub pieces: Vec<Bytes>,
-    /// False if `pieces` holds only the beginning.
+    /// Whether `pieces` holds the whole message.
     pub is_whole: bool,
 }
 
-/// What is known of a message once all stages have scanned.
+/// The outcome of scanning a message, before any recipient's policy is applied.
 pub struct ScanResult {
-    /// The result of each check.
-    pub findings: Vec<Finding>,
-    /// [`stages::for_sender`].
-    pub(crate) for_sender: Option<Finding>,
-    /// `None`: the statistical judge has not learned enough to look at it.
-    pub(crate) bayes: Option<(Sample, Judgement)>,
-    pub(crate) firsts: Firsts,
+    /// The result of each stage.
+    pub results: Vec<StageResult>,
+    /// The result of [`stages::self_spoof_result`].
+    pub(crate) self_spoof_result: Option<StageResult>,
+    /// `None` if the Bayes classifier has too little training data.
+    pub(crate) bayes: Option<(Sample, Prediction)>,
+    pub(crate) campaign_refs: CampaignRefs,
     pub(crate) suspicion: Suspicion,
-    /// The domain that is proved to have sent it.
-    pub proved: Option<String>,
-    /// The entry of the provider's allow list that has its client.
-    pub wanted_client: Option<String>,
-    /// The sender is not who it says.
+    /// The domain that was authenticated by DKIM or SPF.
+    pub authenticated: Option<String>,
+    /// The entry of the cluster's allowlist that matches the client's IP address.
+    pub allowlisted_client: Option<String>,
+    /// Whether SPF or DMARC failed.
     pub is_forged: bool,
-    /// `Authentication-Results`, without its name.
-    pub results: Option<String>,
-    /// The author's address, in lower case.
+    /// The value of the `Authentication-Results` header (RFC 8601).
+    pub auth_results: Option<String>,
+    /// The first From address, in lower case.
     pub author: String,
     /// The decoded subject, shortened for the trace.
     pub subject: String,
     /// The Message-ID, shortened for the trace.
     pub message_id: String,
-    /// Why the scanner has not seen all of it.
+    /// Set if the virus scan was inconclusive.
     pub unscanned: Option<Unscanned>,
-    /// The sender is proved and a person, and may be told what became of it.
-    pub may_be_told: bool,
-    /// Of a message whose rest is still to come.
+    /// Whether the sender passes the backscatter check, and so may receive a quarantine challenge.
+    pub may_challenge: bool,
+    /// Set while only a prefix of the message has been scanned.
     pub(crate) beginning: Option<PrefixScan>,
 }
 
-/// What a message and its attachments are copies of.
+/// The campaigns to which a message and its attachments belong.
 #[derive(Default)]
-pub(crate) struct Firsts {
-    content: Vec<First>,
-    /// One beside a text, which says less.
-    picture: Option<First>,
+pub(crate) struct CampaignRefs {
+    content: Vec<CampaignRef>,
+    /// The campaign of an image that accompanies text. It is weaker evidence.
+    picture: Option<CampaignRef>,
 }
 
-/// Whether a message would be spam on the usual terms if many had got that of it.
+/// Whether the message would be spam under the default policy if its content, or its image, reached
+/// the bulk threshold.
 #[derive(Clone, Copy)]
 pub(crate) struct Suspicion {
     content: bool,
@@ -97,123 +98,127 @@ pub(crate) struct Suspicion {
 }
 
 impl ScanResult {
-    /// What it is to be counted as, each with whether it would be spam if many had got that.
-    pub fn take_firsts(&mut self) -> impl Iterator<Item = (First, bool)> {
-        let (Firsts { content, picture }, suspicion) = (std::mem::take(&mut self.firsts), self.suspicion);
+    /// Takes the campaigns of the message. Each comes with a flag that says whether the message
+    /// would be spam if that campaign reached the bulk threshold.
+    pub fn take_campaigns(&mut self) -> impl Iterator<Item = (CampaignRef, bool)> {
+        let (CampaignRefs { content, picture }, suspicion) =
+            (std::mem::take(&mut self.campaign_refs), self.suspicion);
         let content = content.into_iter().map(move |first| (first, suspicion.content));
         content.chain(picture.map(|first| (first, suspicion.picture)))
     }
 
-    /// Of a file, which no client has sent: a signature may prove it, but nothing can show that it is forged.
+    /// Discards the results that depend on an SMTP session, for a message from a file. A valid DKIM
+    /// signature still counts, but authentication failures do not.
     pub fn forget_session(&mut self) {
-        const OF_SESSION: [&str; 5] = ["own_sender", "client_name", "hello", spamtrap::STAGE, "dmarc"];
-        self.findings.retain(|finding| !OF_SESSION.contains(&finding.stage.as_str()));
-        self.findings.retain(|finding| finding.stage != "authentication" || self.proved.is_some());
-        (self.wanted_client, self.is_forged) = (None, false);
+        const OF_SESSION: [&str; 5] = ["envelope_sender", "rdns", "helo", spamtrap::STAGE, "dmarc"];
+        self.results.retain(|result| !OF_SESSION.contains(&result.stage.as_str()));
+        self.results.retain(|result| result.stage != "spf_dkim" || self.authenticated.is_some());
+        (self.allowlisted_client, self.is_forged) = (None, false);
     }
 }
 
-/// What the stages that need all of a message judge by, beside the rest of it.
+/// The state that a prefix scan keeps for the rescan.
 pub(crate) struct PrefixScan {
-    /// The header as it came.
+    /// The header section as received.
     pub(crate) header: Vec<u8>,
-    pub(crate) remembered: Remembered,
-    /// Who sent it, if its body is what its signatures claim.
+    pub(crate) history: History,
+    /// The authentication result, assuming that the body matches its signatures.
     pub(crate) authentication: Answer<Authentication>,
 }
 
-/// What is found in a message without asking anybody.
+/// The evidence that needs no network access.
 struct Examined {
     hits: Vec<Hit>,
     checksums: Checksums,
     sample: Option<Sample>,
-    bayes: Option<Judgement>,
+    bayes: Option<Prediction>,
 }
 
-/// By what a message is looked for in the nodes' memory.
+/// The keys under which a message is looked up in the shared state.
 #[derive(Clone, Copy)]
 struct Known<'a> {
-    arrival: &'a ScanInput,
+    input: &'a ScanInput,
     message: &'a Message<'a>,
     author: &'a str,
     checksums: &'a Checksums,
 }
 
 impl Antispam {
-    /// Has all stages judge a message. Takes no longer than the slowest of the time limits of DNS and scanner.
-    pub async fn scan_message(self: &Arc<Self>, arrival: ScanInput) -> Box<ScanResult> {
+    /// Runs all stages on a message. Waiting is bounded by the longest of the DNS, antivirus and
+    /// OCR timeouts.
+    pub async fn scan_message(self: &Arc<Self>, input: ScanInput) -> Box<ScanResult> {
         let (antispam, began) = (Arc::clone(self), Instant::now());
-        // In a box at once: it is large, and would be moved with each future around it.
-        let work = Box::pin(async move { Box::new(antispam.run_checks(&arrival).await) });
+        // Box the large future at once, so that the enclosing futures do not copy it.
+        let work = Box::pin(async move { Box::new(antispam.run_checks(&input).await) });
         let scan = self.pool.run(work.in_current_span()).await;
-        stats::judged_in(began.elapsed());
+        stats::record_scan_duration(began.elapsed());
         scan
     }
 
-    async fn run_checks(&self, arrival: &ScanInput) -> ScanResult {
-        let bytes = joined(&arrival.pieces);
-        let message = Message::read(&bytes, arrival.is_whole);
+    async fn run_checks(&self, input: &ScanInput) -> ScanResult {
+        let bytes = joined(&input.pieces);
+        let message = Message::read(&bytes, input.is_whole);
         let (rules, mut run) = (self.rules.load_full(), Run::default());
         let Examined { hits, checksums, sample, bayes } = self.examine(&message, &rules, &mut run).await;
-        let (looked, (virus, unscanned), pictures) = tokio::join!(
-            self.look(arrival, &message, &bytes),
-            self.scan_whole(arrival),
+        let (lookups, (virus, unscanned), ocr) = tokio::join!(
+            self.look(input, &message, &bytes),
+            self.scan_whole(input),
             self.read_picture(&message, &rules)
         );
-        let looked = Looked { virus, pictures, ..looked };
-        let proved = looked.authentication.got().and_then(|found| found.domain()).map(str::to_owned);
+        let lookups = Lookups { virus, ocr, ..lookups };
+        let authenticated = lookups.authentication.got().and_then(|found| found.domain()).map(str::to_owned);
         let author = author_of(&message);
-        let known = Known { arrival, message: &message, author: &author, checksums: &checksums };
+        let known = Known { input, message: &message, author: &author, checksums: &checksums };
         yield_now().await;
-        let (mut remembered, firsts) = self.remember(known, proved.as_deref(), &mut run);
-        remembered.bayes = bayes;
-        if arrival.is_whole {
-            remembered.denied_files = Answer::Got(run.timed("fingerprints", || self.denied_files(&bytes)));
+        let (mut history, campaign_refs) = self.read_history(known, authenticated.as_deref(), &mut run);
+        history.bayes = bayes;
+        if input.is_whole {
+            history.denied_files = Answer::Got(run.timed("attachment_hash", || self.denied_files(&bytes)));
         }
         yield_now().await;
         let evidence = Evidence {
-            client: arrival.client,
-            hello: &arrival.hello,
-            sender: &arrival.sender,
-            recipients: &arrival.recipients,
+            client: input.client,
+            hello: &input.hello,
+            sender: &input.sender,
+            recipients: &input.recipients,
             message: &message,
             hits: &hits,
-            looked: &looked,
-            remembered: &remembered,
+            lookups: &lookups,
+            history: &history,
             sealers: &self.config.arc_sealers,
         };
-        let findings = run.judge(&evidence);
-        let (suspicion, for_sender) = (suspicion(&evidence, &findings, self), stages::for_sender(&evidence));
+        let results = run.evaluate(&evidence);
+        let (suspicion, self_spoof_result) =
+            (suspicion(&evidence, &results, self), stages::self_spoof_result(&evidence));
         yield_now().await;
         let mut scan = ScanResult {
-            findings,
-            for_sender,
+            results,
+            self_spoof_result,
             bayes: sample.zip(bayes),
-            firsts,
+            campaign_refs,
             suspicion,
-            wanted_client: self.wanted_client(arrival.client),
+            allowlisted_client: self.allowlisted_client(input.client),
             is_forged: false,
-            results: None,
+            auth_results: None,
             author,
             subject: cut(message.subject()),
             message_id: cut(&message.field("message-id").unwrap_or_default()),
-            may_be_told: false,
+            may_challenge: false,
             unscanned,
-            proved,
+            authenticated,
             beginning: None,
         };
-        let Looked { authentication, .. } = looked;
-        scan.note_sender(&arrival.sender, &message, authentication.got());
-        if !arrival.is_whole {
-            scan.beginning =
-                Some(PrefixScan { header: message.header().to_vec(), remembered, authentication });
+        let Lookups { authentication, .. } = lookups;
+        scan.set_authentication(&input.sender, &message, authentication.got());
+        if !input.is_whole {
+            scan.beginning = Some(PrefixScan { header: message.header().to_vec(), history, authentication });
         }
         scan
     }
 }
 
 impl Antispam {
-    /// Hashes of attachments that the provider does not want.
+    /// Returns the attachment hashes on the cluster's denylist.
     pub(crate) fn denied_hashes(&self) -> Vec<String> {
         let directory = self.directory.read();
         let denied =
@@ -232,43 +237,43 @@ impl Antispam {
 impl Antispam {
     async fn examine(&self, message: &Message<'_>, rules: &Rules, run: &mut Run) -> Examined {
         yield_now().await;
-        let hits = run.timed("rules", || rules.hits(message, &facts(message)));
+        let hits = run.timed("rules", || rules.hits(message, &matching_builtins(message)));
         yield_now().await;
         let checksums = run.timed(stages::BULK, || Checksums::of(message));
         yield_now().await;
-        let is_taught = self.memory.read().lessons().is_ready();
+        let is_taught = self.state.read().training().is_ready();
         let sample = is_taught.then(|| run.timed("bayes", || Sample::of(message)));
         yield_now().await;
-        let bayes = run.timed("bayes", || self.memory.read().lessons().judge(sample.as_ref()?));
+        let bayes = run.timed("bayes", || self.state.read().training().classify(sample.as_ref()?));
         yield_now().await;
         Examined { hits, checksums, sample, bayes }
     }
 
-    /// One whose rest is still to come is scanned when it is there, as `whole` has it.
-    async fn scan_whole(&self, arrival: &ScanInput) -> (Answer<Option<String>>, Option<Unscanned>) {
-        if !arrival.is_whole {
+    /// Scans for viruses, unless only a prefix is available. `rescan` handles that case.
+    async fn scan_whole(&self, input: &ScanInput) -> (Answer<Option<String>>, Option<Unscanned>) {
+        if !input.is_whole {
             return (Answer::NotAsked, None);
         }
-        let size = arrival.pieces.iter().map(|piece| piece.len() as u64).sum();
-        self.scan(stream::iter(arrival.pieces.iter().map(Ok)), size).await
+        let size = input.pieces.iter().map(|piece| piece.len() as u64).sum();
+        self.scan(stream::iter(input.pieces.iter().map(Ok)), size).await
     }
 
-    async fn look(&self, arrival: &ScanInput, message: &Message<'_>, bytes: &[u8]) -> Looked {
-        let is_inside = self.config.allow_clients.contain(arrival.client);
-        let Some(network) = self.network_for(is_inside) else { return Looked::default() };
+    async fn look(&self, input: &ScanInput, message: &Message<'_>, bytes: &[u8]) -> Lookups {
+        let is_inside = self.config.allow_clients.contain(input.client);
+        let Some(network) = self.network_for(is_inside) else { return Lookups::default() };
         let links = sites_of(message);
-        let claimed = (!arrival.is_whole).then(|| BodyHashes::claimed(message.header()));
-        let question = Question {
-            client: arrival.client,
-            hello: &arrival.hello,
-            sender: &arrival.sender,
+        let claimed = (!input.is_whole).then(|| BodyHashes::claimed(message.header()));
+        let query = Query {
+            client: input.client,
+            hello: &input.hello,
+            sender: &input.sender,
             message: match &claimed {
-                Some(claimed) => Seen::Header(message.header(), claimed),
-                None => Seen::of(message, bytes),
+                Some(claimed) => SignedInput::Header(message.header(), claimed),
+                None => SignedInput::of(message, bytes),
             },
             links: &links,
         };
-        network.look(question).await
+        network.look(query).await
     }
 
     pub(crate) fn network_for(&self, is_inside: bool) -> Option<&estafette_filter::network::Network> {
@@ -279,40 +284,40 @@ impl Antispam {
         usize::try_from(self.config.bulk_recipients).unwrap_or(usize::MAX)
     }
 
-    /// How many got such a message, and what it and its attachments are copies of.
+    /// Finds the campaigns of a message and its attachments, with their recipient counts.
     fn copies(
         &self,
-        arrival: &ScanInput,
+        input: &ScanInput,
         message: &Message<'_>,
         checksums: &Checksums,
-    ) -> (Remembered, Firsts) {
+    ) -> (History, CampaignRefs) {
         let counted: Vec<_> = counted_files(message, checksums).collect();
         let now_ms = now_ms();
-        let memory = self.memory.read();
+        let state = self.state.read();
         let find = |checksums: &Checksums| {
-            memory.campaigns().find(checksums, &arrival.accounts, now_ms, &self.limits())
+            state.campaigns().find(checksums, &input.accounts, now_ms, &self.limits())
         };
         let first_of = |checksums: &Checksums, found: Option<(u64, Bulk)>| {
             found.map_or_else(
-                || First::New(Box::new(checksums.clone())),
-                |(campaign, _)| First::Known(campaign),
+                || CampaignRef::New(Box::new(checksums.clone())),
+                |(campaign, _)| CampaignRef::Known(campaign),
             )
         };
-        // The first copy may be for many by itself.
+        // A first copy can reach the threshold by its own recipients.
         let first =
-            Bulk { recipients: arrival.accounts.len(), threshold: self.bulk_threshold(), ..Bulk::default() };
+            Bulk { recipients: input.accounts.len(), threshold: self.bulk_threshold(), ..Bulk::default() };
         let found = find(checksums);
-        let mut firsts = Firsts { content: vec![first_of(checksums, found)], picture: None };
+        let mut campaign_refs = CampaignRefs { content: vec![first_of(checksums, found)], picture: None };
         let mut bulk_picture = None;
         let mut bulk_file: Option<(String, Bulk)> = None;
         for (file, checksums) in counted {
             let found = find(&checksums);
             if file.is_image() {
-                firsts.picture = Some(first_of(&checksums, found));
+                campaign_refs.picture = Some(first_of(&checksums, found));
                 bulk_picture = Some((name_of(file), found.map_or(first, |(_, bulk)| bulk)));
                 continue;
             }
-            firsts.content.push(first_of(&checksums, found));
+            campaign_refs.content.push(first_of(&checksums, found));
             let most = bulk_file.as_ref().map_or(0, |(_, bulk)| bulk.recipients);
             if let Some((_, bulk)) = found.filter(|(_, bulk)| bulk.recipients > most) {
                 bulk_file = Some((name_of(file), bulk));
@@ -320,33 +325,42 @@ impl Antispam {
         }
         stats::count_lookup(found.is_some());
         (
-            Remembered {
+            History {
                 bulk: Some(found.map_or(first, |(_, bulk)| bulk)),
                 bulk_file,
                 bulk_picture,
-                ..Remembered::default()
+                ..History::default()
             },
-            firsts,
+            campaign_refs,
         )
     }
 
-    /// What the nodes remember of a message and of who sent it, and what it is a copy of. Asked last: others count meanwhile.
-    fn remember(&self, known: Known<'_>, proved: Option<&str>, run: &mut Run) -> (Remembered, Firsts) {
-        let Known { arrival, message, author, checksums } = known;
-        let (mut remembered, firsts) = run.timed(stages::BULK, || self.copies(arrival, message, checksums));
-        remembered.fell_for_honeypot = run.timed(spamtrap::STAGE, || self.has_fallen(arrival.client));
-        let memory = self.memory.read();
-        let claimed = arrival.sender.rsplit('@').next().unwrap_or_default().to_ascii_lowercase();
-        remembered.was_proved = memory.standing(&claimed).is_some_and(|standing| !standing.is_doubtful());
-        let bad = message.files().iter().filter(|file| memory.is_bad_file(&Checksum::of_attachment(file)));
-        remembered.bad_files = run.timed("marked", || bad.map(name_of).collect());
-        remembered.is_marked = run.timed("marked", || memory.is_bad_file(&checksums.of_author(author)));
-        remembered.standing = run.timed("standing", || memory.standing(proved?));
-        (remembered, firsts)
+    /// Reads the shared state. This is the last step, so that the counts are as recent as possible.
+    fn read_history(
+        &self,
+        known: Known<'_>,
+        authenticated: Option<&str>,
+        run: &mut Run,
+    ) -> (History, CampaignRefs) {
+        let Known { input, message, author, checksums } = known;
+        let (mut history, campaign_refs) = run.timed(stages::BULK, || self.copies(input, message, checksums));
+        history.has_spamtrap_hit = run.timed(spamtrap::STAGE, || self.has_spamtrap_hit(input.client));
+        let state = self.state.read();
+        let claimed = input.sender.rsplit('@').next().unwrap_or_default().to_ascii_lowercase();
+        history.was_authenticated =
+            state.reputation(&claimed).is_some_and(|reputation| !reputation.is_doubtful());
+        let bad =
+            message.files().iter().filter(|file| state.is_reported_hash(&Checksum::of_attachment(file)));
+        history.reported_files = run.timed("reported_hash", || bad.map(name_of).collect());
+        history.is_reported =
+            run.timed("reported_hash", || state.is_reported_hash(&checksums.of_author(author)));
+        history.reputation = run.timed("reputation", || state.reputation(authenticated?));
+        (history, campaign_refs)
     }
 }
 
-/// Where a message leads to, and after that where the pages do that are attached: as many as lists are asked about.
+/// Returns up to [`LINKS_MAX`] registrable domains: those of the body's links, then those of HTML
+/// attachments.
 fn sites_of(message: &Message<'_>) -> Vec<String> {
     let links = message.links().iter().chain(message.pages().flat_map(|page| &page.links));
     let mut sites: Vec<String> = Vec::new();
@@ -361,7 +375,7 @@ fn sites_of(message: &Message<'_>) -> Vec<String> {
     sites
 }
 
-/// A field as traces keep it.
+/// Truncates a header value for the trace.
 fn cut(field: &str) -> String {
     let end = field.char_indices().nth(SUBJECT_MAX_CHARS).map_or(field.len(), |(at, _)| at);
     field.get(..end).unwrap_or(field).to_owned()
@@ -371,18 +385,19 @@ fn name_of(file: &Attachment<'_>) -> String {
     file.names.first().unwrap_or(&file.media_type).clone()
 }
 
-pub(crate) fn suspicion(evidence: &Evidence<'_>, findings: &[Finding], antispam: &Antispam) -> Suspicion {
-    let (threshold, now) = (antispam.bulk_threshold(), evidence.remembered);
+pub(crate) fn suspicion(evidence: &Evidence<'_>, results: &[StageResult], antispam: &Antispam) -> Suspicion {
+    let (threshold, now) = (antispam.bulk_threshold(), evidence.history);
     let to_many = |bulk: Bulk| Bulk { recipients: threshold, threshold, ..bulk };
-    let is_spam = |remembered: Remembered| {
-        let of_bulk = stages::of_bulk(&Evidence { remembered: &remembered, ..*evidence });
-        let findings = findings.iter().filter(|finding| finding.stage != stages::BULK).chain(&of_bulk);
-        class_of(findings, &Terms { off: stages::off_by_default(), ..Terms::default() }) != Class::Good
+    let is_spam = |history: History| {
+        let bulk_result = stages::bulk_result(&Evidence { history: &history, ..*evidence });
+        let results = results.iter().filter(|result| result.stage != stages::BULK).chain(&bulk_result);
+        class_of(results, &EffectivePolicy { off: stages::off_by_default(), ..EffectivePolicy::default() })
+            != Class::Ham
     };
     let bulk_picture = now.bulk_picture.clone().map(|(name, bulk)| (name, to_many(bulk)));
     Suspicion {
-        content: is_spam(Remembered { bulk: Some(to_many(now.bulk.unwrap_or_default())), ..now.clone() }),
-        picture: bulk_picture.is_some() && is_spam(Remembered { bulk_picture, ..now.clone() }),
+        content: is_spam(History { bulk: Some(to_many(now.bulk.unwrap_or_default())), ..now.clone() }),
+        picture: bulk_picture.is_some() && is_spam(History { bulk_picture, ..now.clone() }),
     }
 }
 
@@ -397,7 +412,7 @@ fn joined(pieces: &[Bytes]) -> Bytes {
     bytes.into()
 }
 
-/// The address of a message's author, in lower case.
+/// Returns the first From address in lower case, or an empty string.
 pub(crate) fn author_of(message: &Message<'_>) -> String {
     message.authors().first().cloned().unwrap_or_default()
 }

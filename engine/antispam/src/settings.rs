@@ -1,79 +1,98 @@
-//! The mail filter.
+//! The `[filter]` section of the settings.
 
-use estafette_types::{Networks, OutOfRange, check_range};
+use estafette_types::{Networks, OutOfRange, Size, TimeSpan, check_range};
 use serde::{Deserialize, Serialize};
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
-/// Of mail (RFC 5322 §2.1.1).
+/// The maximum length of a line in a message (RFC 5322 §2.1.1).
 const LINE_MAX_BYTES: usize = 998;
 
-/// The mail filter.
+/// The spam and virus filter.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Settings {
-    /// Mail from other servers is filtered.
+    /// Filter the mail that arrives from other servers.
     pub enabled: bool,
-    /// Mail that comes by LMTP too: else it is taken to be filtered by who hands it over.
+    /// Also filter the mail that arrives by LMTP. By default the upstream server is assumed to have
+    /// filtered it.
     pub lmtp: bool,
-    /// Networks whose mail is neither put off nor looked up.
+    /// The client networks that are exempt from greylisting and DNS checks. The default covers
+    /// loopback and private networks.
     pub allow_clients: Networks,
-    /// Clients on the server's deny list are refused as they connect; else at RCPT, so that traces have their senders and recipients.
-    pub refuse_at_connect: bool,
-    /// The first message of unknown senders is put off.
+    /// Reject clients on the server's denylist when they connect. Otherwise they are rejected at
+    /// RCPT, so that traces record the sender and recipients.
+    pub reject_at_connect: bool,
+    /// Greylisting (RFC 6647): defer the first message of an unknown sender with a 451 reply, so
+    /// that only servers that retry get through.
     pub greylist: bool,
-    /// For so long.
-    pub greylist_delay_seconds: u64,
-    /// Then they are trusted for this time after their last message.
-    pub greylist_trust_days: u64,
-    /// Name servers, `address:port`; those of the system when there are none. Clients of private networks are looked up only when
-    /// they are named here.
+    /// The time after which a greylisted sender's retry is accepted.
+    pub greylist_delay: TimeSpan,
+    /// How long after its last message a sender that passed greylisting stays exempt. Range: 1d to
+    /// 3650d.
+    pub greylist_lifetime: TimeSpan,
+    /// The DNS resolvers, each as "address:port". If empty, those of the system are used. DNS
+    /// checks apply to clients in `allow_clients` only if resolvers are listed here.
     pub dns: Vec<SocketAddr>,
-    /// For all look-ups of a message together.
-    pub dns_timeout_ms: u64,
-    /// DNS lists of addresses that send spam; half of them have to agree.
-    pub address_lists: Vec<String>,
-    /// DNS lists of domains that spam links to; half of them have to agree.
-    pub link_lists: Vec<String>,
-    /// Domains that are believed when they vouch for mail that they pass on (ARC): large providers and your own other servers.
+    /// The timeout for all DNS lookups of one message together. Range: 50ms to 30s.
+    pub dns_timeout: TimeSpan,
+    /// The DNS blocklists of client IP addresses (RFC 5782). A client counts as listed if at least
+    /// half of the configured lists agree.
+    pub dnsbl: Vec<String>,
+    /// The DNS blocklists of domains in links. A domain counts as listed if at least half of the
+    /// configured lists agree.
+    pub uribl: Vec<String>,
+    /// The domains whose ARC seals are trusted (RFC 8617), such as large providers and your own
+    /// forwarding servers.
     pub arc_sealers: Vec<String>,
-    /// A file with rules in place of those that the program brings; it is read again when it changes.
+    /// A file with content rules that replace the built-in ones, which `estafette filter rules`
+    /// prints. The file is reloaded when it changes.
     pub rules: PathBuf,
-    /// So many recipients of the same mail make it mass mail.
+    /// The number of recipients in the whole cluster at which near-duplicate messages count as bulk
+    /// mail. Minimum: 2.
     pub bulk_recipients: u32,
-    /// Within this time.
-    pub bulk_window_hours: u64,
-    /// Different mails that are remembered for that; each takes about a KiB of memory.
-    pub campaigns_max: u32,
-    /// Addresses that no person knows: who writes to them is stopped for a day.
-    pub honeypots: Vec<String>,
-    /// What stands before the subject of spam that is delivered all the same.
+    /// The period over which `bulk_recipients` is counted. Range: 1h to 30d.
+    pub bulk_window: TimeSpan,
+    /// The maximum number of distinct messages that bulk detection tracks, at about 1KiB of memory
+    /// each.
+    pub max_campaigns: u32,
+    /// Spamtrap addresses, which no legitimate sender knows. Mail from a client that sends to one
+    /// is deferred for a day.
+    pub spamtraps: Vec<String>,
+    /// The prefix for the subject of spam under the policy mode "tag". At most 100 ASCII
+    /// characters.
     pub tag: String,
-    /// What its first part says then; empty: nothing is added.
+    /// The warning that is added as the first part of tagged spam. If empty, none is added.
     pub tag_text: String,
-    /// The program that reads what stands in pictures, by name or path; without it, or when empty, they are not read.
-    pub pictures: String,
-    /// For a picture.
-    pub pictures_timeout_seconds: u64,
-    /// The socket of clamd, or `host:port`; empty for none.
+    /// The name or path of the Tesseract program (Debian package tesseract-ocr), which extracts
+    /// text from images. If it is empty or not installed, OCR is disabled.
+    pub ocr: String,
+    /// The timeout for the OCR of one image. Maximum: 1m.
+    pub ocr_timeout: TimeSpan,
+    /// The address of clamd: the path of its socket, or "host:port". If empty, mail is not scanned
+    /// for viruses.
     pub antivirus: String,
-    /// Of a message, no more than this is scanned.
-    pub antivirus_max_bytes: usize,
-    /// For an answer of the scanner.
-    pub antivirus_timeout_seconds: u64,
-    /// Without an answer, the message is put off; else it passes with a mark.
+    /// The maximum amount of a message that is scanned for viruses. A larger message counts as
+    /// unscanned, and is rejected if `antivirus_defer` is set.
+    pub antivirus_max_size: Size,
+    /// The timeout for a response from clamd.
+    pub antivirus_timeout: TimeSpan,
+    /// Defer mail with a 451 reply while clamd is unavailable. Otherwise the mail is delivered and
+    /// marked as unscanned.
     pub antivirus_defer: bool,
-    /// How long it is known what was done with a message, and why.
-    pub traces_days: u64,
-    /// How long mail lies in quarantine.
-    pub quarantine_days: u64,
-    /// Where senders reach this server's pages, `https://mail.example.org`: they are told of mail that is kept back, and can
-    /// release it there. Empty: they are not told.
+    /// How long message traces are kept for `estafette trace`. Range: 1d to 3650d.
+    pub trace_retention: TimeSpan,
+    /// How long quarantined messages are kept. Range: 1d to 3650d.
+    pub quarantine_retention: TimeSpan,
+    /// The public base URL of the `http` listener, such as `https://mail.example.org`. If it is
+    /// set, the sender of a quarantined message receives a challenge with a link, and can release
+    /// the message by solving a CAPTCHA.
     pub release_url: String,
-    /// Who released a message is a wanted sender of that account from then on.
-    pub release_allows: bool,
-    /// How long mail lies in Junk folders; 0 for ever.
-    pub junk_days: u64,
+    /// Add a sender who releases a message to the recipient's allowlist.
+    pub allowlist_on_release: bool,
+    /// How long messages are kept in Junk mailboxes. 0 keeps them forever. Otherwise the minimum is
+    /// 1d.
+    pub junk_retention: TimeSpan,
 }
 
 impl Default for Settings {
@@ -82,37 +101,35 @@ impl Default for Settings {
             enabled: true,
             lmtp: false,
             allow_clients: Networks::private(),
-            refuse_at_connect: true,
+            reject_at_connect: true,
             greylist: true,
-            greylist_delay_seconds: 900,
-            greylist_trust_days: 36,
+            greylist_delay: TimeSpan::minutes(15),
+            greylist_lifetime: TimeSpan::days(36),
             dns: Vec::new(),
-            dns_timeout_ms: 3000,
-            address_lists: ["zen.spamhaus.org", "bl.spamcop.net", "psbl.surriel.com"]
-                .map(str::to_owned)
-                .into(),
-            link_lists: ["dbl.spamhaus.org", "multi.surbl.org", "multi.uribl.com"].map(str::to_owned).into(),
+            dns_timeout: TimeSpan::seconds(3),
+            dnsbl: ["zen.spamhaus.org", "bl.spamcop.net", "psbl.surriel.com"].map(str::to_owned).into(),
+            uribl: ["dbl.spamhaus.org", "multi.surbl.org", "multi.uribl.com"].map(str::to_owned).into(),
             arc_sealers: ["google.com", "microsoft.com", "messagingengine.com"].map(str::to_owned).into(),
             rules: PathBuf::new(),
             bulk_recipients: 30,
-            bulk_window_hours: 24,
-            campaigns_max: 1_000_000,
-            honeypots: Vec::new(),
+            bulk_window: TimeSpan::days(1),
+            max_campaigns: 1_000_000,
+            spamtraps: Vec::new(),
             tag: "SPAM:".to_owned(),
             tag_text:
                 "This message is probably spam. Open its links and attachments only if you know who sent it."
                     .to_owned(),
-            pictures: "tesseract".to_owned(),
-            pictures_timeout_seconds: 2,
+            ocr: "tesseract".to_owned(),
+            ocr_timeout: TimeSpan::seconds(2),
             antivirus: String::new(),
-            antivirus_max_bytes: 25 * 1024 * 1024,
-            antivirus_timeout_seconds: 30,
+            antivirus_max_size: Size::mib(25),
+            antivirus_timeout: TimeSpan::seconds(30),
             antivirus_defer: false,
-            traces_days: 30,
-            quarantine_days: 30,
+            trace_retention: TimeSpan::days(30),
+            quarantine_retention: TimeSpan::days(30),
             release_url: String::new(),
-            release_allows: true,
-            junk_days: 30,
+            allowlist_on_release: true,
+            junk_retention: TimeSpan::days(30),
         }
     }
 }
@@ -121,36 +138,36 @@ impl Settings {
     /// Checks the ranges of all values.
     ///
     /// # Errors
-    /// The first setting that is out of range.
+    /// [`OutOfRange`] for the first setting that is out of range.
     pub fn validate(&self) -> Result<(), OutOfRange> {
-        check_range("filter.dns_timeout_ms", (50..=30_000).contains(&self.dns_timeout_ms), "50 to 30000")?;
-        check_range("filter.bulk_recipients", self.bulk_recipients >= 2, "2 or more")?;
-        check_range("filter.bulk_window_hours", (1..=720).contains(&self.bulk_window_hours), "1 to 720")?;
-        check_range(
-            "filter.greylist_trust_days",
-            (1..=3650).contains(&self.greylist_trust_days),
-            "1 to 3650",
-        )?;
-        check_range("filter.traces_days", (1..=3650).contains(&self.traces_days), "1 to 3650")?;
-        check_range("filter.quarantine_days", (1..=3650).contains(&self.quarantine_days), "1 to 3650")?;
+        let dns_timeouts = TimeSpan::from_millis(50)..=TimeSpan::seconds(30);
+        check_range("filter.dns_timeout", dns_timeouts.contains(&self.dns_timeout), "between 50ms and 30s")?;
+        check_range("filter.bulk_recipients", self.bulk_recipients >= 2, "at least 2")?;
+        let windows = TimeSpan::hours(1)..=TimeSpan::days(30);
+        check_range("filter.bulk_window", windows.contains(&self.bulk_window), "between 1h and 30d")?;
+        let day = TimeSpan::days(1);
+        check_range("filter.greylist_lifetime", self.greylist_lifetime >= day, "at least 1d")?;
+        check_range("filter.trace_retention", self.trace_retention >= day, "at least 1d")?;
+        check_range("filter.quarantine_retention", self.quarantine_retention >= day, "at least 1d")?;
+        let keeps_junk = self.junk_retention == TimeSpan::ZERO || self.junk_retention >= day;
+        check_range("filter.junk_retention", keeps_junk, "at least 1d, or 0 to keep messages forever")?;
         let is_url = self.release_url.is_empty() || self.release_url.starts_with("http");
         check_range(
             "filter.release_url",
             is_url && self.release_url.is_ascii(),
-            "http:// or https:// and a name",
+            "an http:// or https:// URL in ASCII",
         )?;
-        let is_short = self.pictures_timeout_seconds <= 60;
-        check_range("filter.pictures_timeout_seconds", is_short, "60 or less")?;
+        check_range("filter.ocr_timeout", self.ocr_timeout <= TimeSpan::minutes(1), "at most 1m")?;
         let has_short_lines = self.tag_text.lines().all(|line| line.len() <= LINE_MAX_BYTES);
         check_range(
             "filter.tag_text",
             has_short_lines && self.tag_text.len() <= 10_000,
-            "10000 bytes, 998 in a line",
+            "at most 10000 bytes, with at most 998 in a line",
         )?;
         check_range(
             "filter.tag",
             self.tag.is_ascii() && self.tag.len() <= 100,
-            "100 ASCII characters or fewer",
+            "at most 100 ASCII characters",
         )
     }
 }

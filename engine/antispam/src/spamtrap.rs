@@ -1,55 +1,58 @@
-//! F-18: clients that wrote to a hidden address. The node that saw it knows at once, so that the rest of that very message is stopped;
-//! the others know when they are told.
+//! Spamtraps: addresses that receive no legitimate mail. A client that sends to one is deferred for
+//! a day.
+//!
+//! The receiving node caches the hit, so that it already applies to the same transaction. Other
+//! nodes learn of it by replication.
 
-use super::envelope_checks::Refused;
+use super::envelope_checks::Rejection;
 use crate::Antispam;
-use estafette_filter::memory::{DAY_MS, Note};
+use estafette_filter::state::{DAY_MS, Event};
 use estafette_filter::verdict::Class;
 use estafette_smtp::Reply;
 use estafette_storage::now_ms;
 use estafette_types::client_network;
 use std::net::IpAddr;
 
-pub(crate) const STAGE: &str = "honeypot";
-/// Clients that a node remembers by itself.
-pub(crate) const FALLEN_MAX: usize = 4096;
-/// How long one is stopped.
-const FALLEN_MS: u64 = DAY_MS;
-/// One that goes on is noted this often, not with each attempt.
+pub(crate) const STAGE: &str = "spamtrap";
+/// The capacity of the local cache of hits.
+pub(crate) const HITS_MAX: usize = 4096;
+/// The time for which a client is deferred after a hit.
+const BLOCK_MS: u64 = DAY_MS;
+/// The shortest interval between two recorded hits of one client.
 const RENEWED_MS: u64 = 10 * 60 * 1000;
 
 impl Antispam {
-    /// Remembers a client that writes to a hidden address, whether there is such a recipient or not.
+    /// Records a hit if `recipient` is a spamtrap. The address need not exist.
     pub fn check_spamtrap(&self, client: IpAddr, recipient: &str) {
         let client = client_network(client);
-        let is_hidden = self.config.honeypots.iter().any(|hidden| hidden.eq_ignore_ascii_case(recipient));
-        if self.config.enabled && is_hidden && !self.fell_here(client, RENEWED_MS) {
-            self.fallen.insert(client, now_ms());
-            self.note(Note::Fell(client));
+        let is_spamtrap = self.config.spamtraps.iter().any(|trap| trap.eq_ignore_ascii_case(recipient));
+        if self.config.enabled && is_spamtrap && !self.has_local_hit(client, RENEWED_MS) {
+            self.spamtrap_hits.insert(client, now_ms());
+            self.publish(Event::SpamtrapHit(client));
         }
     }
 }
 
 impl Antispam {
-    /// Whether a client is stopped now. Takes the lock of the memory.
-    pub(crate) fn has_fallen(&self, client: IpAddr) -> bool {
+    /// Returns whether the client has a current hit. Takes the read lock of the shared state.
+    pub(crate) fn has_spamtrap_hit(&self, client: IpAddr) -> bool {
         let client = client_network(client);
-        self.fell_here(client, FALLEN_MS) || self.memory.read().fell_for_honeypot(client, now_ms(), FALLEN_MS)
+        self.has_local_hit(client, BLOCK_MS) || self.state.read().has_spamtrap_hit(client, now_ms(), BLOCK_MS)
     }
 
-    fn fell_here(&self, client: IpAddr, within_ms: u64) -> bool {
-        self.fallen.get(&client).is_some_and(|time_ms| now_ms().saturating_sub(time_ms) < within_ms)
+    fn has_local_hit(&self, client: IpAddr, within_ms: u64) -> bool {
+        self.spamtrap_hits.get(&client).is_some_and(|time_ms| now_ms().saturating_sub(time_ms) < within_ms)
     }
 }
 
-/// Not refused for good: a large server has many senders, and the good ones among them lose nothing.
-pub(crate) fn put_off(client: IpAddr) -> Refused {
-    let text = "your server wrote to an address that only senders of spam know, please try again tomorrow";
-    Refused {
+/// The reply is temporary, because legitimate senders may share the client's server.
+pub(crate) fn defer(client: IpAddr) -> Rejection {
+    let text = "Client host temporarily blocked after a spamtrap hit, try again later";
+    Rejection {
         stage: STAGE,
-        says: format!("{client} wrote to a hidden address a short while ago"),
+        description: format!("the client {client} hit a spamtrap within the last 24 hours"),
         reply: Reply::new(451, (4, 7, 1), text),
         class: Class::Spam,
-        is_told: true,
+        is_traced: true,
     }
 }

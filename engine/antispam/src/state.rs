@@ -1,9 +1,9 @@
 //! The anti-spam half of the shared-state group: applies batches of events to the filter's state.
 
 use bytes::Bytes;
-use estafette_filter::memory::{self, Batch, Memory, MemoryError, Rows, Visit};
+use estafette_filter::state::{self, Batch, FilterState, Rows, StateError, Visit};
 use estafette_raft::{Context, Machine, MachineError};
-use estafette_storage::{BodyHash, Direction, Family, Read, Transaction};
+use estafette_storage::{BlobHash, Direction, Family, Read, Transaction};
 use parking_lot::RwLock;
 use std::ops::Range;
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use std::sync::Arc;
 const COMMAND: u8 = 2;
 
 /// The local replica of the filter's state.
-pub type StateView = Arc<RwLock<Memory>>;
+pub type StateView = Arc<RwLock<FilterState>>;
 
 pub(crate) fn encode_command(batch: &Batch) -> Vec<u8> {
     [&[COMMAND], batch.encode().as_slice()].concat()
@@ -21,13 +21,13 @@ pub(crate) fn encode_command(batch: &Batch) -> Vec<u8> {
 /// The state machine of the greylist, campaigns, reputation, classifier and traces.
 #[derive(Default)]
 pub struct StateMachine {
-    memory: StateView,
+    state: StateView,
 }
 
 impl StateMachine {
     /// The state, readable after the machine was handed to its group.
     pub fn view(&self) -> StateView {
-        Arc::clone(&self.memory)
+        Arc::clone(&self.state)
     }
 
     /// Whether a command of the shared-state group is meant for this machine.
@@ -41,23 +41,23 @@ impl Machine for StateMachine {
         &mut self,
         context: &Context,
         command: &[u8],
-        _: &[BodyHash],
+        _: &[BlobHash],
         tx: &mut Transaction,
     ) -> Result<Bytes, MachineError> {
         let batch = Batch::decode(command.get(1..).unwrap_or_default()).map_err(machine_error)?;
-        self.memory.write().apply(context.time_ms, batch, &mut StateRows(tx));
+        self.state.write().apply(context.time_ms, batch, &mut StateRows(tx));
         Ok(Bytes::new())
     }
 
     fn ranges(&self) -> Vec<(Family, Range<Vec<u8>>)> {
-        vec![(Family::Traffic, memory::key_range())]
+        vec![(Family::SharedState, state::key_range())]
     }
 
     fn load(&mut self, rows: &dyn Read) -> Result<(), MachineError> {
         let scan = |range: Range<Vec<u8>>, visit: &mut Visit<'_>| {
-            let unreadable = |range: &Range<Vec<u8>>| MemoryError::Row(range.start.clone());
+            let unreadable = |range: &Range<Vec<u8>>| StateError::Row(range.start.clone());
             let found = rows
-                .scan(Family::Traffic, range.clone(), Direction::Forward)
+                .scan(Family::SharedState, range.clone(), Direction::Forward)
                 .map_err(|_| unreadable(&range))?;
             for row in found {
                 let row = row.map_err(|_| unreadable(&range))?;
@@ -65,7 +65,7 @@ impl Machine for StateMachine {
             }
             Ok(())
         };
-        *self.memory.write() = Memory::load(&scan).map_err(machine_error)?;
+        *self.state.write() = FilterState::load(&scan).map_err(machine_error)?;
         Ok(())
     }
 }
@@ -74,21 +74,21 @@ struct StateRows<'a>(&'a mut Transaction);
 
 impl Rows for StateRows<'_> {
     fn put(&mut self, key: Vec<u8>, value: Vec<u8>) {
-        self.0.put(Family::Traffic, key, value);
+        self.0.put(Family::SharedState, key, value);
     }
 
     fn delete(&mut self, key: Vec<u8>) {
-        self.0.delete(Family::Traffic, key);
+        self.0.delete(Family::SharedState, key);
     }
 
     fn delete_range(&mut self, range: Range<Vec<u8>>) {
-        self.0.delete_range(Family::Traffic, range);
+        self.0.delete_range(Family::SharedState, range);
     }
 }
 
-fn machine_error(error: MemoryError) -> MachineError {
+fn machine_error(error: StateError) -> MachineError {
     match error {
-        MemoryError::Version(version) => MachineError::BadCommand { version },
-        MemoryError::Row(key) => MachineError::BadRow { family: Family::Traffic, key },
+        StateError::Version(version) => MachineError::BadCommand { version },
+        StateError::Row(key) => MachineError::BadRow { family: Family::SharedState, key },
     }
 }

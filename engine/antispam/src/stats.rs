@@ -1,62 +1,63 @@
-//! What the filter counts, and how long its work takes: `docs/filter.md` has the names.
+//! The filter's metrics. `docs/reference/metrics.md` lists them.
 //!
-//! Each series is looked up in the registry once, not with every message, and only when it has something to tell.
+//! Each series is registered on first use, and its handle is cached to avoid a lookup per message.
 
 use estafette_filter::Evidence;
-use estafette_filter::stages::{self, ELSEWHERE, STAGES, names};
-use estafette_filter::verdict::{Class, Effect, Finding, Verdict};
+use estafette_filter::stages::{self, POLICY_STAGES, STAGES, names};
+use estafette_filter::verdict::{Class, Effect, StageResult, Verdict};
 use metrics::{Counter, Histogram};
 use parking_lot::Mutex;
 use std::fmt::Write as _;
 use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
-/// Stages, wherever they act.
-const ALL: usize = STAGES.len() + ELSEWHERE.len();
-/// What a finding can mean for a message.
+/// The number of stages, including the policy stages.
+const ALL: usize = STAGES.len() + POLICY_STAGES.len();
+/// The number of values of the `effect` label.
 const EFFECTS: usize = 7;
-/// What a message can be for a recipient.
+/// The number of values of the `verdict` label.
 const CLASSES: usize = 3;
-/// In the place of a stage, where the sum of all decided.
-const BY_POINTS: &str = "points";
+/// The label value for verdicts that the total score decided.
+const BY_SCORE: &str = "score";
 
-/// The series of one stage.
+/// The metric handles of one stage.
 struct Series {
     waits: OnceLock<Histogram>,
-    findings: [OnceLock<Counter>; EFFECTS],
+    results: [OnceLock<Counter>; EFFECTS],
     verdicts: [OnceLock<Counter>; CLASSES],
 }
 
-/// In the order of [`names`]; the last is of [`BY_POINTS`].
+/// Indexed in the order of [`names`]. The last element belongs to [`BY_SCORE`].
 static SERIES: [Series; ALL + 1] = [const {
     Series {
         waits: OnceLock::new(),
-        findings: [const { OnceLock::new() }; EFFECTS],
+        results: [const { OnceLock::new() }; EFFECTS],
         verdicts: [const { OnceLock::new() }; CLASSES],
     }
 }; ALL + 1];
 
 fn series_of(stage: &str) -> Option<(&'static str, &'static Series)> {
-    names().chain([BY_POINTS]).zip(&SERIES).find(|(name, _)| *name == stage)
+    names().chain([BY_SCORE]).zip(&SERIES).find(|(name, _)| *name == stage)
 }
 
-/// Upper bounds of what a stage's work takes.
+/// The bucket bounds of the stage duration histogram.
 const BOUNDS_SECONDS: [&str; 8] = ["0.000001", "0.00001", "0.0001", "0.001", "0.01", "0.1", "1", "+Inf"];
 
-/// The runs of a stage, by the first of [`BOUNDS_SECONDS`] that they were within.
+/// The duration histogram of one stage. Its buckets are not cumulative.
 #[derive(Clone, Copy)]
 struct Work {
     runs: [u64; BOUNDS_SECONDS.len()],
     sum: Duration,
 }
 
-/// In the order of [`names`]. Not in the registry, where to note a run took longer than most stages do.
+/// Indexed in the order of [`names`]. Recording through the registry would cost more than most
+/// stages do.
 static WORK: Mutex<[Work; ALL]> =
     Mutex::new([Work { runs: [0; BOUNDS_SECONDS.len()], sum: Duration::ZERO }; ALL]);
 
-/// The histograms of the stages' work, in Prometheus' text format.
+/// Renders the duration histograms of all stages in the Prometheus text format.
 pub fn stage_seconds() -> String {
-    const NAME: &str = "estafette_filter_stage_seconds";
+    const NAME: &str = "estafette_filter_stage_duration_seconds";
     let (work, mut text) = (*WORK.lock(), format!("# TYPE {NAME} histogram\n"));
     for (stage, Work { runs, sum }) in names().zip(work) {
         let mut count = 0;
@@ -71,12 +72,12 @@ pub fn stage_seconds() -> String {
     text
 }
 
-/// One run of stages. A stage may work in several steps: their sum is noted when this is dropped.
+/// Accumulates the time that each stage spends on one message, and records the totals on drop.
 #[derive(Default)]
 pub(crate) struct Run([Option<Duration>; ALL]);
 
 impl Run {
-    /// Does a step of a stage.
+    /// Runs `step` and adds its duration to the total of `stage`.
     pub(crate) fn timed<T>(&mut self, stage: &str, step: impl FnOnce() -> T) -> T {
         let began = Instant::now();
         let done = step();
@@ -90,10 +91,10 @@ impl Run {
         }
     }
 
-    /// The last step of all stages: they say what they found.
-    pub(crate) fn judge(&mut self, evidence: &Evidence<'_>) -> Vec<Finding> {
+    /// Evaluates all stages and times each of them.
+    pub(crate) fn evaluate(&mut self, evidence: &Evidence<'_>) -> Vec<StageResult> {
         let (mut sums, mut last) = (self.0.iter_mut(), Instant::now());
-        stages::judge_in_turn(evidence, || {
+        stages::evaluate_timed(evidence, || {
             let began = std::mem::replace(&mut last, Instant::now());
             if let Some(sum) = sums.next() {
                 *sum.get_or_insert_default() += last - began;
@@ -115,56 +116,55 @@ impl Drop for Run {
     }
 }
 
-/// Notes how long a stage waited for name servers or for a program.
+/// Records how long a stage waited for DNS or an external program.
 pub(crate) fn waited(stage: &'static str, time: Duration) {
     if let Some((_, series)) = series_of(stage) {
-        let new = || metrics::histogram!("estafette_filter_wait_seconds", "stage" => stage);
+        let new = || metrics::histogram!("estafette_filter_stage_wait_seconds", "stage" => stage);
         series.waits.get_or_init(new).record(time);
     }
 }
 
-/// Notes how long all stages of a message took together.
-pub(crate) fn judged_in(time: Duration) {
+/// Records the duration of a whole scan.
+pub(crate) fn record_scan_duration(time: Duration) {
     static ALL_STAGES: OnceLock<Histogram> = OnceLock::new();
-    ALL_STAGES.get_or_init(|| metrics::histogram!("estafette_filter_seconds")).record(time);
+    ALL_STAGES.get_or_init(|| metrics::histogram!("estafette_filter_scan_duration_seconds")).record(time);
 }
 
-/// Counts a message by whether it is a copy of one that is known.
+/// Counts a campaign lookup, by whether it found a campaign.
 pub(crate) fn count_lookup(is_known: bool) {
     static LOOKUPS: (OnceLock<Counter>, OnceLock<Counter>) = (OnceLock::new(), OnceLock::new());
-    let (counter, mail) = if is_known { (&LOOKUPS.0, "known") } else { (&LOOKUPS.1, "new") };
+    let (counter, mail) = if is_known { (&LOOKUPS.0, "hit") } else { (&LOOKUPS.1, "miss") };
     counter
-        .get_or_init(|| metrics::counter!("estafette_filter_campaign_lookups_total", "mail" => mail))
+        .get_or_init(|| metrics::counter!("estafette_filter_campaign_lookups_total", "result" => mail))
         .increment(1);
 }
 
-/// Counts what a stage found in a message that came, once all of it was scanned.
-pub(crate) fn count_finding(finding: &Finding) {
-    let (place, effect) = match finding.effect {
-        Effect::Points(points) if points > 0.0 => (0, "against"),
-        Effect::Points(points) if points < 0.0 => (1, "for"),
-        Effect::Nothing | Effect::Points(_) => (2, "nothing"),
-        Effect::Allow => (3, "allowed"),
-        Effect::Deny => (4, "denied"),
+/// Counts the final result of one stage on a received message.
+pub(crate) fn count_result(result: &StageResult) {
+    let (place, effect) = match result.effect {
+        Effect::Score(score) if score > 0.0 => (0, "spam"),
+        Effect::Score(score) if score < 0.0 => (1, "ham"),
+        Effect::Nothing | Effect::Score(_) => (2, "neutral"),
+        Effect::Allow => (3, "allow"),
+        Effect::Deny => (4, "deny"),
         Effect::Virus => (5, "virus"),
-        Effect::Failed => (6, "failed"),
+        Effect::Failed => (6, "error"),
     };
-    let Some((stage, series)) = series_of(&finding.stage) else { return };
-    if let Some(counter) = series.findings.get(place) {
-        let new =
-            || metrics::counter!("estafette_filter_findings_total", "stage" => stage, "effect" => effect);
+    let Some((stage, series)) = series_of(&result.stage) else { return };
+    if let Some(counter) = series.results.get(place) {
+        let new = || metrics::counter!("estafette_filter_stage_results_total", "stage" => stage, "effect" => effect);
         counter.get_or_init(new).increment(1);
     }
 }
 
-/// Counts what was decided for a recipient.
+/// Counts the verdict for one recipient.
 pub(crate) fn count_verdict(verdict: &Verdict) {
     let (place, class) = match verdict.class {
-        Class::Good => (0, "good"),
+        Class::Ham => (0, "ham"),
         Class::Spam => (1, "spam"),
         Class::Virus => (2, "virus"),
     };
-    let Some((stage, series)) = series_of(verdict.decided_by.as_deref().unwrap_or(BY_POINTS)) else { return };
+    let Some((stage, series)) = series_of(verdict.decided_by.as_deref().unwrap_or(BY_SCORE)) else { return };
     if let Some(counter) = series.verdicts.get(place) {
         let new =
             || metrics::counter!("estafette_filter_verdicts_total", "stage" => stage, "verdict" => class);
@@ -172,7 +172,7 @@ pub(crate) fn count_verdict(verdict: &Verdict) {
     }
 }
 
-/// Notes that the other nodes will never be told.
-pub(crate) fn count_lost(notes: usize) {
-    metrics::counter!("estafette_filter_notes_lost_total").increment(notes as u64);
+/// Counts events that were dropped without being replicated.
+pub(crate) fn count_lost(events: usize) {
+    metrics::counter!("estafette_filter_events_dropped_total").increment(events as u64);
 }

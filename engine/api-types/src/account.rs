@@ -52,11 +52,11 @@ pub struct Services {
     /// Mail is stored. Without this service the account only forwards.
     pub mailbox: bool,
     /// Mail is forwarded.
-    pub redirect: bool,
+    pub forward: bool,
     /// Mail is distributed to the members of the group.
     pub group: bool,
     /// Auto-replies are sent.
-    pub autoresponders: bool,
+    pub auto_reply: bool,
     /// Mail is scanned for spam.
     pub filter: bool,
     /// Mail is scanned for viruses.
@@ -71,7 +71,7 @@ pub struct AccountAddress {
     /// Whether mail to it is accepted.
     pub enabled: bool,
     /// The usernames and addresses that receive a Bcc of its incoming mail.
-    pub copies_to: Vec<String>,
+    pub bcc: Vec<String>,
 }
 
 /// An account. It never includes the password or its hash.
@@ -102,9 +102,9 @@ pub struct Account {
     /// The shard that stores its mailboxes.
     pub shard: Option<u32>,
     /// The usernames and addresses to which mail is forwarded.
-    pub redirect_to: Vec<String>,
+    pub forward_to: Vec<String>,
     /// Whether forwarded mail is also stored.
-    pub redirect_keeps_copy: bool,
+    pub forward_keeps_copy: bool,
     /// The members, if the account is a group.
     pub members: Vec<String>,
     /// The time of creation, in milliseconds since the Unix epoch.
@@ -202,11 +202,11 @@ pub struct ServicesUpdate {
     /// Mail is stored.
     pub mailbox: Option<bool>,
     /// Mail is forwarded.
-    pub redirect: Option<bool>,
+    pub forward: Option<bool>,
     /// Mail is distributed to the members of the group.
     pub group: Option<bool>,
     /// Auto-replies are sent.
-    pub autoresponders: Option<bool>,
+    pub auto_reply: Option<bool>,
     /// Mail is scanned for spam.
     pub filter: Option<bool>,
     /// Mail is scanned for viruses.

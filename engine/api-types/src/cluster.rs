@@ -15,10 +15,8 @@ pub struct ClusterStatus {
     /// All Raft groups.
     pub groups: Vec<ClusterGroup>,
     /// The migrations in progress, oldest first.
-    #[serde(rename = "moves")]
     pub migrations: Vec<Migration>,
     /// The rate limit of migrations, in KiB per second.
-    #[serde(rename = "move_rate_kib")]
     pub migration_rate_kib: u32,
 }
 
@@ -30,7 +28,6 @@ pub struct ClusterNode {
     /// The address at which other nodes connect to it.
     pub address: String,
     /// The failure domain, such as a rack.
-    #[serde(rename = "label")]
     pub zone: String,
     /// `active`, `leaving` or `dead`; or `failed` or `full` if its store cannot be written.
     pub state: String,
@@ -51,7 +48,7 @@ pub struct ClusterNode {
 /// A Raft group, as reported by its leader.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct ClusterGroup {
-    /// The name: `control`, `traffic` or `shard-N`.
+    /// The name: `control`, `shared-state` or `shard-N`.
     pub group: String,
     /// The node ID of the leader.
     pub leader: Option<u64>,
@@ -67,7 +64,7 @@ pub struct Replica {
     /// The node ID.
     pub node: u64,
     /// True for a voter, false for a learner.
-    pub votes: bool,
+    pub voter: bool,
     /// The number of log entries that it lacks, if known.
     pub lag: Option<u64>,
 }
@@ -84,14 +81,13 @@ pub struct Migration {
     /// The target shard.
     pub to: u32,
     /// The start time, in milliseconds since the Unix epoch.
-    pub begun_ms: u64,
-    /// `waiting`, `sending` or `closing` (the cutover); `not known here` on a node that does not
-    /// host both shards.
+    pub started_ms: u64,
+    /// `waiting`, `copying` or `cutover`; `unknown` on a node that does not host both shards.
     pub phase: String,
     /// The last error. Only the leader of the control group knows it.
     pub problem: Option<String>,
     /// The number of batches that were copied.
-    pub sent: u64,
+    pub batches: u64,
     /// The number of messages in the account.
     pub messages: u64,
     /// The total size of these messages.
@@ -110,7 +106,7 @@ pub struct Comparison {
 pub struct GroupComparison {
     /// The name of the group.
     pub group: String,
-    /// `equal` or `different`; `not known` if a replica does not respond or the replicas were never
+    /// `equal` or `different`; `unknown` if a replica does not respond or the replicas were never
     /// seen at the same log index.
     pub verdict: String,
     /// The checksum of each replica.
@@ -146,7 +142,6 @@ pub struct ClusterUpdate {
     /// The time after which an unreachable node is replaced, in milliseconds.
     pub replace_after_ms: Option<u64>,
     /// The rate limit of migrations, in KiB per second.
-    #[serde(rename = "move_rate_kib")]
     pub migration_rate_kib: Option<u32>,
 }
 
@@ -157,7 +152,6 @@ pub struct NewJoinToken {
     /// The lifetime of the token in milliseconds. The default is 24 hours.
     pub valid_ms: Option<u64>,
     /// The failure domain of the node that joins with the token.
-    #[serde(rename = "label")]
     pub zone: Option<String>,
 }
 
@@ -189,13 +183,12 @@ pub struct NodeUpdate {
     /// The address at which other nodes connect to it.
     pub address: Option<String>,
     /// The failure domain, such as a rack.
-    #[serde(rename = "label")]
     pub zone: Option<String>,
     /// The new state.
     pub state: Option<NodeState>,
 }
 
-/// The body of `POST /cluster/moves`.
+/// The body of `POST /cluster/migrations`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewMigration {
@@ -205,7 +198,7 @@ pub struct NewMigration {
     pub to: Option<u32>,
 }
 
-/// The response to `POST /cluster/moves`. [`ClusterStatus`] shows the progress.
+/// The response to `POST /cluster/migrations`. [`ClusterStatus`] shows the progress.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct StartedMigration {
     /// The account, as named in the request.
@@ -216,7 +209,7 @@ pub struct StartedMigration {
     pub to: u32,
 }
 
-/// The response to `DELETE /cluster/moves/{account}`.
+/// The response to `DELETE /cluster/migrations/{account}`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct AbortedMigration {
     /// The account, as named in the request.
@@ -239,7 +232,6 @@ pub struct RebalanceRequest {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct RebalancePlan {
     /// The migrations that were started, or would be in a dry run.
-    #[serde(rename = "moves")]
     pub migrations: Vec<PlannedMigration>,
     /// Whether this was a dry run.
     pub dry_run: bool,

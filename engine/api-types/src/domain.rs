@@ -54,7 +54,7 @@ pub struct DefaultAddress {
     /// The full address.
     pub address: String,
     /// The usernames and addresses that receive its mail.
-    pub leads_to: Vec<String>,
+    pub destinations: Vec<String>,
 }
 
 /// A domain with its use of the plan.

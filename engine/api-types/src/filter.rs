@@ -43,7 +43,7 @@ pub struct FilterPolicy {
     /// The score at which a message is spam.
     pub threshold: Option<f64>,
     /// The sensitivity of the Bayes classifier, from 1 (strict) to 7 (lenient).
-    pub level: Option<u8>,
+    pub bayes_sensitivity: Option<u8>,
     /// The stages that this scope enables or disables.
     pub stages: BTreeMap<String, bool>,
     /// The allowlist: addresses, domains and patterns with `*`.
@@ -51,7 +51,6 @@ pub struct FilterPolicy {
     /// The denylist, in the same form.
     pub deny: BTreeSet<String>,
     /// The settings after inheritance.
-    #[serde(rename = "in_force")]
     pub effective: EffectivePolicy,
 }
 
@@ -63,7 +62,7 @@ pub struct EffectivePolicy {
     /// The score at which a message is spam.
     pub threshold: f64,
     /// The sensitivity of the Bayes classifier, from 1 (strict) to 7 (lenient).
-    pub level: u8,
+    pub bayes_sensitivity: u8,
     /// The stages that any enclosing scope, or this one, enables or disables.
     pub stages: BTreeMap<String, bool>,
 }
@@ -81,7 +80,7 @@ pub struct FilterPolicyUpdate {
     pub threshold: Option<Option<f64>>,
     /// The sensitivity of the Bayes classifier. It is rounded to an integer.
     #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
-    pub level: Option<Option<f64>>,
+    pub bayes_sensitivity: Option<Option<f64>>,
     /// The stages to enable, disable or inherit.
     pub stages: BTreeMap<String, Option<bool>>,
     /// The senders to add to the allowlist.
@@ -97,7 +96,7 @@ pub struct FilterPolicyUpdate {
 #[serde(rename_all = "snake_case")]
 pub enum Class {
     /// Ham.
-    Good,
+    Ham,
     /// Spam.
     Spam,
     /// Malware.
@@ -108,7 +107,7 @@ impl Class {
     /// The name of the class in JSON.
     pub fn as_str(self) -> &'static str {
         match self {
-            Class::Good => "good",
+            Class::Ham => "ham",
             Class::Spam => "spam",
             Class::Virus => "virus",
         }
@@ -117,12 +116,12 @@ impl Class {
 
 /// The influence of one stage on the verdict.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
-#[serde(rename_all = "snake_case", tag = "effect", content = "points")]
+#[serde(rename_all = "snake_case", tag = "effect", content = "score")]
 pub enum Effect {
     /// The stage does not influence the verdict.
-    Nothing,
+    Neutral,
     /// The stage adds to the score. A negative value indicates ham.
-    Points(f64),
+    Score(f64),
     /// The message is ham, regardless of later stages.
     Allow,
     /// The message is spam, regardless of later stages.
@@ -150,18 +149,28 @@ pub struct Explanation {
     /// The classification.
     pub verdict: Class,
     /// The spam score.
-    #[serde(rename = "points")]
     pub score: f64,
     /// The score at which a message is spam.
     pub threshold: f64,
     /// The reason for the verdict, in one sentence.
-    #[serde(rename = "because")]
     pub reason: String,
+    /// What can be done about the verdict. It is omitted for ham.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub advice: Option<Advice>,
     /// The results of the enabled stages.
     pub stages: Vec<StageScore>,
     /// Set by the command line when it scanned the message without a server.
-    #[serde(rename = "asked", default, skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub note: Option<String>,
+}
+
+/// What can be done about a message that was classified as spam or as a virus.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct Advice {
+    /// The advice for the owner of the mailbox.
+    pub owner: String,
+    /// The advice for an administrator. It names the stage or the policy concerned.
+    pub administrator: String,
 }
 
 /// The result of one stage in an [`Explanation`].
@@ -170,12 +179,10 @@ pub struct StageScore {
     /// The name of the stage.
     pub name: String,
     /// The contribution to the score under the applied policy.
-    #[serde(rename = "points")]
     pub score: f64,
     /// The result before the policy was applied.
     pub effect: Effect,
     /// The result in words.
-    #[serde(rename = "says")]
     pub description: String,
 }
 
@@ -228,12 +235,11 @@ pub struct Trace {
     /// The size in bytes.
     pub size: u64,
     /// The results of the stages.
-    #[serde(rename = "findings")]
     pub results: Vec<StageResult>,
     /// The recipients that the caller may see.
     pub recipients: Vec<TraceRecipient>,
     /// The verdicts without the stages named in the query, if it named any.
-    #[serde(rename = "otherwise", default, skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub what_if: Option<Vec<WhatIf>>,
 }
 
@@ -246,7 +252,6 @@ pub struct StageResult {
     #[serde(flatten)]
     pub effect: Effect,
     /// The result in words.
-    #[serde(rename = "says")]
     pub description: String,
 }
 
@@ -256,12 +261,11 @@ pub struct TraceRecipient {
     /// The envelope address.
     pub address: String,
     /// A stage result for this recipient alone, which replaces the shared one.
-    #[serde(rename = "own", default, skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub recipient_result: Option<StageResult>,
     /// The verdict under the recipient's policy.
     pub verdict: Verdict,
     /// The action taken, such as `delivered to the inbox`.
-    #[serde(rename = "done")]
     pub disposition: String,
 }
 
@@ -271,15 +275,16 @@ pub struct Verdict {
     /// The classification.
     pub class: Class,
     /// The spam score.
-    #[serde(rename = "points")]
     pub score: f64,
     /// The score at which a message is spam.
     pub threshold: f64,
     /// The stage that decided, if the score did not.
     pub decided_by: Option<String>,
     /// The reason for the verdict, in one sentence.
-    #[serde(rename = "because")]
     pub reason: String,
+    /// What can be done about the verdict. It is omitted for ham.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub advice: Option<Advice>,
 }
 
 /// The verdict that a recipient's current policy would give without certain stages.
@@ -308,9 +313,9 @@ pub struct QuarantinedMessage {
     pub status: Option<String>,
 }
 
-/// The form with which a sender releases a quarantined message: `POST /release/{notice}`.
+/// The form with which a sender releases a quarantined message: `POST /release/{bounce}`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct ReleaseForm {
     /// The solution of the CAPTCHA. Case and white space are ignored.
-    pub letters: String,
+    pub captcha: String,
 }

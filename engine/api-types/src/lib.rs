@@ -1,6 +1,6 @@
 //! The requests, queries and responses of the HTTP API, shared by the server and its clients.
 //!
-//! These types are the wire format that `docs/api.md` describes. Their doc comments become the
+//! These types are the wire format that `docs/reference/api.md` describes. Their doc comments become the
 //! descriptions of the OpenAPI schemas. The following conventions hold throughout:
 //!
 //! - Request bodies and queries reject unknown fields. Responses accept them, so that a client can
@@ -8,7 +8,15 @@
 //! - A field of type `Option<Option<T>>` distinguishes an omitted value (`None`) from an explicit
 //!   `null` (`Some(None)`).
 //! - Values are plain strings and numbers. The server validates them, so this crate depends on no
-//!   other crate of the engine.
+//!   other crate of the engine.//!
+//! ```
+//! use estafette_api_types::PlanUpdate;
+//!
+//! let update: PlanUpdate = serde_json::from_str(r#"{"aliases": null}"#)?;
+//! assert_eq!((update.aliases, update.mailboxes), (Some(None), None));
+//! # Ok::<(), serde_json::Error>(())
+//! ```
+
 #![forbid(unsafe_code)]
 
 mod account;
@@ -49,7 +57,7 @@ pub use domain::{
 };
 pub use error::ErrorBody;
 pub use filter::{
-    Class, Effect, EffectivePolicy, ExplainQuery, Explanation, FilterPolicy, FilterPolicyUpdate,
+    Advice, Class, Effect, EffectivePolicy, ExplainQuery, Explanation, FilterPolicy, FilterPolicyUpdate,
     QuarantinedMessage, ReleaseForm, SpamAction, StageResult, StageScore, Trace, TracePage, TraceQuery,
     TraceRecipient, Verdict, WhatIf,
 };

@@ -22,7 +22,7 @@ pub struct QueueQuery {
 #[into_params(parameter_in = Query)]
 pub struct CancelQuery {
     /// Whether the sender receives a DSN (RFC 3464).
-    pub notice: bool,
+    pub bounce: bool,
 }
 
 /// One page of the queue, over all shards.

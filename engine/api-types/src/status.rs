@@ -19,7 +19,6 @@ pub struct NodeStatus {
     /// The state of the store.
     pub health: StoreHealth,
     /// Whether incoming mail is accepted.
-    #[serde(rename = "takes_mail")]
     pub accepts_mail: bool,
     /// The number of domains.
     pub domains: usize,
@@ -67,14 +66,13 @@ impl StoreHealth {
 /// A Raft group, as seen by the responding node.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct GroupStatus {
-    /// `control`, `traffic` or `shard N`.
+    /// `control`, `shared-state` or `shard N`.
     pub name: String,
     /// Whether the group is operating.
     pub running: bool,
     /// The node ID of the leader.
     pub leader: Option<u64>,
     /// Whether the responding node is the leader.
-    #[serde(rename = "leads")]
     pub is_leader: bool,
     /// The current term.
     pub term: u64,
@@ -107,7 +105,7 @@ pub struct DiskSpace {
     /// The size of the file system.
     pub total_bytes: u64,
     /// The reserve. Mail is deferred while less space is free.
-    pub keep_free_bytes: u64,
+    pub min_free_bytes: u64,
 }
 
 /// The response to `GET /limits`: the bounds that an importing client must observe.
@@ -134,6 +132,5 @@ pub struct Readiness {
     /// Whether all groups have a leader and the store has not failed.
     pub ready: bool,
     /// Whether incoming mail is accepted, which also requires free disk space.
-    #[serde(rename = "takes_mail")]
     pub accepts_mail: bool,
 }

@@ -30,7 +30,7 @@ fn names_of_variants_match_their_json() {
     for action in SpamAction::ALL {
         assert_eq!(to_value(action).unwrap(), action.as_str());
     }
-    for class in [Class::Good, Class::Spam, Class::Virus] {
+    for class in [Class::Ham, Class::Spam, Class::Virus] {
         assert_eq!(to_value(class).unwrap(), class.as_str());
     }
     for health in [StoreHealth::Good, StoreHealth::Full, StoreHealth::Failed] {
@@ -39,10 +39,10 @@ fn names_of_variants_match_their_json() {
 }
 
 #[test]
-fn a_stage_result_has_points_only_if_it_scores() {
+fn a_stage_result_has_a_score_only_if_it_contributes() {
     for (effect, expected) in [
-        (Effect::Points(1.5), json!({ "stage": "s", "effect": "points", "points": 1.5, "says": "d" })),
-        (Effect::Deny, json!({ "stage": "s", "effect": "deny", "says": "d" })),
+        (Effect::Score(1.5), json!({ "stage": "s", "effect": "score", "score": 1.5, "description": "d" })),
+        (Effect::Deny, json!({ "stage": "s", "effect": "deny", "description": "d" })),
     ] {
         let result = StageResult { stage: "s".to_owned(), effect, description: "d".to_owned() };
         assert_eq!(to_value(&result).unwrap(), expected);
@@ -52,8 +52,8 @@ fn a_stage_result_has_points_only_if_it_scores() {
 
 #[test]
 fn schemas_use_the_names_on_the_wire() {
-    let schema = to_value(FilterPolicy::schema()).unwrap();
-    assert!(schema["properties"]["in_force"].is_object() && schema["properties"]["effective"].is_null());
+    let schema = to_value(Attachment::schema()).unwrap();
+    assert!(schema["properties"]["type"].is_object() && schema["properties"]["media_type"].is_null());
     assert!(to_value(PlanUpdate::schema()).unwrap()["required"].is_null());
     let parameters = to_value(ImportQuery::into_params(|| None)).unwrap();
     let required = parameters.as_array().unwrap().iter().filter(|parameter| parameter["required"] == true);

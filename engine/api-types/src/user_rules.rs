@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-/// The body of `PUT /accounts/{account}/redirection`.
+/// The body of `PUT /accounts/{account}/forward`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Forward {
@@ -14,7 +14,7 @@ pub struct Forward {
     pub keep_copy: bool,
 }
 
-/// The body of `PUT /accounts/{account}/addresses/{address}/copies`.
+/// The body of `PUT /accounts/{account}/addresses/{address}/bcc`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Bcc {
@@ -22,7 +22,7 @@ pub struct Bcc {
     pub to: Vec<String>,
 }
 
-/// An auto-reply (vacation) rule, as listed by `/accounts/{account}/responders`.
+/// An auto-reply (vacation) rule, as listed by `/accounts/{account}/auto-replies`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct AutoReply {
     /// The name, unique within the account.
@@ -48,14 +48,14 @@ pub struct AutoReply {
     /// The maximum number of replies to one address per day.
     pub per_day: u32,
     /// The minimum interval between replies to one address, in milliseconds.
-    pub pause_ms: u64,
+    pub interval_ms: u64,
     /// The number of addresses that are tracked for these limits.
-    pub remembered: u32,
+    pub max_tracked: u32,
     /// The destination that also receives the mail while the rule is active.
     pub forward_to: Option<String>,
 }
 
-/// The body of `PUT /accounts/{account}/responders/{name}`, which replaces the whole rule.
+/// The body of `PUT /accounts/{account}/auto-replies/{name}`, which replaces the whole rule.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct NewAutoReply {
@@ -80,9 +80,9 @@ pub struct NewAutoReply {
     /// The maximum number of replies to one address per day.
     pub per_day: Option<u32>,
     /// The minimum interval between replies to one address, in milliseconds.
-    pub pause_ms: Option<u64>,
+    pub interval_ms: Option<u64>,
     /// The number of addresses that are tracked for these limits.
-    pub remembered: Option<u32>,
+    pub max_tracked: Option<u32>,
     /// The destination that also receives the mail while the rule is active.
     pub forward_to: Option<String>,
 }
@@ -99,9 +99,9 @@ pub struct Attachment {
     pub size: u64,
 }
 
-/// The response of `/accounts/{account}/rules`.
+/// The response of `/accounts/{account}/script`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct SieveScript {
     /// The source of the Sieve script (RFC 5228), if the account has one.
-    pub rules: Option<String>,
+    pub script: Option<String>,
 }

@@ -42,6 +42,7 @@ async fn with_usage(api: &Api, infos: Vec<AccountInfo>) -> Vec<wire::AccountDeta
     infos.into_iter().map(with_usage).collect()
 }
 
+/// Returns the caller's own account.
 pub(super) async fn me(
     State(api): State<Api>,
     caller: Caller,
@@ -50,6 +51,7 @@ pub(super) async fn me(
     details(&api, id).await.map(Json)
 }
 
+/// Lists the accounts that the caller may see.
 pub(super) async fn list(
     State(api): State<Api>,
     caller: Caller,
@@ -95,6 +97,7 @@ fn all_accounts(directory: &Directory, caller: Caller, params: &wire::ListQuery)
     Page { items: accounts.map(|account| directory.account_info(account)).collect(), more }
 }
 
+/// Returns an account with its storage use.
 pub(super) async fn show(
     State(api): State<Api>,
     caller: Caller,
@@ -104,6 +107,7 @@ pub(super) async fn show(
     details(&api, id).await.map(Json)
 }
 
+/// Creates an account.
 pub(super) async fn create(
     State(api): State<Api>,
     caller: Caller,
@@ -139,10 +143,11 @@ pub(super) async fn create(
 pub(super) async fn ensure_mailboxes(api: &Api, account: AccountId) {
     let Some(at) = api.mail.account_ref(account) else { return };
     if let Err(error) = api.mail.execute(at, Action::Ensure, Vec::new()).await {
-        tracing::warn!(account = account.0, %error, "the mailboxes of a new account are not there yet");
+        tracing::warn!(account = account.0, %error, "cannot create the default mailboxes of a new account");
     }
 }
 
+/// Changes an account.
 pub(super) async fn change(
     State(api): State<Api>,
     caller: Caller,
@@ -163,6 +168,7 @@ pub(super) async fn change(
     details(&api, account).await.map(Json)
 }
 
+/// Deletes an account with all its mail.
 pub(super) async fn delete(
     State(api): State<Api>,
     caller: Caller,
@@ -179,6 +185,7 @@ pub(super) async fn delete(
     Ok(Json(wire::Deletion { accounts: 1, purged }))
 }
 
+/// Sets a password, or generates one.
 pub(super) async fn set_password(
     State(api): State<Api>,
     caller: Caller,
@@ -200,6 +207,7 @@ pub(super) async fn set_password(
     Ok(Json(wire::Credentials { username: account.username.to_string(), password: password.generated }))
 }
 
+/// Removes the password, which prevents logins.
 pub(super) async fn remove_password(
     State(api): State<Api>,
     caller: Caller,

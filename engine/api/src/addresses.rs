@@ -29,6 +29,7 @@ pub(super) fn find(
     Ok((account.id, local))
 }
 
+/// Adds an address to an account. The domain may be omitted.
 pub(super) async fn add(
     State(api): State<Api>,
     caller: Caller,
@@ -39,6 +40,7 @@ pub(super) async fn add(
     accounts::details(&api, account).await.map(Json)
 }
 
+/// Enables or disables an address.
 pub(super) async fn enable(
     State(api): State<Api>,
     caller: Caller,
@@ -51,6 +53,7 @@ pub(super) async fn enable(
     accounts::details(&api, account).await.map(Json)
 }
 
+/// Removes an address from an account.
 pub(super) async fn remove(
     State(api): State<Api>,
     caller: Caller,

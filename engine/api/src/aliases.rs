@@ -13,13 +13,14 @@ fn info(directory: &Directory, id: AliasId) -> Result<wire::Alias, ApiError> {
     Ok(convert::alias(directory.alias_info(directory.alias(id).ok_or(Refusal::UnknownAlias)?)))
 }
 
+/// Lists the aliases of a domain, including its default addresses.
 pub(super) async fn list(
     State(api): State<Api>,
     caller: Caller,
     QueryParams(params): QueryParams<wire::ListQuery>,
 ) -> Result<Json<wire::Page<wire::Alias>>, ApiError> {
     let Some(name) = &params.domain else {
-        return Err(ApiError::field("domain", "say of which domain"));
+        return Err(ApiError::field("domain", "this parameter is required"));
     };
     let directory = api.directory();
     let domain = caller.domain(&directory, name)?.id;
@@ -28,6 +29,7 @@ pub(super) async fn list(
     Ok(Json(convert::page(page, convert::alias)))
 }
 
+/// Returns an alias.
 pub(super) async fn show(
     State(api): State<Api>,
     caller: Caller,
@@ -38,6 +40,7 @@ pub(super) async fn show(
     Ok(Json(convert::alias(directory.alias_info(&alias))))
 }
 
+/// Creates an alias.
 pub(super) async fn create(
     State(api): State<Api>,
     caller: Caller,
@@ -62,6 +65,7 @@ pub(super) async fn create(
     Ok((StatusCode::CREATED, Json(info(&api.directory(), id)?)))
 }
 
+/// Changes an alias.
 pub(super) async fn change(
     State(api): State<Api>,
     caller: Caller,
@@ -93,6 +97,7 @@ pub(super) async fn change(
     Ok(Json(info(&api.directory(), alias)?))
 }
 
+/// Deletes an alias.
 pub(super) async fn delete(
     State(api): State<Api>,
     caller: Caller,

@@ -9,12 +9,12 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::{HeaderMap, header};
 use estafette_api_types as wire;
-use estafette_delivery::user_rules::files::{self, FILES_MAX, PoolFile};
+use estafette_delivery::user_rules::files::{self, AttachmentFile, FILES_MAX};
 use estafette_directory::Refusal;
 use estafette_mailbox::{
     AccountRef, Action, DeliveryId, Flags, MailboxName, NewMessage, Response, Target, read,
 };
-use estafette_raft::NewBody;
+use estafette_raft::NewBlob;
 use estafette_types::{AccountId, Uid, UidSet};
 
 /// The maximum length of a file name in characters.
@@ -30,6 +30,7 @@ fn listing(api: &Api, at: AccountRef) -> Result<Json<wire::Page<wire::Attachment
     Ok(Json(wire::Page::complete(items.collect())))
 }
 
+/// Lists the files that auto-replies can attach.
 pub(super) async fn list(
     State(api): State<Api>,
     caller: Caller,
@@ -39,7 +40,7 @@ pub(super) async fn list(
     listing(&api, at)
 }
 
-/// Stores a file, replacing any file of the same name.
+/// Stores the body as a file of at most 10 MiB, replacing any file of the same name.
 pub(super) async fn put(
     State(api): State<Api>,
     caller: Caller,
@@ -52,7 +53,7 @@ pub(super) async fn put(
     // The name is stored in a header, which loses extra spaces and decodes `=?` as an encoded word.
     let is_odd = name.trim() != name || name.contains("=?") || name.contains("  ");
     if name.is_empty() || is_odd || name.chars().count() > NAME_MAX_CHARS || name.chars().any(is_bad) {
-        return Err(ApiError::field("name", "no name for a file"));
+        return Err(ApiError::field("name", "invalid file name"));
     }
     let media_type = headers.get(header::CONTENT_TYPE).and_then(|value| value.to_str().ok());
     let media_type = media_type.filter(|kind| kind.contains('/')).unwrap_or("application/octet-stream");
@@ -62,7 +63,7 @@ pub(super) async fn put(
     if same.is_empty() && before.len() >= FILES_MAX {
         return Err(Refusal::TooMany { field: "files".to_owned(), max: FILES_MAX as u64 }.into());
     }
-    let body = NewBody::of(PoolFile::new(&name, media_type).message(&content));
+    let body = NewBlob::of(AttachmentFile::new(&name, media_type).message(&content));
     let mut message = [0; 16];
     getrandom::fill(&mut message).map_err(|_| estafette_mailstore::Error::Random)?;
     let action = Action::Deliver {
@@ -72,7 +73,7 @@ pub(super) async fn put(
             flags: Flags::default(),
             internal_date_ms: None,
             size: body.len(),
-            body: body.hash(),
+            blob: body.hash(),
         },
         quota: account.quota_bytes,
     };
@@ -83,6 +84,7 @@ pub(super) async fn put(
     listing(&api, locate(&api, account.id).await?)
 }
 
+/// Deletes a file.
 pub(super) async fn delete(
     State(api): State<Api>,
     caller: Caller,

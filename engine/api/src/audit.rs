@@ -30,6 +30,7 @@ fn to_wire(entry: AuditEntry) -> wire::AuditEntry {
     }
 }
 
+/// Returns the audit log, newest first.
 pub(super) async fn list(
     State(api): State<Api>,
     caller: Caller,

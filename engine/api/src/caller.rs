@@ -38,17 +38,17 @@ impl FromRequestParts<Api> for Caller {
         if api.access == Access::LocalSocket {
             return Ok(Caller { actor: Actor::Console, origin: Origin::LocalSocket });
         }
-        refuse_other_sites(parts)?;
+        reject_cross_site(parts)?;
         let (name, password) = credentials(parts)?;
         let from = client(parts);
         match api.auth.login("http", &name, &password, from).await {
             Outcome::Accepted(account) => {
                 Ok(Caller { actor: Actor::Account(account.id), origin: Origin::Client(from) })
             }
-            Outcome::Wrong => Err(ApiError::WrongLogin),
+            Outcome::InvalidCredentials => Err(ApiError::AuthenticationFailed),
             Outcome::Disabled => Err(ApiError::AccountDisabled),
-            Outcome::TooMany => Err(ApiError::TooManyFailures),
-            Outcome::Unavailable => Err(ApiError::LoginLater),
+            Outcome::RateLimited => Err(ApiError::TooManyFailures),
+            Outcome::Unavailable => Err(ApiError::AuthenticationUnavailable),
         }
     }
 }
@@ -60,27 +60,27 @@ fn client(parts: &Parts) -> IpAddr {
 
 /// Prevents cross-site request forgery. Browsers attach cached credentials to requests from other
 /// sites, but mark such requests with `Sec-Fetch-Site`.
-fn refuse_other_sites(parts: &Parts) -> Result<(), ApiError> {
+fn reject_cross_site(parts: &Parts) -> Result<(), ApiError> {
     let safe = matches!(parts.method, Method::GET | Method::HEAD);
     let site = parts.headers.get("sec-fetch-site").map(|value| value.as_bytes());
     match site {
         Some(b"same-origin" | b"none") | None => Ok(()),
         Some(_) if safe => Ok(()),
-        Some(_) => Err(ApiError::OtherSite),
+        Some(_) => Err(ApiError::CrossSiteRequest),
     }
 }
 
 /// Extracts the username and password of Basic authentication (RFC 7617 §2).
 pub(super) fn credentials(parts: &Parts) -> Result<(String, String), ApiError> {
-    let value = parts.headers.get(header::AUTHORIZATION).ok_or(ApiError::LoginNeeded)?;
-    let text = value.to_str().map_err(|_| ApiError::LoginNeeded)?;
-    let (scheme, encoded) = text.split_once(' ').ok_or(ApiError::LoginNeeded)?;
+    let value = parts.headers.get(header::AUTHORIZATION).ok_or(ApiError::AuthenticationRequired)?;
+    let text = value.to_str().map_err(|_| ApiError::AuthenticationRequired)?;
+    let (scheme, encoded) = text.split_once(' ').ok_or(ApiError::AuthenticationRequired)?;
     if !scheme.eq_ignore_ascii_case("basic") || text.len() > AUTHORIZATION_MAX_BYTES {
-        return Err(ApiError::LoginNeeded);
+        return Err(ApiError::AuthenticationRequired);
     }
-    let bytes = BASE64_STANDARD.decode(encoded.trim()).map_err(|_| ApiError::LoginNeeded)?;
-    let pair = String::from_utf8(bytes).map_err(|_| ApiError::LoginNeeded)?;
-    let (name, password) = pair.split_once(':').ok_or(ApiError::LoginNeeded)?;
+    let bytes = BASE64_STANDARD.decode(encoded.trim()).map_err(|_| ApiError::AuthenticationRequired)?;
+    let pair = String::from_utf8(bytes).map_err(|_| ApiError::AuthenticationRequired)?;
+    let (name, password) = pair.split_once(':').ok_or(ApiError::AuthenticationRequired)?;
     Ok((name.to_owned(), password.to_owned()))
 }
 

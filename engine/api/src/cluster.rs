@@ -19,6 +19,7 @@ fn node_state(state: wire::NodeState) -> NodeState {
     }
 }
 
+/// Returns the nodes, Raft groups and migrations of the cluster.
 pub(super) async fn show(
     State(api): State<Api>,
     caller: Caller,
@@ -27,6 +28,7 @@ pub(super) async fn show(
     Ok(Json(api.cluster.status().await))
 }
 
+/// Compares the replicas of all groups by checksum. This reads every row on every node.
 pub(super) async fn compare(
     State(api): State<Api>,
     caller: Caller,
@@ -35,12 +37,14 @@ pub(super) async fn compare(
     Ok(Json(wire::Comparison { groups: api.cluster.compare_replicas().await }))
 }
 
+/// Creates a cluster from a standalone node. It can be repeated until another node has joined.
 pub(super) async fn init(State(api): State<Api>, caller: Caller) -> Result<Json<wire::NodeRef>, ApiError> {
     caller.require_operator(&api.directory())?;
     api.membership.init(caller.actor, caller.origin).await?;
     Ok(Json(wire::NodeRef { node: api.peers.id().0 }))
 }
 
+/// Issues a join token.
 pub(super) async fn token(
     State(api): State<Api>,
     caller: Caller,
@@ -53,6 +57,7 @@ pub(super) async fn token(
     Ok(Json(wire::JoinToken { token: token.text().to_string(), valid_ms }))
 }
 
+/// Changes the address, zone or state of a node.
 pub(super) async fn change_node(
     State(api): State<Api>,
     caller: Caller,
@@ -62,7 +67,7 @@ pub(super) async fn change_node(
     caller.require_operator(&api.directory())?;
     let changes = [
         input.address.map(NodeChange::Address),
-        input.zone.map(NodeChange::Label),
+        input.zone.map(NodeChange::Zone),
         input.state.map(node_state).map(NodeChange::State),
     ];
     for change in changes.into_iter().flatten() {
@@ -72,6 +77,7 @@ pub(super) async fn change_node(
     Ok(Json(wire::Empty {}))
 }
 
+/// Removes a node that has no replicas.
 pub(super) async fn remove_node(
     State(api): State<Api>,
     caller: Caller,
@@ -83,6 +89,7 @@ pub(super) async fn remove_node(
     Ok(Json(wire::Empty {}))
 }
 
+/// Changes the settings of the cluster.
 pub(super) async fn set(
     State(api): State<Api>,
     caller: Caller,
@@ -100,7 +107,8 @@ pub(super) async fn set(
             });
         }
     }
-    changes.extend(input.migration_rate_kib.map(|kib_per_second| Change::SetMoveRate { kib_per_second }));
+    changes
+        .extend(input.migration_rate_kib.map(|kib_per_second| Change::SetMigrationRate { kib_per_second }));
     for change in changes {
         api.peers.change(caller.actor, caller.origin, change).await?;
     }

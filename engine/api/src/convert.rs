@@ -6,8 +6,9 @@ use estafette_api_types as wire;
 use estafette_directory::{
     AccountInfo, AliasInfo, DomainInfo, DomainSummary, Page, PlanInfo, QuotaChoice, Role, SpamMode, UsageInfo,
 };
-use estafette_filter::memory::Trace;
-use estafette_filter::verdict::{Class, Effect, Finding, Terms, Verdict, points_of};
+use estafette_filter::explain;
+use estafette_filter::state::Trace;
+use estafette_filter::verdict::{Class, Effect, EffectivePolicy, StageResult, Verdict, score_of};
 
 pub(super) fn page<T, U>(page: Page<T>, convert: fn(T) -> U) -> wire::Page<U> {
     wire::Page { items: page.items.into_iter().map(convert).collect(), more: page.more }
@@ -65,7 +66,7 @@ pub(super) fn account(account: AccountInfo) -> wire::Account {
     let addresses = account.addresses.into_iter().map(|address| wire::AccountAddress {
         address: address.address,
         enabled: address.enabled,
-        copies_to: address.copies_to,
+        bcc: address.bcc,
     });
     wire::Account {
         id: account.id,
@@ -81,9 +82,9 @@ pub(super) fn account(account: AccountInfo) -> wire::Account {
         },
         services: wire::Services {
             mailbox: account.services.mailbox,
-            redirect: account.services.redirect,
+            forward: account.services.redirect,
             group: account.services.group,
-            autoresponders: account.services.autoresponders,
+            auto_reply: account.services.autoresponders,
             filter: account.services.filter,
             antivirus: account.services.antivirus,
         },
@@ -91,8 +92,8 @@ pub(super) fn account(account: AccountInfo) -> wire::Account {
         locked: account.locked,
         has_password: account.has_password,
         shard: account.shard,
-        redirect_to: account.redirect_to,
-        redirect_keeps_copy: account.redirect_keeps_copy,
+        forward_to: account.redirect_to,
+        forward_keeps_copy: account.redirect_keeps_copy,
         members: account.members,
         created_ms: account.created_ms,
         password_ms: account.password_ms,
@@ -150,7 +151,7 @@ pub(super) fn spam_action(mode: SpamMode) -> wire::SpamAction {
 
 fn class(class: Class) -> wire::Class {
     match class {
-        Class::Good => wire::Class::Good,
+        Class::Ham => wire::Class::Ham,
         Class::Spam => wire::Class::Spam,
         Class::Virus => wire::Class::Virus,
     }
@@ -158,8 +159,8 @@ fn class(class: Class) -> wire::Class {
 
 fn effect(effect: &Effect) -> wire::Effect {
     match effect {
-        Effect::Points(score) => wire::Effect::Points(*score),
-        Effect::Nothing => wire::Effect::Nothing,
+        Effect::Score(score) => wire::Effect::Score(*score),
+        Effect::Nothing => wire::Effect::Neutral,
         Effect::Allow => wire::Effect::Allow,
         Effect::Deny => wire::Effect::Deny,
         Effect::Virus => wire::Effect::Virus,
@@ -167,30 +168,41 @@ fn effect(effect: &Effect) -> wire::Effect {
     }
 }
 
-pub(super) fn verdict(verdict: Verdict) -> wire::Verdict {
+fn advice<'a>(
+    verdict: &Verdict,
+    results: impl IntoIterator<Item = &'a StageResult, IntoIter: Clone>,
+) -> Option<wire::Advice> {
+    let explain::Advice { owner, administrator } = explain::advice(verdict, results)?;
+    Some(wire::Advice { owner, administrator })
+}
+
+/// Converts a recipient's verdict. `own` is the recipient's own stage result, if there is one.
+pub(super) fn verdict(verdict: Verdict, own: Option<&StageResult>, results: &[StageResult]) -> wire::Verdict {
     wire::Verdict {
+        advice: advice(&verdict, own.into_iter().chain(results)),
         class: class(verdict.class),
-        score: verdict.points,
+        score: verdict.score,
         threshold: verdict.threshold,
         decided_by: verdict.decided_by,
-        reason: verdict.because,
+        reason: verdict.reason,
     }
 }
 
 /// Describes a verdict together with the results of the stages that `terms` enables.
-pub fn explanation(verdict: Verdict, findings: &[Finding], terms: &Terms) -> wire::Explanation {
-    let enabled = findings.iter().filter(|finding| terms.counts(&finding.stage));
-    let stages = enabled.map(|finding| wire::StageScore {
-        name: finding.stage.clone(),
-        score: points_of(finding, terms),
-        effect: effect(&finding.effect),
-        description: finding.says.clone(),
+pub fn explanation(verdict: Verdict, results: &[StageResult], terms: &EffectivePolicy) -> wire::Explanation {
+    let enabled = results.iter().filter(|result| terms.counts(&result.stage));
+    let stages = enabled.map(|result| wire::StageScore {
+        name: result.stage.clone(),
+        score: score_of(result, terms),
+        effect: effect(&result.effect),
+        description: result.description.clone(),
     });
     wire::Explanation {
+        advice: advice(&verdict, results),
         verdict: class(verdict.class),
-        score: verdict.points,
+        score: verdict.score,
         threshold: verdict.threshold,
-        reason: verdict.because,
+        reason: verdict.reason,
         stages: stages.collect(),
         note: None,
     }
@@ -198,16 +210,16 @@ pub fn explanation(verdict: Verdict, findings: &[Finding], terms: &Terms) -> wir
 
 /// Converts a trace. The delivery ID and the account IDs of recipients are internal and left out.
 pub(super) fn trace(trace: Trace, what_if: Option<Vec<wire::WhatIf>>) -> wire::Trace {
-    let result = |finding: Finding| wire::StageResult {
-        stage: finding.stage,
-        effect: effect(&finding.effect),
-        description: finding.says,
+    let result = |result: StageResult| wire::StageResult {
+        stage: result.stage,
+        effect: effect(&result.effect),
+        description: result.description,
     };
     let recipients = trace.recipients.into_iter().map(|recipient| wire::TraceRecipient {
         address: recipient.address,
-        recipient_result: recipient.own.map(result),
-        verdict: verdict(recipient.verdict),
-        disposition: recipient.done,
+        verdict: verdict(recipient.verdict, recipient.recipient_result.as_ref(), &trace.results),
+        recipient_result: recipient.recipient_result.map(result),
+        disposition: recipient.disposition,
     });
     wire::Trace {
         id: trace.id,
@@ -218,8 +230,8 @@ pub(super) fn trace(trace: Trace, what_if: Option<Vec<wire::WhatIf>>) -> wire::T
         subject: trace.subject,
         message_id: trace.message_id,
         size: trace.size,
-        results: trace.findings.into_iter().map(result).collect(),
         recipients: recipients.collect(),
+        results: trace.results.into_iter().map(result).collect(),
         what_if,
     }
 }

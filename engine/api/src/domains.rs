@@ -10,7 +10,7 @@ use axum::http::StatusCode;
 use estafette_api_types as wire;
 use estafette_directory::{
     Administrator, CatchAll, Change, DEFAULT_ADDRESSES, Directory, DomainChange, DomainInfo, HostedDomain,
-    NewAccount, NewDomain, PAGE_MAX, Page, Refusal, Reply, Standing,
+    NewAccount, NewDomain, PAGE_MAX, Page, PlanSource, Refusal, Reply,
 };
 use estafette_types::{Address, Domain, DomainId, LocalPart, ShardId};
 
@@ -18,6 +18,7 @@ fn domain_name(text: &str) -> Result<Domain, ApiError> {
     Domain::parse(text).map_err(|error| ApiError::field("name", format!("'{text}': {error}")))
 }
 
+/// Lists the domains that the caller manages.
 pub(super) async fn list(
     State(api): State<Api>,
     caller: Caller,
@@ -66,10 +67,11 @@ fn default_address(directory: &Directory, domain: &HostedDomain, name: &str) -> 
     let address = Address { local: LocalPart::parse(name).ok()?, domain: domain.name.clone() };
     let alias = directory.alias_at(&address).map(|alias| directory.alias_info(alias).destinations);
     let account = directory.account_at(&address).map(|account| account.username.to_string());
-    let leads_to: Vec<String> = account.into_iter().chain(alias.into_iter().flatten()).collect();
-    Some(wire::DefaultAddress { address: address.to_string(), leads_to })
+    let destinations: Vec<String> = account.into_iter().chain(alias.into_iter().flatten()).collect();
+    Some(wire::DefaultAddress { address: address.to_string(), destinations })
 }
 
+/// Returns a domain with its use of the plan.
 pub(super) async fn show(
     State(api): State<Api>,
     caller: Caller,
@@ -80,12 +82,18 @@ pub(super) async fn show(
     details(&directory, domain).map(Json)
 }
 
-fn standing(directory: &Directory, caller: Caller, input: &wire::NewDomain) -> Result<Standing, ApiError> {
+fn plan_source(
+    directory: &Directory,
+    caller: Caller,
+    input: &wire::NewDomain,
+) -> Result<PlanSource, ApiError> {
     match (&input.plan, &input.subdomain_of) {
-        (Some(plan), None) => Ok(Standing::Plan(caller.plan(directory, plan)?.id)),
-        (None, Some(of)) => Ok(Standing::Subdomain { of: caller.domain(directory, of)?.id }),
-        (None, None) => Err(ApiError::field("plan", "name a plan, or the domain above in 'subdomain_of'")),
-        (Some(_), Some(_)) => Err(ApiError::field("plan", "a sub-domain has no plan of its own")),
+        (Some(plan), None) => Ok(PlanSource::Plan(caller.plan(directory, plan)?.id)),
+        (None, Some(of)) => Ok(PlanSource::Subdomain { of: caller.domain(directory, of)?.id }),
+        (None, None) => Err(ApiError::field("plan", "either 'plan' or 'subdomain_of' is required")),
+        (Some(_), Some(_)) => {
+            Err(ApiError::field("plan", "a subdomain shares the plan of its parent; omit 'plan'"))
+        }
     }
 }
 
@@ -113,6 +121,7 @@ async fn new_administrator(
     Ok((Administrator::New(account), password.generated))
 }
 
+/// Creates a domain with its administrator and its default addresses.
 pub(super) async fn create(
     State(api): State<Api>,
     caller: Caller,
@@ -120,11 +129,11 @@ pub(super) async fn create(
 ) -> Result<(StatusCode, Json<wire::CreatedDomain>), ApiError> {
     let name = domain_name(&input.name)?;
     let contact = input.contact.as_deref().map(|text| extract::address("contact", text)).transpose()?;
-    let (standing, shard) = {
+    let (plan_source, shard) = {
         let directory = api.directory();
         caller.require_administrator(&directory)?;
-        let standing = standing(&directory, caller, &input)?;
-        (standing, directory.emptiest_shard().ok_or(ApiError::NotReady)?)
+        let plan_source = plan_source(&directory, caller, &input)?;
+        (plan_source, directory.emptiest_shard().ok_or(ApiError::NotReady)?)
     };
     let (administrator, password) = match &input.administrator {
         Some(account) => (Administrator::Existing(caller.account(&api.directory(), account)?.id), None),
@@ -136,7 +145,7 @@ pub(super) async fn create(
     let new = NewDomain {
         name,
         prefix: input.prefix,
-        standing,
+        plan_source,
         description: input.description,
         contact,
         default_quota_bytes: input.default_quota_bytes,
@@ -150,6 +159,7 @@ pub(super) async fn create(
     Ok((StatusCode::CREATED, Json(wire::CreatedDomain { details, administrator })))
 }
 
+/// Changes a domain.
 pub(super) async fn change(
     State(api): State<Api>,
     caller: Caller,
@@ -180,6 +190,7 @@ pub(super) async fn change(
     details(&api.directory(), domain).map(Json)
 }
 
+/// Deletes a domain with all its accounts and their mail.
 pub(super) async fn delete(
     State(api): State<Api>,
     caller: Caller,
@@ -197,7 +208,8 @@ pub(super) async fn delete(
     Ok(Json(wire::Deletion { accounts, purged }))
 }
 
-pub(super) async fn add_name(
+/// Adds a domain alias.
+pub(super) async fn add_alias(
     State(api): State<Api>,
     caller: Caller,
     PathParams((domain, name)): PathParams<(String, String)>,
@@ -208,7 +220,8 @@ pub(super) async fn add_name(
     details(&api.directory(), domain).map(Json)
 }
 
-pub(super) async fn remove_name(
+/// Removes a domain alias.
+pub(super) async fn remove_alias(
     State(api): State<Api>,
     caller: Caller,
     PathParams((domain, name)): PathParams<(String, String)>,
@@ -242,6 +255,7 @@ fn catch_all(
     }
 }
 
+/// Sets the recipient of mail to unknown addresses.
 pub(super) async fn set_catch_all(
     State(api): State<Api>,
     caller: Caller,
@@ -257,6 +271,7 @@ pub(super) async fn set_catch_all(
     details(&api.directory(), domain).map(Json)
 }
 
+/// Removes the catch-all, so that mail to unknown addresses is rejected.
 pub(super) async fn remove_catch_all(
     State(api): State<Api>,
     caller: Caller,

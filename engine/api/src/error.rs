@@ -55,67 +55,69 @@ pub(crate) enum ApiError {
     #[error("{}", .0.body_text())]
     Path(#[from] PathRejection),
     /// The body was truncated or timed out.
-    #[error("the body did not come whole")]
-    BodyBroken,
+    #[error("the request body is truncated or timed out")]
+    IncompleteBody,
     /// A message or a file is too large.
-    #[error("it has more than {limit} bytes")]
+    #[error("the content exceeds the size limit of {}", estafette_types::Size::from_bytes(*limit))]
     TooLarge {
         /// The limit in bytes.
         limit: u64,
     },
     /// The body has the wrong media type.
-    #[error("the body must be of the kind {wanted}")]
+    #[error("the Content-Type must be {wanted}")]
     ContentType {
         /// The required media type.
         wanted: &'static str,
     },
     /// A deletion was requested without repeating the name.
-    #[error("this deletes {name} with all that is in it; repeat the name as 'confirm' to do it")]
+    #[error("this deletes {name} and all its mail; repeat the name in the parameter 'confirm' to proceed")]
     Unconfirmed {
         /// The name that must be repeated.
         name: String,
     },
     /// No credentials.
-    #[error("log in with a username and a password")]
-    LoginNeeded,
+    #[error("authentication required; send a username and password with HTTP Basic authentication")]
+    AuthenticationRequired,
     /// Wrong credentials.
-    #[error("the username or the password is wrong")]
-    WrongLogin,
+    #[error("invalid username or password")]
+    AuthenticationFailed,
     /// The account is disabled or its domain is suspended.
-    #[error("this account may not log in")]
+    #[error("the account is disabled or its domain is suspended")]
     AccountDisabled,
     /// Too many failed logins.
-    #[error("too many failed logins from this address; try later")]
+    #[error("too many failed logins from this address; try again later")]
     TooManyFailures,
     /// The credentials cannot be verified without a quorum.
-    #[error("logins cannot be checked now; try again later")]
-    LoginLater,
+    #[error("authentication is temporarily unavailable; try again later")]
+    AuthenticationUnavailable,
     /// The request is a cross-site request from a browser.
-    #[error("requests from pages of other sites are refused")]
-    OtherSite,
+    #[error("cross-site requests are not allowed")]
+    CrossSiteRequest,
     /// No such path.
-    #[error("there is nothing at this path")]
+    #[error("no such endpoint")]
     NoSuchPath,
     /// The queue entry or quarantined message does not exist.
-    #[error("there is no such item, or not any more")]
-    NoSuchItem,
+    #[error("the message does not exist, or no longer exists")]
+    UnknownMessage,
     /// The attachment does not exist.
     #[error("the account has no such file")]
     NoSuchFile,
     /// The path has no such method.
-    #[error("this path does not take this method")]
+    #[error("the endpoint does not support this method")]
     NoSuchMethod,
     /// The disk is nearly full.
-    #[error("the disk is nearly full; no mail is taken")]
+    #[error("the disk is nearly full; free some space before importing mail")]
     DiskFull,
     /// The directory has no shards yet.
     #[error("the node is not ready; try again")]
     NotReady,
     /// The request was proxied, and no response arrived. Its outcome is unknown.
-    #[error("the node that has the mailboxes did not answer; look whether it was done before you try again")]
-    Unanswered,
+    #[error(
+        "the node that hosts the account's shard did not respond; check whether the request took effect before retrying"
+    )]
+    OutcomeUnknown,
     /// An internal invariant was violated.
-    #[error("the node gave an unexpected answer")]
+    #[error("unexpected internal result")]
     Unexpected,
 }
 
@@ -181,21 +183,21 @@ impl ApiError {
             ApiError::Json(rejection) => (rejection.status(), "invalid-json"),
             ApiError::Query(rejection) => (rejection.status(), "invalid-query"),
             ApiError::Path(rejection) => (rejection.status(), "invalid-path"),
-            ApiError::BodyBroken => (StatusCode::BAD_REQUEST, "body-broken"),
+            ApiError::IncompleteBody => (StatusCode::BAD_REQUEST, "incomplete-body"),
             ApiError::TooLarge { .. } => (StatusCode::PAYLOAD_TOO_LARGE, "too-large"),
-            ApiError::ContentType { .. } => (StatusCode::UNSUPPORTED_MEDIA_TYPE, "content-type"),
-            ApiError::Unconfirmed { .. } => (StatusCode::UNPROCESSABLE_ENTITY, "confirmation-needed"),
-            ApiError::LoginNeeded => (StatusCode::UNAUTHORIZED, "login-needed"),
-            ApiError::WrongLogin => (StatusCode::UNAUTHORIZED, "wrong-login"),
-            ApiError::AccountDisabled => (StatusCode::FORBIDDEN, "barred"),
+            ApiError::ContentType { .. } => (StatusCode::UNSUPPORTED_MEDIA_TYPE, "unsupported-media-type"),
+            ApiError::Unconfirmed { .. } => (StatusCode::UNPROCESSABLE_ENTITY, "confirmation-required"),
+            ApiError::AuthenticationRequired => (StatusCode::UNAUTHORIZED, "authentication-required"),
+            ApiError::AuthenticationFailed => (StatusCode::UNAUTHORIZED, "authentication-failed"),
+            ApiError::AccountDisabled => (StatusCode::FORBIDDEN, "account-disabled"),
             ApiError::TooManyFailures => (StatusCode::TOO_MANY_REQUESTS, "too-many-failures"),
-            ApiError::LoginLater => (StatusCode::SERVICE_UNAVAILABLE, "unavailable"),
-            ApiError::OtherSite => (StatusCode::FORBIDDEN, "other-site"),
+            ApiError::AuthenticationUnavailable => (StatusCode::SERVICE_UNAVAILABLE, "unavailable"),
+            ApiError::CrossSiteRequest => (StatusCode::FORBIDDEN, "cross-site-request"),
             ApiError::NoSuchPath => (StatusCode::NOT_FOUND, "no-such-path"),
-            ApiError::NoSuchItem => (StatusCode::NOT_FOUND, "unknown-item"),
+            ApiError::UnknownMessage => (StatusCode::NOT_FOUND, "unknown-message"),
             ApiError::NoSuchFile => (StatusCode::NOT_FOUND, "unknown-file"),
-            ApiError::NoSuchMethod => (StatusCode::METHOD_NOT_ALLOWED, "no-such-method"),
-            ApiError::Unanswered => (StatusCode::SERVICE_UNAVAILABLE, "outcome-unknown"),
+            ApiError::NoSuchMethod => (StatusCode::METHOD_NOT_ALLOWED, "method-not-allowed"),
+            ApiError::OutcomeUnknown => (StatusCode::SERVICE_UNAVAILABLE, "outcome-unknown"),
             ApiError::DiskFull => (StatusCode::SERVICE_UNAVAILABLE, "disk-full"),
             ApiError::NotReady => (StatusCode::SERVICE_UNAVAILABLE, "not-ready"),
             ApiError::Hash(_) | ApiError::Unexpected => (StatusCode::INTERNAL_SERVER_ERROR, "internal"),
@@ -228,9 +230,9 @@ fn cluster_status(error: &ClusterError) -> (StatusCode, &'static str) {
     match error {
         ClusterError::Peers(error) => peers_status(error),
         ClusterError::Raft(error) => raft_status(error),
-        ClusterError::Joined => (StatusCode::CONFLICT, "is-cluster"),
-        ClusterError::NotAdmitted(_) => (StatusCode::CONFLICT, "no-cluster"),
-        ClusterError::Advertised(_) => (StatusCode::CONFLICT, "no-address"),
+        ClusterError::Joined => (StatusCode::CONFLICT, "already-clustered"),
+        ClusterError::NotAdmitted(_) => (StatusCode::CONFLICT, "not-clustered"),
+        ClusterError::Advertised(_) => (StatusCode::CONFLICT, "invalid-advertise-address"),
         _ => INTERNAL,
     }
 }
@@ -267,8 +269,8 @@ fn refusal_status(refusal: &Refusal) -> StatusCode {
         | Refusal::NodeInUse { .. }
         | Refusal::NodeDead { .. }
         | Refusal::LastNode
-        | Refusal::AccountMoving { .. }
-        | Refusal::NotMoving => StatusCode::CONFLICT,
+        | Refusal::AccountMigrating { .. }
+        | Refusal::NotMigrating => StatusCode::CONFLICT,
         _ => StatusCode::UNPROCESSABLE_ENTITY,
     }
 }
@@ -290,8 +292,8 @@ impl IntoResponse for ApiError {
     fn into_response(self) -> Response {
         let (status, code) = self.status_and_code();
         let message = if status == StatusCode::INTERNAL_SERVER_ERROR {
-            tracing::error!(error = %self, "a request failed");
-            "something is wrong with the node; its log says what".to_owned()
+            tracing::error!(error = %self, "API request failed");
+            "internal server error; see the server log".to_owned()
         } else {
             self.to_string()
         };

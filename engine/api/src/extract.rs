@@ -25,7 +25,7 @@ impl<S: Send + Sync, T: DeserializeOwned> FromRequest<S> for JsonBody<T> {
     type Rejection = ApiError;
     async fn from_request(request: Request, state: &S) -> Result<JsonBody<T>, ApiError> {
         let reading = tokio::time::timeout(BODY_TIMEOUT, Json::from_request(request, state));
-        let body: Result<Json<T>, JsonRejection> = reading.await.map_err(|_| ApiError::BodyBroken)?;
+        let body: Result<Json<T>, JsonRejection> = reading.await.map_err(|_| ApiError::IncompleteBody)?;
         Ok(JsonBody(body?.0))
     }
 }
@@ -38,7 +38,7 @@ impl<S: Send + Sync> FromRequest<S> for RawBody {
     async fn from_request(request: Request, state: &S) -> Result<RawBody, ApiError> {
         let too_large = |rejection: BytesRejection| match rejection.status() {
             StatusCode::PAYLOAD_TOO_LARGE => ApiError::TooLarge { limit: FILE_MAX_BYTES as u64 },
-            _ => ApiError::BodyBroken,
+            _ => ApiError::IncompleteBody,
         };
         Bytes::from_request(request, state).await.map(RawBody).map_err(too_large)
     }

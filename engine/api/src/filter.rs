@@ -10,9 +10,9 @@ use axum::extract::State;
 use estafette_antispam::ScanInput;
 use estafette_api_types as wire;
 use estafette_directory::{Change, FilterChange, FilterPolicy, FilterScope};
-use estafette_filter::memory::{Note, Scope};
 use estafette_filter::stages;
-use estafette_filter::verdict::{DENY_LIST, LEVEL, THRESHOLD, decide};
+use estafette_filter::state::{Event, Scope};
+use estafette_filter::verdict::{DENYLIST, LEVEL, THRESHOLD, decide};
 use std::net::{IpAddr, Ipv4Addr};
 
 /// Converts a number to the fixed-point form in which the directory stores it.
@@ -27,14 +27,16 @@ fn scaled(field: &'static str, number: f64, factor: f64) -> Result<u16, ApiError
 
 fn policy_change(input: wire::FilterPolicyUpdate) -> Result<FilterChange, ApiError> {
     if let Some(unknown) = input.stages.keys().find(|stage| !stages::is_stage(stage)) {
-        return Err(ApiError::field("stages", format!("there is no stage {unknown}")));
+        return Err(ApiError::field("stages", format!("unknown filter stage '{unknown}'")));
     }
-    if input.stages.get(DENY_LIST) == Some(&Some(false)) {
-        return Err(ApiError::field("stages", "lists of unwanted senders cannot be switched off".to_owned()));
+    if input.stages.get(DENYLIST) == Some(&Some(false)) {
+        return Err(ApiError::field("stages", "the denylist cannot be disabled"));
     }
     let threshold =
-        input.threshold.map(|points| points.map(|points| scaled("threshold", points, 10.0)).transpose());
-    let level = input.level.map(|level| level.map(|level| scaled("level", level, 1.0)).transpose());
+        input.threshold.map(|score| score.map(|score| scaled("threshold", score, 10.0)).transpose());
+    let level = input
+        .bayes_sensitivity
+        .map(|level| level.map(|level| scaled("bayes_sensitivity", level, 1.0)).transpose());
     Ok(FilterChange {
         mode: input.mode.map(|mode| mode.map(convert::spam_mode)),
         threshold_tenths: threshold.transpose()?,
@@ -53,14 +55,14 @@ fn with_inherited(own: &FilterPolicy, above: &[FilterPolicy]) -> wire::FilterPol
     wire::FilterPolicy {
         mode: own.mode.map(convert::spam_action),
         threshold: own.threshold_tenths.map(score),
-        level: own.level,
+        bayes_sensitivity: own.level,
         stages: own.stages.clone(),
         allow: own.allow.clone(),
         deny: own.deny.clone(),
         effective: wire::EffectivePolicy {
             mode: convert::spam_action(all.mode.unwrap_or_default()),
             threshold: all.threshold_tenths.map_or(THRESHOLD, score),
-            level: all.level.unwrap_or(LEVEL),
+            bayes_sensitivity: all.level.unwrap_or(LEVEL),
             stages: all.stages,
         },
     }
@@ -89,6 +91,7 @@ async fn set(
     Ok(Json(policy(api, scope)))
 }
 
+/// Returns the filter policy of the cluster.
 pub(super) async fn show(
     State(api): State<Api>,
     caller: Caller,
@@ -97,6 +100,7 @@ pub(super) async fn show(
     Ok(Json(policy(&api, FilterScope::Cluster)))
 }
 
+/// Changes the filter policy of the cluster.
 pub(super) async fn change(
     State(api): State<Api>,
     caller: Caller,
@@ -105,6 +109,7 @@ pub(super) async fn change(
     set(&api, caller, FilterScope::Cluster, input).await
 }
 
+/// Returns the filter policy of a domain.
 pub(super) async fn show_domain(
     State(api): State<Api>,
     caller: Caller,
@@ -114,6 +119,7 @@ pub(super) async fn show_domain(
     Ok(Json(policy(&api, FilterScope::Domain(domain))))
 }
 
+/// Changes the filter policy of a domain.
 pub(super) async fn change_domain(
     State(api): State<Api>,
     caller: Caller,
@@ -124,6 +130,7 @@ pub(super) async fn change_domain(
     set(&api, caller, FilterScope::Domain(domain), input).await
 }
 
+/// Returns the filter policy of an account.
 pub(super) async fn show_account(
     State(api): State<Api>,
     caller: Caller,
@@ -133,6 +140,7 @@ pub(super) async fn show_account(
     Ok(Json(policy(&api, FilterScope::Account(account))))
 }
 
+/// Changes the filter policy of an account.
 pub(super) async fn change_account(
     State(api): State<Api>,
     caller: Caller,
@@ -143,25 +151,28 @@ pub(super) async fn change_account(
     set(&api, caller, FilterScope::Account(account), input).await
 }
 
+/// Deletes the Bayes training data of an account.
 pub(super) async fn reset_account_training(
     State(api): State<Api>,
     caller: Caller,
     PathParams(name): PathParams<String>,
 ) -> Result<Json<wire::Empty>, ApiError> {
     let account = caller.account(&api.directory(), &name)?.id;
-    api.antispam.note(Note::Reset(Scope::Account(account.0)));
+    api.antispam.publish(Event::Reset(Scope::Account(account.0)));
     Ok(Json(wire::Empty {}))
 }
 
+/// Deletes the training data of the shared Bayes classifier.
 pub(super) async fn reset_cluster_training(
     State(api): State<Api>,
     caller: Caller,
 ) -> Result<Json<wire::Empty>, ApiError> {
     caller.require_operator(&api.directory())?;
-    api.antispam.note(Note::Reset(Scope::Cluster));
+    api.antispam.publish(Event::Reset(Scope::Cluster));
     Ok(Json(wire::Empty {}))
 }
 
+/// Scans the message in the body, and returns the verdict with the result of each stage.
 pub(super) async fn explain(
     State(api): State<Api>,
     caller: Caller,
@@ -183,9 +194,9 @@ pub(super) async fn explain(
         pieces: vec![body],
         is_whole: true,
     };
-    let mut judged = api.antispam.scan_message(arrival).await;
-    judged.forget_session();
-    let terms = api.antispam.terms_for_file(&judged, domain, &params.without);
-    let verdict = decide(&judged.findings, &terms);
-    Ok(Json(convert::explanation(verdict, &judged.findings, &terms)))
+    let mut scanned = api.antispam.scan_message(arrival).await;
+    scanned.forget_session();
+    let terms = api.antispam.policy_for_file(&scanned, domain, &params.without);
+    let verdict = decide(&scanned.results, &terms);
+    Ok(Json(convert::explanation(verdict, &scanned.results, &terms)))
 }

@@ -32,6 +32,8 @@ pub(super) fn batch_max_bytes(api: &Api) -> u64 {
     api.message_max_bytes.saturating_add(BATCH_MORE_BYTES)
 }
 
+/// Imports the `message/rfc822` body unchanged; its lines should end with CRLF. An import ID that
+/// the account has seen before adds nothing, even if that message was deleted.
 pub(super) async fn one(
     State(api): State<Api>,
     caller: Caller,
@@ -50,6 +52,8 @@ pub(super) async fn one(
     imported.first().map(to_wire).map(Json).ok_or(ApiError::Unexpected)
 }
 
+/// Imports several messages atomically. The `application/x-estafette-messages` body has, for each
+/// message, a `BatchHeader` as one line of JSON, a line feed, and `size` bytes.
 pub(super) async fn batch(
     State(api): State<Api>,
     caller: Caller,
@@ -114,7 +118,7 @@ async fn collect(body: Body, limit: u64) -> Result<Bytes, ApiError> {
     match tokio::time::timeout(BODY_TIMEOUT, limited.collect()).await {
         Ok(Ok(collected)) => Ok(collected.to_bytes()),
         Ok(Err(error)) if error.is::<LengthLimitError>() => Err(ApiError::TooLarge { limit }),
-        Ok(Err(_)) | Err(_) => Err(ApiError::BodyBroken),
+        Ok(Err(_)) | Err(_) => Err(ApiError::IncompleteBody),
     }
 }
 

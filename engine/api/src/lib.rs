@@ -1,12 +1,22 @@
 //! The HTTP API, served on the control socket and on the `http` listener.
 //!
-//! `docs/api.md` describes the endpoints, and `estafette-api-types` defines their bodies. Handlers
+//! `docs/reference/api.md` describes the endpoints, and `estafette-api-types` defines their bodies. Handlers
 //! import that crate as `wire`, because many of its names also exist in the directory.
 //!
 //! Every change goes through [`Peers::change`], where the directory checks the caller's
 //! permissions. The `caller` module decides only what a caller may read. Responses never contain
 //! password hashes, and contain a password only when the request generated it. The API keeps no
-//! durable state.
+//! durable state.//!
+//! ```no_run
+//! use estafette_api::{Services, serve_local};
+//! use std::{path::Path, sync::Arc};
+//! use tokio::task::JoinSet;
+//!
+//! fn start(services: &Arc<Services>, tasks: &mut JoinSet<()>) -> std::io::Result<()> {
+//!     serve_local(services, Path::new("/var/lib/estafette"), tasks)
+//! }
+//! ```
+
 #![forbid(unsafe_code)]
 
 mod accounts;
@@ -27,6 +37,7 @@ mod import;
 mod listen;
 mod mailboxes;
 mod migrations;
+mod monitoring;
 mod operators;
 mod passwords;
 mod plans;
@@ -45,8 +56,8 @@ mod user_rules;
 mod tests;
 
 pub use convert::explanation;
-pub use health::recorder;
 pub use listen::{serve_local, serve_network};
+pub use monitoring::{recorder, sample_metrics};
 pub use proxy::serve_proxied;
 
 use axum::Router;
@@ -161,10 +172,10 @@ pub(crate) fn router(services: Arc<Services>, access: Access) -> Router {
     }));
     Router::new()
         .nest(wire::BASE_PATH, directory_paths(&api).merge(node_paths()))
-        .route("/release/{notice}", get(release::show).post(release::release))
-        .route("/release/{notice}/picture", get(release::picture))
-        .route("/release/{notice}/letter/{place}", get(release::letter))
-        .route("/metrics", get(health::metrics))
+        .route("/release/{challenge}", get(release::show).post(release::release))
+        .route("/release/{challenge}/captcha", get(release::captcha_image))
+        .route("/release/{challenge}/captcha/audio/{position}", get(release::captcha_audio))
+        .route("/metrics", get(monitoring::metrics))
         .route("/health/live", get(health::live))
         .route("/health/ready", get(health::ready))
         .fallback(async || ApiError::NoSuchPath)
@@ -185,7 +196,7 @@ fn directory_paths(api: &Api) -> Router<Api> {
         .route("/plans/{plan}", get(plans::show).patch(plans::change).delete(plans::delete))
         .route("/domains", get(domains::list).post(domains::create))
         .route("/domains/{domain}", get(domains::show).patch(domains::change).delete(domains::delete))
-        .route("/domains/{domain}/names/{name}", put(domains::add_name).delete(domains::remove_name))
+        .route("/domains/{domain}/aliases/{alias}", put(domains::add_alias).delete(domains::remove_alias))
         .route("/domains/{domain}/catch-all", put(domains::set_catch_all).delete(domains::remove_catch_all))
         .route("/operators", get(operators::list).post(operators::create))
         .route("/me", get(accounts::me))
@@ -196,28 +207,28 @@ fn directory_paths(api: &Api) -> Router<Api> {
             "/accounts/{account}/addresses/{address}",
             put(addresses::add).patch(addresses::enable).delete(addresses::remove),
         )
-        .route("/accounts/{account}/addresses/{address}/copies", put(user_rules::set_bcc))
-        .route("/accounts/{account}/responders", get(user_rules::list_auto_replies))
+        .route("/accounts/{account}/addresses/{address}/bcc", put(user_rules::set_bcc))
+        .route("/accounts/{account}/auto-replies", get(user_rules::list_auto_replies))
         .route(
-            "/accounts/{account}/responders/{name}",
+            "/accounts/{account}/auto-replies/{name}",
             put(user_rules::set_auto_reply).delete(user_rules::remove_auto_reply),
         )
         .route(
-            "/accounts/{account}/rules",
+            "/accounts/{account}/sieve",
             get(user_rules::show_sieve).put(user_rules::set_sieve).delete(user_rules::remove_sieve),
         )
         .route("/accounts/{account}/services", patch(services::change))
-        .route("/accounts/{account}/redirection", put(services::set_forward).delete(services::remove_forward))
+        .route("/accounts/{account}/forward", put(services::set_forward).delete(services::remove_forward))
         .route("/accounts/{account}/members", patch(services::change_members))
         .route("/aliases", get(aliases::list).post(aliases::create))
         .route("/aliases/{alias}", get(aliases::show).patch(aliases::change).delete(aliases::delete))
         .route("/audit", get(audit::list))
         .route("/filter", get(filter::show).patch(filter::change))
-        .route("/filter/lessons", delete(filter::reset_cluster_training))
+        .route("/filter/training", delete(filter::reset_cluster_training))
         .route("/filter/explain", post(filter::explain))
         .route("/domains/{domain}/filter", get(filter::show_domain).patch(filter::change_domain))
         .route("/accounts/{account}/filter", get(filter::show_account).patch(filter::change_account))
-        .route("/accounts/{account}/filter/lessons", delete(filter::reset_account_training))
+        .route("/accounts/{account}/filter/training", delete(filter::reset_account_training))
         .route("/traces", get(traces::list))
         .route("/accounts/{account}/mailboxes", get(mailboxes::list))
         .route("/accounts/{account}/messages", post(import::one))
@@ -245,8 +256,8 @@ fn node_paths() -> Router<Api> {
         .route("/queue/{id}/retry", post(queue::retry))
         .route("/cluster", get(cluster::show).post(cluster::init).patch(cluster::set))
         .route("/cluster/comparison", get(cluster::compare))
-        .route("/cluster/moves", post(migrations::start))
-        .route("/cluster/moves/{account}", delete(migrations::abort))
+        .route("/cluster/migrations", post(migrations::start))
+        .route("/cluster/migrations/{account}", delete(migrations::abort))
         .route("/cluster/rebalance", post(migrations::rebalance))
         .route("/cluster/tokens", post(cluster::token))
         .route("/cluster/nodes/{node}", patch(cluster::change_node).delete(cluster::remove_node))

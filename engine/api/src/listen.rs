@@ -5,7 +5,7 @@
 //! listener's task also closes its connections.
 
 use super::drain::Drain;
-use super::{Access, health, router, socket};
+use super::{Access, router, socket};
 use crate::Services;
 use crate::caller::Caller;
 use axum::Router;
@@ -46,7 +46,6 @@ const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 pub fn serve_local(services: &Arc<Services>, data: &Path, tasks: &mut JoinSet<()>) -> io::Result<()> {
     let listener = socket::listen(data)?;
     let router = router(Arc::clone(services), Access::LocalSocket);
-    tasks.spawn(health::upkeep());
     tasks.spawn(async move {
         serve(|| async { Ok((listener.accept().await?.0, Peer::Local)) }, router).await;
     });
@@ -101,7 +100,7 @@ where
                 });
             }
             Err(error) => {
-                tracing::warn!(%error, "a connection to the API could not be taken");
+                tracing::warn!(%error, "cannot accept an API connection");
                 tokio::time::sleep(ACCEPT_BACKOFF).await;
             }
         }
@@ -116,7 +115,7 @@ where
     let mut builder = Builder::new();
     builder.timer(TokioTimer::new()).header_read_timeout(HEADER_TIMEOUT).max_buf_size(HEADER_MAX_BYTES);
     if let Err(error) = builder.serve_connection(TokioIo::new(stream), service).await {
-        tracing::debug!(%error, "a connection to the API broke");
+        tracing::debug!(%error, "API connection failed");
     }
 }
 

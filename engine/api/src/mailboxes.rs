@@ -11,7 +11,7 @@ use estafette_types::AccountId;
 
 /// Locates the account's mailboxes on this node, after a read barrier on their shard.
 pub(super) async fn locate(api: &Api, account: AccountId) -> Result<AccountRef, ApiError> {
-    let at = api.mail.account_ref(account).ok_or(ApiError::NoSuchItem)?;
+    let at = api.mail.account_ref(account).ok_or(ApiError::UnknownMessage)?;
     Ok(api.mail.read_barrier(at).await?)
 }
 
@@ -21,6 +21,7 @@ pub(super) async fn locate_named(api: &Api, caller: Caller, name: &str) -> Resul
     locate(api, account).await
 }
 
+/// Lists the mailboxes of an account with their counters.
 pub(super) async fn list(
     State(api): State<Api>,
     caller: Caller,

@@ -1,4 +1,4 @@
-//! Handlers for `/cluster/moves` and `/cluster/rebalance`, which start and abort account
+//! Handlers for `/cluster/migrations` and `/cluster/rebalance`, which start and abort account
 //! migrations. `GET /cluster` reports their progress.
 
 use super::caller::Caller;
@@ -12,6 +12,7 @@ use estafette_directory::{Change, Directory, Refusal};
 use estafette_mailbox::AccountRef;
 use estafette_types::{AccountId, ShardId};
 
+/// Starts migrating an account to another shard.
 pub(super) async fn start(
     State(api): State<Api>,
     caller: Caller,
@@ -27,38 +28,40 @@ pub(super) async fn start(
         let to = to.ok_or_else(|| ApiError::field("to", "there is no other shard"))?;
         (account.id, from, to)
     };
-    let change = Change::BeginMove { account, to };
+    let change = Change::StartMigration { account, to };
     api.peers.change(caller.actor, caller.origin, change).await?;
     Ok(Json(wire::StartedMigration { account: input.account, from: from.0, to: to.0 }))
 }
 
 /// Returns the target of a migration in progress, or else the other shard with the fewest accounts.
 fn emptiest_other(directory: &Directory, account: AccountId, from: ShardId) -> Option<ShardId> {
-    let moving = directory.move_of(account).map(|moving| moving.to);
-    moving.or_else(|| directory.emptiest_shard_but(Some(from)))
+    let migration = directory.migration_of(account).map(|migration| migration.to);
+    migration.or_else(|| directory.emptiest_shard_but(Some(from)))
 }
 
+/// Aborts a migration in progress.
 pub(super) async fn abort(
     State(api): State<Api>,
     caller: Caller,
     PathParams(name): PathParams<String>,
 ) -> Result<Json<wire::AbortedMigration>, ApiError> {
     api.peers.directory_barrier().await?;
-    let moving = {
+    let migration = {
         let directory = api.directory();
         caller.require_operator(&directory)?;
         let account = caller.account(&directory, &name)?;
-        *directory.move_of(account.id).ok_or(Refusal::NotMoving)?
+        *directory.migration_of(account.id).ok_or(Refusal::NotMigrating)?
     };
-    api.peers.change(caller.actor, caller.origin, Change::AbandonMove(moving)).await?;
+    api.peers.change(caller.actor, caller.origin, Change::AbortMigration(migration)).await?;
     // The migration scheduler removes the partial copy from the target shard later.
-    let from = AccountRef { shard: moving.from, account: moving.account };
-    if let Err(error) = api.mail.locator().settle(from).await {
-        tracing::warn!(account = moving.account.0, %error, "the shard of an account cannot be reached now");
+    let from = AccountRef { shard: migration.from, account: migration.account };
+    if let Err(error) = api.mail.locator().reconcile(from).await {
+        tracing::warn!(account = migration.account.0, %error, "cannot reach the source shard after aborting a migration");
     }
-    Ok(Json(wire::AbortedMigration { account: name, shard: moving.from.0 }))
+    Ok(Json(wire::AbortedMigration { account: name, shard: migration.from.0 }))
 }
 
+/// Plans and starts the migrations that balance the shards.
 pub(super) async fn rebalance(
     State(api): State<Api>,
     caller: Caller,
@@ -74,15 +77,15 @@ pub(super) async fn rebalance(
             return Err(Refusal::UnknownShard { shard: unknown.0 }.into());
         }
         if directory.shards().iter().all(|shard| without.contains(shard)) {
-            let reason = "no shard is left that could hold accounts".to_owned();
+            let reason = "at least one shard must remain".to_owned();
             return Err(ApiError::Field { field: "without", reason });
         }
     }
     let planned = plan_rebalance(&api.mail, without).await;
-    let mut begun = Vec::new();
+    let mut started = Vec::new();
     for one in planned {
         if !input.dry_run {
-            let change = Change::BeginMove { account: one.id, to: one.to };
+            let change = Change::StartMigration { account: one.id, to: one.to };
             match api.peers.change(caller.actor, caller.origin, change).await {
                 Ok(_) => {}
                 // The limit on concurrent migrations is reached.
@@ -92,12 +95,12 @@ pub(super) async fn rebalance(
                 Err(error) => return Err(error.into()),
             }
         }
-        begun.push(wire::PlannedMigration {
+        started.push(wire::PlannedMigration {
             account: one.account,
             from: one.from.0,
             to: one.to.0,
             bytes: one.bytes,
         });
     }
-    Ok(Json(wire::RebalancePlan { migrations: begun, dry_run: input.dry_run }))
+    Ok(Json(wire::RebalancePlan { migrations: started, dry_run: input.dry_run }))
 }

@@ -11,6 +11,7 @@ use estafette_api_types as wire;
 use estafette_directory::{Change, Refusal, Reply};
 use estafette_types::Username;
 
+/// Lists the operators.
 pub(super) async fn list(
     State(api): State<Api>,
     caller: Caller,
@@ -20,6 +21,7 @@ pub(super) async fn list(
     Ok(Json(wire::Page::complete(directory.operator_list().into_iter().map(convert::account).collect())))
 }
 
+/// Creates an operator without a mailbox.
 pub(super) async fn create(
     State(api): State<Api>,
     caller: Caller,

@@ -9,6 +9,7 @@ use axum::http::StatusCode;
 use estafette_api_types as wire;
 use estafette_directory::{Change, PlanFields, Reply};
 
+/// Lists the plans.
 pub(super) async fn list(
     State(api): State<Api>,
     caller: Caller,
@@ -22,6 +23,7 @@ pub(super) async fn list(
     Ok(Json(wire::Page::complete(items.into_iter().map(convert::plan).collect())))
 }
 
+/// Returns a plan.
 pub(super) async fn show(
     State(api): State<Api>,
     caller: Caller,
@@ -32,6 +34,7 @@ pub(super) async fn show(
     Ok(Json(convert::plan(directory.plan_info(&plan))))
 }
 
+/// Creates a plan.
 pub(super) async fn create(
     State(api): State<Api>,
     caller: Caller,
@@ -46,6 +49,7 @@ pub(super) async fn create(
     Ok((StatusCode::CREATED, Json(convert::plan(directory.plan_info(plan)))))
 }
 
+/// Changes a plan.
 pub(super) async fn change(
     State(api): State<Api>,
     caller: Caller,
@@ -68,6 +72,7 @@ pub(super) async fn change(
     Ok(Json(convert::plan(directory.plan_info(plan))))
 }
 
+/// Deletes a plan that no domain uses.
 pub(super) async fn delete(
     State(api): State<Api>,
     caller: Caller,

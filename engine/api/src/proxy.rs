@@ -16,7 +16,7 @@ use axum::middleware::Next;
 use axum::response::Response;
 use estafette_mailbox::AccountRef;
 use estafette_mailstore::MailStore;
-use estafette_mesh::{BoxFuture, Taken};
+use estafette_mesh::{AcceptedStream, BoxFuture};
 use estafette_peers::{StreamHandler, StreamService};
 use estafette_raft::NodeId;
 use estafette_types::AccountId;
@@ -36,7 +36,7 @@ const EXCHANGE_TIMEOUT: Duration = Duration::from_secs(120);
 /// The version of [`Head`].
 const VERSION: u8 = 1;
 
-/// What the backend node is told about a proxied request.
+/// The preamble of a proxied request, which identifies the account and the caller.
 #[derive(Serialize, Deserialize)]
 struct Head {
     version: u8,
@@ -64,14 +64,14 @@ pub fn serve_proxied(services: &Arc<Services>, tasks: &mut JoinSet<()>) {
 }
 
 impl StreamHandler for ProxyAcceptor {
-    fn accept(self: Arc<Self>, _: NodeId, head: Bytes) -> BoxFuture<'static, Result<Taken, String>> {
+    fn accept(self: Arc<Self>, _: NodeId, head: Bytes) -> BoxFuture<'static, Result<AcceptedStream, String>> {
         Box::pin(async move {
             let head = postcard::from_bytes(&head).ok().filter(|head: &Head| head.version == VERSION);
-            let head = head.ok_or("the session is of another version of the program")?;
+            let head = head.ok_or("incompatible version of the session proxy protocol")?;
             self.mail.accept_proxy(head.account).await?;
             let router = self.router.clone();
-            Ok(Taken {
-                answer: Bytes::new(),
+            Ok(AcceptedStream {
+                response: Bytes::new(),
                 hold: Box::new(move |stream| Box::pin(serve_node(stream, head.caller, router))),
             })
         })
@@ -125,9 +125,9 @@ pub(super) async fn forward(
         Ok(Ok(response)) => Ok(response),
         Ok(Err(error)) => {
             tracing::warn!(%error, shard = %at.shard, "a proxied API request failed");
-            Err(ApiError::Unanswered)
+            Err(ApiError::OutcomeUnknown)
         }
-        Err(_) => Err(ApiError::Unanswered),
+        Err(_) => Err(ApiError::OutcomeUnknown),
     }
 }
 

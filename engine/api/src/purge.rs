@@ -15,7 +15,7 @@ pub(super) async fn mailboxes(mail: &Arc<MailStore>, removed: Vec<Removed>) -> b
             let Some(shard) = shard else { continue };
             let at = AccountRef { shard, account };
             if let Err(error) = mail.locator().remove(at, Action::DeleteAccount).await {
-                tracing::error!(account = account.0, shard = shard.0, %error, "mailboxes of a deleted account are left");
+                tracing::error!(account = account.0, shard = shard.0, %error, "cannot delete the mailboxes of a deleted account");
                 done = false;
             }
         }

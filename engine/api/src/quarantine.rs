@@ -10,7 +10,7 @@ use axum::extract::State;
 use estafette_antispam::Report;
 use estafette_api_types as wire;
 use estafette_filter::Message;
-use estafette_filter::memory::{Note, TraceKey};
+use estafette_filter::state::{Event, TraceKey};
 use estafette_mailbox::{AccountRef, Action, MailboxName, MailboxRef, MessageRow, Response, read};
 use estafette_types::{Uid, UidSet};
 
@@ -28,7 +28,7 @@ fn mailbox(api: &Api, at: AccountRef, name: &MailboxName) -> Result<Option<Mailb
 }
 
 fn header(api: &Api, message: &MessageRow) -> Result<Vec<u8>, ApiError> {
-    let body = api.mail.store().body_of(message.body, message.size);
+    let body = api.mail.store().blob_with_len(message.blob, message.size);
     Ok(body.read(0..HEADER_MAX_BYTES.min(message.size))?.concat())
 }
 
@@ -37,24 +37,25 @@ pub(super) fn find_by_queue_id(
     api: &Api,
     at: AccountRef,
     trace: &str,
-    came_ms: u64,
+    arrival_ms: u64,
 ) -> Result<Uid, ApiError> {
     let store = api.mail.store();
-    let quarantine = mailbox(api, at, &MailboxName::quarantine())?.ok_or(ApiError::NoSuchItem)?;
+    let quarantine = mailbox(api, at, &MailboxName::quarantine())?.ok_or(ApiError::UnknownMessage)?;
     let uids: Vec<Uid> = read::uids(store, quarantine)?.iter().collect();
     for part in uids.chunks(LISTED_MAX).rev() {
         for message in read::messages_of(store, quarantine, part)? {
-            if message.row.save_date_ms.abs_diff(came_ms) < NEAR_MS
-                && Message::read(&header(api, &message.row)?, false).field("x-trace").as_deref()
+            if message.row.save_date_ms.abs_diff(arrival_ms) < NEAR_MS
+                && Message::read(&header(api, &message.row)?, false).field("x-queue-id").as_deref()
                     == Some(trace)
             {
                 return Ok(message.uid);
             }
         }
     }
-    Err(ApiError::NoSuchItem)
+    Err(ApiError::UnknownMessage)
 }
 
+/// Lists the quarantined messages of an account, newest first.
 pub(super) async fn list(
     State(api): State<Api>,
     caller: Caller,
@@ -83,18 +84,19 @@ pub(super) async fn list(
     Ok(Json(wire::Page { items, more: newest.len() < uids.len() }))
 }
 
+/// Moves a quarantined message to the inbox, and trains the classifier with it as ham.
 pub(super) async fn release(
     State(api): State<Api>,
     caller: Caller,
     PathParams((name, id)): PathParams<(String, u32)>,
 ) -> Result<Json<wire::Empty>, ApiError> {
     let at = locate_named(&api, caller, &name).await?;
-    let (inbox, released) = release_one(&api, at, Uid::new(id).ok_or(ApiError::NoSuchItem)?).await?;
+    let (inbox, released) = release_one(&api, at, Uid::new(id).ok_or(ApiError::UnknownMessage)?).await?;
     let services = std::sync::Arc::clone(&api.services);
     let learned =
         tokio::task::spawn_blocking(move || services.antispam.mark(inbox, &released, Report::Ham)).await;
     if !matches!(learned, Ok(Ok(_))) {
-        tracing::warn!("a released message could not be learned");
+        tracing::warn!("cannot train the classifier with a released message");
     }
     Ok(Json(wire::Empty {}))
 }
@@ -105,21 +107,21 @@ pub(super) async fn release_one(
     at: AccountRef,
     uid: Uid,
 ) -> Result<(MailboxRef, UidSet), ApiError> {
-    let quarantine = mailbox(api, at, &MailboxName::quarantine())?.ok_or(ApiError::NoSuchItem)?;
-    let inbox = mailbox(api, at, &MailboxName::inbox())?.ok_or(ApiError::NoSuchItem)?;
+    let quarantine = mailbox(api, at, &MailboxName::quarantine())?.ok_or(ApiError::UnknownMessage)?;
+    let inbox = mailbox(api, at, &MailboxName::inbox())?.ok_or(ApiError::UnknownMessage)?;
     let found = read::messages_of(api.mail.store(), quarantine, &[uid])?;
     let header_bytes = found.first().map(|message| header(api, &message.row)).transpose()?;
     let action = Action::Move { from: quarantine.mailbox, to: inbox.mailbox, uids: UidSet::one(uid) };
     match api.mail.execute(at, action, Vec::new()).await? {
         (_, Response::Copied { to, .. }) if !to.is_empty() => {
-            let trace = header_bytes.and_then(|header| Message::read(&header, false).field("x-trace"));
+            let trace = header_bytes.and_then(|header| Message::read(&header, false).field("x-queue-id"));
             if let Some(trace) = trace {
                 let release = (at.account.0, TraceKey::released(&trace));
-                api.antispam.note(Note::Moved(vec![release]));
+                api.antispam.publish(Event::Moved(vec![release]));
             }
             Ok((inbox, to))
         }
         (_, Response::Refused(refusal)) => Err(refusal.into()),
-        _ => Err(ApiError::NoSuchItem),
+        _ => Err(ApiError::UnknownMessage),
     }
 }

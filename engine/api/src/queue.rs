@@ -7,7 +7,7 @@ use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
 use estafette_mailstore::{PAGE_MAX, QueueClient};
-use estafette_queue::{ItemId, ItemInfo, ItemKey};
+use estafette_queue::{EntryId, EntryInfo, EntryKey};
 use estafette_types::ShardId;
 
 impl Shared {
@@ -16,11 +16,11 @@ impl Shared {
     }
 }
 
-fn key(text: &str) -> Result<ItemKey, ApiError> {
+fn key(text: &str) -> Result<EntryKey, ApiError> {
     text.parse().map_err(|error| ApiError::field("id", error))
 }
 
-fn to_wire(item: ItemInfo) -> wire::QueueEntry {
+fn to_wire(item: EntryInfo) -> wire::QueueEntry {
     let recipients = item.recipients.into_iter().map(|recipient| wire::QueueRecipient {
         address: recipient.address,
         account: recipient.account,
@@ -40,11 +40,12 @@ fn to_wire(item: ItemInfo) -> wire::QueueEntry {
     }
 }
 
-fn matches(item: &ItemInfo, search: &str) -> bool {
+fn matches(item: &EntryInfo, search: &str) -> bool {
     item.sender.to_lowercase().contains(search)
         || item.recipients.iter().any(|recipient| recipient.address.to_lowercase().contains(search))
 }
 
+/// Lists the queued messages of all reachable shards.
 pub(super) async fn list(
     State(api): State<Api>,
     caller: Caller,
@@ -82,14 +83,14 @@ pub(super) async fn list(
 async fn of_shard(
     api: &Api,
     shard: ShardId,
-    mut after: Option<ItemId>,
+    mut after: Option<EntryId>,
     search: &str,
     limit: usize,
-) -> Result<Vec<ItemInfo>, estafette_mailstore::Error> {
+) -> Result<Vec<EntryInfo>, estafette_mailstore::Error> {
     let mut found = Vec::new();
     loop {
         let page = api.mail.queue_page(shard, after, PAGE_MAX).await?;
-        let last = page.last().and_then(|item| item.id.parse::<ItemKey>().ok());
+        let last = page.last().and_then(|item| item.id.parse::<EntryKey>().ok());
         let is_last = page.len() < PAGE_MAX;
         found.extend(page.into_iter().filter(|item| matches(item, search)));
         if is_last || last.is_none() || found.len() >= limit {
@@ -100,15 +101,17 @@ async fn of_shard(
     }
 }
 
+/// Returns a queue entry with the last reply for each recipient.
 pub(super) async fn show(
     State(api): State<Api>,
     caller: Caller,
     PathParams(id): PathParams<String>,
 ) -> Result<Json<wire::QueueEntry>, ApiError> {
     caller.require_operator(&api.directory())?;
-    api.mail.queue_item(key(&id)?).await?.map(to_wire).map(Json).ok_or(ApiError::NoSuchItem)
+    api.mail.queue_entry(key(&id)?).await?.map(to_wire).map(Json).ok_or(ApiError::UnknownMessage)
 }
 
+/// Schedules a delivery attempt now.
 pub(super) async fn retry(
     State(api): State<Api>,
     caller: Caller,
@@ -117,10 +120,11 @@ pub(super) async fn retry(
     caller.require_operator(&api.directory())?;
     match api.queue().retry(key(&id)?).await? {
         true => Ok(Json(wire::Empty {})),
-        false => Err(ApiError::NoSuchItem),
+        false => Err(ApiError::UnknownMessage),
     }
 }
 
+/// Removes a message from the queue.
 pub(super) async fn cancel(
     State(api): State<Api>,
     caller: Caller,
@@ -128,8 +132,8 @@ pub(super) async fn cancel(
     QueryParams(params): QueryParams<wire::CancelQuery>,
 ) -> Result<Json<wire::Empty>, ApiError> {
     caller.require_operator(&api.directory())?;
-    match api.queue().cancel(key(&id)?, params.notice).await? {
+    match api.queue().cancel(key(&id)?, params.bounce).await? {
         true => Ok(Json(wire::Empty {})),
-        false => Err(ApiError::NoSuchItem),
+        false => Err(ApiError::UnknownMessage),
     }
 }

@@ -1,4 +1,4 @@
-//! The public page `/release/{notice}`, on which a sender solves a CAPTCHA to release a quarantined
+//! The public page `/release/{challenge_page}`, on which a sender solves a CAPTCHA to release a quarantined
 //! message.
 //!
 //! The solution is derived from the challenge's secret and the current time period, so every node
@@ -18,7 +18,7 @@ use captcha::filters::{Dots, Noise, Wave};
 use estafette_antispam::link_name;
 use estafette_api_types as wire;
 use estafette_directory::{Actor, Change, FilterChange, FilterScope, Origin};
-use estafette_filter::memory::{Note, Notice};
+use estafette_filter::state::{Challenge, Event};
 use estafette_mailbox::AccountRef;
 use estafette_storage::now_ms;
 use estafette_types::AccountId;
@@ -49,18 +49,18 @@ impl Attempts {
     }
 }
 
-fn letters(notice: &Notice, period: u64) -> String {
-    let hash = blake3::keyed_hash(&notice.secret, &period.to_le_bytes());
+fn solution(challenge: &Challenge, period: u64) -> String {
+    let hash = blake3::keyed_hash(&challenge.secret, &period.to_le_bytes());
     let letter = |byte: &u8| ALPHABET.get(usize::from(byte % 16)).copied();
     hash.as_bytes().iter().filter_map(letter).take(LETTERS).collect()
 }
 
 /// Returns the arrival time of the message and the challenge that a link names.
-fn find(api: &Api, name: &str) -> Option<(u64, Notice)> {
+fn find(api: &Api, name: &str) -> Option<(u64, Challenge)> {
     let id = hex::FromHex::from_hex(name).ok()?;
-    let memory = api.antispam.memory();
+    let memory = api.antispam.state();
     let memory = memory.read();
-    memory.notices().find(&id).map(|(came_ms, notice)| (came_ms, notice.clone()))
+    memory.challenges().find(&id).map(|(arrival_ms, challenge)| (arrival_ms, challenge.clone()))
 }
 
 /// A page with one paragraph.
@@ -104,57 +104,59 @@ fn message_page(status: StatusCode, title: &str, text: &str) -> Response {
 }
 
 fn gone() -> Response {
-    let text = "This message was released already, or is no longer kept.";
+    let text = "This message has already been released, or has expired from the quarantine.";
     message_page(StatusCode::NOT_FOUND, "Nothing to release", text)
 }
 
-fn challenge(notice: &Notice, was_wrong: bool) -> Response {
+fn challenge_page(challenge: &Challenge, was_wrong: bool) -> Response {
     let template = ChallengePage {
         title: "Release your message",
-        link: &link_name(&notice.id),
-        recipient: &notice.recipient,
-        subject: &notice.subject,
+        link: &link_name(&challenge.id),
+        recipient: &challenge.recipient,
+        subject: &challenge.subject,
         letter_count: LETTERS,
         was_wrong,
     };
     page(if was_wrong { StatusCode::UNPROCESSABLE_ENTITY } else { StatusCode::OK }, &template)
 }
 
+/// Returns the HTML page on which a sender releases a quarantined message.
 pub(super) async fn show(State(api): State<Api>, Path(name): Path<String>) -> Response {
-    find(&api, &name).map_or_else(gone, |(_, notice)| challenge(&notice, false))
+    find(&api, &name).map_or_else(gone, |(_, challenge)| challenge_page(&challenge, false))
 }
 
+/// Verifies the solution of the CAPTCHA and releases the message. The response is an HTML page.
 pub(super) async fn release(
     State(api): State<Api>,
     Path(name): Path<String>,
     Form(answer): Form<wire::ReleaseForm>,
 ) -> Response {
-    let Some((came_ms, notice)) = find(&api, &name) else { return gone() };
+    let Some((arrival_ms, challenge)) = find(&api, &name) else { return gone() };
     let period = now_ms() / PERIOD_MS;
-    if !api.attempts.may_try(&notice.id, period) {
+    if !api.attempts.may_try(&challenge.id, period) {
         let text = "There were too many wrong answers. Please try again in ten minutes.";
         return message_page(StatusCode::TOO_MANY_REQUESTS, "Please wait", text);
     }
-    let given: String = answer.letters.to_lowercase().split_whitespace().collect();
-    if ![period, period.saturating_sub(1)].iter().any(|period| letters(&notice, *period) == given) {
-        return challenge(&notice, true);
+    let given: String = answer.captcha.to_lowercase().split_whitespace().collect();
+    if ![period, period.saturating_sub(1)].iter().any(|period| solution(&challenge, *period) == given) {
+        return challenge_page(&challenge, true);
     }
-    let delivered = match remote_location(&api, AccountId(notice.account)) {
+    let delivered = match remote_location(&api, AccountId(challenge.account)) {
         // The backend node verifies the solution again and renders the page.
         Some(at) => match release_remotely(&api, at, &name, &given).await {
             Ok(page) => return page,
             Err(failure) => Err(failure),
         },
-        None => deliver(&api, came_ms, &notice).await,
+        None => deliver(&api, arrival_ms, &challenge).await,
     };
     match delivered {
         Ok(()) => {
             let text = "Thank you: your message was delivered.";
             message_page(StatusCode::OK, "Delivered", text)
         }
-        Err(ApiError::NoSuchItem) => gone(),
+        Err(ApiError::UnknownMessage) => gone(),
         Err(failure) => {
-            tracing::warn!(message = notice.trace, %failure, "a message could not be released by its sender");
+            tracing::warn!(queue_id = challenge.trace, %failure, "cannot release a quarantined message for its sender");
             let text = "The message cannot be delivered right now. Please try again later.";
             message_page(StatusCode::SERVICE_UNAVAILABLE, "Please try again", text)
         }
@@ -166,25 +168,29 @@ async fn release_remotely(
     api: &Api,
     at: AccountRef,
     name: &str,
-    letters: &str,
+    solution: &str,
 ) -> Result<Response, ApiError> {
     let request = Request::post(format!("/release/{name}"))
         .header(header::CONTENT_TYPE, "application/x-www-form-urlencoded")
-        .body(Body::from(format!("letters={letters}")));
+        .body(Body::from(format!("captcha={solution}")));
     forward(api, None, at, request.map_err(|_| ApiError::Unexpected)?).await
 }
 
-async fn deliver(api: &Api, came_ms: u64, notice: &Notice) -> Result<(), ApiError> {
-    let account = AccountId(notice.account);
+async fn deliver(api: &Api, arrival_ms: u64, challenge: &Challenge) -> Result<(), ApiError> {
+    let account = AccountId(challenge.account);
     let at = mailboxes::locate(api, account).await?;
-    let uid = quarantine::find_by_queue_id(api, at, &notice.trace, came_ms)?;
+    let uid = quarantine::find_by_queue_id(api, at, &challenge.trace, arrival_ms)?;
     quarantine::release_one(api, at, uid).await?;
-    api.antispam.note(Note::Released(notice.id));
-    metrics::counter!("estafette_filter_notices_total", "what" => "released").increment(1);
-    tracing::info!(message = notice.trace, sender = notice.sender, "released by its sender");
+    api.antispam.publish(Event::Released(challenge.id));
+    metrics::counter!("estafette_filter_challenges_total", "event" => "released").increment(1);
+    tracing::info!(
+        queue_id = challenge.trace,
+        sender = challenge.sender,
+        "quarantined message released by its sender"
+    );
     // In an allowlist, `*` is a wildcard that would match other senders.
-    if api.antispam.settings().release_allows && !notice.sender.contains('*') {
-        let change = FilterChange { allow: vec![notice.sender.clone()], ..FilterChange::default() };
+    if api.antispam.settings().allowlist_on_release && !challenge.sender.contains('*') {
+        let change = FilterChange { allow: vec![challenge.sender.clone()], ..FilterChange::default() };
         let change = Change::ChangeFilter { scope: FilterScope::Account(account), change };
         // The message is delivered already, so this failure is only logged.
         if let Err(error) = api.peers.change(Actor::System, Origin::Internal, change).await {
@@ -202,10 +208,10 @@ async fn render_media(
     kind: &'static str,
     make: impl FnOnce(String) -> Option<Vec<u8>> + Send + 'static,
 ) -> Response {
-    let Some((_, notice)) = find(api, name) else { return gone() };
+    let Some((_, challenge)) = find(api, name) else { return gone() };
     let Ok(_turn) = api.captcha_rendering.acquire().await else { return gone() };
-    let letters = letters(&notice, now_ms() / PERIOD_MS);
-    match tokio::task::spawn_blocking(move || make(letters)).await {
+    let solution = solution(&challenge, now_ms() / PERIOD_MS);
+    match tokio::task::spawn_blocking(move || make(solution)).await {
         Ok(Some(bytes)) => {
             ([(header::CONTENT_TYPE, kind), (header::CACHE_CONTROL, "no-store")], bytes).into_response()
         }
@@ -213,17 +219,18 @@ async fn render_media(
     }
 }
 
-fn drawn(letters: &str) -> Captcha {
+fn drawn(solution: &str) -> Captcha {
     let mut captcha = Captcha::new();
-    for letter in letters.chars() {
+    for letter in solution.chars() {
         captcha.set_chars(&[letter]).add_char();
     }
     captcha
 }
 
-pub(super) async fn picture(State(api): State<Api>, Path(name): Path<String>) -> Response {
-    let draw = |letters: String| {
-        drawn(&letters)
+/// Returns the CAPTCHA as a PNG image.
+pub(super) async fn captcha_image(State(api): State<Api>, Path(name): Path<String>) -> Response {
+    let draw = |solution: String| {
+        drawn(&solution)
             .apply_filter(Noise::new(0.1))
             .apply_filter(Wave::new(2.0, 12.0).horizontal())
             .apply_filter(Wave::new(2.0, 12.0).vertical())
@@ -234,9 +241,13 @@ pub(super) async fn picture(State(api): State<Api>, Path(name): Path<String>) ->
     render_media(&api, &name, "image/png", draw).await
 }
 
-pub(super) async fn letter(State(api): State<Api>, Path((name, place)): Path<(String, usize)>) -> Response {
-    let speak = move |letters: String| {
-        let letter = letters.chars().nth(place.checked_sub(1)?)?;
+/// Returns one letter of the CAPTCHA, from 1 to 5, as WAV audio.
+pub(super) async fn captcha_audio(
+    State(api): State<Api>,
+    Path((name, position)): Path<(String, usize)>,
+) -> Response {
+    let speak = move |solution: String| {
+        let letter = solution.chars().nth(position.checked_sub(1)?)?;
         drawn(&letter.to_string()).as_wav().pop().flatten()
     };
     render_media(&api, &name, "audio/wav", speak).await

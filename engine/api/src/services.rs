@@ -6,8 +6,9 @@ use super::{Api, ApiError, accounts};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
-use estafette_directory::{Change, Redirection, Services};
+use estafette_directory::{Change, Forwarding, Services};
 
+/// Enables or disables the services of an account.
 pub(super) async fn change(
     State(api): State<Api>,
     caller: Caller,
@@ -18,9 +19,9 @@ pub(super) async fn change(
     let before = account.services;
     let services = Services {
         mailbox: input.mailbox.unwrap_or(before.mailbox),
-        redirect: input.redirect.unwrap_or(before.redirect),
+        redirect: input.forward.unwrap_or(before.redirect),
         group: input.group.unwrap_or(before.group),
-        autoresponders: input.autoresponders.unwrap_or(before.autoresponders),
+        autoresponders: input.auto_reply.unwrap_or(before.autoresponders),
         filter: input.filter.unwrap_or(before.filter),
         antivirus: input.antivirus.unwrap_or(before.antivirus),
     };
@@ -29,6 +30,7 @@ pub(super) async fn change(
     accounts::details(&api, account.id).await.map(Json)
 }
 
+/// Forwards the mail of an account.
 pub(super) async fn set_forward(
     State(api): State<Api>,
     caller: Caller,
@@ -39,23 +41,25 @@ pub(super) async fn set_forward(
         let directory = api.directory();
         (caller.account(&directory, &name)?.id, extract::destinations(&directory, &input.to)?)
     };
-    let redirection = Some(Redirection { to, keep_copy: input.keep_copy });
-    let change = Change::SetRedirection { account, redirection };
+    let forwarding = Some(Forwarding { to, keep_copy: input.keep_copy });
+    let change = Change::SetForwarding { account, forwarding };
     api.peers.change(caller.actor, caller.origin, change).await?;
     accounts::details(&api, account).await.map(Json)
 }
 
+/// Stops forwarding.
 pub(super) async fn remove_forward(
     State(api): State<Api>,
     caller: Caller,
     PathParams(name): PathParams<String>,
 ) -> Result<Json<wire::AccountDetails>, ApiError> {
     let account = caller.account(&api.directory(), &name)?.id;
-    let change = Change::SetRedirection { account, redirection: None };
+    let change = Change::SetForwarding { account, forwarding: None };
     api.peers.change(caller.actor, caller.origin, change).await?;
     accounts::details(&api, account).await.map(Json)
 }
 
+/// Changes the members of a group account.
 pub(super) async fn change_members(
     State(api): State<Api>,
     caller: Caller,

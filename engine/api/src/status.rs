@@ -15,7 +15,7 @@ impl Shared {
         let services = &self.services;
         let mut groups = vec![
             ("control".to_owned(), services.peers.control().group().status()),
-            ("traffic".to_owned(), services.shared_state.status()),
+            ("shared-state".to_owned(), services.shared_state.status()),
         ];
         for shard in services.mail.shards().all() {
             if let Ok(group) = services.mail.shards().group(shard) {
@@ -38,7 +38,7 @@ fn group(name: &str, status: &Status) -> wire::GroupStatus {
         name: name.to_owned(),
         running: status.running,
         leader: status.leader.map(|node| node.0),
-        is_leader: status.leads,
+        is_leader: status.is_leader,
         term: status.term,
         last: status.last,
         applied: status.applied,
@@ -71,6 +71,7 @@ async fn queued(api: &Api) -> Result<Counters, ApiError> {
     Ok(sum)
 }
 
+/// Returns the state of the responding node.
 pub(super) async fn status(
     State(api): State<Api>,
     caller: Caller,
@@ -92,7 +93,7 @@ pub(super) async fn status(
     let disk = disk.map(|disk| wire::DiskSpace {
         free_bytes: disk.f_bavail.saturating_mul(disk.f_frsize),
         total_bytes: disk.f_blocks.saturating_mul(disk.f_frsize),
-        keep_free_bytes: api.min_free_bytes,
+        min_free_bytes: api.min_free_bytes,
     });
     Ok(Json(wire::NodeStatus {
         version: env!("CARGO_PKG_VERSION").to_owned(),
@@ -105,7 +106,7 @@ pub(super) async fn status(
         domains: counts.0,
         accounts: counts.1,
         aliases: counts.2,
-        queue: queued.items,
+        queue: queued.entries,
         queue_recipients: queued.recipients,
         queue_bytes: queued.bytes,
         groups,
@@ -114,6 +115,7 @@ pub(super) async fn status(
     }))
 }
 
+/// Returns the size limits for imports.
 pub(super) async fn limits(State(api): State<Api>, _caller: Caller) -> Json<wire::Limits> {
     Json(wire::Limits {
         message_max_bytes: api.message_max_bytes,

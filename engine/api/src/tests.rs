@@ -29,7 +29,7 @@ fn batches_are_split_by_their_sizes() {
 }
 
 #[test]
-fn bad_batches_are_refused() {
+fn malformed_batches_are_rejected() {
     let line = |fields: &str| format!("{{\"id\":\"{ID}\",{fields}}}\n");
     for text in [
         "\n".to_owned(),
@@ -65,7 +65,7 @@ fn identifiers_are_sixteen_bytes() {
 }
 
 #[test]
-fn flags_are_told_from_keywords() {
+fn flags_are_distinguished_from_keywords() {
     let flags = |text: &str| flags(text.split_whitespace());
     let found = flags("\\seen \\Recent work Work $Label1 \\Draft").unwrap();
     assert_eq!(found.system, SystemFlags::SEEN.with(SystemFlags::DRAFT));
@@ -77,7 +77,7 @@ fn flags_are_told_from_keywords() {
 }
 
 #[test]
-fn credentials_of_the_header() {
+fn basic_credentials_are_parsed() {
     let of = |value: &[u8]| {
         let request = Request::builder().header("authorization", value).body(()).unwrap();
         credentials(&request.into_parts().0).ok()
@@ -100,7 +100,7 @@ fn credentials_of_the_header() {
 }
 
 #[test]
-fn values_have_their_forms() {
+fn quotas_and_local_parts_are_validated() {
     let quota = |text: &str| serde_json::from_str::<wire::Quota>(text).map(super::convert::quota).ok();
     assert_eq!(quota("5"), Some(QuotaChoice::Bytes(5)));
     assert_eq!(quota("\"unlimited\""), Some(QuotaChoice::Unlimited));
@@ -135,6 +135,6 @@ fn failures_have_their_status() {
         let words = failure.to_string();
         assert_eq!(failure.into_response().status().as_u16(), status, "{words}");
     }
-    let challenge = ApiError::LoginNeeded.into_response();
+    let challenge = ApiError::AuthenticationRequired.into_response();
     assert!(challenge.headers().contains_key("www-authenticate"));
 }

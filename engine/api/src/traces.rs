@@ -7,9 +7,9 @@ use crate::Services;
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
-use estafette_filter::memory::{DAY_MS, Outcome, Trace, TraceKey};
-use estafette_filter::stages::{ELSEWHERE, is_stage};
-use estafette_filter::verdict::{DENY_LIST, Finding};
+use estafette_filter::stages::{POLICY_STAGES, is_stage};
+use estafette_filter::state::{DAY_MS, Outcome, Trace, TraceKey};
+use estafette_filter::verdict::{DENYLIST, StageResult};
 use estafette_storage::{Direction, Family, Read, now_ms};
 use std::ops::Range;
 
@@ -19,10 +19,10 @@ const LIMIT_MAX: usize = 1000;
 const SCANNED_MAX: usize = 50_000;
 /// The texts that are added to a recipient's disposition and reason after retroactive junking.
 const JUNKED_LATER: (&str, &str) = (
-    ", and taken back from there later: it turned out to be mass spam and was put where the account's spam goes",
-    "many more people got the same mail, and its sender is not proved or was complained of",
+    ", then moved to Junk or quarantine",
+    "later copies showed it to be bulk mail from an unauthenticated or reported sender",
 );
-const RELEASED: (&str, &str) = ("; it was released into the inbox later", "somebody asked for that");
+const RELEASED: (&str, &str) = (", then released to the inbox", "its release was requested");
 
 fn matches(trace: &Trace, search: &str) -> bool {
     let has = |text: &str| text.to_lowercase().contains(search);
@@ -45,14 +45,16 @@ fn amend_dispositions(
     let names = trace.delivery.map(|name| (name, JUNKED_LATER)).into_iter();
     for (name, (words, why)) in names.chain([(TraceKey::released(&trace.id), RELEASED)]) {
         for days in 0..=days {
-            for row in view.scan(Family::Traffic, TraceKey::moved(trace, name, days), Direction::Forward)? {
+            for row in
+                view.scan(Family::SharedState, TraceKey::moved(trace, name, days), Direction::Forward)?
+            {
                 let Some(account) = TraceKey::account(&row?.key) else { continue };
                 for recipient in trace.recipients.iter_mut().filter(|one| one.accounts.contains(&account)) {
                     // An alias expands to several accounts, but needs the text only once.
-                    if !recipient.done.ends_with(words) {
-                        recipient.done.push_str(words);
-                        recipient.verdict.because =
-                            format!("{why} (when it came: {})", recipient.verdict.because);
+                    if !recipient.disposition.ends_with(words) {
+                        recipient.disposition.push_str(words);
+                        recipient.verdict.reason =
+                            format!("{why} (on arrival: {})", recipient.verdict.reason);
                     }
                 }
             }
@@ -68,19 +70,24 @@ fn what_if(services: &Services, trace: &Trace, without: &[String]) -> Vec<wire::
         let then = &recipient.verdict;
         // Decisions of the allowlist and the denylist are not recorded as stage results.
         let by_list =
-            then.decided_by.as_deref().filter(|stage| ELSEWHERE.iter().any(|(name, _)| name == stage));
-        if by_list.is_some_and(|stage| !without.iter().any(|one| one == stage) || stage == DENY_LIST) {
+            then.decided_by.as_deref().filter(|stage| POLICY_STAGES.iter().any(|(name, _)| name == stage));
+        if by_list.is_some_and(|stage| !without.iter().any(|one| one == stage) || stage == DENYLIST) {
             return then.clone();
         }
-        let as_then = |finding: &Finding| {
-            recipient.own.as_ref().filter(|own| own.stage == finding.stage).unwrap_or(finding).clone()
+        let as_then = |result: &StageResult| {
+            recipient
+                .recipient_result
+                .as_ref()
+                .filter(|own| own.stage == result.stage)
+                .unwrap_or(result)
+                .clone()
         };
-        let findings: Vec<Finding> = trace.findings.iter().map(as_then).collect();
-        services.antispam.what_if(&recipient.address, &findings, then.threshold, without)
+        let results: Vec<StageResult> = trace.results.iter().map(as_then).collect();
+        services.antispam.what_if(&recipient.address, &results, then.threshold, without)
     };
     let to_wire = |recipient: &Outcome| wire::WhatIf {
         address: recipient.address.clone(),
-        verdict: convert::verdict(verdict(recipient)),
+        verdict: convert::verdict(verdict(recipient), recipient.recipient_result.as_ref(), &trace.results),
     };
     trace.recipients.iter().map(to_wire).collect()
 }
@@ -104,7 +111,7 @@ fn search(
     let search = params.search.trim_matches(['<', '>', ' ']).to_lowercase();
     let view = api.mail.store().view();
     let (mut found, mut scanned) = (Vec::new(), 0);
-    for row in view.scan(Family::Traffic, rows, Direction::Backward)? {
+    for row in view.scan(Family::SharedState, rows, Direction::Backward)? {
         let row = row?;
         let seen = begun.as_ref().filter(|(key, _)| **key == *row.key).map_or(0, |(_, seen)| *seen);
         for (seen, trace) in Trace::all_of(&row.value).into_iter().enumerate().skip(seen) {
@@ -137,10 +144,13 @@ fn search(
 
 fn scan_range(services: &Services, params: &wire::TraceQuery) -> Result<ScanRange, ApiError> {
     let newest_ms = now_ms().min(params.before_ms.unwrap_or(u64::MAX));
-    let kept_ms = services.antispam.settings().traces_days * DAY_MS;
+    let kept_ms = services.antispam.settings().trace_retention.millis();
     let mut rows = TraceKey::days(newest_ms.saturating_sub(kept_ms), newest_ms + DAY_MS);
-    let at =
-        |place| TraceKey::at(place).ok_or_else(|| ApiError::field("from", "no answer gave this as `next`"));
+    let at = |place| {
+        TraceKey::at(place).ok_or_else(|| {
+            ApiError::field("from", "invalid cursor; pass the 'next' value of the previous page")
+        })
+    };
     let begun = params.from.as_deref().map(at).transpose()?;
     if let Some((key, _)) = &begun {
         // The range ends just after this row, so that the backward scan starts with it.
@@ -149,6 +159,8 @@ fn scan_range(services: &Services, params: &wire::TraceQuery) -> Result<ScanRang
     Ok(ScanRange { rows, begun })
 }
 
+/// Searches the message traces, of which callers see only their own recipients. One request scans
+/// at most 50,000 traces.
 pub(super) async fn list(
     State(api): State<Api>,
     caller: Caller,
@@ -157,7 +169,7 @@ pub(super) async fn list(
     let without: Vec<String> =
         params.without.split(',').filter(|stage| !stage.is_empty()).map(str::to_owned).collect();
     if let Some(unknown) = without.iter().find(|stage| !is_stage(stage)) {
-        return Err(ApiError::field("without", format!("there is no stage {unknown}")));
+        return Err(ApiError::field("without", format!("unknown filter stage '{unknown}'")));
     }
     let (rest, reader) = (scan_range(&api.services, &params)?, api.clone());
     let searched = tokio::task::spawn_blocking(move || search(&reader, caller, &params, rest)).await;

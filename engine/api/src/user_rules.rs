@@ -1,5 +1,5 @@
-//! Handlers for an account's delivery rules: Bcc (`…/copies`), auto-replies (`…/responders`) and
-//! Sieve (`…/rules`).
+//! Handlers for an account's delivery rules: Bcc (`…/bcc`), auto-replies (`…/auto-replies`) and
+//! Sieve (`…/sieve`).
 
 use super::addresses::find;
 use super::caller::Caller;
@@ -8,7 +8,7 @@ use super::{Api, ApiError, accounts};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
-use estafette_directory::{Change, Directory, Responder, Wishes};
+use estafette_directory::{Change, Directory, Responder, UserRules};
 use estafette_sieve::Script;
 use estafette_types::AccountId;
 
@@ -25,8 +25,8 @@ fn from_wire(input: wire::NewAutoReply, directory: &Directory) -> Result<Respond
         is_html: input.html,
         files: input.files,
         per_day: input.per_day.unwrap_or(defaults.per_day),
-        pause_ms: input.pause_ms.unwrap_or(defaults.pause_ms),
-        remembered: input.remembered.unwrap_or(defaults.remembered),
+        interval_ms: input.interval_ms.unwrap_or(defaults.interval_ms),
+        max_tracked: input.max_tracked.unwrap_or(defaults.max_tracked),
         forward_to: input.forward_to.as_deref().map(|text| directory.destination(text)).transpose()?,
     })
 }
@@ -44,19 +44,20 @@ fn to_wire(directory: &Directory, name: &str, responder: &Responder) -> wire::Au
         html: responder.is_html,
         files: responder.files.clone(),
         per_day: responder.per_day,
-        pause_ms: responder.pause_ms,
-        remembered: responder.remembered,
+        interval_ms: responder.interval_ms,
+        max_tracked: responder.max_tracked,
         forward_to: responder.forward_to.as_ref().map(|to| directory.destination_name(to)),
     }
 }
 
 fn auto_replies(api: &Api, account: AccountId) -> wire::Page<wire::AutoReply> {
     let directory = api.directory();
-    let responders = directory.wishes(account).into_iter().flat_map(|wishes| &wishes.responders);
+    let responders = directory.user_rules(account).into_iter().flat_map(|user_rules| &user_rules.responders);
     let items = responders.map(|(name, responder)| to_wire(&directory, name, responder)).collect();
     wire::Page::complete(items)
 }
 
+/// Sets the recipients of a Bcc of the address's incoming mail.
 pub(super) async fn set_bcc(
     State(api): State<Api>,
     caller: Caller,
@@ -65,10 +66,11 @@ pub(super) async fn set_bcc(
 ) -> Result<Json<wire::AccountDetails>, ApiError> {
     let (account, local) = find(&api, caller, &account, &address)?;
     let to = extract::destinations(&api.directory(), &input.to)?;
-    api.peers.change(caller.actor, caller.origin, Change::SetCopies { account, local, to }).await?;
+    api.peers.change(caller.actor, caller.origin, Change::SetBcc { account, local, to }).await?;
     accounts::details(&api, account).await.map(Json)
 }
 
+/// Lists the auto-replies of an account.
 pub(super) async fn list_auto_replies(
     State(api): State<Api>,
     caller: Caller,
@@ -78,6 +80,7 @@ pub(super) async fn list_auto_replies(
     Ok(Json(auto_replies(&api, account)))
 }
 
+/// Creates or replaces an auto-reply.
 pub(super) async fn set_auto_reply(
     State(api): State<Api>,
     caller: Caller,
@@ -93,6 +96,7 @@ pub(super) async fn set_auto_reply(
     Ok(Json(auto_replies(&api, account)))
 }
 
+/// Removes an auto-reply.
 pub(super) async fn remove_auto_reply(
     State(api): State<Api>,
     caller: Caller,
@@ -104,6 +108,7 @@ pub(super) async fn remove_auto_reply(
     Ok(Json(auto_replies(&api, account)))
 }
 
+/// Returns the Sieve script of an account.
 pub(super) async fn show_sieve(
     State(api): State<Api>,
     caller: Caller,
@@ -111,8 +116,8 @@ pub(super) async fn show_sieve(
 ) -> Result<Json<wire::SieveScript>, ApiError> {
     let directory = api.directory();
     let account = caller.account(&directory, &name)?.id;
-    let rules = directory.wishes(account).and_then(|wishes: &Wishes| wishes.rules.as_ref());
-    Ok(Json(wire::SieveScript { rules: rules.map(|rules| rules.text().to_owned()) }))
+    let rules = directory.user_rules(account).and_then(|user_rules: &UserRules| user_rules.rules.as_ref());
+    Ok(Json(wire::SieveScript { script: rules.map(|rules| rules.text().to_owned()) }))
 }
 
 /// Validates and stores the Sieve script that the body contains.
@@ -123,18 +128,19 @@ pub(super) async fn set_sieve(
     script: String,
 ) -> Result<Json<wire::SieveScript>, ApiError> {
     let account = caller.account(&api.directory(), &name)?.id;
-    script.parse::<Script>().map_err(|error| ApiError::field("rules", error))?;
-    let change = Change::SetRules { account, rules: Some(script.clone()) };
+    script.parse::<Script>().map_err(|error| ApiError::field("script", error))?;
+    let change = Change::SetSieve { account, rules: Some(script.clone()) };
     api.peers.change(caller.actor, caller.origin, change).await?;
-    Ok(Json(wire::SieveScript { rules: Some(script) }))
+    Ok(Json(wire::SieveScript { script: Some(script) }))
 }
 
+/// Removes the Sieve script.
 pub(super) async fn remove_sieve(
     State(api): State<Api>,
     caller: Caller,
     PathParams(name): PathParams<String>,
 ) -> Result<Json<wire::SieveScript>, ApiError> {
     let account = caller.account(&api.directory(), &name)?.id;
-    api.peers.change(caller.actor, caller.origin, Change::SetRules { account, rules: None }).await?;
-    Ok(Json(wire::SieveScript { rules: None }))
+    api.peers.change(caller.actor, caller.origin, Change::SetSieve { account, rules: None }).await?;
+    Ok(Json(wire::SieveScript { script: None }))
 }

@@ -1,17 +1,21 @@
-//! Credentials that were verified a short while ago: a client that comes back is known without Argon2.
+//! The cache of recently verified credentials, which lets a returning client skip Argon2.
 //!
-//! No password is kept. Of each account there is one keyed BLAKE3 hash over its identifier, its stored hash
-//! and the password, under a key that is made at the start and stands nowhere else. So another stored hash
-//! misses by construction, and whether the account may log in is asked of the directory every time; that
-//! entries are dropped when an account changes is tidiness. Only who knows the password sees a hit: all
-//! others are checked as if there were no cache, after as much work here whether the name exists or not.
+//! The cache stores no password. Its one entry per account is a keyed BLAKE3 hash of the account
+//! ID, the stored password hash and the password. The key is generated at start and exists only in
+//! memory. A changed password hash therefore misses by construction, and the directory decides at
+//! every login whether the account may log in. Evicting the entries of changed accounts is not
+//! needed for correctness.
 //!
-//! Must not be asked before the limits of failures were, and must not refuse anybody.
+//! Only the correct password produces a hit. Every other attempt is verified as if there were no
+//! cache, and the lookup costs the same whether or not the login name exists.
+//!
+//! Callers must check the failure limit before they consult the cache, and must never reject a
+//! login because of a miss.
 
 use crate::Settings;
 use blake3::Hash;
 use estafette_directory::password::HashError;
-use estafette_directory::{Change, Login, Witness};
+use estafette_directory::{Change, Login, Observer};
 use estafette_types::AccountId;
 use metrics::Counter;
 use quick_cache::sync::Cache;
@@ -19,17 +23,18 @@ use std::fmt;
 use std::time::{Duration, Instant};
 use zeroize::{Zeroize, Zeroizing};
 
-/// Takes the place of a stored hash where there is none: as long as one that is made with the usual parameters.
-const STAND_IN: [u8; 97] = [b'-'; 97];
-/// Looked up for nobody: of no account, and nothing is kept of it.
-const NOBODY: AccountId = AccountId(0);
+/// Replaces the stored hash of an unknown name or of an account without a password. It has the
+/// length of a hash with the default parameters.
+const PLACEHOLDER_HASH: [u8; 97] = [b'-'; 97];
+/// The ID that is looked up for an unknown name. No account has it, and it is never cached.
+const NO_ACCOUNT: AccountId = AccountId(0);
 
-/// The cache.
+/// A bounded cache of recently verified credentials, with at most one entry per account.
 pub struct CredentialCache {
     key: Zeroizing<[u8; 32]>,
-    /// How long a credential is known; not renewed by its use.
+    /// The time to live of an entry. A hit does not extend it.
     lifetime: Duration,
-    /// `None` when it is turned off.
+    /// `None` if the cache is disabled.
     entries: Option<Cache<AccountId, Entry>>,
     hits: Counter,
     misses: Counter,
@@ -41,39 +46,39 @@ struct Entry {
     until: Instant,
 }
 
-/// What somebody claims: an account, if there is one of that name, by a password.
+/// The cache key of a login attempt. `account` is `None` for an unknown name or an account without
+/// a password.
 pub(super) struct Credential {
     account: Option<AccountId>,
     tag: Zeroizing<Hash>,
 }
 
 impl CredentialCache {
-    /// An empty one with a key of its own.
+    /// Creates an empty cache with a random key.
     ///
     /// # Errors
-    /// [`HashError::Random`].
+    /// [`HashError::Random`] if the system's random number generator fails.
     pub fn new(config: &Settings) -> Result<CredentialCache, HashError> {
         let mut key = Zeroizing::new([0; 32]);
         getrandom::fill(key.as_mut()).map_err(HashError::Random)?;
-        let on = config.cache_seconds > 0 && config.cache_entries > 0;
-        let counter =
-            |outcome: &'static str| metrics::counter!("estafette_login_cache_total", "outcome" => outcome);
+        let on = config.cache_ttl.millis() > 0 && config.cache_entries > 0;
+        let counter = |outcome: &'static str| metrics::counter!("estafette_login_cache_lookups_total", "result" => outcome);
         Ok(CredentialCache {
             key,
-            lifetime: Duration::from_secs(config.cache_seconds),
+            lifetime: config.cache_ttl.get(),
             entries: on.then(|| Cache::new(config.cache_entries)),
             hits: counter("hit"),
             misses: counter("miss"),
         })
     }
 
-    /// What is claimed; as much work for an unknown name as for a known one.
+    /// Computes the cache key. The work is the same for known and unknown names.
     pub(super) fn credential(&self, login: Option<&Login>, password: &str) -> Credential {
         let stored = login.and_then(Login::password_hash);
         let account = login.filter(|_| stored.is_some()).map(|login| login.account.id);
-        let stored = stored.map_or(&STAND_IN[..], |hash| hash.as_str().as_bytes());
+        let stored = stored.map_or(&PLACEHOLDER_HASH[..], |hash| hash.as_str().as_bytes());
         let mut hasher = blake3::Hasher::new_keyed(&self.key);
-        hasher.update(&account.unwrap_or(NOBODY).0.to_le_bytes());
+        hasher.update(&account.unwrap_or(NO_ACCOUNT).0.to_le_bytes());
         hasher.update(&(stored.len() as u64).to_le_bytes());
         hasher.update(stored);
         hasher.update(password.as_bytes());
@@ -82,17 +87,17 @@ impl CredentialCache {
         Credential { account, tag }
     }
 
-    /// Whether it was verified a short while ago.
-    pub(super) fn knows(&self, credential: &Credential, now: Instant) -> bool {
-        let account = credential.account.unwrap_or(NOBODY);
+    /// Whether the credential was verified within the time to live.
+    pub(super) fn contains(&self, credential: &Credential, now: Instant) -> bool {
+        let account = credential.account.unwrap_or(NO_ACCOUNT);
         let entry = self.entries.as_ref().and_then(|entries| entries.get(&account));
         let entry = entry.filter(|_| credential.account.is_some());
         // Hashes are compared in constant time.
         entry.is_some_and(|entry| (*entry.tag == *credential.tag) & (now < entry.until))
     }
 
-    /// Keeps what was just verified, in place of what was known of the account.
-    pub(super) fn remember(&self, credential: Credential, now: Instant) {
+    /// Caches a verified credential, replacing the account's previous entry.
+    pub(super) fn insert(&self, credential: Credential, now: Instant) {
         if let (Some(entries), Some(account), Some(until)) =
             (&self.entries, credential.account, now.checked_add(self.lifetime))
         {
@@ -100,27 +105,27 @@ impl CredentialCache {
         }
     }
 
-    /// Counts how a login was found right or wrong.
+    /// Counts a hit or a miss in the metrics.
     pub(super) fn count(&self, hit: bool) {
         if self.entries.is_some() {
             if hit { self.hits.increment(1) } else { self.misses.increment(1) }
         }
     }
 
-    /// Drops what is too old.
+    /// Removes expired entries.
     pub(super) fn expire(&self, now: Instant) {
         if let Some(entries) = &self.entries {
             entries.retain(|_, entry| now < entry.until);
         }
     }
 
-    fn forget(&self, account: AccountId) {
+    fn evict(&self, account: AccountId) {
         if let Some(entries) = &self.entries {
             entries.remove(&account);
         }
     }
 
-    fn forget_all(&self) {
+    fn evict_all(&self) {
         if let Some(entries) = &self.entries {
             entries.clear();
         }
@@ -138,19 +143,19 @@ impl fmt::Debug for CredentialCache {
     }
 }
 
-impl Witness for CredentialCache {
+impl Observer for CredentialCache {
     fn applied(&self, change: &Change) {
         match change {
             Change::SetPassword { account, .. }
             | Change::ChangeAccount { account, .. }
-            | Change::DeleteAccount { account } => self.forget(*account),
-            Change::ChangeDomain { .. } | Change::DeleteDomain { .. } => self.forget_all(),
+            | Change::DeleteAccount { account } => self.evict(*account),
+            Change::ChangeDomain { .. } | Change::DeleteDomain { .. } => self.evict_all(),
             _ => {}
         }
     }
 
     fn replaced(&self) {
-        self.forget_all();
+        self.evict_all();
     }
 }
 
@@ -165,7 +170,11 @@ mod tests {
     const SECOND: Duration = Duration::from_secs(1);
 
     fn cache(seconds: u64, entries: usize) -> CredentialCache {
-        let config = Settings { cache_seconds: seconds, cache_entries: entries, ..Settings::default() };
+        let config = Settings {
+            cache_ttl: estafette_types::TimeSpan::seconds(seconds),
+            cache_entries: entries,
+            ..Settings::default()
+        };
         CredentialCache::new(&config).unwrap()
     }
 
@@ -183,30 +192,30 @@ mod tests {
             disabled: false,
             locked: false,
             shard: None,
-            redirection: None,
+            forwarding: None,
             group: None,
             created_ms: 0,
             password_ms: 0,
         };
-        Login { account: Arc::new(account), bar: None }
+        Login { account: Arc::new(account), block: None }
     }
 
-    fn remember(cache: &CredentialCache, login: &Login, password: &str, now: Instant) {
-        cache.remember(cache.credential(Some(login), password), now);
+    fn insert(cache: &CredentialCache, login: &Login, password: &str, now: Instant) {
+        cache.insert(cache.credential(Some(login), password), now);
     }
 
-    fn knows(cache: &CredentialCache, login: &Login, password: &str, now: Instant) -> bool {
-        cache.knows(&cache.credential(Some(login), password), now)
+    fn contains(cache: &CredentialCache, login: &Login, password: &str, now: Instant) -> bool {
+        cache.contains(&cache.credential(Some(login), password), now)
     }
 
     #[test]
-    fn what_was_verified_is_known_until_its_time_is_over() {
+    fn a_verified_credential_hits_until_it_expires() {
         let (cache, now) = (cache(300, 10), Instant::now());
         let zoe = login(1, Some("hash"));
-        assert!(!knows(&cache, &zoe, "kilo7 bravo", now));
-        remember(&cache, &zoe, "kilo7 bravo", now);
-        assert!(knows(&cache, &zoe, "kilo7 bravo", now + 299 * SECOND));
-        assert!(!knows(&cache, &zoe, "kilo7 bravo", now + 300 * SECOND), "and a use has not renewed it");
+        assert!(!contains(&cache, &zoe, "kilo7 bravo", now));
+        insert(&cache, &zoe, "kilo7 bravo", now);
+        assert!(contains(&cache, &zoe, "kilo7 bravo", now + 299 * SECOND));
+        assert!(!contains(&cache, &zoe, "kilo7 bravo", now + 300 * SECOND), "and a use has not renewed it");
         cache.expire(now + 299 * SECOND);
         assert_eq!(cache.len(), 1);
         cache.expire(now + 300 * SECOND);
@@ -214,48 +223,49 @@ mod tests {
     }
 
     #[test]
-    fn anything_else_misses() {
+    fn any_other_credential_misses() {
         let (cache, now) = (cache(300, 10), Instant::now());
-        remember(&cache, &login(1, Some("hash")), "kilo7 bravo", now);
-        assert!(!knows(&cache, &login(1, Some("hash")), "kilo7 brav", now), "another password");
-        assert!(!knows(&cache, &login(1, Some("hash2")), "kilo7 bravo", now), "another stored hash");
-        assert!(!knows(&cache, &login(1, Some("hashk")), "ilo7 bravo", now), "the same bytes in a row");
-        assert!(!knows(&cache, &login(1, None), "kilo7 bravo", now), "no stored hash any more");
-        assert!(!knows(&cache, &login(2, Some("hash")), "kilo7 bravo", now), "another account");
-        assert!(!cache.knows(&cache.credential(None, "kilo7 bravo"), now), "no account");
-        assert!(knows(&cache, &login(1, Some("hash")), "kilo7 bravo", now), "they have put out nothing");
+        insert(&cache, &login(1, Some("hash")), "kilo7 bravo", now);
+        assert!(!contains(&cache, &login(1, Some("hash")), "kilo7 brav", now), "another password");
+        assert!(!contains(&cache, &login(1, Some("hash2")), "kilo7 bravo", now), "another stored hash");
+        assert!(!contains(&cache, &login(1, Some("hashk")), "ilo7 bravo", now), "the same bytes in a row");
+        assert!(!contains(&cache, &login(1, None), "kilo7 bravo", now), "no stored hash any more");
+        assert!(!contains(&cache, &login(2, Some("hash")), "kilo7 bravo", now), "another account");
+        assert!(!cache.contains(&cache.credential(None, "kilo7 bravo"), now), "no account");
+        assert!(contains(&cache, &login(1, Some("hash")), "kilo7 bravo", now), "misses evict nothing");
     }
 
     #[test]
-    fn nothing_is_kept_of_nobody_and_of_an_account_without_a_password() {
+    fn unknown_names_and_accounts_without_a_password_are_not_cached() {
         let (cache, now) = (cache(300, 10), Instant::now());
-        cache.remember(cache.credential(None, "x"), now);
-        remember(&cache, &login(1, None), "", now);
+        cache.insert(cache.credential(None, "x"), now);
+        insert(&cache, &login(1, None), "", now);
         assert_eq!(cache.len(), 0);
-        assert!(!knows(&cache, &login(1, None), "", now));
+        assert!(!contains(&cache, &login(1, None), "", now));
     }
 
-    /// For an unknown name nothing was hashed but the password.
+    /// A shorter placeholder would let the hashing time reveal whether a name exists.
     #[test]
-    fn the_stand_in_is_as_long_as_a_stored_hash() {
-        let Settings { argon2_memory_kib: memory_kib, argon2_passes: passes, .. } = Settings::default();
+    fn the_placeholder_is_as_long_as_a_stored_hash() {
+        let (memory_kib, passes) =
+            (Settings::default().argon2_memory_kib(), Settings::default().argon2_passes);
         let hasher = Hasher::new(Parameters { memory_kib, passes, lanes: 1 }).unwrap();
-        assert_eq!(hasher.hash("kilo7 bravo").unwrap().as_str().len(), STAND_IN.len());
+        assert_eq!(hasher.hash("kilo7 bravo").unwrap().as_str().len(), PLACEHOLDER_HASH.len());
         let cache = cache(300, 10);
         let tags = [cache.credential(None, "x"), cache.credential(Some(&login(1, None)), "x")].map(|c| c.tag);
         assert_eq!(*tags[0], *tags[1], "the same for one that has no password");
-        let stored = std::str::from_utf8(&STAND_IN).unwrap();
+        let stored = std::str::from_utf8(&PLACEHOLDER_HASH).unwrap();
         assert_eq!(*tags[0], *cache.credential(Some(&login(0, Some(stored))), "x").tag);
     }
 
     #[test]
-    fn there_are_no_more_than_allowed() {
+    fn the_capacity_is_bounded() {
         let (cache, now) = (cache(300, 16), Instant::now());
         for id in 1..=1000 {
-            remember(&cache, &login(id, Some("hash")), "kilo7 bravo", now);
+            insert(&cache, &login(id, Some("hash")), "kilo7 bravo", now);
             assert!(cache.len() <= 16);
         }
-        assert!(cache.len() >= 8, "but of use all the same: {}", cache.len());
+        assert!(cache.len() >= 8, "the cache is nearly empty: {}", cache.len());
     }
 
     #[test]
@@ -265,23 +275,23 @@ mod tests {
     }
 
     #[test]
-    fn it_can_be_turned_off() {
+    fn the_cache_can_be_disabled() {
         for cache in [cache(0, 10), cache(300, 0)] {
             let (zoe, now) = (login(1, Some("hash")), Instant::now());
-            remember(&cache, &zoe, "kilo7 bravo", now);
-            assert!(!knows(&cache, &zoe, "kilo7 bravo", now) && cache.len() == 0);
+            insert(&cache, &zoe, "kilo7 bravo", now);
+            assert!(!contains(&cache, &zoe, "kilo7 bravo", now) && cache.len() == 0);
         }
     }
 
     #[test]
-    fn changes_of_an_account_drop_it_and_those_of_a_domain_all() {
+    fn account_changes_evict_one_entry_and_domain_changes_all() {
         use estafette_types::DomainId;
         let (cache, now) = (cache(300, 10), Instant::now());
         let account = AccountId(1);
         let fill = || {
-            cache.forget_all();
+            cache.evict_all();
             for id in [1, 2] {
-                remember(&cache, &login(id, Some("hash")), "kilo7 bravo", now);
+                insert(&cache, &login(id, Some("hash")), "kilo7 bravo", now);
             }
             assert_eq!(cache.len(), 2);
         };
@@ -292,7 +302,7 @@ mod tests {
         ] {
             fill();
             cache.applied(&change);
-            assert!(!knows(&cache, &login(1, Some("hash")), "kilo7 bravo", now), "{change:?}");
+            assert!(!contains(&cache, &login(1, Some("hash")), "kilo7 bravo", now), "{change:?}");
             assert_eq!(cache.len(), 1, "{change:?}");
         }
         fill();

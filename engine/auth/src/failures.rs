@@ -5,7 +5,7 @@
 
 use bytes::Bytes;
 use estafette_raft::{Context, Machine, MachineError};
-use estafette_storage::{BodyHash, Direction, Family, Key, Read, Transaction};
+use estafette_storage::{BlobHash, Direction, Family, Key, Read, Transaction};
 use estafette_types::client_network;
 use parking_lot::RwLock;
 use serde::{Deserialize, Serialize};
@@ -16,26 +16,26 @@ use std::sync::Arc;
 
 const COMMAND_VERSION: u8 = 1;
 const ROW_VERSION: u8 = 1;
-/// The kind of row: failed logins.
+/// The key prefix of the failure counters.
 const LOGIN_FAILURES: u8 = b'l';
-/// Addresses of one window; past it further ones are not counted until the next window.
+/// The maximum number of counters. Further addresses are not counted until a window expires.
 const ADDRESSES_MAX: usize = 1_000_000;
 
 /// Failed logins by address since the last command.
 pub(crate) type Failures = Vec<(IpAddr, u32)>;
 
-/// A command of the traffic group.
+/// The Raft command that adds a node's failed logins to the shared counters.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct FailureCommand {
-    /// The length of a window.
+    /// The length of a counting window, in milliseconds.
     pub(crate) window_ms: u64,
-    /// To be added.
+    /// The increments.
     pub(crate) failures: Failures,
 }
 
 impl FailureCommand {
     pub(crate) fn encode(&self) -> Vec<u8> {
-        // Plain values into memory: this cannot fail, and an empty command would be refused.
+        // Serializing plain values into memory cannot fail. An empty command would be rejected.
         postcard::to_extend(self, vec![COMMAND_VERSION]).unwrap_or_default()
     }
 
@@ -48,19 +48,19 @@ impl FailureCommand {
     }
 }
 
-/// The counters of the window before and the present one.
+/// The counters of the current and the previous window.
 #[derive(Debug, Default)]
 struct Windows {
-    present: u64,
+    current: u64,
     counts: HashMap<(u64, IpAddr), u32>,
 }
 
-/// What sessions read: how often logins from an address failed.
+/// A read handle to the replicated counts of failed logins per client address.
 #[derive(Clone, Debug, Default)]
 pub struct FailureView(Arc<RwLock<Windows>>);
 
 impl FailureView {
-    /// Failures from an address in the present window and the one before it.
+    /// Returns the failures of an address in the current and the previous window.
     pub(crate) fn count(&self, address: IpAddr, now_ms: u64, window_ms: u64) -> u32 {
         let window = now_ms / window_ms.max(1);
         let address = client_network(address);
@@ -77,7 +77,7 @@ pub struct FailureMachine {
 }
 
 impl FailureMachine {
-    /// The counters, readable after the machine was handed to its group.
+    /// Returns a handle that stays readable after the machine has been moved into its Raft group.
     pub fn view(&self) -> FailureView {
         self.view.clone()
     }
@@ -105,18 +105,18 @@ impl Machine for FailureMachine {
         &mut self,
         context: &Context,
         command: &[u8],
-        _: &[BodyHash],
+        _: &[BlobHash],
         tx: &mut Transaction,
     ) -> Result<Bytes, MachineError> {
         let command = FailureCommand::decode(command)?;
         let window = context.time_ms / command.window_ms.max(1);
         let mut windows = self.view.0.write();
-        if windows.present != window {
+        if windows.current != window {
             let oldest = window.saturating_sub(1);
-            windows.present = window;
+            windows.current = window;
             windows.counts.retain(|(of, _), _| *of >= oldest);
             let start = Key::new().u8(LOGIN_FAILURES).build();
-            tx.delete_range(Family::Traffic, start..Key::new().u8(LOGIN_FAILURES).u64(oldest).build());
+            tx.delete_range(Family::SharedState, start..Key::new().u8(LOGIN_FAILURES).u64(oldest).build());
         }
         for (address, failures) in command.failures {
             let address = client_network(address);
@@ -127,22 +127,24 @@ impl Machine for FailureMachine {
             *count = count.saturating_add(failures);
             let mut value = vec![ROW_VERSION];
             value.extend_from_slice(&count.to_be_bytes());
-            tx.put(Family::Traffic, key(window, address), value);
+            tx.put(Family::SharedState, key(window, address), value);
         }
         Ok(Bytes::new())
     }
 
     fn ranges(&self) -> Vec<(Family, Range<Vec<u8>>)> {
-        vec![(Family::Traffic, Key::new().u8(LOGIN_FAILURES).range())]
+        vec![(Family::SharedState, Key::new().u8(LOGIN_FAILURES).range())]
     }
 
     fn load(&mut self, rows: &dyn Read) -> Result<(), MachineError> {
         let mut windows = Windows::default();
-        for row in rows.scan(Family::Traffic, Key::new().u8(LOGIN_FAILURES).range(), Direction::Forward)? {
+        for row in
+            rows.scan(Family::SharedState, Key::new().u8(LOGIN_FAILURES).range(), Direction::Forward)?
+        {
             let row = row?;
-            let bad = || MachineError::BadRow { family: Family::Traffic, key: row.key.to_vec() };
+            let bad = || MachineError::BadRow { family: Family::SharedState, key: row.key.to_vec() };
             let (window, address, count) = parse(&row.key, &row.value).ok_or_else(bad)?;
-            windows.present = windows.present.max(window);
+            windows.current = windows.current.max(window);
             windows.counts.insert((window, address), count);
         }
         *self.view.0.write() = windows;

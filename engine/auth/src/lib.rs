@@ -1,10 +1,14 @@
-//! Who is it? Checks names and passwords, slows failures down, and counts them by address.
+//! Password authentication for all protocols, with protection against brute-force attacks.
 //!
-//! A known and an unknown name take the same time. Failures are counted for the whole cluster in the
-//! traffic group; an address with too many is refused without a look at the password. A failure counts
-//! from the moment it is known, before it is shared: guesses made at once are no more than the limit
-//! and those under check. Who was let in a short while ago is known again without a hash, on the thread of
-//! the session ([`CredentialCache`]).
+//! Known and unknown login names take the same time to check. Failed logins are delayed, and are
+//! counted per client address in the shared-state Raft group, so the limit applies to the whole
+//! cluster. An address over the limit is rejected without a password check.
+//!
+//! A failure counts on the local node at once, before it is replicated. Parallel guesses at a node
+//! can therefore exceed the limit only by the number of hashes in progress.
+//!
+//! A credential that was verified recently is accepted from the [`CredentialCache`], on the
+//! session's thread and without Argon2.
 #![forbid(unsafe_code)]
 
 mod cache;
@@ -35,17 +39,33 @@ use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use zeroize::Zeroizing;
 
-/// Addresses whose failures wait to be proposed; past it they are dropped until the next round.
+/// The maximum number of addresses with unreplicated failures. Failures of further addresses are
+/// not counted until the next flush.
 const PENDING_ADDRESSES_MAX: usize = 100_000;
-/// Pause in which failures are gathered into one proposal.
-const GATHER: Duration = Duration::from_millis(200);
-/// Pause between two looks for credentials that are known no longer.
-const EXPIRE_PAUSE: Duration = Duration::from_secs(30);
+/// The log shows at most this many bytes of a login name.
+const LOGGED_NAME_MAX_BYTES: usize = 256;
+/// The interval at which failures are batched into one proposal.
+const FLUSH_INTERVAL: Duration = Duration::from_millis(200);
+/// The interval at which expired credentials are removed from the cache.
+const EXPIRE_INTERVAL: Duration = Duration::from_secs(30);
 
-/// Checks passwords, some at a time.
+/// Verifies logins, with a bounded number of concurrent password hashes.
+///
+/// # Examples
+/// ```no_run
+/// # async fn example(authenticator: &estafette_auth::Authenticator) {
+/// use estafette_auth::Outcome;
+///
+/// let client = std::net::IpAddr::from([192, 0, 2, 1]);
+/// match authenticator.login("imap", "ann@example.org", "secret", client).await {
+///     Outcome::Accepted(account) => println!("logged in as {}", account.username),
+///     failure => println!("login failed: {failure:?}"),
+/// }
+/// # }
+/// ```
 pub struct Authenticator {
     hasher: Hasher,
-    places: Semaphore,
+    hash_permits: Semaphore,
     verified: Arc<CredentialCache>,
     pending: Mutex<HashMap<IpAddr, u32>>,
     config: Settings,
@@ -54,18 +74,19 @@ pub struct Authenticator {
     failures: FailureView,
 }
 
-/// How a login went.
+/// The result of a login attempt.
 #[derive(Debug)]
 pub enum Outcome {
-    /// It is this account.
+    /// The client is authenticated as this account.
     Accepted(Arc<Account>),
-    /// Unknown name or wrong password.
-    Wrong,
-    /// Right, but the account may not log in.
+    /// The login name is unknown, or the password is wrong.
+    InvalidCredentials,
+    /// The password is correct, but the account may not log in.
     Disabled,
-    /// Too many failures from this address.
-    TooMany,
-    /// It is wrong by what this node knows, and others cannot be asked whether that is all.
+    /// The client address has reached the limit of failed logins.
+    RateLimited,
+    /// A temporary failure: the local directory rejects the login, and the node cannot confirm that
+    /// its directory is current.
     Unavailable,
 }
 
@@ -85,10 +106,10 @@ impl Authenticator {
         failures: FailureView,
     ) -> Result<Arc<Authenticator>, HashError> {
         let parameters =
-            Parameters { memory_kib: config.argon2_memory_kib, passes: config.argon2_passes, lanes: 1 };
+            Parameters { memory_kib: config.argon2_memory_kib(), passes: config.argon2_passes, lanes: 1 };
         Ok(Arc::new(Authenticator {
             hasher: Hasher::new(parameters)?,
-            places: Semaphore::new(config.checks_at_once),
+            hash_permits: Semaphore::new(config.max_concurrent_hashes),
             verified: cache,
             pending: Mutex::default(),
             config: config.clone(),
@@ -103,13 +124,13 @@ impl Authenticator {
         let (replicating, cache) = (Arc::clone(self), Arc::clone(&self.verified));
         tasks.spawn(async move {
             loop {
-                tokio::time::sleep(GATHER).await;
+                tokio::time::sleep(FLUSH_INTERVAL).await;
                 replicating.flush().await;
             }
         });
         tasks.spawn(async move {
             loop {
-                tokio::time::sleep(EXPIRE_PAUSE).await;
+                tokio::time::sleep(EXPIRE_INTERVAL).await;
                 cache.expire(Instant::now());
             }
         });
@@ -117,19 +138,19 @@ impl Authenticator {
 
     /// Proposes the failed logins that have not been replicated yet. On an error they stay pending.
     pub async fn flush(&self) {
-        let failures = self.to_share();
+        let failures = self.unreplicated();
         if failures.is_empty() {
             return;
         }
         let command = FailureCommand { window_ms: self.window_ms(), failures };
-        let proposal = Proposal { command: command.encode().into(), bodies: Vec::new() };
+        let proposal = Proposal { command: command.encode().into(), blobs: Vec::new() };
         match self.shared_state.propose(proposal).await {
-            Ok(_) => self.shared(&command.failures),
-            Err(error) => tracing::warn!(%error, "failed logins could not be counted; they are tried again"),
+            Ok(_) => self.mark_replicated(&command.failures),
+            Err(error) => tracing::warn!(%error, "cannot replicate failed logins; will retry"),
         }
     }
 
-    /// Hashes new passwords with the configured parameters.
+    /// Returns a hasher for new passwords, with the configured parameters.
     pub fn hasher(&self) -> Hasher {
         self.hasher.clone()
     }
@@ -140,37 +161,38 @@ impl Authenticator {
     }
 
     fn window_ms(&self) -> u64 {
-        self.config.failure_window_seconds.saturating_mul(1000).max(1000)
+        self.config.failure_window.millis().max(1000)
     }
 
-    /// How long the answer to a failure is held back after so many before it.
+    /// Returns the delay of a failed login after `failures` earlier ones: an exponential backoff.
     fn delay(&self, failures: u32) -> Duration {
-        let doubled = self.config.failure_delay_ms.saturating_mul(1u64 << failures.min(16));
-        Duration::from_millis(doubled.min(self.config.failure_delay_max_ms))
+        let doubled = self.config.failure_delay.millis().saturating_mul(1u64 << failures.min(16));
+        Duration::from_millis(doubled.min(self.config.max_failure_delay.millis()))
     }
 
-    fn note_failure(&self, address: IpAddr) {
+    fn record_failure(&self, address: IpAddr) {
         let mut pending = self.pending.lock();
         if pending.len() < PENDING_ADDRESSES_MAX || pending.contains_key(&address) {
             *pending.entry(address).or_insert(0) += 1;
         }
     }
 
-    /// What was noted was none, unless it was shared already.
-    fn forgive_failure(&self, address: IpAddr) {
-        self.shared(&[(address, 1)].into_iter().collect());
+    /// Retracts a recorded failure, unless it has been replicated already.
+    fn retract_failure(&self, address: IpAddr) {
+        self.mark_replicated(&[(address, 1)].into_iter().collect());
     }
 
     fn pending_of(&self, address: IpAddr) -> u32 {
         self.pending.lock().get(&address).copied().unwrap_or(0)
     }
 
-    /// What waits to be shared; it stays until [`Authenticator::shared`], so that it counts all the time.
-    fn to_share(&self) -> Failures {
+    /// Returns the unreplicated failures. They stay pending until
+    /// [`Authenticator::mark_replicated`], so that they count towards the limit without a gap.
+    fn unreplicated(&self) -> Failures {
         self.pending.lock().iter().map(|(address, count)| (*address, *count)).collect()
     }
 
-    fn shared(&self, failures: &Failures) {
+    fn mark_replicated(&self, failures: &Failures) {
         let mut pending = self.pending.lock();
         for (address, count) in failures {
             if let Entry::Occupied(mut waiting) = pending.entry(*address) {
@@ -182,30 +204,21 @@ impl Authenticator {
         }
     }
 
-    /// Checks a login; the answer to a failure comes late.
-    pub async fn login(&self, service: &'static str, name: &str, password: &str, from: IpAddr) -> Outcome {
-        let from = client_network(from);
+    /// Checks a login from the address `client`, and delays the result if the login failed.
+    ///
+    /// `listener` names the listener in metrics and in the log. After a successful login, the
+    /// `login` field of the current span holds the user name.
+    pub async fn login(&self, listener: &'static str, name: &str, password: &str, client: IpAddr) -> Outcome {
+        let from = client_network(client);
         let before = self.failures_of(from);
         let outcome = if before >= self.config.failures_per_address {
-            Outcome::TooMany
+            Outcome::RateLimited
         } else {
             self.check(name, password, from).await
         };
-        let label = match &outcome {
-            Outcome::Accepted(_) => "welcome",
-            Outcome::Wrong => "wrong",
-            Outcome::Disabled => "barred",
-            Outcome::TooMany => "too-many",
-            Outcome::Unavailable => "later",
-        };
-        metrics::counter!("estafette_logins_total", "service" => service, "outcome" => label).increment(1);
-        match &outcome {
-            Outcome::Accepted(account) => tracing::debug!(username = %account.username, "logged in"),
-            Outcome::Disabled | Outcome::Unavailable => {}
-            Outcome::Wrong | Outcome::TooMany => {
-                tracing::info!(service, %from, outcome = label, failures = before + 1, "a login failed");
-                tokio::time::sleep(self.delay(before)).await;
-            }
+        report(listener, name, client, &outcome);
+        if matches!(outcome, Outcome::InvalidCredentials | Outcome::RateLimited) {
+            tokio::time::sleep(self.delay(before)).await;
         }
         outcome
     }
@@ -216,76 +229,81 @@ impl Authenticator {
     }
 
     async fn check(&self, name: &str, password: &str, from: IpAddr) -> Outcome {
-        let (login, credential) = self.claim(name, password);
-        if self.verified.knows(&credential, Instant::now()) {
+        let (login, credential) = self.look_up(name, password);
+        if self.verified.contains(&credential, Instant::now()) {
             self.verified.count(true);
-            return self.look_again(name, password, login.clone(), admitted(login)).await;
+            return self.recheck(name, password, login.clone(), outcome_of_correct_password(login)).await;
         }
-        let Ok(place) = self.places.acquire().await else { return Outcome::Wrong };
-        // While this one waited for its place, others from there may have failed.
+        let Ok(permit) = self.hash_permits.acquire().await else { return Outcome::InvalidCredentials };
+        // Other logins from this address may have failed during the wait for the permit.
         if self.failures_of(from) >= self.config.failures_per_address {
-            return Outcome::TooMany;
+            return Outcome::RateLimited;
         }
-        // Or the same client was let in, which often connects several times at once.
-        let (login, credential) = self.claim(name, password);
-        let known = self.verified.knows(&credential, Instant::now());
+        // Clients often open several connections at once, so the credential may be cached by now.
+        let (login, credential) = self.look_up(name, password);
+        let known = self.verified.contains(&credential, Instant::now());
         self.verified.count(known);
         let outcome = match known {
-            true => admitted(login.clone()),
-            false => self.judge(login.clone(), password, credential).await,
+            true => outcome_of_correct_password(login.clone()),
+            false => self.verify_and_cache(login.clone(), password, credential).await,
         };
-        let wrong = matches!(outcome, Outcome::Wrong);
+        let wrong = matches!(outcome, Outcome::InvalidCredentials);
         if wrong {
-            self.note_failure(from);
+            self.record_failure(from);
         }
-        drop(place);
-        let outcome = self.look_again(name, password, login, outcome).await;
-        if wrong && !matches!(outcome, Outcome::Wrong) {
-            self.forgive_failure(from);
+        drop(permit);
+        let outcome = self.recheck(name, password, login, outcome).await;
+        if wrong && !matches!(outcome, Outcome::InvalidCredentials) {
+            self.retract_failure(from);
         }
         outcome
     }
 
-    /// Whom this node refused is looked at once more when it knows all that others know. That takes a second hash only
-    /// if something has changed.
-    async fn look_again(&self, name: &str, password: &str, before: Option<Login>, first: Outcome) -> Outcome {
+    /// Repeats a failed check after a read barrier on the directory, because the local replica may
+    /// lag. The password is hashed again only if the account has changed.
+    async fn recheck(&self, name: &str, password: &str, before: Option<Login>, first: Outcome) -> Outcome {
         if matches!(first, Outcome::Accepted(_)) {
             return first;
         }
         if let Err(error) = self.peers.directory_barrier().await {
-            tracing::warn!(%error, "a login that this node refuses cannot be judged now");
+            tracing::warn!(%error, "login deferred: cannot confirm that the directory is current");
             return Outcome::Unavailable;
         }
-        let (login, credential) = self.claim(name, password);
+        let (login, credential) = self.look_up(name, password);
         let facts = |login: &Option<Login>| {
-            login.as_ref().map(|login| (login.account.id, login.password_hash().cloned(), login.bar))
+            login.as_ref().map(|login| (login.account.id, login.password_hash().cloned(), login.block))
         };
         if facts(&before) == facts(&login) {
             return first;
         }
-        let Ok(_place) = self.places.acquire().await else { return first };
-        self.judge(login, password, credential).await
+        let Ok(_permit) = self.hash_permits.acquire().await else { return first };
+        self.verify_and_cache(login, password, credential).await
     }
 
-    async fn judge(&self, login: Option<Login>, password: &str, credential: Credential) -> Outcome {
+    async fn verify_and_cache(
+        &self,
+        login: Option<Login>,
+        password: &str,
+        credential: Credential,
+    ) -> Outcome {
         if !self.verify(login.as_ref(), password).await {
-            return Outcome::Wrong;
+            return Outcome::InvalidCredentials;
         }
-        let outcome = admitted(login);
+        let outcome = outcome_of_correct_password(login);
         if matches!(outcome, Outcome::Accepted(_)) {
-            self.verified.remember(credential, Instant::now());
+            self.verified.insert(credential, Instant::now());
         }
         outcome
     }
 
-    /// Who is meant, and what the cache knows it by.
-    fn claim(&self, name: &str, password: &str) -> (Option<Login>, Credential) {
+    /// Looks up a login name in the directory, and computes the cache key of the attempt.
+    fn look_up(&self, name: &str, password: &str) -> (Option<Login>, Credential) {
         let login = self.peers.directory().read().login(name);
         let credential = self.verified.credential(login.as_ref(), password);
         (login, credential)
     }
 
-    /// Takes the time of one hash, for nobody too.
+    /// Verifies a password. This costs one hash even if the login name is unknown.
     async fn verify(&self, login: Option<&Login>, password: &str) -> bool {
         let hash = login.and_then(Login::password_hash).cloned();
         let (hasher, password) = (self.hasher(), Zeroizing::new(password.to_owned()));
@@ -294,11 +312,32 @@ impl Authenticator {
     }
 }
 
-/// The password was right.
-fn admitted(login: Option<Login>) -> Outcome {
+/// Counts and logs a login attempt.
+fn report(listener: &'static str, name: &str, client: IpAddr, outcome: &Outcome) {
+    let result = match outcome {
+        Outcome::Accepted(_) => "success",
+        Outcome::InvalidCredentials => "invalid_credentials",
+        Outcome::Disabled => "account_disabled",
+        Outcome::RateLimited => "rate_limited",
+        Outcome::Unavailable => "unavailable",
+    };
+    metrics::counter!("estafette_logins_total", "listener" => listener, "result" => result).increment(1);
+    if let Outcome::Accepted(account) = outcome {
+        tracing::Span::current().record("login", tracing::field::display(&account.username));
+        tracing::debug!("login succeeded");
+        return;
+    }
+    let login = name.get(..name.floor_char_boundary(LOGGED_NAME_MAX_BYTES)).unwrap_or_default();
+    // The filter in `deploy/fail2ban` matches this text and the first three fields, in this order.
+    // The client chose the login name, so it must come last, and be logged as a quoted string.
+    tracing::info!(client = %client.to_canonical(), listener, reason = result, login, "login failed");
+}
+
+/// Returns the outcome of a login whose password is correct.
+fn outcome_of_correct_password(login: Option<Login>) -> Outcome {
     match login {
-        None => Outcome::Wrong,
-        Some(login) if login.bar.is_some() => Outcome::Disabled,
+        None => Outcome::InvalidCredentials,
+        Some(login) if login.block.is_some() => Outcome::Disabled,
         Some(login) => Outcome::Accepted(login.account),
     }
 }

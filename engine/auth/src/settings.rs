@@ -1,31 +1,35 @@
 //! The `[login]` section of the settings.
 
-use estafette_types::{OutOfRange, check_range};
+use estafette_types::{OutOfRange, Size, TimeSpan, check_range};
 use serde::{Deserialize, Serialize};
 
-/// Authenticator.
+/// Authentication, brute-force protection and password hashing.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Settings {
     /// Allow passwords on connections without TLS.
     pub allow_plaintext: bool,
-    /// Failed logins from one address within the window after which it is refused.
+    /// The number of failed logins within `failure_window` after which a client address is blocked.
     pub failures_per_address: u32,
-    /// The window in which failures count.
-    pub failure_window_seconds: u64,
-    /// The answer to a failed login is held back by this, doubled with each further failure.
-    pub failure_delay_ms: u64,
-    /// At most this.
-    pub failure_delay_max_ms: u64,
-    /// Passwords that may be checked at the same time; each check takes the memory below.
-    pub checks_at_once: usize,
-    /// How long a password that was right is known without another check; 0 turns that off.
-    pub cache_seconds: u64,
-    /// Accounts of which it is known.
+    /// The period over which failed logins are counted. A value below 1s counts as 1s.
+    pub failure_window: TimeSpan,
+    /// The delay before the response to a failed login. It doubles with each further failure.
+    pub failure_delay: TimeSpan,
+    /// The upper bound of the delay after a failed login.
+    pub max_failure_delay: TimeSpan,
+    /// The maximum number of passwords that are verified concurrently. Each verification needs
+    /// `argon2_memory`. Minimum: 1.
+    pub max_concurrent_hashes: usize,
+    /// How long a verified password is cached, which makes reconnecting cheap. A password change
+    /// takes effect immediately. 0 disables the cache. Maximum: 1d.
+    pub cache_ttl: TimeSpan,
+    /// The maximum number of accounts in the password cache, at about 100 bytes each. Maximum:
+    /// 10000000.
     pub cache_entries: usize,
-    /// Memory of one password hash (Argon2id).
-    pub argon2_memory_kib: u32,
-    /// Passes of one password hash.
+    /// The memory cost of new Argon2id password hashes, rounded down to whole KiB. Existing hashes
+    /// stay valid when it changes. Range: 8KiB to 4GiB.
+    pub argon2_memory: Size,
+    /// The number of passes of new Argon2id password hashes. Range: 1 to 100.
     pub argon2_passes: u32,
 }
 
@@ -34,32 +38,34 @@ impl Default for Settings {
         Settings {
             allow_plaintext: false,
             failures_per_address: 20,
-            failure_window_seconds: 900,
-            failure_delay_ms: 500,
-            failure_delay_max_ms: 8_000,
-            checks_at_once: 2,
-            cache_seconds: 300,
+            failure_window: TimeSpan::minutes(15),
+            failure_delay: TimeSpan::from_millis(500),
+            max_failure_delay: TimeSpan::seconds(8),
+            max_concurrent_hashes: 2,
+            cache_ttl: TimeSpan::minutes(5),
             cache_entries: 100_000,
-            argon2_memory_kib: 19_456,
+            argon2_memory: Size::mib(19),
             argon2_passes: 2,
         }
     }
 }
 
 impl Settings {
+    /// Returns `argon2_memory` in KiB, the unit of Argon2.
+    pub(crate) fn argon2_memory_kib(&self) -> u32 {
+        u32::try_from(self.argon2_memory.bytes() / 1024).unwrap_or(u32::MAX)
+    }
+
     /// Checks the ranges of all values.
     ///
     /// # Errors
-    /// The first setting that is out of range.
+    /// [`OutOfRange`] for the first setting that is out of range.
     pub fn validate(&self) -> Result<(), OutOfRange> {
-        check_range("login.checks_at_once", self.checks_at_once >= 1, "1 or more")?;
-        check_range("login.cache_seconds", self.cache_seconds <= 86_400, "0 to 86400")?;
-        check_range("login.cache_entries", self.cache_entries <= 10_000_000, "0 to 10000000")?;
-        check_range(
-            "login.argon2_memory_kib",
-            (8..=4_194_304).contains(&self.argon2_memory_kib),
-            "8 to 4194304",
-        )?;
-        check_range("login.argon2_passes", (1..=100).contains(&self.argon2_passes), "1 to 100")
+        check_range("login.max_concurrent_hashes", self.max_concurrent_hashes >= 1, "at least 1")?;
+        check_range("login.cache_ttl", self.cache_ttl <= TimeSpan::days(1), "at most 1d")?;
+        check_range("login.cache_entries", self.cache_entries <= 10_000_000, "at most 10000000")?;
+        let memory = Size::kib(8)..=Size::gib(4);
+        check_range("login.argon2_memory", memory.contains(&self.argon2_memory), "between 8KiB and 4GiB")?;
+        check_range("login.argon2_passes", (1..=100).contains(&self.argon2_passes), "between 1 and 100")
     }
 }

@@ -1,4 +1,4 @@
-//! Authenticator against a directory run by a real group.
+//! Tests of the authenticator against a directory in a real Raft group.
 
 use super::*;
 use estafette_directory::{AccountChange, Change, DirectoryMachine, DomainChange};
@@ -12,36 +12,41 @@ use std::task::{Context, Poll, Waker};
 const NAME: &str = "admin@example.org";
 const RIGHT: &str = "kilo7 bravo";
 
-/// Little work, no waiting.
+/// Settings with a cheap hash and no failure delay.
 fn quick() -> Settings {
-    Settings { argon2_memory_kib: 8, argon2_passes: 1, failure_delay_ms: 0, ..Settings::default() }
+    Settings {
+        argon2_memory: estafette_types::Size::kib(8),
+        argon2_passes: 1,
+        failure_delay: estafette_types::TimeSpan::ZERO,
+        ..Settings::default()
+    }
 }
 
-/// An auth whose directory knows one domain and its administrator.
-struct World {
+/// An authenticator whose directory has one domain and its administrator.
+struct Fixture {
     auth: Arc<Authenticator>,
     node: TestNode,
     domain: DomainId,
     account: AccountId,
 }
 
-impl World {
-    async fn new(login: Settings) -> World {
-        World::with_faults(login, &Arc::default()).await
+impl Fixture {
+    async fn new(login: Settings) -> Fixture {
+        Fixture::with_faults(login, &Arc::default()).await
     }
 
-    async fn with_faults(login: Settings, faults: &Arc<Faults>) -> World {
+    async fn with_faults(login: Settings, faults: &Arc<Faults>) -> Fixture {
         let cache = Arc::new(CredentialCache::new(&login).unwrap());
-        let directory = DirectoryMachine::new().witnessed_by(Arc::clone(&cache) as _);
+        let directory = DirectoryMachine::new().observed_by(Arc::clone(&cache) as _);
         let control_faults = Some(Arc::clone(faults));
         let node = TestNode::start(Options { directory, control_faults, ..Options::default() }).await;
         let machine = FailureMachine::default();
-        let (failures, group) = (machine.view(), node.open(GroupId::TRAFFIC, machine).await);
+        let (failures, group) = (machine.view(), node.open(GroupId::SHARED_STATE, machine).await);
         let auth = Authenticator::new(&login, cache, Arc::clone(&node.peers), group, failures).unwrap();
         let (domain, account) = node.create_example_domain(&[ShardId(1)]).await;
-        let world = World { auth, node, domain, account };
-        world.set_password(RIGHT).await;
-        world
+        let fixture = Fixture { auth, node, domain, account };
+        fixture.set_password(RIGHT).await;
+        fixture
     }
 
     async fn change(&self, change: Change) {
@@ -62,10 +67,12 @@ impl World {
         label(&self.auth.login("imap", NAME, password, from()).await)
     }
 
-    /// The answer, if it is there on the spot; nobody gets a place for a hash meanwhile.
+    /// Returns the outcome if the login completes without waiting, while all hash permits are
+    /// taken.
     fn login_at_once(&self, password: &str) -> Option<&'static str> {
-        let places = &self.auth.places;
-        let _taken = places.try_acquire_many(u32::try_from(places.available_permits()).unwrap()).unwrap();
+        let hash_permits = &self.auth.hash_permits;
+        let _taken =
+            hash_permits.try_acquire_many(u32::try_from(hash_permits.available_permits()).unwrap()).unwrap();
         let login = pin!(self.auth.login("imap", NAME, password, from()));
         match login.poll(&mut Context::from_waker(Waker::noop())) {
             Poll::Ready(outcome) => Some(label(&outcome)),
@@ -88,168 +95,170 @@ fn from() -> IpAddr {
 
 fn label(outcome: &Outcome) -> &'static str {
     match outcome {
-        Outcome::Accepted(_) => "welcome",
-        Outcome::Wrong => "wrong",
-        Outcome::Disabled => "barred",
-        Outcome::TooMany => "too many",
-        Outcome::Unavailable => "later",
+        Outcome::Accepted(_) => "success",
+        Outcome::InvalidCredentials => "wrong",
+        Outcome::Disabled => "disabled",
+        Outcome::RateLimited => "rate limited",
+        Outcome::Unavailable => "unavailable",
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn who_comes_back_is_let_in_on_the_spot() {
-    let world = World::new(quick()).await;
-    assert_eq!(world.login_at_once(RIGHT), None, "the first time takes a hash");
-    assert_eq!(world.login(RIGHT).await, "welcome");
-    assert_eq!(world.login_at_once(RIGHT), Some("welcome"));
-    assert_eq!(label(&world.auth.login("pop3", "example0001", RIGHT, from()).await), "welcome");
-    assert_eq!(world.known(), 1, "by whichever name");
-    world.end().await;
+async fn a_cached_login_succeeds_without_a_hash() {
+    let fixture = Fixture::new(quick()).await;
+    assert_eq!(fixture.login_at_once(RIGHT), None, "the first time takes a hash");
+    assert_eq!(fixture.login(RIGHT).await, "success");
+    assert_eq!(fixture.login_at_once(RIGHT), Some("success"));
+    assert_eq!(label(&fixture.auth.login("pop3", "example0001", RIGHT, from()).await), "success");
+    assert_eq!(fixture.known(), 1, "by whichever name");
+    fixture.end().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_wrong_password_for_a_known_account_is_checked_and_counted() {
-    let world = World::new(Settings { failures_per_address: 2, ..quick() }).await;
-    assert_eq!(world.login(RIGHT).await, "welcome");
-    assert_eq!(world.login("kilo8 bravo").await, "wrong");
-    assert_eq!(world.auth.failures_of(from()), 1);
-    assert_eq!(world.login_at_once(RIGHT), Some("welcome"), "it has not put out what is known");
-    assert_eq!(world.login("kilo8 bravo").await, "wrong");
-    assert_eq!(world.login(RIGHT).await, "too many", "the limit comes before the cache");
-    world.end().await;
+    let fixture = Fixture::new(Settings { failures_per_address: 2, ..quick() }).await;
+    assert_eq!(fixture.login(RIGHT).await, "success");
+    assert_eq!(fixture.login("kilo8 bravo").await, "wrong");
+    assert_eq!(fixture.auth.failures_of(from()), 1);
+    assert_eq!(fixture.login_at_once(RIGHT), Some("success"), "a failure does not evict the entry");
+    assert_eq!(fixture.login("kilo8 bravo").await, "wrong");
+    assert_eq!(fixture.login(RIGHT).await, "rate limited", "the limit comes before the cache");
+    fixture.end().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_changed_password_counts_at_once() {
-    let world = World::new(quick()).await;
-    assert_eq!(world.login(RIGHT).await, "welcome");
-    world.set_password("lima8 charlie").await;
-    assert_eq!(world.known(), 0, "dropped when it was applied");
-    assert_eq!(world.login(RIGHT).await, "wrong");
-    assert_eq!(world.login("lima8 charlie").await, "welcome");
-    world.change(Change::SetPassword { account: world.account, password_hash: None }).await;
-    assert_eq!(world.login("lima8 charlie").await, "wrong");
-    world.end().await;
+    let fixture = Fixture::new(quick()).await;
+    assert_eq!(fixture.login(RIGHT).await, "success");
+    fixture.set_password("lima8 charlie").await;
+    assert_eq!(fixture.known(), 0, "dropped when it was applied");
+    assert_eq!(fixture.login(RIGHT).await, "wrong");
+    assert_eq!(fixture.login("lima8 charlie").await, "success");
+    fixture.change(Change::SetPassword { account: fixture.account, password_hash: None }).await;
+    assert_eq!(fixture.login("lima8 charlie").await, "wrong");
+    fixture.end().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_disabled_account_and_a_suspended_domain_are_barred_at_once() {
-    let world = World::new(quick()).await;
+async fn disabling_an_account_or_suspending_its_domain_takes_effect_at_once() {
+    let fixture = Fixture::new(quick()).await;
     let suspend = |suspended| Change::ChangeDomain {
-        domain: world.domain,
+        domain: fixture.domain,
         change: DomainChange { suspended: Some(suspended), ..DomainChange::default() },
     };
-    assert_eq!(world.login(RIGHT).await, "welcome");
-    world.set_disabled(true).await;
-    assert_eq!((world.known(), world.login(RIGHT).await), (0, "barred"));
-    assert_eq!(world.known(), 0, "who is barred is not remembered");
-    world.set_disabled(false).await;
-    assert_eq!(world.login(RIGHT).await, "welcome");
-    world.change(suspend(true)).await;
-    assert_eq!((world.known(), world.login(RIGHT).await), (0, "barred"));
-    world.change(suspend(false)).await;
-    assert_eq!(world.login(RIGHT).await, "welcome");
-    world.end().await;
+    assert_eq!(fixture.login(RIGHT).await, "success");
+    fixture.set_disabled(true).await;
+    assert_eq!((fixture.known(), fixture.login(RIGHT).await), (0, "disabled"));
+    assert_eq!(fixture.known(), 0, "a disabled account is not cached");
+    fixture.set_disabled(false).await;
+    assert_eq!(fixture.login(RIGHT).await, "success");
+    fixture.change(suspend(true)).await;
+    assert_eq!((fixture.known(), fixture.login(RIGHT).await), (0, "disabled"));
+    fixture.change(suspend(false)).await;
+    assert_eq!(fixture.login(RIGHT).await, "success");
+    fixture.end().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_removed_account_is_forgotten() {
-    let world = World::new(quick()).await;
-    assert_eq!(world.login(RIGHT).await, "welcome");
-    world.change(Change::DeleteDomain { domain: world.domain }).await;
-    assert_eq!((world.known(), world.login(RIGHT).await), (0, "wrong"));
-    world.end().await;
+async fn a_deleted_account_is_evicted() {
+    let fixture = Fixture::new(quick()).await;
+    assert_eq!(fixture.login(RIGHT).await, "success");
+    fixture.change(Change::DeleteDomain { domain: fixture.domain }).await;
+    assert_eq!((fixture.known(), fixture.login(RIGHT).await), (0, "wrong"));
+    fixture.end().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn without_the_cache_every_login_is_checked() {
-    let world = World::new(Settings { cache_seconds: 0, ..quick() }).await;
-    assert_eq!(world.login(RIGHT).await, "welcome");
-    assert_eq!(world.login_at_once(RIGHT), None);
-    assert_eq!((world.known(), world.login(RIGHT).await), (0, "welcome"));
-    world.end().await;
+    let fixture =
+        Fixture::new(Settings { cache_ttl: estafette_types::TimeSpan::seconds(0), ..quick() }).await;
+    assert_eq!(fixture.login(RIGHT).await, "success");
+    assert_eq!(fixture.login_at_once(RIGHT), None);
+    assert_eq!((fixture.known(), fixture.login(RIGHT).await), (0, "success"));
+    fixture.end().await;
 }
 
-/// A client opens several connections at once: one of them pays for all.
+/// A client that opens several connections at once costs one hash.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn those_that_wait_for_their_turn_are_known_when_it_comes() {
-    let world = World::new(Settings { checks_at_once: 1, ..quick() }).await;
-    let auth = Arc::clone(&world.auth);
-    let place = auth.places.acquire().await.unwrap();
+async fn the_cache_is_consulted_again_after_waiting_for_a_permit() {
+    let fixture = Fixture::new(Settings { max_concurrent_hashes: 1, ..quick() }).await;
+    let auth = Arc::clone(&fixture.auth);
+    let permit = auth.hash_permits.acquire().await.unwrap();
     let mut waiting = pin!(auth.login("imap", NAME, RIGHT, from()));
     let mut context = Context::from_waker(Waker::noop());
     assert!(waiting.as_mut().poll(&mut context).is_pending());
-    let (_, credential) = auth.claim(NAME, RIGHT);
-    auth.verified.remember(credential, Instant::now());
-    drop(place);
+    let (_, credential) = auth.look_up(NAME, RIGHT);
+    auth.verified.insert(credential, Instant::now());
+    drop(permit);
     let Poll::Ready(outcome) = waiting.poll(&mut context) else {
         panic!("it was hashed although another had been let in")
     };
-    assert_eq!(label(&outcome), "welcome");
-    world.end().await;
+    assert_eq!(label(&outcome), "success");
+    fixture.end().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_failure_counts_until_it_is_shared_and_is_shared_once() {
-    let world = World::new(quick()).await;
-    let logins = &world.auth;
+async fn a_failure_counts_while_pending_and_is_replicated_once() {
+    let fixture = Fixture::new(quick()).await;
+    let logins = &fixture.auth;
     let address: IpAddr = "192.0.2.1".parse().unwrap();
-    logins.note_failure(address);
-    logins.note_failure(address);
-    let sharing = logins.to_share();
-    assert_eq!(sharing, vec![(address, 2)]);
+    logins.record_failure(address);
+    logins.record_failure(address);
+    let batch = logins.unreplicated();
+    assert_eq!(batch, vec![(address, 2)]);
     assert_eq!(logins.pending_of(address), 2, "it counts while it is being shared");
-    logins.note_failure(address);
-    logins.shared(&sharing);
-    assert_eq!(logins.to_share(), vec![(address, 1)]);
-    logins.shared(&vec![(address, 1)]);
-    assert!(logins.to_share().is_empty());
-    world.end().await;
+    logins.record_failure(address);
+    logins.mark_replicated(&batch);
+    assert_eq!(logins.unreplicated(), vec![(address, 1)]);
+    logins.mark_replicated(&vec![(address, 1)]);
+    assert!(logins.unreplicated().is_empty());
+    fixture.end().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_delay_doubles_up_to_its_limit() {
-    let config = Settings { argon2_memory_kib: 8, argon2_passes: 1, ..Settings::default() };
-    let world = World::new(config).await;
-    let logins = &world.auth;
+    let config =
+        Settings { argon2_memory: estafette_types::Size::kib(8), argon2_passes: 1, ..Settings::default() };
+    let fixture = Fixture::new(config).await;
+    let logins = &fixture.auth;
     let ms = |failures| logins.delay(failures).as_millis();
     assert_eq!((ms(0), ms(1), ms(4), ms(5), ms(u32::MAX)), (500, 1_000, 8_000, 8_000, 8_000));
-    world.end().await;
+    fixture.end().await;
 }
 
-/// The password was changed on another node, and this one has not heard of it.
+/// The password was changed through another node, and the local replica lags.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn who_is_refused_here_is_looked_at_again_with_what_others_know() {
+async fn a_failed_login_is_rechecked_after_a_read_barrier() {
     let faults = Arc::new(Faults::default());
-    let world = World::with_faults(quick(), &faults).await;
-    let auth = Arc::clone(&world.auth);
-    let (account, hash) = (world.account, auth.hasher().hash("lima8 oscar").unwrap());
+    let fixture = Fixture::with_faults(quick(), &faults).await;
+    let auth = Arc::clone(&fixture.auth);
+    let (account, hash) = (fixture.account, auth.hasher().hash("lima8 oscar").unwrap());
     let elsewhere = async move {
         let change = Change::SetPassword { account, password_hash: Some(hash) };
         auth.peers.system_change(change).await.unwrap();
         Ok(())
     };
-    *faults.news.lock() = Some(Box::pin(elsewhere));
-    assert_eq!(world.login("lima8 oscar").await, "welcome");
-    assert_eq!(world.auth.failures_of(from()), 0, "and that was no failure");
-    assert_eq!(*faults.asked.lock(), 1);
-    assert_eq!(world.login("lima8 oscar").await, "welcome");
-    assert_eq!(*faults.asked.lock(), 1, "who is let in asks nobody");
-    assert_eq!(world.login(RIGHT).await, "wrong");
-    assert_eq!((*faults.asked.lock(), world.auth.failures_of(from())), (2, 1));
-    world.end().await;
+    *faults.on_barrier.lock() = Some(Box::pin(elsewhere));
+    assert_eq!(fixture.login("lima8 oscar").await, "success");
+    assert_eq!(fixture.auth.failures_of(from()), 0, "and that was no failure");
+    assert_eq!(*faults.barriers.lock(), 1);
+    assert_eq!(fixture.login("lima8 oscar").await, "success");
+    assert_eq!(*faults.barriers.lock(), 1, "a successful login needs no read barrier");
+    assert_eq!(fixture.login(RIGHT).await, "wrong");
+    assert_eq!((*faults.barriers.lock(), fixture.auth.failures_of(from())), (2, 1));
+    fixture.end().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_that_is_cut_off_lets_in_whom_it_knows_and_puts_off_the_others() {
+async fn a_partitioned_node_accepts_valid_logins_and_defers_the_others() {
     let faults = Arc::new(Faults::default());
-    let world = World::with_faults(quick(), &faults).await;
-    *faults.cut_off.lock() = true;
-    assert_eq!(world.login(RIGHT).await, "welcome");
+    let fixture = Fixture::with_faults(quick(), &faults).await;
+    *faults.partitioned.lock() = true;
+    assert_eq!(fixture.login(RIGHT).await, "success");
     let since = Instant::now();
-    assert_eq!(world.login("another").await, "later");
-    assert_eq!(label(&world.auth.login("imap", "nobody@example.org", RIGHT, from()).await), "later");
+    assert_eq!(fixture.login("another").await, "unavailable");
+    assert_eq!(label(&fixture.auth.login("imap", "nobody@example.org", RIGHT, from()).await), "unavailable");
     assert!(since.elapsed().as_secs() < 5);
-    assert_eq!(world.auth.failures_of(from()), 0);
-    world.end().await;
+    assert_eq!(fixture.auth.failures_of(from()), 0);
+    fixture.end().await;
 }

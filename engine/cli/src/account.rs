@@ -1,9 +1,9 @@
 //! `estafette account`: creates, shows, changes and deletes accounts.
 
-use crate::account_settings::{AddressCommand, Members, Redirect, Services};
+use crate::account_settings::{AddressCommand, Forward, Members, Services};
 use crate::client::{Client, escape, with_query};
 use crate::output::{Column, bytes, joined, limit, optional, set_flags, timestamp, yes_no};
-use crate::user_rules::{AutoReplyCommand, Copies, FileCommand, Rules};
+use crate::user_rules::{AutoReplyCommand, Bcc, FileCommand, Sieve};
 use crate::{CliError, Context};
 use crate::{confirm, password_from_stdin, units, with_password};
 use clap::{Args, Subcommand, ValueEnum};
@@ -78,7 +78,7 @@ pub enum AccountCommand {
     #[command(subcommand)]
     Address(AddressCommand),
     /// Forward the account's mail
-    Redirect(Redirect),
+    Forward(Forward),
     /// Enable or disable services
     Services(Services),
     /// Set the quota
@@ -92,12 +92,12 @@ pub enum AccountCommand {
     /// Show or change the members of a group
     Members(Members),
     /// Send a Bcc of an address's incoming mail, except spam
-    Copies(Copies),
+    Bcc(Bcc),
     /// Manage auto-replies, such as vacation replies
     #[command(subcommand)]
-    Responder(AutoReplyCommand),
-    /// Show or set the Sieve script
-    Rules(Rules),
+    AutoReply(AutoReplyCommand),
+    /// Show, install or remove the Sieve script
+    Sieve(Sieve),
     /// Manage the files that auto-replies can attach
     #[command(subcommand)]
     File(FileCommand),
@@ -167,9 +167,9 @@ pub(super) const FIELDS: [Column<wire::AccountDetails>; 16] = [
     ("quota", |v| limit(v.account.quota_bytes.map(bytes))),
     ("messages", |v| optional(v.messages)),
     ("services", services),
-    ("sent on to", |v| joined(&v.account.redirect_to)),
+    ("forwards to", |v| joined(&v.account.forward_to)),
     ("keeps a copy", |v| {
-        optional(v.account.redirect_to.first().map(|_| yes_no(v.account.redirect_keeps_copy)))
+        optional(v.account.forward_to.first().map(|_| yes_no(v.account.forward_keeps_copy)))
     }),
     ("members", |v| joined(&v.account.members)),
     ("shard", |v| optional(v.account.shard)),
@@ -179,10 +179,10 @@ pub(super) const FIELDS: [Column<wire::AccountDetails>; 16] = [
 
 fn addresses(details: &wire::AccountDetails) -> String {
     joined(details.account.addresses.iter().map(|address| {
-        let off = if address.enabled { "" } else { " (off)" };
-        match address.copies_to.as_slice() {
+        let off = if address.enabled { "" } else { " (disabled)" };
+        match address.bcc.as_slice() {
             [] => format!("{}{off}", address.address),
-            bcc => format!("{}{off} (copies to {})", address.address, joined(bcc)),
+            bcc => format!("{}{off} (Bcc to {})", address.address, joined(bcc)),
         }
     }))
 }
@@ -200,11 +200,11 @@ fn services(details: &wire::AccountDetails) -> String {
     let services = details.account.services;
     set_flags(&[
         (services.antivirus, "antivirus"),
-        (services.autoresponders, "autoresponders"),
+        (services.auto_reply, "auto-reply"),
         (services.filter, "filter"),
         (services.group, "group"),
         (services.mailbox, "mailbox"),
-        (services.redirect, "redirect"),
+        (services.forward, "forward"),
     ])
 }
 
@@ -232,29 +232,23 @@ impl AccountCommand {
             AccountCommand::Password { account, stdin, none } => {
                 password(context, client, &account, stdin, none).await
             }
-            AccountCommand::Disable(one) => {
-                patch(context, client, &one, disabled(true), "may not log in any more").await
-            }
-            AccountCommand::Enable(one) => {
-                patch(context, client, &one, disabled(false), "may log in again").await
-            }
+            AccountCommand::Disable(one) => patch(context, client, &one, disabled(true), "is disabled").await,
+            AccountCommand::Enable(one) => patch(context, client, &one, disabled(false), "is enabled").await,
             AccountCommand::Lock(one) => {
-                patch(context, client, &one, locked(true), "is closed to delegates").await
+                patch(context, client, &one, locked(true), "is locked against delegates").await
             }
-            AccountCommand::Unlock(one) => {
-                patch(context, client, &one, locked(false), "is open to delegates again").await
-            }
+            AccountCommand::Unlock(one) => patch(context, client, &one, locked(false), "is unlocked").await,
             AccountCommand::Quota { account, quota } => {
                 let update = wire::AccountUpdate { quota: Some(quota), ..Default::default() };
-                patch(context, client, &account, update, "has another quota").await
+                patch(context, client, &account, update, "has a new quota").await
             }
             AccountCommand::Address(command) => command.run(context, client).await,
-            AccountCommand::Redirect(redirect) => redirect.run(context, client).await,
+            AccountCommand::Forward(forward) => forward.run(context, client).await,
             AccountCommand::Services(services) => services.run(context, client).await,
             AccountCommand::Members(members) => members.run(context, client).await,
-            AccountCommand::Copies(copies) => copies.run(context, client).await,
-            AccountCommand::Responder(command) => command.run(context, client).await,
-            AccountCommand::Rules(rules) => rules.run(context, client).await,
+            AccountCommand::Bcc(bcc) => bcc.run(context, client).await,
+            AccountCommand::AutoReply(command) => command.run(context, client).await,
+            AccountCommand::Sieve(sieve) => sieve.run(context, client).await,
             AccountCommand::File(command) => command.run(context, client).await,
         }
     }

@@ -1,4 +1,4 @@
-//! `estafette account address`, `redirect`, `services` and `members`.
+//! `estafette account address`, `forward`, `services` and `members`.
 
 use crate::account::{AccountArgument, FIELDS};
 use crate::client::{Client, escape};
@@ -30,7 +30,7 @@ pub struct AddressOf {
 }
 
 #[derive(Args, Debug)]
-pub struct Redirect {
+pub struct Forward {
     #[command(flatten)]
     account: AccountArgument,
     /// The destinations: usernames and addresses
@@ -61,11 +61,11 @@ enum Service {
     /// Store mail
     Mailbox,
     /// Forward mail
-    Redirect,
+    Forward,
     /// Distribute mail to the members
     Group,
     /// Send auto-replies
-    Autoresponders,
+    AutoReply,
     /// Scan mail for spam
     Filter,
     /// Scan mail for viruses
@@ -95,27 +95,27 @@ impl AddressCommand {
         let (details, what): (wire::AccountDetails, _) = match &self {
             Self::Add(_) => (client.call(Method::PUT, &path).await?, "added"),
             Self::Remove(_) => (client.delete(&path).await?, "removed"),
-            Self::Disable(_) => (client.patch(&path, &update(false)).await?, "switched off"),
-            Self::Enable(_) => (client.patch(&path, &update(true)).await?, "switched on"),
+            Self::Disable(_) => (client.patch(&path, &update(false)).await?, "disabled"),
+            Self::Enable(_) => (client.patch(&path, &update(true)).await?, "enabled"),
         };
         context.output.done(&details, &format!("{}: address {} {what}", details.account.username, of.address))
     }
 }
 
-impl Redirect {
+impl Forward {
     pub(super) async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
-        let path = format!("{}/redirection", self.account.path());
+        let path = format!("{}/forward", self.account.path());
         if self.none {
             let details: wire::AccountDetails = client.delete(&path).await?;
             return context
                 .output
-                .done(&details, &format!("mail of {} stays here", details.account.username));
+                .done(&details, &format!("mail for {} is no longer forwarded", details.account.username));
         }
         let body = wire::Forward { to: self.to, keep_copy: self.keep_copy };
         let details: wire::AccountDetails = client.put(&path, &body).await?;
-        let (username, to) = (&details.account.username, joined(&details.account.redirect_to));
-        let copy = if self.keep_copy { ", a copy is kept" } else { "" };
-        context.output.done(&details, &format!("mail of {username} goes on to {to}{copy}"))
+        let (username, to) = (&details.account.username, joined(&details.account.forward_to));
+        let copy = if self.keep_copy { ", and a copy is kept" } else { "" };
+        context.output.done(&details, &format!("mail for {username} is forwarded to {to}{copy}"))
     }
 }
 
@@ -123,7 +123,7 @@ impl Services {
     pub(super) async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
         if let Some(both) = self.off.iter().find(|service| self.on.contains(service)) {
             let name = optional(both.to_possible_value().as_ref().map(|value| value.get_name()));
-            return Err(CliError::argument("--off", format!("{name} is switched on too")));
+            return Err(CliError::argument("--off", format!("{name} is also listed in --on")));
         }
         let state = |service| {
             let is_on = self.on.contains(&service);
@@ -131,9 +131,9 @@ impl Services {
         };
         let update = wire::ServicesUpdate {
             mailbox: state(Service::Mailbox),
-            redirect: state(Service::Redirect),
+            forward: state(Service::Forward),
             group: state(Service::Group),
-            autoresponders: state(Service::Autoresponders),
+            auto_reply: state(Service::AutoReply),
             filter: state(Service::Filter),
             antivirus: state(Service::Antivirus),
         };

@@ -80,7 +80,7 @@ impl AliasCommand {
         let mut client = context.client().await?;
         let path = |address: &str| format!("/aliases/{}", escape(address));
         let print = |address: &str, alias: wire::Alias| {
-            context.output.done(&alias, &format!("{address} leads to {}", joined(&alias.destinations)))
+            context.output.done(&alias, &format!("{address} expands to {}", joined(&alias.destinations)))
         };
         match self {
             AliasCommand::Create { address, destinations, options } => {

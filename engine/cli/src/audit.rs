@@ -18,7 +18,7 @@ pub struct AuditArguments {
 
 const COLUMNS: [Column<wire::AuditEntry>; 6] = [
     ("TIME (UTC)", |v| timestamp(v.time_ms)),
-    ("WHO", |v| v.actor.clone()),
+    ("ACTOR", |v| v.actor.clone()),
     ("FROM", |v| v.origin.clone()),
     ("ACTION", |v| v.action.clone()),
     ("OBJECT", |v| v.object.clone()),

@@ -122,7 +122,7 @@ impl Client {
             .header("host", "localhost")
             .header("content-type", content_type)
             .body(Full::new(body))
-            .map_err(|error| CliError::argument("the request cannot be sent", error))?;
+            .map_err(|error| CliError::argument("cannot build the request", error))?;
         self.sender.ready().await.map_err(CliError::Connection)?;
         let response = self.sender.send_request(request).await.map_err(CliError::Connection)?;
         let status = response.status();
@@ -146,13 +146,13 @@ impl Client {
 fn to_json(body: &impl Serialize) -> Result<Bytes, CliError> {
     serde_json::to_vec(body)
         .map(Bytes::from)
-        .map_err(|error| CliError::argument("the request cannot be sent", error))
+        .map_err(|error| CliError::argument("cannot build the request", error))
 }
 
 /// Appends a query string to a path.
 pub(crate) fn with_query(path: &str, query: &impl Serialize) -> Result<String, CliError> {
     let query = serde_urlencoded::to_string(query)
-        .map_err(|error| CliError::argument("the request cannot be sent", error))?;
+        .map_err(|error| CliError::argument("cannot build the request", error))?;
     Ok(format!("{path}?{query}"))
 }
 

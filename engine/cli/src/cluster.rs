@@ -24,7 +24,7 @@ pub enum ClusterCommand {
         valid: u64,
         /// The zone (failure domain) of the node that joins
         #[arg(long)]
-        label: Option<String>,
+        zone: Option<String>,
     },
     /// Show the state of the cluster, and which nodes are safe to stop
     Status,
@@ -39,7 +39,7 @@ pub enum ClusterCommand {
         no_wait: bool,
     },
     /// Migrate an account to another shard while it is in use, and wait for completion
-    Move {
+    Migrate {
         /// The username of the account
         account: String,
         /// The target shard [default: the one with the fewest accounts]
@@ -47,7 +47,7 @@ pub enum ClusterCommand {
         to: Option<u32>,
         /// Abort a migration in progress; the account stays in its shard
         #[arg(long, conflicts_with = "to")]
-        abandon: bool,
+        abort: bool,
         /// Do not wait
         #[arg(long)]
         no_wait: bool,
@@ -69,26 +69,26 @@ pub enum ClusterCommand {
         /// The time after which a dead node is replaced: minutes, or a duration such as 90s
         #[arg(long, value_parser = units::minutes)]
         replace_after: Option<u64>,
-        /// The rate limit of migrations in KiB per second
-        #[arg(long, value_name = "KIB")]
-        move_rate: Option<u32>,
+        /// The rate limit of migrations per second, such as 4MiB
+        #[arg(long, value_name = "SIZE", value_parser = units::kibibytes)]
+        migration_rate: Option<u32>,
     },
 }
 
 const NODES: [Column<wire::ClusterNode>; 6] = [
     ("NODE", |v| v.id.to_string()),
     ("ADDRESS", |v| v.address.clone()),
-    ("LABEL", |v| v.zone.clone()),
+    ("ZONE", |v| v.zone.clone()),
     ("STATE", |v| v.state.clone()),
-    ("REACHED", |v| yes_no(v.reachable)),
-    ("MAY BE STOPPED NOW", |v| v.advice.clone()),
+    ("REACHABLE", |v| yes_no(v.reachable)),
+    ("SAFE TO STOP", |v| v.advice.clone()),
 ];
 
 const GROUPS: [Column<wire::ClusterGroup>; 4] = [
     ("GROUP", |v| v.group.clone()),
     ("LEADER", |v| optional(v.leader)),
     ("APPLIED", |v| optional(v.applied)),
-    ("REPLICAS (BEHIND)", replicas),
+    ("REPLICAS (LAG)", replicas),
 ];
 
 const COMPARISONS: [Column<wire::GroupComparison>; 3] = [
@@ -98,12 +98,12 @@ const COMPARISONS: [Column<wire::GroupComparison>; 3] = [
 ];
 
 fn replicas(group: &wire::ClusterGroup) -> String {
-    joined(group.members.iter().map(|wire::Replica { node, votes, lag }| {
-        let learner = if *votes { "" } else { ", learns" };
+    joined(group.members.iter().map(|wire::Replica { node, voter, lag }| {
+        let learner = if *voter { "" } else { ", learner" };
         match lag {
             Some(0) => format!("{node}{learner}"),
             Some(lag) => format!("{node} ({lag}{learner})"),
-            None => format!("{node} (not known{learner})"),
+            None => format!("{node} (unknown{learner})"),
         }
     }))
 }
@@ -122,31 +122,31 @@ impl ClusterCommand {
                     let _: wire::NodeRef = client.call(Method::POST, "/cluster").await?;
                     token(context, client, wire::NewJoinToken::default()).await
                 }
-                ClusterCommand::Token { valid, label } => {
-                    token(context, client, wire::NewJoinToken { valid_ms: Some(valid), zone: label }).await
+                ClusterCommand::Token { valid, zone } => {
+                    token(context, client, wire::NewJoinToken { valid_ms: Some(valid), zone }).await
                 }
                 ClusterCommand::Status => status(context, client).await,
                 ClusterCommand::Compare => compare(context, client).await,
                 ClusterCommand::Leave { node, no_wait } => {
                     leave(context, client, node, no_wait, was_removed).await
                 }
-                ClusterCommand::Move { account, abandon: true, .. } => {
+                ClusterCommand::Migrate { account, abort: true, .. } => {
                     migration::abort(context, client, &account).await
                 }
-                ClusterCommand::Move { account, to, no_wait, .. } => {
+                ClusterCommand::Migrate { account, to, no_wait, .. } => {
                     migration::start(context, client, wire::NewMigration { account, to }, no_wait).await
                 }
                 ClusterCommand::Rebalance { dry_run, without } => {
                     migration::rebalance(context, client, wire::RebalanceRequest { dry_run, without }).await
                 }
-                ClusterCommand::Set { replicas, replace_after, move_rate } => {
+                ClusterCommand::Set { replicas, replace_after, migration_rate } => {
                     let update = wire::ClusterUpdate {
                         replicas,
                         replace_after_ms: replace_after,
-                        migration_rate_kib: move_rate,
+                        migration_rate_kib: migration_rate,
                     };
                     let response: wire::Empty = client.patch("/cluster", &update).await?;
-                    context.output.done(&response, "changed")
+                    context.output.done(&response, "cluster settings changed")
                 }
             }
         })
@@ -173,7 +173,7 @@ async fn status(context: &Context, client: &mut Client) -> Result<(), CliError> 
         return print_json(&status);
     }
     if status.cluster.is_none() {
-        context.output.line("This node is alone. `estafette cluster init` makes a cluster of it.")?;
+        context.output.line("This node is standalone. Run `estafette cluster init` to create a cluster.")?;
     } else {
         context.output.list(&status.nodes, &NODES)?;
         context.output.line("")?;
@@ -202,7 +202,7 @@ fn poll_of_leaving_node<T>(
 /// With fewer nodes, a quorum needs all of them.
 const NODES_SAFE_MIN: usize = 3;
 const TOO_FEW: &str =
-    ". Fewer than three nodes stay: until another joins, no mail is taken while one of them is away";
+    ". Fewer than three nodes remain: until another joins, the loss of one node means loss of quorum";
 
 async fn leave(
     context: &Context,
@@ -231,7 +231,7 @@ async fn leave(
         };
         let Some(status) = status.filter(|status| status.nodes.iter().any(|other| other.id == node)) else {
             let sentence =
-                format!("node {node} has left; it can be stopped and its data folder removed{warning}");
+                format!("node {node} has left; it can be stopped and its data directory removed{warning}");
             return context.output.done(&wire::NodeRef { node }, &sentence);
         };
         let is_hosted = |group: &&wire::ClusterGroup| group.members.iter().any(|member| member.node == node);
@@ -247,7 +247,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_lost_connection_means_that_the_node_has_left_only_where_it_says_so() {
+    fn a_lost_connection_counts_as_leaving_only_if_the_removal_is_recorded() {
         let lost = || {
             let source = std::io::ErrorKind::ConnectionRefused.into();
             Err::<u8, _>(CliError::NotRunning { socket: "/d/control".into(), source })

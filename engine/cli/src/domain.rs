@@ -140,7 +140,7 @@ const COLUMNS: [Column<wire::Domain>; 7] = [
     ("NAME", |v| v.name.clone()),
     ("PREFIX", |v| v.prefix.clone()),
     ("PLAN", |v| v.plan.clone()),
-    ("SUB-DOMAIN OF", |v| optional(v.subdomain_of.as_ref())),
+    ("SUBDOMAIN OF", |v| optional(v.subdomain_of.as_ref())),
     ("ADMINISTRATOR", |v| v.administrator.clone()),
     ("SUSPENDED", |v| yes_no(v.suspended)),
     ("DESCRIPTION", |v| v.description.clone()),
@@ -148,10 +148,10 @@ const COLUMNS: [Column<wire::Domain>; 7] = [
 
 const FIELDS: [Column<wire::DomainDetails>; 16] = [
     ("name", |v| v.domain.name.clone()),
-    ("other names", |v| joined(&v.domain.aliases)),
+    ("domain aliases", |v| joined(&v.domain.aliases)),
     ("prefix", |v| v.domain.prefix.clone()),
     ("plan", |v| v.domain.plan.clone()),
-    ("sub-domain of", |v| optional(v.domain.subdomain_of.as_ref())),
+    ("subdomain of", |v| optional(v.domain.subdomain_of.as_ref())),
     ("description", |v| v.domain.description.clone()),
     ("contact", |v| optional(v.domain.contact.as_ref())),
     ("default quota", |v| bytes(v.domain.default_quota_bytes)),
@@ -161,20 +161,20 @@ const FIELDS: [Column<wire::DomainDetails>; 16] = [
     ("created", |v| timestamp(v.domain.created_ms)),
     ("mailboxes", |v| usage(v.mailboxes, |count| count.to_string())),
     ("storage", |v| usage(v.storage_bytes, bytes)),
-    ("sub-domains", |v| usage(v.subdomains, |count| count.to_string())),
+    ("subdomains", |v| usage(v.subdomains, |count| count.to_string())),
     ("default addresses", default_addresses),
 ];
 
 fn usage(usage: wire::PlanUsage, render: fn(u64) -> String) -> String {
     match usage.allowed {
         Some(allowed) => format!("{} of {}", render(usage.used), render(allowed)),
-        None => format!("{}, without limit", render(usage.used)),
+        None => format!("{} (unlimited)", render(usage.used)),
     }
 }
 
 fn default_addresses(details: &wire::DomainDetails) -> String {
     let route =
-        |default: &wire::DefaultAddress| format!("{} → {}", default.address, joined(&default.leads_to));
+        |default: &wire::DefaultAddress| format!("{} → {}", default.address, joined(&default.destinations));
     details.default_addresses.iter().map(route).collect::<Vec<_>>().join("; ")
 }
 
@@ -186,7 +186,7 @@ impl DomainCommand {
     pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
         let mut client = context.client().await?;
         let suspended = |value| wire::DomainUpdate { suspended: Some(value), ..Default::default() };
-        let alias_path = |name: &str, alias: &str| format!("{}/names/{}", path(name), escape(alias));
+        let alias_path = |name: &str, alias: &str| format!("{}/aliases/{}", path(name), escape(alias));
         let (details, sentence): (wire::DomainDetails, String) = match self {
             DomainCommand::Create(create) => return create.run(context, &mut client).await,
             DomainCommand::List { search } => {
@@ -214,20 +214,19 @@ impl DomainCommand {
                 (client.patch(&path(&name), &suspended(true)).await?, format!("{name} suspended"))
             }
             DomainCommand::Resume { name } => {
-                (client.patch(&path(&name), &suspended(false)).await?, format!("{name} is in service again"))
+                (client.patch(&path(&name), &suspended(false)).await?, format!("{name} resumed"))
             }
             DomainCommand::Alias(DomainAliasCommand::Add { name, alias }) => (
                 client.call(Method::PUT, &alias_path(&name, &alias)).await?,
-                format!("{alias} is now another name of {name}"),
+                format!("{alias} is now an alias of {name}"),
             ),
             DomainCommand::Alias(DomainAliasCommand::Remove { name, alias }) => (
                 client.delete(&alias_path(&name, &alias)).await?,
-                format!("{alias} is no longer a name of {name}"),
+                format!("{alias} is no longer an alias of {name}"),
             ),
             DomainCommand::CatchAll { name, to, none: _ } => {
                 let path = format!("{}/catch-all", path(&name));
-                let sentence =
-                    format!("mail to other names of {name} goes to {}", to.as_deref().unwrap_or("nobody"));
+                let sentence = format!("catch-all of {name}: {}", to.as_deref().unwrap_or("none"));
                 match to {
                     Some(to) => (client.put(&path, &wire::CatchAll { to }).await?, sentence),
                     None => (client.delete(&path).await?, sentence),

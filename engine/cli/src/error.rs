@@ -6,7 +6,7 @@ use std::path::PathBuf;
 #[derive(Debug, thiserror::Error)]
 pub enum CliError {
     /// No server listens on the socket.
-    #[error("no server answers on {socket} ({source}); start it with `estafette serve`, or name its folder with --data", socket = socket.display())]
+    #[error("cannot connect to the server at {socket} ({source}); start it with `estafette serve`, or specify its data directory with --data", socket = socket.display())]
     NotRunning {
         /// The path of the control socket.
         socket: PathBuf,
@@ -14,10 +14,10 @@ pub enum CliError {
         source: std::io::Error,
     },
     /// The connection to the server broke.
-    #[error("the connection to the server broke: {0}")]
+    #[error("the connection to the server was lost: {0}")]
     Connection(hyper::Error),
     /// The response is too large or not of the expected type.
-    #[error("the server's answer cannot be read; is it of another version?")]
+    #[error("invalid response from the server; check that it runs the same version")]
     InvalidResponse,
     /// The server rejected the request.
     #[error("{message}")]
@@ -37,7 +37,7 @@ pub enum CliError {
     },
     /// The connection to a leaving node was lost, and the node left no record of its removal.
     #[error(
-        "the server stopped, and it is not known whether the node has left: start it again, or ask another node"
+        "the server stopped before its removal was confirmed; restart it, or run `estafette cluster status` on another node"
     )]
     StoppedLeaving,
     /// A file cannot be read.
@@ -49,13 +49,13 @@ pub enum CliError {
         source: std::io::Error,
     },
     /// Standard input or output failed.
-    #[error("the output cannot be written: {0}")]
+    #[error("cannot write the output: {0}")]
     Output(#[from] std::io::Error),
     /// Neither the options nor the environment name a data directory.
-    #[error("name the data folder with --data")]
+    #[error("specify the data directory with --data")]
     NoDataDirectory,
     /// The async runtime cannot be created.
-    #[error("the program cannot start its runtime: {0}")]
+    #[error("cannot start the async runtime: {0}")]
     Runtime(std::io::Error),
     /// A deletion was not confirmed.
     #[error("nothing was deleted; repeat the name with --confirm {name}")]
@@ -78,7 +78,7 @@ pub enum CliError {
         count: u64,
     },
     /// A consistency check found differences or damage.
-    #[error("{count} faults were found")]
+    #[error("{count} problems were found")]
     Damaged {
         /// The number of problems.
         count: u64,

@@ -3,7 +3,15 @@
 //!
 //! The program composes [`Command`], [`ClusterCommand`] and [`FilterCommand`] with its local
 //! commands into one command tree. Results go to standard output as tables and sentences, or as
-//! JSON with `--json`. Doc comments on commands and arguments are their `--help` text.
+//! JSON with `--json`. Doc comments on commands and arguments are their `--help` text.//!
+//! ```no_run
+//! use estafette_cli::{Command, Context, GlobalOptions};
+//!
+//! let context = Context::new(GlobalOptions { data: Some("/var/lib/estafette".into()), json: true })?;
+//! Command::Status.run(&context)?;
+//! # Ok::<(), estafette_cli::CliError>(())
+//! ```
+
 #![forbid(unsafe_code)]
 
 mod account;
@@ -18,6 +26,7 @@ mod error;
 mod filter;
 mod import;
 mod mailbox;
+pub mod man;
 mod migration;
 mod operator;
 pub mod output;

@@ -1,4 +1,4 @@
-//! `estafette cluster move` and `rebalance`: migrate accounts between shards.
+//! `estafette cluster migrate` and `rebalance`: migrate accounts between shards.
 
 use crate::client::{Client, escape};
 use crate::output::{Column, bytes, optional, print_json, timestamp};
@@ -11,13 +11,13 @@ use std::time::Duration;
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 pub(super) const IN_PROGRESS: [Column<wire::Migration>; 8] = [
-    ("MOVING", |v| v.username.clone()),
+    ("MIGRATING", |v| v.username.clone()),
     ("FROM", |v| v.from.to_string()),
     ("TO", |v| v.to.to_string()),
     ("PHASE", phase),
     ("MESSAGES", |v| v.messages.to_string()),
     ("SIZE", |v| bytes(v.bytes)),
-    ("BEGUN", |v| timestamp(v.begun_ms)),
+    ("STARTED (UTC)", |v| timestamp(v.started_ms)),
     ("PROBLEM", |v| optional(v.problem.as_ref())),
 ];
 
@@ -38,14 +38,14 @@ struct Finished<'a> {
 
 fn phase(migration: &wire::Migration) -> String {
     match migration.phase.as_str() {
-        "sending" => format!("sending ({} times so far)", migration.sent),
+        "copying" => format!("copying ({} batches)", migration.batches),
         phase => phase.to_owned(),
     }
 }
 
 pub(super) async fn abort(context: &Context, client: &mut Client, account: &str) -> Result<(), CliError> {
     let aborted: wire::AbortedMigration =
-        client.delete(&format!("/cluster/moves/{}", escape(account))).await?;
+        client.delete(&format!("/cluster/migrations/{}", escape(account))).await?;
     context.output.done(&aborted, &format!("{account} stays in shard {}", aborted.shard))
 }
 
@@ -56,10 +56,10 @@ pub(super) async fn start(
     body: wire::NewMigration,
     no_wait: bool,
 ) -> Result<(), CliError> {
-    let started: wire::StartedMigration = client.post("/cluster/moves", &body).await?;
+    let started: wire::StartedMigration = client.post("/cluster/migrations", &body).await?;
     let (account, from, to) = (&body.account, started.from, started.to);
     if no_wait {
-        return context.output.done(&started, &format!("{account} moves from shard {from} to {to}"));
+        return context.output.done(&started, &format!("{account} is migrating from shard {from} to {to}"));
     }
     let path = format!("/accounts/{}", escape(account));
     let id = client.get::<wire::Account>(&path).await?.id;
@@ -73,9 +73,9 @@ pub(super) async fn start(
     let current = client.get::<wire::Account>(&path).await?.shard;
     let shard = &optional(current);
     let sentence = if current == Some(to) {
-        format!("{account} has moved to shard {to}")
+        format!("{account} has migrated to shard {to}")
     } else {
-        format!("{account} is in shard {shard}: the move was given up")
+        format!("{account} is in shard {shard}: the migration was aborted")
     };
     context.output.done(&Finished { account, shard }, &sentence)
 }
@@ -90,13 +90,13 @@ pub(super) async fn rebalance(
         return print_json(&plan);
     }
     if plan.migrations.is_empty() {
-        return context.output.line("All shards hold about the same: nothing would move.");
+        return context.output.line("The shards are balanced; no migration is needed.");
     }
     context.output.list(&plan.migrations, &PLANNED)?;
     let outcome = if plan.dry_run {
-        "would move"
+        "would be migrated"
     } else {
-        "move now, a few at a time; `estafette cluster status` shows how far they are"
+        "are being migrated; `estafette cluster status` shows the progress"
     };
     context.output.line(&format!("{} accounts {outcome}.", plan.migrations.len()))
 }

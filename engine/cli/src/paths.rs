@@ -22,7 +22,7 @@ pub fn files(paths: &[PathBuf]) -> Result<Vec<PathBuf>, CliError> {
         return Ok(found);
     }
     let listed = stdin_paths()?.ok_or_else(|| {
-        CliError::argument("paths", "name files or folders, or give a list of them on standard input")
+        CliError::argument("paths", "specify files or directories, or list them on standard input")
     })?;
     listed.iter().try_for_each(|path| walk(path, &mut found))?;
     Ok(found)

@@ -43,7 +43,7 @@ pub struct Limits {
     /// Number of mailboxes, or 'unlimited'
     #[arg(long, value_name = "N", value_parser = units::count_limit)]
     mailboxes: Option<Limit<u32>>,
-    /// Number of sub-domains, or 'unlimited'
+    /// Number of subdomains, or 'unlimited'
     #[arg(long, value_name = "N", value_parser = units::count_limit)]
     subdomains: Option<Limit<u32>>,
     /// Number of aliases, or 'unlimited'
@@ -55,7 +55,7 @@ const COLUMNS: [Column<wire::Plan>; 6] = [
     ("NAME", |v| v.name.clone()),
     ("STORAGE", |v| limit(v.storage_bytes.map(bytes))),
     ("MAILBOXES", |v| limit(v.mailboxes)),
-    ("SUB-DOMAINS", |v| limit(v.subdomains)),
+    ("SUBDOMAINS", |v| limit(v.subdomains)),
     ("ALIASES", |v| limit(v.aliases)),
     ("DOMAINS", |v| v.domains.to_string()),
 ];

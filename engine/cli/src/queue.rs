@@ -31,7 +31,7 @@ pub enum QueueCommand {
         id: String,
         /// Send a DSN (bounce) to the sender
         #[arg(long)]
-        notice: bool,
+        bounce: bool,
     },
 }
 
@@ -40,7 +40,7 @@ const COLUMNS: [Column<wire::QueueEntry>; 7] = [
     ("SENDER", |v| if v.sender.is_empty() { "<>".to_owned() } else { v.sender.clone() }),
     ("RECIPIENTS", recipients),
     ("SIZE", |v| bytes(v.size)),
-    ("SINCE (UTC)", |v| timestamp(v.created_ms)),
+    ("QUEUED (UTC)", |v| timestamp(v.created_ms)),
     ("ATTEMPTS", |v| v.attempts.to_string()),
     ("NEXT (UTC)", next_attempt),
 ];
@@ -94,12 +94,12 @@ impl QueueCommand {
             QueueCommand::Retry { id } => {
                 let response: wire::Empty =
                     client.call(Method::POST, &format!("{}/retry", path(&id))).await?;
-                context.output.done(&response, &format!("{id} is tried now"))
+                context.output.done(&response, &format!("{id} is scheduled for immediate delivery"))
             }
-            QueueCommand::Cancel { id, notice } => {
+            QueueCommand::Cancel { id, bounce } => {
                 let response: wire::Empty =
-                    client.delete(&with_query(&path(&id), &wire::CancelQuery { notice })?).await?;
-                context.output.done(&response, &format!("{id} is given up"))
+                    client.delete(&with_query(&path(&id), &wire::CancelQuery { bounce })?).await?;
+                context.output.done(&response, &format!("{id} was removed from the queue"))
             }
         }
     }

@@ -10,7 +10,7 @@ const FIELDS: [Column<wire::NodeStatus>; 12] = [
     ("process", |v| v.pid.to_string()),
     ("started (UTC)", |v| timestamp(v.started_ms)),
     ("store", |v| v.health.as_str().to_owned()),
-    ("takes mail", |v| yes_no(v.accepts_mail)),
+    ("accepts mail", |v| yes_no(v.accepts_mail)),
     ("domains", |v| v.domains.to_string()),
     ("accounts", |v| v.accounts.to_string()),
     ("aliases", |v| v.aliases.to_string()),
@@ -33,8 +33,8 @@ const GROUPS: [Column<wire::GroupStatus>; 8] = [
 ];
 
 fn disk(disk: &wire::DiskSpace) -> String {
-    let [free, total, reserve] = [disk.free_bytes, disk.total_bytes, disk.keep_free_bytes].map(bytes);
-    format!("{free} free of {total}; mail is taken while {reserve} are free")
+    let [free, total, reserve] = [disk.free_bytes, disk.total_bytes, disk.min_free_bytes].map(bytes);
+    format!("{free} free of {total}; mail is deferred below {reserve}")
 }
 
 pub(super) async fn run(context: &Context) -> Result<(), CliError> {

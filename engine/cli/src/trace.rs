@@ -1,18 +1,18 @@
 //! `estafette trace`: shows how messages were filtered and delivered.
 
 use crate::client::with_query;
-use crate::filter::print_stage;
+use crate::filter::{print_advice, print_stage};
 use crate::output::{print_json, timestamp};
 use crate::{CliError, Context};
 use clap::Args;
 use estafette_api_types as wire;
 
-const NONE: &str = "no message that the filter judged in the last weeks has this in its name, addresses or subject \
-                    (mail that was sent with a login is not judged: the log tells of it)";
+const NONE: &str =
+    "no trace matches; traces expire after filter.trace_retention, and submitted mail has none (see the log)";
 
 #[derive(Args, Debug)]
 pub struct TraceArguments {
-    /// A queue ID (the X-Trace header), a Message-ID, an address, a client's IP address, or part of
+    /// A queue ID (the X-Queue-ID header), a Message-ID, an address, a client's IP address, or part of
     /// a subject
     message: String,
     /// The maximum number of messages, newest first
@@ -58,13 +58,14 @@ impl TraceArguments {
 
 fn print(context: &Context, trace: &wire::Trace, without: &str) -> Result<(), CliError> {
     let output = context.output;
+    let reasons: Vec<_> = trace.recipients.iter().map(|one| one.verdict.reason.as_str()).collect();
     let print_result = |result: &wire::StageResult| {
-        let score = if let wire::Effect::Points(score) = result.effect { score } else { 0.0 };
-        print_stage(context, &result.stage, score, &result.description)
+        let score = if let wire::Effect::Score(score) = result.effect { score } else { 0.0 };
+        print_stage(context, &result.stage, score, &result.description, &reasons)
     };
     let wire::Trace { id, sender, subject, client, node, .. } = trace;
     output.line(&format!("{id}  {}  from <{sender}>  {subject:?}", timestamp(trace.time_ms)))?;
-    output.line(&format!("  came from {client}, to node {node}"))?;
+    output.line(&format!("  received from {client} by node {node}"))?;
     for wire::TraceRecipient { address, recipient_result, verdict, disposition } in &trace.recipients {
         output.line(&format!("  <{address}>: {disposition}, because {}", verdict.reason))?;
         recipient_result.iter().try_for_each(print_result)?;
@@ -73,5 +74,13 @@ fn print(context: &Context, trace: &wire::Trace, without: &str) -> Result<(), Cl
         let class = verdict.class.as_str();
         output.line(&format!("  <{address}>: {class} without {without}, because {}", verdict.reason))?;
     }
-    trace.results.iter().try_for_each(print_result)
+    trace.results.iter().try_for_each(print_result)?;
+    let mut printed = Vec::new();
+    for advice in trace.recipients.iter().filter_map(|one| one.verdict.advice.as_ref()) {
+        if !printed.contains(&advice) {
+            print_advice(context, Some(advice))?;
+            printed.push(advice);
+        }
+    }
+    Ok(())
 }

@@ -1,33 +1,17 @@
 //! Parsers for argument values: sizes, quotas, limits, durations and booleans.
 
-use bytesize::ByteSize;
 use estafette_api_types::{NamedQuota, Quota};
+use estafette_types::Size;
 use std::str::FromStr;
 
-/// The maximum number of decimals in a size.
-const DECIMALS_MAX: usize = 6;
-
-/// Parses a size such as `500M`, `1.5GiB` or `1024` into bytes.
-///
-/// All units are powers of 1024, as in Dovecot, whereas `bytesize` reads `G` and `GB` as powers of
-/// 1000. The unit is therefore rewritten before the library sees it.
+/// Parses a size such as `500M`, `1.5GiB` or `1024` into bytes. All units are powers of 1024.
 pub(crate) fn size(text: &str) -> Result<u64, String> {
-    let invalid = || format!("'{text}' is not a size; write 500M, 3G or a number of bytes");
-    let unit = text.trim_start_matches(|c: char| c.is_ascii_digit() || c == '.');
-    let number = text.strip_suffix(unit).unwrap_or_default();
-    let (unit, decimals_max) = match unit.trim().to_ascii_lowercase().as_bytes() {
-        [] | [b'b'] => ("B".to_owned(), 0),
-        [prefix] | [prefix, b'b'] | [prefix, b'i', b'b'] if b"kmgt".contains(prefix) => {
-            (format!("{}iB", char::from(*prefix)), DECIMALS_MAX)
-        }
-        _ => return Err(invalid()),
-    };
-    if number.split_once('.').is_some_and(|(_, decimals)| decimals.len() > decimals_max) {
-        return Err(invalid());
-    }
-    let size = format!("{number}{unit}").parse::<ByteSize>().map_err(|_| invalid())?.as_u64();
-    // The library saturates on overflow.
-    if size == u64::MAX { Err(invalid()) } else { Ok(size) }
+    text.parse().map(Size::bytes)
+}
+
+/// Parses a size into KiB, rounding up.
+pub(crate) fn kibibytes(text: &str) -> Result<u32, String> {
+    u32::try_from(size(text)?.div_ceil(1024)).map_err(|_| format!("'{text}' is too large"))
 }
 
 /// Parses a size, `default` or `unlimited`.

@@ -1,4 +1,4 @@
-//! `estafette account copies`, `responder`, `rules` and `file`: the delivery rules of an account.
+//! `estafette account bcc`, `auto-reply`, `sieve` and `file`: the delivery rules of an account.
 
 use crate::account::AccountArgument;
 use crate::client::{Client, escape};
@@ -12,7 +12,7 @@ use time::format_description::well_known::Rfc3339;
 use time::{Date, OffsetDateTime, macros::format_description};
 
 #[derive(Args, Debug)]
-pub struct Copies {
+pub struct Bcc {
     /// One of the account's addresses
     address: String,
     /// The recipients of the copies: usernames and addresses
@@ -28,7 +28,7 @@ pub enum AutoReplyCommand {
     /// List the auto-replies of an account
     List(AccountArgument),
     /// Create or replace an auto-reply
-    Set(Box<Responder>),
+    Set(Box<AutoReply>),
     /// Remove an auto-reply
     Remove {
         #[command(flatten)]
@@ -39,7 +39,7 @@ pub enum AutoReplyCommand {
 }
 
 #[derive(Args, Debug)]
-pub struct Responder {
+pub struct AutoReply {
     #[command(flatten)]
     account: AccountArgument,
     /// The name of the auto-reply
@@ -76,10 +76,10 @@ pub struct Responder {
     per_day: Option<u32>,
     /// The interval between replies to one address: minutes, or a duration such as 2h [default: 10]
     #[arg(long, value_name = "MINUTES", value_parser = units::minutes)]
-    pause: Option<u64>,
+    interval: Option<u64>,
     /// The number of addresses to track for these limits [default: 1000]
     #[arg(long, value_name = "COUNT")]
-    remember: Option<u32>,
+    max_tracked: Option<u32>,
     /// Also forward mail to this address while the auto-reply is active
     #[arg(long, value_name = "ADDRESS")]
     forward_to: Option<String>,
@@ -89,7 +89,7 @@ pub struct Responder {
 }
 
 #[derive(Args, Debug)]
-pub struct Rules {
+pub struct Sieve {
     #[command(flatten)]
     account: AccountArgument,
     /// The Sieve script to set (RFC 5228); if omitted, the current one is shown
@@ -124,7 +124,7 @@ pub enum FileCommand {
 
 const AUTO_REPLIES: [Column<wire::AutoReply>; 5] = [
     ("NAME", |v| v.name.clone()),
-    ("ON", |v| yes_no(v.enabled)),
+    ("ENABLED", |v| yes_no(v.enabled)),
     ("FROM", |v| optional(v.from_ms.map(timestamp))),
     ("UNTIL", |v| optional(v.until_ms.map(timestamp))),
     ("TEXT", |v| v.text.lines().next().unwrap_or_default().chars().take(50).collect()),
@@ -148,23 +148,25 @@ fn read(path: &Path) -> Result<Vec<u8>, CliError> {
         .map_err(|error| CliError::argument("the file", format!("{}: {error}", path.display())))
 }
 
-impl Copies {
+impl Bcc {
     pub(super) async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
         let address = escape(&self.address);
-        let path = format!("/accounts/{address}/addresses/{address}/copies");
+        let path = format!("/accounts/{address}/addresses/{address}/bcc");
         let who = if self.none { "nobody".to_owned() } else { self.to.join(", ") };
         let account: wire::AccountDetails = client.put(&path, &wire::Bcc { to: self.to }).await?;
-        context.output.done(&account, &format!("copies of what comes to {} go to {who}", self.address))
+        context.output.done(&account, &format!("mail for {} is copied to {who}", self.address))
     }
 }
 
 impl AutoReplyCommand {
     pub(super) async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
         let all: wire::Page<wire::AutoReply> = match self {
-            AutoReplyCommand::List(account) => client.get(&format!("{}/responders", account.path())).await?,
-            AutoReplyCommand::Set(responder) => responder.set(client).await?,
+            AutoReplyCommand::List(account) => {
+                client.get(&format!("{}/auto-replies", account.path())).await?
+            }
+            AutoReplyCommand::Set(auto_reply) => auto_reply.set(client).await?,
             AutoReplyCommand::Remove { account, name } => {
-                let path = format!("{}/responders/{}", account.path(), escape(&name));
+                let path = format!("{}/auto-replies/{}", account.path(), escape(&name));
                 client.delete(&path).await?
             }
         };
@@ -172,7 +174,7 @@ impl AutoReplyCommand {
     }
 }
 
-impl Responder {
+impl AutoReply {
     async fn set(self, client: &mut Client) -> Result<wire::Page<wire::AutoReply>, CliError> {
         let text = match (&self.text, &self.text_file) {
             (Some(text), _) => text.clone(),
@@ -190,33 +192,33 @@ impl Responder {
             html: self.html,
             files: self.files,
             per_day: self.per_day,
-            pause_ms: self.pause,
-            remembered: self.remember,
+            interval_ms: self.interval,
+            max_tracked: self.max_tracked,
             forward_to: self.forward_to,
         };
-        let path = format!("{}/responders/{}", self.account.path(), escape(&self.name));
+        let path = format!("{}/auto-replies/{}", self.account.path(), escape(&self.name));
         client.put(&path, &body).await
     }
 }
 
-impl Rules {
+impl Sieve {
     pub(super) async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
-        let path = format!("{}/rules", self.account.path());
+        let path = format!("{}/sieve", self.account.path());
         let name = &self.account.account;
         if self.none {
             let script: wire::SieveScript = client.delete(&path).await?;
-            return context.output.done(&script, &format!("{name} has no rules any more"));
+            return context.output.done(&script, &format!("Sieve script of {name} removed"));
         }
         if let Some(file) = &self.script {
             let script: wire::SieveScript =
                 client.send(Method::PUT, &path, "application/sieve", read(file)?.into()).await?;
-            return context.output.done(&script, &format!("mail of {name} follows these rules from now on"));
+            return context.output.done(&script, &format!("Sieve script of {name} installed"));
         }
         let script: wire::SieveScript = client.get(&path).await?;
         if context.output.is_json() {
             return print_json(&script);
         }
-        script.rules.unwrap_or_default().lines().try_for_each(|line| context.output.line(line))
+        script.script.unwrap_or_default().lines().try_for_each(|line| context.output.line(line))
     }
 }
 

@@ -15,13 +15,13 @@ pub enum Error {
     #[error(transparent)]
     Mesh(#[from] estafette_mesh::Error),
     /// The node is a member already.
-    #[error("this node belongs to a cluster already")]
+    #[error("this node is already a member of a cluster")]
     Joined,
-    /// A node can join only with an empty data folder.
-    #[error("{} holds a node already; a node joins with an empty folder", .0.display())]
+    /// A node can join only with an empty data directory.
+    #[error("{} is not empty; a node can join only with an empty data directory", .0.display())]
     NotEmpty(PathBuf),
     /// The text is not a join token, or is one of a newer version.
-    #[error("this is no join token that this version can read")]
+    #[error("invalid join token, or a token of a newer version")]
     Token,
     /// The advertised address is a wildcard.
     #[error(
@@ -29,9 +29,9 @@ pub enum Error {
     )]
     Advertised(String),
     /// No member accepted the join request.
-    #[error("the cluster did not take this node in: {0}")]
+    #[error("the cluster rejected the join request: {0}")]
     NotAdmitted(String),
     /// The operating system's random number generator failed.
-    #[error("the system gives no random bytes")]
+    #[error("the system's random number generator failed")]
     Random,
 }

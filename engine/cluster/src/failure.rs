@@ -1,10 +1,10 @@
-//! A node whose store has failed: what its operator is told, and when it ends by itself.
+//! Decides what a node does when its store has failed or is full.
 //!
-//! It has to end when others can serve: what it cannot read or write it can only refuse, and its clients, its leads and its
-//! votes are better with the others. Where they cannot go on without it, or there are none, it stays: what is whole can
-//! still be read.
+//! A failed node exits if the others have a quorum without it, because they can serve its clients
+//! and it cannot. Otherwise it stays up and serves the data that is still readable.
 //!
-//! One whose disk is only full stays, but has others lead: a leader without room would refuse the mail of all nodes.
+//! A node with a full disk stays up and transfers its leaderships, because a full leader would
+//! reject the mail of all nodes.
 
 use estafette_mailstore::MailStore;
 use estafette_raft::{Group, NodeId};
@@ -13,22 +13,21 @@ use futures_util::future::join_all;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Between two looks whether the disk is full.
-const ROOM_PAUSE: Duration = Duration::from_millis(250);
-/// The time that others get to take the lead, and the pause until they are asked again.
-const HAND_OVER: Duration = Duration::from_secs(1);
+const DISK_CHECK_INTERVAL: Duration = Duration::from_millis(250);
+/// The timeout of a leadership transfer, and the least time between two attempts.
+const TRANSFER_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// What is wrong with a store.
+/// The kind of failure of a store.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum StoreFailure {
-    /// Its database is damaged, and nothing on this node mends it.
+    /// The database is corrupt and cannot be repaired locally. The text gives the cause.
     Damaged(Arc<str>),
-    /// A write or a sync failed. A start may help.
+    /// A write or fsync failed. A restart may help.
     Disk,
 }
 
 impl StoreFailure {
-    /// Of a store that has failed.
+    /// The failure of `store`; `None` if it is healthy or only full.
     pub fn of(store: &Store) -> Option<StoreFailure> {
         match store.damage() {
             Some(reason) => Some(StoreFailure::Damaged(reason)),
@@ -36,56 +35,62 @@ impl StoreFailure {
         }
     }
 
-    /// Says in the log what happened, and what is to be done.
+    /// Logs the failure with the action that the operator should take.
     pub fn log(&self, node: NodeId, is_joined: bool) {
         match self {
             StoreFailure::Damaged(reason) if is_joined => tracing::error!(
                 %reason,
                 "the database of this node is damaged: remove the node (`estafette cluster leave {node} --no-wait` on \
-                 another one), empty its data folder, and join it anew with a token"
+                 another node), empty its data directory, and join it again with a new token"
             ),
             StoreFailure::Damaged(reason) => tracing::error!(
                 %reason,
-                "the database of this node is damaged: what is whole can still be read; save it, and restore a backup"
+                "the database of this node is damaged: intact data is still readable; copy the data directory, then restore a backup"
             ),
-            StoreFailure::Disk => tracing::error!(
-                "the disk failed: no writes are taken any more; what is stored can still be read"
-            ),
+            StoreFailure::Disk => {
+                tracing::error!("disk failure: the node is read-only; check the disk and restart")
+            }
         }
     }
 
-    /// What `cluster status` says of the node itself.
+    /// The advice that `cluster status` shows for this node.
     pub(crate) fn advice(&self) -> &'static str {
         match self {
             StoreFailure::Damaged(_) => {
-                "Its database is damaged: remove it, empty its data folder, and join it anew."
+                "Its database is damaged: remove the node, empty its data directory, and join it again."
             }
-            StoreFailure::Disk => "Its disk failed: look at the disk, and start it again.",
+            StoreFailure::Disk => "Its disk failed: check the disk and restart the node.",
         }
     }
 }
 
-/// Gives the lead of groups away whenever the disk is full, as long as the node runs.
+/// Transfers all leaderships whenever the disk is full.
 pub(crate) async fn yield_leadership_when_full(mail: Arc<MailStore>) {
     loop {
-        tokio::time::sleep(ROOM_PAUSE).await;
+        tokio::time::sleep(DISK_CHECK_INTERVAL).await;
         if mail.peers().is_joined() && mail.store().health() == Health::Full {
-            tokio::join!(mail.peers().raft().hand_over(HAND_OVER), tokio::time::sleep(HAND_OVER));
+            tokio::join!(
+                mail.peers().raft().transfer_leadership(TRANSFER_TIMEOUT),
+                tokio::time::sleep(TRANSFER_TIMEOUT)
+            );
         }
     }
 }
 
-/// True if the other members of all groups of this node go on without it: they are enough, and say so now.
+/// Whether every group of this node has a quorum of running voters without it.
 pub async fn is_dispensable(mail: &MailStore) -> bool {
     if !mail.peers().is_joined() {
         return false;
     }
     let groups = mail.peers().raft().groups();
-    join_all(groups.iter().map(|group| go_on(mail, group))).await.into_iter().all(|goes_on| goes_on)
+    join_all(groups.iter().map(|group| has_quorum_without_us(mail, group)))
+        .await
+        .into_iter()
+        .all(|has_quorum| has_quorum)
 }
 
-async fn go_on(mail: &MailStore, group: &Group) -> bool {
-    let (raft, voting) = (mail.peers().raft(), group.status().voting());
+async fn has_quorum_without_us(mail: &MailStore, group: &Group) -> bool {
+    let (raft, voting) = (mail.peers().raft(), group.status().voter_ids());
     let others = voting.iter().filter(|node| **node != mail.peers().id());
     let answers = join_all(others.map(|node| raft.status_at(*node, group.id()))).await;
     let running = answers.into_iter().flatten().filter(|status| status.running).count();

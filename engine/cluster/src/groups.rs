@@ -1,12 +1,15 @@
-//! Which groups this node has: those of the shards that the directory places here, and, where it moves accounts, those of
-//! the shards between which they move. Other shards are used where they are.
+//! Opens and closes the shard replicas of this node.
 //!
-//! The directory says what is wished, the group's own members what is so. A shard is served from here once its rows are
-//! whole. A node that is to have a shard no more closes the group, and removes its rows, only once its leader says that
-//! this node is no member any more.
+//! The node holds the shards that the directory places on it. The leader of the control group also
+//! holds the source and target shards of running migrations. Other shards are used remotely.
+//!
+//! The directory holds the desired placement, and each group's membership the actual one.
+//! Invariants:
+//! - A shard is served locally only after its replica has caught up.
+//! - A replica is deleted only after the group's leader confirms that this node is not a member.
 
 use crate::{ClusterController, Error};
-use estafette_directory::{Move, NodeState};
+use estafette_directory::{Migration, NodeState};
 use estafette_raft::{GroupId, NodeId};
 use estafette_types::ShardId;
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,19 +18,19 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// Between two looks at the directory.
-const LOOK_PAUSE: Duration = Duration::from_millis(300);
+const POLL_INTERVAL: Duration = Duration::from_millis(300);
 
-/// The shards that this node is to have.
+/// The shards of which this node should have a replica.
 fn wanted(cluster: &ClusterController, placements: &BTreeMap<ShardId, Vec<NodeId>>) -> BTreeSet<ShardId> {
     let own = cluster.peers.id();
     let placed = placements.iter().filter(|(_, nodes)| nodes.contains(&own)).map(|(shard, _)| *shard);
-    // Whoever moves accounts reads both sides.
+    // A migration reads the rows of both its shards.
     placed.chain(cluster.migration_shards()).collect()
 }
 
 impl ClusterController {
-    /// Opens the groups of the shards that are to be here, and those that are here still; says where the others are.
+    /// Opens the shards that are placed on this node or still have a log here, and records where
+    /// all shards are placed.
     ///
     /// # Errors
     /// [`Error::Raft`] if a group cannot be opened.
@@ -36,35 +39,35 @@ impl ClusterController {
         let (wanted, raft) = (wanted(self, &placements), self.peers.raft());
         for (shard, nodes) in &placements {
             let group = GroupId::shard(shard.0);
-            self.mail.shards().is_at(*shard, nodes, || raft.far(group));
-            // Its members may still count on this node.
-            if !self.mail.shards().is_open(*shard) && (wanted.contains(shard) || raft.has(group)?) {
+            self.mail.shards().set_replicas(*shard, nodes, || raft.remote(group));
+            // The group may still need this replica for its quorum.
+            if !self.mail.shards().is_open(*shard) && (wanted.contains(shard) || raft.has_log(group)?) {
                 open(self, *shard).await?;
             }
         }
         Ok(())
     }
 
-    /// Serves from here what has become whole.
+    /// Starts serving the shards whose local replicas have caught up.
     pub async fn serve_caught_up_shards(&self) {
         let learned = self.mail.shards().learned().into_iter();
-        let looks = learned.map(async |(shard, group)| {
-            if group.fresh().await.is_ok() {
-                tracing::info!(%shard, "the shard is served from this node");
+        let barriers = learned.map(async |(shard, group)| {
+            if group.read_barrier().await.is_ok() {
+                tracing::info!(%shard, "shard replica caught up and is serving");
                 self.mail.shards().insert(shard, group);
             }
         });
-        futures_util::future::join_all(looks).await;
+        futures_util::future::join_all(barriers).await;
     }
 }
 
 async fn open(cluster: &ClusterController, shard: ShardId) -> Result<(), Error> {
-    let begins = cluster.peers.directory().read().beginner(shard) == Some(cluster.peers.id());
+    let bootstraps = cluster.peers.directory().read().bootstrap_node(shard) == Some(cluster.peers.id());
     let machine = Box::new(cluster.mail.shard_machine(shard));
     let (raft, id) = (cluster.peers.raft(), GroupId::shard(shard.0));
-    let group = if begins { raft.open(id, machine).await? } else { raft.join(id, machine).await? };
-    // Others may have more of one that does not begin here.
-    if begins || !cluster.peers.is_joined() {
+    let group = if bootstraps { raft.open(id, machine).await? } else { raft.join(id, machine).await? };
+    // A replica that did not bootstrap its group may be behind.
+    if bootstraps || !cluster.peers.is_joined() {
         cluster.mail.shards().insert(shard, group);
     } else {
         cluster.mail.shards().learn(shard, group);
@@ -72,10 +75,11 @@ async fn open(cluster: &ClusterController, shard: ShardId) -> Result<(), Error> 
     Ok(())
 }
 
-/// Whether this node is a member of a group, as its leader says; `None` if none of these tells.
+/// Whether the group's leader lists this node as a member; `None` if none of `nodes` is the leader.
 async fn is_member(cluster: &ClusterController, group: GroupId, nodes: &[NodeId]) -> Option<bool> {
     for node in nodes {
-        if let Some(status) = cluster.peers.raft().status_at(*node, group).await.filter(|status| status.leads)
+        if let Some(status) =
+            cluster.peers.raft().status_at(*node, group).await.filter(|status| status.is_leader)
         {
             return Some(status.members.iter().any(|member| member.node == cluster.peers.id()));
         }
@@ -83,24 +87,25 @@ async fn is_member(cluster: &ClusterController, group: GroupId, nodes: &[NodeId]
     None
 }
 
-/// Closes a group that is placed elsewhere, if its members know that, and removes what is here of it.
+/// Closes and deletes the local replica of a shard, if this node is no longer a member of its
+/// group.
 async fn leave(cluster: &ClusterController, shard: ShardId, replicas: &[NodeId]) -> Result<(), Error> {
     let group = GroupId::shard(shard.0);
     if is_member(cluster, group, replicas).await != Some(false) {
         return Ok(());
     }
-    tracing::info!(%shard, "the shard is elsewhere now: what this node has of it is removed");
+    tracing::info!(%shard, "shard moved to other nodes; deleting the local replica");
     cluster.mail.release_shard(shard);
-    // It may have been taken in again as long as the group was open here.
+    // The node may have been added again while the group was still open here.
     let is_out = async { is_member(cluster, group, replicas).await == Some(false) };
     Ok(cluster.peers.raft().leave(group, is_out).await?)
 }
 
-/// How long all others must have said that this node was removed before it is believed.
+/// How long all other nodes must have rejected this node before it considers itself removed.
 const REMOVED_FOR: Duration = Duration::from_secs(15);
 
-/// True if this node was on its way out when it last heard of the others, and now all of them refuse it. One that has only
-/// just joined may be refused for a moment too, but knows of no leaving.
+/// Whether this node is leaving and all others reject it as removed. A node that has just joined
+/// may be rejected briefly too, but it is not leaving.
 fn looks_removed(cluster: &ClusterController) -> bool {
     let own = cluster.peers.id();
     let leaving =
@@ -117,12 +122,12 @@ fn looks_removed(cluster: &ClusterController) -> bool {
         && peers.iter().filter(|(node, _)| **node != own).all(|(_, peer)| refused(peer))
 }
 
-/// Follows the directory as long as the node runs.
+/// Keeps the local replicas and the mesh's node list in step with the directory.
 pub(crate) async fn follow(cluster: Arc<ClusterController>) {
     let mut removed_since: Option<Instant> = None;
-    let mut before = Whereabouts::default();
+    let mut before = Placement::default();
     loop {
-        tokio::time::sleep(LOOK_PAUSE).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
         match removed_since {
             _ if !cluster.peers.is_joined() || !looks_removed(&cluster) => removed_since = None,
             None => removed_since = Some(Instant::now()),
@@ -132,10 +137,10 @@ pub(crate) async fn follow(cluster: Arc<ClusterController>) {
             Some(_) => {}
         }
         cluster.peers.sync_nodes();
-        if let Err(error) = look(&cluster).await {
-            tracing::error!(%error, "a group cannot be opened or closed");
+        if let Err(error) = sync_replicas(&cluster).await {
+            tracing::error!(%error, "cannot open or close a shard replica");
         }
-        let now = whereabouts(&cluster);
+        let now = placement_state(&cluster);
         if now != before {
             cluster.mail.notify_remote_watchers();
             before = now;
@@ -143,16 +148,16 @@ pub(crate) async fn follow(cluster: Arc<ClusterController>) {
     }
 }
 
-/// By what it is seen that an account may have gone elsewhere: the shards that are here, the moves that are under way, and the
-/// last that began.
-type Whereabouts = (Vec<ShardId>, Vec<Move>, Option<u64>);
+/// The state whose change shows that an account may have left this node: the local shards, the
+/// running migrations, and the start time of the latest one.
+type Placement = (Vec<ShardId>, Vec<Migration>, Option<u64>);
 
-fn whereabouts(cluster: &ClusterController) -> Whereabouts {
+fn placement_state(cluster: &ClusterController) -> Placement {
     let directory = cluster.peers.directory().read();
-    (cluster.mail.shards().all(), directory.moves().copied().collect(), directory.last_move())
+    (cluster.mail.shards().all(), directory.migrations().copied().collect(), directory.last_migration())
 }
 
-async fn look(cluster: &ClusterController) -> Result<(), Error> {
+async fn sync_replicas(cluster: &ClusterController) -> Result<(), Error> {
     cluster.open_shards().await?;
     cluster.serve_caught_up_shards().await;
     let placements = cluster.peers.directory().read().placements();

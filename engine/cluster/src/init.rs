@@ -11,11 +11,11 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::JoinSet;
 
-/// How long a join token is good when nothing else is said.
+/// The default lifetime of a join token, in milliseconds.
 pub const TOKEN_VALID_MS: u64 = 24 * 3600 * 1000;
 const RENEWAL_CHECK_INTERVAL: Duration = Duration::from_secs(60);
 
-/// The hash of a public key, as the directory keeps it.
+/// The hash under which the directory stores a public key.
 pub(crate) fn key_hash(key: &[u8]) -> [u8; 32] {
     blake3::hash(key).into()
 }
@@ -28,13 +28,15 @@ fn authority(directory: &View) -> Option<(ClusterId, Result<Authority, estafette
     Some((id, Authority::from_parts(id, certificate, cluster.authority_key.as_bytes())))
 }
 
-/// The authority of the cluster of this node.
+/// The id and the CA of this node's cluster.
 pub(crate) fn authority_of(directory: &View) -> Result<(ClusterId, Authority), Error> {
-    let (id, made) = authority(directory).ok_or(Error::NotAdmitted("there is no cluster".to_owned()))?;
+    let (id, made) = authority(directory).ok_or(Error::NotAdmitted(
+        "this node is standalone; run `estafette cluster init` first".to_owned(),
+    ))?;
     Ok((id, made?))
 }
 
-/// True if no other node has come since this one founded its cluster.
+/// Whether this node initialized the cluster and is still its only member.
 fn is_founder_alone(own: NodeId, mut nodes: impl Iterator<Item = NodeId>) -> bool {
     own == FIRST_NODE && nodes.next() == Some(FIRST_NODE) && nodes.next().is_none()
 }
@@ -101,15 +103,15 @@ impl Membership {
             authority_key: AuthorityKey::new(authority.key().to_vec()),
             node: FIRST_NODE,
             address,
-            label: self.settings.label.clone(),
+            zone: self.settings.zone.clone(),
             key_hash: key_hash(&public.0),
         };
-        self.peers.change(actor, origin, Change::FoundCluster(cluster)).await?;
+        self.peers.change(actor, origin, Change::InitCluster(cluster)).await?;
         let certificate = authority.certify(NodeName(FIRST_NODE.0), public, CERTIFICATE_LIFE)?;
         let ca = authority.certificate().to_vec();
         self.network.set_identity(NodeIdentity::new(id, FIRST_NODE, &key, certificate, ca, Vec::new()))?;
         self.network.connect(self.peers.raft()).await?;
-        tracing::info!(cluster = %id, "this node is a cluster now");
+        tracing::info!(cluster = %id, "cluster initialized");
         Ok(())
     }
 
@@ -146,7 +148,7 @@ impl Membership {
         let change = Change::CreateJoinToken {
             secret_hash: JoinToken::secret_hash(&secret),
             valid_ms: u64::try_from(valid.as_millis()).unwrap_or(u64::MAX),
-            label,
+            zone: label,
         };
         self.peers.change(actor, origin, change).await?;
         let addresses = self.peers.directory().read().nodes().map(|node| node.address.clone()).collect();
@@ -159,8 +161,8 @@ impl Membership {
         }
         let authority = authority_of(self.peers.directory());
         match authority.and_then(|(_, authority)| Ok(self.network.renew(&authority)?)) {
-            Ok(()) => tracing::info!("this node has a new certificate for the mesh"),
-            Err(error) => tracing::error!(%error, "the certificate for the mesh cannot be renewed"),
+            Ok(()) => tracing::info!("mesh certificate renewed"),
+            Err(error) => tracing::error!(%error, "cannot renew the mesh certificate"),
         }
     }
 }

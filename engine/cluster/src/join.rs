@@ -1,13 +1,14 @@
-//! How a node joins: what the new one asks, and what a member answers.
+//! Both sides of the join protocol: the request of a new node, and the response of a member.
 //!
-//! The new node makes its key; only the public part leaves it. The token's secret is known by its hash alone to the
-//! cluster. What was cut short can be repeated with the same folder: the same key gets the same number.
+//! The new node generates its key and sends only the public part. The cluster stores only the hash
+//! of a token's secret. Joining is idempotent: a retry from the same data directory presents the same
+//! key and gets the same node id.
 
 use crate::init::{authority_of, key_hash};
 use crate::{Error, JoinToken, Membership};
 use bytes::Bytes;
 use estafette_directory::{Actor, Change, Origin, Reply};
-use estafette_mesh::{BoxFuture, ClusterId, NodeKey, NodeName, PublicKey, ask_to_join};
+use estafette_mesh::{BoxFuture, ClusterId, NodeKey, NodeName, PublicKey, request_join};
 use estafette_peers::{CERTIFICATE_LIFE, JoinHandler, NodeIdentity, Peers, Settings, may_start};
 use estafette_raft::NodeId;
 use serde::{Deserialize, Serialize};
@@ -17,13 +18,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 const VERSION: u8 = 1;
-/// How long one member may take to answer.
-const ASK_TIMEOUT: Duration = Duration::from_secs(20);
-/// The file of the key of a node that is joining.
+/// How long one member may take to respond.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
+/// Holds the key until the join is complete.
 const KEY_FILE: &str = "joining.key";
 
 #[derive(Serialize, Deserialize)]
-struct Asked {
+struct JoinRequest {
     version: u8,
     secret: [u8; 32],
     public_key: [u8; 32],
@@ -32,7 +33,7 @@ struct Asked {
 }
 
 #[derive(Serialize, Deserialize)]
-struct Admitted {
+struct JoinResponse {
     version: u8,
     node: u64,
     certificate: Vec<u8>,
@@ -48,38 +49,43 @@ impl JoinHandler for Membership {
 
 /// Admits a node, or returns the reason for rejecting it.
 async fn admit(peers: &Peers, from: SocketAddr, request: Bytes) -> Result<Bytes, String> {
-    let asked: Asked = postcard::from_bytes(&request)
+    let join_request: JoinRequest = postcard::from_bytes(&request)
         .ok()
-        .filter(|asked: &Asked| asked.version == VERSION)
-        .ok_or("the request to join is of another version of the program")?;
-    let admitted = match admit_known(peers, from, asked).await {
+        .filter(|join_request: &JoinRequest| join_request.version == VERSION)
+        .ok_or("the join request is from an incompatible version")?;
+    let admitted = match admit_known(peers, from, join_request).await {
         Ok(admitted) => admitted,
         Err(Error::Peers(estafette_peers::Error::Refused(refusal))) => return Err(refusal.to_string()),
         Err(error) => {
-            tracing::warn!(%from, %error, "a node could not be let in");
-            return Err(format!("the cluster cannot take a node in now: {error}"));
+            tracing::warn!(%from, %error, "cannot admit a node");
+            return Err(format!("the cluster cannot admit a node now: {error}"));
         }
     };
     postcard::to_allocvec(&admitted).map(Bytes::from).map_err(|error| error.to_string())
 }
 
-async fn admit_known(peers: &Peers, from: SocketAddr, asked: Asked) -> Result<Admitted, Error> {
+async fn admit_known(
+    peers: &Peers,
+    from: SocketAddr,
+    join_request: JoinRequest,
+) -> Result<JoinResponse, Error> {
     let (_, authority) = authority_of(peers.directory())?;
     let change = Change::AdmitNode {
-        secret_hash: JoinToken::secret_hash(&asked.secret),
-        key_hash: key_hash(&asked.public_key),
-        address: asked.address,
-        label: asked.label,
+        secret_hash: JoinToken::secret_hash(&join_request.secret),
+        key_hash: key_hash(&join_request.public_key),
+        address: join_request.address,
+        zone: join_request.label,
     };
     let reply = peers.change(Actor::System, Origin::Client(from.ip()), change).await?;
     let Reply::Node(node) = reply else {
-        return Err(Error::NotAdmitted("the directory gave another answer".to_owned()));
+        return Err(Error::NotAdmitted("unexpected reply from the directory".to_owned()));
     };
-    let certificate = authority.certify(NodeName(node.0), PublicKey(asked.public_key), CERTIFICATE_LIFE)?;
+    let certificate =
+        authority.certify(NodeName(node.0), PublicKey(join_request.public_key), CERTIFICATE_LIFE)?;
     let nodes = peers.directory().read().nodes().map(|node| (node.id.0, node.address.clone())).collect();
     peers.sync_nodes();
-    tracing::info!(%node, %from, "a node joins");
-    Ok(Admitted {
+    tracing::info!(%node, %from, "node admitted");
+    Ok(JoinResponse {
         version: VERSION,
         node: node.0,
         certificate,
@@ -88,19 +94,20 @@ async fn admit_known(peers: &Peers, from: SocketAddr, asked: Asked) -> Result<Ad
     })
 }
 
-/// How a node has joined.
+/// The result of [`join`].
 #[derive(Debug, PartialEq, Eq)]
 pub struct Joined {
     /// The id that the cluster assigned.
     pub node: NodeId,
-    /// It had before, and its server was not started yet.
+    /// Whether the node had joined before and its server has not been started since.
     pub already: bool,
 }
 
-/// Joins a cluster with an empty data folder. The node's server is started afterwards.
+/// Joins a cluster with an empty data directory. The node's server is started afterwards.
 ///
 /// # Errors
-/// [`Error::NotEmpty`], [`Error::NotAdmitted`] with what the cluster said.
+/// [`Error::NotEmpty`], [`Error::Joined`], [`Error::Advertised`]; [`Error::NotAdmitted`] with the
+/// cluster's reason.
 pub async fn join(data: &Path, settings: &Settings, token: &JoinToken) -> Result<Joined, Error> {
     let (cluster, has_store) = (ClusterId(token.cluster), data.join("store").exists());
     may_start(data)?;
@@ -116,15 +123,15 @@ pub async fn join(data: &Path, settings: &Settings, token: &JoinToken) -> Result
     let address = settings.advertised().map_err(Error::Advertised)?;
     let key = key(data)?;
     let public = key.public_key()?;
-    let asked = Asked {
+    let join_request = JoinRequest {
         version: VERSION,
         secret: token.secret,
         public_key: public.0,
         address,
-        label: settings.label.clone(),
+        label: settings.zone.clone(),
     };
-    let request = Bytes::from(postcard::to_allocvec(&asked).map_err(|_| Error::Token)?);
-    let admitted = ask(token, request).await?;
+    let request = Bytes::from(postcard::to_allocvec(&join_request).map_err(|_| Error::Token)?);
+    let admitted = request_admission(token, request).await?;
     let node = NodeId(admitted.node);
     let peers = admitted.peers.into_iter().map(|(node, address)| (NodeId(node), address)).collect();
     let identity = NodeIdentity::new(cluster, node, &key, admitted.certificate, admitted.authority, peers);
@@ -133,26 +140,31 @@ pub async fn join(data: &Path, settings: &Settings, token: &JoinToken) -> Result
     Ok(Joined { node, already: false })
 }
 
-/// Asks the members that the token names, one after the other, until one lets the node in. What one of them said is told rather
-/// than that another could not be reached.
-async fn ask(token: &JoinToken, request: Bytes) -> Result<Admitted, Error> {
-    let (mut refused, mut unreached) = (None, None);
+/// Tries the token's members in order until one admits the node. A rejection is reported in
+/// preference to a connection failure.
+async fn request_admission(token: &JoinToken, request: Bytes) -> Result<JoinResponse, Error> {
+    let (mut refused, mut unreachable) = (None, None);
     for address in &token.addresses {
-        let asked =
-            ask_to_join(address, ClusterId(token.cluster), token.fingerprint, request.clone(), ASK_TIMEOUT);
-        let error = match asked.await {
+        let join_request = request_join(
+            address,
+            ClusterId(token.cluster),
+            token.fingerprint,
+            request.clone(),
+            REQUEST_TIMEOUT,
+        );
+        let error = match join_request.await {
             Ok(answer) => return postcard::from_bytes(&answer).map_err(|_| Error::Token),
             Err(error) => error,
         };
-        let of_whom = matches!(error, estafette_mesh::Error::Refused { .. });
-        let told = if of_whom { &mut refused } else { &mut unreached };
-        *told = Some(format!("{address}: {error}"));
+        let is_rejection = matches!(error, estafette_mesh::Error::Refused { .. });
+        let slot = if is_rejection { &mut refused } else { &mut unreachable };
+        *slot = Some(format!("{address}: {error}"));
     }
-    let problem = refused.or(unreached).unwrap_or_else(|| "the token names no address".to_owned());
+    let problem = refused.or(unreachable).unwrap_or_else(|| "the token contains no address".to_owned());
     Err(Error::NotAdmitted(problem))
 }
 
-/// The key of a join that was cut short, or a new one.
+/// Loads the key of an interrupted join, or generates and stores a new one.
 fn key(data: &Path) -> Result<NodeKey, Error> {
     use std::io::Write;
     use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
@@ -178,7 +190,7 @@ mod tests {
     use estafette_peers::mark_removed;
 
     #[tokio::test]
-    async fn a_node_that_has_joined_is_told_so_until_it_was_started() {
+    async fn joining_is_idempotent_until_the_first_start() {
         let (folder, id) = (tempfile::tempdir().unwrap(), ClusterId([7; 16]));
         let (authority, key) = (Authority::create(id).unwrap(), NodeKey::create().unwrap());
         let certificate =
@@ -200,9 +212,9 @@ mod tests {
         assert!(matches!(join(id.0).await, Err(Error::Joined)));
     }
 
-    /// The first address does not answer; the last that could not be reached is told.
+    /// No address responds, so the error names the last one.
     #[tokio::test]
-    async fn who_joins_asks_all_members() {
+    async fn a_joining_node_tries_all_members() {
         let authority = Authority::create(ClusterId([7; 16])).unwrap();
         let nobody = || std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().to_string();
         let addresses = vec![nobody(), nobody()];
@@ -212,7 +224,7 @@ mod tests {
             secret: [0; 32],
             addresses: addresses.clone(),
         };
-        let error = ask(&token, Bytes::new()).await.err().unwrap().to_string();
+        let error = request_admission(&token, Bytes::new()).await.err().unwrap().to_string();
         assert!(error.contains(&addresses[1]), "{error}");
     }
 }

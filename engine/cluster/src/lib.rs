@@ -11,6 +11,17 @@
 //!
 //! Invariant: every step follows from the directory and the groups' state, so a controller that
 //! stops at any point can be continued by another node.
+//!
+//! ```no_run
+//! use estafette_cluster::{ClusterController, Settings};
+//!
+//! # fn example(mail: std::sync::Arc<estafette_mailstore::MailStore>) {
+//! let settings =
+//!     Settings { shards_per_node: 2, repair_bytes_per_second: 32 << 20, scrub_bytes_per_second: 0 };
+//! let mut tasks = tokio::task::JoinSet::new();
+//! ClusterController::new(settings, mail).start(&mut tasks);
+//! # }
+//! ```
 #![forbid(unsafe_code)]
 
 mod connection_counts;

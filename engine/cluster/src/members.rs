@@ -1,23 +1,26 @@
-//! Brings one group to the members that it is to have, a step at a time. Called by the keeper alone.
+//! Changes the membership of one group towards the desired one, one step per call.
+//!
+//! A new member is added as a learner, and becomes a voter once it has all entries and blobs. No
+//! voter is removed before all desired voters vote.
 
 use crate::Error;
-use crate::replicas::is_close_and_whole;
+use crate::replicas::is_complete_replica;
 use estafette_peers::Peers;
-use estafette_raft::{GroupId, NodeId, Order, Status};
+use estafette_raft::{GroupId, NodeId, Reconfiguration, Status};
 use std::collections::BTreeSet;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// For so long a group whose leader said that all is as wished is not asked again.
-const BELIEVED_FOR: Duration = Duration::from_secs(5);
+/// How long a leader's confirmation of the desired membership is trusted.
+const CONFIRMATION_LIFETIME: Duration = Duration::from_secs(5);
 
-/// A group had these members, as its leader said at that moment.
-pub(crate) struct Settled {
+/// A leader's confirmation that its group has the desired membership.
+pub(crate) struct Confirmation {
     at: Instant,
     desired: Desired,
 }
 
-/// Who is to vote in a group, and who is to be a member.
+/// The desired voters and members of a group. The members include the voters.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Desired {
     pub(crate) voters: BTreeSet<NodeId>,
@@ -27,79 +30,80 @@ pub(crate) struct Desired {
 impl Desired {
     fn is_met(&self, status: &Status) -> bool {
         !status.joint
-            && status.voting() == self.voters
+            && status.voter_ids() == self.voters
             && status.members.iter().map(|member| member.node).eq(self.members.iter().copied())
     }
 }
 
-impl Settled {
-    pub(crate) fn now(desired: &Desired) -> Settled {
-        Settled { at: Instant::now(), desired: desired.clone() }
+impl Confirmation {
+    pub(crate) fn now(desired: &Desired) -> Confirmation {
+        Confirmation { at: Instant::now(), desired: desired.clone() }
     }
 
-    /// True if the group needs no look: the desired is the same, and what this node's replica says, if there is one, agrees.
-    pub(crate) fn is_believed(&self, desired: &Desired, here: Option<&Status>) -> bool {
-        self.at.elapsed() < BELIEVED_FOR
+    /// Whether the leader need not be asked again: the confirmation is recent, the desired
+    /// membership is unchanged, and the local replica, if there is one, agrees.
+    pub(crate) fn is_current(&self, desired: &Desired, here: Option<&Status>) -> bool {
+        self.at.elapsed() < CONFIRMATION_LIFETIME
             && self.desired == *desired
             && here.is_none_or(|here| desired.is_met(here))
     }
 }
 
-/// What a look at a group found or did.
+/// The result of [`step`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Looked {
-    /// It has the members that it is to have.
-    HasThem,
-    /// It is on the way to them, or cannot be asked.
-    Waits,
+pub(crate) enum Progress {
+    /// The group has the desired membership.
+    Converged,
+    /// The next step is not possible yet, or the leader is unreachable.
+    Waiting,
     Stepped,
 }
 
-/// One step of a group towards its members.
-pub(crate) async fn step(peers: &Peers, group: GroupId, desired: &Desired) -> Result<Looked, Error> {
+/// Makes at most one membership change.
+pub(crate) async fn step(peers: &Peers, group: GroupId, desired: &Desired) -> Result<Progress, Error> {
     let Desired { voters, members } = desired;
     let Some(status) = peers.leader_status(group).await else {
-        return Ok(Looked::Waits);
+        return Ok(Progress::Waiting);
     };
     if desired.is_met(&status) {
-        return Ok(Looked::HasThem);
+        return Ok(Progress::Converged);
     }
     let present: BTreeSet<NodeId> = status.members.iter().map(|member| member.node).collect();
-    let voting = status.voting();
-    let Some(leader) = status.leader else { return Ok(Looked::Waits) };
-    let order = |change| peers.raft().order(leader, group, change);
+    let voting = status.voter_ids();
+    let Some(leader) = status.leader else { return Ok(Progress::Waiting) };
+    let order = |change| peers.raft().reconfigure(leader, group, change);
     if let Some(node) = members.difference(&present).find(|node| peers.reaches(**node)) {
-        tracing::info!(%group, %node, "the node is taken into the group");
-        order(Order::AddLearner(*node)).await?;
-        return Ok(Looked::Stepped);
+        tracing::info!(%group, %node, "adding learner");
+        order(Reconfiguration::AddLearner(*node)).await?;
+        return Ok(Progress::Stepped);
     }
     if status.joint {
-        // Whoever led did not live to end the change.
-        order(Order::Voters(voting)).await?;
-        return Ok(Looked::Stepped);
+        // The previous leader left the group in joint consensus.
+        order(Reconfiguration::SetVoters(voting)).await?;
+        return Ok(Progress::Stepped);
     }
     for node in voters.difference(&voting).filter(|node| present.contains(node)) {
-        if is_close_and_whole(peers, &status, *node).await {
-            tracing::info!(%group, %node, "the node has all of the group and votes now");
+        if is_complete_replica(peers, &status, *node).await {
+            tracing::info!(%group, %node, "promoting learner to voter");
             let more = voting.iter().copied().chain([*node]).collect();
-            order(Order::Voters(more)).await?;
-            return Ok(Looked::Stepped);
+            order(Reconfiguration::SetVoters(more)).await?;
+            return Ok(Progress::Stepped);
         }
     }
-    // Nobody goes before those who are to stay are there.
+    // Members are removed only after all desired voters vote.
     if voters.is_subset(&voting) && !voters.is_empty() {
         if let Some(node) = voting.difference(voters).next() {
-            tracing::info!(%group, %node, "the node is let go from the group");
+            tracing::info!(%group, %node, "removing voter");
             let fewer = voting.iter().copied().filter(|voter| voter != node).collect();
-            order(Order::Voters(fewer)).await?;
-            return Ok(Looked::Stepped);
+            order(Reconfiguration::SetVoters(fewer)).await?;
+            return Ok(Progress::Stepped);
         }
         if let Some(node) = present.difference(members).find(|node| !voting.contains(node)) {
-            order(Order::RemoveLearner(*node)).await?;
-            return Ok(Looked::Stepped);
+            order(Reconfiguration::RemoveLearner(*node)).await?;
+            return Ok(Progress::Stepped);
         }
     }
-    Ok(Looked::Waits)
+    Ok(Progress::Waiting)
 }
 
 #[cfg(test)]
@@ -115,7 +119,7 @@ mod tests {
         Status {
             group: GroupId::shard(1),
             leader: None,
-            leads: false,
+            is_leader: false,
             term: 1,
             last: None,
             applied: None,
@@ -124,25 +128,27 @@ mod tests {
             voters: voters.len(),
             joint,
             full: false,
-            members: nodes(voters).map(|node| MemberStatus { node, votes: true, has: None }).collect(),
+            members: nodes(voters)
+                .map(|node| MemberStatus { node, is_voter: true, match_index: None })
+                .collect(),
             quorum_ms: None,
             running: true,
         }
     }
 
     #[test]
-    fn a_group_is_asked_again_when_the_wish_or_what_is_known_here_changes() {
+    fn a_confirmation_ends_when_the_desired_or_local_membership_changes() {
         let desired = |all: &[u64]| Desired { voters: nodes(all).collect(), members: nodes(all).collect() };
-        let settled = Settled { at: Instant::now(), desired: desired(&[1, 2, 3]) };
-        assert!(settled.is_believed(&desired(&[1, 2, 3]), Some(&status(&[1, 2, 3], false))));
-        assert!(settled.is_believed(&desired(&[1, 2, 3]), None), "a group of other nodes");
-        assert!(!settled.is_believed(&desired(&[1, 2, 4]), None));
-        assert!(!settled.is_believed(&desired(&[1, 2, 3]), Some(&status(&[1, 2], false))));
+        let confirmed = Confirmation { at: Instant::now(), desired: desired(&[1, 2, 3]) };
+        assert!(confirmed.is_current(&desired(&[1, 2, 3]), Some(&status(&[1, 2, 3], false))));
+        assert!(confirmed.is_current(&desired(&[1, 2, 3]), None), "a group of other nodes");
+        assert!(!confirmed.is_current(&desired(&[1, 2, 4]), None));
+        assert!(!confirmed.is_current(&desired(&[1, 2, 3]), Some(&status(&[1, 2], false))));
         assert!(
-            !settled.is_believed(&desired(&[1, 2, 3]), Some(&status(&[1, 2, 3], true))),
-            "a change that was not ended"
+            !confirmed.is_current(&desired(&[1, 2, 3]), Some(&status(&[1, 2, 3], true))),
+            "joint consensus"
         );
-        let long_ago = Instant::now().checked_sub(BELIEVED_FOR).unwrap();
-        assert!(!Settled { at: long_ago, ..settled }.is_believed(&desired(&[1, 2, 3]), None));
+        let long_ago = Instant::now().checked_sub(CONFIRMATION_LIFETIME).unwrap();
+        assert!(!Confirmation { at: long_ago, ..confirmed }.is_current(&desired(&[1, 2, 3]), None));
     }
 }

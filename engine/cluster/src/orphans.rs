@@ -1,11 +1,11 @@
-//! Goes on with what a stop has interrupted: removals, and what follows from moves that have ended.
+//! Orphan cleanup: finishes deletions and migrations that a crash or a leader change interrupted.
 //!
-//! An account is first removed from the directory, then its mailboxes are removed bit by bit. Whatever lies in a shard for
-//! an account that the directory does not know (any more) has to go. Likewise the directory says where an account is, and
-//! what the shards have of its moves follows ([`estafette_mailstore::AccountLocator::settle`]).
+//! An account is deleted from the directory first, and its rows are then removed in batches. So the
+//! rows of any account that the directory does not know must go. Likewise, a shard's migration
+//! state follows from the directory ([`estafette_mailstore::AccountLocator::settle`]).
 //!
-//! Runs on the leader of a shard: when it has come to lead, when another node leads the control group, who may have left moves
-//! in the middle, and now and then.
+//! The leader of a shard scans it after becoming leader, after the control group's leader changed,
+//! and hourly.
 
 use estafette_mailbox::AccountState;
 use estafette_mailbox::read::{FoundAccount, next_account};
@@ -17,49 +17,50 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// Between two looks at who leads.
-const LOOK_PAUSE: Duration = Duration::from_secs(2);
-/// Between the beginnings of two sweeps of a shard.
-const SWEEP_PAUSE: Duration = Duration::from_secs(3600);
+/// The interval between checks of the leaderships.
+const POLL_INTERVAL: Duration = Duration::from_secs(2);
+/// The interval between the starts of two scans of a shard.
+const SCAN_INTERVAL: Duration = Duration::from_secs(3600);
 
-/// Sweeps as long as the node runs, one shard after the other.
+/// Scans the shards that this node leads, one at a time.
 pub(crate) async fn run(mail: Arc<MailStore>) {
-    let mut swept: BTreeMap<ShardId, Instant> = BTreeMap::new();
-    let mut mover = None;
+    let mut scanned: BTreeMap<ShardId, Instant> = BTreeMap::new();
+    let mut control_leader = None;
     loop {
         let leader = mail.peers().control().group().status().leader;
-        if leader.is_some() && mover != leader {
-            (mover, swept) = (leader, BTreeMap::new());
+        if leader.is_some() && control_leader != leader {
+            (control_leader, scanned) = (leader, BTreeMap::new());
         }
-        let leads = |shard: &ShardId| mail.shards().group(*shard).is_ok_and(|group| group.leads());
+        let leads = |shard: &ShardId| mail.shards().group(*shard).is_ok_and(|group| group.is_leader());
         let led: Vec<ShardId> = mail.shards().all().into_iter().filter(leads).collect();
-        swept.retain(|shard, _| led.contains(shard));
+        scanned.retain(|shard, _| led.contains(shard));
         for shard in led {
-            if swept.get(&shard).is_none_or(|at| at.elapsed() >= SWEEP_PAUSE) {
-                swept.insert(shard, Instant::now());
-                sweep(&mail, shard).await;
+            if scanned.get(&shard).is_none_or(|at| at.elapsed() >= SCAN_INTERVAL) {
+                scanned.insert(shard, Instant::now());
+                scan(&mail, shard).await;
             }
         }
-        tokio::time::sleep(LOOK_PAUSE).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
-/// Looks through all accounts of a shard once.
-async fn sweep(mail: &MailStore, shard: ShardId) {
-    // What is not here yet would be passed over. Without a leader, what is here is looked at.
+/// Checks every account of a shard once.
+async fn scan(mail: &MailStore, shard: ShardId) {
+    // The barrier keeps the scan from missing recent accounts. Without a leader, the local rows are
+    // scanned.
     let _ = mail.shards().read_barrier(shard).await;
     let mut after = None;
     loop {
         match next(mail, shard, after).await {
             Ok(Some(found)) => {
                 after = Some(found.at.account);
-                if let Err(error) = look_at(mail, found).await {
-                    tracing::warn!(account = found.at.account.0, %error, "what is left of an account cannot be dealt with now");
+                if let Err(error) = clean_up(mail, found).await {
+                    tracing::warn!(account = found.at.account.0, %error, "orphan cleanup failed for an account");
                 }
             }
             Ok(None) => return,
             Err(error) => {
-                return tracing::error!(shard = shard.0, %error, "the accounts of a shard cannot be read");
+                return tracing::error!(shard = shard.0, %error, "orphan cleanup cannot list the accounts of a shard");
             }
         }
     }
@@ -71,17 +72,17 @@ async fn next(
     after: Option<AccountId>,
 ) -> Result<Option<FoundAccount>, estafette_mailbox::Error> {
     let store = mail.store().clone();
-    // It only fails to come back when it panicked, which has been logged.
+    // The task fails only by a panic, which has been logged.
     blocking(mail.store(), move || next_account(&store, shard, after)).await.unwrap_or(Ok(None))
 }
 
-async fn look_at(mail: &MailStore, found: FoundAccount) -> Result<(), Error> {
+async fn clean_up(mail: &MailStore, found: FoundAccount) -> Result<(), Error> {
     let known = mail.peers().directory().read().account(found.at.account).is_some();
     match found.state {
         AccountState::Gone | AccountState::Moved => Ok(()),
         AccountState::Live if known && found.unfinished => Ok(mail.locator().purge(found.at).await?),
         AccountState::Live if known => Ok(()),
-        // The directory here may know less than the shard.
-        _ => Ok(mail.locator().settle(found.at).await?),
+        // `settle` waits for the directory, which may be behind the shard.
+        _ => Ok(mail.locator().reconcile(found.at).await?),
     }
 }

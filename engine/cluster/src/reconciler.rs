@@ -1,12 +1,14 @@
-//! Brings groups to where the directory wants them. Runs on the leader of the control group, who alone acts.
+//! The placement controller: changes group membership until it matches the directory. It is active
+//! only on the leader of the control group.
 //!
-//! - One change of a group at a time, and a new replica votes only once it has all entries and all bodies.
-//! - Every step follows from what is so and what is wished, so a keeper that stops in between is followed by another
-//!   that goes on.
-//! - A node that does not answer is waited for; it is replaced after the cluster's time for that, if there is another
-//!   node to take its place.
+//! - Each group changes one member at a time. A new replica votes only when it has all entries and
+//!   blobs.
+//! - Each step follows from the actual and the desired state, so the next leader can continue at
+//!   any point.
+//! - An unreachable node is replaced after the configured time, if another node can take its
+//!   replicas.
 
-use super::members::{Desired, Looked, Settled, step};
+use super::members::{Confirmation, Desired, Progress, step};
 use crate::ClusterController;
 use estafette_directory::{
     Change, ClusterNode, NodeChange, NodeState, Step, next_step, plan_placement, shards_wanted,
@@ -19,124 +21,127 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// Between two rounds while groups move.
-const STEP_PAUSE: Duration = Duration::from_millis(50);
-/// Between two rounds when there is nothing to do.
-const ROUND_PAUSE: Duration = Duration::from_millis(500);
-/// Nodes that vote in the control and traffic groups.
+/// The interval between rounds while membership is changing.
+const BUSY_INTERVAL: Duration = Duration::from_millis(50);
+/// The interval between rounds otherwise.
+const IDLE_INTERVAL: Duration = Duration::from_millis(500);
+/// The most voters of the control and shared-state groups.
 const CONTROL_VOTERS_MAX: usize = 5;
-/// Between two looks at who leads what.
-const BALANCE_PAUSE: Duration = Duration::from_secs(5);
+/// The interval between attempts to balance the leaderships.
+const BALANCE_INTERVAL: Duration = Duration::from_secs(5);
 
-/// What the keeper remembers between rounds.
+/// The state that is kept between rounds.
 #[derive(Default)]
-struct Memory {
-    /// Since when a node has not been reached.
-    away: BTreeMap<NodeId, Instant>,
+struct State {
+    /// Since when each unreachable node has been unreachable.
+    unreachable: BTreeMap<NodeId, Instant>,
     balanced: Option<Instant>,
-    /// Groups that have the members that they are to have, as their leaders said.
-    settled: BTreeMap<GroupId, Settled>,
-    /// What could not be done in this round, and why in words.
-    troubles: BTreeMap<Task, String>,
-    /// The same of the round before.
+    /// The groups whose leaders have confirmed the desired membership.
+    confirmed: BTreeMap<GroupId, Confirmation>,
+    /// The errors of this round.
+    errors: BTreeMap<Task, String>,
+    /// The errors of the previous round.
     before: BTreeMap<Task, String>,
 }
 
-/// What may fail by itself, and must not hold up anything else.
+/// A unit of work whose failure must not hold up the others.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Task {
-    /// The state of a node.
+    /// Changing the state of a node.
     Node(NodeId),
-    /// More shards.
+    /// Adding shards.
     AddShards,
-    /// Where a shard is to be.
+    /// Changing the placement of a shard.
     Place(ShardId),
-    /// The members of a group.
+    /// Changing the membership of a group.
     Group(GroupId),
 }
 
 impl fmt::Display for Task {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Task::Node(node) => write!(f, "the state of node {node}"),
-            Task::AddShards => f.write_str("more shards"),
-            Task::Place(shard) => write!(f, "the place of shard {shard}"),
-            Task::Group(group) => write!(f, "the members of {group}"),
+            Task::Node(node) => write!(f, "changing the state of node {node}"),
+            Task::AddShards => f.write_str("adding shards"),
+            Task::Place(shard) => write!(f, "placing shard {shard}"),
+            Task::Group(group) => write!(f, "changing the membership of {group}"),
         }
     }
 }
 
-impl Memory {
-    /// What was done; nothing if it failed, which is told unless the round before said the same.
-    fn heed<T: Default>(&mut self, task: Task, done: Result<T, impl fmt::Display>) -> T {
+impl State {
+    /// Returns the result of a task, or the default after an error. An error is logged unless it
+    /// repeats that of the previous round.
+    fn record<T: Default>(&mut self, task: Task, done: Result<T, impl fmt::Display>) -> T {
         let error = match done {
             Ok(done) => return done,
             Err(error) => error.to_string(),
         };
         if self.before.get(&task) != Some(&error) {
-            tracing::warn!(%task, error, "the keeper tries again");
+            tracing::warn!(%task, error, "reconciliation failed; will retry");
         }
-        self.troubles.insert(task, error);
+        self.errors.insert(task, error);
         T::default()
     }
 }
 
-/// Keeps at it as long as the node runs.
+/// Reconciles whenever this node leads the control group.
 pub(crate) async fn run(cluster: Arc<ClusterController>) {
-    let mut memory = Memory::default();
+    let mut reconciler = State::default();
     let mut moved = false;
     loop {
-        tokio::time::sleep(if moved { STEP_PAUSE } else { ROUND_PAUSE }).await;
+        tokio::time::sleep(if moved { BUSY_INTERVAL } else { IDLE_INTERVAL }).await;
         let is_cluster = cluster.peers.directory().read().cluster().is_some();
-        if !is_cluster || !cluster.peers.control().group().status().leads {
-            memory = Memory::default();
+        if !is_cluster || !cluster.peers.control().group().status().is_leader {
+            reconciler = State::default();
             moved = false;
             continue;
         }
-        moved = round(&cluster, &mut memory).await;
+        moved = round(&cluster, &mut reconciler).await;
     }
 }
 
-/// One look at everything, with at most one step of each group; true if there was one.
-async fn round(cluster: &ClusterController, memory: &mut Memory) -> bool {
-    memory.before = std::mem::take(&mut memory.troubles);
+/// Checks all nodes and groups, and makes at most one change per group. Returns whether it made
+/// any.
+async fn round(cluster: &ClusterController, reconciler: &mut State) -> bool {
+    reconciler.before = std::mem::take(&mut reconciler.errors);
     let nodes: Vec<ClusterNode> = cluster.peers.directory().read().nodes().cloned().collect();
-    look_who_is_away(cluster, &nodes, memory).await;
-    place(cluster, &nodes, memory).await;
+    update_node_states(cluster, &nodes, reconciler).await;
+    place(cluster, &nodes, reconciler).await;
     let active = nodes.iter().filter(|node| node.state == NodeState::Active).map(|node| node.id).collect();
     let everywhere = Desired { voters: voters_of_all(&nodes), members: active };
     let mut moved = false;
-    for group in [GroupId::CONTROL, GroupId::TRAFFIC] {
-        moved |= look_at(cluster, group, &everywhere, memory).await;
+    for group in [GroupId::CONTROL, GroupId::SHARED_STATE] {
+        moved |= reconcile_group(cluster, group, &everywhere, reconciler).await;
     }
     let (placements, moving) = (cluster.peers.directory().read().placements(), cluster.migration_shards());
     for (shard, replicas) in &placements {
         let voters: BTreeSet<NodeId> = replicas.iter().copied().collect();
-        // This node moves accounts, and needs the rows of both sides.
+        // This node runs the migrations, which need the rows of both shards.
         let learner = Some(cluster.peers.id()).filter(|_| moving.contains(shard));
         let members = voters.iter().copied().chain(learner).collect();
-        moved |= look_at(cluster, GroupId::shard(shard.0), &Desired { voters, members }, memory).await;
+        moved |=
+            reconcile_group(cluster, GroupId::shard(shard.0), &Desired { voters, members }, reconciler).await;
     }
     if moved {
         return true;
     }
-    remove_who_left(cluster, &nodes, &placements, memory).await;
-    if memory.balanced.is_none_or(|at| at.elapsed() > BALANCE_PAUSE) {
-        memory.balanced = Some(Instant::now());
+    remove_drained_nodes(cluster, &nodes, &placements, reconciler).await;
+    if reconciler.balanced.is_none_or(|at| at.elapsed() > BALANCE_INTERVAL) {
+        reconciler.balanced = Some(Instant::now());
         balance(cluster, &placements).await;
     }
     false
 }
 
-/// Who votes in the groups that all nodes have: the active ones with the lowest numbers.
+/// The voters of the groups that every node has: the active nodes with the lowest ids.
 fn voters_of_all(nodes: &[ClusterNode]) -> BTreeSet<NodeId> {
     let active = nodes.iter().filter(|node| node.state == NodeState::Active).map(|node| node.id);
     active.take(CONTROL_VOTERS_MAX).collect()
 }
 
-/// Declares nodes dead that were away too long, and those alive that are back.
-async fn look_who_is_away(cluster: &ClusterController, nodes: &[ClusterNode], memory: &mut Memory) {
-    let (replicas, patience) = {
+/// Marks nodes as dead that have been unreachable for too long, and as active when they return.
+async fn update_node_states(cluster: &ClusterController, nodes: &[ClusterNode], reconciler: &mut State) {
+    let (replicas, replace_after) = {
         let directory = cluster.peers.directory().read();
         let Some(cluster) = directory.cluster() else { return };
         (usize::from(cluster.replicas), Duration::from_millis(cluster.replace_after_ms))
@@ -145,30 +150,30 @@ async fn look_who_is_away(cluster: &ClusterController, nodes: &[ClusterNode], me
         || cluster.peers.directory().read().nodes().filter(|node| node.state == NodeState::Active).count();
     for node in nodes {
         if cluster.peers.reaches(node.id) {
-            memory.away.remove(&node.id);
+            reconciler.unreachable.remove(&node.id);
             if node.state == NodeState::Dead {
-                tracing::info!(node = %node.id, "the node is back");
-                set_state(cluster, node.id, NodeState::Active, memory).await;
+                tracing::info!(node = %node.id, "dead node is reachable again");
+                set_state(cluster, node.id, NodeState::Active, reconciler).await;
             }
             continue;
         }
-        let since = *memory.away.entry(node.id).or_insert_with(Instant::now);
+        let since = *reconciler.unreachable.entry(node.id).or_insert_with(Instant::now);
         let replaceable = node.state == NodeState::Active && active() > replicas;
-        if replaceable && since.elapsed() > patience {
-            tracing::warn!(node = %node.id, "the node has been away too long: others take its place");
-            set_state(cluster, node.id, NodeState::Dead, memory).await;
+        if replaceable && since.elapsed() > replace_after {
+            tracing::warn!(node = %node.id, "node unreachable for too long; replacing its replicas");
+            set_state(cluster, node.id, NodeState::Dead, reconciler).await;
         }
     }
 }
 
-async fn set_state(cluster: &ClusterController, node: NodeId, state: NodeState, memory: &mut Memory) {
+async fn set_state(cluster: &ClusterController, node: NodeId, state: NodeState, reconciler: &mut State) {
     let changed =
         cluster.peers.system_change(Change::ChangeNode { node, change: NodeChange::State(state) }).await;
-    memory.heed(Task::Node(node), changed.map(drop));
+    reconciler.record(Task::Node(node), changed.map(drop));
 }
 
-/// Makes shards as nodes come, and says where all of them are to be.
-async fn place(cluster: &ClusterController, nodes: &[ClusterNode], memory: &mut Memory) {
+/// Adds shards as nodes join, and updates the placement of all shards.
+async fn place(cluster: &ClusterController, nodes: &[ClusterNode], reconciler: &mut State) {
     let (present, shards, replicas) = {
         let directory = cluster.peers.directory().read();
         let replicas = directory.cluster().map_or(1, |cluster| cluster.replicas);
@@ -179,28 +184,29 @@ async fn place(cluster: &ClusterController, nodes: &[ClusterNode], memory: &mut 
     if active > 1 && wanted > shards.len() {
         let total = u32::try_from(wanted).unwrap_or(u32::MAX);
         let added = cluster.peers.system_change(Change::AddShards { total }).await;
-        return memory.heed(Task::AddShards, added.map(drop));
+        return reconciler.record(Task::AddShards, added.map(drop));
     }
     for (shard, wanted) in plan_placement(nodes, &shards, &present, replicas) {
         let placed = present.get(&shard).cloned().unwrap_or_default();
         if placed == wanted {
             continue;
         }
-        // A shard is placed anew only once its group has begun.
+        // A shard's placement changes only after its group has a leader.
         let Some(status) = cluster.peers.leader_status(GroupId::shard(shard.0)).await else {
             continue;
         };
-        let Some(replicas) = towards(&placed, &wanted, &status.voting()) else { continue };
+        let Some(replicas) = next_placement(&placed, &wanted, &status.voter_ids()) else { continue };
         let placed = cluster.peers.system_change(Change::PlaceShard { shard, replicas }).await;
-        memory.heed(Task::Place(shard), placed.map(drop));
+        reconciler.record(Task::Place(shard), placed.map(drop));
     }
 }
 
-/// The next placement on the way to another, if it is time for it: most of those who have the shard are always among those who
-/// are said to, and nobody who votes goes before all that stay do.
-fn towards(placed: &[NodeId], wanted: &[NodeId], voting: &BTreeSet<NodeId>) -> Option<Vec<NodeId>> {
+/// The next placement on the way from `placed` to `wanted`; `None` if the group must catch up
+/// first. The placement always includes a majority of the actual replicas, and no voter is dropped
+/// before all remaining nodes vote.
+fn next_placement(placed: &[NodeId], wanted: &[NodeId], voting: &BTreeSet<NodeId>) -> Option<Vec<NodeId>> {
     let mut next = placed.to_vec();
-    // Of those who may go, those who have nothing yet go first.
+    // Nodes that do not vote yet are dropped first.
     next.sort_by_key(|node| voting.contains(node));
     loop {
         match next_step(&next, wanted) {
@@ -217,70 +223,74 @@ fn towards(placed: &[NodeId], wanted: &[NodeId], voting: &BTreeSet<NodeId>) -> O
     (all_vote || !goes).then_some(next)
 }
 
-/// A step of a group, if it is to have other members. Its leader is asked now and then; in between, a change of what is
-/// wished or of what this node's replica knows is reason enough.
-async fn look_at(
+/// Makes one membership change if the group needs it. The leader is asked periodically, and
+/// whenever the desired membership or the local replica's view has changed.
+async fn reconcile_group(
     cluster: &ClusterController,
     group: GroupId,
     desired: &Desired,
-    memory: &mut Memory,
+    reconciler: &mut State,
 ) -> bool {
     let here = cluster.peers.raft().group(group).map(|here| here.status());
-    if memory.settled.get(&group).is_some_and(|settled| settled.is_believed(desired, here.as_ref())) {
+    if reconciler.confirmed.get(&group).is_some_and(|confirmed| confirmed.is_current(desired, here.as_ref()))
+    {
         return false;
     }
     let stepped = step(&cluster.peers, group, desired).await;
     match stepped {
-        Ok(Looked::HasThem) => {
-            memory.settled.insert(group, Settled::now(desired));
+        Ok(Progress::Converged) => {
+            reconciler.confirmed.insert(group, Confirmation::now(desired));
         }
-        _ => _ = memory.settled.remove(&group),
+        _ => _ = reconciler.confirmed.remove(&group),
     }
-    memory.heed(Task::Group(group), stepped.map(|looked| looked == Looked::Stepped))
+    reconciler.record(Task::Group(group), stepped.map(|progress| progress == Progress::Stepped))
 }
 
-/// Removes a node that is leaving and has nothing any more.
-async fn remove_who_left(
+/// Removes leaving nodes that are no longer members of any group.
+async fn remove_drained_nodes(
     cluster: &ClusterController,
     nodes: &[ClusterNode],
     placements: &BTreeMap<ShardId, Vec<NodeId>>,
-    memory: &mut Memory,
+    reconciler: &mut State,
 ) {
     for node in nodes.iter().filter(|node| node.state == NodeState::Leaving) {
         let is_placed = placements.values().any(|replicas| replicas.contains(&node.id));
         let groups = placements.keys().map(|shard| GroupId::shard(shard.0));
         let mut has_any = is_placed;
-        for group in groups.chain([GroupId::CONTROL, GroupId::TRAFFIC]) {
+        for group in groups.chain([GroupId::CONTROL, GroupId::SHARED_STATE]) {
             has_any |= match cluster.peers.leader_status(group).await {
                 Some(status) => status.members.iter().any(|member| member.node == node.id),
                 None => true,
             };
         }
         if !has_any {
-            tracing::info!(node = %node.id, "the node has left the cluster");
+            tracing::info!(node = %node.id, "node removed from the cluster");
             let removed = cluster.peers.system_change(Change::RemoveNode { node: node.id }).await;
-            memory.heed(Task::Node(node.id), removed.map(drop));
+            reconciler.record(Task::Node(node.id), removed.map(drop));
         }
     }
 }
 
-/// Spreads leadership: the replicas of a shard are asked in turn, by its number.
+/// Spreads the leaderships: the shard's number selects its preferred leader among the voters.
 async fn balance(cluster: &ClusterController, placements: &BTreeMap<ShardId, Vec<NodeId>>) {
     for (shard, replicas) in placements {
         let group = GroupId::shard(shard.0);
         let Some(status) = cluster.peers.leader_status(group).await else { continue };
         let mut voting: Vec<NodeId> =
-            status.voting().into_iter().filter(|node| replicas.contains(node)).collect();
+            status.voter_ids().into_iter().filter(|node| replicas.contains(node)).collect();
         voting.sort_unstable();
         let turn = usize::try_from(shard.0).unwrap_or(0).checked_rem(voting.len()).unwrap_or(0);
         let (Some(leader), Some(wanted)) = (status.leader, voting.get(turn).copied()) else { continue };
-        if wanted == leader || !status.is_close(wanted) || !cluster.peers.reaches(wanted) {
+        if wanted == leader || !status.is_caught_up(wanted) || !cluster.peers.reaches(wanted) {
             continue;
         }
         if cluster.peers.raft().status_at(wanted, group).await.is_some_and(|there| !there.full) {
-            let order =
-                cluster.peers.raft().order(leader, group, estafette_raft::Order::LeadBy(wanted)).await;
-            tracing::debug!(%group, %wanted, done = order.is_ok(), "leadership is to move");
+            let order = cluster
+                .peers
+                .raft()
+                .reconfigure(leader, group, estafette_raft::Reconfiguration::TransferLeadership(wanted))
+                .await;
+            tracing::debug!(%group, %wanted, done = order.is_ok(), "leadership transfer requested");
         }
     }
 }
@@ -293,18 +303,19 @@ mod tests {
         numbers.iter().copied().map(NodeId).collect()
     }
 
-    /// The placements up to the wanted one, where whoever is placed comes to vote unless he is `away`.
-    fn steps(placed: &[u64], wanted: &[u64], away: &[u64]) -> Vec<BTreeSet<u64>> {
+    /// The placements up to `wanted`, where every placed node becomes a voter unless it is in
+    /// `unreachable`.
+    fn steps(placed: &[u64], wanted: &[u64], unreachable: &[u64]) -> Vec<BTreeSet<u64>> {
         let (mut at, wanted) = (nodes(placed), nodes(wanted));
         let mut voting: BTreeSet<NodeId> = at.iter().copied().collect();
         let mut steps = Vec::new();
         while at != wanted {
-            let Some(next) = towards(&at, &wanted, &voting) else { break };
+            let Some(next) = next_placement(&at, &wanted, &voting) else { break };
             at = next;
             steps.push(at.iter().map(|node| node.0).collect());
             assert!(steps.len() < 9, "{steps:?}");
             // The group follows its placement.
-            let comes = |node: &NodeId| voting.contains(node) || !away.contains(&node.0);
+            let comes = |node: &NodeId| voting.contains(node) || !unreachable.contains(&node.0);
             let come: BTreeSet<NodeId> = at.iter().copied().filter(comes).collect();
             let all_came = come.len() == at.len();
             voting = if all_came { come } else { voting.union(&come).copied().collect() };
@@ -313,24 +324,24 @@ mod tests {
     }
 
     #[test]
-    fn one_node_comes_before_one_goes() {
+    fn a_replica_is_added_before_one_is_removed() {
         let sets = |all: &[&[u64]]| all.iter().map(|one| one.iter().copied().collect()).collect::<Vec<_>>();
         assert_eq!(steps(&[1], &[1, 2, 3], &[]), sets(&[&[1, 2, 3]]));
         assert_eq!(steps(&[1, 2, 3], &[1, 2, 4], &[]), sets(&[&[1, 2, 3, 4], &[1, 2, 4]]));
         assert_eq!(steps(&[1, 2, 3], &[1, 4, 5], &[]).len(), 4);
-        // The order tells who begins a group, and nothing once it has begun.
+        // The order selects the node that bootstraps a group, and means nothing afterwards.
         assert_eq!(steps(&[3, 2, 1], &[1, 2, 3], &[]), sets(&[&[1, 2, 3]]));
         // Fewer replicas are wanted.
         assert_eq!(steps(&[1, 2, 3], &[2], &[]).len(), 2);
     }
 
     #[test]
-    fn nobody_goes_for_one_who_does_not_come() {
+    fn no_voter_is_removed_for_a_node_that_never_catches_up() {
         let sets = |all: &[&[u64]]| all.iter().map(|one| one.iter().copied().collect()).collect::<Vec<_>>();
         assert_eq!(steps(&[1, 2, 3], &[1, 2, 4], &[4]), sets(&[&[1, 2, 3, 4]]));
-        // Another comes in his place.
+        // Another node replaces the one that never caught up.
         let voting = nodes(&[1, 2, 3]).into_iter().collect();
-        let next = towards(&nodes(&[1, 2, 3, 4]), &nodes(&[1, 2, 5]), &voting).unwrap();
+        let next = next_placement(&nodes(&[1, 2, 3, 4]), &nodes(&[1, 2, 5]), &voting).unwrap();
         assert_eq!(next, nodes(&[1, 2, 3]));
     }
 }

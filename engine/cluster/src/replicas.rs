@@ -1,10 +1,10 @@
-//! Whether replicas of a group can be relied on: asked before one votes, and before an account moves to a shard.
+//! Checks that a replica is complete, before it becomes a voter and before an account migrates to
+//! it.
 
 use estafette_peers::Peers;
 use estafette_raft::{NodeId, Status};
 
-/// True if a node is known to have nearly all entries of a group, and says that it lacks no body. `status`: as the group's
-/// leader tells.
-pub(crate) async fn is_close_and_whole(peers: &Peers, status: &Status, node: NodeId) -> bool {
-    status.is_close(node) && peers.raft().is_whole(node).await
+/// Whether `node` has nearly all entries according to the leader's `status`, and lacks no blob.
+pub(crate) async fn is_complete_replica(peers: &Peers, status: &Status, node: NodeId) -> bool {
+    status.is_caught_up(node) && peers.raft().has_all_blobs(node).await
 }

@@ -1,20 +1,20 @@
-//! How the cluster stands, and whether a node may be stopped, in words.
+//! The cluster status, including whether each node can be stopped safely, and the comparison of
+//! replicas.
 
 use crate::{ClusterController, StoreFailure};
 use estafette_api_types::{
     ClusterGroup, ClusterNode, ClusterStatus, GroupComparison, Migration, Replica, ReplicaChecksum,
 };
-use estafette_directory::Move;
 use estafette_mailbox::{AccountRef, AccountState, read};
 use estafette_raft::{GroupId, NodeId, Status};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// A voter that lacks more entries than this, or of which it is not known, does not count as one that could go on.
-const GOES_ON_LAG_MAX: u64 = 1_000;
+/// A voter with a greater or unknown lag, in entries, does not count towards the remaining quorum.
+const HEALTHY_LAG_MAX: u64 = 1_000;
 
 impl ClusterController {
-    /// Asks the leaders of all groups.
+    /// Collects the status of all nodes, groups and migrations from the groups' leaders.
     pub async fn status(&self) -> ClusterStatus {
         let (id, nodes, shards) = {
             let directory = self.peers.directory().read();
@@ -23,25 +23,27 @@ impl ClusterController {
             (cluster, directory.nodes().cloned().collect::<Vec<_>>(), directory.shards().to_vec())
         };
         let mut groups = Vec::new();
-        let ids = [GroupId::CONTROL, GroupId::TRAFFIC].into_iter();
+        let ids = [GroupId::CONTROL, GroupId::SHARED_STATE].into_iter();
         for group in ids.chain(shards.iter().map(|shard| GroupId::shard(shard.0))) {
             groups.push((group, self.peers.leader_status(group).await));
         }
-        let unfit = unfit(self, nodes.iter().map(|node| node.id)).await;
+        let degraded = degraded(self, nodes.iter().map(|node| node.id)).await;
         let peers = self.peers.network().links();
         let reports = nodes.iter().map(|node| {
             let peer = peers.get(&node.id);
             let links = peer.map(|peer| peer.links.as_slice()).unwrap_or_default();
-            let (safe_to_stop, advice) = advice(self, node.id, &unfit, &groups);
-            let (state, advice) = match unfit.get(&node.id) {
-                Some(Unfit::Failed) => ("failed".to_owned(), of_failed(self, node.id, safe_to_stop)),
-                Some(Unfit::Full) => ("full".to_owned(), format!("{advice} Its disk is full: make room.")),
+            let (safe_to_stop, advice) = advice(self, node.id, &degraded, &groups);
+            let (state, advice) = match degraded.get(&node.id) {
+                Some(Degraded::Failed) => ("failed".to_owned(), failure_advice(self, node.id, safe_to_stop)),
+                Some(Degraded::Full) => {
+                    ("full".to_owned(), format!("{advice} Its disk is full: free some space."))
+                }
                 None => (node.state.to_string(), advice),
             };
             ClusterNode {
                 id: node.id.0,
                 address: node.address.clone(),
-                zone: node.label.clone(),
+                zone: node.zone.clone(),
                 state,
                 reachable: self.peers.reaches(node.id),
                 problem: links.iter().find_map(|link| link.last_error.as_ref()).map(|text| text.to_string()),
@@ -57,8 +59,8 @@ impl ClusterController {
         });
         let nodes = reports.collect();
         let groups = groups.iter().map(|(group, status)| group_report(*group, status.as_ref())).collect();
-        let moves = move_reports(self);
-        let move_rate_kib = self.peers.directory().read().move_rate_kib();
+        let moves = migration_reports(self);
+        let move_rate_kib = self.peers.directory().read().migration_rate_kib();
         ClusterStatus {
             cluster: id,
             node: self.peers.id().0,
@@ -70,23 +72,24 @@ impl ClusterController {
     }
 }
 
-/// How often replicas are looked at until they are at the same entry.
-const LOOKS_MAX: usize = 20;
-const LOOK_PAUSE: Duration = Duration::from_millis(150);
+/// The most attempts to find all replicas of a group at the same log index.
+const COMPARE_ATTEMPTS: usize = 20;
+const COMPARE_INTERVAL: Duration = Duration::from_millis(150);
 
 impl ClusterController {
-    /// Compares the replicas of all groups, one after the other. Reads all rows of all of them.
+    /// Compares the checksums of the replicas of every group. Each replica reads all of its rows
+    /// for this.
     pub async fn compare_replicas(&self) -> Vec<GroupComparison> {
         let shards = self.peers.directory().read().shards().to_vec();
-        let ids = [GroupId::CONTROL, GroupId::TRAFFIC].into_iter();
+        let ids = [GroupId::CONTROL, GroupId::SHARED_STATE].into_iter();
         let mut all = Vec::new();
         for group in ids.chain(shards.iter().map(|shard| GroupId::shard(shard.0))) {
             let mut comparison = self.compare_group(group).await;
-            for _ in 0..LOOKS_MAX {
+            for _ in 0..COMPARE_ATTEMPTS {
                 if comparison.verdict != UNKNOWN {
                     break;
                 }
-                tokio::time::sleep(LOOK_PAUSE).await;
+                tokio::time::sleep(COMPARE_INTERVAL).await;
                 comparison = self.compare_group(group).await;
             }
             all.push(comparison);
@@ -114,7 +117,7 @@ impl ClusterController {
             node: node.0,
             index: sum.and_then(|sum| sum.index),
             rows: sum.map(|sum| sum.rows),
-            hash: sum.map(|sum| estafette_storage::BodyHash(sum.hash).to_string()),
+            hash: sum.map(|sum| estafette_storage::BlobHash(sum.hash).to_string()),
         });
         GroupComparison {
             group: group.to_string(),
@@ -124,13 +127,13 @@ impl ClusterController {
     }
 }
 
-const UNKNOWN: &str = "not known";
+const UNKNOWN: &str = "unknown";
 
 fn group_report(group: GroupId, status: Option<&Status>) -> ClusterGroup {
     let members = status.map(|status| {
         let replica = |member: &estafette_raft::MemberStatus| Replica {
             node: member.node.0,
-            votes: member.votes,
+            voter: member.is_voter,
             lag: status.lag(member.node),
         };
         status.members.iter().map(replica).collect()
@@ -143,25 +146,25 @@ fn group_report(group: GroupId, status: Option<&Status>) -> ClusterGroup {
     }
 }
 
-fn move_reports(cluster: &ClusterController) -> Vec<Migration> {
-    let moves: Vec<(Move, String)> = {
+fn migration_reports(cluster: &ClusterController) -> Vec<Migration> {
+    let moves: Vec<(estafette_directory::Migration, String)> = {
         let directory = cluster.peers.directory().read();
         let name = |account| directory.account(account).map_or_else(String::new, |a| a.username.to_string());
-        directory.moves().map(|moving| (*moving, name(moving.account))).collect()
+        directory.migrations().map(|moving| (*moving, name(moving.account))).collect()
     };
-    let report = |(moving, username): (Move, String)| {
+    let report = |(moving, username): (estafette_directory::Migration, String)| {
         let row = |shard| {
             let at = AccountRef { shard, account: moving.account };
             read::account_row(cluster.mail.store(), at).ok().flatten()
         };
         let (source, target) = (row(moving.from), row(moving.to));
-        let is_on_its_way = |state| matches!(state, AccountState::Arriving | AccountState::Ready);
-        let target = target.filter(|row| is_on_its_way(row.state));
+        let is_incoming = |state| matches!(state, AccountState::Arriving | AccountState::Ready);
+        let target = target.filter(|row| is_incoming(row.state));
         let both = [moving.from, moving.to];
         let phase = match (source.map(|row| row.state), target) {
-            _ if !both.iter().all(|shard| cluster.mail.shards().is_here(*shard)) => "not known here",
-            (Some(AccountState::Sealed), _) => "closing",
-            (_, Some(_)) => "sending",
+            _ if !both.iter().all(|shard| cluster.mail.shards().is_local(*shard)) => "unknown",
+            (Some(AccountState::Sealed), _) => "cutover",
+            (_, Some(_)) => "copying",
             _ => "waiting",
         };
         Migration {
@@ -169,29 +172,32 @@ fn move_reports(cluster: &ClusterController) -> Vec<Migration> {
             username,
             from: moving.from.0,
             to: moving.to.0,
-            begun_ms: moving.begun_ms,
+            started_ms: moving.started_ms,
             phase: phase.to_owned(),
             problem: cluster.migration_error(moving.account),
-            sent: target.map_or(0, |row| row.installed),
+            batches: target.map_or(0, |row| row.installed),
             messages: source.map_or(0, |row| row.messages),
             bytes: source.map_or(0, |row| row.bytes),
         }
     };
     let mut moves: Vec<Migration> = moves.into_iter().map(report).collect();
-    moves.sort_by_key(|moving| moving.begun_ms);
+    moves.sort_by_key(|moving| moving.started_ms);
     moves
 }
 
-/// Why a node that answers cannot be counted on.
+/// Why a reachable node does not count towards a quorum.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Unfit {
-    /// Its store has failed: this node knows it of itself, others say that they cannot write.
+enum Degraded {
+    /// Its store has failed.
     Failed,
     /// Its disk is full.
     Full,
 }
 
-async fn unfit(cluster: &ClusterController, nodes: impl Iterator<Item = NodeId>) -> BTreeMap<NodeId, Unfit> {
+async fn degraded(
+    cluster: &ClusterController,
+    nodes: impl Iterator<Item = NodeId>,
+) -> BTreeMap<NodeId, Degraded> {
     let of = async |node: NodeId| {
         let status = cluster.peers.raft().status_at(node, GroupId::CONTROL).await?;
         let has_failed = if node == cluster.peers.id() {
@@ -199,7 +205,11 @@ async fn unfit(cluster: &ClusterController, nodes: impl Iterator<Item = NodeId>)
         } else {
             !status.running
         };
-        if has_failed { Some((node, Unfit::Failed)) } else { status.full.then_some((node, Unfit::Full)) }
+        if has_failed {
+            Some((node, Degraded::Failed))
+        } else {
+            status.full.then_some((node, Degraded::Full))
+        }
     };
     let reached: Vec<NodeId> = nodes.filter(|node| cluster.peers.reaches(*node)).collect();
     futures_util::future::join_all(reached.into_iter().map(async |node| of(node).await))
@@ -209,34 +219,37 @@ async fn unfit(cluster: &ClusterController, nodes: impl Iterator<Item = NodeId>)
         .collect()
 }
 
-/// What is said of a node that has failed.
-fn of_failed(cluster: &ClusterController, node: NodeId, safe_to_stop: bool) -> String {
+/// The advice for a node whose store has failed.
+fn failure_advice(cluster: &ClusterController, node: NodeId, safe_to_stop: bool) -> String {
     let known = if node == cluster.peers.id() { StoreFailure::of(cluster.mail.store()) } else { None };
-    let what = known.map_or("It has failed: its log says what is to be done.", |failure| failure.advice());
-    let more =
-        if safe_to_stop { "All groups go on without it." } else { "Not all groups go on without it yet." };
+    let what = known.map_or("Its store has failed; see its log.", |failure| failure.advice());
+    let more = if safe_to_stop {
+        "All groups have a quorum without it."
+    } else {
+        "Some groups have no quorum without it yet."
+    };
     format!("{what} {more}")
 }
 
-/// Whether all groups go on without a node, and what to say about it.
+/// Whether every group keeps its quorum without `node`, and the explanation for the operator.
 fn advice(
     cluster: &ClusterController,
     node: NodeId,
-    unfit: &BTreeMap<NodeId, Unfit>,
+    degraded: &BTreeMap<NodeId, Degraded>,
     groups: &[(GroupId, Option<Status>)],
 ) -> (bool, String) {
     for (group, status) in groups {
         let Some(status) = status else {
-            return (false, format!("No: {group} has no leader that answers, so wait until it has one."));
+            return (false, format!("No: {group} has no reachable leader; wait for the election."));
         };
-        let voting = status.voting();
+        let voting = status.voter_ids();
         if !voting.contains(&node) {
             continue;
         }
         let good = |other: &&NodeId| {
-            !unfit.contains_key(*other)
+            !degraded.contains_key(*other)
                 && cluster.peers.reaches(**other)
-                && status.lag(**other).is_some_and(|lag| lag <= GOES_ON_LAG_MAX)
+                && status.lag(**other).is_some_and(|lag| lag <= HEALTHY_LAG_MAX)
         };
         let others = voting.iter().filter(|other| **other != node).filter(good).count();
         let needed = voting.len() / 2 + 1;
@@ -244,11 +257,11 @@ fn advice(
             let text = match voting.len() {
                 1 => format!("No: it has the only replica of {group}."),
                 _ => format!(
-                    "No: {group} needs {needed} replicas that are up and up to date, and has {others} without it."
+                    "No: {group} needs {needed} healthy replicas for a quorum, and has {others} without it."
                 ),
             };
             return (false, text);
         }
     }
-    (true, "Yes: all groups go on without it.".to_owned())
+    (true, "Yes: all groups keep their quorum without it.".to_owned())
 }

@@ -1,14 +1,15 @@
-//! Nodes that stop together: who has nothing left to do waits for those that still have, since what they hear last (that
-//! another server took a message, that a session wants one stored) is written down by a majority only.
+//! Coordinated shutdown. When several nodes stop together, idle ones stay up until the others have
+//! drained, because their last writes need a quorum.
 //!
-//! A node that stops while all others serve finds that out and goes; where some stop or are away, it waits longer for those
-//! who may be told to stop a moment later.
-//! On the wire: nothing is asked in words; the answer is a byte, see [`Stage`].
+//! A node that stops while all others keep running leaves almost at once. If some are stopping or
+//! unreachable, it waits longer for the rest, which may get their signal a moment later.
+//!
+//! Wire format: the request is empty, and the response is one [`Stage`] byte.
 
 use bytes::Bytes;
 use estafette_mesh::BoxFuture;
 use estafette_peers::{Peers, RequestHandler, Service};
-use estafette_raft::{Lane, NodeId, Unreached};
+use estafette_raft::{Channel, NodeId, TransportError};
 use futures_util::future::join_all;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU8, Ordering};
@@ -16,32 +17,30 @@ use std::time::Duration;
 use tokio::time::error::Elapsed;
 use tokio::time::{Instant, timeout};
 
-/// Between two questions.
-const ASK_PAUSE: Duration = Duration::from_millis(100);
-/// How long one node may take to answer.
-const ANSWER_WAIT: Duration = Duration::from_secs(1);
-/// All others must have been seen to serve for so long: they may be told to stop a moment later than this node.
-const ALL_SERVE_FOR: Duration = Duration::from_millis(300);
-/// Likewise for the last that serve, where others stop or are away: a majority hangs on this node then.
-const SOME_SERVE_FOR: Duration = Duration::from_secs(2);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(1);
+/// How long all other nodes must be seen running. They may get their signal a moment later.
+const ALL_RUNNING_GRACE: Duration = Duration::from_millis(300);
+/// The same when some nodes are stopping or unreachable, so that the quorum depends on this node.
+const SOME_RUNNING_GRACE: Duration = Duration::from_secs(2);
 
-/// How far a node is with its end.
+/// The progress of a node's shutdown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 enum Stage {
-    Serves = 0,
-    /// It stops, and has sessions or waits for what other servers say.
-    Busy = 1,
-    /// It stops and has nothing left to do.
-    Done = 2,
+    Running = 0,
+    /// The node is draining sessions or waiting for replies from remote servers.
+    Draining = 1,
+    /// The node has drained.
+    Drained = 2,
 }
 
-/// How far this node is.
+/// The [`Stage`] of this node.
 #[derive(Default)]
-struct Ending(AtomicU8);
+struct LocalStage(AtomicU8);
 
-impl Ending {
-    fn reach(&self, stage: Stage) {
+impl LocalStage {
+    fn set(&self, stage: Stage) {
         self.0.store(stage as u8, Ordering::Relaxed);
     }
 
@@ -53,90 +52,90 @@ impl Ending {
 /// Coordinates this node's shutdown with the nodes that stop at the same time.
 pub struct Shutdown {
     peers: Arc<Peers>,
-    ending: Ending,
+    local: LocalStage,
 }
 
 impl RequestHandler for Shutdown {
     fn handle(self: Arc<Self>, _: NodeId, _: Bytes) -> BoxFuture<'static, Bytes> {
-        Box::pin(std::future::ready(self.ending.answer()))
+        Box::pin(std::future::ready(self.local.answer()))
     }
 }
 
 impl Shutdown {
     /// Starts reporting this node's stage to the others.
     pub fn new(peers: Arc<Peers>) -> Arc<Shutdown> {
-        let shutdown = Arc::new(Shutdown { peers, ending: Ending::default() });
+        let shutdown = Arc::new(Shutdown { peers, local: LocalStage::default() });
         shutdown.peers.network().handlers().register(Service::Shutdown, &shutdown);
         shutdown
     }
 
-    /// The node stops: from now on the others, if they stop too, wait for it.
+    /// Reports that this node is draining, so that other stopping nodes wait for it.
     pub fn begin(&self) {
-        self.ending.reach(Stage::Busy);
+        self.local.set(Stage::Draining);
     }
 
-    /// The node has nothing left to do. Returns when no other node that stops has, after `longest` at the latest.
+    /// Reports that this node has drained, and waits until no other node is draining, for at most
+    /// `longest`.
     pub async fn wait_for_others(&self, longest: Duration) {
-        self.ending.reach(Stage::Done);
-        if timeout(longest, self.until_none_is_busy()).await.is_err() {
-            tracing::warn!(
-                "other nodes stop too and have something to do: they are not waited for any longer"
-            );
+        self.local.set(Stage::Drained);
+        if timeout(longest, self.until_none_is_draining()).await.is_err() {
+            tracing::warn!("coordinated shutdown timed out; other nodes are still draining");
         }
     }
 
-    async fn until_none_is_busy(&self) {
+    async fn until_none_is_draining(&self) {
         let (mut since, mut told) = (Instant::now(), false);
         loop {
             let peers = self.peers.network().nodes();
             let stages = join_all(peers.iter().map(|node| self.stage_of(*node))).await;
-            let wait = quiet_for(&stages);
+            let wait = grace_period(&stages);
             if wait.is_some_and(|wait| since.elapsed() >= wait) {
                 return;
             }
             if wait.is_none() {
                 since = Instant::now();
                 if !told {
-                    tracing::info!("other nodes stop too and have something to do: they are waited for");
+                    tracing::info!("coordinated shutdown: waiting for other nodes to drain");
                 }
                 told = true;
             }
-            tokio::time::sleep(ASK_PAUSE).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
     }
 
-    /// None of a node that is not reached.
+    /// `None` if the node is unreachable.
     async fn stage_of(&self, node: NodeId) -> Option<Stage> {
         if !self.peers.reaches(node) {
             return None;
         }
-        let call = self.peers.network().call(node, Service::Shutdown, Lane::Urgent, Vec::new());
-        understood(timeout(ANSWER_WAIT, call).await)
+        let call = self.peers.network().call(node, Service::Shutdown, Channel::Urgent, Vec::new());
+        parse_stage(timeout(RESPONSE_TIMEOUT, call).await)
     }
 }
 
-/// A node that is reached and says nothing may have much to do; one of an earlier version, which does not know the
-/// question, is not waited for.
-fn understood(answer: Result<Result<Bytes, Unreached>, Elapsed>) -> Option<Stage> {
+/// A connected node that does not respond in time counts as draining. An unknown response counts as
+/// running.
+fn parse_stage(answer: Result<Result<Bytes, TransportError>, Elapsed>) -> Option<Stage> {
     match answer {
-        Err(_) => Some(Stage::Busy),
+        Err(_) => Some(Stage::Draining),
         Ok(Err(_)) => None,
         Ok(Ok(answer)) => {
-            let said = [Stage::Busy, Stage::Done].into_iter().find(|stage| *answer == [*stage as u8]);
-            Some(said.unwrap_or(Stage::Serves))
+            let said = [Stage::Draining, Stage::Drained].into_iter().find(|stage| *answer == [*stage as u8]);
+            Some(said.unwrap_or(Stage::Running))
         }
     }
 }
 
-/// How long the other nodes must be like this until this one goes; none: as long as they are.
-fn quiet_for(others: &[Option<Stage>]) -> Option<Duration> {
+/// How long the other nodes must stay in these stages before this node exits; `None` while one is
+/// draining.
+fn grace_period(others: &[Option<Stage>]) -> Option<Duration> {
     let is = |stage: Option<Stage>| others.contains(&stage);
-    match (is(Some(Stage::Busy)), is(Some(Stage::Serves)), is(Some(Stage::Done)) || is(None)) {
+    match (is(Some(Stage::Draining)), is(Some(Stage::Running)), is(Some(Stage::Drained)) || is(None)) {
         (true, _, _) => None,
-        // Nobody is left who could have something to do.
+        // No node is left that could begin draining.
         (false, false, _) => Some(Duration::ZERO),
-        (false, true, false) => Some(ALL_SERVE_FOR),
-        (false, true, true) => Some(SOME_SERVE_FOR),
+        (false, true, false) => Some(ALL_RUNNING_GRACE),
+        (false, true, true) => Some(SOME_RUNNING_GRACE),
     }
 }
 
@@ -145,30 +144,30 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_waits_for_whom() {
+    fn the_grace_period_follows_from_the_other_stages() {
         let (serves, busy, done, away) =
-            (Some(Stage::Serves), Some(Stage::Busy), Some(Stage::Done), None::<Stage>);
-        assert_eq!(quiet_for(&[]), Some(Duration::ZERO), "a node that is alone");
-        assert_eq!(quiet_for(&[serves, serves]), Some(ALL_SERVE_FOR));
-        assert_eq!(quiet_for(&[serves, done]), Some(SOME_SERVE_FOR));
-        assert_eq!(quiet_for(&[serves, away]), Some(SOME_SERVE_FOR));
-        assert_eq!(quiet_for(&[done, away]), Some(Duration::ZERO), "all stop, and none has anything to do");
+            (Some(Stage::Running), Some(Stage::Draining), Some(Stage::Drained), None::<Stage>);
+        assert_eq!(grace_period(&[]), Some(Duration::ZERO), "a standalone node");
+        assert_eq!(grace_period(&[serves, serves]), Some(ALL_RUNNING_GRACE));
+        assert_eq!(grace_period(&[serves, done]), Some(SOME_RUNNING_GRACE));
+        assert_eq!(grace_period(&[serves, away]), Some(SOME_RUNNING_GRACE));
+        assert_eq!(grace_period(&[done, away]), Some(Duration::ZERO), "all have drained");
         for other in [serves, busy, done, away] {
-            assert_eq!(quiet_for(&[other, busy]), None);
+            assert_eq!(grace_period(&[other, busy]), None);
         }
     }
 
     #[tokio::test]
-    async fn what_nodes_say_is_understood() {
-        let ending = Ending::default();
-        assert_eq!(understood(Ok(Ok(ending.answer()))), Some(Stage::Serves));
-        for stage in [Stage::Busy, Stage::Done] {
-            ending.reach(stage);
-            assert_eq!(understood(Ok(Ok(ending.answer()))), Some(stage));
+    async fn responses_are_parsed() {
+        let local = LocalStage::default();
+        assert_eq!(parse_stage(Ok(Ok(local.answer()))), Some(Stage::Running));
+        for stage in [Stage::Draining, Stage::Drained] {
+            local.set(stage);
+            assert_eq!(parse_stage(Ok(Ok(local.answer()))), Some(stage));
         }
-        assert_eq!(understood(Ok(Ok(Bytes::new()))), Some(Stage::Serves), "an earlier version");
-        assert_eq!(understood(Ok(Err(Unreached::NoAnswer))), None);
+        assert_eq!(parse_stage(Ok(Ok(Bytes::new()))), Some(Stage::Running), "an earlier version");
+        assert_eq!(parse_stage(Ok(Err(TransportError::NoResponse))), None);
         let silent = timeout(Duration::ZERO, std::future::pending()).await;
-        assert_eq!(understood(silent), Some(Stage::Busy));
+        assert_eq!(parse_stage(silent), Some(Stage::Draining));
     }
 }

@@ -1,20 +1,20 @@
-//! Keeps to a rate of bytes by pauses.
+//! Rate limits in bytes per second, for blob repair and account migration.
 
 use parking_lot::Mutex;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// The longest pause for the rate until it is looked at again.
-const RATE_PAUSE: Duration = Duration::from_millis(200);
-/// Time in which nothing came that is made up for afterwards: that of a sync, or of a clock that wakes late.
+/// The longest sleep before the rate limit is read again.
+const SLEEP_MAX: Duration = Duration::from_millis(200);
+/// The idle time that may be made up for, which covers an fsync or a late timer.
 const CREDIT: Duration = Duration::from_millis(50);
 
-/// Spreads what many bring at once evenly over time, so that nobody else meets them all together.
+/// A rate limit shared by concurrent transfers. It spreads their requests evenly over time.
 #[derive(Debug)]
 pub(crate) struct Throttle {
-    /// Bytes a second.
+    /// Bytes per second.
     rate: u64,
-    /// When all that came until now is paid.
+    /// The time at which all bytes so far are within the limit.
     paid_at: Mutex<Instant>,
 }
 
@@ -23,7 +23,7 @@ impl Throttle {
         Throttle { rate, paid_at: Mutex::new(Instant::now()) }
     }
 
-    /// So many bytes came: when the next may be asked for.
+    /// Accounts for `bytes`, and returns the earliest time of the next request.
     pub(crate) fn after(&self, bytes: u64) -> Instant {
         let now = Instant::now();
         let mut paid_at = self.paid_at.lock();
@@ -33,15 +33,15 @@ impl Throttle {
     }
 }
 
-/// How long so many bytes take at a rate per second; `None` of no rate.
+/// The time that `bytes` take at `rate` bytes per second; `None` if the rate is 0.
 fn time_of(bytes: u64, rate: u64) -> Option<Duration> {
     bytes.saturating_mul(1_000_000).checked_div(rate).map(Duration::from_micros)
 }
 
-/// For so many bytes at a rate per second: how long to pause now, and what is paid with that. `None`: less is left than
-/// can be waited for.
+/// The next sleep for `bytes` at `rate` bytes per second, and the bytes that it covers. `None` if
+/// the remainder is too small to sleep for.
 pub(crate) fn pay(bytes: u64, rate: u64) -> Option<(Duration, u64)> {
-    let pause = time_of(bytes, rate)?.min(RATE_PAUSE);
+    let pause = time_of(bytes, rate)?.min(SLEEP_MAX);
     let paid = u128::from(rate).saturating_mul(pause.as_micros()) / 1_000_000;
     let paid = u64::try_from(paid).unwrap_or(u64::MAX);
     (!pause.is_zero()).then_some((pause, paid.max(1)))
@@ -52,7 +52,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn what_comes_at_once_is_paid_one_after_the_other() {
+    async fn a_burst_is_spread_over_time() {
         let (throttle, began) = (Throttle::new(1_000_000), Instant::now());
         tokio::time::sleep(Duration::from_secs(9)).await;
         for turn in 1..=4 {
@@ -64,9 +64,9 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_waited_for_is_not_paid_byte_by_byte() {
+    fn tiny_remainders_are_not_slept_for() {
         let mib = 1024 * 1024;
-        assert_eq!(pay(mib, mib), Some((RATE_PAUSE, mib / 5)));
+        assert_eq!(pay(mib, mib), Some((SLEEP_MAX, mib / 5)));
         assert_eq!(pay(200, 200 * mib), None);
         assert_eq!(pay(0, mib), None);
         for rate in [1024, 4096 * 1024, 16 * 1024 * mib] {

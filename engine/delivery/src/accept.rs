@@ -1,55 +1,56 @@
-//! The way of a message in: from its envelope to every mailbox and queue it belongs to.
+//! Delivers an accepted message to the mailboxes and queues of its recipients.
 //!
 //! Invariants:
-//! - A recipient's [`Outcome::Done`] is given only when all that it leads to is committed.
-//! - A delivery is named by message and account, so a repetition adds nothing, wherever it comes from.
-//! - Bodies are the same bytes for all recipients of a message, so a node stores them once.
+//! - A recipient is reported as [`Outcome::Done`] only after all of its targets have committed.
+//! - A delivery is identified by message and account, so it is idempotent on every path.
+//! - All recipients get the same blob, so a node stores the message once.
 //!
-//! Copies of a byte of a message from the session's pieces to the disk, in user space (docs/decisions/008-large-messages.md):
-//! of one that lies in memory, one into a chunk (none if the chunk is one piece), one into the write batch, and RocksDB's
-//! into its memory; of one that is staged (`intake`) the same, as it comes. It is hashed in one pass over what it is
-//! copied from or to.
+//! In user space, each byte is copied at most three times on its way to the disk: into a chunk
+//! (unless the chunk is a single piece), into the write batch, and into RocksDB's memtable. A
+//! spooled message takes the same path while it arrives. Hashing takes one pass (decision 008).
 
 use crate::plan::{self, Mailbox, Owners, Plan};
-use crate::user_rules::Due;
+use crate::user_rules::PendingReply;
 use estafette_directory::{MailboxTarget, Resolution, Targets, View};
 use estafette_mailbox::{AccountRef, Action, Command, DeliveryId, NewMessage, Refusal, Response, Target};
-use estafette_mailstore::{AccountLocator, Error, NewItem, NewRecipient, QueueClient, Shards};
-use estafette_queue::{Filing, ItemId, LocalAction};
-use estafette_raft::{Deadline, NewBody};
-use estafette_storage::BodyHash;
+use estafette_mailstore::{AccountLocator, Error, NewQueueEntry, NewRecipient, QueueClient, Shards};
+use estafette_queue::{EntryId, FileTarget, LocalAction};
+use estafette_raft::{Deadline, NewBlob};
+use estafette_storage::BlobHash;
 use estafette_types::{AccountId, DsnNotify, Envelope, ForwardPath, ShardId};
 use futures_util::future::join_all;
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 
-/// A message that a session has taken in, not yet answered for.
+/// A received message whose final SMTP reply has not been sent yet.
 #[derive(Clone, Debug)]
 pub struct Incoming {
-    /// MAIL and RCPT.
+    /// The arguments of MAIL and RCPT.
     pub envelope: Envelope,
-    /// The routes of the recipients in order, where the caller has them. Others are resolved here.
+    /// The routes of the recipients, in envelope order. Missing routes are resolved on delivery.
     pub routes: Vec<Route>,
-    /// The whole message as it will be stored, with the fields that were added.
-    pub body: NewBody,
-    /// Who submitted it, when it came from a login.
+    /// The message as it will be stored, including the headers that this server added.
+    pub body: NewBlob,
+    /// The authenticated account that submitted the message, if any.
     pub submitter: Option<AccountId>,
-    /// Refuse over quota here too, not only at RCPT: each recipient has an answer of its own (LMTP), or there is only one.
+    /// Whether quotas are enforced at delivery as well as at RCPT. This requires a separate reply
+    /// for each recipient, so it applies to LMTP and to messages with one recipient.
     pub strict_quota: bool,
-    /// Where it is put.
+    /// The destination that the spam filter chose.
     pub place: Place,
-    /// Its sender is who it says, as far as anybody knows: it may be answered automatically.
-    pub may_answer: bool,
-    /// Nobody holds it for spam, whatever its recipients let pass: it may be copied, and sent on by rules.
-    pub may_spread: bool,
-    /// Which part of a message it is, from 0, where its recipients are treated differently: each has its own place in the
-    /// queue.
+    /// Whether auto-replies are allowed. False if the sender address appears to be forged.
+    pub may_auto_reply: bool,
+    /// Whether Bcc copies and Sieve redirects are allowed. False for any message that is classified
+    /// as spam, even if the recipient's policy delivers it to the inbox.
+    pub may_forward: bool,
+    /// The number of this variant of the message, from 0. Recipients with different dispositions
+    /// get different variants, and each variant has its own queue entry.
     pub part: u32,
 }
 
 impl Incoming {
-    /// A message of this server itself. Nothing answers it.
-    pub fn own(envelope: Envelope, body: NewBody) -> Incoming {
+    /// Wraps a message that this server generated, such as a DSN. It triggers no auto-reply.
+    pub fn own(envelope: Envelope, body: NewBlob) -> Incoming {
         Incoming {
             envelope,
             routes: Vec::new(),
@@ -57,29 +58,29 @@ impl Incoming {
             submitter: None,
             strict_quota: false,
             place: Place::Inbox,
-            may_answer: false,
-            may_spread: true,
+            may_auto_reply: false,
+            may_forward: true,
             part: 0,
         }
     }
 }
 
-/// Where a message is put, by what the filters make of it.
+/// The destination of a message, as decided by the spam filter.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum Place {
-    /// Into the inbox, and on to wherever its recipients lead.
+    /// The inbox, and any forwarding addresses of the recipient.
     #[default]
     Inbox,
-    /// Out of the way: never sent on to others. Whose recipient leads elsewhere alone is kept for the administrator of
-    /// the recipient's domain.
-    Aside(Target),
+    /// Junk or the quarantine. The message is never forwarded. If a recipient has only remote
+    /// targets, the message is stored for the forwarding account or the domain's administrator.
+    Spam(Target),
 }
 
 impl Place {
     pub(crate) fn target(&self) -> Target {
         match self {
             Place::Inbox => Target::Inbox,
-            Place::Aside(target) => target.clone(),
+            Place::Spam(target) => target.clone(),
         }
     }
 }
@@ -93,61 +94,61 @@ pub struct Route {
     revision: u64,
 }
 
-/// What became of a message.
+/// The result of delivering a message.
 #[derive(Clone, Debug)]
 pub struct Accepted {
-    /// Of each recipient, in order.
+    /// One outcome for each recipient, in envelope order.
     pub outcomes: Vec<Outcome>,
-    /// Accounts here that got it although nobody wrote to them: copies, and what the rules of others send on.
-    pub also: Vec<AccountId>,
+    /// Local accounts that received the message indirectly, through Bcc or a Sieve redirect.
+    pub indirect: Vec<AccountId>,
 }
 
-/// What became of a recipient.
+/// The result of delivery for one recipient.
 #[derive(Clone, Debug)]
 pub enum Outcome {
-    /// Durable wherever it leads.
+    /// The message is durable at all targets of the recipient.
     Done,
-    /// The same, where the recipient's own rules wanted it: what they did, for people.
-    Sorted(String),
-    /// Nothing of it was kept.
+    /// Like `Done`, but the recipient's Sieve script ran. The string describes its actions.
+    Sieve(String),
+    /// Delivery failed.
     Failed(Problem),
 }
 
 impl Outcome {
-    /// All of it is where it should be.
+    /// Returns whether delivery succeeded.
     pub fn is_done(&self) -> bool {
         !matches!(self, Outcome::Failed(_))
     }
 }
 
-/// Why a recipient cannot have a message.
+/// The reason why a recipient is rejected or deferred, with its enhanced status code (RFC 3463).
 #[derive(Clone, Debug)]
 pub enum Problem {
-    /// No such name (5.1.1).
+    /// The user is unknown (5.1.1).
     Unknown,
-    /// Mail for other domains is not taken from this sender (5.7.1).
+    /// The domain is not local, and the client may not relay (5.7.1).
     NotLocal,
-    /// Switched off (5.2.1).
+    /// The mailbox is disabled (5.2.1).
     Disabled,
     /// The domain is suspended (4.2.1).
     Suspended,
-    /// An alias that refuses mail (5.7.1).
+    /// The address is an alias that is configured to reject mail (5.7.1).
     Bounce,
-    /// A loop of aliases, or too many of them (5.4.6).
+    /// Alias expansion loops or yields too many targets (5.4.6).
     Loop,
-    /// Over quota (4.2.2).
+    /// The account is over quota (4.2.2).
     OverQuota,
-    /// The mailbox takes no more messages (4.2.2).
+    /// The mailbox has reached a limit other than the quota (4.2.2).
     MailboxFull,
     /// The disk is nearly full (4.3.1).
     DiskFull,
-    /// A fault that passes, or one that an operator has to deal with (4.3.0).
+    /// An internal error, which is either transient or needs an operator (4.3.0).
     Fault(Arc<Error>),
 }
 
 impl Problem {
-    /// True when trying again later may help.
-    pub fn is_passing(&self) -> bool {
+    /// Returns whether a later attempt may succeed (a 4xx reply).
+    pub fn is_transient(&self) -> bool {
         match self {
             Problem::Unknown | Problem::NotLocal | Problem::Disabled | Problem::Bounce | Problem::Loop => {
                 false
@@ -158,54 +159,54 @@ impl Problem {
     }
 }
 
-/// Takes messages in.
+/// Resolves recipients, and commits messages to their mailboxes and to the outbound queue.
 #[derive(Clone)]
 pub struct Acceptor {
     locator: AccountLocator,
     queue: QueueClient,
 }
 
-/// On what terms a message is taken.
-struct Terms {
-    message: ItemId,
-    /// Mail for other domains is taken.
+/// The parameters of one delivery.
+struct Options {
+    message: EntryId,
+    /// Whether recipients in other domains are accepted.
     relay: bool,
-    /// Quotas are held.
+    /// Whether quotas are enforced.
     quotas: bool,
-    /// The shard whose queue takes what goes elsewhere.
+    /// The preferred shard for the queue entry.
     shard: Option<ShardId>,
-    /// All of it is done by then.
+    /// The deadline for all proposals.
     wait: Deadline,
     place: Place,
 }
 
-/// A message under way, shared by all of its deliveries.
+/// The state that all deliveries of one message share.
 struct Job<'a> {
     part: u32,
     envelope: &'a Envelope,
     submitter: Option<AccountId>,
-    body: NewBody,
-    terms: Terms,
+    body: NewBlob,
+    options: Options,
 }
 
 impl Job<'_> {
     fn delivery(&self, to: &Mailbox) -> Action {
-        let (message, target) = (self.terms.message.0, self.terms.place.target());
+        let (message, target) = (self.options.message.0, self.options.place.target());
         delivery(message, to.account, (self.body.hash(), self.body.len()), to.quota, &to.filing, &target)
     }
 }
 
-/// A shard's mailboxes and what became of them.
+/// A shard, its target mailboxes, and its response for each of them.
 type Delivered = (ShardId, Vec<Mailbox>, Result<Vec<Response>, Error>);
 
 impl Acceptor {
-    /// For a node.
+    /// Creates the acceptor of a node.
     pub fn new(locator: AccountLocator) -> Acceptor {
         let queue = QueueClient::new(locator.shards().clone());
         Acceptor { locator, queue }
     }
 
-    /// Finds accounts.
+    /// The locator that maps accounts to shards.
     pub fn locator(&self) -> &AccountLocator {
         &self.locator
     }
@@ -255,87 +256,102 @@ impl Acceptor {
         }
     }
 
-    /// Delivers and queues a message; one outcome for each recipient of the envelope, in order.
+    /// Delivers and queues a message under a new random ID. Returns one outcome for each recipient,
+    /// in envelope order.
     pub async fn accept(&self, incoming: Incoming) -> Accepted {
         let mut message = [0; 16];
         if getrandom::fill(&mut message).is_err() {
             let problem = Problem::Fault(Arc::new(Error::Random));
             let outcomes = vec![Outcome::Failed(problem); incoming.envelope.recipients.len()];
-            return Accepted { outcomes, also: Vec::new() };
+            return Accepted { outcomes, indirect: Vec::new() };
         }
-        self.accept_as(ItemId(message), incoming).await
+        self.accept_as(EntryId(message), incoming).await
     }
 
-    /// The same for a message that is known by a name: where it was delivered before, a repetition adds
-    /// nothing.
-    pub async fn accept_as(&self, message: ItemId, incoming: Incoming) -> Accepted {
+    /// Like [`Acceptor::accept`], with a given message ID. Mailboxes and queues that already have
+    /// this ID ignore the repetition.
+    pub async fn accept_as(&self, message: EntryId, incoming: Incoming) -> Accepted {
         let submitter =
             incoming.submitter.and_then(|account| self.directory().read().account(account)?.shard);
-        let (relay, wait) = (incoming.submitter.is_some(), self.shards().wait());
+        let (relay, wait) = (incoming.submitter.is_some(), self.shards().deadline());
         let place = incoming.place.clone();
-        self.take(incoming, Terms { message, relay, quotas: true, shard: submitter, wait, place }).await
+        self.take(incoming, Options { message, relay, quotas: true, shard: submitter, wait, place }).await
     }
 
-    /// Takes a notice of this server: to anybody, past quotas. `shard`: whose queue takes it, if it has to.
-    pub async fn notice(&self, message: ItemId, shard: ShardId, incoming: Incoming) -> Vec<Outcome> {
-        let (shard, wait) = (Some(shard), self.shards().wait());
+    /// Delivers a DSN or an auto-reply. Relaying is allowed and quotas are ignored. If the message
+    /// must be queued, the queue of `shard` is preferred.
+    pub async fn accept_generated(
+        &self,
+        message: EntryId,
+        shard: ShardId,
+        incoming: Incoming,
+    ) -> Vec<Outcome> {
+        let (shard, wait) = (Some(shard), self.shards().deadline());
         let place = Place::Inbox;
-        self.take(incoming, Terms { message, relay: true, quotas: false, shard, wait, place }).await.outcomes
+        self.take(incoming, Options { message, relay: true, quotas: false, shard, wait, place })
+            .await
+            .outcomes
     }
 
-    async fn take(&self, mut incoming: Incoming, terms: Terms) -> Accepted {
-        let mut plan = self.plan(&mut incoming, &terms);
+    async fn take(&self, mut incoming: Incoming, options: Options) -> Accepted {
+        let mut plan = self.plan(&mut incoming, &options);
         self.apply_user_rules(&incoming, &mut plan);
         let Incoming { envelope, submitter, body, part, .. } = incoming;
-        let job = Job { part, envelope: &envelope, submitter, body, terms };
+        let job = Job { part, envelope: &envelope, submitter, body, options };
         let mut mailboxes = std::mem::take(&mut plan.mailboxes);
-        if job.body.is_staged() {
-            self.leave_out_the_full(job.body.len(), &mut mailboxes, &mut plan);
+        if job.body.is_spooled() {
+            self.drop_over_quota(job.body.len(), &mut mailboxes, &mut plan);
         }
-        plan.forget_refused(&mut mailboxes);
+        plan.drop_failed(&mut mailboxes);
         let there: HashSet<AccountId> = mailboxes.values().flatten().map(|mailbox| mailbox.account).collect();
-        let also =
-            std::mem::take(&mut plan.also).into_iter().filter(|account| there.contains(account)).collect();
+        let indirect = std::mem::take(&mut plan.indirect)
+            .into_iter()
+            .filter(|account| there.contains(account))
+            .collect();
         let mut waiting = plan::waiting(&mut mailboxes);
         let (mut failing, mut queued) = self.deliver_all(&job, mailboxes, &mut plan).await;
-        plan.forget_refused(&mut waiting);
+        plan.drop_failed(&mut waiting);
         if !waiting.is_empty() {
             let (more_failing, more_queued) = self.deliver_all(&job, waiting, &mut plan).await;
             failing.extend(more_failing);
             queued.extend(more_queued);
-            plan.forget_refused(&mut BTreeMap::new());
+            plan.drop_failed(&mut BTreeMap::new());
         }
         let queued: Vec<_> = std::mem::take(&mut plan.outside).into_iter().chain(queued).collect();
         if !queued.is_empty() {
             self.enqueue(&job, queued, &failing, &mut plan).await;
         }
-        let mut answers = std::mem::take(&mut plan.answers);
-        answers.retain(|due| plan.problems.get(due.owner).is_some_and(Option::is_none));
-        if !answers.is_empty() {
-            self.enqueue_answers(&job, answers).await;
+        let mut auto_replies = std::mem::take(&mut plan.auto_replies);
+        auto_replies.retain(|due| plan.problems.get(due.owner).is_some_and(Option::is_none));
+        if !auto_replies.is_empty() {
+            self.enqueue_auto_replies(&job, auto_replies).await;
         }
-        let outcome = |(problem, told): (Option<Problem>, Option<String>)| match (problem, told) {
-            (Some(problem), _) => Outcome::Failed(problem),
-            (None, Some(told)) => Outcome::Sorted(told),
-            (None, None) => Outcome::Done,
-        };
-        Accepted { outcomes: plan.problems.into_iter().zip(plan.told).map(outcome).collect(), also }
+        let outcome =
+            |(problem, descriptions): (Option<Problem>, Option<String>)| match (problem, descriptions) {
+                (Some(problem), _) => Outcome::Failed(problem),
+                (None, Some(descriptions)) => Outcome::Sieve(descriptions),
+                (None, None) => Outcome::Done,
+            };
+        Accepted {
+            outcomes: plan.problems.into_iter().zip(plan.descriptions).map(outcome).collect(),
+            indirect,
+        }
     }
 
-    fn plan(&self, incoming: &mut Incoming, terms: &Terms) -> Plan {
+    fn plan(&self, incoming: &mut Incoming, options: &Options) -> Plan {
         let mut routes = std::mem::take(&mut incoming.routes).into_iter();
         let recipients = &incoming.envelope.recipients;
-        let strict = terms.quotas && incoming.strict_quota;
+        let strict = options.quotas && incoming.strict_quota;
         let mut plan = Plan::new(recipients.len());
         for (index, recipient) in recipients.iter().enumerate() {
-            match self.refresh(routes.next(), &recipient.path, terms.relay).targets {
+            match self.refresh(routes.next(), &recipient.path, options.relay).targets {
                 Ok(mut targets) => {
                     let is_elsewhere = targets.is_empty();
-                    if !incoming.may_spread {
-                        targets.without_copies();
+                    if !incoming.may_forward {
+                        targets.without_bcc();
                     }
-                    if terms.place != Place::Inbox || (targets.is_empty() && !is_elsewhere) {
-                        self.keep_here(&recipient.path, &mut targets);
+                    if options.place != Place::Inbox || (targets.is_empty() && !is_elsewhere) {
+                        self.keep_local(&recipient.path, &mut targets);
                         if targets.is_empty() {
                             plan.settle(&[index], Some(Problem::Disabled));
                             continue;
@@ -350,9 +366,10 @@ impl Acceptor {
         plan
     }
 
-    /// Leaves only mailboxes here that get more than copies, and if there is none, that of who has it sent on, or of the domain's administrator.
-    fn keep_here(&self, path: &ForwardPath, targets: &mut Targets) {
-        targets.without_copies();
+    /// Removes remote and Bcc targets. If no mailbox remains, adds that of the forwarding account,
+    /// or else that of the domain's administrator.
+    fn keep_local(&self, path: &ForwardPath, targets: &mut Targets) {
+        targets.without_bcc();
         targets.outside.clear();
         if !targets.mailboxes.is_empty() {
             return;
@@ -367,18 +384,14 @@ impl Acceptor {
         let account = targets.named.filter(has_mailbox).or_else(administrator);
         let shard = account.and_then(|account| directory.account(account)?.shard);
         if let (Some(account), Some(shard)) = (account, shard) {
-            targets.mailboxes.push(MailboxTarget { account, shard, detail: None, is_copy: false });
+            targets.mailboxes.push(MailboxTarget { account, shard, detail: None, is_bcc: false });
         }
     }
 
-    /// Does not propose a large message to mailboxes that are over quota already: it would lie in the store until it is
-    /// collected. What counts is still decided where it is applied.
-    fn leave_out_the_full(
-        &self,
-        size: u64,
-        mailboxes: &mut BTreeMap<ShardId, Vec<Mailbox>>,
-        plan: &mut Plan,
-    ) {
+    /// Drops mailboxes that are already over quota before a large message is proposed, because its
+    /// blob would occupy the store until garbage collection. The state machine makes the binding
+    /// check.
+    fn drop_over_quota(&self, size: u64, mailboxes: &mut BTreeMap<ShardId, Vec<Mailbox>>, plan: &mut Plan) {
         for (shard, of_shard) in mailboxes.iter_mut() {
             of_shard.retain(|mailbox| {
                 let at = AccountRef { shard: *shard, account: mailbox.account };
@@ -410,27 +423,27 @@ impl Acceptor {
         let commands =
             mailboxes.iter().map(|mailbox| Command::new(mailbox.account, job.delivery(mailbox))).collect();
         let bodies = vec![job.body.clone()];
-        let answers = match self.shards().deliveries(shard, commands, bodies, job.terms.wait).await {
-            Ok(answers) => answers,
+        let responses = match self.shards().deliveries(shard, commands, bodies, job.options.wait).await {
+            Ok(responses) => responses,
             Err(error) => return vec![(shard, mailboxes, Err(error))],
         };
-        let is_moved = |(_, answer): &(Mailbox, Response)| *answer == Response::Refused(Refusal::Moved);
-        let (moved, here): (Vec<_>, Vec<_>) = mailboxes.into_iter().zip(answers).partition(is_moved);
-        let (mailboxes, answers) = here.into_iter().unzip();
+        let is_moved = |(_, response): &(Mailbox, Response)| *response == Response::Refused(Refusal::Moved);
+        let (moved, here): (Vec<_>, Vec<_>) = mailboxes.into_iter().zip(responses).partition(is_moved);
+        let (mailboxes, responses) = here.into_iter().unzip();
         let moved = join_all(moved.into_iter().map(|(mailbox, _)| self.deliver_after(job, shard, mailbox)));
-        std::iter::once((shard, mailboxes, Ok(answers))).chain(moved.await).collect()
+        std::iter::once((shard, mailboxes, Ok(responses))).chain(moved.await).collect()
     }
 
-    /// Delivers to an account that is on its way to another shard.
+    /// Delivers to an account that is migrating to another shard.
     async fn deliver_after(&self, job: &Job<'_>, shard: ShardId, mailbox: Mailbox) -> Delivered {
         let at = AccountRef { shard, account: mailbox.account };
         let (action, bodies) = (job.delivery(&mailbox), vec![job.body.clone()]);
-        let answer = self.locator.mailbox_within(at, action, bodies, job.terms.wait).await;
-        (shard, vec![mailbox], answer.map(|(_, answer)| vec![answer]))
+        let response = self.locator.mailbox_within(at, action, bodies, job.options.wait).await;
+        (shard, vec![mailbox], response.map(|(_, response)| vec![response]))
     }
 
-    /// What became of the deliveries; gives the shards that could not take their part, and what the queue
-    /// has to take: those parts (DESIGN 3.5), and those of whom the sender wants to hear.
+    /// Records the results of the deliveries in `plan`. Returns the unavailable shards and the
+    /// recipients to queue: those on unavailable shards, and those that need a success DSN.
     fn settle(
         &self,
         job: &Job<'_>,
@@ -441,31 +454,32 @@ impl Acceptor {
         let directory = self.directory().read();
         for (shard, mailboxes, result) in delivered {
             match result {
-                Ok(answers) => {
-                    for (mailbox, answer) in mailboxes.iter().zip(answers) {
-                        let problem = problem(&answer);
+                Ok(responses) => {
+                    for (mailbox, response) in mailboxes.iter().zip(responses) {
+                        let problem = problem(&response);
                         let done = problem.is_none();
                         plan.settle(&mailbox.owners, problem);
-                        metrics::counter!("estafette_deliveries_total").increment(1);
-                        tracing::debug!(message = %job.terms.message, account = mailbox.account.0, done, "delivery");
+                        metrics::counter!("estafette_local_deliveries_total").increment(1);
+                        tracing::debug!(delivery = %job.options.message, account = mailbox.account.0, done, "delivery");
                         let is_first = mailbox.filing.copy == 0;
                         let asks =
                             |owner: &&usize| done && is_first && plan::wants_success(job.envelope, **owner);
                         let asking = mailbox.owners.iter().find(asks);
                         let asking = asking.and_then(|owner| {
-                            plan::queued(mailbox, *owner, job.envelope, &job.terms.place, &directory)
+                            plan::queued(mailbox, *owner, job.envelope, &job.options.place, &directory)
                         });
-                        // Nobody's outcome hangs on it: the message is in its mailbox.
+                        // No outcome depends on this entry, because the message is already in its
+                        // mailbox.
                         queued.extend(asking.map(|recipient| (recipient, Owners::new())));
                     }
                 }
                 Err(error) if error.is_shard_unavailable() => {
-                    tracing::warn!(message = %job.terms.message, %shard, %error, "handed to the queue of another shard");
+                    tracing::warn!(delivery = %job.options.message, %shard, %error, "shard unavailable; delivery deferred to another shard's queue");
                     failing.push(shard);
                     for mailbox in mailboxes {
                         let first = mailbox.owners.first().copied().unwrap_or(0);
                         let recipient =
-                            plan::queued(&mailbox, first, job.envelope, &job.terms.place, &directory);
+                            plan::queued(&mailbox, first, job.envelope, &job.options.place, &directory);
                         queued.extend(recipient.map(|recipient| (recipient, mailbox.owners)));
                     }
                 }
@@ -488,11 +502,11 @@ impl Acceptor {
         plan: &mut Plan,
     ) {
         let (recipients, owners): (Vec<_>, Vec<_>) = queued.into_iter().unzip();
-        let item = job.item(recipients);
+        let entry = job.entry(recipients);
         let bodies = vec![job.body.clone()];
-        let result = self.queue.enqueue_past(item, bodies, failing, job.terms.wait).await;
+        let result = self.queue.enqueue_avoiding(entry, bodies, failing, job.options.wait).await;
         if let Err(error) = &result {
-            tracing::warn!(message = %job.terms.message, %error, "the queue could not take a message");
+            tracing::warn!(delivery = %job.options.message, %error, "cannot queue message");
         }
         let problem = result.err().map(fault);
         for owners in owners {
@@ -500,41 +514,42 @@ impl Acceptor {
         }
     }
 
-    /// Leaves answers to the queue of the shard of who answers. The message itself is where it belongs.
-    async fn enqueue_answers(&self, job: &Job<'_>, answers: Vec<Due>) {
+    /// Queues auto-replies on the shard of each replying account. A failure here does not affect
+    /// the delivery of the message.
+    async fn enqueue_auto_replies(&self, job: &Job<'_>, auto_replies: Vec<PendingReply>) {
         let mut by_account: BTreeMap<AccountId, Vec<NewRecipient>> = BTreeMap::new();
-        for Due { account, address, answer, .. } in answers {
+        for PendingReply { account, address, auto_reply, .. } in auto_replies {
             by_account.entry(account).or_default().push(NewRecipient {
                 address,
                 local: Some(account),
                 notify: Some(DsnNotify::Never),
                 original: None,
                 forwarded: false,
-                errand: Some(LocalAction::Answer(Box::new(answer))),
+                local_action: Some(LocalAction::AutoReply(Box::new(auto_reply))),
             });
         }
         for (account, recipients) in by_account {
-            let id = job.terms.message.derived("answers", &[low(account)]);
+            let id = job.options.message.derived("answers", &[low(account)]);
             let shard = self.directory().read().account(account).and_then(|account| account.shard);
-            let item = NewItem { message: id.0, shard, ..job.item(recipients) };
-            if let Err(error) = self.queue.enqueue(item, vec![job.body.clone()]).await {
-                tracing::warn!(message = %job.terms.message, %error, "an automatic answer is not sent");
+            let entry = NewQueueEntry { message: id.0, shard, ..job.entry(recipients) };
+            if let Err(error) = self.queue.enqueue(entry, vec![job.body.clone()]).await {
+                tracing::warn!(delivery = %job.options.message, %error, "cannot queue auto-reply");
             }
         }
     }
 }
 
 impl Job<'_> {
-    /// The message as an item of the queue.
-    fn item(&self, recipients: Vec<NewRecipient>) -> NewItem {
+    /// Builds the queue entry for the message.
+    fn entry(&self, recipients: Vec<NewRecipient>) -> NewQueueEntry {
         let (job, envelope) = (self, self.envelope);
-        NewItem {
-            message: job.terms.message.0,
+        NewQueueEntry {
+            message: job.options.message.0,
             part: job.part,
-            shard: job.terms.shard,
+            shard: job.options.shard,
             reverse_path: envelope.reverse_path.clone(),
             recipients,
-            body: job.body.hash(),
+            blob: job.body.hash(),
             size: job.body.len(),
             body_type: envelope.body_type,
             smtputf8: envelope.smtputf8,
@@ -546,41 +561,42 @@ impl Job<'_> {
     }
 }
 
-/// A delivery. Its name says the account, not a place among recipients, so it is the same
-/// whatever way leads there. `target`: where it is put if its filing does not say.
+/// Builds the mailbox action that delivers a message. Its ID depends on the account and not on the
+/// position in the envelope, so every route to the account yields the same ID. `target` applies
+/// unless `filing` names a mailbox.
 pub fn delivery(
     message: [u8; 16],
     account: AccountId,
-    (body, size): (BodyHash, u64),
+    (body, size): (BlobHash, u64),
     quota: Option<u64>,
-    filing: &Filing,
+    filing: &FileTarget,
     target: &Target,
 ) -> Action {
     let id = delivery_id(message, account, filing.copy);
     let target = filing.target.as_ref().unwrap_or(target).clone();
-    let message = NewMessage { flags: filing.flags.clone(), internal_date_ms: None, size, body };
+    let message = NewMessage { flags: filing.flags.clone(), internal_date_ms: None, size, blob: body };
     Action::Deliver { id, target, message, quota }
 }
 
-/// The name under which an account remembers that it was delivered a message. `copy`: which, from 0, where its rules want
-/// several.
+/// Returns the ID by which an account deduplicates deliveries. `copy` counts from 0, for Sieve
+/// scripts that store several copies.
 pub fn delivery_id(message: [u8; 16], account: AccountId, copy: u32) -> DeliveryId {
     let message = match copy {
         0 => message,
-        copy => ItemId(message).derived("copy", &[copy]).0,
+        copy => EntryId(message).derived("copy", &[copy]).0,
     };
-    // Deliveries are remembered by account, so the low half of its number is more than enough.
+    // Deliveries are deduplicated per account, so 32 bits of the account ID suffice.
     DeliveryId { message, recipient: low(account) }
 }
 
-/// The low half of an account's number.
+/// Returns the low 32 bits of an account ID.
 fn low(account: AccountId) -> u32 {
     u32::try_from(account.0 & u64::from(u32::MAX)).unwrap_or(0)
 }
 
 /// Why a shard rejected a delivery; `None` if it succeeded.
-pub fn problem(answer: &Response) -> Option<Problem> {
-    match answer {
+pub fn problem(response: &Response) -> Option<Problem> {
+    match response {
         Response::Refused(Refusal::OverQuota) => Some(Problem::OverQuota),
         Response::Refused(Refusal::NoAccount) => Some(Problem::Unknown),
         Response::Refused(_) => Some(Problem::MailboxFull),

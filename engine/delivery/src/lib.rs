@@ -1,13 +1,25 @@
 //! Final delivery: routes an accepted message to mailboxes and to the outbound queue.
 //!
-//! [`Acceptor`] resolves recipients, applies their Sieve scripts and auto-replies ([`user_rules`]), and
-//! commits one proposal per shard. [`compose`] builds the headers that the server adds.
+//! [`Acceptor`] resolves recipients, applies their Sieve scripts and auto-replies ([`user_rules`]),
+//! and commits one proposal per shard. [`compose`] builds the headers that the server adds.
 //!
 //! Invariants:
-//! - A recipient succeeds only when every shard that it leads to has committed the message.
-//! - Delivery is idempotent: repeating it with the same message id adds nothing.
+//! - A recipient succeeds only when every shard that it resolves to has committed the message.
+//! - Delivery is idempotent: repeating it with the same message ID adds nothing.
 //!
 //! This crate talks to no client and checks no login.
+//!
+//! ```no_run
+//! use estafette_delivery::{Acceptor, Incoming, Outcome};
+//! use estafette_raft::NewBlob;
+//! use estafette_types::Envelope;
+//!
+//! async fn deliver(acceptor: &Acceptor, envelope: Envelope) -> bool {
+//!     let blob = NewBlob::of(vec!["Subject: Hello\r\n\r\nHi\r\n".into()]);
+//!     let accepted = acceptor.accept(Incoming::own(envelope, blob)).await;
+//!     accepted.outcomes.iter().all(Outcome::is_done)
+//! }
+//! ```
 #![forbid(unsafe_code)]
 
 mod accept;
@@ -21,7 +33,7 @@ pub use accept::{
 
 use estafette_types::{AccountId, Address};
 
-/// Hears of mail that users send to other servers.
+/// Observes the mail that users send to other servers.
 pub trait SentObserver: Send + Sync {
     /// A remote server accepted a message that `account` submitted for `to`. Must not block.
     fn sent(&self, account: AccountId, to: &Address);

@@ -1,18 +1,18 @@
-//! Where the recipients of a message lead: mailboxes by shard, and addresses elsewhere.
+//! The delivery plan of a message: local mailboxes grouped by shard, and remote addresses.
 //!
-//! A mailbox or address that several recipients lead to gets the message once.
+//! A mailbox or address gets the message once, even if several recipients resolve to it.
 
 use crate::accept::{Place, Problem};
-use crate::user_rules::Due;
+use crate::user_rules::PendingReply;
 use estafette_directory::{Directory, Targets};
 use estafette_mailstore::NewRecipient;
-use estafette_queue::{Filing, LocalAction};
+use estafette_queue::{FileTarget, LocalAction};
 use estafette_types::{
     AccountId, Address, Domain, DsnNotify, Envelope, ForwardPath, LocalPart, Recipient, ReversePath, ShardId,
 };
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
-/// Which recipients of the envelope something belongs to, by their places.
+/// The indexes of the envelope recipients that resolve to a target.
 pub(crate) type Owners = Vec<usize>;
 
 /// A mailbox that gets the message.
@@ -21,56 +21,56 @@ pub(crate) struct Mailbox {
     pub(crate) account: AccountId,
     pub(crate) quota: Option<u64>,
     pub(crate) owners: Owners,
-    pub(crate) filing: Filing,
+    pub(crate) filing: FileTarget,
 }
 
-/// Where a message goes.
+/// The targets of a message, and the outcome of each recipient so far.
 #[derive(Debug, Default)]
 pub(crate) struct Plan {
     pub(crate) mailboxes: BTreeMap<ShardId, Vec<Mailbox>>,
     pub(crate) outside: Vec<(NewRecipient, Owners)>,
-    /// One for each recipient of the envelope: why it cannot have the message.
+    /// The failure of each envelope recipient, if any.
     pub(crate) problems: Vec<Option<Problem>>,
-    /// What was done for them beside, for people.
-    pub(crate) told: Vec<Option<String>>,
-    /// Recipients and the accounts whose addresses they are: their autoresponders may answer.
+    /// A description of the Sieve actions for each envelope recipient.
+    pub(crate) descriptions: Vec<Option<String>>,
+    /// Recipients with the accounts that own their addresses. These accounts may auto-reply.
     pub(crate) addressees: Vec<(usize, AccountId)>,
-    /// Accounts that take the message, whose rules were not asked yet.
-    pub(crate) unsorted: Vec<AccountId>,
-    /// Recipients that turned out to lead to an account as well whose rules had been asked.
+    /// Target accounts whose Sieve scripts have not run yet.
+    pub(crate) sieve_pending: Vec<AccountId>,
+    /// Recipients that resolved to an account after its Sieve script had run.
     pub(crate) late: Vec<(AccountId, usize)>,
-    /// How many copies the rules of an account want, and where.
-    pub(crate) sorted: HashMap<AccountId, Vec<Filing>>,
-    /// Answers that may be due.
-    pub(crate) answers: Vec<Due>,
-    /// Accounts to which nobody wrote: they get copies, or what others send on.
-    pub(crate) also: BTreeSet<AccountId>,
+    /// The copies that each account's Sieve script asked for.
+    pub(crate) sieve_copies: HashMap<AccountId, Vec<FileTarget>>,
+    /// Auto-replies to queue.
+    pub(crate) auto_replies: Vec<PendingReply>,
+    /// Accounts that get the message only through Bcc or a redirect.
+    pub(crate) indirect: BTreeSet<AccountId>,
     known_mailboxes: HashMap<AccountId, (ShardId, usize)>,
     known_addresses: HashMap<Address, usize>,
 }
 
 impl Plan {
     pub(crate) fn new(recipients: usize) -> Plan {
-        Plan { problems: vec![None; recipients], told: vec![None; recipients], ..Plan::default() }
+        Plan { problems: vec![None; recipients], descriptions: vec![None; recipients], ..Plan::default() }
     }
 
-    /// Says for people what was done for recipients.
-    pub(crate) fn tell(&mut self, owners: &[usize], what: &str) {
+    /// Appends `what` to the description of the Sieve actions for these recipients.
+    pub(crate) fn describe(&mut self, owners: &[usize], what: &str) {
         for owner in owners {
-            if let Some(told) = self.told.get_mut(*owner) {
-                let before = told.take().map(|before| format!("{before}; ")).unwrap_or_default();
-                *told = Some(before + what);
+            if let Some(descriptions) = self.descriptions.get_mut(*owner) {
+                let before = descriptions.take().map(|before| format!("{before}; ")).unwrap_or_default();
+                *descriptions = Some(before + what);
             }
         }
     }
 
-    /// Whether anybody is still to have what belongs to these recipients.
+    /// Returns whether any of these recipients has not failed.
     fn is_wanted(&self, owners: &[usize]) -> bool {
         owners.iter().any(|owner| self.problems.get(*owner).is_some_and(Option::is_none))
     }
 
-    /// Leaves out what only belongs to recipients that were refused: whoever tries again would bring it once more.
-    pub(crate) fn forget_refused(&mut self, mailboxes: &mut BTreeMap<ShardId, Vec<Mailbox>>) {
+    /// Drops targets whose recipients have all failed. The client's retry would duplicate them.
+    pub(crate) fn drop_failed(&mut self, mailboxes: &mut BTreeMap<ShardId, Vec<Mailbox>>) {
         for of_shard in mailboxes.values_mut() {
             of_shard.retain(|mailbox| self.is_wanted(&mailbox.owners));
         }
@@ -80,28 +80,29 @@ impl Plan {
         self.outside = outside;
     }
 
-    /// The recipients that lead to an account.
+    /// Returns the recipients that resolve to an account.
     pub(crate) fn owners_of(&self, account: AccountId) -> Owners {
         let known = self.known_mailboxes.get(&account);
         let mailbox = known.and_then(|(shard, place)| self.mailboxes.get(shard)?.get(*place));
         mailbox.map(|mailbox| mailbox.owners.clone()).unwrap_or_default()
     }
 
-    /// Whether the message is kept by an account, or may be, as far as its rules were asked.
+    /// Returns whether an account keeps the message. True if its script has not run yet.
     pub(crate) fn takes(&self, account: AccountId) -> bool {
-        self.sorted.get(&account).is_none_or(|filings| !filings.is_empty())
+        self.sieve_copies.get(&account).is_none_or(|filings| !filings.is_empty())
     }
 
-    /// Puts copies where the rules of their accounts want them. Nothing is added after that.
-    pub(crate) fn spread(&mut self) {
-        let sorted = std::mem::take(&mut self.sorted);
+    /// Expands each mailbox into the copies that its script asked for. No target may be added
+    /// later.
+    pub(crate) fn expand_copies(&mut self) {
+        let sieve_copies = std::mem::take(&mut self.sieve_copies);
         for mailboxes in self.mailboxes.values_mut() {
             *mailboxes = std::mem::take(mailboxes)
                 .into_iter()
                 .flat_map(|mailbox| {
-                    let filings = sorted.get(&mailbox.account).cloned();
-                    let filings = filings.unwrap_or_else(|| vec![Filing::default()]);
-                    // Once the first copy is there, no further one refuses the message.
+                    let filings = sieve_copies.get(&mailbox.account).cloned();
+                    let filings = filings.unwrap_or_else(|| vec![FileTarget::default()]);
+                    // Only the first copy is subject to the quota.
                     filings.into_iter().map(move |filing| Mailbox {
                         quota: mailbox.quota.filter(|_| filing.copy == 0),
                         filing,
@@ -114,7 +115,7 @@ impl Plan {
         self.known_mailboxes.clear();
     }
 
-    /// The first problem of a recipient stays.
+    /// Records a failure for recipients. The first failure of a recipient is kept.
     pub(crate) fn settle(&mut self, owners: &[usize], problem: Option<Problem>) {
         let Some(problem) = problem else { return };
         for owner in owners {
@@ -124,8 +125,8 @@ impl Plan {
         }
     }
 
-    /// Adds the targets of a recipient. Quotas are held for one that leads to a single mailbox, but for copies, if
-    /// `strict`.
+    /// Adds the targets of a recipient. If `strict`, the quota is enforced for a recipient that
+    /// resolves to a single mailbox, not counting Bcc copies.
     pub(crate) fn place(
         &mut self,
         owner: usize,
@@ -139,8 +140,8 @@ impl Plan {
             let of = Some(target.account).filter(|account| sole == Some(*account));
             let quota = of.and_then(|account| directory.account(account)?.quota_bytes);
             self.mailbox(target.shard, target.account, quota, owner);
-            if target.is_copy {
-                self.also.insert(target.account);
+            if target.is_bcc {
+                self.indirect.insert(target.account);
             }
         }
         for target in &targets.outside {
@@ -157,17 +158,17 @@ impl Plan {
         let known = self.known_mailboxes.get(&account).copied();
         let found = known.and_then(|(shard, place)| self.mailboxes.get_mut(&shard)?.get_mut(place));
         if let Some(mailbox) = found {
-            // Its refusal would be one for both, and only one of them can be told.
+            // A rejection would affect both recipients, but can be reported for only one.
             mailbox.quota = mailbox.quota.filter(|_| quota.is_some());
-            if add(&mut mailbox.owners, owner) && self.sorted.contains_key(&account) {
+            if add(&mut mailbox.owners, owner) && self.sieve_copies.contains_key(&account) {
                 self.late.push((account, owner));
             }
             return;
         }
         let of_shard = self.mailboxes.entry(shard).or_default();
         self.known_mailboxes.insert(account, (shard, of_shard.len()));
-        self.unsorted.push(account);
-        of_shard.push(Mailbox { account, quota, owners: vec![owner], filing: Filing::default() });
+        self.sieve_pending.push(account);
+        of_shard.push(Mailbox { account, quota, owners: vec![owner], filing: FileTarget::default() });
     }
 
     pub(crate) fn address(
@@ -183,7 +184,7 @@ impl Plan {
             return;
         }
         self.known_addresses.insert(address.clone(), self.outside.len());
-        // RFC 3461 §5.2.1: without ORCPT, the address that the sender wrote may take its place.
+        // Without ORCPT, the address from RCPT may be used in its place (RFC 3461 §5.2.1).
         let written = || match &recipient.path {
             ForwardPath::Address(written) if forwarded => {
                 let kind = if written.to_string().is_ascii() { "rfc822" } else { "utf-8" };
@@ -197,13 +198,14 @@ impl Plan {
             notify: recipient.notify,
             original: recipient.original.clone().or_else(written),
             forwarded,
-            errand: None,
+            local_action: None,
         };
         self.outside.push((new, vec![owner]));
     }
 }
 
-/// Each once, however many ways lead there: rules ask for all of them at each step. False if it was there.
+/// Adds `owner` unless it is present, and returns whether it was new. Duplicates would multiply
+/// with every redirect.
 fn add(owners: &mut Owners, owner: usize) -> bool {
     let is_new = !owners.contains(&owner);
     if is_new {
@@ -212,7 +214,8 @@ fn add(owners: &mut Owners, owner: usize) -> bool {
     is_new
 }
 
-/// A mailbox as a recipient of the queue: one whose shard cannot take it now, or whose sender wants to know.
+/// Turns a mailbox into a queue recipient, because its shard is unavailable or the sender asked for
+/// a success DSN.
 pub(crate) fn queued(
     mailbox: &Mailbox,
     owner: usize,
@@ -230,18 +233,19 @@ pub(crate) fn queued(
         }
     };
     let aside = Some(place).filter(|place| **place != Place::Inbox).map(Place::target);
-    let filing = Filing { target: mailbox.filing.target.clone().or(aside), ..mailbox.filing.clone() };
+    let filing = FileTarget { target: mailbox.filing.target.clone().or(aside), ..mailbox.filing.clone() };
     Some(NewRecipient {
         address,
         local: Some(mailbox.account),
         notify: recipient.notify,
         original: recipient.original.clone(),
         forwarded: false,
-        errand: Some(filing).filter(|filing| *filing != Filing::default()).map(LocalAction::File),
+        local_action: Some(filing).filter(|filing| *filing != FileTarget::default()).map(LocalAction::File),
     })
 }
 
-/// Takes those mailboxes out that have to wait for others, which may refuse the message for the same recipient.
+/// Removes and returns the mailboxes that must wait for a quota check on another mailbox of the
+/// same recipient.
 pub(crate) fn waiting(mailboxes: &mut BTreeMap<ShardId, Vec<Mailbox>>) -> BTreeMap<ShardId, Vec<Mailbox>> {
     let strict = mailboxes.values().flatten().filter(|mailbox| mailbox.quota.is_some());
     let asked: HashSet<usize> = strict.flat_map(|mailbox| &mailbox.owners).copied().collect();
@@ -264,7 +268,7 @@ fn postmaster() -> Option<Address> {
     Some(Address { local: LocalPart::parse("postmaster").ok()?, domain: Domain::parse("localhost").ok()? })
 }
 
-/// True when the sender wants to hear that this recipient has the message.
+/// Returns whether the sender asked for a success DSN for this recipient.
 pub(crate) fn wants_success(envelope: &Envelope, owner: usize) -> bool {
     let notify = envelope.recipients.get(owner).and_then(|recipient| recipient.notify);
     envelope.reverse_path != ReversePath::Null && matches!(notify, Some(DsnNotify::On { success: true, .. }))
@@ -274,27 +278,28 @@ pub(crate) fn wants_success(envelope: &Envelope, owner: usize) -> bool {
 mod tests {
     use super::*;
 
-    /// Rules that sent a message on five times to each next account made lists of thousands of millions.
+    /// A chain of scripts with five redirects each must not grow the list exponentially.
     #[test]
-    fn a_recipient_is_named_once_however_many_ways_lead_there() {
+    fn owners_are_deduplicated() {
         let (mut plan, shard, account) = (Plan::new(2), ShardId(1), AccountId(7));
         [0, 1, 0, 0, 1].into_iter().for_each(|owner| plan.mailbox(shard, account, Some(5), owner));
         assert_eq!(plan.owners_of(account), [0, 1]);
         let quota =
             |plan: &Plan| plan.mailboxes.values().flatten().map(|mailbox| mailbox.quota).collect::<Vec<_>>();
         assert_eq!(quota(&plan), [Some(5)]);
-        // One to whom it comes as a copy cannot be told that it is full.
+        // A Bcc copy cannot be rejected for its quota.
         plan.mailbox(shard, account, None, 1);
         assert_eq!(quota(&plan), [None]);
     }
 
-    /// What its rules send on was only of those who led there before: it stayed behind if they were refused.
+    /// The account's redirects must belong to the late recipient too, in case the earlier ones
+    /// fail.
     #[test]
-    fn who_leads_to_a_sorted_account_is_told_of() {
+    fn late_recipient_of_an_evaluated_account_is_recorded() {
         let (mut plan, shard, account) = (Plan::new(3), ShardId(1), AccountId(7));
         plan.mailbox(shard, account, None, 0);
         assert!(plan.late.is_empty());
-        plan.sorted.insert(account, Vec::new());
+        plan.sieve_copies.insert(account, Vec::new());
         [0, 2, 2].into_iter().for_each(|owner| plan.mailbox(shard, account, None, owner));
         assert_eq!(plan.late, [(account, 2)]);
     }

@@ -1,7 +1,7 @@
-//! The audit (SPEC D-18): who changed what, when, from where.
+//! The audit log: who changed what, when, and from where.
 //!
-//! Entries are rows in the order of the log's time, written in the transaction of the change itself.
-//! They hold no passwords and no hashes, and names as they were then.
+//! Entries are rows ordered by log time, written in the same transaction as the change. They hold
+//! names as they were at that time, and never a password or hash.
 
 use crate::command::Origin;
 use crate::error::Error;
@@ -9,63 +9,66 @@ use crate::rows::{RowSource, audit_range, read_audit};
 use estafette_types::{AccountId, DomainId};
 use serde::{Deserialize, Serialize};
 
-/// Entries that one query gives at most.
+/// The most entries that one query returns.
 pub const AUDIT_PAGE_MAX: usize = 1_000;
-/// Entries that one query looks at; a query that is narrow goes on with `before`.
+/// The most entries that one query examines. A selective query continues with `before`.
 const AUDIT_SCAN_MAX: usize = 100_000;
-/// Longest text of a field, in bytes; the rest is cut off.
+/// The longest field value, in bytes. Longer values are truncated.
 const FIELD_MAX: usize = 1_000;
-/// Most fields of an entry.
+/// The most fields in one entry.
 const FIELDS_MAX: usize = 100;
 
-/// One change that was made.
+/// The record of one applied change.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AuditEntry {
-    /// By the log, milliseconds since 1970.
+    /// Log time, in milliseconds since the Unix epoch.
     pub time_ms: u64,
-    /// Counts up by one with each change.
+    /// Increases by one with each change.
     pub sequence: u64,
-    /// Username, or `system`, or `console`.
+    /// The username of the actor, or `system` or `console`.
     pub actor: String,
-    /// The login, when it was one.
+    /// The actor's account, if the actor was logged in.
     pub actor_account: Option<AccountId>,
-    /// From where.
+    /// Where the request came from.
     pub origin: Origin,
-    /// [`crate::Change::code`].
+    /// The [`crate::Change::code`] of the change.
     pub action: String,
-    /// The name of what was changed.
+    /// The name of the changed object.
     pub object: String,
-    /// The domain it belongs to.
+    /// The domain that the object belongs to.
     pub domain: Option<DomainId>,
-    /// What was changed.
+    /// The changed fields.
     pub fields: Vec<AuditField>,
 }
 
-/// One thing that was changed.
+/// The old and new value of one field.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AuditField {
-    /// Its name.
+    /// The field's name, such as `quota-bytes`.
     pub name: String,
-    /// `None`: there was nothing.
+    /// `None` if the field was unset.
     pub before: Option<String>,
-    /// `None`: there is nothing now.
+    /// `None` if the field is now unset.
     pub after: Option<String>,
 }
 
-/// Which entries are wanted.
+/// Selects a page of audit entries.
 #[derive(Clone, Debug, Default)]
 pub struct AuditQuery {
-    /// Only from this time on.
+    /// The earliest log time to return, in milliseconds since the Unix epoch.
     pub from_ms: u64,
-    /// Only older than the entry with this time and sequence: the last one of the page before.
+    /// The time and sequence number of the last entry of the previous page.
     pub before: Option<(u64, u64)>,
-    /// Only of this domain.
+    /// Restricts the result to one domain.
     pub domain: Option<DomainId>,
-    /// At most [`AUDIT_PAGE_MAX`].
+    /// The page size, capped at [`AUDIT_PAGE_MAX`].
     pub limit: usize,
 }
 
-/// Entries, the newest first.
+/// Returns matching audit entries, newest first.
+///
+/// # Errors
+/// If the store fails or an entry cannot be decoded.
 pub fn audit(rows: &dyn RowSource, query: &AuditQuery) -> Result<Vec<AuditEntry>, Error> {
     let limit = query.limit.min(AUDIT_PAGE_MAX);
     let mut entries = Vec::new();
@@ -84,16 +87,16 @@ pub fn audit(rows: &dyn RowSource, query: &AuditQuery) -> Result<Vec<AuditEntry>
     Ok(entries)
 }
 
-/// Gathers the fields of an entry.
+/// Collects the fields of an audit entry while a command is decided.
 #[derive(Debug, Default)]
-pub(crate) struct Notes {
+pub(crate) struct AuditDraft {
     pub(crate) object: String,
     pub(crate) domain: Option<DomainId>,
     pub(crate) fields: Vec<AuditField>,
 }
 
-impl Notes {
-    /// Notes a field if it changed.
+impl AuditDraft {
+    /// Records a field if its value changed.
     pub(crate) fn changed<T: ToString + PartialEq>(
         &mut self,
         name: &str,
@@ -106,7 +109,7 @@ impl Notes {
         }
     }
 
-    /// Notes something new.
+    /// Records a field that had no value before.
     pub(crate) fn set<T: ToString + PartialEq>(&mut self, name: &str, value: T) {
         self.changed(name, None, Some(value));
     }

@@ -1,9 +1,8 @@
-//! The records of a cluster, and finding them: its nodes, who may join, where shards are to be, which
-//! accounts move.
+//! Cluster records and their lookups: nodes, join tokens, shard placement and migrations.
 //!
-//! - They say what is wished. What is so, the groups know; the keeper of the server brings one to the other.
-//! - The number of a node, and of a shard, is never given out twice: nodes that were removed stay known.
-//! - Before a cluster is founded there are none of these, and every shard is on the node that is alone.
+//! These records describe the desired state. The reconciler brings the Raft groups to it. Node and
+//! shard IDs are never reused, so removed nodes stay on record. A standalone node has none of these
+//! records, and holds every shard.
 
 use crate::tables::Directory;
 use estafette_raft::NodeId;
@@ -12,23 +11,23 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::fmt;
 
-/// The node that a cluster begins with, before it is one.
+/// The ID of a standalone node.
 const SOLE_NODE: NodeId = NodeId(1);
 
-/// The rate of moves unless something else was said: some ten thousand messages a second.
-const MOVE_RATE_KIB: u32 = 4 * 1024;
+/// The default migration rate in KiB/s: some ten thousand messages per second.
+const MIGRATION_RATE_KIB: u32 = 4 * 1024;
 
-/// The key that signs the certificates of nodes. Is shown nowhere, in no log either.
+/// The private key of the cluster CA, which signs node certificates. `Debug` does not reveal it.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AuthorityKey(Vec<u8>);
 
 impl AuthorityKey {
-    /// As the maker of certificates writes it.
+    /// Wraps the serialized key.
     pub fn new(bytes: Vec<u8>) -> AuthorityKey {
         AuthorityKey(bytes)
     }
 
-    /// As it was given.
+    /// The serialized key.
     pub fn as_bytes(&self) -> &[u8] {
         &self.0
     }
@@ -40,30 +39,30 @@ impl fmt::Debug for AuthorityKey {
     }
 }
 
-/// What the nodes have in common.
+/// The identity and settings of the cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Cluster {
-    /// Chosen by chance; certificates name it.
+    /// A random ID, which node certificates contain.
     pub id: [u8; 16],
-    /// Of the authority, DER.
+    /// The certificate of the cluster CA, in DER.
     pub authority_certificate: Vec<u8>,
-    /// Of the authority. A record, so that any node can take another one in.
+    /// The CA's key. It is replicated so that any node can admit another.
     pub authority_key: AuthorityKey,
-    /// Replicas of a shard (3), where there are as many nodes.
+    /// The replication factor of shards (default 3), limited by the number of nodes.
     pub replicas: u8,
-    /// How long a dead node is waited for before it is replaced (10 minutes).
+    /// How long a node may be down before its replicas are replaced (default 10 minutes).
     pub replace_after_ms: u64,
 }
 
-/// Whether a node gets replicas.
+/// Whether replicas may be placed on a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum NodeState {
-    /// It does.
+    /// The node accepts replicas.
     Active,
-    /// It works, but is to be left without any.
+    /// The node is running, but is being drained of its replicas.
     Leaving,
-    /// Declared dead by the keeper or an operator: others take over its replicas.
+    /// The reconciler or an operator declared the node dead. Other nodes take over its replicas.
     Dead,
 }
 
@@ -77,82 +76,82 @@ impl fmt::Display for NodeState {
     }
 }
 
-/// A node.
+/// A member of the cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ClusterNode {
-    /// Its number.
+    /// The node ID.
     pub id: NodeId,
-    /// Where its mesh listens, `host:port`.
+    /// The advertised mesh address, as `host:port`.
     pub address: String,
-    /// Its failure domain. A node without one (empty) is a failure domain of its own.
-    pub label: String,
-    /// Of its public key.
+    /// The failure domain. A node with an empty zone is a failure domain of its own.
+    pub zone: String,
+    /// The hash of the node's public key.
     pub key_hash: [u8; 32],
-    /// By the log's time, milliseconds since 1970.
+    /// When the node joined: log time, in milliseconds since the Unix epoch.
     pub admitted_ms: u64,
-    /// Whether it gets replicas.
+    /// Whether replicas may be placed on the node.
     pub state: NodeState,
 }
 
-/// What stays of a node that was removed.
+/// The tombstone of a removed node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FormerNode {
-    /// Its number.
+    /// The node ID, which is never reused.
     pub id: NodeId,
-    /// Of its public key.
+    /// The hash of the node's public key, which may not join again.
     pub key_hash: [u8; 32],
-    /// By the log's time, milliseconds since 1970.
+    /// When the node was removed: log time, in milliseconds since the Unix epoch.
     pub removed_ms: u64,
 }
 
-/// By which one node may join.
+/// The record of a token that admits one node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct JoinToken {
-    /// Of its secret.
+    /// The hash of the token's secret.
     pub secret_hash: [u8; 32],
-    /// From this time of the log on it is not taken any more.
+    /// The log time at which the token expires, in milliseconds since the Unix epoch.
     pub expires_ms: u64,
-    /// The label of the node that joins with it.
-    pub label: Option<String>,
-    /// By the log's time, milliseconds since 1970.
-    pub made_ms: u64,
-    /// Who joined with it.
+    /// The zone to assign to the joining node.
+    pub zone: Option<String>,
+    /// When the token was created: log time, in milliseconds since the Unix epoch.
+    pub created_ms: u64,
+    /// The node that joined with the token.
     pub used_by: Option<NodeId>,
 }
 
 impl JoinToken {
-    /// How people tell tokens apart: the first digits of the hash.
+    /// A short name for display: the first eight hex digits of the hash.
     pub fn name(&self) -> String {
         token_name(&self.secret_hash)
     }
 }
 
-/// Where a shard is to be.
+/// The desired replicas of a shard.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Placement {
-    /// Which.
+    /// The shard.
     pub shard: ShardId,
-    /// Each node once, at least one.
+    /// At least one node, without duplicates.
     pub replicas: Vec<NodeId>,
-    /// Until the shard is placed for the first time, its one node is to begin its group.
-    pub begun: bool,
+    /// False until the shard is first placed. Until then, its only node bootstraps the Raft group.
+    pub bootstrapped: bool,
 }
 
-/// An account on its way. Its record says `from` until the move is finished.
+/// An account migration. The account's record names `from` until the cutover.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Move {
-    /// Whose mailboxes.
+pub struct Migration {
+    /// The account that is migrated.
     pub account: AccountId,
-    /// Where they are.
+    /// The source shard.
     pub from: ShardId,
-    /// Where they are going to be.
+    /// The target shard.
     pub to: ShardId,
-    /// Its name, greater than that of each move before: the log's time, milliseconds since 1970, or later where that
-    /// was used up.
-    pub begun_ms: u64,
+    /// The start in log time, in milliseconds since the Unix epoch. It also identifies the
+    /// migration, so it is raised where necessary to exceed that of every earlier one.
+    pub started_ms: u64,
 }
 
-/// All of these by their names.
+/// The cluster records, indexed by ID.
 #[derive(Debug, Default, PartialEq)]
 pub(crate) struct ClusterTables {
     pub(crate) cluster: Option<Cluster>,
@@ -160,78 +159,80 @@ pub(crate) struct ClusterTables {
     pub(crate) former_nodes: BTreeMap<NodeId, FormerNode>,
     pub(crate) tokens: BTreeMap<[u8; 32], JoinToken>,
     pub(crate) placements: BTreeMap<ShardId, Placement>,
-    pub(crate) moves: BTreeMap<AccountId, Move>,
-    /// The highest number that a shard ever had; `None` where shards were never changed since.
+    pub(crate) migrations: BTreeMap<AccountId, Migration>,
+    /// The highest shard ID ever used; `None` in a store that has not recorded it yet.
     pub(crate) last_shard: Option<ShardId>,
-    pub(crate) move_rate_kib: Option<u32>,
-    /// The name of the last move that began; `None` where none began since names are kept.
-    pub(crate) last_move: Option<u64>,
+    pub(crate) migration_rate_kib: Option<u32>,
+    /// The `started_ms` of the latest migration; `None` if none is recorded.
+    pub(crate) last_migration: Option<u64>,
 }
 
 impl Directory {
-    /// The cluster, once it is founded.
+    /// The cluster record; `None` on a standalone node.
     pub fn cluster(&self) -> Option<&Cluster> {
         self.cluster.cluster.as_ref()
     }
 
-    /// All nodes, in the order of their numbers.
+    /// All nodes, ordered by ID.
     pub fn nodes(&self) -> impl Iterator<Item = &ClusterNode> {
         self.cluster.nodes.values()
     }
 
-    /// A node.
+    /// Looks up a current member.
     pub fn node(&self, id: NodeId) -> Option<&ClusterNode> {
         self.cluster.nodes.get(&id)
     }
 
-    /// A node by the hash of its public key.
+    /// Looks up a current member by the hash of its public key.
     pub fn node_with_key(&self, key_hash: &[u8; 32]) -> Option<&ClusterNode> {
         self.nodes().find(|node| node.key_hash == *key_hash)
     }
 
-    /// A node that was removed.
+    /// Looks up a removed node.
     pub fn former_node(&self, id: NodeId) -> Option<&FormerNode> {
         self.cluster.former_nodes.get(&id)
     }
 
-    /// A node that was removed, by the hash of its public key.
+    /// Looks up a removed node by the hash of its public key.
     pub fn former_node_with_key(&self, key_hash: &[u8; 32]) -> Option<&FormerNode> {
         self.cluster.former_nodes.values().find(|node| node.key_hash == *key_hash)
     }
 
-    /// A token by the hash of its secret; those that were used or ran out too, for a while.
+    /// Looks up a token by the hash of its secret. Used and expired tokens are kept for a week or
+    /// more.
     pub fn token(&self, secret_hash: &[u8; 32]) -> Option<&JoinToken> {
         self.cluster.tokens.get(secret_hash)
     }
 
-    /// All tokens, in the order of their hashes.
+    /// All tokens, ordered by hash.
     pub fn tokens(&self) -> impl Iterator<Item = &JoinToken> {
         self.cluster.tokens.values()
     }
 
-    /// The name of the last move that began, if that is known.
-    pub fn last_move(&self) -> Option<u64> {
-        self.cluster.last_move
+    /// The `started_ms` of the latest migration, if one is recorded.
+    pub fn last_migration(&self) -> Option<u64> {
+        self.cluster.last_migration
     }
 
-    /// Where a shard is to be. One that was never placed is on the oldest node: a node can be removed only
-    /// once nothing is on it, so that is the founder as long as such a shard is left.
+    /// The desired replicas of a shard. A shard that was never placed is on the oldest node. That
+    /// is the node that initialized the cluster, because a node that holds a shard cannot be
+    /// removed.
     pub fn placement(&self, shard: ShardId) -> Vec<NodeId> {
         let placed = self.cluster.placements.get(&shard).map(|placement| placement.replicas.clone());
         placed.unwrap_or_else(|| vec![self.oldest_node()])
     }
 
-    /// Where all shards are to be, in the order of their numbers.
+    /// The desired replicas of every shard.
     pub fn placements(&self) -> BTreeMap<ShardId, Vec<NodeId>> {
         self.shards.iter().map(|shard| (*shard, self.placement(*shard))).collect()
     }
 
-    /// The node that begins the group of a shard, alone, when it has nothing of it yet. `None` once the
-    /// shard was placed: then the others take a node in, and who has nothing waits for them.
-    pub fn beginner(&self, shard: ShardId) -> Option<NodeId> {
+    /// The node that bootstraps the shard's Raft group if it has no state for it. `None` once the
+    /// shard has been placed: a node without state then waits to be added by the existing members.
+    pub fn bootstrap_node(&self, shard: ShardId) -> Option<NodeId> {
         match self.cluster.placements.get(&shard) {
             None => Some(self.oldest_node()),
-            Some(placement) if placement.begun => None,
+            Some(placement) if placement.bootstrapped => None,
             Some(placement) => placement.replicas.first().copied(),
         }
     }
@@ -240,28 +241,30 @@ impl Directory {
         self.cluster.nodes.keys().next().copied().unwrap_or(SOLE_NODE)
     }
 
-    /// All accounts on their way, in the order of their numbers.
-    pub fn moves(&self) -> impl Iterator<Item = &Move> {
-        self.cluster.moves.values()
+    /// All migrations in progress, ordered by account ID.
+    pub fn migrations(&self) -> impl Iterator<Item = &Migration> {
+        self.cluster.migrations.values()
     }
 
-    /// Where an account is moving to.
-    pub fn move_of(&self, account: AccountId) -> Option<&Move> {
-        self.cluster.moves.get(&account)
+    /// The migration of an account, if one is in progress.
+    pub fn migration_of(&self, account: AccountId) -> Option<&Migration> {
+        self.cluster.migrations.get(&account)
     }
 
-    /// How fast rows of accounts that move are sent, in KiB per second.
-    pub fn move_rate_kib(&self) -> u32 {
-        self.cluster.move_rate_kib.unwrap_or(MOVE_RATE_KIB)
+    /// The rate limit of all migrations together, in KiB per second.
+    pub fn migration_rate_kib(&self) -> u32 {
+        self.cluster.migration_rate_kib.unwrap_or(MIGRATION_RATE_KIB)
     }
 
-    /// The name of the next move: the log's time, unless a move has it already, as time can stand still.
-    pub(crate) fn next_move(&self, time_ms: u64) -> u64 {
-        let last = self.moves().map(|moving| moving.begun_ms).chain(self.cluster.last_move).max();
+    /// A unique `started_ms` for the next migration. Log time alone is not unique, because it can
+    /// stand still.
+    pub(crate) fn next_migration(&self, time_ms: u64) -> u64 {
+        let last =
+            self.migrations().map(|migration| migration.started_ms).chain(self.cluster.last_migration).max();
         last.map_or(time_ms, |last| time_ms.max(last.saturating_add(1)))
     }
 
-    /// The highest number that a shard ever had; 0 before the first.
+    /// The highest shard ID ever used, or 0.
     pub(crate) fn last_shard(&self) -> ShardId {
         self.shards.iter().copied().chain(self.cluster.last_shard).max().unwrap_or(ShardId(0))
     }

@@ -1,520 +1,526 @@
-//! The commands of the directory and what they answer.
+//! The directory's commands and replies.
 //!
-//! New kinds of [`Change`] and [`Reply`] are added at the end; a change to an existing one needs a new
-//! version of the encoding, and the old one stays readable.
+//! These types are stored in the Raft log. Add new variants of [`Change`] and [`Reply`] at the end.
+//! Changing an existing variant needs a new encoding version, and the old version must stay
+//! readable.
 
-use crate::cluster::{AuthorityKey, Move, NodeState};
+use crate::cluster::{AuthorityKey, Migration, NodeState};
 use crate::filter::{FilterChange, FilterScope};
 use crate::model::{
-    AliasId, AliasOptions, CatchAll, Destination, PlanFields, PlanId, Redirection, Role, Services, Settings,
-    Standing,
+    AliasId, AliasOptions, CatchAll, Destination, Forwarding, PlanFields, PlanId, PlanSource, Role, Services,
+    Settings,
 };
 use crate::password::PasswordHash;
 use crate::refusal::Refusal;
-use crate::wishes::Responder;
+use crate::user_rules::Responder;
 use estafette_raft::NodeId;
 use estafette_types::{AccountId, Address, Domain, DomainId, LocalPart, ShardId, Username};
 use serde::{Deserialize, Serialize};
 use std::net::IpAddr;
 
-/// Where in the log a command stands; equal on all nodes.
+/// The position of a command in the Raft log, which is the same on all nodes.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct At {
-    /// The log's time (the leader's), milliseconds since 1970; never decreases.
+    /// Log time: the leader's clock, in milliseconds since the Unix epoch. It never decreases.
     pub time_ms: u64,
-    /// Index of the entry.
+    /// The index of the log entry.
     pub index: u64,
-    /// Random bytes from the entry.
+    /// Random bytes from the log entry.
     pub seed: [u8; 16],
 }
 
-/// Who asks.
+/// Who requests a change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Actor {
-    /// The program itself (first start, assignment of shards).
+    /// The server itself, for example at first start or when placing shards.
     System,
-    /// The command line over the local socket; may do everything.
+    /// The CLI on the control socket, which may do everything.
     Console,
-    /// A login; its rights are checked.
+    /// A logged-in account, whose permissions are checked.
     Account(AccountId),
 }
 
-/// From where.
+/// Where a request came from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Origin {
-    /// The program itself.
+    /// The server itself.
     Internal,
-    /// The local socket.
+    /// The control socket.
     LocalSocket,
-    /// The client's address.
+    /// An API client at this address.
     Client(IpAddr),
 }
 
-/// One command: who wants what changed, and from where.
+/// A change, with its actor and origin for authorization and the audit log.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Command {
-    /// Who.
+    /// Who requests the change.
     pub actor: Actor,
-    /// From where.
+    /// Where the request came from.
     pub origin: Origin,
-    /// What.
+    /// The requested change.
     pub change: Change,
 }
 
-/// What can be changed.
+/// A change to the directory.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Change {
-    /// Makes a plan.
+    /// Creates a hosting plan.
     CreatePlan(PlanFields),
-    /// Replaces what a plan holds. Domains that have more already keep it.
+    /// Replaces a plan's name and limits. Domains that exceed the new limits keep what they have.
     ChangePlan {
-        /// Which.
+        /// The plan.
         plan: PlanId,
-        /// What it holds from now on.
+        /// The new name and limits.
         fields: PlanFields,
     },
-    /// Removes a plan that no domain has.
+    /// Deletes a plan that no domain uses.
     DeletePlan {
-        /// Which.
+        /// The plan.
         plan: PlanId,
     },
-    /// Makes a domain with its default addresses.
+    /// Creates a domain with its default addresses.
     CreateDomain(NewDomain),
-    /// Changes a domain.
+    /// Updates a domain.
     ChangeDomain {
-        /// Which.
-        domain: DomainId,
-        /// What.
-        change: DomainChange,
-    },
-    /// Removes a domain, its accounts, aliases and other names.
-    DeleteDomain {
-        /// Which.
-        domain: DomainId,
-    },
-    /// Gives a domain another name (SPEC D-3).
-    AddDomainAlias {
         /// The domain.
         domain: DomainId,
-        /// The other name.
-        name: Domain,
+        /// The fields to update.
+        change: DomainChange,
     },
-    /// Takes another name away.
-    RemoveDomainAlias {
-        /// The other name.
-        name: Domain,
-    },
-    /// Makes an account.
-    CreateAccount {
-        /// In which domain.
+    /// Deletes a domain with its accounts, aliases and domain aliases.
+    DeleteDomain {
+        /// The domain.
         domain: DomainId,
-        /// What.
+    },
+    /// Adds a domain alias: another domain name for the same addresses.
+    AddDomainAlias {
+        /// The domain that the alias refers to.
+        domain: DomainId,
+        /// The alias name.
+        name: Domain,
+    },
+    /// Removes a domain alias.
+    RemoveDomainAlias {
+        /// The alias name.
+        name: Domain,
+    },
+    /// Creates an account.
+    CreateAccount {
+        /// The domain of the account.
+        domain: DomainId,
+        /// The new account.
         account: NewAccount,
     },
-    /// Makes an operator without addresses and mailbox.
+    /// Creates an operator, who has no address and no mailbox.
     CreateOperator {
-        /// Does not end with a digit.
+        /// The login name. It must not end with a digit.
         username: Username,
-        /// The person's name.
+        /// The person's full name.
         real_name: String,
-        /// Made by [`crate::password::Hasher`].
+        /// A hash from [`crate::password::Hasher`]; `None` for no password.
         password_hash: Option<PasswordHash>,
     },
-    /// Changes an account.
+    /// Updates an account.
     ChangeAccount {
-        /// Which.
+        /// The account.
         account: AccountId,
-        /// What.
+        /// The fields to update.
         change: AccountChange,
     },
-    /// Removes an account and all that leads to it.
+    /// Deletes an account, and removes it from aliases, groups and forwards.
     DeleteAccount {
-        /// Which.
+        /// The account.
         account: AccountId,
     },
-    /// Gives an account another address.
+    /// Adds an address to an account.
     AddAddress {
-        /// Which.
+        /// The account.
         account: AccountId,
-        /// Before the `@`.
+        /// The local part of the address.
         local: LocalPart,
     },
-    /// Switches an address of an account.
+    /// Enables or disables an address of an account.
     EnableAddress {
-        /// Which.
+        /// The account.
         account: AccountId,
-        /// Before the `@`.
+        /// The local part of the address.
         local: LocalPart,
-        /// On or off.
+        /// Whether mail to the address is accepted.
         enabled: bool,
     },
-    /// Takes an address away, not the primary one.
+    /// Removes an address other than the primary one.
     RemoveAddress {
-        /// Which.
+        /// The account.
         account: AccountId,
-        /// Before the `@`.
+        /// The local part of the address.
         local: LocalPart,
     },
-    /// Sets a password.
+    /// Sets or removes a password.
     SetPassword {
-        /// Which.
+        /// The account.
         account: AccountId,
-        /// `None`: nobody logs in.
+        /// `None` removes the password, which prevents login.
         password_hash: Option<PasswordHash>,
     },
-    /// Switches services.
+    /// Enables or disables the services of an account.
     SetServices {
-        /// Which.
+        /// The account.
         account: AccountId,
-        /// All of them.
+        /// The new state of every service.
         services: Services,
     },
-    /// Sets or removes a redirection.
-    SetRedirection {
-        /// Which.
+    /// Sets or removes an account's forward.
+    SetForwarding {
+        /// The account.
         account: AccountId,
-        /// `None` removes it.
-        redirection: Option<Redirection>,
+        /// `None` removes the forward.
+        forwarding: Option<Forwarding>,
     },
     /// Changes the members of a group.
     ChangeMembers {
-        /// The account that is the group.
+        /// The account that acts as the group.
         group: AccountId,
-        /// Added, once each.
+        /// Members to add. Duplicates are ignored.
         add: Vec<Destination>,
-        /// Removed.
+        /// Members to remove.
         remove: Vec<Destination>,
-        /// Whether the group's own mailbox takes a copy; `None` leaves it.
+        /// Whether the group's own mailbox gets a copy; `None` leaves this unchanged.
         keep_copy: Option<bool>,
     },
-    /// Makes an alias.
+    /// Creates an alias.
     CreateAlias(NewAlias),
-    /// Replaces what an alias does.
+    /// Replaces the destinations and options of an alias.
     ChangeAlias {
-        /// Which.
+        /// The alias.
         alias: AliasId,
-        /// From now on.
+        /// The new destinations.
         destinations: Vec<Destination>,
-        /// From now on.
+        /// The new options.
         options: AliasOptions,
     },
-    /// Removes an alias.
+    /// Deletes an alias.
     DeleteAlias {
-        /// Which.
+        /// The alias.
         alias: AliasId,
     },
-    /// Says who gets mail to all other names of a domain.
+    /// Sets the catch-all, which receives mail to unknown addresses of a domain.
     SetCatchAll {
-        /// Which.
+        /// The domain.
         domain: DomainId,
-        /// `None`: nobody.
+        /// `None` removes the catch-all.
         to: Option<CatchAll>,
     },
-    /// The shards that accounts can be in.
+    /// Sets the list of shards.
     SetShards {
-        /// All of them.
+        /// Every shard that accounts may be assigned to.
         shards: Vec<ShardId>,
     },
-    /// Moves an account to a shard.
+    /// Assigns an account to a shard without copying its mail.
     AssignShard {
-        /// Which.
+        /// The account.
         account: AccountId,
-        /// Where its mailboxes are from now on.
+        /// The new shard.
         shard: ShardId,
     },
-    /// Replaces the settings.
+    /// Replaces the directory's settings.
     SetSettings(Settings),
-    /// Makes a cluster of the node that is alone. Again with the same identifier: the same answer.
-    FoundCluster(NewCluster),
-    /// Makes a token with which one node may join. Again with the same secret: nothing changes.
+    /// Turns a standalone node into a cluster. Idempotent for the same cluster ID.
+    InitCluster(NewCluster),
+    /// Creates a join token. Idempotent for the same secret.
     CreateJoinToken {
-        /// Of the secret, which stays with who asked.
+        /// The hash of the secret. The secret itself is not stored.
         secret_hash: [u8; 32],
-        /// How long it can be used, from the log's time on.
+        /// The token's lifetime in milliseconds, counted from log time.
         valid_ms: u64,
-        /// The label of the node that joins with it; `None` leaves that to the node.
-        label: Option<String>,
+        /// The zone to assign to the joining node; `None` lets the node choose.
+        zone: Option<String>,
     },
-    /// Takes a token back that no node has used. One that is not there is no error.
+    /// Revokes an unused token. An unknown token is ignored.
     RevokeJoinToken {
-        /// Of its secret.
+        /// The hash of the token's secret.
         secret_hash: [u8; 32],
     },
-    /// Takes a node in. The same key gets the same number again, also after the token ran out.
+    /// Admits a node. A retry with the same key gets the same node ID, even after the token has
+    /// expired.
     AdmitNode {
-        /// Of the token's secret.
+        /// The hash of the token's secret.
         secret_hash: [u8; 32],
-        /// Of the node's public key.
+        /// The hash of the node's public key.
         key_hash: [u8; 32],
-        /// Where its mesh listens, `host:port`; when asked again, the new one counts.
+        /// The advertised mesh address, as `host:port`. A retry updates it.
         address: String,
-        /// Its failure domain, unless the token says one; may be empty.
-        label: String,
+        /// The failure domain, unless the token sets one. May be empty.
+        zone: String,
     },
-    /// Changes a node.
+    /// Updates a node.
     ChangeNode {
-        /// Which.
+        /// The node.
         node: NodeId,
-        /// What.
+        /// The fields to update.
         change: NodeChange,
     },
-    /// Removes a node that no shard is to be on. One that was removed before is no error.
+    /// Removes a node on which no shard is placed. Idempotent.
     RemoveNode {
-        /// Which.
+        /// The node.
         node: NodeId,
     },
-    /// Says where a shard is to be. First said once its group has begun: [`crate::Directory::beginner`].
+    /// Sets the desired replicas of a shard, after its group has been bootstrapped; see
+    /// [`crate::Directory::bootstrap_node`].
     PlaceShard {
-        /// Which.
+        /// The shard.
         shard: ShardId,
-        /// One node or more, each once.
+        /// At least one node, without duplicates.
         replicas: Vec<NodeId>,
     },
-    /// Adds shards, with numbers that none had before, until there are `total`.
+    /// Adds shards with unused IDs until there are `total`.
     AddShards {
-        /// How many there are to be; no change when there are as many already.
+        /// The desired number of shards. No shard is ever removed.
         total: u32,
     },
-    /// Changes the settings of the cluster.
+    /// Updates the cluster's settings.
     SetClusterSettings {
-        /// Replicas of a shard.
+        /// The replication factor of shards.
         replicas: u8,
-        /// How long a dead node is waited for before it is replaced.
+        /// How long a node may be down before its replicas are replaced, in milliseconds.
         replace_after_ms: u64,
     },
-    /// Begins to move an account. It stays where it is until [`Change::FinishMove`].
-    BeginMove {
-        /// Which.
+    /// Starts a migration. The account stays in its shard until [`Change::FinishMigration`].
+    StartMigration {
+        /// The account.
         account: AccountId,
-        /// Where to.
+        /// The target shard.
         to: ShardId,
     },
-    /// The account is in the new shard from now on. The move is named whole, so that none but this one ends.
-    FinishMove(Move),
-    /// The account stays where it was.
-    AbandonMove(Move),
-    /// The move begins anew, under a later time: what was proposed for it before does nothing any more.
-    PostponeMove(Move),
-    /// How fast rows of accounts that move are sent.
-    SetMoveRate {
-        /// KiB per second, of all moves together.
+    /// Records the cutover. The whole record must match, so that a late command cannot end a newer
+    /// migration.
+    FinishMigration(Migration),
+    /// Aborts a migration. The account stays in the source shard.
+    AbortMigration(Migration),
+    /// Restarts a migration under a new `started_ms`, which fences commands of the previous
+    /// attempt.
+    RestartMigration(Migration),
+    /// Sets the rate limit of migrations.
+    SetMigrationRate {
+        /// KiB per second, for all migrations together.
         kib_per_second: u32,
     },
-    /// Changes what is wanted of the mail filter.
+    /// Updates a spam filter policy.
     ChangeFilter {
-        /// For whom.
+        /// Whose policy it is.
         scope: FilterScope,
-        /// What.
+        /// The fields to update.
         change: FilterChange,
     },
-    /// Says who gets copies of what comes to an address.
-    SetCopies {
-        /// Whose address.
+    /// Sets the Bcc recipients of an address.
+    SetBcc {
+        /// The account.
         account: AccountId,
-        /// Before the `@`.
+        /// The local part of the address.
         local: LocalPart,
-        /// Empty: nobody any more.
+        /// The recipients; an empty list removes them.
         to: Vec<Destination>,
     },
-    /// Makes, replaces or removes an autoresponder.
+    /// Creates, replaces or removes an autoresponder.
     SetResponder {
-        /// Whose.
+        /// The account.
         account: AccountId,
-        /// Its name.
+        /// The autoresponder's name.
         name: String,
-        /// `None` removes it.
+        /// `None` removes the autoresponder.
         responder: Option<Box<Responder>>,
     },
-    /// Sets or removes the rules for an account's mail.
-    SetRules {
-        /// Whose.
+    /// Sets or removes an account's Sieve script.
+    SetSieve {
+        /// The account.
         account: AccountId,
-        /// A Sieve script that the proposer could read.
+        /// The script, which the proposer has already parsed; `None` removes it.
         rules: Option<String>,
     },
 }
 
-/// A cluster to be founded.
+/// The arguments of [`Change::InitCluster`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NewCluster {
-    /// Chosen by chance.
+    /// A random cluster ID.
     pub id: [u8; 16],
-    /// Of the authority, DER.
+    /// The certificate of the cluster CA, in DER.
     pub authority_certificate: Vec<u8>,
-    /// Of the authority.
+    /// The private key of the cluster CA.
     pub authority_key: AuthorityKey,
-    /// The node that is alone.
+    /// The ID of the first node.
     pub node: NodeId,
-    /// Where its mesh listens, `host:port`.
+    /// The advertised mesh address, as `host:port`.
     pub address: String,
-    /// Its failure domain; may be empty.
-    pub label: String,
-    /// Of its public key.
+    /// The failure domain. May be empty.
+    pub zone: String,
+    /// The hash of the node's public key.
     pub key_hash: [u8; 32],
 }
 
-/// What of a node to change.
+/// The field of a node to update.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum NodeChange {
-    /// Where its mesh listens, `host:port`.
+    /// The advertised mesh address, as `host:port`.
     Address(String),
-    /// Its failure domain; may be empty.
-    Label(String),
-    /// Whether it gets replicas.
+    /// The failure domain. May be empty.
+    Zone(String),
+    /// Whether replicas may be placed on the node.
     State(NodeState),
 }
 
-/// A domain to be made.
+/// The arguments of [`Change::CreateDomain`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NewDomain {
-    /// Its name.
+    /// The domain name.
     pub name: Domain,
-    /// The first part of its usernames; derived from the name and made unique when `None`.
+    /// The prefix of the domain's usernames. If `None`, a unique one is derived from the name.
     pub prefix: Option<String>,
-    /// Plan, or sub-domain of.
-    pub standing: Standing,
-    /// Free text.
+    /// The domain's plan, or its parent domain.
+    pub plan_source: PlanSource,
+    /// A free-text description.
     pub description: String,
-    /// Whom to write to.
+    /// A contact address.
     pub contact: Option<Address>,
-    /// In bytes; an equal share of the plan when `None`.
+    /// The default quota in bytes. If `None`, an equal share of the plan's storage.
     pub default_quota_bytes: Option<u64>,
-    /// Whom the default addresses lead to.
+    /// The account that receives mail to the default addresses.
     pub administrator: Administrator,
 }
 
 /// The administrator of a new domain.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Administrator {
-    /// Made along with the domain, whatever role it says as domain administrator at least.
+    /// An account that is created with the domain. Its role is raised to domain administrator if
+    /// lower.
     New(NewAccount),
-    /// Of the domain above (sub-domains only).
+    /// An account of the parent domain. Allowed only for subdomains.
     Existing(AccountId),
 }
 
-/// An account to be made.
+/// The arguments of [`Change::CreateAccount`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NewAccount {
-    /// Of the primary address.
+    /// The local part of the primary address.
     pub local: LocalPart,
-    /// The person's name.
+    /// The person's full name.
     pub real_name: String,
-    /// How much it may hold.
+    /// The storage quota.
     pub quota: QuotaChoice,
-    /// Made by [`crate::password::Hasher`].
+    /// A hash from [`crate::password::Hasher`]; `None` for no password.
     pub password_hash: Option<PasswordHash>,
-    /// What its login may do.
+    /// The account's permissions.
     pub role: Role,
-    /// Chosen by the proposer ([`crate::Directory::emptiest_shard`]).
+    /// The shard, which the proposer chooses with [`crate::Directory::emptiest_shard`].
     pub shard: ShardId,
 }
 
-/// A quota.
+/// A requested storage quota.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum QuotaChoice {
-    /// The domain's default.
+    /// The domain's default quota.
     #[default]
     Default,
-    /// In bytes.
+    /// A quota in bytes.
     Bytes(u64),
-    /// Only where the plan has no limit of storage.
+    /// No quota. Allowed only if the plan has no storage limit.
     Unlimited,
 }
 
-/// An alias to be made.
+/// The arguments of [`Change::CreateAlias`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NewAlias {
-    /// Of its name.
+    /// The domain of the alias address.
     pub domain: DomainId,
-    /// Its name.
+    /// The local part of the alias address.
     pub local: LocalPart,
-    /// Where it leads.
+    /// Where mail to the alias is delivered.
     pub destinations: Vec<Destination>,
-    /// What else it does.
+    /// Further delivery options.
     pub options: AliasOptions,
 }
 
-/// What of a domain to change; `None` leaves it.
+/// The fields of a domain to update. `None` leaves a field unchanged.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DomainChange {
-    /// Free text.
+    /// A free-text description.
     pub description: Option<String>,
-    /// Whom to write to; `Some(None)` removes it.
+    /// The contact address; `Some(None)` removes it.
     pub contact: Option<Option<Address>>,
-    /// In bytes.
+    /// The default quota in bytes.
     pub default_quota_bytes: Option<u64>,
-    /// Another plan, which must hold what the domain has; not for sub-domains.
+    /// A new plan, which must cover the current usage. Not allowed for subdomains.
     pub plan: Option<PlanId>,
-    /// Suspended or in service.
+    /// Whether the domain is suspended.
     pub suspended: Option<bool>,
-    /// Default addresses that lead to the administrator alone follow.
+    /// A new administrator. Default addresses that point only to the old one are updated.
     pub administrator: Option<AccountId>,
 }
 
-/// What of an account to change; `None` leaves it.
+/// The fields of an account to update. `None` leaves a field unchanged.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AccountChange {
-    /// The person's name.
+    /// The person's full name.
     pub real_name: Option<String>,
-    /// How much it may hold.
+    /// The storage quota.
     pub quota: Option<QuotaChoice>,
-    /// What its login may do.
+    /// The account's permissions.
     pub role: Option<Role>,
-    /// Login refused.
+    /// Whether login is disabled.
     pub disabled: Option<bool>,
-    /// Closed to delegates.
+    /// Whether delegates are denied access.
     pub locked: Option<bool>,
-    /// Makes one of its addresses the primary one.
+    /// Makes one of the account's addresses the primary one.
     pub primary: Option<LocalPart>,
 }
 
-/// What a command that was carried out answers.
+/// The result of an applied command.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Reply {
-    /// Nothing to add.
+    /// The command returns no value.
     Done,
-    /// A plan was made.
+    /// The ID of the new plan.
     Plan(PlanId),
-    /// A domain was made.
+    /// A domain was created.
     Domain {
-        /// The domain.
+        /// The ID of the new domain.
         id: DomainId,
-        /// Its administrator.
+        /// The administrator's account.
         administrator: AccountId,
-        /// The administrator's login.
+        /// The administrator's username.
         username: Username,
     },
-    /// An account was made.
+    /// An account was created.
     Account {
-        /// The account.
+        /// The ID of the new account.
         id: AccountId,
-        /// Its login.
+        /// The assigned username.
         username: Username,
     },
-    /// An alias was made.
+    /// The ID of the new alias.
     Alias(AliasId),
-    /// Accounts were removed; their mailboxes can go.
+    /// The deleted accounts, whose mailboxes can now be purged.
     Removed(Vec<Removed>),
-    /// The node that founded the cluster or was taken in.
+    /// The node that initialized or joined the cluster.
     Node(NodeId),
     /// The shards that were added.
     Shards(Vec<ShardId>),
 }
 
-/// An account that was removed.
+/// A deleted account.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Removed {
     /// The account.
     pub account: AccountId,
-    /// Where its mailboxes are. An account on its way is named twice, once for each end.
+    /// The shard that holds its mailboxes. A migrating account is listed for both of its shards.
     pub shard: Option<ShardId>,
 }
 
-/// What applying a command gives: the response of the log entry.
+/// The outcome of applying a command, which is the response of its log entry.
 pub type Applied = Result<Reply, Refusal>;
 
 impl Change {
-    /// A stable word for the audit and for programs.
+    /// A stable action name for the audit log, such as `account.create`.
     pub fn code(&self) -> &'static str {
         match self {
             Change::CreatePlan(_) => "plan.create",
@@ -534,7 +540,7 @@ impl Change {
             Change::RemoveAddress { .. } => "account.address.remove",
             Change::SetPassword { .. } => "account.password",
             Change::SetServices { .. } => "account.services",
-            Change::SetRedirection { .. } => "account.redirection",
+            Change::SetForwarding { .. } => "account.redirection",
             Change::ChangeMembers { .. } => "group.members",
             Change::CreateAlias(_) => "alias.create",
             Change::ChangeAlias { .. } => "alias.change",
@@ -543,7 +549,7 @@ impl Change {
             Change::SetShards { .. } => "cluster.shards",
             Change::AssignShard { .. } => "account.shard",
             Change::SetSettings(_) => "cluster.settings",
-            Change::FoundCluster(_) => "cluster.found",
+            Change::InitCluster(_) => "cluster.found",
             Change::CreateJoinToken { .. } => "cluster.token.create",
             Change::RevokeJoinToken { .. } => "cluster.token.revoke",
             Change::AdmitNode { .. } => "cluster.node.admit",
@@ -552,15 +558,15 @@ impl Change {
             Change::PlaceShard { .. } => "cluster.shard.place",
             Change::AddShards { .. } => "cluster.shards.add",
             Change::SetClusterSettings { .. } => "cluster.replicas",
-            Change::BeginMove { .. } => "account.move.begin",
-            Change::FinishMove(_) => "account.move.finish",
-            Change::AbandonMove(_) => "account.move.abandon",
-            Change::PostponeMove(_) => "account.move.postpone",
-            Change::SetMoveRate { .. } => "cluster.move-rate",
+            Change::StartMigration { .. } => "account.move.begin",
+            Change::FinishMigration(_) => "account.move.finish",
+            Change::AbortMigration(_) => "account.move.abandon",
+            Change::RestartMigration(_) => "account.move.postpone",
+            Change::SetMigrationRate { .. } => "cluster.move-rate",
             Change::ChangeFilter { .. } => "filter.change",
-            Change::SetCopies { .. } => "account.copies",
+            Change::SetBcc { .. } => "account.copies",
             Change::SetResponder { .. } => "account.responder",
-            Change::SetRules { .. } => "account.rules",
+            Change::SetSieve { .. } => "account.rules",
         }
     }
 }

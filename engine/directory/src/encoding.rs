@@ -1,4 +1,4 @@
-//! How commands, responses and records are encoded: a version byte, then postcard.
+//! The encoding of commands, responses and records: a version byte, then postcard.
 
 use crate::command::{Applied, Command, Reply};
 use crate::error::Error;
@@ -8,24 +8,36 @@ const COMMAND_VERSION: u8 = 1;
 const APPLIED_VERSION: u8 = 1;
 
 impl Command {
-    /// For the log.
+    /// Encodes the command for the Raft log.
+    ///
+    /// # Errors
+    /// [`Error::Encoding`] if serialization fails.
     pub fn encode(&self) -> Result<Vec<u8>, Error> {
         encode(COMMAND_VERSION, "a command", self)
     }
 
-    /// From the log.
+    /// Decodes a command from the Raft log.
+    ///
+    /// # Errors
+    /// [`Error::Version`] for an unknown version, and [`Error::Encoding`] for damaged bytes.
     pub fn decode(bytes: &[u8]) -> Result<Command, Error> {
         decode(COMMAND_VERSION, "a command", bytes)
     }
 }
 
 impl Reply {
-    /// The response of a log entry.
+    /// Encodes the response of a log entry.
+    ///
+    /// # Errors
+    /// [`Error::Encoding`] if serialization fails.
     pub fn encode_applied(applied: &Applied) -> Result<Vec<u8>, Error> {
         encode(APPLIED_VERSION, "a response", applied)
     }
 
-    /// The response of a log entry.
+    /// Decodes the response of a log entry.
+    ///
+    /// # Errors
+    /// [`Error::Version`] for an unknown version, and [`Error::Encoding`] for damaged bytes.
     pub fn decode_applied(bytes: &[u8]) -> Result<Applied, Error> {
         decode(APPLIED_VERSION, "a response", bytes)
     }

@@ -1,39 +1,39 @@
-//! What goes wrong with the rows themselves. A refused command is no error: see [`crate::Refusal`].
+//! Storage and encoding errors. An invalid command yields a [`crate::Refusal`] instead.
 
 /// An error that is fatal for the directory on this node.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
-    /// A row or command is of a version that this program does not know.
-    #[error("{what} has version {version}, which this program does not know")]
+    /// A row or command was written by a newer version.
+    #[error("{what} has version {version}, which this version of Estafette does not support")]
     Version {
-        /// What was read.
+        /// The kind of value.
         what: &'static str,
         /// The version found.
         version: u8,
     },
-    /// A row or command cannot be read.
+    /// A row or command cannot be encoded or decoded.
     #[error("{what} is damaged: {source}")]
     Encoding {
-        /// What was read or written.
+        /// The kind of value.
         what: &'static str,
-        /// Why not.
+        /// The cause.
         source: postcard::Error,
     },
-    /// A row is of no known kind, or its value cannot be read.
+    /// A row has an unknown kind or an undecodable value.
     #[error("the row with the key {key:02x?} cannot be read")]
     Row {
-        /// The key.
+        /// The row's key.
         key: Vec<u8>,
-        /// What is wrong with its value; `None` when the key itself is of no known kind.
+        /// The decoding error; `None` if the kind is unknown.
         #[source]
         reason: Option<Box<Error>>,
     },
-    /// A record names another that is not there.
-    #[error("{what} {id} belongs to something that is not there")]
+    /// A record refers to one that does not exist.
+    #[error("{what} {id} refers to a record that does not exist")]
     Dangling {
         /// The kind of record.
         what: &'static str,
-        /// Its identifier.
+        /// The record's ID.
         id: u64,
     },
     /// The store failed.

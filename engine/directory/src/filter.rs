@@ -1,83 +1,84 @@
-//! What people want of the mail filter: for the cluster, a domain, an account (SPEC §6).
+//! Spam filter policies of the cluster, of domains and of accounts.
 //!
-//! What an account does not say its domain says, and what that does not, the cluster; lists of all three count.
+//! An account inherits unset fields from its domain, and the domain from the cluster. The
+//! allowlists and denylists of all three levels apply.
 
 use estafette_types::{AccountId, DomainId};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What an entry of the provider's list of unwanted senders begins with that is for attachments: their SHA-256 follows.
+/// The prefix of a cluster denylist entry that blocks an attachment by its SHA-256 hash.
 pub const FILE_ENTRY: &str = "sha256:";
-/// Entries of a list.
+/// The most entries in one list.
 pub(crate) const LIST_MAX: usize = 10_000;
-/// Bytes of an entry.
+/// The longest list entry, in bytes.
 pub(crate) const ENTRY_MAX_BYTES: usize = 320;
-/// Stages that are switched.
+/// The most stage switches in one policy.
 pub(crate) const STAGES_MAX: usize = 100;
 
-/// For whom a policy is.
+/// The level at which a policy applies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum FilterScope {
-    /// For everybody.
+    /// All accounts.
     Cluster,
-    /// For the accounts of a domain.
+    /// The accounts of one domain.
     Domain(DomainId),
-    /// For an account.
+    /// One account.
     Account(AccountId),
 }
 
-/// What is done with spam.
+/// The action for a message that is classified as spam.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum SpamMode {
-    /// It goes into the Junk folder.
+    /// Deliver it to the Junk folder.
     #[default]
     Junk,
-    /// It is kept back, and can be released.
+    /// Quarantine it until it is released or expires.
     Quarantine,
-    /// It is delivered with a mark before its subject.
+    /// Deliver it with a tag before its subject.
     Tag,
-    /// It is deleted. An account's own choice.
+    /// Discard it. Only an account's own policy may choose this.
     Delete,
 }
 
-/// What is wanted of the filter.
+/// A spam filter policy. Fields that are `None` are inherited.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FilterPolicy {
-    /// What is done with spam.
+    /// The action for spam.
     pub mode: Option<SpamMode>,
-    /// Tenths of points from which on a message is spam.
+    /// The spam threshold, in tenths of a score point.
     pub threshold_tenths: Option<u16>,
-    /// How sure the statistical judge has to be, from 1 to 7.
+    /// The sensitivity setting of the Bayes classifier, from 1 to 7.
     pub level: Option<u8>,
-    /// Stages that are switched on or off.
+    /// Filter stages that are explicitly enabled or disabled, by name.
     pub stages: BTreeMap<String, bool>,
-    /// Senders whose mail is wanted: addresses, domains, patterns with `*`.
+    /// The allowlist: sender addresses, domains and patterns with `*`.
     pub allow: BTreeSet<String>,
-    /// Senders whose mail is not wanted.
+    /// The denylist, in the same form.
     pub deny: BTreeSet<String>,
 }
 
-/// What of a policy to change; `None` leaves it.
+/// The fields of a policy to update. `None` leaves a field unchanged.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FilterChange {
-    /// `Some(None)`: as above it.
+    /// The action for spam; `Some(None)` inherits it.
     pub mode: Option<Option<SpamMode>>,
-    /// Likewise.
+    /// The spam threshold in tenths; `Some(None)` inherits it.
     pub threshold_tenths: Option<Option<u16>>,
-    /// Likewise.
+    /// The Bayes sensitivity; `Some(None)` inherits it.
     pub level: Option<Option<u8>>,
-    /// `None` beside a name: as above it.
+    /// Stages to enable or disable; `None` inherits the stage's state.
     pub stages: Vec<(String, Option<bool>)>,
-    /// Added to the list of wanted senders.
+    /// Entries to add to the allowlist.
     pub allow: Vec<String>,
-    /// Added to the list of unwanted senders.
+    /// Entries to add to the denylist.
     pub deny: Vec<String>,
-    /// Taken off both lists.
+    /// Entries to remove from both lists.
     pub unlist: Vec<String>,
 }
 
-/// A policy and for whom it is, as it is kept.
+/// A stored policy with its scope.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct FilterRecord {
     pub(crate) scope: FilterScope,
@@ -85,7 +86,7 @@ pub(crate) struct FilterRecord {
 }
 
 impl FilterPolicy {
-    /// This one, and `above` where it says nothing. Lists are not joined.
+    /// Returns this policy with its unset fields taken from `above`. The lists are not merged.
     #[must_use]
     pub fn over(&self, above: &FilterPolicy) -> FilterPolicy {
         let mut stages = above.stages.clone();
@@ -101,20 +102,21 @@ impl FilterPolicy {
     }
 }
 
-/// Whether an entry of a list is for an address: the address itself, its domain (`example.org`, `@example.org`), or a pattern in
-/// which `*` stands for anything.
+/// Whether a list entry matches an address. An entry is an address, a domain (`example.org` or
+/// `@example.org`), or a pattern in which `*` matches any text.
 pub fn matches_entry(entry: &str, address: &str) -> bool {
     let domain = address.rsplit_once('@').map_or("", |(_, domain)| domain);
     if entry.contains('*') {
         return matches_pattern(entry, if entry.contains('@') { address } else { domain });
     }
-    // A network is for clients: anybody can write it after an `@`.
+    // A network entry matches only client addresses, because a sender can put any text after the
+    // `@`.
     entry == address
         || (entry.strip_prefix('@').unwrap_or(entry) == domain
             && estafette_types::Network::parse(entry).is_err())
 }
 
-/// Goes through the text once for each `*`, never back.
+/// Matches in one pass, without backtracking.
 fn matches_pattern(pattern: &str, text: &str) -> bool {
     let mut parts = pattern.split('*');
     let Some(mut rest) = parts.next().and_then(|first| text.strip_prefix(first)) else { return false };

@@ -1,170 +1,170 @@
-//! What the command line and the HTTP API show, as plain structures that become JSON. No secrets.
+//! Read-only summaries of directory records, for the API. They contain no secrets.
 //!
-//! Lists are in pages: `after` is the identifier of the last one seen, `more` says that there are further ones.
+//! Lists are paginated: `after` is the ID of the last entry of the previous page.
 
-use crate::model::{Account, Alias, AliasOptions, CatchAll, HostedDomain, Plan, Role, Services, Standing};
+use crate::model::{Account, Alias, AliasOptions, CatchAll, HostedDomain, Plan, PlanSource, Role, Services};
 use crate::tables::{Directory, DomainEntry, Usage};
 use estafette_types::{AccountId, DomainId};
 use serde::Serialize;
 
-/// Entries of a page at most.
+/// The most entries in one page.
 pub const PAGE_MAX: usize = 1_000;
 
-/// A part of a list.
+/// One page of a list.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Page<T> {
-    /// The entries, in the order of their identifiers.
+    /// The entries, ordered by ID.
     pub items: Vec<T>,
-    /// Whether there are further ones.
+    /// Whether another page follows.
     pub more: bool,
 }
 
-/// A plan. Limits that are null do not exist.
+/// A hosting plan. A limit that is `None` is unlimited.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct PlanInfo {
-    /// Its identifier.
+    /// The plan ID.
     pub id: u32,
-    /// Its name.
+    /// The plan's unique name.
     pub name: String,
-    /// Sum of quotas, in bytes.
+    /// The limit on the sum of quotas, in bytes.
     pub storage_bytes: Option<u64>,
-    /// Number of mailboxes.
+    /// The limit on mailboxes.
     pub mailboxes: Option<u32>,
-    /// Number of sub-domains.
+    /// The limit on subdomains.
     pub subdomains: Option<u32>,
-    /// Number of aliases.
+    /// The limit on aliases.
     pub aliases: Option<u32>,
-    /// Domains that have it.
+    /// The number of domains that use the plan.
     pub domains: usize,
 }
 
-/// A domain.
+/// A hosted domain.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct DomainInfo {
-    /// Its identifier.
+    /// The domain ID.
     pub id: u64,
-    /// Its name.
+    /// The domain name.
     pub name: String,
-    /// Its other names.
+    /// The names of its domain aliases.
     pub aliases: Vec<String>,
-    /// First part of its usernames.
+    /// The prefix of its usernames.
     pub prefix: String,
-    /// The plan that binds it.
+    /// The name of the plan that applies.
     pub plan: String,
-    /// The domain above, for a sub-domain.
+    /// The parent domain of a subdomain.
     pub subdomain_of: Option<String>,
-    /// Free text.
+    /// A free-text description.
     pub description: String,
-    /// Whom to write to.
+    /// The contact address.
     pub contact: Option<String>,
-    /// Of an account that names none, in bytes.
+    /// The default quota of new accounts, in bytes.
     pub default_quota_bytes: u64,
-    /// Username of its administrator.
+    /// The administrator's username.
     pub administrator: String,
-    /// Whether it is suspended.
+    /// Whether the domain is suspended.
     pub suspended: bool,
-    /// Username or alias that gets mail to all other names.
+    /// The username or alias that receives mail to unknown addresses.
     pub catch_all: Option<String>,
-    /// Milliseconds since 1970.
+    /// The creation time, in milliseconds since the Unix epoch.
     pub created_ms: u64,
-    /// Username, `console` or `system`.
+    /// The creator: a username, `console` or `system`.
     pub created_by: String,
 }
 
-/// What is used of a limit, and what is left. Null: without limit.
+/// The usage of one plan limit. `None` means unlimited.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub struct UsageInfo {
-    /// In use.
+    /// The amount in use.
     pub used: u64,
-    /// What the plan allows.
+    /// The plan's limit.
     pub allowed: Option<u64>,
-    /// What is left of it; 0 also when more is used than allowed.
+    /// The remainder; 0 if the limit is exceeded.
     pub left: Option<u64>,
 }
 
-/// A domain with what it uses of its plan. The plan counts over the domain and its sub-domains.
+/// A domain and the usage of its plan, which includes the parent and its subdomains.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct DomainSummary {
     /// The domain.
     pub domain: DomainInfo,
-    /// Accounts of this domain, with a mailbox or without.
+    /// The number of accounts in this domain, with or without a mailbox.
     pub accounts: usize,
-    /// Aliases of this domain, with the default ones.
+    /// The number of aliases in this domain, including default addresses.
     pub aliases: usize,
-    /// Mailboxes of the plan.
+    /// Mailboxes under the plan.
     pub mailboxes: UsageInfo,
-    /// Sum of quotas of the plan, in bytes.
+    /// The sum of quotas under the plan, in bytes.
     pub storage_bytes: UsageInfo,
-    /// Sub-domains of the plan.
+    /// Subdomains under the plan.
     pub subdomains: UsageInfo,
-    /// Aliases of the plan, without the default ones.
+    /// Aliases under the plan, excluding default addresses.
     pub plan_aliases: UsageInfo,
 }
 
 /// An address of an account.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct AddressInfo {
-    /// The whole address.
+    /// The address, as `local@domain`.
     pub address: String,
-    /// Whether mail to it is taken.
+    /// Whether mail to the address is accepted.
     pub enabled: bool,
-    /// Who gets copies of what comes to it.
-    pub copies_to: Vec<String>,
+    /// The Bcc recipients of the address.
+    pub bcc: Vec<String>,
 }
 
 /// An account.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct AccountInfo {
-    /// Its identifier.
+    /// The account ID.
     pub id: u64,
-    /// Its login.
+    /// The login name.
     pub username: String,
-    /// Its domain; null for an operator without a mailbox.
+    /// The account's domain; `None` for an operator without a mailbox.
     pub domain: Option<String>,
-    /// The primary one first.
+    /// All addresses, beginning with the primary one.
     pub addresses: Vec<AddressInfo>,
-    /// The person's name.
+    /// The person's full name.
     pub real_name: String,
-    /// In bytes; null is unlimited.
+    /// The quota in bytes; `None` is unlimited.
     pub quota_bytes: Option<u64>,
-    /// What its login may do.
+    /// The account's permissions.
     pub role: Role,
-    /// What is on.
+    /// The enabled services.
     pub services: Services,
-    /// Login is refused.
+    /// Whether login is disabled.
     pub disabled: bool,
-    /// Closed to delegates.
+    /// Whether delegates are denied access.
     pub locked: bool,
-    /// Whether it has a password.
+    /// Whether a password is set.
     pub has_password: bool,
-    /// Where its mailboxes are.
+    /// The shard that holds the mailboxes.
     pub shard: Option<u32>,
-    /// Where its mail is sent on to.
+    /// The forward's destinations.
     pub redirect_to: Vec<String>,
-    /// Whether a redirection leaves a copy.
+    /// Whether forwarded mail is also delivered locally.
     pub redirect_keeps_copy: bool,
-    /// Its members, when it is a group.
+    /// The members, if the account is a group.
     pub members: Vec<String>,
-    /// Milliseconds since 1970.
+    /// The creation time, in milliseconds since the Unix epoch.
     pub created_ms: u64,
-    /// When the password was set; 0 for never.
+    /// When the password was set, in milliseconds since the Unix epoch; 0 for never.
     pub password_ms: u64,
 }
 
 /// An alias.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct AliasInfo {
-    /// Its identifier.
+    /// The alias ID.
     pub id: u64,
-    /// The whole address.
+    /// The address, as `local@domain`.
     pub address: String,
-    /// Usernames and addresses.
+    /// The destinations, as usernames and addresses.
     pub destinations: Vec<String>,
-    /// The options.
+    /// The delivery options.
     pub options: AliasOptions,
-    /// Whether it is one of the default addresses.
+    /// Whether this is a default address, such as `postmaster`.
     pub default: bool,
-    /// Milliseconds since 1970.
+    /// The creation time, in milliseconds since the Unix epoch.
     pub created_ms: u64,
 }
 
@@ -175,14 +175,14 @@ impl UsageInfo {
 }
 
 impl Directory {
-    /// All plans.
+    /// Summarizes all plans.
     pub fn plan_list(&self) -> Vec<PlanInfo> {
         self.plans.values().map(|plan| self.plan_info(plan)).collect()
     }
 
-    /// One plan.
+    /// Summarizes a plan.
     pub fn plan_info(&self, plan: &Plan) -> PlanInfo {
-        let has = |entry: &&DomainEntry| entry.record.standing == Standing::Plan(plan.id);
+        let has = |entry: &&DomainEntry| entry.record.plan_source == PlanSource::Plan(plan.id);
         PlanInfo {
             id: plan.id.0,
             name: plan.fields.name.clone(),
@@ -194,7 +194,7 @@ impl Directory {
         }
     }
 
-    /// One domain.
+    /// Summarizes a domain.
     pub fn domain_info(&self, domain: &HostedDomain) -> DomainInfo {
         let name_of = |id: DomainId| self.domain(id).map(|d| d.name.to_string());
         let username = |id: AccountId| self.account(id).map(|a| a.username.to_string());
@@ -202,12 +202,13 @@ impl Directory {
         DomainInfo {
             id: domain.id.0,
             name: domain.name.to_string(),
-            aliases: entry.map_or_else(Vec::new, |e| e.other_names.iter().map(ToString::to_string).collect()),
+            aliases: entry
+                .map_or_else(Vec::new, |e| e.domain_aliases.iter().map(ToString::to_string).collect()),
             prefix: domain.prefix.clone(),
             plan: self.plan_of(domain).map_or_else(String::new, |plan| plan.fields.name.clone()),
-            subdomain_of: match domain.standing {
-                Standing::Plan(_) => None,
-                Standing::Subdomain { of } => name_of(of),
+            subdomain_of: match domain.plan_source {
+                PlanSource::Plan(_) => None,
+                PlanSource::Subdomain { of } => name_of(of),
             },
             description: domain.description.clone(),
             contact: domain.contact.as_ref().map(ToString::to_string),
@@ -223,12 +224,12 @@ impl Directory {
         }
     }
 
-    /// Domains whose name, other names or description have the text in them.
+    /// Lists the domains whose name, aliases or description contain `search`, ignoring case.
     pub fn domain_list(&self, search: &str, after: Option<DomainId>, limit: usize) -> Page<DomainInfo> {
         let search = search.to_lowercase();
         let has = |entry: &&DomainEntry| {
             entry.record.name.as_str().contains(&search)
-                || entry.other_names.iter().any(|name| name.as_str().contains(&search))
+                || entry.domain_aliases.iter().any(|name| name.as_str().contains(&search))
                 || entry.record.description.to_lowercase().contains(&search)
         };
         let from = after.map_or(0, |id| id.0.saturating_add(1));
@@ -236,7 +237,7 @@ impl Directory {
         page(found.map(|entry| self.domain_info(&entry.record)), limit)
     }
 
-    /// What a domain uses of its plan.
+    /// Reports the plan usage of a domain; `None` if the domain does not exist.
     pub fn domain_summary(&self, id: DomainId) -> Option<DomainSummary> {
         let entry = self.domains.get(&id)?;
         let root = self.root_of(&entry.record);
@@ -255,19 +256,19 @@ impl Directory {
         })
     }
 
-    /// One account.
+    /// Summarizes an account.
     pub fn account_info(&self, account: &Account) -> AccountInfo {
         let domain = account.domain.and_then(|id| self.domain(id)).map(|d| &d.name);
         let names = |list: Option<&[crate::Destination]>| {
             list.unwrap_or_default().iter().map(|d| self.destination_name(d)).collect::<Vec<_>>()
         };
-        let copies = self.wishes(account.id).map(|wishes| &wishes.copies);
+        let bcc = self.user_rules(account.id).map(|user_rules| &user_rules.bcc);
         let addresses = account.addresses.iter().filter_map(|address| {
-            let copies = copies.and_then(|copies| copies.get(&address.local.folded()));
+            let bcc = bcc.and_then(|bcc| bcc.get(&address.local.folded()));
             domain.map(|domain| AddressInfo {
                 address: format!("{}@{domain}", address.local),
                 enabled: address.enabled,
-                copies_to: names(copies.map(Vec::as_slice)),
+                bcc: names(bcc.map(Vec::as_slice)),
             })
         });
         AccountInfo {
@@ -283,15 +284,16 @@ impl Directory {
             locked: account.locked,
             has_password: account.password_hash.is_some(),
             shard: account.shard.map(|shard| shard.0),
-            redirect_to: names(account.redirection.as_ref().map(|r| r.to.as_slice())),
-            redirect_keeps_copy: account.redirection.as_ref().is_some_and(|r| r.keep_copy),
+            redirect_to: names(account.forwarding.as_ref().map(|r| r.to.as_slice())),
+            redirect_keeps_copy: account.forwarding.as_ref().is_some_and(|r| r.keep_copy),
             members: names(account.group.as_ref().map(|g| g.members.as_slice())),
             created_ms: account.created_ms,
             password_ms: account.password_ms,
         }
     }
 
-    /// Accounts of a domain whose username, addresses or name have the text in them.
+    /// Lists a domain's accounts whose username, addresses or full name contain `search`, ignoring
+    /// case.
     pub fn account_list(
         &self,
         domain: DomainId,
@@ -311,13 +313,13 @@ impl Directory {
         page(found.map(|account| self.account_info(account)), limit)
     }
 
-    /// All operators, with a mailbox and without.
+    /// Lists all operators, with or without a mailbox.
     pub fn operator_list(&self) -> Vec<AccountInfo> {
         let operators = self.operators.iter().filter_map(|id| self.account(*id));
         operators.map(|account| self.account_info(account)).collect()
     }
 
-    /// One alias.
+    /// Summarizes an alias.
     pub fn alias_info(&self, alias: &Alias) -> AliasInfo {
         AliasInfo {
             id: alias.id.0,
@@ -329,7 +331,7 @@ impl Directory {
         }
     }
 
-    /// Aliases of a domain whose name or destinations have the text in them.
+    /// Lists a domain's aliases whose address or destinations contain `search`, ignoring case.
     pub fn alias_list(
         &self,
         domain: DomainId,

@@ -1,17 +1,29 @@
-//! The directory: plans, domains, accounts, aliases, groups, redirections, passwords, audit
-//! (SPEC §2), and the nodes, shards and moves of the cluster: a pure deterministic state machine of
-//! commands and views.
+//! The directory: plans, domains, accounts, aliases, passwords, the audit log, and the cluster's
+//! nodes and shard placement. It is the deterministic state machine of the control group.
 //!
-//! - A [`Command`] is decided once, by [`Directory::decide`]: it is either refused with a [`Refusal`]
-//!   and leaves nothing behind, or becomes a list of records to write. Asking before a proposal
-//!   ([`Directory::validate`]) and applying after the commit ([`Directory::apply`]) take this same path.
-//! - Every record is one row; all indexes are made from the records. So what is loaded from the rows
-//!   equals what was in memory, and equal commands give equal rows on every node.
-//! - Times come from the log, never from a clock; passwords are hashed before they are proposed.
-//! - Identifiers and running numbers are never given out twice.
+//! Every node holds the whole directory in memory, so logins and routing read it locally through a
+//! [`View`]. It knows nothing of mailboxes, sessions or queues.
 //!
-//! The whole directory is in memory on every node, so logins and routing read locally ([`View`]).
-//! It must not know of mailboxes, sessions or queues; the bytes in use are counted elsewhere.
+//! Invariants:
+//! - A [`Command`] either yields a [`Refusal`] and has no effect, or writes all of its records.
+//!   [`Directory::validate`] and [`Directory::apply`] share that decision.
+//! - Each record is one row, and all indexes are derived from records. Equal logs give equal rows.
+//! - Time comes from the log, never from a clock. Passwords are hashed before they are proposed.
+//! - IDs and usernames are never reused.
+//!
+//! ```
+//! use estafette_directory::{Actor, Change, Command, Directory, Origin, Plan, Resolution};
+//! use estafette_types::Address;
+//!
+//! let directory = Directory::default();
+//! let [plan, ..] = Plan::shipped();
+//! let change = Change::CreatePlan(plan);
+//! let command = Command { actor: Actor::Console, origin: Origin::LocalSocket, change };
+//! assert!(directory.validate(&command).is_ok());
+//!
+//! let address = Address::parse("someone@example.org").unwrap();
+//! assert_eq!(directory.resolve(&address), Resolution::NotLocal);
+//! ```
 #![forbid(unsafe_code)]
 
 mod audit;
@@ -32,14 +44,16 @@ mod resolve;
 mod rights;
 mod rows;
 mod tables;
+mod user_rules;
 mod view;
-mod wishes;
 
 #[cfg(test)]
 mod tests;
 
 pub use audit::{AUDIT_PAGE_MAX, AuditEntry, AuditField, AuditQuery, audit};
-pub use cluster::{AuthorityKey, Cluster, ClusterNode, FormerNode, JoinToken, Move, NodeState, Placement};
+pub use cluster::{
+    AuthorityKey, Cluster, ClusterNode, FormerNode, JoinToken, Migration, NodeState, Placement,
+};
 pub use command::{
     AccountChange, Actor, Administrator, Applied, At, Change, Command, DomainChange, NewAccount, NewAlias,
     NewCluster, NewDomain, NodeChange, Origin, QuotaChoice, Removed, Reply,
@@ -49,11 +63,11 @@ pub use filter::{FILE_ENTRY, FilterChange, FilterPolicy, FilterScope, SpamMode, 
 pub use info::{
     AccountInfo, AddressInfo, AliasInfo, DomainInfo, DomainSummary, PAGE_MAX, Page, PlanInfo, UsageInfo,
 };
-pub use lookup::{Login, LoginBar};
-pub use machine::{DirectoryMachine, StoreRows, Witness};
+pub use lookup::{Login, LoginBlock};
+pub use machine::{DirectoryMachine, Observer, StoreRows};
 pub use model::{
-    Account, AccountAddress, Alias, AliasId, AliasOptions, CatchAll, DEFAULT_ADDRESSES, Destination, Group,
-    HostedDomain, Plan, PlanFields, PlanId, Redirection, Role, Services, Settings, Standing,
+    Account, AccountAddress, Alias, AliasId, AliasOptions, CatchAll, DEFAULT_ADDRESSES, Destination,
+    Forwarding, Group, HostedDomain, Plan, PlanFields, PlanId, PlanSource, Role, Services, Settings,
 };
 pub use placement::{Step, next_step, plan_placement, shards_wanted};
 pub use refusal::{LimitKind, Refusal};
@@ -62,5 +76,5 @@ pub use resolve::{
 };
 pub use rows::{RowSource, Rows, Visit, key_range};
 pub use tables::Directory;
+pub use user_rules::{Responder, SieveScript, TRACKED_MAX, UserRules};
 pub use view::View;
-pub use wishes::{REMEMBERED_MAX, Responder, Rules, Wishes};

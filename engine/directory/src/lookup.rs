@@ -1,15 +1,15 @@
-//! Finding things by the names that people and protocols use.
+//! Lookups by ID, domain name, username and address.
 
-use crate::model::{Account, Alias, AliasId, Destination, HostedDomain, Plan, PlanId, Settings, Standing};
+use crate::model::{Account, Alias, AliasId, Destination, HostedDomain, Plan, PlanId, PlanSource, Settings};
 use crate::password::PasswordHash;
 use crate::refusal::Refusal;
 use crate::tables::{Directory, DomainEntry, Holder, Usage, split_username};
 use estafette_types::{AccountId, Address, Domain, DomainId, ShardId, Username};
 use std::sync::Arc;
 
-/// Why a known account with the right password is still not let in.
+/// Why an account may not log in, even with the correct password.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum LoginBar {
+pub enum LoginBlock {
     /// The account is disabled.
     #[error("this account is disabled")]
     Disabled,
@@ -18,65 +18,65 @@ pub enum LoginBar {
     Suspended,
 }
 
-/// What is needed to check a login. The bar is told only after the password was right.
+/// The result of looking up a login name. Reveal `block` only after the password is verified.
 #[derive(Clone, Debug)]
 pub struct Login {
-    /// Whose.
+    /// The account that the name belongs to.
     pub account: Arc<Account>,
-    /// Why it is refused in spite of a right password.
-    pub bar: Option<LoginBar>,
+    /// Why the login must be refused even with the correct password.
+    pub block: Option<LoginBlock>,
 }
 
 impl Login {
-    /// What [`crate::password::Hasher::verify`] takes; for an unknown user, hand it `None`.
+    /// The hash to pass to [`crate::password::Hasher::verify`]; `None` if no password is set.
     pub fn password_hash(&self) -> Option<&PasswordHash> {
         self.account.password_hash.as_ref()
     }
 }
 
 impl Directory {
-    /// The settings.
+    /// The directory's replicated settings.
     pub fn settings(&self) -> &Settings {
         &self.settings
     }
 
-    /// True before the first operator was made.
+    /// Whether at least one operator exists.
     pub fn has_operator(&self) -> bool {
         !self.operators.is_empty()
     }
 
-    /// A plan.
+    /// Looks up a plan by ID.
     pub fn plan(&self, id: PlanId) -> Option<&Plan> {
         self.plans.get(&id)
     }
 
-    /// A plan by its name, in any case.
+    /// Looks up a plan by name, ignoring case.
     pub fn plan_named(&self, name: &str) -> Option<&Plan> {
         let lower = name.to_lowercase();
         self.plans.values().find(|plan| plan.fields.name.to_lowercase() == lower)
     }
 
-    /// A domain.
+    /// Looks up a domain by ID.
     pub fn domain(&self, id: DomainId) -> Option<&Arc<HostedDomain>> {
         self.domains.get(&id).map(|entry| &entry.record)
     }
 
-    /// A domain by its name or by one of its other names.
+    /// Looks up a domain by its name or a domain alias.
     pub fn domain_named(&self, name: &Domain) -> Option<&Arc<HostedDomain>> {
         self.names.get(name).and_then(|id| self.domain(*id))
     }
 
-    /// True for the name of a domain served here and for its other names; for the suspended ones too.
+    /// Whether `name` is a hosted domain or domain alias, even a suspended one.
     pub fn is_local_domain(&self, name: &Domain) -> bool {
         self.names.contains_key(name)
     }
 
-    /// An account.
+    /// Looks up an account by ID.
     pub fn account(&self, id: AccountId) -> Option<&Arc<Account>> {
         self.accounts.get(&id)
     }
 
-    /// An account by its username.
+    /// Looks up an account by username.
     pub fn account_named(&self, username: &Username) -> Option<&Arc<Account>> {
         let id = match split_username(username) {
             Some((prefix, number)) => self.prefixes.get(prefix)?.numbers.get(&number),
@@ -85,17 +85,17 @@ impl Directory {
         self.account(*id?)
     }
 
-    /// The account that has an address (enabled or not), by any name of the domain.
+    /// Looks up the account that has an address, even a disabled one. Domain aliases are followed.
     pub fn account_at(&self, address: &Address) -> Option<&Arc<Account>> {
         self.account(self.holder_at(address)?.account?)
     }
 
-    /// An alias.
+    /// Looks up an alias by ID.
     pub fn alias(&self, id: AliasId) -> Option<&Arc<Alias>> {
         self.aliases.get(&id)
     }
 
-    /// The alias that has an address, by any name of the domain.
+    /// Looks up the alias that has an address. Domain aliases are followed.
     pub fn alias_at(&self, address: &Address) -> Option<&Arc<Alias>> {
         self.alias(self.holder_at(address)?.alias?)
     }
@@ -105,7 +105,7 @@ impl Directory {
         entry.locals.get(address.local.folded().as_str()).copied()
     }
 
-    /// The account by what a person types at a login: the username or any of its addresses (SPEC D-5).
+    /// Looks up a login name: a username, or any address of the account.
     pub fn login(&self, name: &str) -> Option<Login> {
         let name = name.trim();
         let account = if name.contains('@') {
@@ -113,15 +113,15 @@ impl Directory {
         } else {
             self.account_named(&Username::parse(name).ok()?)
         }?;
-        Some(Login { account: Arc::clone(account), bar: self.bar(account) })
+        Some(Login { account: Arc::clone(account), block: self.block(account) })
     }
 
-    /// Why an account is not let in.
-    pub fn bar(&self, account: &Account) -> Option<LoginBar> {
+    /// Why an account may not log in; `None` if it may.
+    pub fn block(&self, account: &Account) -> Option<LoginBlock> {
         let suspended = account.domain.and_then(|id| self.domain(id)).is_some_and(|domain| domain.suspended);
         match (account.disabled, suspended) {
-            (true, _) => Some(LoginBar::Disabled),
-            (false, true) => Some(LoginBar::Suspended),
+            (true, _) => Some(LoginBlock::Disabled),
+            (false, true) => Some(LoginBlock::Suspended),
             (false, false) => None,
         }
     }
@@ -133,7 +133,10 @@ impl Directory {
         Some(Address { local: first.local.clone(), domain: domain.name.clone() })
     }
 
-    /// What a person types as a destination: a username here or an address.
+    /// Parses a destination that a user typed: a local username or an email address.
+    ///
+    /// # Errors
+    /// [`Refusal::UnknownDestination`] if the text is neither.
     pub fn destination(&self, text: &str) -> Result<Destination, Refusal> {
         let text = text.trim();
         let unknown = || Refusal::UnknownDestination { text: text.to_owned() };
@@ -145,7 +148,7 @@ impl Directory {
         Ok(Destination::Account(account.id))
     }
 
-    /// How a destination is shown: the username or the address.
+    /// Formats a destination as a username or an address.
     pub fn destination_name(&self, destination: &Destination) -> String {
         match destination {
             Destination::Account(id) => {
@@ -155,7 +158,8 @@ impl Directory {
         }
     }
 
-    /// The groups that an account is in by its username or one of its addresses (SPEC D-10).
+    /// The groups that list an account by its username, and those in its domain that list one of
+    /// its addresses.
     pub fn groups_of(&self, id: AccountId) -> Vec<Arc<Account>> {
         let Some(account) = self.account(id) else { return Vec::new() };
         let Some(entry) = account.domain.and_then(|domain| self.domains.get(&domain)) else {
@@ -169,7 +173,7 @@ impl Directory {
         let mentions = self.mentions.get(&id).into_iter().flatten();
         let elsewhere = mentions.filter_map(|mention| match mention {
             crate::tables::Mention::Account(group) => Some(*group),
-            crate::tables::Mention::Alias(_) | crate::tables::Mention::Wishes(_) => None,
+            crate::tables::Mention::Alias(_) | crate::tables::Mention::UserRules(_) => None,
         });
         let candidates: std::collections::BTreeSet<AccountId> = in_domain.chain(elsewhere).collect();
         let groups = candidates.into_iter().filter_map(|group| self.account(group));
@@ -179,55 +183,55 @@ impl Directory {
             .collect()
     }
 
-    /// The shards that accounts can be in.
+    /// The shards that accounts may be assigned to, in ascending order.
     pub fn shards(&self) -> &[ShardId] {
         &self.shards
     }
 
-    /// Accounts in a shard.
+    /// The number of accounts in a shard.
     pub fn shard_load(&self, shard: ShardId) -> u64 {
         self.shard_load.get(&shard).copied().unwrap_or(0)
     }
 
-    /// The shard with the fewest accounts: what a proposer puts into a new account.
+    /// The shard with the fewest accounts, to which the next account should be assigned.
     pub fn emptiest_shard(&self) -> Option<ShardId> {
         self.emptiest_shard_but(None)
     }
 
-    /// The same among all others than one. Accounts on their way to a shard count.
+    /// The shard with the fewest accounts, excluding `other`. Incoming migrations count.
     pub fn emptiest_shard_but(&self, other: Option<ShardId>) -> Option<ShardId> {
-        let coming = |shard| self.moves().filter(|moving| moving.to == shard).count() as u64;
+        let coming = |shard| self.migrations().filter(|migration| migration.to == shard).count() as u64;
         let shards = self.shards.iter().copied().filter(|shard| Some(*shard) != other);
         shards.min_by_key(|shard| (self.shard_load(*shard) + coming(*shard), *shard))
     }
 
-    /// How many there are: domains, accounts, aliases.
+    /// The numbers of domains, accounts and aliases.
     pub fn counts(&self) -> (usize, usize, usize) {
         (self.domains.len(), self.accounts.len(), self.aliases.len())
     }
 
-    /// All accounts, in no order.
+    /// All accounts, in arbitrary order.
     pub fn all_accounts(&self) -> impl Iterator<Item = &Arc<Account>> {
         self.accounts.values()
     }
 
-    /// The domain whose plan binds, which is the domain itself or the one above.
+    /// The domain that holds the plan: the domain itself or its parent.
     pub(crate) fn root_of(&self, domain: &HostedDomain) -> DomainId {
-        match domain.standing {
-            Standing::Plan(_) => domain.id,
-            Standing::Subdomain { of } => of,
+        match domain.plan_source {
+            PlanSource::Plan(_) => domain.id,
+            PlanSource::Subdomain { of } => of,
         }
     }
 
-    /// The plan that binds a domain.
+    /// The plan that applies to a domain.
     pub fn plan_of(&self, domain: &HostedDomain) -> Option<&Plan> {
-        match self.domain(self.root_of(domain))?.standing {
-            Standing::Plan(plan) => self.plan(plan),
-            Standing::Subdomain { .. } => None,
+        match self.domain(self.root_of(domain))?.plan_source {
+            PlanSource::Plan(plan) => self.plan(plan),
+            PlanSource::Subdomain { .. } => None,
         }
     }
 
-    /// A domain with the domains below it.
+    /// A domain and its subdomains.
     pub(crate) fn family(&self, root: DomainId) -> impl Iterator<Item = &DomainEntry> {
         let top = self.domains.get(&root);
         let below = top.into_iter().flat_map(|entry| entry.subdomains.iter());

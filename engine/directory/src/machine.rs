@@ -1,4 +1,4 @@
-//! The directory as a machine of the control group: commands from the log in, rows out.
+//! Runs the directory as the Raft state machine of the control group.
 
 use crate::command::{At, Change, Command, Reply};
 use crate::error::Error;
@@ -7,39 +7,37 @@ use crate::tables::Directory;
 use crate::view::View;
 use bytes::Bytes;
 use estafette_raft::{Context, Machine, MachineError};
-use estafette_storage::{BodyHash, Direction, Family, Read, Transaction};
+use estafette_storage::{BlobHash, Direction, Family, Read, Transaction};
 use std::ops::Range;
 use std::sync::Arc;
 
-/// Hears of changes on every node, on the thread that applies them: it must be quick.
-pub trait Witness: std::fmt::Debug + Send + Sync {
-    /// A change was carried out; readers see it already.
+/// Is notified of changes on every node. It runs on the apply thread, so it must not block.
+pub trait Observer: std::fmt::Debug + Send + Sync {
+    /// A change was applied and is visible to readers.
     fn applied(&self, change: &Change);
-    /// Anything may be different: the directory was loaded.
+    /// The directory was loaded from the store or a snapshot, so anything may have changed.
     fn replaced(&self);
 }
 
-/// Applies commands to the directory that a [`View`] shows.
-///
-/// A change is seen by readers when it is applied, which is after it was committed.
+/// Applies committed commands to the directory behind a [`View`].
 #[derive(Clone, Debug, Default)]
 pub struct DirectoryMachine {
     view: View,
-    witness: Option<Arc<dyn Witness>>,
+    observer: Option<Arc<dyn Observer>>,
 }
 
 impl DirectoryMachine {
-    /// Empty until the group has loaded it.
+    /// Creates a machine whose directory is empty until the group loads it.
     pub fn new() -> DirectoryMachine {
         DirectoryMachine::default()
     }
 
-    /// Who hears of changes.
-    pub fn witnessed_by(self, witness: Arc<dyn Witness>) -> DirectoryMachine {
-        DirectoryMachine { witness: Some(witness), ..self }
+    /// Sets the observer of changes.
+    pub fn observed_by(self, observer: Arc<dyn Observer>) -> DirectoryMachine {
+        DirectoryMachine { observer: Some(observer), ..self }
     }
 
-    /// What it shows, also after it was handed to the group.
+    /// A handle to the directory, which stays valid after the group takes the machine.
     pub fn view(&self) -> View {
         self.view.clone()
     }
@@ -50,7 +48,7 @@ impl Machine for DirectoryMachine {
         &mut self,
         context: &Context,
         command: &[u8],
-        _bodies: &[BodyHash],
+        _bodies: &[BlobHash],
         tx: &mut Transaction,
     ) -> Result<Bytes, MachineError> {
         let bad = |_| MachineError::BadCommand { version: command.first().copied().unwrap_or(0) };
@@ -58,8 +56,8 @@ impl Machine for DirectoryMachine {
         let at = At { time_ms: context.time_ms, index: context.index, seed: context.seed };
         let applied =
             self.view.write().apply(&at, &command, &mut TransactionRows(tx)).map_err(machine_error)?;
-        if let (Ok(_), Some(witness)) = (&applied, &self.witness) {
-            witness.applied(&command.change);
+        if let (Ok(_), Some(observer)) = (&applied, &self.observer) {
+            observer.applied(&command.change);
         }
         Ok(Bytes::from(Reply::encode_applied(&applied).map_err(machine_error)?))
     }
@@ -71,8 +69,8 @@ impl Machine for DirectoryMachine {
     fn load(&mut self, rows: &dyn Read) -> Result<(), MachineError> {
         let directory = Directory::load(&StoreRows(rows)).map_err(machine_error)?;
         self.view.replace(directory);
-        if let Some(witness) = &self.witness {
-            witness.replaced();
+        if let Some(observer) = &self.observer {
+            observer.replaced();
         }
         Ok(())
     }
@@ -83,7 +81,7 @@ fn machine_error(error: Error) -> MachineError {
         Error::Store(error) => MachineError::Storage(error),
         Error::Row { key, .. } => MachineError::BadRow { family: Family::Directory, key },
         Error::Dangling { .. } => {
-            MachineError::Inconsistent("a record of the directory names one that is not there")
+            MachineError::Inconsistent("a directory record refers to one that does not exist")
         }
         Error::Version { .. } | Error::Encoding { .. } => {
             MachineError::Inconsistent("a record of the directory cannot be encoded")
@@ -91,7 +89,7 @@ fn machine_error(error: Error) -> MachineError {
     }
 }
 
-/// Rows of the directory in the store: for [`crate::audit`] and [`Directory::load`].
+/// Reads the directory's rows from the store, for [`crate::audit()`] and [`Directory::load`].
 #[derive(Clone, Copy)]
 pub struct StoreRows<'a>(pub &'a dyn Read);
 

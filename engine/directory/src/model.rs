@@ -1,19 +1,18 @@
-//! The records of the directory, as they are kept in rows and in memory.
+//! The directory's records, as held in memory and stored in rows.
 //!
-//! A change of a field's type or order needs a new version of its row (`rows.rs`).
+//! Changing the type or order of a field needs a new row version; see `rows.rs`.
 
 use crate::password::PasswordHash;
 use estafette_types::{AccountId, Address, Domain, DomainId, LocalPart, ShardId, Username};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// The names that every domain has from its beginning (SPEC D-4; RFC 2142, RFC 5321 §4.5.1).
+/// The local parts that every domain must have (RFC 2142; RFC 5321 §4.5.1).
 pub const DEFAULT_ADDRESSES: [&str; 4] = ["abuse", "hostmaster", "postmaster", "webmaster"];
 
-/// One GiB in bytes, the unit of the shipped plans.
 const GIB: u64 = 1 << 30;
 
-/// A plan; never used again once given out.
+/// The ID of a plan. IDs are never reused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct PlanId(pub u32);
 
@@ -23,7 +22,7 @@ impl fmt::Display for PlanId {
     }
 }
 
-/// An alias; never used again once given out.
+/// The ID of an alias. IDs are never reused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct AliasId(pub u64);
 
@@ -33,32 +32,32 @@ impl fmt::Display for AliasId {
     }
 }
 
-/// What a customer may have (SPEC D-1). A limit that is `None` does not exist.
+/// The name and limits of a hosting plan. A limit that is `None` is unlimited.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PlanFields {
-    /// Unique among the plans.
+    /// The plan's name, unique without regard to case.
     pub name: String,
     /// The sum of the quotas of all mailboxes, in bytes.
     pub storage_bytes: Option<u64>,
-    /// Accounts with the mailbox service on.
+    /// The number of accounts with the mailbox service enabled.
     pub mailboxes: Option<u32>,
-    /// Sub-domains beside the domain itself.
+    /// The number of subdomains.
     pub subdomains: Option<u32>,
-    /// Aliases, the default addresses not counted.
+    /// The number of aliases, excluding default addresses.
     pub aliases: Option<u32>,
 }
 
-/// A plan and its identifier.
+/// A hosting plan.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Plan {
-    /// Its identifier.
+    /// The plan ID.
     pub id: PlanId,
-    /// What it holds.
+    /// The name and limits.
     pub fields: PlanFields,
 }
 
 impl Plan {
-    /// The plans that an empty directory is given (SPEC D-1).
+    /// The plans that a new installation starts with.
     pub fn shipped() -> [PlanFields; 3] {
         let plan = |name: &str, gib: u64, mailboxes, subdomains| PlanFields {
             name: name.to_owned(),
@@ -70,8 +69,8 @@ impl Plan {
         [plan("simple", 3, 1, 1), plan("recommended", 30, 10, 5), plan("large", 300, 100, 15)]
     }
 
-    /// The quota of a new account when neither it nor its domain says one, in bytes: an equal share
-    /// of the plan, 3 GiB where the plan has no limits.
+    /// The default quota in bytes: an equal share of the plan's storage, or 3 GiB if storage or
+    /// mailboxes are unlimited.
     pub(crate) fn share_bytes(&self) -> u64 {
         match (self.fields.storage_bytes, self.fields.mailboxes) {
             (Some(bytes), Some(boxes)) => bytes.checked_div(u64::from(boxes)).unwrap_or(bytes),
@@ -80,48 +79,48 @@ impl Plan {
     }
 }
 
-/// Whose limits bind a domain.
+/// Where a domain's limits come from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Standing {
-    /// A domain with a plan of its own.
+pub enum PlanSource {
+    /// The domain has its own plan.
     Plan(PlanId),
-    /// A sub-domain: it lives within the plan of the domain above it.
+    /// The domain is a subdomain, and shares its parent's plan.
     Subdomain {
-        /// The domain above, which is no sub-domain itself.
+        /// The parent, which is not itself a subdomain.
         of: DomainId,
     },
 }
 
-/// A domain that is served here (SPEC D-2).
+/// A domain for which this server accepts mail.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HostedDomain {
-    /// Its identifier.
+    /// The domain ID.
     pub id: DomainId,
-    /// Its name.
+    /// The domain name.
     pub name: Domain,
-    /// The first part of its usernames.
+    /// The prefix of the domain's usernames: `example` gives `example0001`.
     pub prefix: String,
-    /// Plan, or sub-domain of.
-    pub standing: Standing,
-    /// Free text.
+    /// The domain's plan, or its parent domain.
+    pub plan_source: PlanSource,
+    /// A free-text description.
     pub description: String,
-    /// Whom to write to about the domain; may be outside.
+    /// A contact address, which may be external.
     pub contact: Option<Address>,
-    /// The quota of an account that names none, in bytes.
+    /// The default quota of new accounts, in bytes.
     pub default_quota_bytes: u64,
-    /// The account that the default addresses lead to at first.
+    /// The account that initially receives mail to the default addresses.
     pub administrator: AccountId,
-    /// No mail is taken and nobody logs in.
+    /// Whether mail is deferred and logins are refused.
     pub suspended: bool,
-    /// Who gets what is addressed to no name of the domain (SPEC D-7).
+    /// The recipient of mail to unknown addresses.
     pub catch_all: Option<CatchAll>,
-    /// By the log's time, milliseconds since 1970.
+    /// The creation time: log time, in milliseconds since the Unix epoch.
     pub created_ms: u64,
-    /// The name of who created it.
+    /// The creator: a username, `console` or `system`.
     pub created_by: String,
 }
 
-/// To whom all other names of a domain lead (SPEC D-7).
+/// The recipient of mail to a domain's unknown addresses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum CatchAll {
     /// An account.
@@ -130,32 +129,32 @@ pub enum CatchAll {
     Alias(AliasId),
 }
 
-/// What an account's login may do (SPEC §1).
+/// The permissions of an account, in ascending order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Role {
-    /// Their own account.
+    /// May manage its own account.
     Owner,
-    /// Everything within their domain and its sub-domains.
+    /// May manage its domain and that domain's subdomains.
     DomainAdministrator,
-    /// Everything.
+    /// May manage everything.
     Operator,
 }
 
-/// The services of an account that can be on or off (SPEC D-5).
+/// The services that can be enabled or disabled per account.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Services {
-    /// Mail is kept; off makes a pure forwarding account.
+    /// Mail is stored. Without this service, the account only forwards.
     pub mailbox: bool,
-    /// The redirection acts.
+    /// The account's forward and Bcc recipients are active.
     pub redirect: bool,
-    /// The account passes mail to its members.
+    /// Mail is distributed to the group's members.
     pub group: bool,
-    /// Autoresponders answer.
+    /// Autoresponders send replies.
     pub autoresponders: bool,
-    /// Mail is filtered.
+    /// Mail is filtered for spam.
     pub filter: bool,
-    /// Mail is searched for viruses.
+    /// Mail is scanned for viruses.
     pub antivirus: bool,
 }
 
@@ -175,128 +174,128 @@ impl Default for Services {
 /// An address of an account, within the account's domain.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AccountAddress {
-    /// Before the `@`, in the case that was given; compared in lower case.
+    /// The local part in its original case. Comparison ignores case.
     pub local: LocalPart,
-    /// Off: mail to it is refused, the name stays taken.
+    /// If false, mail to the address is rejected, but the address stays reserved.
     pub enabled: bool,
 }
 
-/// Where mail is passed on to (SPEC D-6, D-8, D-10).
+/// A recipient of an alias, group or forward.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Destination {
-    /// An account here, named by its username; goes with the account when that is deleted.
+    /// A local account. The destination is removed when the account is deleted.
     Account(AccountId),
-    /// An address, here or outside.
+    /// A local or external address.
     Address(Address),
 }
 
-/// Where an account's mail is sent on to (SPEC D-8).
+/// Forwards all mail of an account.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Redirection {
-    /// One or more.
+pub struct Forwarding {
+    /// At least one destination.
     pub to: Vec<Destination>,
-    /// Also into the account's own mailbox.
+    /// Whether the account's own mailbox also gets the message.
     pub keep_copy: bool,
 }
 
-/// The members of a group (SPEC D-10).
+/// The members of a distribution group.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Group {
-    /// In the order they were added.
+    /// The members, in the order in which they were added.
     pub members: Vec<Destination>,
-    /// Also into the account's own mailbox.
+    /// Whether the account's own mailbox also gets the message.
     pub keep_copy: bool,
 }
 
-/// An account (SPEC D-5).
+/// A user or operator account.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Account {
-    /// Its identifier.
+    /// The account ID.
     pub id: AccountId,
-    /// Imposed, never changed.
+    /// The login name, which never changes.
     pub username: Username,
     /// `None` for an operator without a mailbox, who has no addresses and no shard either.
     pub domain: Option<DomainId>,
-    /// The first is the primary one.
+    /// The account's addresses, beginning with the primary one.
     pub addresses: Vec<AccountAddress>,
-    /// The person's name.
+    /// The person's full name.
     pub real_name: Box<str>,
-    /// In bytes; `None` is unlimited.
+    /// The quota in bytes; `None` is unlimited.
     pub quota_bytes: Option<u64>,
-    /// Without one, nobody logs in.
+    /// `None` prevents login.
     pub password_hash: Option<PasswordHash>,
-    /// What its login may do.
+    /// The account's permissions.
     pub role: Role,
-    /// What is on and off.
+    /// The enabled services.
     pub services: Services,
-    /// Login is refused, mail still accepted.
+    /// Whether login is refused. Mail is still accepted.
     pub disabled: bool,
-    /// Delegates cannot open it.
+    /// Whether delegates are denied access.
     pub locked: bool,
-    /// Where its mailboxes are.
+    /// The shard that holds the mailboxes.
     pub shard: Option<ShardId>,
-    /// Where its mail is sent on to.
-    pub redirection: Option<Box<Redirection>>,
-    /// Its members, when it is a group.
+    /// The account's forward.
+    pub forwarding: Option<Box<Forwarding>>,
+    /// The members, if the account is a group.
     pub group: Option<Box<Group>>,
-    /// By the log's time, milliseconds since 1970.
+    /// The creation time: log time, in milliseconds since the Unix epoch.
     pub created_ms: u64,
-    /// When the password was set, likewise; 0 for never.
+    /// When the password was set, in log time; 0 for never.
     pub password_ms: u64,
 }
 
 impl Account {
-    /// The destinations that act now: of the group, then of the redirection.
+    /// The active destinations: group members first, then those of the forward.
     pub(crate) fn passes_to(&self) -> impl Iterator<Item = (&Destination, Pass)> {
         let group = self.group.as_deref().filter(|_| self.services.group);
-        let redirection = self.redirection.as_deref().filter(|_| self.services.redirect);
+        let forwarding = self.forwarding.as_deref().filter(|_| self.services.redirect);
         let members = group.into_iter().flat_map(|g| g.members.iter().map(|m| (m, Pass::Group)));
-        members.chain(redirection.into_iter().flat_map(|r| r.to.iter().map(|d| (d, Pass::Redirection))))
+        members.chain(forwarding.into_iter().flat_map(|r| r.to.iter().map(|d| (d, Pass::Forwarding))))
     }
 
-    /// Whether its own mailbox takes a copy of what comes in.
+    /// Whether incoming mail is delivered to the account's own mailbox.
     pub(crate) fn keeps(&self) -> bool {
         let group = self.group.as_deref().filter(|g| self.services.group && !g.members.is_empty());
-        let redirection = self.redirection.as_deref().filter(|r| self.services.redirect && !r.to.is_empty());
-        let passes = group.is_some() || redirection.is_some();
-        let copy = group.is_some_and(|g| g.keep_copy) || redirection.is_some_and(|r| r.keep_copy);
+        let forwarding = self.forwarding.as_deref().filter(|r| self.services.redirect && !r.to.is_empty());
+        let passes = group.is_some() || forwarding.is_some();
+        let copy = group.is_some_and(|g| g.keep_copy) || forwarding.is_some_and(|r| r.keep_copy);
         self.services.mailbox && (!passes || copy)
     }
 }
 
-/// Which part of an account passes mail on.
+/// The feature through which an account passes mail on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Pass {
     Group,
-    Redirection,
+    Forwarding,
 }
 
-/// How an alias treats mail (SPEC D-6).
+/// The delivery options of an alias.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct AliasOptions {
-    /// Also to the account that has the alias's name as an address.
+    /// Also deliver to the account that has the same address.
     pub deliver_locally: bool,
-    /// Mail is refused.
+    /// Reject all mail.
     pub bounce: bool,
-    /// Also to every account of the domain.
+    /// Also deliver to every account of the domain.
     pub everyone: bool,
 }
 
-/// An alias (SPEC D-6).
+/// An address that delivers to a list of destinations.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Alias {
-    /// Its identifier.
+    /// The alias ID.
     pub id: AliasId,
-    /// The domain of its name.
+    /// The domain of the address.
     pub domain: DomainId,
-    /// Its name, compared in lower case.
+    /// The local part. Comparison ignores case.
     pub local: LocalPart,
-    /// May be empty when an option says what to do.
+    /// The destinations, which may be empty if an option is set.
     pub destinations: Vec<Destination>,
-    /// The options.
+    /// The delivery options.
     pub options: AliasOptions,
-    /// By the log's time, milliseconds since 1970.
+    /// The creation time: log time, in milliseconds since the Unix epoch.
     pub created_ms: u64,
 }
 
@@ -311,7 +310,7 @@ pub(crate) fn is_default_name(local: &LocalPart) -> bool {
     DEFAULT_ADDRESSES.contains(&local.folded().as_str())
 }
 
-/// The counter of a prefix; stays when its domain goes, so that no username comes twice.
+/// The username counter of a prefix. It outlives its domain, so that no username is reused.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Prefix {
     pub(crate) name: String,
@@ -319,7 +318,7 @@ pub(crate) struct Prefix {
     pub(crate) domain: Option<DomainId>,
 }
 
-/// The identifiers that come next.
+/// The next ID of each kind.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Counters {
     pub(crate) plan: u32,
@@ -327,7 +326,7 @@ pub(crate) struct Counters {
     pub(crate) account: u64,
     pub(crate) alias: u64,
     pub(crate) audit: u64,
-    /// Audit entries before this time of the log have been removed.
+    /// Audit entries before this log time have been deleted.
     pub(crate) audit_from_ms: u64,
 }
 
@@ -340,11 +339,11 @@ impl Default for Counters {
 /// Settings that all nodes must agree on.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Settings {
-    /// How long audit entries are kept, in days (400).
+    /// The retention of audit entries, in days (default 400).
     pub audit_days: u32,
-    /// What parts a user's name from a detail in `user+detail@` (RFC 5233); `None` switches it off.
+    /// The recipient delimiter in `user+detail@` (RFC 5233); `None` disables subaddressing.
     pub detail_separator: Option<char>,
-    /// Whose `postmaster` gets mail to `postmaster` without a domain; the oldest domain when not set.
+    /// The domain that receives mail to `postmaster` without a domain; by default the oldest.
     pub postmaster_domain: Option<DomainId>,
 }
 

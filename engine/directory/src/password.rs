@@ -1,7 +1,8 @@
-//! Passwords (SPEC D-12): rules, hashing (Argon2id, RFC 9106), checking, and random ones.
+//! Password rules, hashing with Argon2id (RFC 9106), verification and generation.
 //!
-//! All of this is slow on purpose or random, so it happens outside of [`crate::Directory::apply`], on
-//! a thread that may block: commands carry the hash. An unknown user costs the same time as a known one.
+//! Hashing is slow and random, so it runs on a blocking thread and never in
+//! [`crate::Directory::apply`]; commands carry only the hash. Verification takes the same time for
+//! unknown and known users.
 
 use argon2::password_hash::{Output, PasswordHasher, SaltString};
 use argon2::{Algorithm, Argon2, Block, Params, Version};
@@ -12,30 +13,32 @@ use std::fmt;
 use std::sync::Arc;
 use unicode_normalization::UnicodeNormalization;
 
-/// The fewest characters of a password.
+/// The minimum length of a password, in characters.
 pub const PASSWORD_MIN_CHARS: usize = 8;
-/// The most bytes of a password that is looked at at all.
+/// The maximum length of a password, in bytes.
 pub const PASSWORD_MAX_BYTES: usize = 256;
-/// Length of a random password in characters: some 95 bits.
+/// The length of a generated password, which gives about 95 bits of entropy.
 const RANDOM_CHARS: usize = 19;
-/// Letters and digits that cannot be taken for one another; 32 of them, so a byte's low bits choose evenly.
+/// Letters and digits that are hard to confuse. There are 32, so five random bits select one
+/// without bias.
 const RANDOM_ALPHABET: &[u8; 32] = b"abcdefghijkmnpqrstuvwxyz23456789";
-/// Working memories that are kept for the next check. An allocator would not give their pages back, and
-/// would keep some for each thread that ever checked a password.
-const MEMORIES_KEPT: usize = 2;
+/// The number of pooled Argon2 buffers. Without a pool, the allocator would retain a buffer for
+/// every thread that ever verified a password.
+const POOLED_BUFFERS: usize = 2;
 const COMMON: &str = include_str!("../data/common-passwords.txt");
 
-/// An Argon2id hash in PHC form. Is shown nowhere, in no log either.
+/// An Argon2id hash in PHC string format. `Debug` does not reveal it.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PasswordHash(Box<str>);
 
 impl PasswordHash {
-    /// Takes a hash that was made elsewhere; [`PasswordHash::is_valid`] is asked when it is set.
+    /// Wraps a PHC string without checking it. The directory calls [`PasswordHash::is_valid`] when
+    /// it is set.
     pub fn new(phc: &str) -> PasswordHash {
         PasswordHash(phc.into())
     }
 
-    /// True for Argon2id in PHC form.
+    /// Whether this is a complete Argon2id hash in PHC string format.
     pub fn is_valid(&self) -> bool {
         self.0.len() <= 512
             && argon2::PasswordHash::new(&self.0).is_ok_and(|parsed| {
@@ -55,34 +58,34 @@ impl fmt::Debug for PasswordHash {
     }
 }
 
-/// What is wrong with a password that somebody wants to set.
+/// The rule that a new password violates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PasswordProblem {
-    /// Under [`PASSWORD_MIN_CHARS`].
-    #[error("a password has at least 8 characters")]
+    /// Shorter than [`PASSWORD_MIN_CHARS`].
+    #[error("the password must have at least 8 characters")]
     TooShort,
-    /// Over [`PASSWORD_MAX_BYTES`].
-    #[error("a password has at most 256 bytes")]
+    /// Longer than [`PASSWORD_MAX_BYTES`].
+    #[error("the password must have at most 256 bytes")]
     TooLong,
-    /// No letter.
-    #[error("a password has at least one letter")]
+    /// Contains no letter.
+    #[error("the password must contain at least one letter")]
     NoLetter,
-    /// No digit.
-    #[error("a password has at least one digit")]
+    /// Contains no digit.
+    #[error("the password must contain at least one digit")]
     NoDigit,
-    /// Characters that cannot be typed.
-    #[error("a password has no control characters")]
+    /// Contains a control character.
+    #[error("the password must not contain control characters")]
     Control,
-    /// The username, or an address of the account.
+    /// Equals the username or an address of the account.
     #[error("the password must not be the username or the address")]
     IsUsername,
-    /// In the list.
-    #[error("this password is one of the most common ones")]
+    /// Is on the list of common passwords.
+    #[error("the password is too common; choose another one")]
     Common,
 }
 
 impl PasswordProblem {
-    /// A stable word for programs.
+    /// A stable error code for API clients.
     pub fn code(self) -> &'static str {
         match self {
             PasswordProblem::TooShort => "password-too-short",
@@ -96,8 +99,10 @@ impl PasswordProblem {
     }
 }
 
-/// Holds a new password against the rules. `names` are the account's addresses (and their local
-/// parts), which it must not be either.
+/// Checks a new password. `names` are the account's addresses and their local parts.
+///
+/// # Errors
+/// The first rule that the password violates.
 pub fn check_rules(
     password: &str,
     username: Option<&Username>,
@@ -113,7 +118,7 @@ pub fn check_rules(
     if password.chars().any(char::is_control) {
         return Err(PasswordProblem::Control);
     }
-    // Common ones are named as such, also those that the other rules would catch.
+    // These checks come before the character rules, because their errors are more helpful.
     let lower = password.to_lowercase();
     if username.is_some_and(|name| lower == name.as_str()) || names.iter().any(|n| n.to_lowercase() == lower)
     {
@@ -131,21 +136,20 @@ pub fn check_rules(
     Ok(())
 }
 
-/// One form for what different keyboards make of the same password (RFC 8265 §4.2: other spaces
-/// become the common one, then NFC).
+/// Normalizes a password (RFC 8265 §4.2): maps spaces to ASCII space, then applies NFC.
 fn prepare(password: &str) -> String {
     let space = |c: char| if c.is_whitespace() && !c.is_control() { ' ' } else { c };
     password.chars().map(space).nfc().collect()
 }
 
-/// How much work a hash is.
+/// The cost parameters of Argon2 (RFC 9106 §3.1).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Parameters {
     /// Memory in KiB.
     pub memory_kib: u32,
-    /// Passes over it.
+    /// The number of passes over the memory.
     pub passes: u32,
-    /// Lanes.
+    /// The degree of parallelism.
     pub lanes: u32,
 }
 
@@ -162,25 +166,25 @@ pub enum HashError {
     /// The parameters are out of range (RFC 9106 §3.1).
     #[error("the parameters of Argon2 are out of range: {0}")]
     Parameters(argon2::Error),
-    /// The system gave no random bytes.
-    #[error("the system gave no random bytes: {0}")]
+    /// The operating system's random number generator failed.
+    #[error("the random number generator failed: {0}")]
     Random(getrandom::Error),
     /// Argon2 failed.
     #[error("the password could not be hashed: {0}")]
     Hash(argon2::password_hash::Error),
-    /// Over [`PASSWORD_MAX_BYTES`].
-    #[error("a password has at most 256 bytes")]
+    /// Longer than [`PASSWORD_MAX_BYTES`].
+    #[error("the password must have at most 256 bytes")]
     TooLong,
 }
 
-/// Makes and checks hashes with one set of parameters.
+/// Hashes and verifies passwords with one set of parameters.
 #[derive(Clone)]
 pub struct Hasher {
     argon2: Argon2<'static>,
     parameters: Parameters,
-    /// The hash that the password of an unknown user is held against.
+    /// The hash against which the passwords of unknown users are verified.
     dummy: PasswordHash,
-    memories: Arc<ArrayQueue<Vec<Block>>>,
+    buffers: Arc<ArrayQueue<Vec<Block>>>,
 }
 
 impl fmt::Debug for Hasher {
@@ -190,7 +194,10 @@ impl fmt::Debug for Hasher {
 }
 
 impl Hasher {
-    /// Takes the time of one hash.
+    /// Creates a hasher. Blocks for the duration of one hash.
+    ///
+    /// # Errors
+    /// [`HashError::Parameters`] if the parameters are out of range; otherwise as [`Hasher::hash`].
     pub fn new(parameters: Parameters) -> Result<Hasher, HashError> {
         let params = Params::new(parameters.memory_kib, parameters.passes, parameters.lanes, None)
             .map_err(HashError::Parameters)?;
@@ -199,13 +206,16 @@ impl Hasher {
             argon2,
             parameters,
             dummy: PasswordHash::new(""),
-            memories: Arc::new(ArrayQueue::new(MEMORIES_KEPT)),
+            buffers: Arc::new(ArrayQueue::new(POOLED_BUFFERS)),
         };
         hasher.dummy = hasher.hash(&random()?)?;
         Ok(hasher)
     }
 
-    /// Hashes a password with a random salt; does not look at the rules. Blocks for the time of one hash.
+    /// Hashes a password with a random salt, without checking the rules. Blocks while hashing.
+    ///
+    /// # Errors
+    /// If the password is too long, or if the random number generator or Argon2 fails.
     pub fn hash(&self, password: &str) -> Result<PasswordHash, HashError> {
         if password.len() > PASSWORD_MAX_BYTES {
             return Err(HashError::TooLong);
@@ -217,8 +227,8 @@ impl Hasher {
         Ok(PasswordHash::new(&hash.to_string()))
     }
 
-    /// Whether the password is the one of the hash. `None` (unknown user, or no password) takes as long
-    /// and is always false. Blocks for the time of one hash.
+    /// Whether the password matches the hash. With `None` (unknown user or no password) the result
+    /// is false, but takes as long. Blocks while hashing.
     pub fn verify(&self, hash: Option<&PasswordHash>, password: &str) -> bool {
         let too_long = password.len() > PASSWORD_MAX_BYTES;
         let prepared = if too_long { String::new() } else { prepare(password) };
@@ -232,7 +242,7 @@ impl Hasher {
         }
     }
 
-    /// Computes the hash again, in memory that is used again; `None` for a hash that cannot be read.
+    /// Recomputes the hash in a pooled buffer; `None` if the hash cannot be parsed.
     fn is_of(&self, hash: &PasswordHash, password: &[u8]) -> Option<bool> {
         let parsed = argon2::PasswordHash::new(hash.as_str()).ok()?;
         let algorithm = Algorithm::try_from(parsed.algorithm).ok()?;
@@ -242,7 +252,7 @@ impl Hasher {
         let mut salt = [0; 64];
         let salt = parsed.salt?.decode_b64(&mut salt).ok()?;
         let blocks = params.block_count();
-        let mut memory = self.memories.pop().unwrap_or_default();
+        let mut memory = self.buffers.pop().unwrap_or_default();
         memory.resize(memory.len().max(blocks), Block::new());
         let argon2 = Argon2::new(algorithm, version, params);
         let computed = Output::init_with(expected.len(), |out| {
@@ -251,13 +261,13 @@ impl Hasher {
         });
         // A buffer is freed if it grew for a hash with larger parameters, or if the pool is full.
         if memory.len() <= self.argon2.params().block_count() {
-            drop(self.memories.push(memory));
+            drop(self.buffers.push(memory));
         }
         // Compares in constant time.
         Some(computed.ok()? == expected)
     }
 
-    /// True when a hash was made with other parameters: set it again after the next good login.
+    /// Whether a hash has other parameters, and should be replaced after the next successful login.
     pub fn is_outdated(&self, hash: &PasswordHash) -> bool {
         let wanted = (self.parameters.memory_kib, self.parameters.passes, self.parameters.lanes);
         let made_with = argon2::PasswordHash::new(hash.as_str()).ok().and_then(|h| Params::try_from(&h).ok());
@@ -265,7 +275,10 @@ impl Hasher {
     }
 }
 
-/// A random password that keeps the rules, in groups that can be read out (`abcd-efgh-…`).
+/// Generates a password that satisfies the rules, such as `abcde-fghij-kmnp2-qrst`.
+///
+/// # Errors
+/// [`HashError::Random`] if the random number generator fails.
 pub fn random() -> Result<String, HashError> {
     loop {
         let mut bytes = [0; RANDOM_CHARS];
@@ -288,7 +301,7 @@ pub fn random() -> Result<String, HashError> {
 mod tests {
     use super::*;
 
-    /// Little work, for tests.
+    /// A hasher with minimal cost.
     fn quick() -> Hasher {
         Hasher::new(Parameters { memory_kib: 8, passes: 1, lanes: 1 }).unwrap()
     }

@@ -1,9 +1,9 @@
-//! Where the replicas of shards go: pure functions, which give the same for the same on every node.
+//! Computes where the replicas of shards should be. The functions are pure and deterministic.
 //!
-//! A plan is the cheapest one by [`Cost`]: first no two replicas of a shard in one failure domain, then
-//! equal numbers on all nodes, then few replicas moved. It is found as a flow of least cost (shard, its
-//! failure domain, node): from a plan that is near by, round after round of replicas is shifted along a
-//! cycle that makes it cheaper; where there is none, no plan is cheaper. So planning again changes nothing.
+//! The plan minimizes [`Cost`]: first replicas that share a zone, then uneven load, then moved
+//! replicas. This is a minimum-cost flow from shards through zones to nodes, solved by cancelling
+//! negative cycles from a plan close to the current placement. Planning again therefore changes
+//! nothing.
 
 use crate::cluster::{ClusterNode, NodeState};
 use estafette_raft::NodeId;
@@ -11,27 +11,27 @@ use estafette_types::ShardId;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Add;
 
-/// Shards of a cluster at most.
+/// The most shards in a cluster.
 pub(crate) const SHARDS_MAX: usize = 4_096;
-/// Improvements of a plan; what is reached by then is a plan too, if not the cheapest.
+/// The most cycles that are cancelled. The plan at that point is valid, though perhaps not optimal.
 const ROUNDS_MAX: usize = 10_000;
 
-/// How many shards a cluster of so many nodes is to have, `each` for every node; never fewer than it has.
+/// The desired number of shards: `each` per node, but never fewer than `present`.
 pub fn shards_wanted(nodes: usize, each: u32, present: usize) -> usize {
     nodes.saturating_mul(usize::try_from(each).unwrap_or(SHARDS_MAX)).min(SHARDS_MAX).max(present)
 }
 
-/// One change of the members of a group.
+/// One membership change of a Raft group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Step {
-    /// Takes a node in.
+    /// Adds a node.
     Add(NodeId),
-    /// Lets a node go.
+    /// Removes a node.
     Remove(NodeId),
 }
 
-/// The next change on the way from one set of members to another; `None` when there is nothing to do. For
-/// each that goes, one comes first: there are never fewer than are wanted, and one more at most.
+/// The next membership change from `present` towards `wanted`; `None` if there is none. A node is
+/// added before another is removed, so a replacement never lowers the number of replicas.
 pub fn next_step(present: &[NodeId], wanted: &[NodeId]) -> Option<Step> {
     let coming = wanted.iter().find(|node| !present.contains(node)).copied().map(Step::Add);
     let going = present.iter().find(|node| !wanted.contains(node)).copied().map(Step::Remove);
@@ -44,49 +44,48 @@ pub fn next_step(present: &[NodeId], wanted: &[NodeId]) -> Option<Step> {
     }
 }
 
-/// Where each shard is to be: on `replicas` active nodes (one at least), or on all where there are fewer.
-/// What can stay of `present` (where they are, or are on their way to) comes first in its order. Without
-/// an active node there is no plan, for no shard.
+/// Places each shard on `replicas` active nodes, or on all of them if there are fewer. Replicas
+/// that stay from `present` come first, in their old order. The plan is empty if no node is active.
 pub fn plan_placement<'a>(
     nodes: impl IntoIterator<Item = &'a ClusterNode>,
     shards: &[ShardId],
     present: &BTreeMap<ShardId, Vec<NodeId>>,
     replicas: usize,
 ) -> BTreeMap<ShardId, Vec<NodeId>> {
-    let mut board = Board::new(nodes, shards, present);
-    if board.spots.is_empty() {
+    let mut planner = Planner::new(nodes, shards, present);
+    if planner.candidates.is_empty() {
         return BTreeMap::new();
     }
-    board.settle(replicas.clamp(1, board.spots.len()));
+    planner.initial_plan(replicas.clamp(1, planner.candidates.len()));
     for _ in 0..ROUNDS_MAX {
-        let edges = board.edges();
-        let Some(cycle) = cheaper_cycle(&edges, board.vertices()) else { break };
-        cycle.into_iter().filter_map(|edge| edge.shift).for_each(|shift| board.apply(shift));
+        let edges = planner.edges();
+        let Some(cycle) = negative_cycle(&edges, planner.vertices()) else { break };
+        cycle.into_iter().filter_map(|edge| edge.shift).for_each(|shift| planner.apply(shift));
     }
-    board.plan(present)
+    planner.plan(present)
 }
 
 /// An active node.
-struct Spot {
+struct Candidate {
     id: NodeId,
     domain: usize,
     load: i64,
 }
 
-/// A shard and the spots that it has, by their place in the list.
-struct Seat {
+/// A shard with its old and planned nodes, as indexes into the list of nodes.
+struct ShardPlan {
     shard: ShardId,
     before: BTreeSet<usize>,
     held: BTreeSet<usize>,
 }
 
-struct Board {
-    spots: Vec<Spot>,
+struct Planner {
+    candidates: Vec<Candidate>,
     domains: usize,
-    seats: Vec<Seat>,
+    plans: Vec<ShardPlan>,
 }
 
-/// Compared from the first to the last.
+/// The cost of a plan, compared lexicographically.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 struct Cost {
     /// Pairs of replicas of a shard in the same failure domain.
@@ -108,15 +107,15 @@ impl Add for Cost {
     }
 }
 
-/// A replica given or taken.
+/// Adds or removes one replica.
 #[derive(Clone, Copy)]
 struct Shift {
-    seat: usize,
-    spot: usize,
+    shard_plan: usize,
+    candidate: usize,
     given: bool,
 }
 
-/// What one replica more, or less, on a way costs.
+/// An edge of the residual graph, with the marginal cost of one replica.
 struct Edge {
     from: usize,
     to: usize,
@@ -124,49 +123,53 @@ struct Edge {
     shift: Option<Shift>,
 }
 
-impl Board {
+impl Planner {
     fn new<'a>(
         nodes: impl IntoIterator<Item = &'a ClusterNode>,
         shards: &[ShardId],
         present: &BTreeMap<ShardId, Vec<NodeId>>,
-    ) -> Board {
+    ) -> Planner {
         let active: BTreeMap<NodeId, &ClusterNode> = nodes
             .into_iter()
             .filter(|node| node.state == NodeState::Active)
             .map(|node| (node.id, node))
             .collect();
-        // A node without a label is a domain of its own.
-        let domain = |node: &ClusterNode| match node.label.is_empty() {
+        // A node without a zone is a failure domain of its own.
+        let domain = |node: &ClusterNode| match node.zone.is_empty() {
             true => (String::new(), Some(node.id)),
-            false => (node.label.clone(), None),
+            false => (node.zone.clone(), None),
         };
         let names: BTreeSet<_> = active.values().map(|node| domain(node)).collect();
         let numbers: BTreeMap<_, usize> = names.into_iter().zip(0..).collect();
-        let spot = |node: &ClusterNode| Spot {
+        let candidate = |node: &ClusterNode| Candidate {
             id: node.id,
             domain: numbers.get(&domain(node)).copied().unwrap_or_default(),
             load: 0,
         };
         let places: BTreeMap<NodeId, usize> = active.keys().copied().zip(0..).collect();
-        let seat = |shard: &ShardId| {
+        let shard_plan = |shard: &ShardId| {
             let nodes = present.get(shard).into_iter().flatten();
             let before = nodes.filter_map(|node| places.get(node).copied()).collect();
-            Seat { shard: *shard, before, held: BTreeSet::new() }
+            ShardPlan { shard: *shard, before, held: BTreeSet::new() }
         };
-        Board {
-            spots: active.values().map(|node| spot(node)).collect(),
+        Planner {
+            candidates: active.values().map(|node| candidate(node)).collect(),
             domains: numbers.len(),
-            seats: shards.iter().map(seat).collect(),
+            plans: shards.iter().map(shard_plan).collect(),
         }
     }
 
-    /// A plan that is near by: what is there stays, what is missing goes where there is least.
-    fn settle(&mut self, replicas: usize) {
-        for place in 0..self.seats.len() {
-            let before = self.seats.get(place).map(|seat| seat.before.clone()).unwrap_or_default();
-            before.into_iter().for_each(|spot| self.apply(Shift { seat: place, spot, given: true }));
+    /// Builds the initial plan: existing replicas stay, and missing ones go to the least loaded
+    /// nodes.
+    fn initial_plan(&mut self, replicas: usize) {
+        for place in 0..self.plans.len() {
+            let before =
+                self.plans.get(place).map(|shard_plan| shard_plan.before.clone()).unwrap_or_default();
+            before
+                .into_iter()
+                .for_each(|candidate| self.apply(Shift { shard_plan: place, candidate, given: true }));
         }
-        for place in 0..self.seats.len() {
+        for place in 0..self.plans.len() {
             while let Some(shift) = self.missing_or_surplus(place, replicas) {
                 self.apply(shift);
             }
@@ -174,75 +177,82 @@ impl Board {
     }
 
     fn missing_or_surplus(&self, place: usize, replicas: usize) -> Option<Shift> {
-        let seat = self.seats.get(place)?;
-        let crowd = |spot: &Spot| self.in_domain(seat, spot.domain);
-        let spots = self.spots.iter().enumerate();
-        let (spot, given) = match seat.held.len().cmp(&replicas) {
+        let shard_plan = self.plans.get(place)?;
+        let in_zone = |candidate: &Candidate| self.in_domain(shard_plan, candidate.domain);
+        let candidates = self.candidates.iter().enumerate();
+        let (candidate, given) = match shard_plan.held.len().cmp(&replicas) {
             std::cmp::Ordering::Equal => return None,
             std::cmp::Ordering::Less => {
-                let free = spots.filter(|(number, _)| !seat.held.contains(number));
-                (free.min_by_key(|(number, spot)| (crowd(spot), spot.load, *number))?, true)
+                let free = candidates.filter(|(number, _)| !shard_plan.held.contains(number));
+                (free.min_by_key(|(number, candidate)| (in_zone(candidate), candidate.load, *number))?, true)
             }
             std::cmp::Ordering::Greater => {
-                let held = spots.filter(|(number, _)| seat.held.contains(number));
-                (held.max_by_key(|(number, spot)| (crowd(spot), spot.load, *number))?, false)
+                let held = candidates.filter(|(number, _)| shard_plan.held.contains(number));
+                (held.max_by_key(|(number, candidate)| (in_zone(candidate), candidate.load, *number))?, false)
             }
         };
-        Some(Shift { seat: place, spot: spot.0, given })
+        Some(Shift { shard_plan: place, candidate: candidate.0, given })
     }
 
-    /// Replicas of a shard in a failure domain.
-    fn in_domain(&self, seat: &Seat, domain: usize) -> i64 {
-        let held = seat.held.iter().filter_map(|number| self.spots.get(*number));
-        held.map(|spot| i64::from(spot.domain == domain)).sum()
+    /// Counts a shard's replicas in a failure domain.
+    fn in_domain(&self, shard_plan: &ShardPlan, domain: usize) -> i64 {
+        let held = shard_plan.held.iter().filter_map(|number| self.candidates.get(*number));
+        held.map(|candidate| i64::from(candidate.domain == domain)).sum()
     }
 
-    fn apply(&mut self, Shift { seat, spot, given }: Shift) {
-        let (Some(seat), Some(node)) = (self.seats.get_mut(seat), self.spots.get_mut(spot)) else { return };
-        let changed = if given { seat.held.insert(spot) } else { seat.held.remove(&spot) };
+    fn apply(&mut self, Shift { shard_plan, candidate, given }: Shift) {
+        let (Some(shard_plan), Some(node)) =
+            (self.plans.get_mut(shard_plan), self.candidates.get_mut(candidate))
+        else {
+            return;
+        };
+        let changed =
+            if given { shard_plan.held.insert(candidate) } else { shard_plan.held.remove(&candidate) };
         if changed {
             node.load += if given { 1 } else { -1 };
         }
     }
 
-    /// Vertices are numbered: the pool of all loads, the shards, the domains of each shard, the spots.
+    /// The vertices are, in order: the sink, the shards, each shard's failure domains, and the
+    /// nodes.
     fn vertices(&self) -> usize {
-        self.spot_vertex(self.spots.len())
+        self.candidate_vertex(self.candidates.len())
     }
 
-    fn domain_vertex(&self, seat: usize, domain: usize) -> usize {
-        1 + self.seats.len() + seat * self.domains + domain
+    fn domain_vertex(&self, shard_plan: usize, domain: usize) -> usize {
+        1 + self.plans.len() + shard_plan * self.domains + domain
     }
 
-    fn spot_vertex(&self, spot: usize) -> usize {
-        self.domain_vertex(self.seats.len(), spot)
+    fn candidate_vertex(&self, candidate: usize) -> usize {
+        self.domain_vertex(self.plans.len(), candidate)
     }
 
-    /// What one replica more or less costs, everywhere. A cycle of edges moves replicas and makes none.
+    /// Builds the residual graph. A cycle in it moves replicas without changing their number.
     fn edges(&self) -> Vec<Edge> {
         const POOL: usize = 0;
         let mut edges = Vec::new();
         let mut link = |from, to, cost, shift| edges.push(Edge { from, to, cost, shift });
-        for (number, spot) in self.spots.iter().enumerate() {
-            let (vertex, load) = (self.spot_vertex(number), spot.load);
+        for (number, candidate) in self.candidates.iter().enumerate() {
+            let (vertex, load) = (self.candidate_vertex(number), candidate.load);
             link(vertex, POOL, Cost { uneven: 2 * load + 1, ..Cost::default() }, None);
             if load > 0 {
                 link(POOL, vertex, Cost { uneven: 1 - 2 * load, ..Cost::default() }, None);
             }
         }
-        for (place, seat) in self.seats.iter().enumerate() {
+        for (place, shard_plan) in self.plans.iter().enumerate() {
             for domain in 0..self.domains {
-                let (vertex, shared) = (self.domain_vertex(place, domain), self.in_domain(seat, domain));
+                let (vertex, shared) =
+                    (self.domain_vertex(place, domain), self.in_domain(shard_plan, domain));
                 link(1 + place, vertex, Cost { shared, ..Cost::default() }, None);
                 if shared > 0 {
                     link(vertex, 1 + place, Cost { shared: 1 - shared, ..Cost::default() }, None);
                 }
             }
-            for (spot, Spot { domain, .. }) in self.spots.iter().enumerate() {
-                let (domain, vertex) = (self.domain_vertex(place, *domain), self.spot_vertex(spot));
-                let moved = i64::from(!seat.before.contains(&spot));
-                let shift = |given| Some(Shift { seat: place, spot, given });
-                if seat.held.contains(&spot) {
+            for (candidate, Candidate { domain, .. }) in self.candidates.iter().enumerate() {
+                let (domain, vertex) = (self.domain_vertex(place, *domain), self.candidate_vertex(candidate));
+                let moved = i64::from(!shard_plan.before.contains(&candidate));
+                let shift = |given| Some(Shift { shard_plan: place, candidate, given });
+                if shard_plan.held.contains(&candidate) {
                     link(vertex, domain, Cost { moved: -moved, ..Cost::default() }, shift(false));
                 } else {
                     link(domain, vertex, Cost { moved, ..Cost::default() }, shift(true));
@@ -253,19 +263,19 @@ impl Board {
     }
 
     fn plan(&self, present: &BTreeMap<ShardId, Vec<NodeId>>) -> BTreeMap<ShardId, Vec<NodeId>> {
-        let nodes = |seat: &Seat| {
-            let before = present.get(&seat.shard).map(Vec::as_slice).unwrap_or_default();
-            let held = seat.held.iter().filter_map(|number| self.spots.get(*number));
-            let mut nodes: Vec<NodeId> = held.map(|spot| spot.id).collect();
+        let nodes = |shard_plan: &ShardPlan| {
+            let before = present.get(&shard_plan.shard).map(Vec::as_slice).unwrap_or_default();
+            let held = shard_plan.held.iter().filter_map(|number| self.candidates.get(*number));
+            let mut nodes: Vec<NodeId> = held.map(|candidate| candidate.id).collect();
             nodes.sort_by_key(|node| before.iter().position(|id| id == node).unwrap_or(before.len()));
             nodes
         };
-        self.seats.iter().map(|seat| (seat.shard, nodes(seat))).collect()
+        self.plans.iter().map(|shard_plan| (shard_plan.shard, nodes(shard_plan))).collect()
     }
 }
 
-/// A cycle of edges that costs less than nothing (Bellman and Ford); `None` when there is none.
-fn cheaper_cycle(edges: &[Edge], vertices: usize) -> Option<Vec<&Edge>> {
+/// Finds a cycle of negative cost with the Bellman-Ford algorithm.
+fn negative_cycle(edges: &[Edge], vertices: usize) -> Option<Vec<&Edge>> {
     let mut costs = vec![Cost::default(); vertices];
     let mut last: Vec<Option<&Edge>> = vec![None; vertices];
     for _ in 0..=vertices {
@@ -288,10 +298,10 @@ fn cheaper_cycle(edges: &[Edge], vertices: usize) -> Option<Vec<&Edge>> {
     None
 }
 
-/// The edges of a cycle, when the last edges towards the vertices have one.
+/// Finds a cycle among the predecessor edges.
 fn cycle_among<'a>(last: &[Option<&'a Edge>]) -> Option<Vec<&'a Edge>> {
     let edge_to = |vertex: usize| last.get(vertex).copied().flatten();
-    // By which walk a vertex was seen first: a walk that comes to one of its own has gone round.
+    // The walk that first visited each vertex. A walk that meets its own mark has found a cycle.
     let mut seen: Vec<Option<usize>> = vec![None; last.len()];
     for start in 0..last.len() {
         let mut vertex = start;

@@ -1,4 +1,6 @@
-//! Why a command is refused: a closed list, with words for people and codes for programs.
+//! The reasons for refusing a command, each with a message and a stable code.
+//!
+//! Refusals are stored as responses of log entries, so new variants go at the end.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -11,7 +13,7 @@ pub enum LimitKind {
     Mailboxes,
     /// Sum of quotas in bytes.
     Storage,
-    /// Number of sub-domains.
+    /// Number of subdomains.
     Subdomains,
     /// Number of aliases.
     Aliases,
@@ -22,7 +24,7 @@ impl fmt::Display for LimitKind {
         f.write_str(match self {
             LimitKind::Mailboxes => "mailboxes",
             LimitKind::Storage => "bytes of storage",
-            LimitKind::Subdomains => "sub-domains",
+            LimitKind::Subdomains => "subdomains",
             LimitKind::Aliases => "aliases",
         })
     }
@@ -31,244 +33,242 @@ impl fmt::Display for LimitKind {
 /// Why a command was refused. The directory is unchanged.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub enum Refusal {
-    /// No plan has this identifier or name.
-    #[error("there is no such plan")]
+    /// No plan has this ID or name.
+    #[error("no such plan")]
     UnknownPlan,
-    /// No domain has this identifier or name.
-    #[error("there is no such domain")]
+    /// No domain has this ID or name.
+    #[error("no such domain")]
     UnknownDomain,
-    /// No account has this identifier, username or address.
-    #[error("there is no such account")]
+    /// No account has this ID, username or address.
+    #[error("no such account")]
     UnknownAccount,
-    /// No alias has this identifier or address.
-    #[error("there is no such alias")]
+    /// No alias has this ID or address.
+    #[error("no such alias")]
     UnknownAlias,
     /// The account does not have this address.
     #[error("the account does not have the address {address}")]
     UnknownAddress {
-        /// Its local part.
+        /// The local part.
         address: String,
     },
     /// The shard is not in the list of shards.
-    #[error("there is no shard {shard}")]
+    #[error("shard {shard} does not exist")]
     UnknownShard {
         /// The shard.
         shard: u32,
     },
-    /// A destination is neither a username here nor an address.
-    #[error("'{text}' is neither a username here nor a mail address")]
+    /// A destination is neither a local username nor an address.
+    #[error("'{text}' is neither a local username nor an email address")]
     UnknownDestination {
-        /// What was given.
+        /// The rejected text.
         text: String,
     },
-    /// The name belongs to something else.
-    #[error("the name {name} is taken")]
+    /// The name or address is already in use.
+    #[error("{name} is already in use")]
     NameTaken {
         /// The name.
         name: String,
     },
     /// The prefix belongs to another domain.
-    #[error("the prefix {prefix} is taken")]
+    #[error("the username prefix {prefix} is already in use")]
     PrefixTaken {
         /// The prefix.
         prefix: String,
     },
-    /// No prefix.
-    #[error(
-        "a prefix has 1 to 32 lower case letters and digits, begins with a letter and ends with none of the digits"
-    )]
+    /// The prefix has an invalid form.
+    #[error("a prefix must have 1 to 32 lower-case letters and digits, and must start and end with a letter")]
     InvalidPrefix,
-    /// No name for an operator.
-    #[error("an operator's name does not end with a digit, so that it cannot be taken for an account's")]
+    /// The operator's name ends with a digit.
+    #[error("an operator's name must not end with a digit; such names are reserved for accounts")]
     InvalidOperatorName,
-    /// Not a name that a domain can have.
-    #[error("{name} cannot be a domain here")]
+    /// The name is an address literal.
+    #[error("{name} is not a valid domain name")]
     InvalidDomain {
         /// The name.
         name: String,
     },
-    /// A text is too long, is empty where it must not be, or has control characters.
-    #[error("{field} is empty, too long or has characters that are not allowed")]
+    /// A text is too long, is empty where that is not allowed, or contains control characters.
+    #[error("{field} is invalid: it is empty, too long or contains characters that are not allowed")]
     InvalidText {
-        /// Which field.
+        /// The field's name.
         field: String,
     },
-    /// The plan allows no more.
-    #[error("the plan allows {allowed} {limit}; {used} are used and {asked} more were asked for")]
+    /// The change would exceed a limit of the plan.
+    #[error("the plan allows {allowed} {limit}; {used} are in use and {asked} more were requested")]
     PlanLimit {
-        /// Of what.
+        /// The kind of limit.
         limit: LimitKind,
-        /// What the plan allows.
+        /// The plan's limit.
         allowed: u64,
-        /// What is used now.
+        /// The current usage.
         used: u64,
-        /// What was asked for beside it; `u64::MAX` for unlimited.
+        /// The requested increase; `u64::MAX` for an unlimited quota.
         asked: u64,
     },
-    /// The plan has domains.
-    #[error("{domains} domains have this plan")]
+    /// Domains still use the plan.
+    #[error("the plan is in use by {domains} domain(s); assign them another plan first")]
     PlanInUse {
-        /// How many.
+        /// The number of domains.
         domains: u32,
     },
-    /// The domain has sub-domains.
-    #[error("the domain has sub-domains; delete them first")]
+    /// The domain has subdomains.
+    #[error("the domain has subdomains; delete them first")]
     HasSubdomains,
-    /// A sub-domain's name does not end with that of the domain above, or that one is a sub-domain itself.
-    #[error("{name} cannot be a sub-domain of {parent}")]
+    /// The name is not below the parent, or the parent is itself a subdomain.
+    #[error("{name} cannot be a subdomain of {parent}")]
     NotSubdomain {
-        /// The name asked for.
+        /// The requested name.
         name: String,
-        /// The domain above.
+        /// The parent domain.
         parent: String,
     },
-    /// A sub-domain has no plan of its own.
-    #[error("a sub-domain lives within the plan of the domain above it")]
+    /// A subdomain cannot have its own plan.
+    #[error("a subdomain shares its parent's plan; change the parent's plan instead")]
     SubdomainPlan,
-    /// Mail would go round.
-    #[error("mail would go round in a loop: {}", path.join(" → "))]
+    /// The change would create a mail loop.
+    #[error("this would create a mail loop: {}", path.join(" → "))]
     AliasLoop {
-        /// Names along the loop; the first and the last are the same.
+        /// The names along the loop. The first and the last are equal.
         path: Vec<String>,
     },
-    /// The addresses reach too many others, or through too many steps.
-    #[error("this would lead to too many destinations or through too many steps")]
+    /// The address would expand to too many recipients, or through too many levels.
+    #[error("the address would expand to too many recipients or through too many levels")]
     TooManyTargets,
     /// A list is too long.
-    #[error("{field} can have at most {max}")]
+    #[error("too many {field}: the limit is {max}")]
     TooMany {
-        /// Which list.
+        /// The list's name.
         field: String,
-        /// Its longest.
+        /// The list's maximum length.
         max: u64,
     },
-    /// An alias or redirection without a destination or an option.
-    #[error("at least one destination is needed")]
+    /// An alias or forward would have no effect.
+    #[error("at least one destination is required")]
     NoDestinations,
     /// The primary address cannot be removed.
     #[error("the primary address cannot be removed; make another one primary first")]
     PrimaryAddress,
     /// A default address cannot be removed.
-    #[error("{name} must stay; it can lead elsewhere")]
+    #[error("{name} is a required address; change its destinations instead")]
     DefaultAddress {
-        /// Its local part.
+        /// The local part.
         name: String,
     },
     /// The account administers a domain.
-    #[error("the account administers {domain}; give that to another account first")]
+    #[error("the account administers {domain}; assign another administrator first")]
     AdministratorNeeded {
         /// The domain.
         domain: String,
     },
-    /// Nobody could run the cluster any more.
+    /// No operator could log in any more.
     #[error("this is the last operator who can log in")]
     LastOperator,
-    /// The account or alias is not of this domain or the domains above and below it.
-    #[error("it belongs to another domain")]
+    /// The account or alias belongs to an unrelated domain.
+    #[error("the account or alias belongs to another domain")]
     OtherDomain,
-    /// The account is an operator's, without addresses and mailboxes.
+    /// The account is an operator without a mailbox.
     #[error("this operator has no addresses and no mailbox")]
     NoMailbox,
-    /// Accounts are still in a shard that is to go.
+    /// A shard that is to be removed still has accounts.
     #[error("shard {shard} still has {accounts} accounts")]
     ShardInUse {
         /// The shard.
         shard: u32,
-        /// How many.
+        /// The number of accounts.
         accounts: u64,
     },
-    /// Not an Argon2id hash in PHC form.
+    /// The hash is not Argon2id in PHC string format.
     #[error("the password hash is not Argon2id in PHC form")]
     PasswordHash,
-    /// The actor has not the right.
-    #[error("you are not allowed to do this")]
+    /// The actor lacks the permission.
+    #[error("permission denied")]
     NotAllowed,
-    /// No running numbers or identifiers are left.
-    #[error("no numbers are left")]
+    /// No IDs or usernames are left.
+    #[error("no more IDs or usernames are available")]
     Exhausted,
-    /// The node belongs to a cluster.
-    #[error("this is a cluster already")]
+    /// The node already belongs to a cluster.
+    #[error("this node already belongs to a cluster")]
     IsCluster,
-    /// There is no cluster yet.
-    #[error("this is not a cluster yet; found one first")]
+    /// The node is standalone.
+    #[error("this node is not in a cluster; run `estafette cluster init` first")]
     NoCluster,
-    /// No node has or had this number.
-    #[error("there is no node {node}")]
+    /// No node has or had this ID.
+    #[error("node {node} does not exist")]
     UnknownNode {
-        /// Its number.
+        /// The node ID.
         node: u64,
     },
-    /// The node, or the owner of the key, was removed.
-    #[error("node {node} was removed from the cluster; it can join as a new node only")]
+    /// The node was removed from the cluster.
+    #[error("node {node} was removed from the cluster; it can rejoin only with an empty data directory")]
     NodeRemoved {
-        /// Its number.
+        /// The node ID.
         node: u64,
     },
     /// No token has this secret.
-    #[error("there is no such join token; it was mistyped or taken back, or ran out long ago")]
+    #[error("unknown join token: it is mistyped, revoked or long expired")]
     UnknownToken,
-    /// Another node came first with the token.
-    #[error("node {node} has joined with this token, and a token works once")]
+    /// Another node has used the token.
+    #[error("the join token was already used by node {node}; create a new one")]
     TokenUsed {
-        /// Its number.
+        /// The node ID.
         node: u64,
     },
-    /// The time of the token is over.
-    #[error("the join token has run out; make a new one")]
+    /// The token has expired.
+    #[error("the join token has expired; create a new one")]
     TokenExpired,
-    /// Not `host:port`.
-    #[error("'{address}' is no address of a node; it is written host:port")]
+    /// The address is not `host:port`.
+    #[error("'{address}' is not a valid node address; use host:port")]
     InvalidNodeAddress {
-        /// What was given.
+        /// The rejected text.
         address: String,
     },
-    /// The node is named by placements.
-    #[error("{shards} shards are still to be on node {node}")]
+    /// Shards are still placed on the node.
+    #[error("node {node} still holds {shards} shard(s)")]
     NodeInUse {
-        /// Its number.
+        /// The node ID.
         node: u64,
-        /// How many.
+        /// The number of shards.
         shards: u64,
     },
-    /// The node cannot be given a shard.
-    #[error("node {node} is declared dead and gets no replicas")]
+    /// A dead node cannot be given a replica.
+    #[error("node {node} is marked dead and cannot receive replicas")]
     NodeDead {
-        /// Its number.
+        /// The node ID.
         node: u64,
     },
-    /// Nobody could be given a shard any more.
+    /// No active node would remain.
     #[error("no active node would be left")]
     LastNode,
-    /// A shard would be nowhere.
+    /// The list of replicas is empty.
     #[error("a shard needs at least one node")]
     NoReplicas,
-    /// A node has one replica of a shard.
+    /// The list of replicas contains a node twice.
     #[error("node {node} is named twice")]
     NodeTwice {
-        /// Its number.
+        /// The node ID.
         node: u64,
     },
     /// A number is too small or too large.
     #[error("{field} must be from {min} to {max}")]
     OutOfRange {
-        /// Which.
+        /// The field's name.
         field: String,
-        /// The least.
+        /// The minimum.
         min: u64,
-        /// The most.
+        /// The maximum.
         max: u64,
     },
-    /// The account is on its way.
-    #[error("the account is moving to shard {shard}")]
-    AccountMoving {
-        /// Where to.
+    /// The account is being migrated.
+    #[error("the account is being migrated to shard {shard}")]
+    AccountMigrating {
+        /// The target shard.
         shard: u32,
     },
-    /// The move that was named is not under way.
-    #[error("the account is not, or no longer, on this move")]
-    NotMoving,
+    /// The given migration is not in progress.
+    #[error("this migration of the account is not in progress")]
+    NotMigrating,
     /// The account has no autoresponder of this name.
-    #[error("there is no autoresponder {name}")]
+    #[error("no auto-reply is named {name}")]
     UnknownResponder {
         /// The name.
         name: String,
@@ -276,7 +276,7 @@ pub enum Refusal {
 }
 
 impl Refusal {
-    /// A stable word for programs; never changes its meaning.
+    /// A stable error code for API clients, such as `unknown-account`.
     pub fn code(&self) -> &'static str {
         match self {
             Refusal::UnknownPlan => "unknown-plan",
@@ -311,8 +311,8 @@ impl Refusal {
             Refusal::PasswordHash => "password-hash",
             Refusal::NotAllowed => "not-allowed",
             Refusal::Exhausted => "exhausted",
-            Refusal::IsCluster => "is-cluster",
-            Refusal::NoCluster => "no-cluster",
+            Refusal::IsCluster => "already-clustered",
+            Refusal::NoCluster => "not-clustered",
             Refusal::UnknownNode { .. } => "unknown-node",
             Refusal::NodeRemoved { .. } => "node-removed",
             Refusal::UnknownToken => "unknown-token",
@@ -325,13 +325,13 @@ impl Refusal {
             Refusal::NoReplicas => "no-replicas",
             Refusal::NodeTwice { .. } => "node-twice",
             Refusal::OutOfRange { .. } => "out-of-range",
-            Refusal::AccountMoving { .. } => "account-moving",
-            Refusal::NotMoving => "not-moving",
-            Refusal::UnknownResponder { .. } => "unknown-responder",
+            Refusal::AccountMigrating { .. } => "migration-in-progress",
+            Refusal::NotMigrating => "no-migration",
+            Refusal::UnknownResponder { .. } => "unknown-auto-reply",
         }
     }
 
-    /// True when the thing named is not there (what HTTP calls 404).
+    /// Whether the named object does not exist, which the API reports as 404.
     pub fn is_unknown(&self) -> bool {
         matches!(
             self,

@@ -1,12 +1,11 @@
-//! From an address to its targets (SPEC M-3): domain alias, address, alias, group, redirection, catch-all; then copies of
-//! what an address receives (SPEC D-9).
+//! Expands an address to its recipients, through domain aliases, aliases, groups, forwards,
+//! catch-alls and finally Bcc lists.
 //!
-//! One pure walk over the graph of accounts and aliases, depth first. Each of them is expanded once, so
-//! the walk always ends and a loop costs nobody a message: an edge back to what is just being expanded
-//! is left out and told ([`Targets::loops`]). Limits: [`DEPTH_MAX`], [`STEPS_MAX`], [`TARGETS_MAX`].
+//! Expansion is a depth-first search that visits each account and alias once. It always terminates,
+//! and a loop loses no mail: the back edge is skipped and reported in [`Targets::loops`]. The
+//! limits are [`DEPTH_MAX`], [`STEPS_MAX`] and [`TARGETS_MAX`].
 //!
-//! The same walk, through a [`Lens`] that shows the directory as it would be after a change, finds
-//! loops when they are about to be saved.
+//! The same search over an [`Overlay`] detects a loop before a change is saved.
 
 use crate::model::{Account, Alias, AliasId, CatchAll, Destination, HostedDomain, Pass};
 use crate::refusal::Refusal;
@@ -14,111 +13,112 @@ use crate::tables::{Directory, Holder};
 use estafette_types::{AccountId, Address, Domain, DomainId, ShardId};
 use std::collections::HashSet;
 
-/// Aliases and accounts one after another.
+/// The deepest nesting of aliases and accounts.
 pub const DEPTH_MAX: usize = 32;
-/// Edges that one resolution follows.
+/// The most edges that one resolution follows.
 pub const STEPS_MAX: usize = 100_000;
-/// Mailboxes and outside addresses of one resolution.
+/// The most mailboxes and external addresses in one resolution.
 pub const TARGETS_MAX: usize = 10_000;
-/// Dead ends and loops that are remembered for the log.
+/// The most dead ends, and the most loops, that are kept for the log.
 const REMARKS_MAX: usize = 16;
 
-/// What becomes of an address.
+/// The result of resolving an address.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Resolution {
-    /// At least one target.
+    /// The address has at least one recipient.
     Deliver(Targets),
-    /// The domain is not served here.
+    /// The domain is not hosted here.
     NotLocal,
-    /// Nobody has this name (550 5.1.1).
+    /// The user is unknown (550 5.1.1).
     Unknown,
-    /// The address is switched off, or the account takes no mail (550 5.2.1).
+    /// The address is disabled, or the account accepts no mail (550 5.2.1).
     Disabled,
-    /// The domain is suspended (450 4.2.1: mail waits at the sender).
+    /// The domain is suspended (450 4.2.1).
     Suspended,
-    /// An alias that refuses mail (550 5.7.1).
+    /// The alias rejects all mail (550 5.7.1).
     Bounce,
-    /// Leads round to itself and nowhere else (550 5.4.6).
+    /// The address expands only to itself (550 5.4.6).
     Loop,
-    /// Past a limit (550 5.4.6).
+    /// The expansion exceeds a limit (550 5.4.6).
     TooMany,
 }
 
-/// Where a message goes; each target once.
+/// The recipients of a message, without duplicates.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Targets {
-    /// The account that the address is of; an alias has none.
+    /// The account that has the resolved address; `None` for an alias.
     pub named: Option<AccountId>,
-    /// Mailboxes here.
+    /// Local mailboxes.
     pub mailboxes: Vec<MailboxTarget>,
-    /// Addresses elsewhere.
+    /// External addresses.
     pub outside: Vec<OutsideTarget>,
-    /// Names on the way that lead nowhere; for the log, at most a few.
+    /// A few of the undeliverable destinations, for the log.
     pub dead_ends: Vec<String>,
-    /// Names at which the way came back to itself; for the log, at most a few.
+    /// A few of the names at which the expansion looped, for the log.
     pub loops: Vec<String>,
 }
 
-/// A mailbox that takes the message.
+/// A local recipient.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MailboxTarget {
-    /// Whose.
+    /// The recipient's account.
     pub account: AccountId,
-    /// Where its mailboxes are.
+    /// The shard that holds the account's mailboxes.
     pub shard: ShardId,
-    /// The detail of `user+detail@` (RFC 5233), a hint of a folder, when the account was named directly.
+    /// The detail of `user+detail@` (RFC 5233), which may name a folder.
     pub detail: Option<String>,
-    /// It gets what another address receives: never spam.
-    pub is_copy: bool,
+    /// Whether this is a Bcc recipient. Those never get spam.
+    pub is_bcc: bool,
 }
 
-/// An address elsewhere that is sent the message.
+/// An external recipient.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OutsideTarget {
     /// The address.
     pub address: Address,
-    /// What leads there.
+    /// The alias or account that sends the message there.
     pub via: Via,
-    /// As of a mailbox.
-    pub is_copy: bool,
+    /// Whether this is a Bcc recipient.
+    pub is_bcc: bool,
 }
 
-/// What passes mail on to the outside.
+/// The feature that sends a message to an external address.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Via {
     /// An alias.
     Alias(AliasId),
     /// A group.
     Group(AccountId),
-    /// A redirection: the sender is rewritten (SRS).
-    Redirection(AccountId),
-    /// Copies of what an address of the account receives: likewise.
+    /// An account's forward.
+    Forwarding(AccountId),
+    /// The Bcc list of one of the account's addresses.
     Copy(AccountId),
 }
 
-/// A thing that mail goes through.
+/// A vertex of the expansion graph.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub(crate) enum Node {
     Account(AccountId),
     Alias(AliasId),
 }
 
-/// The directory, with some records in place of its own.
+/// The directory as it would be after a pending change to some records.
 #[derive(Clone, Copy)]
-pub(crate) struct Lens<'a> {
+pub(crate) struct Overlay<'a> {
     pub(crate) directory: &'a Directory,
     pub(crate) account: Option<&'a Account>,
     pub(crate) alias: Option<&'a Alias>,
     pub(crate) domain: Option<&'a HostedDomain>,
-    pub(crate) other_name: Option<(&'a Domain, DomainId)>,
-    /// Suspended domains and disabled addresses count as in service: they may be again tomorrow.
+    pub(crate) domain_alias: Option<(&'a Domain, DomainId)>,
+    /// Treats suspended domains and disabled addresses as enabled, because they may be enabled
+    /// later.
     pub(crate) all_on: bool,
 }
 
-/// By which name mail came to an account.
+/// The name by which an account was reached.
 #[derive(Clone, Debug, Default)]
 struct Name {
-    /// One of its addresses, folded; `None`: by its username, or all names lead to it.
+    /// The lower-case local part; `None` if reached by username or catch-all.
     local: Option<String>,
     detail: Option<String>,
 }
@@ -131,14 +131,14 @@ enum Found {
     Suspended,
 }
 
-impl<'a> Lens<'a> {
-    pub(crate) fn plain(directory: &'a Directory) -> Lens<'a> {
-        Lens { directory, account: None, alias: None, domain: None, other_name: None, all_on: false }
+impl<'a> Overlay<'a> {
+    pub(crate) fn plain(directory: &'a Directory) -> Overlay<'a> {
+        Overlay { directory, account: None, alias: None, domain: None, domain_alias: None, all_on: false }
     }
 
-    /// For checking what is about to be saved.
-    pub(crate) fn saving(directory: &'a Directory) -> Lens<'a> {
-        Lens { all_on: true, ..Lens::plain(directory) }
+    /// An overlay for checking a change before it is saved.
+    pub(crate) fn saving(directory: &'a Directory) -> Overlay<'a> {
+        Overlay { all_on: true, ..Overlay::plain(directory) }
     }
 
     fn account(&self, id: AccountId) -> Option<&'a Account> {
@@ -163,7 +163,7 @@ impl<'a> Lens<'a> {
     }
 
     fn domain_named(&self, name: &Domain) -> Option<DomainId> {
-        match self.other_name {
+        match self.domain_alias {
             Some((other, id)) if other == name => Some(id),
             _ => self.directory.names.get(name).copied(),
         }
@@ -232,7 +232,7 @@ impl<'a> Lens<'a> {
         addresses.iter().any(|a| a.enabled && a.local.folded() == folded)
     }
 
-    /// The accounts of which the address, with its detail or without, is one that is on.
+    /// The accounts that have the address enabled, with or without its detail.
     fn holders(&self, domain: DomainId, address: &Address) -> impl Iterator<Item = AccountId> {
         let separator = self.directory.settings.detail_separator;
         let user = separator.and_then(|sep| address.local.as_str().split_once(sep)).map(|(user, _)| user);
@@ -243,7 +243,7 @@ impl<'a> Lens<'a> {
         })
     }
 
-    /// Whether mail to `start` passes through one of `goals`; then the way there.
+    /// The path by which mail to `start` reaches one of `goals`, if there is one.
     pub(crate) fn path(&self, start: Node, goals: &[Node]) -> Result<Option<Vec<Node>>, Refusal> {
         let mut walk = Walk::new(self);
         walk.goals = goals;
@@ -251,14 +251,14 @@ impl<'a> Lens<'a> {
         Ok(walk.goal)
     }
 
-    /// The outside addresses that mail to `start` goes to.
+    /// The external addresses that `start` expands to.
     pub(crate) fn outside(&self, start: Node) -> Result<Vec<Address>, Refusal> {
         let mut walk = Walk::new(self);
         walk.node(start, Name::default()).map_err(|TooMany| Refusal::TooManyTargets)?;
         Ok(walk.targets.outside.into_iter().map(|target| target.address).collect())
     }
 
-    /// Refuses when mail to `node` comes back to it.
+    /// Refuses if mail to `node` would return to it.
     pub(crate) fn check_loop(&self, node: Node) -> Result<(), Refusal> {
         match self.path(node, &[node])? {
             Some(path) => {
@@ -282,19 +282,19 @@ impl<'a> Lens<'a> {
     }
 }
 
-/// Past a limit.
+/// The expansion exceeded a limit.
 struct TooMany;
 
 struct Walk<'a> {
-    lens: &'a Lens<'a>,
+    overlay: &'a Overlay<'a>,
     goals: &'a [Node],
     goal: Option<Vec<Node>>,
-    /// Accounts are targets as they are, whatever they pass on.
+    /// Treats accounts as final recipients, ignoring their groups and forwards.
     stop_at_accounts: bool,
     path: Vec<Node>,
     done: HashSet<Node>,
     outside: HashSet<&'a Address>,
-    /// Whose copies are still to be given out, and by which name mail came to them.
+    /// The accounts, with the local part used, whose Bcc lists are still to be expanded.
     copied: Vec<(AccountId, String)>,
     is_copying: bool,
     steps: usize,
@@ -305,9 +305,9 @@ struct Walk<'a> {
 }
 
 impl<'a> Walk<'a> {
-    fn new(lens: &'a Lens<'a>) -> Walk<'a> {
+    fn new(overlay: &'a Overlay<'a>) -> Walk<'a> {
         Walk {
-            lens,
+            overlay,
             goals: &[],
             goal: None,
             stop_at_accounts: false,
@@ -329,7 +329,7 @@ impl<'a> Walk<'a> {
             Destination::Account(id) => return self.node(Node::Account(*id), Name::default()),
             Destination::Address(address) => address,
         };
-        match self.lens.find(address) {
+        match self.overlay.find(address) {
             Found::Node(node, name) => return self.node(node, name),
             Found::NotLocal => return self.send_out(address, via),
             Found::Nobody => {}
@@ -342,8 +342,8 @@ impl<'a> Walk<'a> {
 
     fn send_out(&mut self, address: &'a Address, via: Via) -> Result<(), TooMany> {
         if self.outside.insert(address) {
-            let is_copy = self.is_copying;
-            self.targets.outside.push(OutsideTarget { address: address.clone(), via, is_copy });
+            let is_bcc = self.is_copying;
+            self.targets.outside.push(OutsideTarget { address: address.clone(), via, is_bcc });
         }
         self.within_limits()
     }
@@ -363,7 +363,7 @@ impl<'a> Walk<'a> {
         }
         if self.path.contains(&node) {
             if self.targets.loops.len() < REMARKS_MAX {
-                self.targets.loops.push(self.lens.name(node));
+                self.targets.loops.push(self.overlay.name(node));
             }
             return Ok(());
         }
@@ -384,7 +384,7 @@ impl<'a> Walk<'a> {
     }
 
     fn alias(&mut self, id: AliasId, name: Name) -> Result<(), TooMany> {
-        let Some(alias) = self.lens.alias(id) else { return Ok(()) };
+        let Some(alias) = self.overlay.alias(id) else { return Ok(()) };
         if alias.options.bounce {
             self.bounced = true;
             return Ok(());
@@ -393,7 +393,7 @@ impl<'a> Walk<'a> {
             self.destination(destination, Via::Alias(id))?;
         }
         if alias.options.deliver_locally
-            && let Some(account) = self.lens.holder(alias.domain, &alias.local.folded()).account
+            && let Some(account) = self.overlay.holder(alias.domain, &alias.local.folded()).account
         {
             self.node(Node::Account(account), name)?;
         }
@@ -403,47 +403,48 @@ impl<'a> Walk<'a> {
         Ok(())
     }
 
-    /// Every account of the domain that is no group (a group's members are there themselves).
+    /// Expands to every account of the domain except groups.
     fn everyone(&mut self, domain: DomainId) -> Result<(), TooMany> {
-        let Some(entry) = self.lens.directory.domains.get(&domain) else { return Ok(()) };
+        let Some(entry) = self.overlay.directory.domains.get(&domain) else { return Ok(()) };
         for id in &entry.accounts {
-            if self.lens.account(*id).is_some_and(|account| !account.services.group) {
+            if self.overlay.account(*id).is_some_and(|account| !account.services.group) {
                 self.node(Node::Account(*id), Name::default())?;
             }
         }
         Ok(())
     }
 
-    /// Gives out copies (SPEC D-9): after all else, so that nobody has a copy in place of the mail itself. Two that send each
-    /// other copies are no loop, for each gets a message once.
-    fn copies(&mut self) -> Result<(), TooMany> {
+    /// Expands Bcc lists. This comes last, so that a direct recipient is never demoted to a Bcc
+    /// recipient. Mutual Bcc lists are not a loop.
+    fn bcc(&mut self) -> Result<(), TooMany> {
         self.is_copying = true;
         while let Some((id, local)) = self.copied.pop() {
-            let copies = self.lens.directory.wishes(id).and_then(|wishes| wishes.copies.get(&local));
-            for destination in copies.into_iter().flatten() {
+            let bcc = self.overlay.directory.user_rules(id).and_then(|user_rules| user_rules.bcc.get(&local));
+            for destination in bcc.into_iter().flatten() {
                 self.destination(destination, Via::Copy(id))?;
             }
         }
         Ok(())
     }
 
-    /// An address and its copies. Where these lead to too many, the mail itself goes on without them.
+    /// Expands an address and its Bcc lists. If those exceed a limit, the message is delivered
+    /// without them.
     fn whole(mut self, node: Node, name: Name) -> Resolution {
         let walked = self.node(node, name);
-        if walked.is_ok() && self.copies().is_err() {
-            self.targets.without_copies();
+        if walked.is_ok() && self.bcc().is_err() {
+            self.targets.without_bcc();
         }
         self.finish(walked)
     }
 
     fn account(&mut self, id: AccountId, name: Name) -> Result<(), TooMany> {
-        let Some(account) = self.lens.account(id) else { return Ok(()) };
+        let Some(account) = self.overlay.account(id) else { return Ok(()) };
         let Some(shard) = account.shard else {
             self.dead_end(account.username.to_string());
             return Ok(());
         };
-        let domain = account.domain.and_then(|domain| self.lens.domain(domain));
-        if domain.is_none_or(|domain| domain.suspended) && !self.lens.all_on {
+        let domain = account.domain.and_then(|domain| self.overlay.domain(domain));
+        if domain.is_none_or(|domain| domain.suspended) && !self.overlay.all_on {
             self.suspended = true;
             self.dead_end(account.username.to_string());
             return Ok(());
@@ -455,7 +456,7 @@ impl<'a> Walk<'a> {
                 passed = true;
                 let via = match pass {
                     Pass::Group => Via::Group(id),
-                    Pass::Redirection => Via::Redirection(id),
+                    Pass::Forwarding => Via::Forwarding(id),
                 };
                 self.destination(destination, via)?;
             }
@@ -464,8 +465,8 @@ impl<'a> Walk<'a> {
             self.copied.extend(name.local.clone().map(|local| (id, local)));
         }
         if account.keeps() || self.stop_at_accounts {
-            let (detail, is_copy) = (name.detail, self.is_copying);
-            self.targets.mailboxes.push(MailboxTarget { account: id, shard, detail, is_copy });
+            let (detail, is_bcc) = (name.detail, self.is_copying);
+            self.targets.mailboxes.push(MailboxTarget { account: id, shard, detail, is_bcc });
         } else if !passed {
             self.disabled = true;
             self.dead_end(account.username.to_string());
@@ -495,16 +496,16 @@ impl<'a> Walk<'a> {
 }
 
 impl Directory {
-    /// Where mail to an address goes.
+    /// Expands an address to its recipients.
     pub fn resolve(&self, address: &Address) -> Resolution {
-        let lens = Lens::plain(self);
-        match lens.find(address) {
+        let overlay = Overlay::plain(self);
+        match overlay.find(address) {
             Found::NotLocal => Resolution::NotLocal,
             Found::Nobody => Resolution::Unknown,
             Found::Disabled => Resolution::Disabled,
             Found::Suspended => Resolution::Suspended,
             Found::Node(node, name) => {
-                let mut walk = Walk::new(&lens);
+                let mut walk = Walk::new(&overlay);
                 walk.targets.named = match node {
                     Node::Account(id) => Some(id),
                     Node::Alias(_) => None,
@@ -514,46 +515,47 @@ impl Directory {
         }
     }
 
-    /// Whose `postmaster` gets mail to `postmaster` without a domain.
+    /// The domain that receives mail to `postmaster` without a domain.
     pub fn postmaster_domain(&self) -> Option<&HostedDomain> {
         let chosen = self.settings.postmaster_domain.and_then(|id| self.domains.get(&id));
         chosen.or_else(|| self.domains.values().next()).map(|entry| entry.record.as_ref())
     }
 
-    /// Where mail to `postmaster` without a domain goes (RFC 5321 §4.5.1).
+    /// Expands `postmaster` without a domain (RFC 5321 §4.5.1).
     pub fn resolve_postmaster(&self) -> Resolution {
         let Some(domain) = self.postmaster_domain() else { return Resolution::Unknown };
-        let lens = Lens::plain(self);
-        match lens.held(domain, "postmaster", None) {
-            Found::Node(node, name) => Walk::new(&lens).whole(node, name),
+        let overlay = Overlay::plain(self);
+        match overlay.held(domain, "postmaster", None) {
+            Found::Node(node, name) => Walk::new(&overlay).whole(node, name),
             _ => Resolution::Unknown,
         }
     }
 
-    /// Whether an account may send as an address: see [`Directory::owners`].
+    /// Whether an account may use an address as its sender; see [`Directory::owners`].
     pub fn owns(&self, account: AccountId, address: &Address) -> bool {
         self.owners(address).contains(&account)
     }
 
-    /// The accounts that may send as an address: it is one of theirs that is on, also by another name of the
-    /// domain or with a detail, or that of an alias that leads to them alone.
+    /// The accounts that may use an address as their sender. It must be an enabled address of the
+    /// account, possibly with a domain alias or a detail, or an alias that expands to that account
+    /// alone.
     pub fn owners(&self, address: &Address) -> Vec<AccountId> {
-        let lens = Lens::plain(self);
-        let Some(domain) = lens.domain_named(&address.domain).and_then(|id| lens.domain(id)) else {
+        let overlay = Overlay::plain(self);
+        let Some(domain) = overlay.domain_named(&address.domain).and_then(|id| overlay.domain(id)) else {
             return Vec::new();
         };
-        // A catch-all makes nobody the owner of all names.
+        // A catch-all does not allow sending as any address.
         let without = HostedDomain { catch_all: None, ..domain.clone() };
-        let lens = Lens { domain: Some(&without), ..lens };
-        match lens.find(address) {
+        let overlay = Overlay { domain: Some(&without), ..overlay };
+        match overlay.find(address) {
             Found::Node(Node::Account(id), _) => vec![id],
             Found::Node(node, _) => {
-                let mut walk = Walk::new(&lens);
+                let mut walk = Walk::new(&overlay);
                 walk.stop_at_accounts = true;
                 let walked = walk.node(node, Name::default());
                 let sole = walk.targets.sole().filter(|_| walked.is_ok());
-                // An alias that also delivers locally shares its name with an account.
-                lens.holders(domain.id, address).chain(sole).collect()
+                // An alias with local delivery shares its address with an account.
+                overlay.holders(domain.id, address).chain(sole).collect()
             }
             _ => Vec::new(),
         }
@@ -561,41 +563,41 @@ impl Directory {
 }
 
 impl Targets {
-    /// The people who take it, or have it sent on; each once. Without those who only get copies.
+    /// The accounts that receive or forward the message, sorted, excluding Bcc recipients.
     pub fn accounts(&self) -> Vec<AccountId> {
         let sent_on =
-            self.outside.iter().filter(|target| !target.is_copy).filter_map(|target| match target.via {
-                Via::Redirection(account) => Some(account),
+            self.outside.iter().filter(|target| !target.is_bcc).filter_map(|target| match target.via {
+                Via::Forwarding(account) => Some(account),
                 Via::Alias(_) | Via::Group(_) | Via::Copy(_) => None,
             });
-        let mailboxes = self.mailboxes.iter().filter(|mailbox| !mailbox.is_copy);
+        let mailboxes = self.mailboxes.iter().filter(|mailbox| !mailbox.is_bcc);
         let mut accounts: Vec<_> = mailboxes.map(|mailbox| mailbox.account).chain(sent_on).collect();
         accounts.sort_unstable();
         accounts.dedup();
         accounts
     }
 
-    /// The one account that gets it, if nobody else does, here or elsewhere, but for copies.
+    /// The only recipient apart from Bcc recipients, if that is a local account.
     pub fn sole(&self) -> Option<AccountId> {
-        let mut mailboxes = self.mailboxes.iter().filter(|mailbox| !mailbox.is_copy);
+        let mut mailboxes = self.mailboxes.iter().filter(|mailbox| !mailbox.is_bcc);
         let first = mailboxes.next()?;
-        let is_sole = mailboxes.next().is_none() && self.outside.iter().all(|target| target.is_copy);
+        let is_sole = mailboxes.next().is_none() && self.outside.iter().all(|target| target.is_bcc);
         is_sole.then_some(first.account)
     }
 
-    /// Whose address it is, or the one account that an alias leads to.
+    /// The account that has the address, or the only account that an alias expands to.
     pub fn addressee(&self) -> Option<AccountId> {
         self.named.or_else(|| self.sole())
     }
 
-    /// It leads nowhere.
+    /// Whether there is no recipient.
     pub fn is_empty(&self) -> bool {
         self.mailboxes.is_empty() && self.outside.is_empty()
     }
 
-    /// Leaves those out who only get copies.
-    pub fn without_copies(&mut self) {
-        self.mailboxes.retain(|mailbox| !mailbox.is_copy);
-        self.outside.retain(|target| !target.is_copy);
+    /// Removes the Bcc recipients.
+    pub fn without_bcc(&mut self) {
+        self.mailboxes.retain(|mailbox| !mailbox.is_bcc);
+        self.outside.retain(|target| !target.is_bcc);
     }
 }

@@ -1,15 +1,15 @@
-//! Who may change what (SPEC §1). Asked for every command whose actor is a login.
+//! Authorization of changes by role. Every command from a logged-in account is checked here.
 
-use crate::cluster::Move;
+use crate::cluster::Migration;
 use crate::command::{Change, NewDomain};
 use crate::filter::FilterScope;
-use crate::model::{Role, Standing};
+use crate::model::{PlanSource, Role};
 use crate::refusal::Refusal;
 use crate::tables::Directory;
 use estafette_types::{AccountId, DomainId};
 
 impl Directory {
-    /// The domain that a change is in; `None` for what belongs to the cluster.
+    /// The domain that a change affects; `None` for a cluster-wide change.
     pub(crate) fn domain_of(&self, change: &Change) -> Option<DomainId> {
         match change {
             Change::CreatePlan(_)
@@ -18,7 +18,7 @@ impl Directory {
             | Change::CreateOperator { .. }
             | Change::SetShards { .. }
             | Change::SetSettings(_)
-            | Change::FoundCluster(_)
+            | Change::InitCluster(_)
             | Change::CreateJoinToken { .. }
             | Change::RevokeJoinToken { .. }
             | Change::AdmitNode { .. }
@@ -27,10 +27,10 @@ impl Directory {
             | Change::PlaceShard { .. }
             | Change::AddShards { .. }
             | Change::SetClusterSettings { .. }
-            | Change::SetMoveRate { .. } => None,
-            Change::CreateDomain(NewDomain { standing, .. }) => match standing {
-                Standing::Plan(_) => None,
-                Standing::Subdomain { of } => Some(*of),
+            | Change::SetMigrationRate { .. } => None,
+            Change::CreateDomain(NewDomain { plan_source, .. }) => match plan_source {
+                PlanSource::Plan(_) => None,
+                PlanSource::Subdomain { of } => Some(*of),
             },
             Change::ChangeDomain { domain, .. }
             | Change::DeleteDomain { domain }
@@ -47,11 +47,14 @@ impl Directory {
         }
     }
 
-    /// Refuses what the login may not do. What is not there is for the decision itself to tell, but only
-    /// to operators: others learn nothing of what is not theirs.
+    /// Checks that `actor` may make a change. Only operators can learn whether a foreign object
+    /// exists.
+    ///
+    /// # Errors
+    /// [`Refusal::NotAllowed`] if the actor lacks the permission or may not log in.
     pub fn allowed(&self, actor: AccountId, change: &Change) -> Result<(), Refusal> {
         let account = self.account(actor).ok_or(Refusal::NotAllowed)?;
-        if self.bar(account).is_some() {
+        if self.block(account).is_some() {
             return Err(Refusal::NotAllowed);
         }
         let own = account_of(change) == Some(actor);
@@ -68,7 +71,8 @@ impl Directory {
         if allowed { Ok(()) } else { Err(Refusal::NotAllowed) }
     }
 
-    /// Whether a login may see and change a domain: operators all, administrators their own and those below.
+    /// Whether an account may manage a domain: an operator any, an administrator its own and their
+    /// subdomains.
     pub fn administers(&self, actor: AccountId, domain: DomainId) -> bool {
         let Some(account) = self.account(actor) else { return false };
         match account.role {
@@ -83,7 +87,7 @@ impl Directory {
         }
     }
 
-    /// An administrator must not take over an operator's login, nor make one.
+    /// A domain administrator may neither change nor create an operator.
     fn concerns_operator(&self, change: &Change) -> bool {
         let target = account_of(change).and_then(|id| self.account(id));
         let is_operator = target.is_some_and(|account| account.role == Role::Operator);
@@ -96,7 +100,7 @@ impl Directory {
     }
 }
 
-/// The account that a change is about.
+/// The account that a change affects.
 fn account_of(change: &Change) -> Option<AccountId> {
     match change {
         Change::ChangeAccount { account, .. }
@@ -106,16 +110,16 @@ fn account_of(change: &Change) -> Option<AccountId> {
         | Change::RemoveAddress { account, .. }
         | Change::SetPassword { account, .. }
         | Change::SetServices { account, .. }
-        | Change::SetRedirection { account, .. }
+        | Change::SetForwarding { account, .. }
         | Change::AssignShard { account, .. }
-        | Change::BeginMove { account, .. }
-        | Change::FinishMove(Move { account, .. })
-        | Change::AbandonMove(Move { account, .. })
-        | Change::PostponeMove(Move { account, .. })
+        | Change::StartMigration { account, .. }
+        | Change::FinishMigration(Migration { account, .. })
+        | Change::AbortMigration(Migration { account, .. })
+        | Change::RestartMigration(Migration { account, .. })
         | Change::ChangeFilter { scope: FilterScope::Account(account), .. }
-        | Change::SetCopies { account, .. }
+        | Change::SetBcc { account, .. }
         | Change::SetResponder { account, .. }
-        | Change::SetRules { account, .. }
+        | Change::SetSieve { account, .. }
         | Change::ChangeMembers { group: account, .. } => Some(*account),
         _ => None,
     }
@@ -125,12 +129,12 @@ fn owner_may(change: &Change) -> bool {
     matches!(
         change,
         Change::SetPassword { .. }
-            | Change::SetRedirection { .. }
+            | Change::SetForwarding { .. }
             | Change::ChangeMembers { .. }
             | Change::ChangeFilter { .. }
-            | Change::SetCopies { .. }
+            | Change::SetBcc { .. }
             | Change::SetResponder { .. }
-            | Change::SetRules { .. }
+            | Change::SetSieve { .. }
     )
 }
 
@@ -145,15 +149,15 @@ fn administrator_may(change: &Change) -> bool {
         | Change::RemoveAddress { .. }
         | Change::SetPassword { .. }
         | Change::SetServices { .. }
-        | Change::SetRedirection { .. }
+        | Change::SetForwarding { .. }
         | Change::ChangeMembers { .. }
         | Change::CreateAlias(_)
         | Change::ChangeAlias { .. }
         | Change::DeleteAlias { .. }
         | Change::ChangeFilter { .. }
-        | Change::SetCopies { .. }
+        | Change::SetBcc { .. }
         | Change::SetResponder { .. }
-        | Change::SetRules { .. }
+        | Change::SetSieve { .. }
         | Change::SetCatchAll { .. } => true,
         _ => false,
     }

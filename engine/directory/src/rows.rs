@@ -1,46 +1,58 @@
-//! How records lie in rows: keys, versions, and the two small traits by which rows are written and read.
+//! The row format of records, and the traits through which rows are read and written.
 //!
-//! Key: [`SPACE`], the kind's byte, the identifier (big endian, or a name). Value: a version byte, then
-//! postcard. Kinds are in the order in which they are loaded: what is named comes before what names it.
-//! Those of the cluster came later and lie behind the audit.
+//! A key is [`SPACE`], the kind's byte, and a big-endian ID or a name. A value is a version byte
+//! followed by postcard. Rows are loaded in key order, so a kind must come after the kinds that it
+//! refers to.
 
 use crate::audit::AuditEntry;
-use crate::cluster::{Cluster, ClusterNode, FormerNode, JoinToken, Move, Placement};
+use crate::cluster::{Cluster, ClusterNode, FormerNode, JoinToken, Migration, Placement};
 use crate::encoding::{decode, encode};
 use crate::error::Error;
 use crate::filter::{FilterRecord, FilterScope};
 use crate::model::{Account, Alias, AliasId, Counters, HostedDomain, Plan, PlanId, Prefix, Settings};
-use crate::wishes::WishesRecord;
+use crate::user_rules::UserRulesRecord;
 use estafette_raft::NodeId;
 use estafette_types::{AccountId, Domain, DomainId, ShardId};
 use serde::{Deserialize, Serialize};
 use std::ops::Range;
 
-/// The first byte of every key of the directory within its family.
+/// The first byte of every directory key.
 const SPACE: u8 = b'd';
-/// The version of all rows that are written now.
+/// The version of newly written rows.
 const ROW_VERSION: u8 = 1;
 
-/// Where rows are written to: the transaction of a log entry.
+/// A destination for rows: the transaction of a log entry.
 pub trait Rows {
     /// Writes a row.
+    ///
+    /// # Errors
+    /// If the store fails.
     fn put(&mut self, key: Vec<u8>, value: Vec<u8>) -> Result<(), Error>;
-    /// Removes a row.
+    /// Deletes a row.
+    ///
+    /// # Errors
+    /// If the store fails.
     fn delete(&mut self, key: Vec<u8>) -> Result<(), Error>;
-    /// Removes all rows of a range.
+    /// Deletes all rows in a key range.
+    ///
+    /// # Errors
+    /// If the store fails.
     fn delete_range(&mut self, range: Range<Vec<u8>>) -> Result<(), Error>;
 }
 
-/// What looks at rows, key and value; says whether to go on.
+/// A callback that gets a key and a value, and returns whether to continue.
 pub type Visit<'a> = dyn FnMut(&[u8], &[u8]) -> Result<bool, Error> + 'a;
 
-/// Where rows are read from.
+/// A source of rows.
 pub trait RowSource {
-    /// Calls `visit` for the rows of the range, in the order of keys or backwards, until it says `false`.
+    /// Calls `visit` for each row in the range, in key order or backwards, until it returns false.
+    ///
+    /// # Errors
+    /// If the store or `visit` fails.
     fn scan(&self, range: Range<Vec<u8>>, backwards: bool, visit: &mut Visit<'_>) -> Result<(), Error>;
 }
 
-/// The range of keys that holds the whole directory, the audit with it.
+/// The key range of the whole directory, including the audit log.
 pub fn key_range() -> Range<Vec<u8>> {
     vec![SPACE]..vec![SPACE + 1]
 }
@@ -63,20 +75,30 @@ enum Kind {
     FormerNode = 13,
     JoinToken = 14,
     Placement = 15,
-    Move = 16,
+    Migration = 16,
     LastShard = 17,
-    MoveRate = 18,
-    LastMove = 19,
+    MigrationRate = 18,
+    LastMigration = 19,
     Filter = 20,
-    Wishes = 21,
+    UserRules = 21,
 }
 
 impl Kind {
     fn of(byte: u8) -> Option<Kind> {
         use Kind::*;
         let mail = [Counters, Settings, Shards, Plan, Prefix, Domain, DomainAlias, Account, Alias, Audit];
-        let cluster = [Cluster, Node, FormerNode, JoinToken, Placement, Move, LastShard, MoveRate, LastMove];
-        let later = [Filter, Wishes];
+        let cluster = [
+            Cluster,
+            Node,
+            FormerNode,
+            JoinToken,
+            Placement,
+            Migration,
+            LastShard,
+            MigrationRate,
+            LastMigration,
+        ];
+        let later = [Filter, UserRules];
         mail.into_iter().chain(cluster).chain(later).find(|kind| *kind as u8 == byte)
     }
 
@@ -89,7 +111,7 @@ impl Kind {
     }
 }
 
-/// A record to be written, or read.
+/// The content of one row.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Record {
     Counters(Counters),
@@ -106,25 +128,25 @@ pub(crate) enum Record {
     FormerNode(FormerNode),
     JoinToken(JoinToken),
     Placement(Placement),
-    Move(Move),
-    /// The highest number that a shard ever had.
+    Migration(Migration),
+    /// The highest shard ID ever used.
     LastShard(ShardId),
     /// In KiB per second.
-    MoveRate(u32),
-    /// The name of the last move that began.
-    LastMove(u64),
+    MigrationRate(u32),
+    /// The `started_ms` of the latest migration.
+    LastMigration(u64),
     Filter(FilterRecord),
-    Wishes(WishesRecord),
+    UserRules(UserRulesRecord),
 }
 
-/// Another name of a domain.
+/// An alternative name of a domain.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct DomainAlias {
     pub(crate) name: Domain,
     pub(crate) domain: DomainId,
 }
 
-/// A record to be removed.
+/// Identifies a record to delete.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum RecordName {
     Plan(PlanId),
@@ -135,9 +157,9 @@ pub(crate) enum RecordName {
     Node(NodeId),
     JoinToken([u8; 32]),
     Placement(ShardId),
-    Move(AccountId),
+    Migration(AccountId),
     Filter(FilterScope),
-    Wishes(AccountId),
+    UserRules(AccountId),
 }
 
 impl RecordName {
@@ -151,7 +173,7 @@ impl RecordName {
             RecordName::Node(id) => Kind::Node.key(&id.0.to_be_bytes()),
             RecordName::JoinToken(secret_hash) => Kind::JoinToken.key(secret_hash),
             RecordName::Placement(shard) => Kind::Placement.key(&shard.0.to_be_bytes()),
-            RecordName::Move(account) => Kind::Move.key(&account.0.to_be_bytes()),
+            RecordName::Migration(account) => Kind::Migration.key(&account.0.to_be_bytes()),
             RecordName::Filter(scope) => {
                 let (kind, id) = match scope {
                     FilterScope::Cluster => (0, 0),
@@ -160,13 +182,13 @@ impl RecordName {
                 };
                 Kind::Filter.key(&[&[kind][..], &id.to_be_bytes()].concat())
             }
-            RecordName::Wishes(account) => Kind::Wishes.key(&account.0.to_be_bytes()),
+            RecordName::UserRules(account) => Kind::UserRules.key(&account.0.to_be_bytes()),
         }
     }
 }
 
 impl Record {
-    /// Key and value.
+    /// Encodes the record as a key and a value.
     pub(crate) fn row(&self) -> Result<(Vec<u8>, Vec<u8>), Error> {
         Ok(match self {
             Record::Counters(r) => (Kind::Counters.key(&[]), encode(ROW_VERSION, "the row of counters", r)?),
@@ -192,20 +214,27 @@ impl Record {
             Record::Placement(r) => {
                 (RecordName::Placement(r.shard).key(), encode(ROW_VERSION, "a placement", r)?)
             }
-            Record::Move(r) => (RecordName::Move(r.account).key(), encode(ROW_VERSION, "a move", r)?),
+            Record::Migration(r) => {
+                (RecordName::Migration(r.account).key(), encode(ROW_VERSION, "a migration", r)?)
+            }
             Record::LastShard(r) => (Kind::LastShard.key(&[]), encode(ROW_VERSION, "the last shard", r)?),
-            Record::MoveRate(r) => (Kind::MoveRate.key(&[]), encode(ROW_VERSION, "the rate of moves", r)?),
-            Record::LastMove(r) => (Kind::LastMove.key(&[]), encode(ROW_VERSION, "the last move", r)?),
+            Record::MigrationRate(r) => {
+                (Kind::MigrationRate.key(&[]), encode(ROW_VERSION, "the migration rate", r)?)
+            }
+            Record::LastMigration(r) => {
+                (Kind::LastMigration.key(&[]), encode(ROW_VERSION, "the last migration", r)?)
+            }
             Record::Filter(r) => {
                 (RecordName::Filter(r.scope).key(), encode(ROW_VERSION, "a filter policy", r)?)
             }
-            Record::Wishes(r) => {
-                (RecordName::Wishes(r.account).key(), encode(ROW_VERSION, "the wishes of an account", r)?)
-            }
+            Record::UserRules(r) => (
+                RecordName::UserRules(r.account).key(),
+                encode(ROW_VERSION, "the user rules of an account", r)?,
+            ),
         })
     }
 
-    /// `None` for a row of the audit, which is not kept in memory.
+    /// Decodes a row. Returns `None` for audit entries, which are not held in memory.
     pub(crate) fn read(key: &[u8], value: &[u8]) -> Result<Option<Record>, Error> {
         let kind = match key {
             [SPACE, kind, ..] => Kind::of(*kind),
@@ -233,17 +262,17 @@ impl Record {
             Kind::FormerNode => Record::FormerNode(decode(ROW_VERSION, "a former node", value)?),
             Kind::JoinToken => Record::JoinToken(decode(ROW_VERSION, "a join token", value)?),
             Kind::Placement => Record::Placement(decode(ROW_VERSION, "a placement", value)?),
-            Kind::Move => Record::Move(decode(ROW_VERSION, "a move", value)?),
+            Kind::Migration => Record::Migration(decode(ROW_VERSION, "a migration", value)?),
             Kind::LastShard => Record::LastShard(decode(ROW_VERSION, "the last shard", value)?),
-            Kind::MoveRate => Record::MoveRate(decode(ROW_VERSION, "the rate of moves", value)?),
-            Kind::LastMove => Record::LastMove(decode(ROW_VERSION, "the last move", value)?),
+            Kind::MigrationRate => Record::MigrationRate(decode(ROW_VERSION, "the migration rate", value)?),
+            Kind::LastMigration => Record::LastMigration(decode(ROW_VERSION, "the last migration", value)?),
             Kind::Filter => Record::Filter(decode(ROW_VERSION, "a filter policy", value)?),
-            Kind::Wishes => Record::Wishes(decode(ROW_VERSION, "the wishes of an account", value)?),
+            Kind::UserRules => Record::UserRules(decode(ROW_VERSION, "the user rules of an account", value)?),
         }))
     }
 }
 
-/// The ranges of all rows but the audit's, which lies between them.
+/// The key ranges before and after the audit log.
 pub(crate) fn record_ranges() -> [Range<Vec<u8>>; 2] {
     [vec![SPACE]..Kind::Audit.key(&[]), audit_end()..key_range().end]
 }
@@ -258,7 +287,7 @@ fn audit_key(time_ms: u64, sequence: u64) -> Vec<u8> {
     Kind::Audit.key(&rest)
 }
 
-/// Audit rows from a time on, before a place (time and sequence).
+/// The key range of audit entries from `from_ms` up to, but excluding, a time and sequence number.
 pub(crate) fn audit_range(from_ms: u64, before: Option<(u64, u64)>) -> Range<Vec<u8>> {
     let end = match before {
         Some((time_ms, sequence)) => audit_key(time_ms, sequence),

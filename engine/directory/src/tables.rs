@@ -1,22 +1,22 @@
-//! The directory in memory: records by identifier, and the indexes made from them.
+//! The directory in memory: records by ID, and the indexes derived from them.
 //!
-//! Invariant: every index is a function of the records. `link` and `unlink` are the only places that
-//! touch indexes, and they are used in the same way when a command is applied and when rows are loaded.
+//! Invariant: every index is a function of the records. Applying a command and loading rows update
+//! the indexes through the same functions.
 
 use crate::cluster::ClusterTables;
 use crate::error::Error;
 use crate::filter::{FilterPolicy, FilterRecord, FilterScope};
 use crate::model::{
-    Account, Alias, AliasId, Counters, Destination, HostedDomain, Plan, PlanId, Prefix, Role, Settings,
-    Standing,
+    Account, Alias, AliasId, Counters, Destination, HostedDomain, Plan, PlanId, PlanSource, Prefix, Role,
+    Settings,
 };
 use crate::rows::{DomainAlias, Record, RecordName, RowSource, Rows, record_ranges};
-use crate::wishes::{Wishes, WishesRecord};
+use crate::user_rules::{UserRules, UserRulesRecord};
 use estafette_types::{AccountId, Domain, DomainId, LocalPart, ShardId, Username};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
-/// The whole directory.
+/// All directory records and their indexes.
 #[derive(Debug, Default, PartialEq)]
 pub struct Directory {
     pub(crate) counters: Counters,
@@ -27,47 +27,47 @@ pub struct Directory {
     pub(crate) domains: BTreeMap<DomainId, DomainEntry>,
     pub(crate) accounts: HashMap<AccountId, Arc<Account>>,
     pub(crate) aliases: HashMap<AliasId, Arc<Alias>>,
-    /// Domains and their other names.
+    /// Domain names and domain aliases.
     pub(crate) names: HashMap<Domain, DomainId>,
     pub(crate) operator_names: BTreeMap<Username, AccountId>,
-    /// Accounts with the role of an operator, with a mailbox or without.
+    /// All operators, with or without a mailbox.
     pub(crate) operators: BTreeSet<AccountId>,
-    /// What passes mail on to an account by its username.
+    /// For each account, the records that name it as a destination.
     pub(crate) mentions: HashMap<AccountId, BTreeSet<Mention>>,
     pub(crate) shard_load: BTreeMap<ShardId, u64>,
     pub(crate) cluster: ClusterTables,
     pub(crate) filters: BTreeMap<FilterScope, Arc<FilterPolicy>>,
-    pub(crate) wishes: HashMap<AccountId, Arc<Wishes>>,
+    pub(crate) user_rules: HashMap<AccountId, Arc<UserRules>>,
 }
 
-/// A prefix and the accounts that have it, by running number.
+/// A prefix and its accounts, by the number in their usernames.
 #[derive(Debug, PartialEq)]
 pub(crate) struct PrefixEntry {
     pub(crate) record: Prefix,
     pub(crate) numbers: BTreeMap<u32, AccountId>,
 }
 
-/// A domain and what is in it.
+/// A domain and its indexes.
 #[derive(Debug, PartialEq)]
 pub(crate) struct DomainEntry {
     pub(crate) record: Arc<HostedDomain>,
-    /// By folded local part.
+    /// The holders of addresses, by lower-case local part.
     pub(crate) locals: BTreeMap<Box<str>, Holder>,
     pub(crate) accounts: BTreeSet<AccountId>,
     pub(crate) aliases: BTreeSet<AliasId>,
-    pub(crate) other_names: BTreeSet<Domain>,
+    pub(crate) domain_aliases: BTreeSet<Domain>,
     pub(crate) subdomains: BTreeSet<DomainId>,
     pub(crate) usage: Usage,
 }
 
-/// Who has a name within a domain. Both: an alias that also delivers locally.
+/// The account and alias that have a local part. Both are set for an alias with local delivery.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Holder {
     pub(crate) account: Option<AccountId>,
     pub(crate) alias: Option<AliasId>,
 }
 
-/// What a domain uses of its plan.
+/// A domain's usage of its plan.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Usage {
     pub(crate) mailboxes: u64,
@@ -75,7 +75,7 @@ pub(crate) struct Usage {
     pub(crate) quota_bytes: u64,
     /// Accounts with a mailbox and no quota.
     pub(crate) unlimited: u64,
-    /// Without the default addresses.
+    /// Aliases, excluding default addresses.
     pub(crate) aliases: u64,
 }
 
@@ -113,17 +113,17 @@ impl Usage {
     }
 }
 
-/// A record that passes mail on.
+/// A record that has destinations.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Mention {
-    /// Its group or its redirection.
+    /// An account's group or forward.
     Account(AccountId),
     Alias(AliasId),
-    /// Copies that an account sends, and what its responders forward.
-    Wishes(AccountId),
+    /// An account's Bcc lists and autoresponder forwards.
+    UserRules(AccountId),
 }
 
-/// Splits a username of an account into prefix and running number; `None` for other names.
+/// Splits a username into its prefix and number; `None` for an operator's name.
 pub(crate) fn split_username(username: &Username) -> Option<(&str, u32)> {
     let text = username.as_str();
     let prefix = text.trim_end_matches(|c: char| c.is_ascii_digit());
@@ -133,12 +133,12 @@ pub(crate) fn split_username(username: &Username) -> Option<(&str, u32)> {
 }
 
 impl Directory {
-    /// What somebody said of the mail filter.
+    /// The filter policy that is set at exactly this scope.
     pub fn filter_policy(&self, scope: FilterScope) -> Option<&FilterPolicy> {
         self.filters.get(&scope).map(AsRef::as_ref)
     }
 
-    /// The policies that hold for an account: its own, its domain's, the cluster's. The first that says something counts.
+    /// The policies of an account, its domain and the cluster, in that order of precedence.
     pub fn filter_policies(&self, account: AccountId) -> impl Iterator<Item = &FilterPolicy> {
         let domain = self.accounts.get(&account).and_then(|account| account.domain);
         let scopes = [
@@ -149,17 +149,20 @@ impl Directory {
         scopes.into_iter().flatten().filter_map(|scope| self.filter_policy(scope))
     }
 
-    /// What an account wants done with its mail, if anything.
-    pub fn wishes(&self, account: AccountId) -> Option<&Wishes> {
-        self.wishes.get(&account).map(AsRef::as_ref)
+    /// The user rules of an account, if it has any.
+    pub fn user_rules(&self, account: AccountId) -> Option<&UserRules> {
+        self.user_rules.get(&account).map(AsRef::as_ref)
     }
 
-    /// The same, to be kept while the directory goes on.
-    pub fn shared_wishes(&self, account: AccountId) -> Option<Arc<Wishes>> {
-        self.wishes.get(&account).cloned()
+    /// [`Directory::user_rules`] as a handle that outlives the read lock.
+    pub fn shared_user_rules(&self, account: AccountId) -> Option<Arc<UserRules>> {
+        self.user_rules.get(&account).cloned()
     }
 
-    /// Reads the whole directory from its rows.
+    /// Loads the directory from its rows.
+    ///
+    /// # Errors
+    /// If the store fails, a row cannot be decoded, or a record refers to one that does not exist.
     pub fn load(rows: &dyn RowSource) -> Result<Directory, Error> {
         let mut directory = Directory::default();
         for range in record_ranges() {
@@ -173,7 +176,7 @@ impl Directory {
         Ok(directory)
     }
 
-    /// Writes a record to its row and takes it into memory, in place of what it was.
+    /// Writes a record to its row and to memory, replacing the previous version.
     pub(crate) fn put(&mut self, record: Record, rows: &mut impl Rows) -> Result<(), Error> {
         let (key, value) = record.row()?;
         rows.put(key, value)?;
@@ -195,7 +198,7 @@ impl Directory {
             },
             Record::Domain(domain) => self.set_domain(domain)?,
             Record::DomainAlias(DomainAlias { name, domain }) => {
-                self.entry(domain)?.other_names.insert(name.clone());
+                self.entry(domain)?.domain_aliases.insert(name.clone());
                 self.names.insert(name, domain);
             }
             Record::Account(account) => {
@@ -217,23 +220,25 @@ impl Directory {
             Record::FormerNode(node) => drop(self.cluster.former_nodes.insert(node.id, node)),
             Record::JoinToken(token) => drop(self.cluster.tokens.insert(token.secret_hash, token)),
             Record::Placement(placed) => drop(self.cluster.placements.insert(placed.shard, placed)),
-            Record::Move(moving) => drop(self.cluster.moves.insert(moving.account, moving)),
+            Record::Migration(migration) => {
+                self.cluster.migrations.insert(migration.account, migration);
+            }
             Record::LastShard(shard) => self.cluster.last_shard = Some(shard),
-            Record::MoveRate(kib) => self.cluster.move_rate_kib = Some(kib),
-            Record::LastMove(name) => self.cluster.last_move = Some(name),
+            Record::MigrationRate(kib) => self.cluster.migration_rate_kib = Some(kib),
+            Record::LastMigration(name) => self.cluster.last_migration = Some(name),
             Record::Filter(FilterRecord { scope, policy }) => {
                 drop(self.filters.insert(scope, Arc::new(policy)));
             }
-            Record::Wishes(WishesRecord { account, wishes }) => {
-                self.forget_wishes(account);
-                self.mention(wishes.destinations(), Mention::Wishes(account));
-                self.wishes.insert(account, Arc::new(wishes));
+            Record::UserRules(UserRulesRecord { account, user_rules }) => {
+                self.forget_user_rules(account);
+                self.mention(user_rules.destinations(), Mention::UserRules(account));
+                self.user_rules.insert(account, Arc::new(user_rules));
             }
         }
         Ok(())
     }
 
-    /// Removes a record.
+    /// Deletes a record from its row and from memory.
     pub(crate) fn remove(&mut self, name: &RecordName, rows: &mut impl Rows) -> Result<(), Error> {
         rows.delete(name.key())?;
         match name {
@@ -241,7 +246,7 @@ impl Directory {
             RecordName::Domain(id) => self.remove_domain(*id),
             RecordName::DomainAlias(name) => {
                 if let Some(entry) = self.names.remove(name).and_then(|id| self.domains.get_mut(&id)) {
-                    entry.other_names.remove(name);
+                    entry.domain_aliases.remove(name);
                 }
             }
             RecordName::Account(id) => {
@@ -257,31 +262,31 @@ impl Directory {
             RecordName::Node(id) => drop(self.cluster.nodes.remove(id)),
             RecordName::JoinToken(secret_hash) => drop(self.cluster.tokens.remove(secret_hash)),
             RecordName::Placement(shard) => drop(self.cluster.placements.remove(shard)),
-            RecordName::Move(account) => drop(self.cluster.moves.remove(account)),
+            RecordName::Migration(account) => drop(self.cluster.migrations.remove(account)),
             RecordName::Filter(scope) => drop(self.filters.remove(scope)),
-            RecordName::Wishes(account) => self.forget_wishes(*account),
+            RecordName::UserRules(account) => self.forget_user_rules(*account),
         }
         Ok(())
     }
 
-    fn forget_wishes(&mut self, account: AccountId) {
-        if let Some(old) = self.wishes.remove(&account) {
-            self.unmention(old.destinations(), Mention::Wishes(account));
+    fn forget_user_rules(&mut self, account: AccountId) {
+        if let Some(old) = self.user_rules.remove(&account) {
+            self.unmention(old.destinations(), Mention::UserRules(account));
         }
     }
 
     fn entry(&mut self, id: DomainId) -> Result<&mut DomainEntry, Error> {
-        self.domains.get_mut(&id).ok_or(Error::Dangling { what: "what names the domain", id: id.0 })
+        self.domains.get_mut(&id).ok_or(Error::Dangling { what: "a record of domain", id: id.0 })
     }
 
-    /// Name, prefix and standing of a domain never change between plan and sub-domain.
+    /// A domain's name, prefix and parent never change, so an update needs no reindexing.
     fn set_domain(&mut self, domain: HostedDomain) -> Result<(), Error> {
         let id = domain.id;
         if let Some(entry) = self.domains.get_mut(&id) {
             entry.record = Arc::new(domain);
             return Ok(());
         }
-        if let Standing::Subdomain { of } = domain.standing {
+        if let PlanSource::Subdomain { of } = domain.plan_source {
             self.entry(of)?.subdomains.insert(id);
         }
         self.names.insert(domain.name.clone(), id);
@@ -290,7 +295,7 @@ impl Directory {
             locals: BTreeMap::new(),
             accounts: BTreeSet::new(),
             aliases: BTreeSet::new(),
-            other_names: BTreeSet::new(),
+            domain_aliases: BTreeSet::new(),
             subdomains: BTreeSet::new(),
             usage: Usage::default(),
         };
@@ -301,7 +306,7 @@ impl Directory {
     fn remove_domain(&mut self, id: DomainId) {
         let Some(entry) = self.domains.remove(&id) else { return };
         self.names.remove(&entry.record.name);
-        if let Standing::Subdomain { of } = entry.record.standing
+        if let PlanSource::Subdomain { of } = entry.record.plan_source
             && let Some(above) = self.domains.get_mut(&of)
         {
             above.subdomains.remove(&id);
@@ -419,8 +424,8 @@ fn key(local: &LocalPart) -> Box<str> {
     local.folded().into_boxed_str()
 }
 
-/// All destinations of an account, acting or switched off.
+/// The group members and forward destinations of an account, even if those services are disabled.
 pub(crate) fn destinations_of(account: &Account) -> impl Iterator<Item = &Destination> {
     let members = account.group.iter().flat_map(|group| group.members.iter());
-    members.chain(account.redirection.iter().flat_map(|redirection| redirection.to.iter()))
+    members.chain(account.forwarding.iter().flat_map(|forwarding| forwarding.to.iter()))
 }

@@ -1,12 +1,12 @@
-//! The handle by which all of a node reads its directory.
+//! The shared handle through which a node reads its directory.
 
 use crate::tables::Directory;
 use parking_lot::{RwLock, RwLockReadGuard, RwLockWriteGuard};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// A cheap handle to the directory of this node. Readers must not hold the guard over a wait: records
-/// (`Arc<Account>` and the like) are taken out of it and kept instead.
+/// A cheap, cloneable handle to this node's directory. Do not hold the read guard across an await
+/// point; clone the records (such as `Arc<Account>`) instead.
 #[derive(Clone, Debug, Default)]
 pub struct View(Arc<Shared>);
 
@@ -22,7 +22,7 @@ impl View {
         View(Arc::new(Shared { directory: RwLock::new(directory), revision: AtomicU64::new(0) }))
     }
 
-    /// The directory as it is now.
+    /// Locks the directory for reading.
     pub fn read(&self) -> RwLockReadGuard<'_, Directory> {
         self.0.directory.read()
     }
@@ -33,7 +33,7 @@ impl View {
         self.0.revision.load(Ordering::Acquire)
     }
 
-    /// For the one who applies the log.
+    /// Locks the directory for the state machine.
     pub(crate) fn write(&self) -> RwLockWriteGuard<'_, Directory> {
         let directory = self.0.directory.write();
         // Raised under the lock, so that a reader who sees the new revision also sees the change.
@@ -41,7 +41,7 @@ impl View {
         directory
     }
 
-    /// Puts another directory in its place: after a snapshot.
+    /// Replaces the directory after a load or a snapshot.
     pub(crate) fn replace(&self, directory: Directory) {
         *self.write() = directory;
     }

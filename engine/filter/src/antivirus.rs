@@ -1,7 +1,6 @@
-//! Asks clamd, over its socket (`INSTREAM` of its protocol).
+//! A client for clamd's `INSTREAM` command.
 //!
-//! The message is sent in pieces as they can be read, and no more of it than the scanner takes. Must not: decide what happens
-//! when it does not answer.
+//! The message is streamed in chunks, up to a size limit. The caller decides what a failure means.
 
 use futures_util::{Stream, StreamExt};
 use std::io;
@@ -12,39 +11,39 @@ use thiserror::Error;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::{TcpStream, UnixStream};
 
-/// Bytes of a piece.
+/// The largest chunk that is sent.
 const PIECE_BYTES: usize = 64 * 1024;
-/// Bytes of an answer.
+/// The longest response that is read.
 const ANSWER_MAX_BYTES: u64 = 4096;
 
-/// Where clamd listens.
+/// The address of clamd.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Scanner {
-    /// Its local socket.
+    /// The path of a Unix domain socket.
     Unix(PathBuf),
-    /// `host:port`.
+    /// A TCP address as `host:port`.
     Tcp(String),
 }
 
-/// Why it did not say whether there is a virus. Passing.
+/// The reason why a scan gave no result. All of these errors are transient.
 #[derive(Debug, Error)]
 pub enum ScanError {
-    /// It cannot be reached, or broke off.
-    #[error("the scanner does not answer ({0})")]
+    /// The connection could not be established, or broke.
+    #[error("the connection to clamd failed ({0})")]
     Io(#[from] io::Error),
-    /// The message itself could not be read.
-    #[error("the message cannot be read ({0})")]
+    /// The message could not be read.
+    #[error("cannot read the spooled message ({0})")]
     Message(io::Error),
-    /// It took too long.
-    #[error("the scanner did not answer within {0:?}")]
-    Late(Duration),
-    /// It says that it cannot.
-    #[error("the scanner says: {0}")]
-    Refused(String),
+    /// The scan timed out.
+    #[error("clamd did not respond within {0:?}")]
+    Timeout(Duration),
+    /// clamd responded with an error.
+    #[error("clamd returned an error: {0}")]
+    Server(String),
 }
 
 impl Scanner {
-    /// From a setting: a path, or `host:port`.
+    /// Parses an absolute path or `host:port`. Returns `None` for an empty string.
     pub fn parse(text: &str) -> Option<Scanner> {
         match text {
             "" => None,
@@ -53,10 +52,12 @@ impl Scanner {
         }
     }
 
-    /// The name of the virus in a message, if it has one. At most `limit` bytes are sent.
+    /// Scans the first `limit` bytes of a message, and returns the name of the virus if one is
+    /// found.
     ///
     /// # Errors
-    /// When it is not known.
+    /// A [`ScanError`] if reading the message or talking to clamd fails, or takes longer than
+    /// `within`.
     pub async fn scan<P: AsRef<[u8]>>(
         &self,
         pieces: impl Stream<Item = io::Result<P>>,
@@ -69,7 +70,7 @@ impl Scanner {
                 Scanner::Tcp(address) => ask(TcpStream::connect(address).await?, pieces, limit).await,
             }
         };
-        tokio::time::timeout(within, scan).await.map_err(|_| ScanError::Late(within))?
+        tokio::time::timeout(within, scan).await.map_err(|_| ScanError::Timeout(within))?
     }
 }
 
@@ -78,7 +79,8 @@ async fn ask<P: AsRef<[u8]>>(
     pieces: impl Stream<Item = io::Result<P>>,
     limit: usize,
 ) -> Result<Option<String>, ScanError> {
-    // A scanner that has had enough says so and closes: sending fails, and the answer is there all the same.
+    // At its size limit, clamd responds and closes the connection. The write then fails, but the
+    // response is still readable.
     let sent = send(&mut stream, pieces, limit).await;
     if let Err(ScanError::Message(_)) = sent {
         return sent.map(|()| None);
@@ -105,7 +107,7 @@ async fn send<P: AsRef<[u8]>>(
         for piece in piece.map_err(ScanError::Message)?.as_ref().chunks(PIECE_BYTES) {
             let piece = piece.get(..room).unwrap_or(piece);
             room = room.saturating_sub(piece.len());
-            // A piece without bytes would be the end.
+            // An empty chunk would end the stream.
             if !piece.is_empty() {
                 let length = u32::try_from(piece.len()).unwrap_or_default();
                 stream.write_all(&length.to_be_bytes()).await?;
@@ -116,14 +118,14 @@ async fn send<P: AsRef<[u8]>>(
     Ok(stream.write_all(&0u32.to_be_bytes()).await?)
 }
 
-/// `stream: OK`, `stream: Name FOUND`, or what went wrong.
+/// Parses `stream: OK` or `stream: Name FOUND`. Any other response is an error.
 fn read_answer(answer: &str) -> Result<Option<String>, ScanError> {
     let answer = answer.trim_end_matches(['\0', '\n']);
-    let says = answer.strip_prefix("stream: ").unwrap_or(answer);
-    match says.strip_suffix(" FOUND") {
+    let status = answer.strip_prefix("stream: ").unwrap_or(answer);
+    match status.strip_suffix(" FOUND") {
         Some(name) => Ok(Some(name.to_owned())),
-        None if says == "OK" => Ok(None),
-        None => Err(ScanError::Refused(says.to_owned())),
+        None if status == "OK" => Ok(None),
+        None => Err(ScanError::Server(status.to_owned())),
     }
 }
 
@@ -132,10 +134,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn answers_of_clamd() {
+    fn clamd_responses_are_parsed() {
         assert!(matches!(read_answer("stream: OK\0"), Ok(None)));
         assert!(matches!(read_answer("stream: Eicar-Test FOUND\0"), Ok(Some(name)) if name == "Eicar-Test"));
-        assert!(matches!(read_answer("INSTREAM size limit exceeded. ERROR\0"), Err(ScanError::Refused(_))));
-        assert!(matches!(read_answer(""), Err(ScanError::Refused(_))));
+        assert!(matches!(read_answer("INSTREAM size limit exceeded. ERROR\0"), Err(ScanError::Server(_))));
+        assert!(matches!(read_answer(""), Err(ScanError::Server(_))));
     }
 }

@@ -1,25 +1,25 @@
-//! What the stages judge by: what the session, the message, the cluster's memory and the network say.
+//! The input of the stages: the SMTP session, the message, lookup results and the shared state.
 
-use crate::bayes::Judgement;
-use crate::memory::Standing;
+use crate::bayes::Prediction;
 use crate::rules::Hit;
+use crate::state::Reputation;
 use estafette_message::Message;
 use std::net::IpAddr;
 
-/// An answer from elsewhere: from DNS or a scanner.
+/// The outcome of a query to DNS or an external scanner.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub enum Answer<T> {
-    /// Nobody was asked.
+    /// No query was made.
     #[default]
     NotAsked,
-    /// It did not come, or not in time.
+    /// The query failed or timed out, for the given reason.
     Failed(String),
-    /// It came.
+    /// The query succeeded.
     Got(T),
 }
 
 impl<T> Answer<T> {
-    /// What was answered.
+    /// Returns the value if the query succeeded.
     pub fn got(&self) -> Option<&T> {
         match self {
             Answer::Got(answer) => Some(answer),
@@ -28,158 +28,160 @@ impl<T> Answer<T> {
     }
 }
 
-/// How a check of a sender's authentication went (RFC 8601 §2.7).
+/// The result of an authentication method (RFC 8601 §2.7).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Check {
-    /// It holds.
+pub enum AuthResult {
+    /// `pass`.
     Pass,
-    /// It does not.
+    /// `fail`. For DKIM and ARC, this includes `permerror` and `neutral`.
     Fail,
-    /// It probably does not (`~all`).
+    /// `softfail`: the SPF record matched with `~`.
     SoftFail,
-    /// Nothing is said.
+    /// `none`, or an SPF or DMARC result that makes no assertion.
     None,
-    /// It could not be found out now.
+    /// `temperror`: the result could not be determined.
     Unknown,
 }
 
-/// What a domain wants done with mail that it has not sent (RFC 7489 §6.3).
+/// The `p=` policy of a DMARC record (RFC 7489 §6.3).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Wish {
-    /// Nothing.
+pub enum DmarcPolicy {
+    /// No action is requested.
     None,
-    /// To be put aside.
+    /// Failing mail should be treated as suspicious.
     Quarantine,
-    /// To be refused.
+    /// Failing mail should be rejected.
     Reject,
 }
 
-/// Who sent a message, as far as it can be proved.
+/// The SPF, DKIM, DMARC and ARC results of a message.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Authentication {
-    /// The client may send for the domain of the envelope's sender.
-    pub spf: Check,
-    /// The domain of the envelope's sender, or of HELO.
+    /// The SPF result (RFC 7208).
+    pub spf: AuthResult,
+    /// The domain of the envelope sender, or the HELO name for the null sender.
     pub spf_domain: String,
-    /// The best of its signatures.
-    pub dkim: Check,
-    /// Domains whose signatures hold.
+    /// The best result among the DKIM signatures (RFC 6376).
+    pub dkim: AuthResult,
+    /// The domains of the valid signatures.
     pub signers: Vec<String>,
-    /// One of the two is of the author's domain.
-    pub dmarc: Check,
-    /// What the author's domain wants if not.
-    pub wish: Wish,
-    /// A server on the way vouches for what it saw.
-    pub arc: Check,
-    /// The domain of that server, if it says that the author's domain had sent it. Anybody can say so.
+    /// The DMARC result for the From domain (RFC 7489).
+    pub dmarc: AuthResult,
+    /// The DMARC policy of the From domain.
+    pub dmarc_policy: DmarcPolicy,
+    /// The result of validating the ARC chain (RFC 8617).
+    pub arc: AuthResult,
+    /// The last ARC sealer, if it reports a DMARC pass. The caller must check that it is trusted.
     pub sealer: Option<String>,
-    /// The field for the message (RFC 8601), without its name.
-    pub results: String,
+    /// The value of the `Authentication-Results` header (RFC 8601).
+    pub auth_results: String,
 }
 
 impl Authentication {
-    /// The domain of the envelope's sender, or one above or below it, is proved to have sent it. Anybody can sign for some other.
+    /// Returns whether the envelope sender's domain is authenticated: by SPF, or by a signature of
+    /// that domain, a parent or a subdomain. Signatures of unrelated domains do not count.
     pub fn is_of_sender(&self) -> bool {
         let is_within = |name: &str, domain: &str| {
             name.strip_suffix(domain).is_some_and(|below| below.is_empty() || below.ends_with('.'))
         };
         let is_akin =
             |signer: &String| is_within(signer, &self.spf_domain) || is_within(&self.spf_domain, signer);
-        self.spf == Check::Pass || self.signers.iter().any(is_akin)
+        self.spf == AuthResult::Pass || self.signers.iter().any(is_akin)
     }
 
-    /// The domain that is proved to have sent it.
+    /// Returns the authenticated domain: the first valid signer, or else the domain that passed
+    /// SPF.
     pub fn domain(&self) -> Option<&str> {
-        let signer = self.signers.first().map(String::as_str).filter(|_| self.dkim == Check::Pass);
-        signer.or_else(|| (self.spf == Check::Pass).then_some(self.spf_domain.as_str()))
+        let signer = self.signers.first().map(String::as_str).filter(|_| self.dkim == AuthResult::Pass);
+        signer.or_else(|| (self.spf == AuthResult::Pass).then_some(self.spf_domain.as_str()))
     }
 }
 
-/// A domain, and the lists that have it.
+/// A domain, and the blocklists that list it.
 pub type Listing = (String, Vec<String>);
 
-/// What the network was asked.
+/// The results of all DNS lookups and external scanners.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Looked {
-    /// SPF, DKIM, DMARC, ARC.
+pub struct Lookups {
+    /// The results of SPF, DKIM, DMARC and ARC.
     pub authentication: Answer<Authentication>,
-    /// Names of the client's address that lead back to it.
+    /// The client's reverse DNS names, or none if forward confirmation failed.
     pub names: Answer<Vec<String>>,
-    /// Lists of addresses that were asked, and those that have the client's.
-    pub address_lists: Answer<(usize, Vec<String>)>,
-    /// Lists of domains that were asked, and for each linked domain those that have it.
-    pub link_lists: Answer<(usize, Vec<Listing>)>,
-    /// The sender's domain takes mail.
-    pub takes_mail: Answer<bool>,
-    /// The scanner's name for a virus that it found.
+    /// The number of DNSBLs, and those that list the client.
+    pub dnsbl: Answer<(usize, Vec<String>)>,
+    /// The number of URIBLs, and the listings of each linked domain.
+    pub uribl: Answer<(usize, Vec<Listing>)>,
+    /// Whether the sender's domain can receive mail.
+    pub accepts_mail: Answer<bool>,
+    /// The name of the virus, if clamd found one.
     pub virus: Answer<Option<String>>,
-    /// Rules that hold for what stands in a picture.
-    pub pictures: Answer<Vec<Hit>>,
+    /// The rules that match text recognized in an image.
+    pub ocr: Answer<Vec<Hit>>,
 }
 
-/// How often the same message came, over all nodes.
+/// The cluster-wide statistics of a campaign, which is a set of near-identical messages.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct Bulk {
-    /// People who marked a copy as spam.
+    /// The number of users who reported a copy as spam.
     pub marks: usize,
-    /// Different recipients within the window, with those of this copy.
+    /// The number of distinct recipients within the window, including those of this message.
     pub recipients: usize,
-    /// From so many on it is mass mail.
+    /// The number of recipients at which the campaign is bulk mail.
     pub threshold: usize,
-    /// How much alike it is to the first copy, from 0 to 1.
-    pub likeness: f32,
-    /// Recipients took copies out of Junk, so it is wanted.
-    pub is_wanted: bool,
-    /// Other copies were found to be spam.
-    pub is_condemned: bool,
-    /// People complain of it more than they do of any mail.
+    /// The similarity of this message to the first copy, from 0 to 1.
+    pub similarity: f32,
+    /// Whether several users reported it as ham, and no more users reported it as spam.
+    pub is_reported_ham: bool,
+    /// Whether the campaign has been classified as spam.
+    pub is_spam_campaign: bool,
+    /// Whether its rate of spam reports exceeds the normal rate.
     pub is_complained_of: bool,
 }
 
-/// What the cluster remembers.
+/// The evidence from the cluster's shared state.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Remembered {
-    /// Copies of the same mail.
+pub struct History {
+    /// The campaign of the message.
     pub bulk: Option<Bulk>,
-    /// The attachment that most people got, and how many.
+    /// The name and the campaign of the attachment with the most recipients.
     pub bulk_file: Option<(String, Bulk)>,
-    /// The same of a picture beside its text.
+    /// The name and the campaign of an image that accompanies the text.
     pub bulk_picture: Option<(String, Bulk)>,
-    /// What the statistical judge says; `None`: it has not learned enough.
-    pub bayes: Option<Judgement>,
-    /// Messages of the proved domain that were good, and complaints.
-    pub standing: Option<Standing>,
-    /// The domain of the envelope's sender was proved with earlier mail, and few complained.
-    pub was_proved: bool,
-    /// The client wrote to an address that nobody has (F-18).
-    pub fell_for_honeypot: bool,
-    /// Attachments that were marked as spam or virus by hand.
-    pub bad_files: Vec<String>,
-    /// Attachments that the provider's list has.
+    /// The classifier's prediction, or `None` if it has too little training data.
+    pub bayes: Option<Prediction>,
+    /// The reputation of the authenticated domain.
+    pub reputation: Option<Reputation>,
+    /// Whether the envelope sender's domain authenticated earlier mail and has few spam reports.
+    pub was_authenticated: bool,
+    /// Whether the client recently hit a spamtrap.
+    pub has_spamtrap_hit: bool,
+    /// The names of the attachments that users reported as spam.
+    pub reported_files: Vec<String>,
+    /// The names of the attachments whose hashes are on the denylist.
     pub denied_files: Answer<Vec<String>>,
-    /// People marked the same mail from the same author as spam.
-    pub is_marked: bool,
+    /// Whether users reported the same content from the same From address as spam.
+    pub is_reported: bool,
 }
 
-/// All that is known of a message.
+/// Everything that the stages know about a message.
 #[derive(Debug)]
 pub struct Evidence<'a> {
-    /// The client's address.
+    /// The client's IP address.
     pub client: IpAddr,
-    /// What it called itself.
+    /// The argument of HELO or EHLO.
     pub hello: &'a str,
-    /// The envelope's sender; empty for notices.
+    /// The envelope sender, or an empty string for the null sender.
     pub sender: &'a str,
-    /// The envelope's recipients.
+    /// The envelope recipients.
     pub recipients: &'a [String],
-    /// The message.
+    /// The decoded message.
     pub message: &'a Message<'a>,
-    /// Facts and rules that hold.
+    /// The rules that match, including the built-in ones.
     pub hits: &'a [Hit],
-    /// From the network.
-    pub looked: &'a Looked,
-    /// From the cluster's memory.
-    pub remembered: &'a Remembered,
-    /// Domains that are believed when they vouch for mail of others (ARC).
+    /// The results from DNS and external scanners.
+    pub lookups: &'a Lookups,
+    /// The evidence from the shared state.
+    pub history: &'a History,
+    /// The domains of the trusted ARC sealers.
     pub sealers: &'a [String],
 }

@@ -1,7 +1,9 @@
-//! Characters as people see them: letters that look alike are one, accents, case and what is invisible are gone.
+//! Folds text for comparison: removes case, accents and invisible characters, and maps homoglyphs
+//! to ASCII.
 //!
-//! Made for comparing texts, not for showing them: `Vïàɡrа` with a Cyrillic letter, full-width or mathematical letters all
-//! become `viagra`. Blocks of 256 characters are worked out when the first of them is met, and kept.
+//! For example, `Vïàɡrа` with a Cyrillic letter, and its full-width and mathematical spellings, all
+//! become `viagra`. The result is not meant for display. Mappings are computed lazily in blocks of
+//! 256 characters.
 
 use crate::runs::{WIDTH, among, lower_case, sixteen};
 use std::sync::OnceLock;
@@ -10,23 +12,22 @@ use unicode_normalization::char::is_combining_mark;
 use unicode_security::confusable_detection::skeleton;
 use wide::u8x16;
 
-/// What a character folds to.
+/// The folded form of a character.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Folded {
-    /// Nobody sees it, or it only marks another.
+    /// The character is invisible or a combining mark.
     Nothing,
-    /// One to three ASCII characters, the first lowest; the others may be zero.
+    /// One to three ASCII characters, padded with zeros.
     Ascii([u8; 3]),
-    /// A character of a script of its own, in lower case.
+    /// A character without an ASCII equivalent, in lower case.
     Other(char),
 }
 
-/// Blocks of 256 characters up to U+1FFFF; there is nothing to fold after them.
+/// The number of blocks up to U+1FFFF. Higher characters need no table.
 const BLOCKS: usize = 512;
 type Block = [Folded; 256];
 static TABLE: [OnceLock<Box<Block>>; BLOCKS] = [const { OnceLock::new() }; BLOCKS];
 
-/// What a character folds to.
 pub(crate) fn fold(character: char) -> Folded {
     if character.is_ascii() {
         return Folded::Ascii([u8::try_from(character).unwrap_or(b' ').to_ascii_lowercase(), 0, 0]);
@@ -46,7 +47,7 @@ pub(crate) fn fold(character: char) -> Folded {
     block.get(usize::from(low)).copied().unwrap_or(Folded::Nothing)
 }
 
-/// Adds a text as people see it, in UTF-8, with one space for all white space that follows one another.
+/// Appends the folded text as UTF-8, collapsing each run of white space to one space.
 pub(crate) fn push_folded(text: &str, out: &mut Vec<u8>) {
     out.reserve(text.len() + WIDTH);
     let mut rest = text;
@@ -65,7 +66,7 @@ pub(crate) fn push_folded(text: &str, out: &mut Vec<u8>) {
     }
 }
 
-/// The same as far as it is ASCII. Says how far that is.
+/// Appends the folded ASCII prefix of `text`, and returns the number of bytes consumed.
 fn push_plain(text: &[u8], out: &mut Vec<u8>) -> usize {
     let (mut at, mut was_space) = (0, u32::from(out.last() == Some(&b' ')));
     while text.get(at).is_some_and(u8::is_ascii) {
@@ -83,7 +84,8 @@ fn push_plain(text: &[u8], out: &mut Vec<u8>) -> usize {
     at
 }
 
-/// Without a width: joiners, marks of direction, variation selectors, soft hyphens, tags.
+/// Matches zero-width characters: joiners, direction marks, variation selectors, soft hyphens,
+/// tags.
 fn is_invisible(character: char) -> bool {
     matches!(character,
         '\u{ad}' | '\u{34f}' | '\u{61c}' | '\u{115f}' | '\u{1160}' | '\u{17b4}' | '\u{17b5}' | '\u{180b}'..='\u{180f}'
@@ -98,14 +100,14 @@ fn work_out(character: char) -> Folded {
     if character.is_whitespace() {
         return Folded::Ascii([b' ', 0, 0]);
     }
-    // Syllables of Hangul have no accents to take off, but letters that would be lost.
+    // Decomposing a Hangul syllable would lose letters, not accents.
     if matches!(character, '\u{ac00}'..='\u{d7a3}') {
         return Folded::Other(character);
     }
     let mut out = [0; 3];
     let mut places = out.iter_mut();
     let lower: String = character.to_lowercase().nfkd().filter(|c| !is_combining_mark(*c)).collect();
-    // Letters first as they are: those that look like them only where they have none of their own.
+    // Only non-ASCII characters are mapped to their confusables.
     for part in lower.chars().flat_map(char::to_lowercase) {
         if part.is_ascii() {
             place(&mut places, part);
@@ -157,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn letters_that_look_alike() {
+    fn homoglyphs_are_folded() {
         for (text, plain) in [
             ("Viagra", "viagra"),
             ("Vïàgrа", "viagra"),

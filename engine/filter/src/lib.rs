@@ -1,28 +1,50 @@
-//! Mail filters: what is spam, and why.
+//! The spam filter's stages, classifier, near-duplicate detection and replicated state.
 //!
-//! A message is read once ([`Message`]); the network, the cluster's memory and the rules add what they know ([`Evidence`]);
-//! the stages judge by that ([`stages`]), and each recipient's terms decide ([`verdict`]). All but `network`, `antivirus` and
-//! `pictures` is pure: no clock, no I/O, no memory of its own.
+//! A message is decoded once ([`Message`]). DNS lookups, the shared state and the rules add their
+//! results ([`Evidence`]). The [`stages`] score that evidence, and each recipient's policy turns
+//! the scores into a [`verdict`]. Only [`network`], [`antivirus`] and [`ocr`] perform I/O or read a
+//! clock.
 //!
-//! Invariants: time and memory are bounded for every message, whatever it holds; what could not be found out adds nothing
-//! and is said; the same evidence gives the same verdict.
+//! Invariants: time and memory are bounded for any input. A failed lookup adds no score and is
+//! reported. The same evidence always gives the same verdict.
+//!
+//! ```
+//! use estafette_filter::evidence::{History, Lookups};
+//! use estafette_filter::verdict::{Class, EffectivePolicy, decide};
+//! use estafette_filter::{Evidence, Message, stages};
+//!
+//! let message = Message::read(b"From: ann@example.org\r\nSubject: Lunch\r\n\r\nAt noon?\r\n", true);
+//! let results = stages::evaluate(&Evidence {
+//!     client: [192, 0, 2, 1].into(),
+//!     hello: "mail.example.org",
+//!     sender: "ann@example.org",
+//!     recipients: &[],
+//!     message: &message,
+//!     hits: &[],
+//!     lookups: &Lookups::default(),
+//!     history: &History::default(),
+//!     sealers: &[],
+//! });
+//! assert_eq!(decide(&results, &EffectivePolicy::default()).class, Class::Ham);
+//! ```
 #![forbid(unsafe_code)]
 
 pub mod antivirus;
+pub mod attachment_hashes;
+pub mod backscatter;
 pub mod bayes;
-pub mod courtesy;
+pub mod builtin_rules;
 pub mod evidence;
-pub mod facts;
-pub mod fingerprints;
+pub mod explain;
 mod fold;
-pub mod memory;
 pub mod network;
-pub mod pictures;
+pub mod ocr;
 pub mod rules;
 mod runs;
 pub mod signed;
 pub mod sketch;
 pub mod stages;
+pub mod state;
 pub mod verdict;
 
 pub use estafette_message::{Attachment, Link, Message, READ_MAX_BYTES};

@@ -1,17 +1,19 @@
-//! Text read sixteen bytes at a time. Where a word ends nobody can foretell, so a branch for each byte costs more than all else
-//! that is done with it: here a class of bytes becomes bits, and words are found among those.
+//! SIMD helpers for tokenizing text, sixteen bytes at a time.
+//!
+//! Word boundaries are unpredictable, so a branch per byte would dominate the cost. Instead, a byte
+//! class is turned into a bit mask, in which runs are found with bit operations.
 
 use std::ops::Range;
 use wide::u8x16;
 
-/// Bytes that are looked at together.
+/// The width of a vector in bytes.
 pub(crate) const WIDTH: usize = 16;
-/// Bytes that a processor fetches from memory at once.
+/// The size of a CPU cache line.
 pub(crate) const CACHE_LINE_BYTES: usize = 64;
-/// Bytes whose bits are one number.
+/// The number of bytes that one `u64` mask covers.
 const BLOCK: usize = 64;
 
-/// The first bytes of a text; zeros follow its end.
+/// Returns the first `N` bytes, padded with zeros.
 #[inline]
 fn padded<const N: usize>(text: &[u8]) -> [u8; N] {
     text.first_chunk().copied().unwrap_or_else(|| {
@@ -21,13 +23,13 @@ fn padded<const N: usize>(text: &[u8]) -> [u8; N] {
     })
 }
 
-/// Those from a place on; zeros follow the end.
+/// Loads sixteen bytes from offset `at`, padded with zeros.
 #[inline]
 pub(crate) fn sixteen(text: &[u8], at: usize) -> u8x16 {
     u8x16::from_array(padded(text.get(at..).unwrap_or_default()))
 }
 
-/// So many of them, and zeros after, as two numbers: the first byte lowest.
+/// Returns the first `length` bytes, padded with zeros, as two little-endian integers.
 #[inline]
 pub(crate) fn numbers(bytes: u8x16, length: usize) -> [u64; 2] {
     const PLACES: u8x16 = u8x16::from_array([1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16]);
@@ -35,39 +37,39 @@ pub(crate) fn numbers(bytes: u8x16, length: usize) -> [u64; 2] {
     [kept.first_chunk(), kept.last_chunk()].map(|half| half.copied().map_or(0, u64::from_le_bytes))
 }
 
-/// The class of bytes from one to another: all bits of those are set, and none of others.
+/// Returns the mask of the bytes in `first..=last`.
 #[inline]
 pub(crate) fn between(bytes: u8x16, first: u8, last: u8) -> u8x16 {
     let above = bytes - u8x16::splat(first);
     above.min(u8x16::splat(last - first)).simd_eq(above)
 }
 
-/// The class of these bytes.
+/// Returns the mask of the bytes that equal one of `these`.
 #[inline]
 pub(crate) fn among<const N: usize>(bytes: u8x16, these: &[u8; N]) -> u8x16 {
     these.iter().fold(u8x16::splat(0), |class, byte| class | bytes.simd_eq(u8x16::splat(*byte)))
 }
 
-/// The class of letters and digits of ASCII.
+/// Returns the mask of ASCII letters and digits.
 #[inline]
 pub(crate) fn alphanumeric(bytes: u8x16) -> u8x16 {
     between(bytes | u8x16::splat(0x20), b'a', b'z') | between(bytes, b'0', b'9')
 }
 
-/// Capitals of ASCII as small letters.
+/// Converts ASCII capitals to lower case.
 #[inline]
 pub(crate) fn lower_case(bytes: u8x16) -> u8x16 {
     bytes | (between(bytes, b'A', b'Z') & u8x16::splat(0x20))
 }
 
-/// Where bytes of a class follow one another, among the first `length` of a text: it is quicker when the text goes on.
-/// A byte is of the class when `class` sets its highest bit.
+/// Iterates over the runs of a byte class in the first `length` bytes of `text`. `class` sets the
+/// high bit of each member. It is faster if `text` extends beyond `length`.
 #[inline]
 pub(crate) fn runs<C: Fn(u8x16) -> u8x16>(text: &[u8], length: usize, class: C) -> Runs<'_, C> {
     Runs { text, length, class, read: 0, edges: 0, last: 0 }
 }
 
-/// Those whose bits are set; the lowest is that of the first.
+/// Yields the elements whose bits are set. The lowest bit selects the first element.
 #[inline]
 pub(crate) fn chosen<T>(all: &[T], mut bits: u64) -> impl Iterator<Item = &T> {
     std::iter::from_fn(move || {
@@ -77,16 +79,16 @@ pub(crate) fn chosen<T>(all: &[T], mut bits: u64) -> impl Iterator<Item = &T> {
     })
 }
 
-/// See [`runs`].
+/// The iterator of [`runs`].
 pub(crate) struct Runs<'a, C> {
     text: &'a [u8],
     length: usize,
     class: C,
-    /// Where the block ends that `edges` are of.
+    /// The end offset of the current block.
     read: usize,
-    /// A bit for each byte that is of another kind than the one before.
+    /// One bit for each byte at which a run starts or ends.
     edges: u64,
-    /// The bit of the block's last byte.
+    /// Whether the last byte of the block is in the class.
     last: u64,
 }
 

@@ -1,4 +1,5 @@
-//! Hashes of a body that comes in pieces, for the signatures in its header (RFC 6376 §3.7): a large message is never held whole.
+//! Streaming DKIM and ARC body hashes (RFC 6376 §3.7), so that a large message need not be in
+//! memory.
 
 use mail_auth::AuthenticatedMessage;
 use mail_auth::common::crypto::{HashAlgorithm, HashContext, HashImpl, Sha1, Sha256};
@@ -6,16 +7,16 @@ use mail_auth::dkim::Canonicalization;
 use mail_auth::dkim::canonicalize::BodyHasher;
 use std::fmt;
 
-/// What tells one hash of a body from another: signatures that agree in it share one.
+/// The canonicalization, algorithm and length limit. Signatures that agree in these share a hash.
 type Kind = (Canonicalization, HashAlgorithm, u64);
 
-/// Either algorithm.
+/// The hasher for both SHA-1 and SHA-256.
 type Hasher = BodyHasher<<Sha256 as HashImpl>::Context>;
 
-/// Makes the hashes that the signatures of a header need.
+/// Computes the body hashes that a message's signatures need.
 pub struct BodyHashing(Vec<(Kind, Hasher)>);
 
-/// The hashes of a whole body.
+/// The body hashes of a message, one for each kind that its signatures use.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct BodyHashes(Vec<(Kind, Vec<u8>)>);
 
@@ -25,13 +26,12 @@ impl fmt::Debug for BodyHashing {
     }
 }
 
-/// Those that the signatures of a message need.
 fn kinds_of(message: &AuthenticatedMessage<'_>) -> impl Iterator<Item = Kind> {
     message.body_hashes.iter().map(|(form, algorithm, length, _)| (*form, *algorithm, *length))
 }
 
 impl BodyHashing {
-    /// For the signatures of a header block.
+    /// Prepares the hashers for the signatures in a header section.
     pub fn of_header(header: &[u8]) -> BodyHashing {
         let message = AuthenticatedMessage::parse(header).unwrap_or_default();
         let hasher = |algorithm| match algorithm {
@@ -42,17 +42,17 @@ impl BodyHashing {
         BodyHashing(kinds.map(|kind| (kind, BodyHasher::new(hasher(kind.1), kind.0, kind.2))).collect())
     }
 
-    /// Nothing is signed.
+    /// Returns whether there are no signatures, so that the body need not be read.
     pub fn is_needless(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// Adds the next bytes of the body.
+    /// Hashes the next bytes of the body.
     pub fn push(&mut self, piece: &[u8]) {
         self.0.iter_mut().for_each(|(_, hasher)| hasher.write(piece));
     }
 
-    /// The body has ended.
+    /// Returns the hashes after the last bytes of the body.
     pub fn finish(self) -> BodyHashes {
         let hash = |hasher: Hasher| hasher.finish().0.complete().as_ref().to_vec();
         BodyHashes(self.0.into_iter().map(|(kind, hasher)| (kind, hash(hasher))).collect())
@@ -60,7 +60,7 @@ impl BodyHashing {
 }
 
 impl BodyHashes {
-    /// What the signatures of a header block say that they are (`bh=`); of several of a kind, the first.
+    /// Returns the hashes that the signatures claim in `bh=`. The first claim of each kind is used.
     pub fn claimed(header: &[u8]) -> BodyHashes {
         let message = AuthenticatedMessage::parse(header).unwrap_or_default();
         let signed = message.dkim_headers.iter().map(|field| &field.header);
@@ -72,7 +72,7 @@ impl BodyHashes {
         BodyHashes(kinds_of(&message).filter_map(claim).collect())
     }
 
-    /// Gives them to a message of which only the header was read.
+    /// Inserts the hashes into a message that was parsed from its header section alone.
     pub(crate) fn put_into(&self, message: &mut AuthenticatedMessage<'_>) {
         for (form, algorithm, length, hash) in &mut message.body_hashes {
             let known = self.0.iter().find(|(kind, _)| *kind == (*form, *algorithm, *length));

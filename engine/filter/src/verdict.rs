@@ -1,144 +1,151 @@
-//! From what the stages found to what is done with a message for a recipient, with the reasons in words.
+//! Combines stage results and a recipient's policy into a verdict with its reason.
 //!
-//! Stages are run once for a message; each recipient's terms then decide. So what would have been with another setting is
-//! known without asking again.
+//! Stages run once per message, and this step once per recipient. A verdict can therefore be
+//! recomputed under another policy without a new scan. The serialized names of these types are part
+//! of the format of stored traces.
 
 use crate::bayes::LEVELS;
+use crate::explain::score_reason;
 use serde::{Deserialize, Serialize};
 use std::fmt::{self, Display, Write as _};
 
-/// What a stage has to say of a message.
+/// The influence of a stage result on the verdict.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", tag = "effect", content = "points")]
 pub enum Effect {
-    /// Nothing that counts.
+    /// The result is informational.
     Nothing,
-    /// So many points towards spam; fewer than 0 speak for it.
-    Points(f64),
-    /// It is good, whatever the stages after it say.
+    /// The value is added to the spam score. A negative value indicates ham.
+    #[serde(rename = "points")]
+    Score(f64),
+    /// The message is ham, regardless of its score and of later stages.
     Allow,
-    /// It is spam, whatever the stages after it say.
+    /// The message is spam, regardless of its score and of later stages.
     Deny,
-    /// It has a virus: no list can let it pass.
+    /// The message contains a virus. No allowlist overrides this.
     Virus,
-    /// It did not work, or not in time: it adds nothing.
+    /// The stage failed or timed out, and adds no score.
     Failed,
 }
 
-/// What a stage found, in words.
+/// The result of one stage.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Finding {
-    /// The stage.
+pub struct StageResult {
+    /// The name of the stage.
     pub stage: String,
-    /// What it means for the message.
+    /// The influence on the verdict.
     #[serde(flatten)]
     pub effect: Effect,
-    /// Why, in words.
-    pub says: String,
+    /// What the stage observed, as a clause in lower case.
+    #[serde(rename = "says")]
+    pub description: String,
 }
 
-/// On what terms a recipient takes mail.
+/// The policy that applies to one recipient and one message, after inheritance.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Terms {
-    /// Points from which on a message is spam.
+pub struct EffectivePolicy {
+    /// The score at which a message is spam.
     pub threshold: f64,
-    /// Which of [`LEVELS`] the statistical judge has to reach to count in full, from 1 to 7.
+    /// The Bayes sensitivity, from 1 (strict) to 7 (lenient). It selects one of [`LEVELS`].
     pub level: u8,
-    /// Stages that do not count.
+    /// The names of the disabled stages.
     pub off: Vec<String>,
-    /// The recipient's own lists: it is good or bad because of this entry.
-    pub listed: Option<Listed>,
+    /// The list entry that matches the message, if any.
+    pub listed: Option<ListMatch>,
 }
 
-/// An entry of a recipient's lists that is for this sender.
+/// A match in a recipient's allowlist, denylist or auto-allowlist.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Listed {
-    /// The recipient wants mail from there.
+pub enum ListMatch {
+    /// This allowlist entry matches.
     Allowed(String),
-    /// The recipient does not.
+    /// This denylist entry matches.
     Denied(String),
     /// The recipient has written to the sender.
-    Correspondent,
+    AutoAllowlisted,
 }
 
-impl Listed {
+impl ListMatch {
     fn stage(&self) -> &'static str {
         match self {
-            Listed::Allowed(_) => "allow_list",
-            Listed::Denied(_) => DENY_LIST,
-            Listed::Correspondent => "correspondents",
+            ListMatch::Allowed(_) => "allowlist",
+            ListMatch::Denied(_) => DENYLIST,
+            ListMatch::AutoAllowlisted => "auto_allowlist",
         }
     }
 
-    fn says(&self) -> String {
+    fn description(&self) -> String {
         match self {
-            Listed::Allowed(entry) => format!("the allow list for the recipient has {entry}"),
-            Listed::Denied(entry) => format!("the deny list for the recipient has {entry}"),
-            Listed::Correspondent => "the recipient has written to the sender before".to_owned(),
+            ListMatch::Allowed(entry) => format!("the allowlist entry {entry} matches"),
+            ListMatch::Denied(entry) => format!("the denylist entry {entry} matches"),
+            ListMatch::AutoAllowlisted => "the recipient has written to the sender before".to_owned(),
         }
     }
 }
 
-/// Few explanations are longer.
+/// The initial capacity of descriptions and headers.
 pub(crate) const USUAL_BYTES: usize = 256;
 
-/// Points of spam by default.
+/// The default spam threshold.
 pub const THRESHOLD: f64 = 7.0;
-/// The default of [`Terms::level`].
+/// The default of [`EffectivePolicy::level`].
 pub const LEVEL: u8 = 4;
 
-impl Terms {
-    /// Whether a stage is switched on.
+impl EffectivePolicy {
+    /// Returns whether the stage with this name is enabled.
     pub fn counts(&self, stage: &str) -> bool {
         !self.off.iter().any(|off| off == stage)
     }
 }
 
-impl Default for Terms {
-    fn default() -> Terms {
-        Terms { threshold: THRESHOLD, level: LEVEL, off: Vec::new(), listed: None }
+impl Default for EffectivePolicy {
+    fn default() -> EffectivePolicy {
+        EffectivePolicy { threshold: THRESHOLD, level: LEVEL, off: Vec::new(), listed: None }
     }
 }
 
-/// What a message is for a recipient.
+/// The classification of a message for one recipient.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Class {
-    /// To be delivered.
-    Good,
-    /// To be treated as spam.
+    /// Legitimate mail.
+    #[serde(rename = "good")]
+    Ham,
+    /// Spam, which is handled as the recipient's policy says.
     Spam,
-    /// To be kept away from everybody.
+    /// Malware, which is always quarantined.
     Virus,
 }
 
-/// What was decided for a recipient, and why.
+/// The classification for one recipient, with its reason.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Verdict {
-    /// What it is.
+    /// The classification.
     pub class: Class,
-    /// The sum of the points.
-    pub points: f64,
-    /// From where on it is spam.
+    /// The total spam score.
+    #[serde(rename = "points")]
+    pub score: f64,
+    /// The score at which a message is spam.
     pub threshold: f64,
-    /// The stage that decided, when it was not the sum.
+    /// The stage that decided alone, or `None` if the score decided.
     pub decided_by: Option<String>,
-    /// The reason in one sentence.
-    pub because: String,
+    /// The reason, as a clause in lower case. For spam, it starts with the decisive observation.
+    #[serde(rename = "because")]
+    pub reason: String,
 }
 
-/// The name of the stage that has points by [`LEVELS`].
+/// The name of the stage whose score is scaled by [`LEVELS`].
 pub(crate) const BAYES: &str = "bayes";
 
-/// The name by which lists of unwanted senders are known. They cannot be switched off (F-20).
-pub const DENY_LIST: &str = "deny_list";
+/// The name of the denylist stage, which cannot be disabled.
+pub const DENYLIST: &str = "denylist";
 
-/// A number as people read it: to a hundredth, without zeros at its end.
+/// Displays a number with at most two decimals and no trailing zeros.
 pub(crate) struct Rounded(pub(crate) f64);
 
 impl Display for Rounded {
-    // By whole numbers: a message has a dozen of these, and to print fractions takes long.
+    // Integer formatting is much faster, and each message needs about a dozen of these.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         #[expect(clippy::cast_possible_truncation, reason = "it is to be cut")]
         let hundredths = (self.0.abs() * 100.0 + 0.5) as u64;
@@ -153,99 +160,95 @@ impl Display for Rounded {
     }
 }
 
-/// What decides.
-enum Ground<'a> {
-    Finding(&'a Finding),
-    Listed(&'a Listed),
-    Points,
+/// The basis of a verdict.
+enum Basis<'a> {
+    StageResult(&'a StageResult),
+    ListMatch(&'a ListMatch),
+    Score,
 }
 
-/// What a message is by the findings that count, its points, and why.
+/// Returns the class, the total score and the basis for the results of the enabled stages.
 fn weigh<'a: 'b, 'b>(
-    mut findings: impl Iterator<Item = &'a Finding> + Clone,
-    terms: &'b Terms,
-) -> (Class, f64, Ground<'b>) {
-    let points: f64 = findings.clone().map(|finding| points_of(finding, terms)).sum();
-    let points = (points * 100.0).round() / 100.0;
-    let virus = findings.clone().find(|finding| finding.effect == Effect::Virus);
-    let deciding = findings.find(|finding| matches!(finding.effect, Effect::Allow | Effect::Deny));
-    let spam_if = |is_spam| if is_spam { Class::Spam } else { Class::Good };
+    mut results: impl Iterator<Item = &'a StageResult> + Clone,
+    policy: &'b EffectivePolicy,
+) -> (Class, f64, Basis<'b>) {
+    let score: f64 = results.clone().map(|result| score_of(result, policy)).sum();
+    let score = (score * 100.0).round() / 100.0;
+    let virus = results.clone().find(|result| result.effect == Effect::Virus);
+    let deciding = results.find(|result| matches!(result.effect, Effect::Allow | Effect::Deny));
+    let spam_if = |is_spam| if is_spam { Class::Spam } else { Class::Ham };
     let listed =
-        terms.listed.as_ref().filter(|listed| listed.stage() == DENY_LIST || terms.counts(listed.stage()));
-    let (class, ground) = match (virus, listed, deciding) {
-        (Some(virus), ..) => (Class::Virus, Ground::Finding(virus)),
-        (_, Some(listed), _) => (spam_if(listed.stage() == DENY_LIST), Ground::Listed(listed)),
-        (.., Some(finding)) => (spam_if(finding.effect == Effect::Deny), Ground::Finding(finding)),
-        _ => (spam_if(points >= terms.threshold), Ground::Points),
+        policy.listed.as_ref().filter(|listed| listed.stage() == DENYLIST || policy.counts(listed.stage()));
+    let (class, basis) = match (virus, listed, deciding) {
+        (Some(virus), ..) => (Class::Virus, Basis::StageResult(virus)),
+        (_, Some(listed), _) => (spam_if(listed.stage() == DENYLIST), Basis::ListMatch(listed)),
+        (.., Some(result)) => (spam_if(result.effect == Effect::Deny), Basis::StageResult(result)),
+        _ => (spam_if(score >= policy.threshold), Basis::Score),
     };
-    (class, points, ground)
+    (class, score, basis)
 }
 
-/// What [`decide`] would make of a message, where nobody asks why.
+/// Returns the class that [`decide`] would return, without building the reason.
 pub fn class_of<'a>(
-    findings: impl IntoIterator<Item = &'a Finding, IntoIter: Clone>,
-    terms: &Terms,
+    results: impl IntoIterator<Item = &'a StageResult, IntoIter: Clone>,
+    policy: &EffectivePolicy,
 ) -> Class {
-    weigh(findings.into_iter().filter(|finding| terms.counts(&finding.stage)), terms).0
+    weigh(results.into_iter().filter(|result| policy.counts(&result.stage)), policy).0
 }
 
-/// Decides for a recipient.
+/// Computes a recipient's verdict. A virus takes precedence, then a list match, then a stage that
+/// decides alone, and finally the total score.
 pub fn decide<'a>(
-    findings: impl IntoIterator<Item = &'a Finding, IntoIter: Clone>,
-    terms: &Terms,
+    results: impl IntoIterator<Item = &'a StageResult, IntoIter: Clone>,
+    policy: &EffectivePolicy,
 ) -> Verdict {
-    let findings = findings.into_iter().filter(|finding| terms.counts(&finding.stage));
-    let (class, points, ground) = weigh(findings.clone(), terms);
-    let (decided_by, because) = match ground {
-        Ground::Finding(finding) => (Some(finding.stage.clone()), finding.says.clone()),
-        Ground::Listed(listed) => (Some(listed.stage().to_owned()), listed.says()),
-        Ground::Points => {
-            let mut because =
-                format!("it has {} points; {} are spam", Rounded(points), Rounded(terms.threshold));
-            let against = findings.filter(|finding| class == Class::Spam && points_of(finding, terms) > 0.0);
-            if let Some(most) = against.max_by(|a, b| points_of(a, terms).total_cmp(&points_of(b, terms))) {
-                because = [&because, ", most of them because ", &most.says].concat();
-            }
-            (None, because)
+    let results = results.into_iter().filter(|result| policy.counts(&result.stage));
+    let (class, score, basis) = weigh(results.clone(), policy);
+    let (decided_by, reason) = match basis {
+        Basis::StageResult(result) => (Some(result.stage.clone()), result.description.clone()),
+        Basis::ListMatch(listed) => (Some(listed.stage().to_owned()), listed.description()),
+        Basis::Score => {
+            let scored = results.map(|result| (result, score_of(result, policy)));
+            (None, score_reason(class, score, policy.threshold, scored))
         }
     };
-    Verdict { class, points, threshold: terms.threshold, decided_by, because }
+    Verdict { class, score, threshold: policy.threshold, decided_by, reason }
 }
 
-/// The points of a finding on these terms: those of the statistical judge are on its own scale, on which the level of the
-/// recipient is worth the whole threshold.
-pub fn points_of(finding: &Finding, terms: &Terms) -> f64 {
-    let Effect::Points(points) = finding.effect else { return 0.0 };
-    if finding.stage != BAYES {
-        return points;
+/// Returns a result's contribution to the total score. The Bayes score is scaled so that reaching
+/// the policy's sensitivity level is worth the whole threshold.
+pub fn score_of(result: &StageResult, policy: &EffectivePolicy) -> f64 {
+    let Effect::Score(score) = result.effect else { return 0.0 };
+    if result.stage != BAYES {
+        return score;
     }
-    let level = LEVELS.get(usize::from(terms.level.clamp(1, 7) - 1)).copied().unwrap_or(7.5);
-    let scaled = if points >= level { terms.threshold * points / level } else { (points - 5.0) * 1.2 };
+    let level = LEVELS.get(usize::from(policy.level.clamp(1, 7) - 1)).copied().unwrap_or(7.5);
+    let scaled = if score >= level { policy.threshold * score / level } else { (score - 5.0) * 1.2 };
     (scaled.max(-3.0) * 10.0).round() / 10.0
 }
 
-/// `Yes, hits=8.1 required=7 tests=NAME: 1.5,…`, for `X-Spam-Status` (SPEC M-6).
-pub fn status_field(findings: &[Finding], terms: &Terms, verdict: &Verdict) -> String {
-    let answer = if verdict.class == Class::Good { "No" } else { "Yes" };
+/// Formats the value of `X-Spam-Status`, such as `Yes, hits=8.1 required=7 tests=rdns: 1.5,…`.
+pub fn status_header(results: &[StageResult], policy: &EffectivePolicy, verdict: &Verdict) -> String {
+    let answer = if verdict.class == Class::Ham { "No" } else { "Yes" };
     let mut field = String::with_capacity(USUAL_BYTES);
     let _ = write!(
         field,
         "{answer}, hits={} required={} tests=",
-        Rounded(verdict.points),
+        Rounded(verdict.score),
         Rounded(verdict.threshold)
     );
     let mut is_first = true;
-    for finding in findings.iter().filter(|finding| terms.counts(&finding.stage)) {
-        let points = points_of(finding, terms);
-        let what: &dyn Display = match finding.effect {
-            Effect::Points(_) if points != 0.0 => &Rounded(points),
+    for result in results.iter().filter(|result| policy.counts(&result.stage)) {
+        let score = score_of(result, policy);
+        let what: &dyn Display = match result.effect {
+            Effect::Score(_) if score != 0.0 => &Rounded(score),
             Effect::Allow => &"allowed",
             Effect::Deny => &"denied",
             Effect::Virus => &"virus",
             _ => continue,
         };
         let fold = if is_first { "" } else { ",\r\n\t" };
-        let _ = write!(field, "{fold}{}: {what}", finding.stage);
+        let _ = write!(field, "{fold}{}: {what}", result.stage);
         is_first = false;
     }
     if is_first {
@@ -258,8 +261,8 @@ pub fn status_field(findings: &[Finding], terms: &Terms, verdict: &Verdict) -> S
 mod tests {
     use super::*;
 
-    fn finding(stage: &str, effect: Effect) -> Finding {
-        Finding { stage: stage.to_owned(), effect, says: format!("{stage} says so") }
+    fn result(stage: &str, effect: Effect) -> StageResult {
+        StageResult { stage: stage.to_owned(), effect, description: format!("{stage} matched") }
     }
 
     #[test]
@@ -269,31 +272,37 @@ mod tests {
     }
 
     #[test]
-    fn points_add_up_and_single_stages_can_decide() {
-        let points = [finding("a", Effect::Points(4.0)), finding("b", Effect::Points(3.5))];
-        let terms = Terms::default();
-        assert_eq!(decide(&points, &terms).class, Class::Spam);
-        assert_eq!(decide(&points, &Terms { off: vec!["b".to_owned()], ..terms.clone() }).class, Class::Good);
-        assert_eq!(decide(&points, &Terms { threshold: 8.0, ..terms.clone() }).class, Class::Good);
-        let mut findings = points.to_vec();
-        findings.push(finding("c", Effect::Allow));
-        assert_eq!(decide(&findings, &terms).decided_by.as_deref(), Some("c"));
-        findings.push(finding("v", Effect::Virus));
-        let listed = Terms { listed: Some(Listed::Allowed("x".to_owned())), ..terms.clone() };
-        assert_eq!(decide(&findings, &listed).class, Class::Virus);
-        assert_eq!(decide(&points, &listed).class, Class::Good);
-        let without = Terms { off: vec!["allow_list".to_owned()], ..listed };
-        assert_eq!(decide(&points, &without).class, Class::Spam);
+    fn scores_add_up_and_single_stages_can_decide() {
+        let score = [result("a", Effect::Score(4.0)), result("b", Effect::Score(3.5))];
+        let policy = EffectivePolicy::default();
+        assert_eq!(decide(&score, &policy).class, Class::Spam);
         assert_eq!(
-            status_field(&points, &terms, &decide(&points, &terms)),
+            decide(&score, &EffectivePolicy { off: vec!["b".to_owned()], ..policy.clone() }).class,
+            Class::Ham
+        );
+        assert_eq!(decide(&score, &EffectivePolicy { threshold: 8.0, ..policy.clone() }).class, Class::Ham);
+        let mut results = score.to_vec();
+        results.push(result("c", Effect::Allow));
+        assert_eq!(decide(&results, &policy).decided_by.as_deref(), Some("c"));
+        results.push(result("v", Effect::Virus));
+        let listed = EffectivePolicy { listed: Some(ListMatch::Allowed("x".to_owned())), ..policy.clone() };
+        assert_eq!(decide(&results, &listed).class, Class::Virus);
+        assert_eq!(decide(&score, &listed).class, Class::Ham);
+        let without = EffectivePolicy { off: vec!["allowlist".to_owned()], ..listed };
+        assert_eq!(decide(&score, &without).class, Class::Spam);
+        assert_eq!(
+            status_header(&score, &policy, &decide(&score, &policy)),
             "Yes, hits=7.5 required=7 tests=a: 4,\r\n\tb: 3.5"
         );
     }
 
     #[test]
-    fn the_level_says_when_the_statistical_judge_is_enough() {
-        let judged = [finding(BAYES, Effect::Points(7.6))];
-        assert_eq!(decide(&judged, &Terms::default()).class, Class::Spam);
-        assert_eq!(decide(&judged, &Terms { level: 5, ..Terms::default() }).class, Class::Good);
+    fn sensitivity_sets_when_bayes_alone_suffices() {
+        let prediction = [result(BAYES, Effect::Score(7.6))];
+        assert_eq!(decide(&prediction, &EffectivePolicy::default()).class, Class::Spam);
+        assert_eq!(
+            decide(&prediction, &EffectivePolicy { level: 5, ..EffectivePolicy::default() }).class,
+            Class::Ham
+        );
     }
 }

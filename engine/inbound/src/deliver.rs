@@ -4,19 +4,22 @@ use crate::pipeline::{Pipeline, Recipients};
 use crate::replies;
 use estafette_antispam::{Disposition, Group, Record, ScanResult};
 use estafette_delivery::{Accepted, Incoming, Outcome, Place};
-use estafette_filter::memory;
+use estafette_filter::state;
 use estafette_mailstore::Error;
-use estafette_queue::ItemId;
-use estafette_raft::NewBody;
+use estafette_queue::EntryId;
+use estafette_raft::NewBlob;
 use estafette_smtp::Reply;
 use estafette_smtp::server::Kind;
 use estafette_types::Envelope;
+
+/// The number of recipient addresses that the log line of a message lists.
+const LOGGED_RECIPIENTS_MAX: usize = 10;
 
 /// The message as one group of recipients gets it.
 pub(crate) struct Variant<'a> {
     /// `None` for an unfiltered message, which goes to all recipients.
     pub(crate) group: Option<&'a Group>,
-    pub(crate) blob: NewBody,
+    pub(crate) blob: NewBlob,
 }
 
 /// The result of delivering all variants.
@@ -54,13 +57,13 @@ impl Pipeline<'_> {
                 // Only a recipient with a reply of its own can be rejected for its quota.
                 strict_quota: self.kind == Kind::Lmtp || all.len() == 1,
                 place: group.map_or(Place::Inbox, |group| group.disposition.place()),
-                may_answer: scan.is_none_or(|scan| !scan.is_forged),
-                may_spread: group.is_none_or(|group| group.may_spread),
+                may_auto_reply: scan.is_none_or(|scan| !scan.is_forged),
+                may_forward: group.is_none_or(|group| group.may_forward),
                 part,
             };
-            let Accepted { outcomes, also } =
-                self.inbound.acceptor.accept_as(ItemId(message), incoming).await;
-            delivered.indirect.extend(also.iter().map(|account| account.0));
+            let Accepted { outcomes, indirect } =
+                self.inbound.acceptor.accept_as(EntryId(message), incoming).await;
+            delivered.indirect.extend(indirect.iter().map(|account| account.0));
             for (index, outcome) in indexes.into_iter().zip(outcomes) {
                 if let Some(slot) = delivered.outcomes.get_mut(index) {
                     *slot = outcome;
@@ -97,15 +100,17 @@ impl Pipeline<'_> {
             // Without a trace, the log says what Sieve scripts did.
             None => {
                 for (to, outcome) in recipients.addresses.iter().zip(outcomes) {
-                    if let Outcome::Sorted(done) = outcome {
-                        tracing::info!(message = self.queue_id, %to, "{done}");
+                    if let Outcome::Sieve(done) = outcome {
+                        tracing::info!(recipient = %to, "{done}");
                     }
                 }
             }
         }
-        let what = if is_accepted { "message taken in" } else { "message not taken" };
-        let (from, recipients) = (&self.envelope.reverse_path, outcomes.len());
-        tracing::info!(message = self.queue_id, %from, size, recipients, failed, "{what}");
+        let what = if is_accepted { "message accepted" } else { "message not accepted" };
+        let sender = self.envelope.reverse_path.to_string();
+        let logged = recipients.addresses.get(..LOGGED_RECIPIENTS_MAX).unwrap_or(&recipients.addresses);
+        let (recipient, recipients) = (logged.join(","), outcomes.len());
+        tracing::info!(sender, recipient, recipients, failed, size, "{what}");
     }
 
     /// Offers the sender to release a quarantined message, for the group's first personal recipient.
@@ -135,17 +140,23 @@ fn trace(
     group: &Group,
     recipients: &Recipients,
     outcomes: &[Outcome],
-) -> Vec<memory::Outcome> {
-    let own = group.own_finding(scan);
+) -> Vec<state::Outcome> {
+    let own = group.recipient_result(scan);
     let entry = |index: &usize| {
         let resolved = recipients.resolved.get(*index)?;
         let done = match outcomes.get(*index)? {
             Outcome::Done => group.disposition.done(resolved).to_owned(),
-            Outcome::Sorted(done) => done.clone(),
-            Outcome::Failed(problem) => format!("not taken: {}", replies::of_problem(problem).text),
+            Outcome::Sieve(done) => done.clone(),
+            Outcome::Failed(problem) => format!("not accepted: {}", replies::of_problem(problem).text),
         };
         let (address, accounts) = (recipients.addresses.get(*index)?.clone(), resolved.accounts.clone());
-        Some(memory::Outcome { address, accounts, own: own.cloned(), verdict: group.verdict.clone(), done })
+        Some(state::Outcome {
+            address,
+            accounts,
+            recipient_result: own.cloned(),
+            verdict: group.verdict.clone(),
+            disposition: done,
+        })
     };
     group.recipients.iter().filter_map(entry).collect()
 }

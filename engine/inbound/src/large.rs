@@ -1,9 +1,9 @@
 //! Large messages, which are spooled to disk while they arrive.
 //!
-//! The header must be written before the filter has seen the whole message, so it is based on a scan of
-//! the beginning. Usually it stays right. If the rescan changes the result, or recipients differ, the
-//! message is copied under another header: at most four times, however many recipients it has
-//! (`docs/decisions/027-headers-of-large-mail.md`).
+//! The header must be written before the filter has seen the whole message, so it is based on a
+//! scan of the beginning. If the rescan changes the result, or the results differ between
+//! recipients, the message is copied under another header. This happens at most four times,
+//! regardless of the number of recipients (decision 027).
 
 use crate::pipeline::{Content, Pipeline, Transaction};
 use crate::replies;
@@ -11,7 +11,7 @@ use bytes::Bytes;
 use estafette_antispam::{Disposition, Group, ScanResult};
 use estafette_delivery::compose::Text;
 use estafette_mailstore::{Error, Spool};
-use estafette_raft::NewBody;
+use estafette_raft::NewBlob;
 use estafette_smtp::Reply;
 
 /// Bytes that are copied at once.
@@ -104,12 +104,12 @@ impl Pipeline<'_> {
     /// One blob for each group, with the header that the complete scan calls for.
     pub(crate) async fn rewrite_headers(
         &self,
-        blob: &NewBody,
+        blob: &NewBlob,
         prefix: &Prefix,
         scan: &ScanResult,
         groups: &[Group],
-    ) -> Result<Vec<NewBody>, Reply> {
-        let mut blobs: Vec<NewBody> = Vec::with_capacity(groups.len());
+    ) -> Result<Vec<NewBlob>, Reply> {
+        let mut blobs: Vec<NewBlob> = Vec::with_capacity(groups.len());
         for group in groups {
             if let Some((_, shared)) = groups.iter().zip(&blobs).find(|(other, _)| share_blob(other, group)) {
                 blobs.push(shared.clone());
@@ -151,8 +151,8 @@ fn share_blob(one: &Group, other: &Group) -> bool {
 }
 
 /// Writes `header`, and then `blob` from the offset `from`. Blocks.
-fn copy(mut into: Spool, header: Bytes, blob: &NewBody, from: u64) -> Result<NewBody, Error> {
-    metrics::counter!("estafette_filter_rewritten_total").increment(1);
+fn copy(mut into: Spool, header: Bytes, blob: &NewBlob, from: u64) -> Result<NewBlob, Error> {
+    metrics::counter!("estafette_filter_header_rewrites_total").increment(1);
     into.push(&[header])?;
     for start in (from..blob.len()).step_by(COPY_BYTES) {
         into.push(&blob.read(start..start + COPY_BYTES as u64)?)?;

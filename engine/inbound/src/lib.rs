@@ -1,10 +1,20 @@
 //! Inbound mail: serves SMTP, submission and LMTP sessions.
 //!
-//! `session` decides on AUTH, MAIL and RCPT. Every message then passes the one function in `pipeline`:
-//! receive, resolve, scan, decide, add headers, deliver, record, reply. `large` spools a message to
-//! disk while it arrives, before it enters that pipeline.
+//! `session` decides on AUTH, MAIL and RCPT. Every message then passes the one function in
+//! `pipeline`: receive, resolve, scan, decide, add headers, deliver, record, reply. `large` spools
+//! a message to disk while it arrives, before it enters that pipeline.
 //!
 //! Invariant: 250 is sent only after the message is durable for every recipient that it covers.
+//!
+//! ```no_run
+//! use estafette_inbound::{Inbound, Kind};
+//! use estafette_reactor::{Listener, Sessions};
+//! use std::sync::Arc;
+//!
+//! async fn serve_mx(inbound: Arc<Inbound>, listener: Listener, sessions: &Sessions) {
+//!     inbound.serve(Kind::Mx, listener, sessions).await;
+//! }
+//! ```
 #![forbid(unsafe_code)]
 
 mod deliver;
@@ -29,7 +39,6 @@ use estafette_smtp::server::{ServerConfig, TlsMode};
 use futures_util::future::BoxFuture;
 use session::SmtpProtocol;
 use std::sync::Arc;
-use std::time::Duration;
 
 /// What the SMTP sessions of a node share.
 pub struct Inbound {
@@ -67,14 +76,14 @@ impl Inbound {
         config.require_tls_for_auth = !self.auth.allows_plaintext();
         // REQUIRETLS needs a sender that verifies the next server's certificate by name.
         config.offer_requiretls = false;
-        config.limits.recipients = smtp.recipients_max;
-        config.limits.mails = u32::try_from(smtp.messages_max).unwrap_or(u32::MAX);
-        config.limits.body.size = smtp.message_max_bytes;
-        config.limits.body.header = smtp.header_max_bytes as _;
+        config.limits.recipients = smtp.max_recipients;
+        config.limits.mails = u32::try_from(smtp.max_messages).unwrap_or(u32::MAX);
+        config.limits.body.size = smtp.max_message_size.bytes();
+        config.limits.body.header = smtp.max_header_size.as_usize();
         config.limits.part_from = self.spool_threshold;
-        config.times.command = Duration::from_secs(smtp.command_timeout_seconds);
-        config.times.data = Duration::from_secs(smtp.data_timeout_seconds);
-        config.times.data_rate_min = smtp.data_rate_min;
+        config.times.command = smtp.command_timeout.get();
+        config.times.data = smtp.data_timeout.get();
+        config.times.data_rate_min = u32::try_from(smtp.min_data_rate.bytes()).unwrap_or(u32::MAX);
         let name = match kind {
             Kind::Mx => "smtp",
             Kind::Submission if implicit_tls => "submissions",

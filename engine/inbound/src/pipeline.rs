@@ -11,7 +11,7 @@ use estafette_antispam::{Caller, Group, MailTransaction, ResolvedRecipient, Scan
 use estafette_delivery::compose::Text;
 use estafette_delivery::{Outcome, Route};
 use estafette_directory::Targets;
-use estafette_raft::NewBody;
+use estafette_raft::NewBlob;
 use estafette_smtp::Reply;
 use estafette_smtp::server::{Kind, Peer as Client};
 use estafette_storage::now_ms;
@@ -58,7 +58,7 @@ pub(crate) enum Content {
     Memory(Text),
     /// On disk, under the headers that were added when its beginning arrived. A filtered message has
     /// the result of scanning that beginning.
-    Spooled(NewBody, Option<Box<Prefix>>),
+    Spooled(NewBlob, Option<Box<Prefix>>),
 }
 
 /// The recipients of the envelope, in order.
@@ -109,12 +109,8 @@ impl Pipeline<'_> {
 
     /// Rejects a mail loop, completes a submission (RFC 6409 §8) and removes forged result headers.
     pub(crate) fn check_header(&self, mut text: Text) -> Result<Text, Reply> {
-        if text.hops() > self.inbound.settings.hops_max {
-            return Err(Reply::new(
-                554,
-                (5, 4, 6),
-                "the message has come through too many servers: it loops",
-            ));
+        if text.hops() > self.inbound.settings.max_hops {
+            return Err(Reply::new(554, (5, 4, 6), "Error: too many hops"));
         }
         if self.client.identity.is_some() {
             text.complete_submission(now_ms(), self.queue_id, &self.inbound.hostname);
@@ -190,7 +186,7 @@ impl Pipeline<'_> {
         greylist: MailTransaction,
     ) -> Result<Vec<Group>, Reply> {
         let groups = scan.map(|scan| self.apply_policies(scan, recipients)).transpose()?;
-        let authenticated = scan.and_then(|scan| scan.proved.as_deref());
+        let authenticated = scan.and_then(|scan| scan.authenticated.as_deref());
         self.inbound.antispam.finish_greylisting(&self.caller(), greylist, authenticated)?;
         Ok(groups.unwrap_or_default())
     }
@@ -209,7 +205,7 @@ impl Pipeline<'_> {
     /// With one reply for all recipients, a failure of any makes the client retry the whole message.
     fn reply(&self, delivered: &Delivered) -> Vec<Reply> {
         let reply = |outcome: &Outcome| match outcome {
-            Outcome::Done | Outcome::Sorted(_) => Reply::accepted(self.queue_id),
+            Outcome::Done | Outcome::Sieve(_) => Reply::accepted(self.queue_id),
             Outcome::Failed(problem) => replies::of_problem(problem),
         };
         if self.kind == Kind::Lmtp {

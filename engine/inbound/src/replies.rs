@@ -1,30 +1,28 @@
-//! The one place where what went wrong becomes what a client is told.
+//! Maps delivery problems and internal errors to SMTP replies.
 
 use estafette_delivery::Problem;
 use estafette_mailstore::Error;
 use estafette_smtp::Reply;
 use std::sync::Arc;
 
-/// The SMTP and LMTP reply for a recipient that cannot have a message.
+/// Returns the SMTP or LMTP reply for a failed recipient.
 pub(crate) fn of_problem(problem: &Problem) -> Reply {
     match problem {
-        Problem::Unknown => Reply::new(550, (5, 1, 1), "no such recipient here"),
-        Problem::NotLocal => {
-            Reply::new(550, (5, 7, 1), "mail for other domains is not taken here without a login")
+        Problem::Unknown => Reply::new(550, (5, 1, 1), "Recipient address rejected: User unknown"),
+        Problem::NotLocal => Reply::new(550, (5, 7, 1), "Relay access denied"),
+        Problem::Disabled => Reply::new(550, (5, 2, 1), "Recipient address rejected: Mailbox disabled"),
+        Problem::Suspended => {
+            Reply::new(450, (4, 2, 1), "Recipient address rejected: Domain suspended, try again later")
         }
-        Problem::Disabled => Reply::new(550, (5, 2, 1), "this recipient takes no mail"),
-        Problem::Suspended => Reply::new(450, (4, 2, 1), "temporary failure: the domain is suspended"),
-        Problem::Bounce => Reply::new(550, (5, 7, 1), "this recipient refuses mail"),
-        Problem::Loop => Reply::new(550, (5, 4, 6), "the recipient leads round in a loop"),
+        Problem::Bounce => Reply::new(550, (5, 7, 1), "Recipient address rejected: Access denied"),
+        Problem::Loop => Reply::new(550, (5, 4, 6), "Recipient address rejected: Mail forwarding loop"),
         Problem::OverQuota => over_quota(),
-        Problem::MailboxFull => {
-            Reply::new(452, (4, 2, 2), "temporary failure: the mailbox takes no more messages")
-        }
+        Problem::MailboxFull => Reply::new(452, (4, 2, 2), "Mailbox full, try again later"),
         Problem::DiskFull => disk_full(),
         Problem::Fault(error) => {
             match error.is_fatal() {
-                true => tracing::error!(%error, "a message could not be taken"),
-                false => tracing::warn!(%error, "a message could not be taken now"),
+                true => tracing::error!(%error, "cannot accept message"),
+                false => tracing::warn!(%error, "message deferred"),
             }
             temporary()
         }
@@ -36,41 +34,34 @@ pub(crate) fn of_error(error: Error) -> Reply {
     of_problem(&if error.is_disk_full() { Problem::DiskFull } else { Problem::Fault(Arc::new(error)) })
 }
 
-/// What is not known here may be known to other nodes, and those cannot be asked (4.4.3: the directory fails).
+/// The local directory replica may lag, and the read barrier failed (4.4.3, directory server
+/// failure).
 pub(crate) fn directory_unavailable(error: &estafette_raft::Error) -> Reply {
-    tracing::warn!(%error, "other nodes cannot be asked");
-    Reply::new(
-        451,
-        (4, 4, 3),
-        "temporary failure: the directory cannot be reached now, please try again later",
-    )
+    tracing::warn!(%error, "directory read barrier failed");
+    Reply::new(451, (4, 4, 3), "Temporary lookup failure, try again later")
 }
 
-/// This node is in a minority (4.4.1: no answer from others).
-pub(crate) fn cut_off() -> Reply {
-    Reply::new(
-        451,
-        (4, 4, 1),
-        "temporary failure: this server is cut off from the others, please try another",
-    )
+/// This node has no quorum (4.4.1, no answer from host).
+pub(crate) fn no_quorum() -> Reply {
+    Reply::new(451, (4, 4, 1), "Service unavailable: no cluster quorum, try another server")
 }
 
-/// A login cannot be scan now (RFC 4954 §6).
-pub(crate) fn login_put_off() -> Reply {
-    Reply::new(454, (4, 7, 0), "temporary failure: logins cannot be checked now, please try again later")
+/// Credentials cannot be verified at the moment (RFC 4954 §6).
+pub(crate) fn login_unavailable() -> Reply {
+    Reply::new(454, (4, 7, 0), "Temporary authentication failure")
 }
 
-/// SPEC M-2.
+/// The account is over quota. The text is part of the product's documented behaviour.
 pub(crate) fn over_quota() -> Reply {
     Reply::new(452, (4, 2, 2), "temporary failure: user overquota")
 }
 
-/// DESIGN 4: reads go on, mail is put off.
+/// The disk is nearly full. Mail is deferred, while reads continue.
 pub(crate) fn disk_full() -> Reply {
-    Reply::new(452, (4, 3, 1), "temporary failure: the system has no room for mail")
+    Reply::new(452, (4, 3, 1), "Insufficient system storage")
 }
 
-/// A fault of ours that may pass.
+/// A transient internal error.
 pub(crate) fn temporary() -> Reply {
-    Reply::new(451, (4, 3, 0), "temporary failure: please try again later")
+    Reply::new(451, (4, 3, 0), "Temporary local problem, try again later")
 }

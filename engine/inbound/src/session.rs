@@ -7,17 +7,18 @@ use bytes::Bytes;
 use estafette_antispam::Caller;
 use estafette_auth::Outcome as Login;
 use estafette_directory::Targets;
-use estafette_machine::Deposit;
+use estafette_machine::SpoolHandle;
 use estafette_mailbox::AccountRef;
 use estafette_reactor::{Peer, Protocol, Refusal, Service};
 use estafette_smtp::Reply;
 use estafette_smtp::server::{
-    Answer, Ask, Delivery, Identity, Kind, Part, Peer as Client, ServerConfig, Session,
+    Delivery, Identity, Kind, Part, Peer as Client, Request, Response, ServerConfig, Session,
 };
 use estafette_storage::now_ms;
 use estafette_types::{Envelope, Recipient, ReversePath};
 use std::sync::Arc;
 use std::time::Instant;
+use tracing::Instrument;
 
 /// The sessions of one listener.
 pub(crate) struct SmtpProtocol {
@@ -46,18 +47,18 @@ impl Protocol for SmtpProtocol {
         let is_welcome = self.config.kind != Kind::Mx
             || self.inbound.antispam.check_client(peer.remote.ip(), || service.next_queue_id());
         let config = Arc::clone(&self.config);
-        (if is_welcome { Session::new(config) } else { Session::unwelcome(config) }, service)
+        (if is_welcome { Session::new(config) } else { Session::rejected(config) }, service)
     }
 
     fn refusal(&self, why: Refusal) -> Bytes {
         Bytes::from_static(match why {
-            Refusal::Full => b"421 4.3.2 too many connections, please try again later\r\n",
-            Refusal::Address => b"421 4.7.0 too many connections from your address\r\n",
+            Refusal::Full => b"421 4.3.2 Error: too many connections, try again later\r\n",
+            Refusal::Address => b"421 4.7.0 Error: too many connections from your IP address\r\n",
         })
     }
 }
 
-/// Answers one session.
+/// Handles the requests of one session.
 pub(crate) struct SmtpService {
     name: &'static str,
     kind: Kind,
@@ -68,57 +69,73 @@ pub(crate) struct SmtpService {
 }
 
 impl Service<Session> for SmtpService {
-    const QUESTIONS: &'static [&'static str] = &["auth", "mail", "rcpt", "data", "part", "deliver"];
+    const REQUEST_KINDS: &'static [&'static str] = &["auth", "mail", "rcpt", "data", "part", "deliver"];
 
-    fn question(ask: &Ask) -> usize {
-        match ask {
-            Ask::Authenticate { .. } => 0,
-            Ask::Mail { .. } => 1,
-            Ask::Rcpt { .. } => 2,
-            Ask::Data { .. } => 3,
-            Ask::Part(_) => 4,
-            Ask::Deliver(_) => 5,
+    fn request_kind(request: &Request) -> usize {
+        match request {
+            Request::Authenticate { .. } => 0,
+            Request::Mail { .. } => 1,
+            Request::Rcpt { .. } => 2,
+            Request::Data { .. } => 3,
+            Request::Part(_) => 4,
+            Request::Deliver(_) => 5,
         }
     }
 
-    async fn answer(&mut self, ask: Ask) -> Answer {
-        match ask {
-            Ask::Authenticate { authzid, authcid, password, .. } => {
+    async fn handle(&mut self, request: Request) -> Response {
+        match request {
+            Request::Authenticate { authzid, authcid, password, .. } => {
                 self.login(&authzid, &authcid, &password.0).await
             }
-            Ask::Mail { .. } | Ask::Data { .. } if self.inbound.mail.peers().is_partitioned() => {
-                Answer::Refused(replies::cut_off())
+            Request::Mail { .. } | Request::Data { .. } if self.inbound.mail.peers().is_partitioned() => {
+                Response::Refused(replies::no_quorum())
             }
-            Ask::Mail { envelope, peer } => accepted(self.mail(&envelope, peer.identity.as_ref()).await),
-            Ask::Rcpt { recipient, envelope, peer } => {
-                accepted(self.rcpt(&recipient, &envelope, &peer).await)
+            Request::Mail { envelope, peer } => accepted(self.mail(&envelope, peer.identity.as_ref()).await),
+            Request::Rcpt { recipient, envelope, peer } => {
+                let checked = self.rcpt(&recipient, &envelope, &peer).await;
+                self.report_recipient(&recipient, &envelope, checked.as_ref().err());
+                accepted(checked)
             }
-            Ask::Data { .. } if !self.inbound.mail.accepts_mail() => Answer::Refused(replies::disk_full()),
-            Ask::Data { .. } => Answer::Accepted,
-            // In boxes: each other question would have room for them too.
-            Ask::Part(part) => Box::pin(self.part(*part)).await.map_or_else(Answer::Refused, Answer::Taken),
-            Ask::Deliver(delivery) => {
-                Box::pin(self.deliver(*delivery)).await.map_or_else(Answer::Refused, Answer::Delivered)
+            Request::Data { .. } if !self.inbound.mail.accepts_mail() => {
+                Response::Refused(replies::disk_full())
+            }
+            Request::Data { .. } => Response::Accepted,
+            // These futures are boxed, so that they do not enlarge the future of every request.
+            Request::Part(part) => {
+                Box::pin(self.part(*part)).await.map_or_else(Response::Refused, Response::Spooled)
+            }
+            Request::Deliver(delivery) => {
+                Box::pin(self.deliver(*delivery)).await.map_or_else(Response::Refused, Response::Delivered)
             }
         }
     }
 }
 
 impl SmtpService {
-    async fn login(&self, authzid: &str, authcid: &str, password: &str) -> Answer {
+    async fn login(&self, authzid: &str, authcid: &str, password: &str) -> Response {
         if !authzid.is_empty() && authzid != authcid {
-            return Answer::Refused(Reply::new(535, (5, 7, 8), "acting as somebody else is not allowed"));
+            return Response::Refused(Reply::new(
+                535,
+                (5, 7, 8),
+                "Error: authentication failed: authorization identity not permitted",
+            ));
         }
         match self.inbound.auth.login(self.name, authcid, password, self.peer.remote.ip()).await {
             Login::Accepted(account) => {
-                Answer::LoggedIn(Identity { account: account.id, username: account.username.clone() })
+                Response::LoggedIn(Identity { account: account.id, username: account.username.clone() })
             }
-            Login::Wrong => Answer::Refused(Reply::login_failed()),
-            Login::Disabled => Answer::Refused(Reply::new(535, (5, 7, 8), "this account may not log in")),
-            Login::Unavailable => Answer::Refused(replies::login_put_off()),
-            Login::TooMany => {
-                Answer::Refused(Reply::new(421, (4, 7, 0), "too many failed logins from your address"))
-            }
+            Login::InvalidCredentials => Response::Refused(Reply::login_failed()),
+            Login::Disabled => Response::Refused(Reply::new(
+                535,
+                (5, 7, 8),
+                "Error: authentication failed: account disabled",
+            )),
+            Login::Unavailable => Response::Refused(replies::login_unavailable()),
+            Login::RateLimited => Response::Refused(Reply::new(
+                421,
+                (4, 7, 0),
+                "Error: too many authentication failures from your IP address",
+            )),
         }
     }
 
@@ -137,7 +154,7 @@ impl SmtpService {
         if owns() {
             Ok(())
         } else {
-            Err(Reply::new(553, (5, 7, 1), "the sender is not an address of this account"))
+            Err(Reply::new(553, (5, 7, 1), "Sender address rejected: not owned by user"))
         }
     }
 
@@ -149,6 +166,24 @@ impl SmtpService {
             .directory_barrier()
             .await
             .map_err(|error| replies::directory_unavailable(&error))
+    }
+
+    /// Counts the outcome of a RCPT command, and logs it if `refusal` is present.
+    fn report_recipient(&self, recipient: &Recipient, envelope: &Envelope, refusal: Option<&Reply>) {
+        let result = result_label(refusal.map(|reply| reply.code));
+        let labels = [("listener", self.name), ("result", result)];
+        metrics::counter!("estafette_smtp_recipients_total", &labels).increment(1);
+        let Some(reply) = refusal else { return };
+        // The filter in `deploy/fail2ban` matches this text and the first three fields, in this
+        // order. Values that the client chose must come last, and be logged as quoted strings.
+        tracing::info!(
+            client = %self.peer.remote.ip().to_canonical(),
+            listener = self.name,
+            reply = reply.to_string(),
+            sender = envelope.reverse_path.to_string(),
+            recipient = recipient.path.to_string(),
+            "recipient {result}"
+        );
     }
 
     async fn rcpt(
@@ -167,7 +202,7 @@ impl SmtpService {
             route = self.inbound.acceptor.refresh(Some(route), &recipient.path, relay);
         }
         let targets = route.targets.as_ref().map_err(replies::of_problem)?;
-        self.may_write(recipient, envelope, client, targets).await?;
+        self.check_restrictions(recipient, envelope, client, targets).await?;
         if let Some(at) = targets.sole().and_then(|sole| self.inbound.mail.account_ref(sole)) {
             self.check_quota(at, envelope.declared_size.unwrap_or(0)).await?;
         }
@@ -175,8 +210,8 @@ impl SmtpService {
         Ok(())
     }
 
-    /// What is known now of the client and the sender decides whether they may write to a recipient.
-    async fn may_write(
+    /// Applies the filter's checks of client and sender to an unauthenticated RCPT.
+    async fn check_restrictions(
         &mut self,
         recipient: &Recipient,
         envelope: &Envelope,
@@ -200,7 +235,7 @@ impl SmtpService {
     async fn check_quota(&self, at: AccountRef, size: u64) -> Result<(), Reply> {
         let mail = &self.inbound.mail;
         let Some(quota) = mail.quota(at.account) else { return Ok(()) };
-        let (used, _) = match mail.shards().is_here(at.shard) {
+        let (used, _) = match mail.shards().is_local(at.shard) {
             true => estafette_mailbox::read::usage(mail.store(), at)
                 .map_err(|error| replies::of_error(error.into()))?,
             false => mail.usage(&[at]).await.into_iter().flatten().next().unwrap_or_default(),
@@ -209,33 +244,42 @@ impl SmtpService {
     }
 
     /// Spools the next part of a large message.
-    async fn part(&mut self, part: Part) -> Result<Deposit, Reply> {
+    async fn part(&mut self, part: Part) -> Result<SpoolHandle, Reply> {
         if !self.inbound.mail.accepts_mail() {
             return Err(replies::disk_full());
         }
-        let (queue_id, partial) = self.resume(part.deposit)?;
+        let (queue_id, partial) = self.resume(part.spool_handle)?;
         let pipeline = self.pipeline(&part.peer, &part.envelope, &queue_id);
         let partial = partial.unwrap_or(Partial::Header(Vec::new()));
         let partial = pipeline.spool(partial, part.pieces, &self.transaction).await?;
-        Ok(Deposit::new((queue_id, partial)))
+        Ok(SpoolHandle::new((queue_id, partial)))
     }
 
     async fn deliver(&mut self, delivery: Delivery) -> Result<Vec<Reply>, Reply> {
         let began = Instant::now();
-        let Delivery { envelope, deposit, body, size, peer: client, .. } = delivery;
+        let Delivery { envelope, spool_handle, body, size, peer: client, .. } = delivery;
         let transaction = std::mem::take(&mut self.transaction);
-        let (queue_id, partial) = self.resume(deposit)?;
-        let replies =
-            self.pipeline(&client, &envelope, &queue_id).run(transaction, partial, body, size).await?;
-        metrics::histogram!("estafette_accept_seconds", "listener" => self.name).record(began.elapsed());
-        metrics::counter!("estafette_accepted_bytes_total", "listener" => self.name).increment(size);
+        let (queue_id, partial) = self.resume(spool_handle)?;
+        let pipeline = self.pipeline(&client, &envelope, &queue_id);
+        let span = tracing::info_span!("message", %queue_id);
+        let replies = pipeline.run(transaction, partial, body, size).instrument(span).await;
+        let code = match &replies {
+            Ok(replies) => replies.iter().map(|reply| reply.code).min(),
+            Err(reply) => Some(reply.code),
+        };
+        let labels = [("listener", self.name), ("result", result_label(code))];
+        metrics::counter!("estafette_smtp_messages_total", &labels).increment(1);
+        let replies = replies?;
+        metrics::histogram!("estafette_smtp_message_duration_seconds", "listener" => self.name)
+            .record(began.elapsed());
+        metrics::counter!("estafette_smtp_message_bytes_total", "listener" => self.name).increment(size);
         Ok(replies)
     }
 
     /// The queue ID and the spooled beginning of a message; a new ID if it has no beginning yet.
-    fn resume(&mut self, deposit: Option<Deposit>) -> Result<(String, Option<Partial>), Reply> {
-        let Some(deposit) = deposit else { return Ok((self.next_queue_id(), None)) };
-        let (queue_id, partial) = *deposit.open::<(String, Partial)>().ok_or_else(replies::temporary)?;
+    fn resume(&mut self, spool_handle: Option<SpoolHandle>) -> Result<(String, Option<Partial>), Reply> {
+        let Some(spool_handle) = spool_handle else { return Ok((self.next_queue_id(), None)) };
+        let (queue_id, partial) = *spool_handle.open::<(String, Partial)>().ok_or_else(replies::temporary)?;
         Ok((queue_id, Some(partial)))
     }
 
@@ -250,7 +294,8 @@ impl SmtpService {
         }
     }
 
-    /// Unique in the cluster: the second tells runs of the program apart, and each node counts its sessions.
+    /// Returns an ID that is unique in the cluster: Unix time, node, session and message number.
+    /// The time distinguishes restarts.
     fn next_queue_id(&mut self) -> String {
         self.messages += 1;
         let node = self.inbound.mail.peers().id().0;
@@ -258,6 +303,15 @@ impl SmtpService {
     }
 }
 
-fn accepted(checked: Result<(), Reply>) -> Answer {
-    checked.map_or_else(Answer::Refused, |()| Answer::Accepted)
+/// Returns the `result` label for an SMTP reply code. An absent code means success.
+fn result_label(code: Option<u16>) -> &'static str {
+    match code {
+        Some(500..) => "rejected",
+        Some(400..) => "deferred",
+        _ => "accepted",
+    }
+}
+
+fn accepted(checked: Result<(), Reply>) -> Response {
+    checked.map_or_else(Response::Refused, |()| Response::Accepted)
 }

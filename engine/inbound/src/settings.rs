@@ -1,44 +1,46 @@
 //! The `[smtp]` section of the settings.
 
-use estafette_types::{OutOfRange, check_range};
+use estafette_types::{OutOfRange, Size, TimeSpan, check_range};
 use serde::{Deserialize, Serialize};
 
-/// SMTP, submission and LMTP.
+/// Limits of SMTP, submission and LMTP.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Settings {
-    /// The largest message taken on any of the ports.
-    pub message_max_bytes: u64,
-    /// Recipients of one message.
-    pub recipients_max: usize,
-    /// Messages of one connection.
-    pub messages_max: usize,
-    /// The header of a message.
-    pub header_max_bytes: usize,
-    /// For a client to send its next command.
-    pub command_timeout_seconds: u64,
-    /// For a client to send the next part of a message.
-    pub data_timeout_seconds: u64,
-    /// Bytes a second with which a message has to come on the whole; the time-out comes on top.
-    pub data_rate_min: u32,
-    /// Hops (Received fields) after which a message is taken to loop.
-    pub hops_max: usize,
-    /// `user+detail@` reaches `user@`; the character between, empty for none.
-    pub detail_separator: String,
+    /// The maximum size of a message. Minimum: 64KiB.
+    pub max_message_size: Size,
+    /// The maximum number of recipients of a message. Minimum: 100 (RFC 5321 §4.5.3.1.8).
+    pub max_recipients: usize,
+    /// The maximum number of messages per connection.
+    pub max_messages: usize,
+    /// The maximum size of the header section of a message.
+    pub max_header_size: Size,
+    /// The timeout for receiving the next command.
+    pub command_timeout: TimeSpan,
+    /// The timeout for receiving the next block of message data.
+    pub data_timeout: TimeSpan,
+    /// The minimum average transfer rate of a message, per second. A client may fall behind this
+    /// rate by `data_timeout`.
+    pub min_data_rate: Size,
+    /// The maximum number of Received headers. A message with more is rejected as a mail loop.
+    pub max_hops: usize,
+    /// The character that separates the user from the detail in subaddresses such as
+    /// user+detail@example.org (RFC 5233). An empty string disables subaddressing.
+    pub recipient_delimiter: String,
 }
 
 impl Default for Settings {
     fn default() -> Self {
         Settings {
-            message_max_bytes: 50 * 1024 * 1024,
-            recipients_max: 1_000,
-            messages_max: 10_000,
-            header_max_bytes: 1024 * 1024,
-            command_timeout_seconds: 300,
-            data_timeout_seconds: 300,
-            data_rate_min: 512,
-            hops_max: 50,
-            detail_separator: "+".to_owned(),
+            max_message_size: Size::mib(50),
+            max_recipients: 1_000,
+            max_messages: 10_000,
+            max_header_size: Size::mib(1),
+            command_timeout: TimeSpan::minutes(5),
+            data_timeout: TimeSpan::minutes(5),
+            min_data_rate: Size::from_bytes(512),
+            max_hops: 50,
+            recipient_delimiter: "+".to_owned(),
         }
     }
 }
@@ -47,14 +49,11 @@ impl Settings {
     /// Checks the ranges of all values.
     ///
     /// # Errors
-    /// The first setting that is out of range.
+    /// [`OutOfRange`] for the first setting that is out of range.
     pub fn validate(&self) -> Result<(), OutOfRange> {
-        check_range("smtp.recipients_max", self.recipients_max >= 100, "100 or more (RFC 5321 §4.5.3.1.8)")?;
-        check_range("smtp.message_max_bytes", self.message_max_bytes >= 65_536, "65536 or more")?;
-        check_range(
-            "smtp.detail_separator",
-            self.detail_separator.chars().count() <= 1,
-            "one character or none",
-        )
+        check_range("smtp.max_recipients", self.max_recipients >= 100, "at least 100 (RFC 5321 §4.5.3.1.8)")?;
+        check_range("smtp.max_message_size", self.max_message_size >= Size::kib(64), "at least 64KiB")?;
+        let is_short = self.recipient_delimiter.chars().count() <= 1;
+        check_range("smtp.recipient_delimiter", is_short, "one character, or empty")
     }
 }

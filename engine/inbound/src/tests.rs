@@ -1,4 +1,4 @@
-//! What other nodes know of senders and recipients, and this one does not.
+//! Tests recipient checks against a directory replica that lags behind the cluster.
 
 use crate::session::SmtpService;
 use crate::{Inbound, Kind, Settings};
@@ -8,15 +8,16 @@ use estafette_delivery::Acceptor;
 use estafette_directory::{AliasOptions, Change, Destination, NewAlias};
 use estafette_raft::GroupId;
 use estafette_reactor::{Peer, Protocol, Service, SessionId};
-use estafette_smtp::server::{Answer, Ask, Peer as Client};
+use estafette_smtp::server::{Peer as Client, Request, Response};
 use estafette_test_support::{Faults, Options, TestNode};
 use estafette_types::{Address, Envelope, ForwardPath, LocalPart, Recipient, ReversePath, ShardId};
 use std::sync::Arc;
 
 async fn service(node: &TestNode) -> SmtpService {
     let (machine, mail) = (StateMachine::default(), Arc::clone(&node.mail));
-    let (state, group) = (machine.view(), node.open(GroupId::TRAFFIC, machine).await);
-    let login = estafette_auth::Settings { argon2_memory_kib: 8, ..Default::default() };
+    let (state, group) = (machine.view(), node.open(GroupId::SHARED_STATE, machine).await);
+    let login =
+        estafette_auth::Settings { argon2_memory: estafette_types::Size::kib(8), ..Default::default() };
     let cache = Arc::new(CredentialCache::new(&login).unwrap());
     let filter = estafette_antispam::Settings::default();
     let inbound = Arc::new(Inbound {
@@ -40,30 +41,30 @@ async fn service(node: &TestNode) -> SmtpService {
     inbound.protocol(Kind::Mx, false).open(peer).1
 }
 
-fn rcpt(to: &str) -> Ask {
+fn rcpt(to: &str) -> Request {
     let path = ForwardPath::Address(Address::parse(to).unwrap());
     let envelope = Envelope::new(ReversePath::Null, Vec::new());
     let recipient = Recipient::new(path);
-    Ask::Rcpt { recipient, envelope: Arc::new(envelope), peer: Arc::new(Client::default()) }
+    Request::Rcpt { recipient, envelope: Arc::new(envelope), peer: Arc::new(Client::default()) }
 }
 
 async fn said(service: &mut SmtpService, to: &str) -> String {
-    match service.answer(rcpt(to)).await {
-        Answer::Accepted => "accepted".to_owned(),
-        Answer::Refused(reply) => reply.to_string(),
+    match service.handle(rcpt(to)).await {
+        Response::Accepted => "accepted".to_owned(),
+        Response::Refused(reply) => reply.to_string(),
         other => panic!("{other:?}"),
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_recipient_of_which_only_others_know_is_taken() {
+async fn recipient_missing_from_a_lagging_replica_is_accepted() {
     let faults = Arc::new(Faults::default());
     let node =
         TestNode::start(Options { control_faults: Some(Arc::clone(&faults)), ..Options::default() }).await;
     let (domain, _) = node.create_example_domain(&[ShardId(1)]).await;
     let mut service = service(&node).await;
     assert_eq!(said(&mut service, "admin@example.org").await, "accepted");
-    assert_eq!(*faults.asked.lock(), 0, "who is known is not asked for");
+    assert_eq!(*faults.barriers.lock(), 0, "who is known is not asked for");
     let new = NewAlias {
         domain,
         local: LocalPart::parse("new").unwrap(),
@@ -75,10 +76,10 @@ async fn a_recipient_of_which_only_others_know_is_taken() {
         peers.system_change(Change::CreateAlias(new)).await.unwrap();
         Ok(())
     };
-    *faults.news.lock() = Some(Box::pin(elsewhere));
+    *faults.on_barrier.lock() = Some(Box::pin(elsewhere));
     assert_eq!(said(&mut service, "new@example.org").await, "accepted");
     assert!(said(&mut service, "newer@example.org").await.starts_with("550 5.1.1"));
-    *faults.cut_off.lock() = true;
+    *faults.partitioned.lock() = true;
     assert!(said(&mut service, "newer@example.org").await.starts_with("451 4.4.3"));
     assert_eq!(said(&mut service, "new@example.org").await, "accepted");
     node.stop().await;

@@ -1,28 +1,27 @@
-//! Which UIDs of a mailbox exist, in rows of [`BLOCK_UIDS`] numbers each.
+//! The index of existing UIDs, in rows that cover [`BLOCK_UIDS`] UIDs each.
 //!
-//! A block is written as runs, or as a bitmap when that is shorter; so a delivery writes some ten
-//! bytes here, whatever the mailbox holds, and a mailbox of a million messages is read from a few
-//! hundred rows. A block without UIDs has no row.
+//! A block is encoded as runs, or as a bitmap if that is shorter. A delivery therefore writes about
+//! ten bytes here regardless of the mailbox size, and a mailbox of a million messages is read from
+//! a few hundred rows. An empty block has no row.
 
 use crate::codec::{Reader, Writer};
 use crate::key::{Kind, MailboxRef, Parsed};
 use crate::rows::MailboxRow;
 use estafette_types::{Uid, UidSet};
 
-/// UIDs of a block.
+/// The number of UIDs that one block covers.
 pub(crate) const BLOCK_UIDS: u32 = 2048;
 const BITMAP_BYTES: usize = BLOCK_UIDS as usize / 8;
 const RUNS: u8 = 0;
 const BITMAP: u8 = 1;
-/// Blocks further apart than this are read by a scan, which passes over those that have no row.
+/// Wider spans of blocks are read with a scan, which skips the empty ones.
 const BLOCKS_BY_KEY: u32 = 16;
 
-/// The block that a UID lies in.
 pub(crate) fn block_of(uid: Uid) -> u32 {
     uid.value() / BLOCK_UIDS
 }
 
-/// All UIDs that lie in a block.
+/// The range of UIDs that a block covers.
 pub(crate) fn span(block: u32) -> UidSet {
     let start = block.saturating_mul(BLOCK_UIDS);
     let first = Uid::new(start).unwrap_or(Uid::MIN);
@@ -39,7 +38,7 @@ pub(crate) fn blocks(set: &UidSet) -> Vec<u32> {
     found
 }
 
-/// The value of a block's row. The UIDs must all lie in it.
+/// Encodes a block. All UIDs must be within its range.
 pub(crate) fn encode(block: u32, uids: &UidSet) -> Vec<u8> {
     let base = block.saturating_mul(BLOCK_UIDS);
     let runs = Writer::new(1).byte(RUNS).runs(uids, base);
@@ -56,7 +55,6 @@ pub(crate) fn encode(block: u32, uids: &UidSet) -> Vec<u8> {
     Writer::new(1).byte(BITMAP).raw(&bitmap).done()
 }
 
-/// The UIDs of a block.
 pub(crate) fn decode(block: u32, bytes: &[u8]) -> Option<UidSet> {
     let base = block.checked_mul(BLOCK_UIDS)?;
     let mut reader = Reader::new(bytes, 1)?;
@@ -76,7 +74,6 @@ pub(crate) fn decode(block: u32, bytes: &[u8]) -> Option<UidSet> {
     reader.end(UidSet::from_runs(uids))
 }
 
-/// The UIDs of one block of a mailbox.
 pub(crate) fn read<R>(rows: &R, at: MailboxRef, block: u32) -> Result<UidSet, crate::Error>
 where
     R: estafette_storage::Read + ?Sized,
@@ -86,7 +83,7 @@ where
     Ok(set.unwrap_or_default())
 }
 
-/// The UIDs of all blocks from one on.
+/// Reads the UIDs of `block` and all later blocks.
 pub(crate) fn read_from<R>(rows: &R, at: MailboxRef, block: u32) -> Result<UidSet, crate::Error>
 where
     R: estafette_storage::Read + ?Sized,
@@ -101,7 +98,7 @@ where
     Ok(UidSet::from_runs(runs))
 }
 
-/// Of these UIDs, those that exist.
+/// Returns the subset of `wanted` that exists.
 pub(crate) fn existing<R>(
     rows: &R,
     at: MailboxRef,
@@ -133,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn full_and_young_blocks_are_short() {
+    fn contiguous_blocks_encode_compactly() {
         assert_eq!(encode(0, &set(1..=100)), [1, 0, 1, 99]);
         assert_eq!(encode(1, &set(2048..4096)), [1, 0, 0, 0xFF, 0x0F]);
         // Version 1 of a bitmap; that of runs is in the fixtures of the tests.

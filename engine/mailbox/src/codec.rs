@@ -1,7 +1,7 @@
-//! The small numbers and texts that rows are made of.
+//! The primitive encodings of row values.
 //!
-//! Numbers are LEB128 (7 bits a byte, low first), so the counters of a young mailbox take a byte
-//! each. Reading is total: anything wrong is `None`, and the row is then called damaged.
+//! Numbers are LEB128, so small counters take one byte. Decoding never panics: invalid input gives
+//! `None`, and the caller reports a corrupt row.
 
 use estafette_types::{Uid, UidSet};
 
@@ -10,7 +10,7 @@ use estafette_types::{Uid, UidSet};
 pub(crate) struct Writer(Vec<u8>);
 
 impl Writer {
-    /// Begins with the version byte that every value has.
+    /// Starts a value with its version byte.
     pub(crate) fn new(version: u8) -> Writer {
         let mut bytes = Vec::with_capacity(64);
         bytes.push(version);
@@ -32,7 +32,7 @@ impl Writer {
         self
     }
 
-    /// A signed number, folded so that small negative ones are short too (zigzag).
+    /// Writes a signed number in zigzag encoding.
     pub(crate) fn signed(self, value: i64) -> Writer {
         self.number(((value << 1) ^ (value >> 63)).cast_unsigned())
     }
@@ -46,7 +46,7 @@ impl Writer {
         self.number(text.len() as u64).raw(text.as_bytes())
     }
 
-    /// Runs of UIDs as gaps and lengths, counted from `base`, up to the end of the value.
+    /// Writes runs of UIDs as gaps and lengths, relative to `base`. They must be the last field.
     pub(crate) fn runs(mut self, uids: &UidSet, base: u32) -> Writer {
         let mut at = base;
         for (first, last) in uids.runs() {
@@ -70,7 +70,7 @@ impl Writer {
 pub(crate) struct Reader<'a>(&'a [u8]);
 
 impl<'a> Reader<'a> {
-    /// Expects this version.
+    /// Returns `None` unless the value has this version.
     pub(crate) fn new(bytes: &'a [u8], version: u8) -> Option<Reader<'a>> {
         let mut reader = Reader(bytes);
         (reader.byte()? == version).then_some(reader)
@@ -130,7 +130,7 @@ impl<'a> Reader<'a> {
         Some(UidSet::from_runs(runs))
     }
 
-    /// `value`, when nothing is left over.
+    /// Returns `value` if all input was consumed.
     pub(crate) fn end<T>(self, value: T) -> Option<T> {
         self.0.is_empty().then_some(value)
     }

@@ -1,195 +1,197 @@
-//! What can be asked of the mailboxes of an account, and what is answered.
+//! The commands of the mailbox state machine, and their responses.
 //!
-//! Commands go through the log of a shard, so all that could differ between replicas is in them or
-//! in the [`Context`] of their entry. A command that cannot be carried out changes nothing and is
-//! answered with a [`Refusal`]. Work is bounded: at most [`WORK_MAX`] messages a command.
+//! Commands are replicated through a shard's Raft log, so every nondeterministic input is in the
+//! command or in its [`Context`]. An invalid command changes nothing and returns a [`Refusal`]. A
+//! command touches at most [`COMMAND_MESSAGES_MAX`] messages.
 
 use crate::flags::Flags;
 use crate::key::Kind;
-use crate::rows::{Delivered, MessageRow, MoveId, SpecialUse};
-use estafette_storage::BodyHash;
+use crate::rows::{Delivered, MessageRow, MigrationId, SpecialUse};
+use estafette_storage::BlobHash;
 use estafette_types::MailboxName;
 use estafette_types::{AccountId, MailboxId, ModSeq, ShardId, Uid, UidSet, UidValidity};
 use serde::{Deserialize, Serialize};
 
-/// The most messages that one command may touch. Who has more to do splits it.
-pub const WORK_MAX: usize = 2048;
-/// Bytes of a mailbox's number, with which the tail of a key begins.
+/// The maximum number of messages in one command. Callers split larger operations.
+pub const COMMAND_MESSAGES_MAX: usize = 2048;
+/// The length of the mailbox ID at the start of a key suffix.
 const MAILBOX_BYTES: usize = 4;
-/// The most mailboxes of an account.
+/// The maximum number of mailboxes per account.
 pub const MAILBOXES_MAX: u32 = 4096;
-/// The most subscribed names of an account.
+/// The maximum number of subscriptions per account.
 pub const SUBSCRIPTIONS_MAX: usize = 8192;
-/// How long a delivery is remembered at least, in ms.
-pub const DELIVERY_REMEMBERED_MS: u64 = 7 * 24 * 3600 * 1000;
-/// How long the answer to a named command is remembered at least, in ms by the time of the log: far longer than
-/// anybody repeats one, so that a new leader's clock may be hours ahead. No setting, for all replicas have to agree.
-pub const REQUEST_REMEMBERED_MS: u64 = 24 * 3600 * 1000;
+/// The minimum time for which a delivery ID is deduplicated, in ms.
+pub const DELIVERY_DEDUP_WINDOW_MS: u64 = 7 * 24 * 3600 * 1000;
+/// The minimum time for which a request ID is deduplicated, in ms of log time. It is far longer
+/// than any retry, so that a new leader's clock may be hours ahead. It is not a setting, because
+/// all replicas must agree on it.
+pub const REQUEST_DEDUP_WINDOW_MS: u64 = 24 * 3600 * 1000;
 
-/// The most addresses that one kind of automatic answer remembers.
-pub const ANSWERED_MAX: u32 = 1000;
+/// The maximum number of addresses that one auto-responder tracks.
+pub const AUTO_REPLY_ADDRESSES_MAX: u32 = 1000;
 
-/// The most rows of an [`Action::Install`].
-pub const INSTALL_ROWS_MAX: usize = WORK_MAX;
-/// The most bytes of their keys and values.
+/// The maximum number of rows in an [`Action::Install`].
+pub const INSTALL_ROWS_MAX: usize = COMMAND_MESSAGES_MAX;
+/// The maximum total size of the keys and values in an [`Action::Install`].
 pub const INSTALL_BYTES_MAX: usize = 1 << 20;
 
 const COMMAND_VERSION: u8 = 1;
-/// With a request's identifier before the rest.
-const NAMED_COMMAND_VERSION: u8 = 2;
+/// The encoding in which a request ID precedes the command.
+const REQUEST_ID_COMMAND_VERSION: u8 = 2;
 const RESPONSE_VERSION: u8 = 1;
 
-/// What the entry of the log says beside the command.
+/// The metadata of the log entry that carries a command.
 #[derive(Clone, Copy, Debug)]
 pub struct Context {
     /// The shard that the log belongs to.
     pub shard: ShardId,
-    /// The leader's time, ms since 1970; never goes back within a log.
+    /// The leader's time in ms since 1970. It never decreases within a log.
     pub time_ms: u64,
 }
 
-/// Tells one delivery from every other: the message as it was accepted, and which of its recipients.
+/// The idempotency key of a delivery: an accepted message and one of its recipients.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct DeliveryId {
-    /// Random, or derived from the source of an import.
+    /// The ID of the message: random, or derived from the source of an import.
     pub message: [u8; 16],
-    /// The place of the recipient in the message.
+    /// The index of the recipient in the envelope.
     pub recipient: u32,
 }
 
-/// A message to be added. Its body is in the store, or comes with the entry.
+/// A message to add. Its blob is already stored or is attached to the log entry.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NewMessage {
-    /// Its flags.
+    /// The initial flags and keywords.
     pub flags: Flags,
     /// INTERNALDATE, ms since 1970; the time of the entry when `None`.
     pub internal_date_ms: Option<i64>,
-    /// Bytes of the body.
+    /// The size of the message in bytes.
     pub size: u64,
-    /// The body.
+    /// The hash of the blob.
     #[serde(with = "hash")]
-    pub body: BodyHash,
+    pub blob: BlobHash,
 }
 
-/// Where a delivery goes.
+/// The destination mailbox of a delivery.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Target {
     /// INBOX.
     Inbox,
-    /// The mailbox for this use; created under its usual name when there is none, if there is room.
+    /// The mailbox with this special use. If necessary it is created under its default name, within
+    /// the mailbox limit.
     Use(SpecialUse),
-    /// The mailbox of this name. When it does not exist: it is created, or INBOX takes the message.
+    /// The mailbox with this name. If it neither exists nor is created, the message goes to INBOX.
     Name {
         /// The name.
         name: MailboxName,
-        /// Create it when it does not exist, if there is room.
+        /// Whether to create a missing mailbox, within the mailbox limit.
         create: bool,
     },
 }
 
-/// Tells one request of a client from every other: random.
+/// A random idempotency key for a command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct RequestId(pub [u8; 16]);
 
-/// A command.
+/// An action in one account, as stored in the Raft log.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Command {
-    /// By which a repetition is known: it is answered as the first was, and changes nothing. A refusal is not
-    /// remembered, as it has changed nothing.
+    /// The idempotency key. A retry changes nothing and gets the original response. Rejections are
+    /// not stored, because they change nothing.
     #[serde(skip)]
     pub request: Option<RequestId>,
     /// The account.
     pub account: AccountId,
-    /// What to do there.
+    /// The operation.
     pub action: Action,
 }
 
-/// What to do in an account. Except for [`Action::Purge`] and [`Action::DeleteAccount`], the account
-/// comes into being with its usual mailboxes when it is first touched.
+/// An operation on an account. Except for [`Action::Purge`] and [`Action::DeleteAccount`], the
+/// first operation creates the account with its default mailboxes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Action {
-    /// Only make sure that the account exists.
+    /// Creates the account if it does not exist.
     Ensure,
     /// Adds a message exactly once. → [`Response::Delivered`] or [`Response::Duplicate`].
     Deliver {
-        /// By which a repetition is known.
+        /// The idempotency key.
         id: DeliveryId,
-        /// Where to.
+        /// The destination mailbox.
         target: Target,
         /// The message.
         message: NewMessage,
-        /// Refuse when the account would hold more bytes than this.
+        /// The account's quota in bytes. The command is rejected if it would exceed it.
         quota: Option<u64>,
     },
     /// APPEND: adds messages, all or none. → [`Response::Appended`].
     Append {
-        /// Where to.
+        /// The destination mailbox.
         mailbox: MailboxId,
-        /// The messages; each becomes the next UID.
+        /// The messages, which get consecutive UIDs.
         messages: Vec<NewMessage>,
-        /// Refuse when the account would hold more bytes than this.
+        /// The account's quota in bytes. The command is rejected if it would exceed it.
         quota: Option<u64>,
     },
     /// Adds those messages that were not imported before, all or none. → [`Response::Imported`].
     Import {
-        /// Where to; created when it does not exist.
+        /// The destination mailbox, which is created if necessary.
         name: MailboxName,
-        /// The messages, with identifiers that are never forgotten.
+        /// The messages, with idempotency keys that never expire.
         messages: Vec<(DeliveryId, NewMessage)>,
-        /// Refuse when the account would hold more bytes than this.
+        /// The account's quota in bytes. The command is rejected if it would exceed it.
         quota: Option<u64>,
     },
-    /// COPY: all or none. → [`Response::Copied`].
+    /// COPY (RFC 9051 §6.4.7), atomically. → [`Response::Copied`].
     Copy {
-        /// Where from.
+        /// The source mailbox.
         from: MailboxId,
-        /// Where to; may be the same.
+        /// The destination mailbox, which may be the source.
         to: MailboxId,
-        /// Which; those that do not exist are passed over.
+        /// The messages. UIDs that do not exist are ignored.
         #[serde(with = "uids")]
         uids: UidSet,
-        /// Refuse when the account would hold more bytes than this.
+        /// The account's quota in bytes. The command is rejected if it would exceed it.
         quota: Option<u64>,
     },
-    /// MOVE (RFC 6851): all or none; copied and expunged in one. → [`Response::Copied`].
+    /// MOVE (RFC 6851): copies and expunges atomically. → [`Response::Copied`].
     Move {
-        /// Where from.
+        /// The source mailbox.
         from: MailboxId,
-        /// Where to; may be the same.
+        /// The destination mailbox, which may be the source.
         to: MailboxId,
-        /// Which; those that do not exist are passed over.
+        /// The messages. UIDs that do not exist are ignored.
         #[serde(with = "uids")]
         uids: UidSet,
     },
     /// STORE. → [`Response::Stored`].
     Store {
-        /// Where.
+        /// The mailbox.
         mailbox: MailboxId,
-        /// Which; those that do not exist are passed over.
+        /// The messages. UIDs that do not exist are ignored.
         #[serde(with = "uids")]
         uids: UidSet,
         /// Add, remove or replace.
         change: FlagChange,
         /// The flags.
         flags: Flags,
-        /// Pass over messages changed after this (RFC 7162 §3.1.3).
+        /// Skips messages with a higher mod-sequence (RFC 7162 §3.1.3).
         unchanged_since: Option<ModSeq>,
     },
     /// EXPUNGE, UID EXPUNGE. → [`Response::Expunged`].
     Expunge {
-        /// Where.
+        /// The mailbox.
         mailbox: MailboxId,
-        /// Which; those that do not exist are passed over.
+        /// The messages. UIDs that do not exist are ignored.
         #[serde(with = "uids")]
         uids: UidSet,
-        /// Only those with `\Deleted`.
+        /// Whether to remove only messages with `\Deleted`.
         only_deleted: bool,
     },
     /// CREATE; superior names that do not exist are created too. → [`Response::Created`].
     Create {
         /// The name.
         name: MailboxName,
-        /// What it is for (RFC 6154 §3).
+        /// The special-use attribute (RFC 6154 §3).
         special_use: Option<SpecialUse>,
     },
     /// DELETE. A name with children stays as a placeholder (`\Noselect`); a placeholder with children
@@ -198,137 +200,144 @@ pub enum Action {
         /// The name.
         name: MailboxName,
     },
-    /// RENAME with all children; of INBOX: its messages go to a new mailbox, INBOX and its children
-    /// stay (RFC 9051 §6.3.6). → [`Response::Done`]; of a large INBOX [`Response::Moving`].
+    /// RENAME, including all children. Renaming INBOX moves its messages to a new mailbox and
+    /// leaves INBOX and its children in place (RFC 9051 §6.3.6). → [`Response::Done`], or
+    /// [`Response::Moving`] for a large INBOX.
     Rename {
-        /// The name as it is.
+        /// The old name.
         from: MailboxName,
-        /// The name as it will be.
+        /// The new name.
         to: MailboxName,
     },
     /// SUBSCRIBE, UNSUBSCRIBE; the name need not exist. → [`Response::Done`].
     Subscribe {
         /// The name.
         name: MailboxName,
-        /// Subscribed or not.
+        /// True to subscribe, false to unsubscribe.
         subscribed: bool,
     },
-    /// Says what a mailbox is for. → [`Response::Done`].
+    /// Sets the special-use attribute of a mailbox (RFC 6154). → [`Response::Done`].
     SetSpecialUse {
         /// The name.
         name: MailboxName,
-        /// What for.
+        /// The new attribute; `None` removes it.
         special_use: Option<SpecialUse>,
     },
-    /// Deletes the account with all that is in it, for ever. → [`Response::Purged`].
+    /// Permanently deletes the account and its mail. → [`Response::Purged`].
     DeleteAccount,
-    /// Goes on removing what was deleted. → [`Response::Purged`].
+    /// Continues removing deleted data. → [`Response::Purged`].
     Purge,
-    /// Takes rows of an account that is on its way to this shard. → [`Response::Done`].
+    /// Migration: installs a batch of rows on the target shard. → [`Response::Done`].
     Install {
-        /// The move. A newer one takes over what an older one has brought.
-        of: MoveId,
-        /// How many times rows were installed before: what was found to differ since is refused.
+        /// The migration. A newer one continues from the rows that an older one installed.
+        of: MigrationId,
+        /// The number of batches installed so far. On a mismatch the batch is stale and is
+        /// rejected.
         after: u64,
-        /// At most [`INSTALL_ROWS_MAX`], and [`INSTALL_BYTES_MAX`] together.
-        rows: Vec<MovedRow>,
-        /// The account's own row where it comes from, when with these rows all is here: no more are taken then.
+        /// At most [`INSTALL_ROWS_MAX`] rows and [`INSTALL_BYTES_MAX`] bytes.
+        rows: Vec<MigratedRow>,
+        /// The source's account row, if this is the final batch. No further batch is accepted after
+        /// it.
         whole: Option<Vec<u8>>,
     },
-    /// Nothing in the account changes any more in this shard, as it is on its way to another. → [`Response::Done`].
+    /// Migration: freezes writes on the source shard for the cutover. → [`Response::Done`].
     Seal {
-        /// The move.
-        of: MoveId,
+        /// The migration.
+        of: MigrationId,
     },
-    /// The account stays: said once the directory has given the move up. → [`Response::Done`].
+    /// Migration: resumes writes on the source after the directory has aborted the migration. →
+    /// [`Response::Done`].
     Unseal {
-        /// The move.
-        of: MoveId,
+        /// The migration.
+        of: MigrationId,
     },
-    /// The account is here: said once the directory has finished the move. → [`Response::Done`].
+    /// Migration: activates the account on the target after the directory has committed the
+    /// migration. → [`Response::Done`].
     Adopt {
-        /// The move.
-        of: MoveId,
+        /// The migration.
+        of: MigrationId,
     },
-    /// The account is not here, or stays elsewhere: said once the directory has ended the move. Begins to remove what is
-    /// here of it. → [`Response::Purged`].
+    /// Migration: starts removing the copy that is no longer needed, after the directory has
+    /// committed or aborted the migration. → [`Response::Purged`].
     Clear {
-        /// The move.
-        of: MoveId,
+        /// The migration.
+        of: MigrationId,
     },
-    /// Takes a delivery away that turned out to be spam, unless it was read, answered, flagged, moved or deleted.
-    /// → [`Response::Copied`], or [`Response::Done`] when it stays.
+    /// Moves a delivered message that was later classified as spam, unless the user has read,
+    /// answered, flagged, moved or deleted it. → [`Response::Copied`], or [`Response::Done`] if it
+    /// stays.
     Withdraw {
         /// The delivery.
         id: DeliveryId,
-        /// Where to.
+        /// The destination mailbox.
         target: Target,
     },
-    /// Remembers that somebody is sent an automatic answer, unless it was enough. → [`Response::Done`].
-    Answer {
-        /// Which answer, and to whom.
-        name: AnswerName,
-        /// How many there may be.
-        limits: AnswerLimits,
+    /// Records an auto-reply, unless it exceeds the limits. → [`Response::Done`].
+    AutoReply {
+        /// The responder, the recipient and the reply.
+        name: AutoReplyKey,
+        /// The rate limits.
+        limits: AutoReplyLimits,
     },
 }
 
-/// An automatic answer. All are hashes.
+/// Identifies one auto-reply. All fields are hashes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct AnswerName {
-    /// What answers: the answers of each are counted by themselves.
+pub struct AutoReplyKey {
+    /// The responder. Limits apply to each responder separately.
     pub by: [u8; 16],
-    /// The address.
+    /// The recipient's address.
     pub to: [u8; 16],
-    /// This one answer: the same one is due whenever it is asked for again, until there is another.
-    pub answer: [u8; 16],
+    /// The idempotency key. A retry succeeds until the address gets another reply.
+    pub reply_id: [u8; 16],
 }
 
-/// How many answers one address is sent.
+/// Rate limits for the auto-replies to one address.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct AnswerLimits {
-    /// In a day.
+pub struct AutoReplyLimits {
+    /// The maximum number of replies in 24 hours.
     pub per_day: u32,
-    /// Between two.
-    pub pause_ms: u64,
-    /// Addresses that are remembered, [`ANSWERED_MAX`] at most: who was answered longest ago is forgotten first.
+    /// The minimum interval between two replies, in ms.
+    pub interval_ms: u64,
+    /// The number of addresses to track, at most [`AUTO_REPLY_ADDRESSES_MAX`]. The least recently
+    /// answered one is evicted first.
     pub remembered: u32,
 }
 
-/// A row of an account that moves.
+/// One row of a migrating account.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct MovedRow {
-    /// Its key without shard and account.
+pub struct MigratedRow {
+    /// The key without its shard and account prefix.
     pub tail: Vec<u8>,
-    /// `None`: it is to be removed.
+    /// The value; `None` deletes the row.
     pub value: Option<Vec<u8>>,
 }
 
-impl MovedRow {
-    /// The body to which it refers, and the size of that, if it is of a message.
-    pub fn body(&self) -> Option<(BodyHash, u64)> {
+impl MigratedRow {
+    /// Returns the blob hash and size if this is a message row.
+    pub fn blob(&self) -> Option<(BlobHash, u64)> {
         let kind = self.tail.get(MAILBOX_BYTES)?;
         let row = MessageRow::decode(self.value.as_deref()?).filter(|_| *kind == Kind::Message as u8)?;
-        Some((row.body, row.size))
+        Some((row.blob, row.size))
     }
 }
 
 impl Action {
-    /// True when nothing is done twice, and nobody is told wrong, if it is carried out again right after the first
-    /// time. All others need a [`Command::request`] to be repeated.
-    pub fn is_harmless_again(&self) -> bool {
+    /// Whether an immediate retry is safe: it has no further effect and returns no misleading
+    /// response. Other actions need a [`Command::request`] to be retried.
+    pub fn is_idempotent(&self) -> bool {
         match self {
             Action::Ensure | Action::Deliver { .. } | Action::Import { .. } => true,
             Action::Subscribe { .. } | Action::SetSpecialUse { .. } | Action::Withdraw { .. } => true,
-            Action::Answer { .. } => true,
+            Action::AutoReply { .. } => true,
             Action::DeleteAccount | Action::Purge => true,
-            // What they bring about is known by the state of the account.
+            // The account state records their effect.
             Action::Seal { .. } | Action::Unseal { .. } | Action::Adopt { .. } | Action::Clear { .. } => true,
-            // The second time it is refused, whatever the first was answered.
+            // A retry is rejected, whatever the first response was.
             Action::Install { .. } => true,
-            // The second time, the messages were changed after that.
+            // A retry would fail the UNCHANGEDSINCE test.
             Action::Store { unchanged_since, .. } => unchanged_since.is_none(),
-            // The second time, there would be nothing to tell of.
+            // A retry would find nothing to report.
             Action::Expunge { .. } | Action::Delete { .. } | Action::Rename { .. } => false,
             Action::Append { .. } | Action::Copy { .. } | Action::Move { .. } | Action::Create { .. } => {
                 false
@@ -348,33 +357,33 @@ pub enum FlagChange {
     Replace,
 }
 
-/// The answer to a command.
+/// The result of a command.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Response {
-    /// Done.
+    /// The command succeeded and has nothing to report.
     Done,
     /// The message was added.
     Delivered(Delivered),
-    /// The message had been added before: there.
+    /// The delivery is a retry. The value describes the original delivery.
     Duplicate(Delivered),
     /// The messages were added under these UIDs, in order.
     Appended {
         /// UIDVALIDITY of the mailbox.
         uid_validity: UidValidity,
-        /// One for each message.
+        /// One UID per message.
         #[serde(with = "uids")]
         uids: UidSet,
     },
-    /// One for each message of an import.
+    /// One result per message of an import.
     Imported(Vec<Imported>),
     /// The messages `from` were copied or moved, in order, to the UIDs `to`.
     Copied {
-        /// UIDVALIDITY of the mailbox they went to.
+        /// The UIDVALIDITY of the destination mailbox.
         uid_validity: UidValidity,
-        /// UIDs that they had.
+        /// The UIDs in the source mailbox.
         #[serde(with = "uids")]
         from: UidSet,
-        /// UIDs that they got; as many.
+        /// The UIDs in the destination mailbox, in the same order.
         #[serde(with = "uids")]
         to: UidSet,
         /// HIGHESTMODSEQ of the source after a move.
@@ -384,58 +393,58 @@ pub enum Response {
     Stored {
         /// HIGHESTMODSEQ: the ModSeq of every message in `changed`.
         modseq: ModSeq,
-        /// Whose flags are now others.
+        /// The messages whose flags changed.
         #[serde(with = "uids")]
         changed: UidSet,
-        /// Who failed the test of UNCHANGEDSINCE.
+        /// The messages that failed the UNCHANGEDSINCE test.
         #[serde(with = "uids")]
         modified: UidSet,
     },
-    /// These are gone.
+    /// Messages were expunged.
     Expunged {
         /// HIGHESTMODSEQ.
         modseq: ModSeq,
-        /// Which.
+        /// The expunged messages.
         #[serde(with = "uids")]
         uids: UidSet,
     },
     /// The mailbox was created.
     Created {
-        /// Its number.
+        /// The ID of the new mailbox.
         mailbox: MailboxId,
         /// Its UIDVALIDITY.
         uid_validity: UidValidity,
     },
-    /// It is deleted. The messages of large mailboxes are removed by further [`Action::Purge`]s.
+    /// The mailbox or account is deleted. Large ones need further [`Action::Purge`] commands.
     Purged {
-        /// Is there more to remove?
+        /// Whether data remains to be purged.
         more: bool,
     },
-    /// Nothing was changed.
+    /// The command was rejected and changed nothing.
     Refused(Refusal),
-    /// INBOX was renamed and its first messages have gone to the new mailbox: the proposer sends the
-    /// rest after them by [`Action::Move`].
+    /// INBOX was renamed, and its first batch of messages was moved. The proposer must move the
+    /// rest with [`Action::Move`].
     Moving {
         /// INBOX.
         from: MailboxId,
         /// The new mailbox.
         to: MailboxId,
-        /// What was in INBOX and still is.
+        /// The messages that remain to be moved.
         #[serde(with = "uids")]
         rest: UidSet,
     },
 }
 
-/// A message of an import.
+/// The result for one message of an import.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Imported {
-    /// Where it is.
+    /// The location of the message.
     pub delivered: Delivered,
-    /// It had been imported before.
+    /// Whether the message had been imported before.
     pub duplicate: bool,
 }
 
-/// Why a command was not carried out.
+/// The reason why a command was rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub enum Refusal {
     /// 452 4.2.2, `NO [OVERQUOTA]`.
@@ -445,51 +454,53 @@ pub enum Refusal {
     #[error("the account is deleted")]
     NoAccount,
     /// `NO [NONEXISTENT]`, `NO [TRYCREATE]`.
-    #[error("there is no such mailbox")]
+    #[error("the mailbox does not exist")]
     NoMailbox,
     /// `NO [ALREADYEXISTS]`.
-    #[error("a mailbox of this name exists")]
+    #[error("the mailbox already exists")]
     Exists,
-    /// Something that INBOX does not allow.
-    #[error("INBOX cannot be deleted, nor get another use")]
+    /// The operation is not allowed on INBOX.
+    #[error("INBOX cannot be deleted or given a special use")]
     Inbox,
     /// `NO [HASCHILDREN]`.
-    #[error("the name has inferior names")]
+    #[error("the mailbox has children")]
     HasChildren,
     /// `NO [USEATTR]`.
-    #[error("another mailbox is for this use")]
+    #[error("another mailbox has this special use")]
     UseTaken,
-    /// `NO [CANNOT]`: a mailbox moved below itself, or to a name that would be too long.
-    #[error("the mailbox cannot have this name")]
+    /// `NO [CANNOT]`: the new name is a child of the old one, or is too long.
+    #[error("invalid mailbox name")]
     BadName,
     /// `NO [LIMIT]`: [`MAILBOXES_MAX`], [`SUBSCRIPTIONS_MAX`].
     #[error("the account has too many mailboxes or subscriptions")]
     TooManyMailboxes,
-    /// `NO [LIMIT]`: [`crate::KEYWORDS_MAX`]. Only for STORE; elsewhere such keywords are left out.
+    /// `NO [LIMIT]`: [`crate::KEYWORDS_MAX`]. Only STORE fails; other commands drop the excess
+    /// keywords.
     #[error("the mailbox has too many keywords")]
     TooManyKeywords,
-    /// More than [`WORK_MAX`] messages. The proposer's fault: it has to split.
-    #[error("the command touches too many messages")]
+    /// The command exceeds [`COMMAND_MESSAGES_MAX`] messages. The proposer must split it.
+    #[error("the command affects too many messages")]
     TooMuch,
     /// The UIDs of the mailbox are used up.
-    #[error("the mailbox takes no more messages")]
+    #[error("the mailbox has run out of UIDs")]
     MailboxFull,
-    /// The account is in another shard, or on its way from one to another: to be asked for there, or again.
-    #[error("the account is in another shard, or on its way to one")]
+    /// The account is in another shard or is migrating. Look it up again and retry.
+    #[error("the account is in another shard or is migrating")]
     Moved,
-    /// A step of a move for which the account is not in the right state here (any more). The mover looks anew.
-    #[error("the account is not where this step of a move finds it")]
-    NotMoving,
-    /// A step of a move with a row that no account has. The mover's fault.
-    #[error("a row that no account has")]
+    /// The migration step does not match the account's state in this shard. The migration job must
+    /// read the state again.
+    #[error("the migration step does not match the account's state")]
+    NotMigrating,
+    /// A migration batch contains an invalid row. This is a bug in the sender.
+    #[error("the migration batch contains an invalid row")]
     BadRow,
-    /// An automatic answer is not due: the address had enough of them.
-    #[error("the address was answered often enough")]
-    Answered,
+    /// The address has reached its limit of auto-replies.
+    #[error("the auto-reply limit for the address is reached")]
+    AutoReplyLimit,
 }
 
 fn encode<T: Serialize>(version: u8, value: &T) -> Vec<u8> {
-    // Writing plain values into memory cannot fail; an empty answer would be refused by the reader.
+    // Serializing to memory cannot fail, and the decoder would reject empty output.
     postcard::to_extend(value, vec![version]).unwrap_or_default()
 }
 
@@ -503,28 +514,28 @@ fn decode<'a, T: Deserialize<'a>>(version: u8, bytes: &'a [u8]) -> Result<T, cra
 }
 
 impl Command {
-    /// One without a name.
+    /// Creates a command without a request ID.
     pub fn new(account: AccountId, action: Action) -> Command {
         Command { request: None, account, action }
     }
 
-    /// As bytes, for the log.
+    /// Encodes the command for the Raft log.
     pub fn encode(&self) -> Vec<u8> {
         let Some(RequestId(id)) = self.request else { return encode(COMMAND_VERSION, self) };
-        let mut bytes = vec![NAMED_COMMAND_VERSION];
+        let mut bytes = vec![REQUEST_ID_COMMAND_VERSION];
         bytes.extend_from_slice(&id);
         postcard::to_extend(self, bytes).unwrap_or_default()
     }
 
-    /// From the log.
+    /// Decodes a command from the Raft log.
     ///
     /// # Errors
-    /// [`crate::Error::Version`] when it was written by a newer program.
+    /// [`crate::Error::Version`] if it is corrupt or was written by a newer version.
     pub fn decode(bytes: &[u8]) -> Result<Command, crate::Error> {
-        let Some((&NAMED_COMMAND_VERSION, rest)) = bytes.split_first() else {
+        let Some((&REQUEST_ID_COMMAND_VERSION, rest)) = bytes.split_first() else {
             return decode(COMMAND_VERSION, bytes);
         };
-        let bad = || crate::Error::Version(NAMED_COMMAND_VERSION);
+        let bad = || crate::Error::Version(REQUEST_ID_COMMAND_VERSION);
         let (id, rest) = rest.split_first_chunk::<16>().ok_or_else(bad)?;
         let command: Command = postcard::from_bytes(rest).map_err(|_| bad())?;
         Ok(Command { request: Some(RequestId(*id)), ..command })
@@ -532,22 +543,22 @@ impl Command {
 }
 
 impl Response {
-    /// As bytes, for the proposer.
+    /// Encodes the response for the proposer.
     pub fn encode(&self) -> Vec<u8> {
         encode(RESPONSE_VERSION, self)
     }
 
-    /// From the machine.
+    /// Decodes a response of the state machine.
     ///
     /// # Errors
-    /// [`crate::Error::Version`] when it was written by a newer program.
+    /// [`crate::Error::Version`] if it is corrupt or was written by a newer version.
     pub fn decode(bytes: &[u8]) -> Result<Response, crate::Error> {
         decode(RESPONSE_VERSION, bytes)
     }
 }
 
 impl Delivered {
-    /// The UID in a set, for answers.
+    /// Returns the UID as a set.
     pub fn uids(&self) -> UidSet {
         UidSet::one(self.uid)
     }
@@ -567,16 +578,16 @@ mod uids {
     }
 }
 
-/// Body hashes as 32 bytes.
+/// Blob hashes as 32 bytes.
 mod hash {
-    use super::BodyHash;
+    use super::BlobHash;
     use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-    pub(super) fn serialize<S: Serializer>(hash: &BodyHash, to: S) -> Result<S::Ok, S::Error> {
+    pub(super) fn serialize<S: Serializer>(hash: &BlobHash, to: S) -> Result<S::Ok, S::Error> {
         hash.0.serialize(to)
     }
 
-    pub(super) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<BodyHash, D::Error> {
-        <[u8; 32]>::deserialize(from).map(BodyHash)
+    pub(super) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<BlobHash, D::Error> {
+        <[u8; 32]>::deserialize(from).map(BlobHash)
     }
 }

@@ -1,16 +1,16 @@
-//! What can go wrong with the rows themselves. A command that cannot be carried out is no error: it
-//! is answered with a [`crate::Refusal`].
+//! Errors in reading rows and commands. An invalid command is not an error; it returns a
+//! [`crate::Refusal`].
 
 use std::fmt;
 
-/// A failure that is nobody's request's fault.
+/// A failure of the store or of stored data, not caused by the request.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
-    /// The store failed. Whether it passes is for the store to say.
+    /// The store failed. The inner error says whether the failure is transient.
     #[error(transparent)]
     Storage(#[from] estafette_storage::Error),
     /// A row cannot be read: damaged, or written by a newer version. Fatal.
-    #[error("the {what} row with key {key} cannot be read")]
+    #[error("the {what} row with key {key} is corrupt")]
     Damaged {
         /// The kind of row.
         what: &'static str,
@@ -25,8 +25,8 @@ pub enum Error {
         /// Its key.
         key: HexKey,
     },
-    /// The bytes are no command or answer of a version that this program knows. Fatal.
-    #[error("a mailbox command or answer of version {0} cannot be read")]
+    /// A command or response has an unknown encoding. Fatal.
+    #[error("cannot decode a mailbox command or response of version {0}")]
     Version(u8),
 }
 

@@ -1,10 +1,11 @@
-//! Flags of messages: the system flags as bits, keywords by their number in the mailbox.
+//! Message flags (RFC 9051 §2.3.2): system flags as bits, and keywords as numbers within their
+//! mailbox.
 
 use super::codec::{Reader, Writer};
 use estafette_types::{Keyword, KeywordError};
 use serde::{Deserialize, Serialize};
 
-/// The most keywords of a mailbox.
+/// The maximum number of keywords per mailbox.
 pub const KEYWORDS_MAX: usize = 128;
 
 /// System flags of a message as bits (RFC 9051 §2.3.2).
@@ -12,7 +13,7 @@ pub const KEYWORDS_MAX: usize = 128;
 pub struct SystemFlags(u8);
 
 impl SystemFlags {
-    /// None.
+    /// The empty set.
     pub const NONE: SystemFlags = SystemFlags(0);
     /// `\Seen`
     pub const SEEN: SystemFlags = SystemFlags(1);
@@ -33,35 +34,35 @@ impl SystemFlags {
         (SystemFlags::DRAFT, "\\Draft"),
     ];
 
-    /// From the bits of a row; unknown ones are dropped.
+    /// Builds a set from stored bits, dropping unknown ones.
     pub const fn from_bits(bits: u8) -> SystemFlags {
         SystemFlags(bits & 31)
     }
 
-    /// The bits.
+    /// The stored representation.
     pub const fn bits(self) -> u8 {
         self.0
     }
 
-    /// True when all of these are set.
+    /// Whether all of `flags` are set.
     pub const fn has(self, flags: SystemFlags) -> bool {
         self.0 & flags.0 == flags.0
     }
 
-    /// Those in either.
+    /// Returns the union.
     #[must_use]
     pub const fn with(self, flags: SystemFlags) -> SystemFlags {
         SystemFlags(self.0 | flags.0)
     }
 
-    /// Those in `self` but not in `flags`.
+    /// Returns the difference.
     #[must_use]
     pub const fn without(self, flags: SystemFlags) -> SystemFlags {
         SystemFlags(self.0 & !flags.0)
     }
 }
 
-/// Flags as a client names them.
+/// System flags and keywords by name.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Flags {
     /// System flags.
@@ -71,7 +72,10 @@ pub struct Flags {
 }
 
 impl Flags {
-    /// Adds the flag or keyword of this name, once.
+    /// Adds a system flag or keyword by name, unless it is present.
+    ///
+    /// # Errors
+    /// [`KeywordError`] if the name is neither.
     pub fn add(&mut self, name: &str) -> Result<(), KeywordError> {
         let system = SystemFlags::NAMES.iter().find(|(_, known)| known.eq_ignore_ascii_case(name));
         if let Some((flag, _)) = system {
@@ -97,28 +101,28 @@ impl From<SystemFlags> for Flags {
 pub struct KeywordSet(u128);
 
 impl KeywordSet {
-    /// The set of one; nothing when there is no such number.
+    /// The set with only keyword `id`; empty if `id` is out of range.
     pub fn one(id: u8) -> KeywordSet {
         KeywordSet(1u128.checked_shl(u32::from(id)).unwrap_or(0))
     }
 
-    /// True without any.
+    /// Whether the set is empty.
     pub fn is_empty(self) -> bool {
         self.0 == 0
     }
 
-    /// True when all of these are in it.
+    /// Whether the set contains all of `other`.
     pub fn has(self, other: KeywordSet) -> bool {
         self.0 & other.0 == other.0
     }
 
-    /// Those in either.
+    /// Returns the union.
     #[must_use]
     pub fn with(self, other: KeywordSet) -> KeywordSet {
         KeywordSet(self.0 | other.0)
     }
 
-    /// Those in `self` but not in `other`.
+    /// Returns the difference.
     #[must_use]
     pub fn without(self, other: KeywordSet) -> KeywordSet {
         KeywordSet(self.0 & !other.0)
@@ -139,12 +143,12 @@ impl KeywordSet {
     }
 }
 
-/// The keywords of a mailbox, by their numbers. Numbers are never given to another keyword.
+/// The keywords of a mailbox, indexed by number. Numbers are never reused.
 #[derive(Clone, Debug, PartialEq, Eq, Default)]
 pub struct KeywordTable(Vec<Keyword>);
 
 impl KeywordTable {
-    /// All of them, in the order of their numbers.
+    /// All keywords, ordered by number.
     pub fn all(&self) -> &[Keyword] {
         &self.0
     }
@@ -159,13 +163,13 @@ impl KeywordTable {
         set.ids().filter_map(|id| self.0.get(usize::from(id)))
     }
 
-    /// Those of the keywords that the mailbox knows.
+    /// Returns the set of those `keywords` that are in the table.
     pub fn known(&self, keywords: &[Keyword]) -> KeywordSet {
         let ids = keywords.iter().filter_map(|keyword| self.id(keyword));
         ids.fold(KeywordSet::default(), |set, id| set.with(KeywordSet::one(id)))
     }
 
-    /// The number of a keyword, which is added when it is new. `None`: no room.
+    /// Returns the number of a keyword, adding it if it is new. `None` if the table is full.
     pub(crate) fn add(&mut self, keyword: &Keyword) -> Option<u8> {
         if let Some(id) = self.id(keyword) {
             return Some(id);

@@ -1,7 +1,7 @@
-//! Where rows lie: shard, account, mailbox, kind, the rest. All numbers big-endian, so that a shard,
-//! an account, a mailbox and a kind of row in a mailbox are one range of keys each.
+//! The key layout: shard, account, mailbox, row kind, suffix.
 //!
-//! Rows of the account itself have mailbox 0; mailboxes count from 1.
+//! Numbers are big-endian, so each shard, account, mailbox and row kind is one contiguous key
+//! range. Account-level rows use mailbox 0; mailbox IDs start at 1.
 
 use crate::error::HexKey;
 use estafette_types::{AccountId, MailboxId, ModSeq, ShardId, Uid};
@@ -37,14 +37,14 @@ pub(crate) enum Kind {
     Name = 2,
     /// A subscribed name.
     Subscription = 3,
-    /// A delivery that was carried out.
+    /// The deduplication record of a delivery.
     Delivery = 4,
     /// A deleted mailbox whose messages are not all removed yet.
-    Doomed = 5,
-    /// A named command that was carried out, with its answer.
+    Purging = 5,
+    /// The stored response to a request ID.
     Request = 6,
-    /// Addresses that were sent an automatic answer.
-    Answered = 7,
+    /// The addresses that got an auto-reply.
+    AutoReply = 7,
     /// Counters of a mailbox.
     Mailbox = 16,
     /// Keywords of a mailbox.
@@ -64,17 +64,17 @@ pub(crate) enum Kind {
 impl Kind {
     pub(crate) fn of(byte: u8) -> Option<Kind> {
         use Kind::{
-            Account, Answered, Block, Change, Deleted, Delivery, Doomed, Expunged, Keywords, Mailbox,
-            Message, Name, Request, Subscription,
+            Account, AutoReply, Block, Change, Deleted, Delivery, Expunged, Keywords, Mailbox, Message, Name,
+            Purging, Request, Subscription,
         };
         [
             Account,
             Name,
             Subscription,
             Delivery,
-            Doomed,
+            Purging,
             Request,
-            Answered,
+            AutoReply,
             Mailbox,
             Keywords,
             Block,
@@ -93,9 +93,9 @@ impl Kind {
             Kind::Name => "mailbox name",
             Kind::Subscription => "subscription",
             Kind::Delivery => "delivery",
-            Kind::Doomed => "deleted mailbox",
-            Kind::Request => "named command",
-            Kind::Answered => "automatic answer",
+            Kind::Purging => "deleted mailbox",
+            Kind::Request => "request",
+            Kind::AutoReply => "auto-reply",
             Kind::Mailbox => "mailbox",
             Kind::Keywords => "keyword",
             Kind::Block => "UID block",
@@ -140,8 +140,8 @@ impl AccountRef {
         key
     }
 
-    /// A key of the account by what comes after shard and account.
-    pub(crate) fn whole_key(self, tail: &[u8]) -> Vec<u8> {
+    /// Prefixes a key suffix with the shard and account.
+    pub(crate) fn full_key(self, tail: &[u8]) -> Vec<u8> {
         let mut key = self.prefix();
         key.extend_from_slice(tail);
         key
@@ -221,8 +221,8 @@ pub fn shard_range(shard: ShardId) -> Range<Vec<u8>> {
     start.clone()..after(start)
 }
 
-/// The first key that does not begin with this prefix. (A prefix of 0xFF alone cannot be: no shard has
-/// the number 2³²−1.)
+/// Returns the first key after all keys with this prefix. The prefix is never all 0xFF, because no
+/// shard has the number 2³²−1.
 pub(crate) fn after(mut prefix: Vec<u8>) -> Vec<u8> {
     while let Some(last) = prefix.pop() {
         if let Some(next) = last.checked_add(1) {
@@ -233,7 +233,7 @@ pub(crate) fn after(mut prefix: Vec<u8>) -> Vec<u8> {
     prefix
 }
 
-/// A key taken apart.
+/// The fields of a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Parsed<'a> {
     pub(crate) at: MailboxRef,
@@ -277,7 +277,7 @@ impl<'a> Parsed<'a> {
     }
 }
 
-/// Takes a key apart, or says that the row is damaged.
+/// Parses a key; an invalid one is reported as a corrupt row.
 pub(crate) fn parse(key: &[u8]) -> Result<Parsed<'_>, crate::Error> {
     Parsed::of(key).ok_or_else(|| crate::Error::Damaged { what: "unknown", key: HexKey(key.to_vec()) })
 }

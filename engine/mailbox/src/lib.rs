@@ -1,23 +1,40 @@
-//! Mailboxes, messages, flags and quotas: a deterministic state machine over rows of storage.
+//! Mailboxes, messages, flags and quotas as a deterministic state machine over key-value rows.
 //!
-//! A shard's log brings commands; [`apply`] turns each into rows, in the same way on every replica.
-//! Reading goes past the log, over any view of the store: [`read`]. Between the two there is nothing
-//! but rows, so a restart loads nothing.
+//! [`apply`] executes each command of a shard's Raft log identically on every replica. The
+//! functions in [`read`] bypass the log and work on any snapshot of the store. All state is in the
+//! rows, so a restart has nothing to load.
 //!
-//! Promises:
-//! - A delivery identifier adds one message, however often it is proposed; a named command is carried out once.
-//! - UIDs are never given twice, UIDVALIDITY is never given twice within an account, UIDNEXT and
-//!   ModSeq only grow. Fresh messages and changes are found by ModSeq; so are expunges ([`read::vanished_since`]).
-//! - Counters (usage, EXISTS, UNSEEN, DELETED) are exact after each command. [`check`] holds all rows
-//!   against each other.
-//! - A delivery writes a handful of small rows, whatever the mailbox holds.
+//! Guarantees:
+//! - A delivery ID adds one message, however often it is proposed. A command with a request ID is
+//!   executed once.
+//! - UIDs are never reused, UIDVALIDITY is never reused within an account, and UIDNEXT and
+//!   mod-sequences only grow. New messages, flag changes and expunges can be found by mod-sequence
+//!   ([`read::changed_since`], [`read::vanished_since`]).
+//! - Usage, EXISTS, UNSEEN and DELETED are exact after each command. [`check`] verifies this.
+//! - A delivery writes a few small rows, regardless of the mailbox size.
 //!
-//! Must not: read a clock, draw random numbers, touch sockets, know protocols.
+//! This crate must not read a clock, use randomness, open sockets or depend on a protocol.
+//!
+//! ```
+//! use estafette_mailbox::{AccountRef, Action, Command, Context, apply, read};
+//! use estafette_storage::{Settings, Store};
+//! use estafette_types::{AccountId, ShardId};
+//!
+//! let dir = tempfile::tempdir()?;
+//! let store = Store::open(dir.path(), Settings { min_free_bytes: 0, ..Settings::default() })?;
+//! let at = AccountRef { shard: ShardId(1), account: AccountId(7) };
+//! let context = Context { shard: at.shard, time_ms: 1_790_000_000_000 };
+//! let mut tx = store.transaction();
+//! apply(&context, &Command::new(at.account, Action::Ensure), &mut tx, &mut Vec::new())?;
+//! store.apply(tx)?;
+//! assert_eq!(read::mailboxes(&store, at)?.len(), 5); // INBOX, Drafts, Sent, Junk, Trash
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
 #![forbid(unsafe_code)]
 
 mod apply;
 mod block;
-mod by_mailbox;
+mod cache;
 mod check;
 mod codec;
 mod command;
@@ -33,12 +50,13 @@ mod uid_maps;
 mod watch;
 
 pub use apply::{EXPUNGE_ROWS_MAX, apply};
-pub use by_mailbox::{ByMailbox, Derived, Since};
+pub use cache::{Delta, Derived, MailboxCache};
 pub use check::{PROBLEMS_MAX, Problem, Report, check, recount};
 pub use command::{
-    ANSWERED_MAX, Action, AnswerLimits, AnswerName, Command, Context, DELIVERY_REMEMBERED_MS, DeliveryId,
-    FlagChange, INSTALL_BYTES_MAX, INSTALL_ROWS_MAX, Imported, MAILBOXES_MAX, MovedRow, NewMessage,
-    REQUEST_REMEMBERED_MS, Refusal, RequestId, Response, SUBSCRIPTIONS_MAX, Target, WORK_MAX,
+    AUTO_REPLY_ADDRESSES_MAX, Action, AutoReplyKey, AutoReplyLimits, COMMAND_MESSAGES_MAX, Command, Context,
+    DELIVERY_DEDUP_WINDOW_MS, DeliveryId, FlagChange, INSTALL_BYTES_MAX, INSTALL_ROWS_MAX, Imported,
+    MAILBOXES_MAX, MigratedRow, NewMessage, REQUEST_DEDUP_WINDOW_MS, Refusal, RequestId, Response,
+    SUBSCRIPTIONS_MAX, Target,
 };
 pub use error::{Error, HexKey};
 pub use estafette_types::{
@@ -48,8 +66,10 @@ pub use estafette_types::{
 pub use flags::{Flags, KEYWORDS_MAX, KeywordSet, KeywordTable, SystemFlags};
 pub use key::{AccountRef, MailboxRef, shard_range};
 pub use maildrops::{MAILDROPS_BYTES, Maildrop, Maildrops};
-pub use rows::{AccountRow, AccountState, Delivered, MailboxRow, MessageRow, MoveId, NameRow, SpecialUse};
+pub use rows::{
+    AccountRow, AccountState, Delivered, MailboxRow, MessageRow, MigrationId, NameRow, SpecialUse,
+};
 pub use structure::{STRUCTURES_BYTES, Structures};
 pub use transfer::{Batch, Transfer};
 pub use uid_maps::{UID_MAPS_BYTES, UidMaps};
-pub use watch::{Listener, News, Topic, Watch, Watchers};
+pub use watch::{Listener, Notification, Topic, Watch, Watchers};

@@ -1,7 +1,7 @@
-//! The sizes of the messages of mailboxes: what POP3 asks for at every login, by clients that come again
-//! every few minutes and mostly find nothing new.
+//! A cache of POP3 maildrop listings. POP3 clients need all message sizes at each login, and
+//! typically poll every few minutes without finding new mail.
 
-use crate::by_mailbox::{ByMailbox, Derived, Since};
+use crate::cache::{Delta, Derived, MailboxCache};
 use crate::error::Error;
 use crate::key::MailboxRef;
 use crate::read;
@@ -9,23 +9,23 @@ use estafette_storage::Read;
 use estafette_types::{Uid, UidSet};
 use std::sync::Arc;
 
-/// Bytes that the maildrops of a node may take, unless it is set otherwise.
+/// The default size of the maildrop cache in bytes.
 pub const MAILDROPS_BYTES: u64 = 32 << 20;
 
 /// A bounded cache of maildrops.
-pub type Maildrops = ByMailbox<Maildrop>;
+pub type Maildrops = MailboxCache<Maildrop>;
 
 /// The messages of a mailbox and their sizes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Maildrop {
     /// The messages.
     pub uids: Arc<UidSet>,
-    /// The size in bytes of each, in the same order; of a larger one, `u32::MAX`.
+    /// The size of each message in bytes, in UID order, capped at `u32::MAX`.
     pub sizes: Arc<[u32]>,
 }
 
 impl Maildrop {
-    /// These, and those from a UID on.
+    /// Builds a listing from `known` and the messages whose UID is at least `from`.
     fn read<R: Read + ?Sized>(
         rows: &R,
         at: MailboxRef,
@@ -48,11 +48,11 @@ impl Maildrop {
 impl Derived for Maildrop {
     const BYTES: u64 = MAILDROPS_BYTES;
 
-    fn whole<R: Read + ?Sized>(rows: &R, at: MailboxRef) -> Result<Maildrop, Error> {
+    fn load<R: Read + ?Sized>(rows: &R, at: MailboxRef) -> Result<Maildrop, Error> {
         Maildrop::read(rows, at, Vec::new(), Some(Uid::MIN))
     }
 
-    fn after<R: Read + ?Sized>(&self, rows: &R, at: MailboxRef, since: &Since) -> Result<Maildrop, Error> {
+    fn update<R: Read + ?Sized>(&self, rows: &R, at: MailboxRef, since: &Delta) -> Result<Maildrop, Error> {
         let known = self.uids.iter().zip(self.sizes.iter().copied());
         let stays = known.filter(|(uid, _)| !since.gone.contains(*uid));
         Maildrop::read(rows, at, stays.collect(), since.from)

@@ -1,12 +1,12 @@
-//! Reading, by a store, a view or a transaction. Never waits for writers.
+//! Queries over a store, a snapshot or a transaction. They never block on writers.
 //!
-//! What belongs together (a mailbox row and its messages) must be read from one view.
+//! Related rows, such as a mailbox and its messages, must be read from the same snapshot.
 
 use crate::block;
 use crate::error::{Error, HexKey};
 use crate::flags::KeywordTable;
 use crate::key::{AccountRef, Kind, MailboxRef, Parsed};
-use crate::rows::{AccountRow, AccountState, MailboxRow, MessageRow, MoveId, NameRow, SpecialUse};
+use crate::rows::{AccountRow, AccountState, MailboxRow, MessageRow, MigrationId, NameRow, SpecialUse};
 use estafette_storage::{Direction, Family, Read, Row, Scan};
 use estafette_types::MailboxName;
 use estafette_types::{AccountId, ModSeq, ShardId, Uid, UidSet};
@@ -20,11 +20,11 @@ pub struct Listed {
     pub name: MailboxName,
     /// The mailbox and its counters; `None`: `\Noselect`.
     pub mailbox: Option<(MailboxRef, MailboxRow)>,
-    /// What it is for.
+    /// The special-use attribute (RFC 6154).
     pub special_use: Option<SpecialUse>,
-    /// Is the name subscribed?
+    /// Whether the name is subscribed.
     pub subscribed: bool,
-    /// Are there names below it?
+    /// Whether the name has children.
     pub has_children: bool,
 }
 
@@ -33,7 +33,7 @@ pub struct Listed {
 pub struct Message {
     /// Its UID.
     pub uid: Uid,
-    /// The rest.
+    /// The stored metadata.
     pub row: MessageRow,
 }
 
@@ -42,16 +42,17 @@ pub struct Message {
 pub struct Changes {
     /// The ModSeq of each message's last change, and its UID; ascending.
     pub changed: Vec<(ModSeq, Uid)>,
-    /// `changed` ends here and there are later changes; `None`: there are none.
+    /// The last mod-sequence in `changed` if later changes remain; otherwise `None`.
     pub through: Option<ModSeq>,
 }
 
-/// What was expunged since a ModSeq.
+/// The messages expunged since a mod-sequence (RFC 7162).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Vanished {
-    /// These.
+    /// The expunged UIDs.
     Uids(UidSet),
-    /// It is so long ago that it is no longer known: all UIDs below UIDNEXT that do not exist.
+    /// The expunge records do not reach back that far. Any missing UID below UIDNEXT may be
+    /// affected.
     Unknown,
 }
 
@@ -78,27 +79,47 @@ pub(crate) fn scan<R: Read + ?Sized>(rows: &R, range: Range<Vec<u8>>) -> Result<
     Ok(rows.scan(Family::Row, range, Direction::Forward)?)
 }
 
-/// The account's row in any state.
+/// Reads the account row, whatever the account's state.
+///
+/// # Errors
+/// [`Error`] if the store fails or a row is corrupt.
 pub fn account_row<R: Read + ?Sized>(rows: &R, at: AccountRef) -> Result<Option<AccountRow>, Error> {
     row(rows, Kind::Account, at.key(Kind::Account, &[]), AccountRow::decode)
 }
 
-/// Counters and usage of an account; `None`: it was never touched, is deleted, or is not (all) in this shard.
+/// Reads the counters and usage of an account. `None` if it has no rows yet, is deleted, or is not
+/// complete in this shard.
+///
+/// # Errors
+/// [`Error`] if the store fails or a row is corrupt.
 pub fn account<R: Read + ?Sized>(rows: &R, at: AccountRef) -> Result<Option<AccountRow>, Error> {
-    Ok(account_row(rows, at)?.filter(|row| row.state.is_whole()))
+    Ok(account_row(rows, at)?.filter(|row| row.state.is_complete()))
 }
 
-/// The state of an account in a shard, with the last move that the shard had a part in; `None`: it was never touched.
-pub fn state<R: Read + ?Sized>(rows: &R, at: AccountRef) -> Result<Option<(AccountState, MoveId)>, Error> {
-    Ok(account_row(rows, at)?.map(|row| (row.state, row.last_move)))
+/// Reads the state of an account in a shard and the ID of its latest migration there. `None` if it
+/// has no rows.
+///
+/// # Errors
+/// [`Error`] if the store fails or a row is corrupt.
+pub fn state<R: Read + ?Sized>(
+    rows: &R,
+    at: AccountRef,
+) -> Result<Option<(AccountState, MigrationId)>, Error> {
+    Ok(account_row(rows, at)?.map(|row| (row.state, row.last_migration)))
 }
 
-/// Bytes and messages of an account.
+/// Reads the total size in bytes and the number of an account's messages.
+///
+/// # Errors
+/// [`Error`] if the store fails or a row is corrupt.
 pub fn usage<R: Read + ?Sized>(rows: &R, at: AccountRef) -> Result<(u64, u64), Error> {
     Ok(account(rows, at)?.map_or((0, 0), |row| (row.bytes, row.messages)))
 }
 
-/// What stands behind a name.
+/// Looks up a mailbox name.
+///
+/// # Errors
+/// [`Error`] if the store fails or a row is corrupt.
 pub fn name<R: Read + ?Sized>(
     rows: &R,
     at: AccountRef,
@@ -107,7 +128,10 @@ pub fn name<R: Read + ?Sized>(
     row(rows, Kind::Name, at.key(Kind::Name, name.as_str().as_bytes()), NameRow::decode)
 }
 
-/// All names with what stands behind them, in the order of their bytes.
+/// Lists all mailbox names in byte order.
+///
+/// # Errors
+/// [`Error`] if the store fails or a row is corrupt.
 pub fn names<R: Read + ?Sized>(rows: &R, at: AccountRef) -> Result<Vec<(MailboxName, NameRow)>, Error> {
     let parse = |row: Row| {
         let name = text_of(&row.key).ok_or_else(|| damaged(Kind::Name, &row.key))?;
@@ -121,13 +145,19 @@ fn text_of(key: &[u8]) -> Option<MailboxName> {
     MailboxName::stored(std::str::from_utf8(Parsed::of(key)?.tail).ok()?).ok()
 }
 
-/// The subscribed names, in the order of their bytes; some may not exist.
+/// Lists the subscribed names in byte order. Some may not exist.
+///
+/// # Errors
+/// [`Error`] if the store fails or a row is corrupt.
 pub fn subscriptions<R: Read + ?Sized>(rows: &R, at: AccountRef) -> Result<Vec<MailboxName>, Error> {
     let parse = |row: Row| text_of(&row.key).ok_or_else(|| damaged(Kind::Subscription, &row.key));
     scan(rows, at.kind_range(Kind::Subscription))?.map(|row| parse(row?)).collect()
 }
 
-/// The mailboxes of an account with their counters, in the order of the bytes of their names.
+/// Lists the mailboxes of an account with their counters, in byte order of their names.
+///
+/// # Errors
+/// [`Error`] if the store fails or a row is corrupt.
 pub fn mailboxes<R: Read + ?Sized>(rows: &R, at: AccountRef) -> Result<Vec<Listed>, Error> {
     let names = names(rows, at)?;
     let subscribed: BTreeSet<MailboxName> = subscriptions(rows, at)?.into_iter().collect();
@@ -149,7 +179,10 @@ pub fn mailboxes<R: Read + ?Sized>(rows: &R, at: AccountRef) -> Result<Vec<Liste
     Ok(list)
 }
 
-/// The counters of a mailbox; `None` when it was deleted.
+/// Reads the counters of a mailbox; `None` if it was deleted.
+///
+/// # Errors
+/// [`Error`] if the store fails or a row is corrupt.
 pub fn mailbox<R: Read + ?Sized>(rows: &R, at: MailboxRef) -> Result<Option<MailboxRow>, Error> {
     row(rows, Kind::Mailbox, at.key(Kind::Mailbox, &[]), MailboxRow::decode)
 }
@@ -159,7 +192,10 @@ fn existing_mailbox<R: Read + ?Sized>(rows: &R, at: MailboxRef) -> Result<Mailbo
     mailbox(rows, at)?.ok_or_else(missing)
 }
 
-/// The mailbox of a name; `None` when there is none, or only a placeholder.
+/// Looks up a mailbox by name; `None` for an unknown name or a placeholder.
+///
+/// # Errors
+/// [`Error`] if the store fails or a row is corrupt.
 pub fn mailbox_by_name<R: Read + ?Sized>(
     rows: &R,
     at: AccountRef,
@@ -170,28 +206,41 @@ pub fn mailbox_by_name<R: Read + ?Sized>(
     Ok(Some((found, existing_mailbox(rows, found)?)))
 }
 
-/// The keywords of a mailbox.
+/// Reads the keyword table of a mailbox.
+///
+/// # Errors
+/// [`Error`] if the store fails or a row is corrupt.
 pub fn keywords<R: Read + ?Sized>(rows: &R, at: MailboxRef) -> Result<KeywordTable, Error> {
     let table = row(rows, Kind::Keywords, at.key(Kind::Keywords, &[]), KeywordTable::decode)?;
     Ok(table.unwrap_or_default())
 }
 
-/// Which UIDs exist: read from all blocks. Sessions take [`crate::UidMaps`] instead.
+/// Reads all UIDs of a mailbox. Sessions use the cache [`crate::UidMaps`] instead.
+///
+/// # Errors
+/// [`Error`] if the store fails or a row is corrupt.
 pub fn uids<R: Read + ?Sized>(rows: &R, at: MailboxRef) -> Result<UidSet, Error> {
     block::read_from(rows, at, 0)
 }
 
-/// One message.
+/// Reads one message row.
+///
+/// # Errors
+/// [`Error`] if the store fails or a row is corrupt.
 pub fn message<R: Read + ?Sized>(rows: &R, at: MailboxRef, uid: Uid) -> Result<Option<MessageRow>, Error> {
     row(rows, Kind::Message, at.message(uid), MessageRow::decode)
 }
 
-/// From so many messages that lie together on, a scan costs less than looking for each.
+/// From this many consecutive UIDs on, a scan is cheaper than point lookups.
 const SCAN_MIN: usize = 6;
 
-/// Several messages, by one read; `uids` ascend, and those that do not exist are left out.
+/// Reads several message rows at once. `uids` must be ascending; those that do not exist are
+/// skipped.
+///
+/// # Errors
+/// [`Error`] if the store fails or a row is corrupt.
 pub fn messages_of<R: Read + ?Sized>(rows: &R, at: MailboxRef, uids: &[Uid]) -> Result<Vec<Message>, Error> {
-    // One read of one row costs less than one read of several.
+    // A single lookup is cheaper than a multi-get.
     if let [uid] = uids {
         let row = message(rows, at, *uid)?;
         return Ok(row.map(|row| Message { uid: *uid, row }).into_iter().collect());
@@ -213,8 +262,11 @@ pub fn messages_of<R: Read + ?Sized>(rows: &R, at: MailboxRef, uids: &[Uid]) -> 
     Ok(found)
 }
 
-/// The messages of a range of UIDs, ascending, one after the other: nothing is gathered, so this
-/// suits a search over a whole mailbox.
+/// Iterates lazily over a range of UIDs in ascending order. This is suitable for scanning a whole
+/// mailbox.
+///
+/// # Errors
+/// [`Error`] if the store fails or a row is corrupt.
 pub fn messages<R: Read + ?Sized>(
     rows: &R,
     at: MailboxRef,
@@ -233,7 +285,10 @@ pub fn messages<R: Read + ?Sized>(
     Ok(std::iter::from_fn(move || Some(rows.next_with(parse)?.unwrap_or_else(|error| Err(error.into())))))
 }
 
-/// The messages with `\Deleted`.
+/// Reads the UIDs of the messages with `\Deleted`.
+///
+/// # Errors
+/// [`Error`] if the store fails or a row is corrupt.
 pub fn deleted<R: Read + ?Sized>(rows: &R, at: MailboxRef) -> Result<UidSet, Error> {
     let parse = |row: Row| {
         let uid = Parsed::of(&row.key).and_then(|key| key.uid());
@@ -243,8 +298,11 @@ pub fn deleted<R: Read + ?Sized>(rows: &R, at: MailboxRef) -> Result<UidSet, Err
     Ok(UidSet::from_runs(found.collect::<Result<Vec<_>, Error>>()?))
 }
 
-/// The messages that came or were changed after a ModSeq, of those that exist. `all` are the UIDs of
-/// the mailbox in the same view. Reads about as many rows as there are changes.
+/// Returns the existing messages that were added or changed after `modseq`. `all` must be the
+/// mailbox's UIDs in the same snapshot. The cost is about one row per change.
+///
+/// # Errors
+/// [`Error`] if the store fails or a row is corrupt.
 pub fn changed_since<R: Read + ?Sized>(
     rows: &R,
     at: MailboxRef,
@@ -268,9 +326,12 @@ pub fn changed_since<R: Read + ?Sized>(
     Ok(changed.union(&fresh))
 }
 
-/// The messages whose flags were changed after a ModSeq, the earliest changes first: no more than
-/// `limit`, but all of one moment together ([`crate::WORK_MAX`] at most). Who asks again with
-/// [`Changes::through`] gets the next. Messages that only came are not among them.
+/// Returns the flag changes after `modseq`, oldest first, without new messages. The result has at
+/// most `limit` entries, except that one mod-sequence (up to [`crate::COMMAND_MESSAGES_MAX`]
+/// messages) is never split. Continue from [`Changes::through`].
+///
+/// # Errors
+/// [`Error`] if the store fails or a row is corrupt.
 pub fn changes_after<R: Read + ?Sized>(
     rows: &R,
     at: MailboxRef,
@@ -279,18 +340,18 @@ pub fn changes_after<R: Read + ?Sized>(
 ) -> Result<Changes, Error> {
     let Some(next) = modseq.0.checked_add(1) else { return Ok(Changes::default()) };
     let mut changed: Vec<(ModSeq, Uid)> = Vec::new();
-    // Where the changes of the moment that is being read begin.
-    let mut moment = 0;
+    // The index of the first change with the current mod-sequence.
+    let mut group_start = 0;
     for row in scan(rows, at.kind_from(Kind::Change, &next.to_be_bytes()))? {
         let row = row?;
         let parsed = Parsed::of(&row.key).and_then(|key| key.change());
         let change = parsed.ok_or_else(|| damaged(Kind::Change, &row.key))?;
         if changed.last().is_none_or(|last| last.0 != change.0) {
-            moment = changed.len();
+            group_start = changed.len();
         }
-        // The first moment is told whole, however much it is.
-        if changed.len() >= limit && moment > 0 {
-            changed.truncate(moment);
+        // The first mod-sequence is returned in full, even beyond the limit.
+        if changed.len() >= limit && group_start > 0 {
+            changed.truncate(group_start);
             let through = changed.last().map(|last| last.0);
             return Ok(Changes { changed, through });
         }
@@ -299,8 +360,8 @@ pub fn changes_after<R: Read + ?Sized>(
     Ok(Changes { changed, through: None })
 }
 
-/// The lowest UID that came after a ModSeq. Arrival grows with the UID, so it is found by steps that
-/// double from the end, then by halving.
+/// Finds the lowest UID added after `modseq`. Arrival order follows UID order, so this is an
+/// exponential search from the end, followed by a binary search.
 fn first_arrived_after<R: Read + ?Sized>(
     rows: &R,
     at: MailboxRef,
@@ -312,7 +373,8 @@ fn first_arrived_after<R: Read + ?Sized>(
         let missing = || Error::Missing { what: Kind::Message.name(), key: HexKey(at.message(uid)) };
         Ok(message(rows, at, uid)?.ok_or_else(missing)?.arrival > modseq)
     };
-    // All from `after` on came after `modseq`; none up to `before` did.
+    // Messages from sequence number `after` on are newer than `modseq`; those up to `before` are
+    // not.
     let mut after = all.len().saturating_add(1);
     let mut before = 0;
     let mut step = 1;
@@ -335,7 +397,10 @@ fn first_arrived_after<R: Read + ?Sized>(
     Ok(all.uid_at(after))
 }
 
-/// What was expunged after a ModSeq. `row` is the mailbox in the same view.
+/// Returns the messages expunged after `modseq`. `row` must come from the same snapshot.
+///
+/// # Errors
+/// [`Error`] if the store fails or a row is corrupt.
 pub fn vanished_since<R: Read + ?Sized>(
     rows: &R,
     at: MailboxRef,
@@ -365,18 +430,22 @@ pub(crate) fn decode_expunged(bytes: &[u8]) -> Option<UidSet> {
     crate::codec::Reader::new(bytes, 1)?.runs(0)
 }
 
-/// An account that has rows in a shard, for those who look after all of them.
+/// An account that has rows in a shard, as seen by maintenance tasks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FoundAccount {
     /// The account.
     pub at: AccountRef,
-    /// In use, deleted, or on its way.
+    /// The state of the account in this shard.
     pub state: AccountState,
-    /// Something that was deleted waits to be removed: [`crate::Action::Purge`] goes on with it.
+    /// Whether deleted data remains for [`crate::Action::Purge`] to remove.
     pub unfinished: bool,
 }
 
-/// The first account of a shard after another one; reads a few rows, whatever the accounts hold.
+/// Returns the next account of a shard after `after`. It reads only a few rows, regardless of
+/// account sizes.
+///
+/// # Errors
+/// [`Error`] if the store fails or a row is corrupt.
 pub fn next_account<R: Read + ?Sized>(
     rows: &R,
     shard: ShardId,
@@ -390,8 +459,8 @@ pub fn next_account<R: Read + ?Sized>(
     let key = Parsed::of(&row.key).ok_or_else(|| damaged(Kind::Account, &row.key))?;
     let at = key.at.owner();
     let state = account_row(rows, at)?.map_or(AccountState::Live, |row| row.state);
-    let waiting = scan(rows, at.kind_range(Kind::Doomed))?.next().transpose()?.is_some();
-    let going = matches!(state, AccountState::Doomed | AccountState::Leaving);
+    let waiting = scan(rows, at.kind_range(Kind::Purging))?.next().transpose()?.is_some();
+    let going = matches!(state, AccountState::Purging | AccountState::Leaving);
     let unfinished = going || (waiting && state == AccountState::Live);
     Ok(Some(FoundAccount { at, state, unfinished }))
 }

@@ -1,40 +1,41 @@
-//! The values of the rows, and the bytes that they are on disk.
+//! Row values and their on-disk encoding.
 //!
-//! Each begins with a version byte; what an older version wrote stays readable for ever (the
-//! fixtures below and in `tests/fixtures`). Rows that every delivery writes are small: see the test of sizes.
+//! Each value starts with a version byte, and all older versions must remain readable (see the
+//! tests below and `tests/fixtures`). The rows that every delivery writes must stay small.
 
 use super::codec::{Reader, Writer};
 use super::flags::{KeywordSet, SystemFlags};
-use estafette_storage::BodyHash;
+use estafette_storage::BlobHash;
 use estafette_types::{EmailId, MailboxId, ModSeq, Uid, UidValidity};
 use serde::{Deserialize, Serialize};
 
-/// Whether an account is in use.
+/// The lifecycle state of an account in one shard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AccountState {
     /// In use.
     Live,
-    /// Deleted; rows wait to be removed.
-    Doomed,
-    /// Deleted and empty. The row stays, so that a late delivery does not bring the account back.
+    /// Deleted, with rows that remain to be purged.
+    Purging,
+    /// Deleted and purged. The row is a tombstone that keeps a late delivery from recreating the
+    /// account.
     Gone,
-    /// On its way to another shard: all is here, and nothing changes any more.
+    /// The source of a migration during cutover: complete and read-only.
     Sealed,
-    /// On its way here: some of it has come.
+    /// The target of a migration, partly copied.
     Arriving,
-    /// On its way here: all of it has come.
+    /// The target of a migration, completely copied but not active yet.
     Ready,
-    /// In another shard; what was here waits to be removed.
+    /// The account is in another shard, and its rows here remain to be purged.
     Leaving,
-    /// In another shard, and nothing is left here. The row stays, so that who looks for the account here is told.
+    /// The account is in another shard. The row is a tombstone that redirects lookups.
     Moved,
 }
 
 impl AccountState {
-    /// Every one, in the order of their numbers on disk, from 0. The first three are those of rows before version 3.
+    /// All states, indexed by their on-disk number. Rows before version 3 use only the first three.
     const ALL: [AccountState; 8] = [
         AccountState::Live,
-        AccountState::Doomed,
+        AccountState::Purging,
         AccountState::Gone,
         AccountState::Sealed,
         AccountState::Arriving,
@@ -43,52 +44,52 @@ impl AccountState {
         AccountState::Moved,
     ];
 
-    /// True when all that belongs to the account can be read here.
-    pub fn is_whole(self) -> bool {
+    /// Whether all of the account's data can be read in this shard.
+    pub fn is_complete(self) -> bool {
         matches!(self, AccountState::Live | AccountState::Sealed | AccountState::Ready)
     }
 
-    /// True when the account is in another shard, or not quite here yet.
-    pub fn is_elsewhere(self) -> bool {
+    /// Whether the account is in another shard or only partly copied to this one.
+    pub fn is_relocated(self) -> bool {
         matches!(self, AccountState::Arriving | AccountState::Leaving | AccountState::Moved)
     }
 }
 
-/// Tells one move of an account to another shard from every other: greater for each that the directory begins.
+/// Identifies an account migration. Each one that the directory starts has a higher ID.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub struct MoveId(pub u64);
+pub struct MigrationId(pub u64);
 
 /// Counters and usage of an account.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct AccountRow {
-    /// In use or not.
+    /// The lifecycle state.
     pub state: AccountState,
-    /// When it was first touched, ms since 1970.
+    /// The time of the account's first command, in ms since 1970.
     pub created_ms: u64,
-    /// Bytes of all its messages.
+    /// The total size of its messages in bytes.
     pub bytes: u64,
     /// Number of all its messages.
     pub messages: u64,
     /// Number of its mailboxes (placeholders included).
     pub mailboxes: u32,
-    /// The number that the next mailbox gets.
+    /// The next mailbox ID to assign.
     pub next_mailbox: MailboxId,
-    /// The number that the next message gets.
+    /// The next EMAILID to assign.
     pub next_email: EmailId,
-    /// The last UIDVALIDITY given; the next is higher.
+    /// The latest UIDVALIDITY that was assigned. The next one is higher.
     pub last_uid_validity: u32,
-    /// The period of the newest remembered delivery.
+    /// The deduplication period of the latest delivery.
     pub delivery_period: u32,
-    /// The period of the newest remembered named command; 0 when there was none yet.
+    /// The deduplication period of the latest request ID; 0 if there was none.
     pub request_period: u32,
-    /// The last move that this shard had a part in; 0 when there was none.
-    pub last_move: MoveId,
-    /// How many times rows were installed while the account is on its way here.
+    /// The latest migration that involved this shard; 0 if there was none.
+    pub last_migration: MigrationId,
+    /// The number of batches installed by a migration to this shard.
     pub installed: u64,
 }
 
 impl AccountRow {
-    /// That of an account without anything, in a state other than [`AccountState::Live`].
+    /// Returns the row of an account without mailboxes.
     pub(crate) fn empty(state: AccountState, time_ms: u64) -> AccountRow {
         AccountRow {
             state,
@@ -101,17 +102,17 @@ impl AccountRow {
             last_uid_validity: 0,
             delivery_period: 0,
             request_period: 0,
-            last_move: MoveId(0),
+            last_migration: MigrationId(0),
             installed: 0,
         }
     }
 
-    /// As it is stored.
+    /// Encodes the row in its on-disk format.
     pub fn encode(&self) -> Vec<u8> {
-        // An account of a node on its own never has a named command, and its row stays as it was.
-        let version = match (self.last_move, self.request_period) {
-            (MoveId(0), 0) => 1,
-            (MoveId(0), _) => 2,
+        // The oldest sufficient version is used. A standalone node never uses request IDs.
+        let version = match (self.last_migration, self.request_period) {
+            (MigrationId(0), 0) => 1,
+            (MigrationId(0), _) => 2,
             _ => 3,
         };
         let state = AccountState::ALL.into_iter().zip(0_u8..).find(|(state, _)| *state == self.state);
@@ -126,7 +127,7 @@ impl AccountRow {
             .number(self.last_uid_validity)
             .number(self.delivery_period);
         let row = if version == 1 { row } else { row.number(self.request_period) };
-        if version < 3 { row.done() } else { row.number(self.last_move.0).number(self.installed).done() }
+        if version < 3 { row.done() } else { row.number(self.last_migration.0).number(self.installed).done() }
     }
 
     pub(crate) fn decode(bytes: &[u8]) -> Option<AccountRow> {
@@ -145,14 +146,14 @@ impl AccountRow {
             last_uid_validity: reader.short()?,
             delivery_period: reader.short()?,
             request_period: if version == 1 { 0 } else { reader.short()? },
-            last_move: MoveId(if version < 3 { 0 } else { reader.number()? }),
+            last_migration: MigrationId(if version < 3 { 0 } else { reader.number()? }),
             installed: if version < 3 { 0 } else { reader.number()? },
         };
         reader.end(row)
     }
 }
 
-/// What a mailbox is for (RFC 6154 §2).
+/// The special-use attribute of a mailbox (RFC 6154 §2).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum SpecialUse {
     /// `\Drafts`
@@ -168,7 +169,7 @@ pub enum SpecialUse {
 }
 
 impl SpecialUse {
-    /// Every one, in the order of their numbers on disk, from 1.
+    /// All attributes, in the order of their on-disk numbers, which start at 1.
     pub const ALL: [SpecialUse; 5] =
         [SpecialUse::Drafts, SpecialUse::Sent, SpecialUse::Junk, SpecialUse::Trash, SpecialUse::Archive];
 
@@ -183,18 +184,18 @@ impl SpecialUse {
         }
     }
 
-    /// The name of the mailbox that a new account gets for it.
+    /// The default name of the mailbox with this attribute.
     pub fn default_name(self) -> &'static str {
         self.attribute().trim_start_matches('\\')
     }
 }
 
-/// What stands behind a name.
+/// The value of a mailbox name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct NameRow {
     /// The mailbox; `None` for a placeholder (`\Noselect`) that only has children.
     pub mailbox: Option<MailboxId>,
-    /// What it is for.
+    /// The special-use attribute (RFC 6154).
     pub special_use: Option<SpecialUse>,
 }
 
@@ -223,11 +224,11 @@ impl NameRow {
 pub struct MailboxRow {
     /// UIDVALIDITY.
     pub uid_validity: UidValidity,
-    /// UIDNEXT. When it is [`Uid::MAX`], the mailbox takes no more messages.
+    /// UIDNEXT. At [`Uid::MAX`] the mailbox accepts no more messages.
     pub uid_next: Uid,
     /// HIGHESTMODSEQ.
     pub highest_modseq: ModSeq,
-    /// Messages.
+    /// The number of messages.
     pub exists: u32,
     /// Messages without `\Seen`.
     pub unseen: u32,
@@ -237,11 +238,11 @@ pub struct MailboxRow {
     pub bytes: u64,
     /// When it was created, ms since 1970.
     pub created_ms: u64,
-    /// ModSeq of the last expunge; 0 when there was none. UIDs went away only at such times.
+    /// The mod-sequence of the latest expunge; 0 if there was none. Only expunges remove UIDs.
     pub expunged_modseq: ModSeq,
-    /// What was expunged by a ModSeq lower than or equal to this is no longer recorded.
+    /// Expunges up to and including this mod-sequence are no longer recorded.
     pub expunge_floor: ModSeq,
-    /// How many expunges are recorded.
+    /// The number of expunge records.
     pub expunge_rows: u32,
 }
 
@@ -300,7 +301,7 @@ impl MailboxRow {
 /// A message in a mailbox.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct MessageRow {
-    /// The ModSeq by which it came into the mailbox. Grows with the UID.
+    /// The mod-sequence at which the message was added. It never decreases with the UID.
     pub arrival: ModSeq,
     /// The ModSeq of its last change; equal to `arrival` when its flags were never changed.
     pub modseq: ModSeq,
@@ -314,22 +315,22 @@ pub struct MessageRow {
     pub save_date_ms: u64,
     /// RFC822.SIZE in bytes.
     pub size: u64,
-    /// Its body.
-    pub body: BodyHash,
+    /// The hash of the blob.
+    pub blob: BlobHash,
     /// EMAILID.
     pub email: EmailId,
 }
 
 impl MessageRow {
-    /// Were the flags changed since it arrived?
+    /// Whether the flags have changed since the message was added.
     pub fn is_changed(&self) -> bool {
         self.modseq != self.arrival
     }
 
-    /// As it is stored.
+    /// Encodes the row in its on-disk format.
     pub fn encode(&self) -> Vec<u8> {
         let writer = Writer::new(1)
-            .raw(&self.body.0)
+            .raw(&self.blob.0)
             .number(self.arrival.0)
             .number(self.modseq.0.saturating_sub(self.arrival.0))
             .byte(self.flags.bits())
@@ -347,7 +348,7 @@ impl MessageRow {
     /// Reads what [`MessageRow::encode`] wrote; `None` for anything else.
     pub fn decode(bytes: &[u8]) -> Option<MessageRow> {
         let mut reader = Reader::new(bytes, 1)?;
-        let body = BodyHash(reader.raw(32)?.try_into().ok()?);
+        let blob = BlobHash(reader.raw(32)?.try_into().ok()?);
         let arrival = reader.number()?;
         let modseq = ModSeq(arrival.checked_add(reader.number()?)?);
         let flags = SystemFlags::from_bits(reader.byte()?);
@@ -363,23 +364,23 @@ impl MessageRow {
             internal_date_ms: reader.signed()?,
             save_date_ms: reader.number()?,
             size: reader.number()?,
-            body,
+            blob,
             email: EmailId(reader.number()?),
         };
         reader.end(row)
     }
 }
 
-/// Where a delivery went, so that its repetition can be answered with the same.
+/// The location of a delivered message. A retry of the delivery returns the same value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Delivered {
     /// The mailbox.
     pub mailbox: MailboxId,
     /// Its UIDVALIDITY.
     pub uid_validity: UidValidity,
-    /// The UID that the message got there. It may have been moved or expunged since.
+    /// The assigned UID. The message may have been moved or expunged since.
     pub uid: Uid,
-    /// The EMAILID that it got.
+    /// The assigned EMAILID.
     pub email: EmailId,
 }
 
@@ -414,11 +415,11 @@ mod tests {
         UidValidity(NonZeroU32::new(value).unwrap())
     }
 
-    /// What version one of each row has written stays readable: never change these bytes.
+    /// Version 1 rows must remain readable: never change these bytes.
     #[test]
     fn rows_of_version_one() {
         let account = AccountRow {
-            state: AccountState::Doomed,
+            state: AccountState::Purging,
             created_ms: 300,
             bytes: 1,
             messages: 2,
@@ -428,7 +429,7 @@ mod tests {
             last_uid_validity: 8,
             delivery_period: 9,
             request_period: 0,
-            last_move: MoveId(0),
+            last_migration: MigrationId(0),
             installed: 0,
         };
         let bytes = [1, 1, 0xAC, 2, 1, 2, 5, 6, 7, 8, 9];
@@ -438,8 +439,12 @@ mod tests {
         let bytes = [2, 1, 0xAC, 2, 1, 2, 5, 6, 7, 8, 9, 10];
         assert_eq!(account.encode(), bytes);
         assert_eq!(AccountRow::decode(&bytes), Some(account));
-        let account =
-            AccountRow { state: AccountState::Ready, last_move: MoveId(300), installed: 2, ..account };
+        let account = AccountRow {
+            state: AccountState::Ready,
+            last_migration: MigrationId(300),
+            installed: 2,
+            ..account
+        };
         let bytes = [3, 5, 0xAC, 2, 1, 2, 5, 6, 7, 8, 9, 10, 0xAC, 2, 2];
         assert_eq!(account.encode(), bytes);
         assert_eq!(AccountRow::decode(&bytes), Some(account));
@@ -493,7 +498,7 @@ mod tests {
             internal_date_ms: -2,
             save_date_ms: 300,
             size: 9,
-            body: BodyHash([0xAB; 32]),
+            blob: BlobHash([0xAB; 32]),
             email: EmailId(4),
         };
         let mut bytes = vec![1];

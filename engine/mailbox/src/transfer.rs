@@ -1,50 +1,53 @@
-//! What differs between two copies of an account, piece by piece: what a move has to send.
+//! Computes, in batches, the difference between two copies of an account, which a migration must
+//! send.
 //!
-//! - A mailbox whose own row is equal on both sides is equal, and not looked at: each change of a mailbox changes its row.
-//!   So that row is sent last, and is removed first where the rest does not fit into one batch.
-//! - What is compared in one call is of one view; each call may have a newer one. The own row of a mailbox is sent as it was
-//!   when the first rows of the mailbox were compared: what changed since makes it differ the next time.
+//! Invariants:
+//! - Every change to a mailbox changes its mailbox row, so equal mailbox rows mean equal mailboxes.
+//!   The mailbox row is therefore sent last, and is deleted first if the rest takes several
+//!   batches.
+//! - Each call reads one snapshot, and later calls may use newer ones. The mailbox row is sent as
+//!   it was when the comparison of that mailbox began, so the next pass detects later changes.
 //!
-//! Must not: write, or know how batches are carried.
+//! This module neither writes nor transports batches.
 
-use crate::command::MovedRow;
+use crate::command::MigratedRow;
 use crate::error::Error;
 use crate::key::{ACCOUNT_HEAD, AccountRef, Kind, after};
 use crate::read;
 use bytes::Bytes;
 use estafette_storage::{Family, Read, Row, Scan};
 
-/// A tail of the keys of an account: mailbox, kind and what comes after.
+/// A key without its shard and account prefix.
 type Tail = Vec<u8>;
 
 /// Rows to be sent together.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Batch {
-    /// What differs. May be empty.
-    pub rows: Vec<MovedRow>,
-    /// Bytes of their keys and values.
+    /// The rows that differ; possibly none.
+    pub rows: Vec<MigratedRow>,
+    /// The total size of the keys and values in bytes.
     pub bytes: usize,
-    /// With these, both sides are equal, but for the account's own row.
+    /// Whether this batch completes the pass. The account row is not included.
     pub last: bool,
 }
 
 impl Batch {
     fn push(&mut self, tail: Tail, value: Option<Vec<u8>>) {
         self.bytes += tail.len() + value.as_ref().map_or(0, Vec::len);
-        self.rows.push(MovedRow { tail, value });
+        self.rows.push(MigratedRow { tail, value });
     }
 }
 
-/// A mailbox, or the account's own rows, while it is compared.
+/// The mailbox, or the account-level rows, currently being compared.
 struct Section {
     mailbox: u32,
-    /// The tail from which on it is still to be compared.
+    /// The key at which the comparison resumes.
     next: Tail,
-    /// The mailbox's own row where it comes from and where it goes.
+    /// The mailbox row on the source and on the target.
     own: (Option<Bytes>, Option<Bytes>),
 }
 
-/// A comparison under way.
+/// One comparison pass over an account.
 pub struct Transfer {
     from: AccountRef,
     to: AccountRef,
@@ -53,15 +56,15 @@ pub struct Transfer {
 }
 
 impl Transfer {
-    /// From one shard to another; nothing is compared yet.
+    /// Starts a pass from the source `from` to the target `to`.
     pub fn new(from: AccountRef, to: AccountRef) -> Transfer {
         Transfer { from, to, section: None, next_mailbox: Some(0) }
     }
 
-    /// Goes on until there is a batch of about so many rows or bytes, or all was compared.
+    /// Returns the next batch, of about `rows_max` rows or `bytes_max` bytes at most.
     ///
     /// # Errors
-    /// When the rows cannot be read.
+    /// [`Error`] if the store fails or a row is corrupt.
     pub fn next<R: Read + ?Sized>(
         &mut self,
         rows: &R,
@@ -75,7 +78,7 @@ impl Transfer {
         } {
             let whole = self.compare(rows, &mut section, &mut batch, rows_max, bytes_max)?;
             if !whole {
-                // What is there of the mailbox fits nothing until the rest has come.
+                // The target's copy is inconsistent until the remaining batches arrive.
                 if section.own.1.take().is_some() {
                     batch.push(own_tail(section.mailbox), None);
                 }
@@ -94,7 +97,7 @@ impl Transfer {
         Ok(batch)
     }
 
-    /// The next mailbox that is not equal by its own row.
+    /// Finds the next mailbox whose mailbox rows differ.
     fn next_section<R: Read + ?Sized>(&mut self, rows: &R) -> Result<Option<Section>, Error> {
         while let Some(mailbox) = self.next_mailbox {
             if mailbox == 0 {
@@ -105,7 +108,7 @@ impl Transfer {
             let to = first_mailbox(rows, self.to, mailbox)?;
             let Some(mailbox) = from.into_iter().chain(to).min() else { break };
             let own = |at: AccountRef| -> Result<Option<Bytes>, Error> {
-                let row = rows.read(Family::Row, &at.whole_key(&own_tail(mailbox)))?;
+                let row = rows.read(Family::Row, &at.full_key(&own_tail(mailbox)))?;
                 Ok(row.map(|row| row.into_bytes()))
             };
             let own = (own(self.from)?, own(self.to)?);
@@ -119,7 +122,7 @@ impl Transfer {
         Ok(None)
     }
 
-    /// Puts what differs into the batch; false when the batch was full before the end.
+    /// Adds the differences to the batch. Returns false if the batch filled up first.
     fn compare<R: Read + ?Sized>(
         &self,
         rows: &R,
@@ -129,7 +132,7 @@ impl Transfer {
         bytes_max: usize,
     ) -> Result<bool, Error> {
         let end = after(section.mailbox.to_be_bytes().to_vec());
-        let range = |at: AccountRef| at.whole_key(&section.next)..at.whole_key(&end);
+        let range = |at: AccountRef| at.full_key(&section.next)..at.full_key(&end);
         let mut from = Side::new(read::scan(rows, range(self.from))?)?;
         let mut to = Side::new(read::scan(rows, range(self.to))?)?;
         loop {
@@ -164,15 +167,15 @@ fn tail_of(row: &Row) -> &[u8] {
     row.key.get(ACCOUNT_HEAD..).unwrap_or_default()
 }
 
-/// The first mailbox from a number on that has any row.
+/// Finds the lowest mailbox ID from `from` on that has any row.
 fn first_mailbox<R: Read + ?Sized>(rows: &R, at: AccountRef, from: u32) -> Result<Option<u32>, Error> {
-    let range = at.whole_key(&from.to_be_bytes())..after(at.whole_key(&[]));
+    let range = at.full_key(&from.to_be_bytes())..after(at.full_key(&[]));
     let Some(row) = read::scan(rows, range)?.next().transpose()? else { return Ok(None) };
     let number = tail_of(&row).first_chunk::<4>().copied();
     Ok(number.map(u32::from_be_bytes))
 }
 
-/// One side of a comparison, with the row that comes next.
+/// One side of a comparison, with one row of lookahead.
 struct Side<'a> {
     rows: Scan<'a>,
     next: Option<Row>,
@@ -189,7 +192,6 @@ impl<'a> Side<'a> {
         self.next.as_ref().map(tail_of)
     }
 
-    /// The row that came next; looks for the one after it.
     fn advance(&mut self) -> Result<Option<Row>, Error> {
         let next = self.rows.next().transpose()?;
         Ok(std::mem::replace(&mut self.next, next))

@@ -1,26 +1,26 @@
-//! The UIDs of open mailboxes.
+//! A cache of the UID sets of mailboxes, from which sessions derive sequence numbers.
 
 use crate::block::{self, block_of};
-use crate::by_mailbox::{ByMailbox, Derived, Since};
+use crate::cache::{Delta, Derived, MailboxCache};
 use crate::error::Error;
 use crate::key::MailboxRef;
 use estafette_storage::Read;
 use estafette_types::{Uid, UidSet};
 
-/// Bytes that the maps of a node may take, unless it is set otherwise.
+/// The default size of the UID cache in bytes.
 pub const UID_MAPS_BYTES: u64 = 64 << 20;
 
 /// A bounded cache of the UIDs of mailboxes.
-pub type UidMaps = ByMailbox<UidSet>;
+pub type UidMaps = MailboxCache<UidSet>;
 
 impl Derived for UidSet {
     const BYTES: u64 = UID_MAPS_BYTES;
 
-    fn whole<R: Read + ?Sized>(rows: &R, at: MailboxRef) -> Result<UidSet, Error> {
+    fn load<R: Read + ?Sized>(rows: &R, at: MailboxRef) -> Result<UidSet, Error> {
         block::read_from(rows, at, 0)
     }
 
-    fn after<R: Read + ?Sized>(&self, rows: &R, at: MailboxRef, since: &Since) -> Result<UidSet, Error> {
+    fn update<R: Read + ?Sized>(&self, rows: &R, at: MailboxRef, since: &Delta) -> Result<UidSet, Error> {
         let uids = if since.gone.is_empty() { self.clone() } else { self.difference(&since.gone) };
         let Some(from) = since.from else { return Ok(uids) };
         let new = block::read_from(rows, at, block_of(from))?;

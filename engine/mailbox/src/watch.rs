@@ -1,9 +1,8 @@
-//! Waking those who wait for changes: IDLE, NOTIFY, open pages.
+//! Change notifications for waiting sessions, such as IMAP IDLE.
 //!
-//! A watcher costs its listener, a token and its place in a list: nothing is buffered here. What
-//! changed is for the woken session to read, by the ModSeq that it knows. It is told how far the mailbox
-//! has come, so that it need not read when it knows that already. Called after the rows were written, so
-//! a woken session sees the change.
+//! Nothing is buffered: a watch is only a listener and a token. A notification carries the
+//! mailbox's new mod-sequence, and the session reads the changes itself if it is behind.
+//! Notifications are sent after the rows are written, so a woken session sees the change.
 
 use crate::key::{AccountRef, MailboxRef};
 use estafette_types::{AccountId, MailboxId, ModSeq, ShardId};
@@ -12,13 +11,13 @@ use std::collections::HashMap;
 use std::hash::{BuildHasher, RandomState};
 use std::sync::Arc;
 
-/// Locks that the registry is spread over.
+/// The number of lock stripes in the registry.
 const STRIPES: usize = 64;
 
-/// What can change. An account that moves to another shard is watched on.
+/// The subject of a watch. It remains valid when the account migrates to another shard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Topic {
-    /// Messages of a mailbox: new, expunged, other flags. Also the deletion of the mailbox.
+    /// New messages, expunges and flag changes in a mailbox, and its deletion.
     Mailbox(AccountId, MailboxId),
     /// Names, subscriptions and uses of the mailboxes of an account.
     Mailboxes(AccountId),
@@ -32,36 +31,36 @@ impl Topic {
     }
 }
 
-/// A change.
+/// A notification of a change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct News {
-    /// Of what.
+pub struct Notification {
+    /// The subject that changed.
     pub topic: Topic,
-    /// How far a mailbox has come: its HIGHESTMODSEQ, or [`News::GONE`]. Without meaning for names.
+    /// The mailbox's new HIGHESTMODSEQ, or [`Notification::GONE`]. Unused for [`Topic::Mailboxes`].
     pub modseq: ModSeq,
-    /// The shard in which it has come so far.
+    /// The shard that applied the change.
     pub shard: ShardId,
 }
 
-impl News {
-    /// Past all that a mailbox reaches: it was deleted.
+impl Notification {
+    /// The mod-sequence that signals the deletion of a mailbox.
     pub const GONE: ModSeq = ModSeq(u64::MAX);
 
-    pub(crate) fn of_mailbox(at: MailboxRef, modseq: ModSeq) -> News {
-        News { topic: Topic::Mailbox(at.account, at.mailbox), modseq, shard: at.shard }
+    pub(crate) fn of_mailbox(at: MailboxRef, modseq: ModSeq) -> Notification {
+        Notification { topic: Topic::Mailbox(at.account, at.mailbox), modseq, shard: at.shard }
     }
 
-    pub(crate) fn of_names(at: AccountRef) -> News {
-        News { topic: Topic::Mailboxes(at.account), modseq: ModSeq(0), shard: at.shard }
+    pub(crate) fn of_names(at: AccountRef) -> Notification {
+        Notification { topic: Topic::Mailboxes(at.account), modseq: ModSeq(0), shard: at.shard }
     }
 }
 
-/// Who is woken. One for each thread of sessions is enough: the token says which session.
+/// Receives notifications. One listener can serve many sessions, which the token distinguishes.
 pub trait Listener: Send + Sync {
-    /// Something changed. Must return quickly and may be called from any thread; several changes may be
-    /// told as one, by the last of them.
-    fn changed(&self, token: u64, news: News);
-    /// The account may be on other nodes alone. Must return quickly, too.
+    /// Reports a change. It may be called from any thread and must not block. Several changes may
+    /// be coalesced into the latest one.
+    fn changed(&self, token: u64, notification: Notification);
+    /// Reports that the account may have left this node. It must not block.
     fn gone(&self, _token: u64) {}
 }
 
@@ -80,7 +79,7 @@ impl std::fmt::Debug for Entry {
     }
 }
 
-/// The registry of all that is watched.
+/// The registry of all watches on a node.
 #[derive(Debug)]
 pub struct Watchers {
     stripes: Vec<Stripe>,
@@ -96,8 +95,9 @@ impl Default for Watchers {
 }
 
 impl Watchers {
-    /// Wakes `listener` with `token` at each change of `topic`, until the answer is dropped.
-    #[must_use = "it is watched until this is dropped"]
+    /// Calls `listener` with `token` for each change of `topic`, until the returned guard is
+    /// dropped.
+    #[must_use = "dropping the guard cancels the watch"]
     pub fn watch(self: &Arc<Self>, topic: Topic, listener: Arc<dyn Listener>, token: u64) -> Watch {
         let number = self.next.fetch_add(1, std::sync::atomic::Ordering::Relaxed);
         if let Some(stripe) = self.stripe(topic) {
@@ -106,22 +106,23 @@ impl Watchers {
         Watch { watchers: Arc::clone(self), topic, number }
     }
 
-    /// Tells all who watch these, once for each topic, and empties the list.
-    pub fn wake(&self, news: &mut Vec<News>) {
-        news.sort_unstable();
-        // Of each topic the last stays.
-        news.reverse();
-        news.dedup_by_key(|news| news.topic);
-        for news in news.drain(..) {
-            let Some(stripe) = self.stripe(news.topic) else { continue };
-            if let Some(entries) = stripe.0.lock().get(&news.topic) {
-                entries.iter().for_each(|entry| entry.listener.changed(entry.token, news));
+    /// Drains `notifications` and delivers them, coalesced to one per topic.
+    pub fn wake(&self, notifications: &mut Vec<Notification>) {
+        notifications.sort_unstable();
+        // Keep the latest notification of each topic.
+        notifications.reverse();
+        notifications.dedup_by_key(|notification| notification.topic);
+        for notification in notifications.drain(..) {
+            let Some(stripe) = self.stripe(notification.topic) else { continue };
+            if let Some(entries) = stripe.0.lock().get(&notification.topic) {
+                entries.iter().for_each(|entry| entry.listener.changed(entry.token, notification));
             }
         }
     }
 
-    /// Tells all who watch an account of which this holds that it is on other nodes. Looks through all that is watched.
-    pub fn tell_gone(&self, is_gone: impl Fn(AccountId) -> bool) {
+    /// Calls [`Listener::gone`] for the watches of all accounts for which `is_gone` is true. This
+    /// scans the whole registry.
+    pub fn notify_gone(&self, is_gone: impl Fn(AccountId) -> bool) {
         for stripe in &self.stripes {
             let topics = stripe.0.lock();
             let gone = topics.iter().filter(|(topic, _)| is_gone(topic.account()));
@@ -129,7 +130,7 @@ impl Watchers {
         }
     }
 
-    /// How many watches there are, for metrics.
+    /// The number of active watches.
     pub fn count(&self) -> usize {
         self.stripes.iter().map(|stripe| stripe.0.lock().values().map(Vec::len).sum::<usize>()).sum()
     }
@@ -140,7 +141,7 @@ impl Watchers {
     }
 }
 
-/// Ends the watching when it is dropped.
+/// A guard that cancels its watch when dropped.
 #[derive(Debug)]
 pub struct Watch {
     watchers: Arc<Watchers>,
@@ -166,28 +167,28 @@ mod tests {
     use super::*;
 
     #[derive(Default)]
-    struct Heard(Mutex<Vec<(u64, u64)>>);
+    struct Recorder(Mutex<Vec<(u64, u64)>>);
 
-    impl Listener for Heard {
-        fn changed(&self, token: u64, news: News) {
-            self.0.lock().push((token, news.modseq.0));
+    impl Listener for Recorder {
+        fn changed(&self, token: u64, notification: Notification) {
+            self.0.lock().push((token, notification.modseq.0));
         }
     }
 
     #[test]
-    fn those_who_watch_are_woken_until_they_stop() {
+    fn watchers_are_notified_until_dropped() {
         let watchers = Arc::new(Watchers::default());
-        let heard = Arc::new(Heard::default());
+        let recorder = Arc::new(Recorder::default());
         let account = AccountRef { shard: ShardId(1), account: AccountId(1) };
         let (one, two) = (account.mailbox(MailboxId(1)), account.mailbox(MailboxId(2)));
-        let first = watchers.watch(Topic::Mailbox(one.account, one.mailbox), heard.clone(), 7);
-        let _second = watchers.watch(Topic::Mailbox(one.account, one.mailbox), heard.clone(), 8);
-        let _third = watchers.watch(Topic::Mailbox(two.account, two.mailbox), heard.clone(), 9);
-        let at = |modseq| News::of_mailbox(one, ModSeq(modseq));
+        let first = watchers.watch(Topic::Mailbox(one.account, one.mailbox), recorder.clone(), 7);
+        let _second = watchers.watch(Topic::Mailbox(one.account, one.mailbox), recorder.clone(), 8);
+        let _third = watchers.watch(Topic::Mailbox(two.account, two.mailbox), recorder.clone(), 9);
+        let at = |modseq| Notification::of_mailbox(one, ModSeq(modseq));
         watchers.wake(&mut vec![at(4), at(5), at(3)]);
         drop(first);
-        watchers.wake(&mut vec![at(6), News::of_names(account)]);
-        assert_eq!(*heard.0.lock(), [(7, 5), (8, 5), (8, 6)]);
+        watchers.wake(&mut vec![at(6), Notification::of_names(account)]);
+        assert_eq!(*recorder.0.lock(), [(7, 5), (8, 5), (8, 6)]);
         assert_eq!(watchers.count(), 2);
     }
 }

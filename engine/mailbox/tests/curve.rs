@@ -1,4 +1,5 @@
-//! How costs go with the size of a mailbox. Not run by default: it takes a while and only prints.
+//! Measures how costs grow with the mailbox size. It is slow and only prints, so it is ignored by
+//! default.
 //!
 //! `deploy/test crate mailbox curve --run-ignored only --no-capture`
 
@@ -9,10 +10,10 @@
 )]
 
 use estafette_mailbox::{
-    AccountRef, Action, Command, Context, DeliveryId, Flags, MailboxRef, NewMessage, Target, UidMaps,
-    WORK_MAX, apply, read,
+    AccountRef, Action, COMMAND_MESSAGES_MAX, Command, Context, DeliveryId, Flags, MailboxRef, NewMessage,
+    Target, UidMaps, apply, read,
 };
-use estafette_storage::{BodyHash, Settings, Store};
+use estafette_storage::{BlobHash, Settings, Store};
 use estafette_types::{AccountId, MailboxId, ModSeq, ShardId, Uid};
 use std::time::Instant;
 
@@ -28,7 +29,7 @@ fn run(store: &Store, action: Action) {
 }
 
 fn message() -> NewMessage {
-    NewMessage { flags: Flags::default(), internal_date_ms: None, size: 4096, body: BodyHash([9; 32]) }
+    NewMessage { flags: Flags::default(), internal_date_ms: None, size: 4096, blob: BlobHash([9; 32]) }
 }
 
 /// Mean microseconds of a round.
@@ -55,7 +56,7 @@ fn costs_by_size() {
     println!("messages | deliver | open cold | open after delivery | last 50 | changed since last (µs)");
     for wanted in [1_000, 10_000, 100_000, 1_000_000] {
         while size < wanted {
-            let messages = vec![message(); WORK_MAX.min(wanted - size)];
+            let messages = vec![message(); COMMAND_MESSAGES_MAX.min(wanted - size)];
             size += messages.len();
             run(&store, Action::Append { mailbox: inbox.mailbox, messages, quota: None });
         }

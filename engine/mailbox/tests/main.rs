@@ -2,7 +2,7 @@
 
 mod curve;
 mod fixtures;
+mod migration;
 mod model;
-mod moves;
-mod named;
+mod request_ids;
 mod rules;

@@ -1,12 +1,13 @@
-//! What single commands promise, and what they cost.
+//! The guarantees and costs of individual commands.
 #![allow(clippy::unwrap_used, clippy::panic, clippy::indexing_slicing, reason = "a test fails by panicking")]
 
 use estafette_mailbox::{
-    AccountRef, Action, Command, Context, DELIVERY_REMEMBERED_MS, Delivered, DeliveryId, EXPUNGE_ROWS_MAX,
-    FlagChange, Flags, KEYWORDS_MAX, Keyword, Listener, MAILBOXES_MAX, MailboxName, MailboxRef, NewMessage,
-    News, Refusal, Response, SystemFlags, Target, Topic, UidMaps, WORK_MAX, Watchers, apply, check, read,
+    AccountRef, Action, COMMAND_MESSAGES_MAX, Command, Context, DELIVERY_DEDUP_WINDOW_MS, Delivered,
+    DeliveryId, EXPUNGE_ROWS_MAX, FlagChange, Flags, KEYWORDS_MAX, Keyword, Listener, MAILBOXES_MAX,
+    MailboxName, MailboxRef, NewMessage, Notification, Refusal, Response, SystemFlags, Target, Topic,
+    UidMaps, Watchers, apply, check, read,
 };
-use estafette_storage::{BodyHash, Direction, Family, Read, Settings, Store};
+use estafette_storage::{BlobHash, Direction, Family, Read, Settings, Store};
 use estafette_types::{AccountId, MailboxId, ModSeq, ShardId, Uid, UidSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -41,7 +42,7 @@ impl Node {
     fn fill(&mut self, count: usize) {
         let mut left = count;
         while left > 0 {
-            let now = left.min(WORK_MAX);
+            let now = left.min(COMMAND_MESSAGES_MAX);
             let action = Action::Append { mailbox: INBOX, messages: vec![message(); now], quota: None };
             assert!(matches!(self.run(action), Response::Appended { .. }));
             left -= now;
@@ -52,7 +53,7 @@ impl Node {
         AT.mailbox(INBOX)
     }
 
-    fn sound(&self) {
+    fn assert_consistent(&self) {
         assert_eq!(check(&self.store.view(), SHARD, &mut |_, _| {}).unwrap().problems, []);
     }
 }
@@ -62,7 +63,7 @@ fn message() -> NewMessage {
         flags: Flags::default(),
         internal_date_ms: Some(1_790_000_000_000),
         size: 4096,
-        body: BodyHash([9; 32]),
+        blob: BlobHash([9; 32]),
     }
 }
 
@@ -111,7 +112,7 @@ fn a_delivery_into_a_large_mailbox_writes_a_handful_of_small_rows() {
     assert!(largest <= 258, "{largest}");
     let total: usize = changed.iter().map(|(key, bytes)| key.len() + bytes).sum();
     assert!(total < 650, "{total}");
-    node.sound();
+    node.assert_consistent();
 }
 
 fn rows(store: &Store) -> std::collections::BTreeMap<Vec<u8>, Vec<u8>> {
@@ -120,7 +121,7 @@ fn rows(store: &Store) -> std::collections::BTreeMap<Vec<u8>, Vec<u8>> {
 }
 
 #[test]
-fn changes_are_read_bit_by_bit() {
+fn changes_are_paged() {
     let mut node = Node::new();
     node.fill(3000);
     let store = |uids| Action::Store {
@@ -140,7 +141,7 @@ fn changes_are_read_bit_by_bit() {
     for uid in 2001..=2010 {
         node.run(store(set(uid, uid)));
     }
-    // The first moment is whole; then no more than the limit.
+    // The first mod-sequence is never split; after it the limit applies.
     assert_eq!(after(&node, ModSeq(0), 10), (2000, Some(first)));
     assert_eq!(after(&node, first, 3), (3, Some(ModSeq(first.0 + 3))));
     assert_eq!(after(&node, first, 10), (10, None));
@@ -179,60 +180,64 @@ fn a_renamed_inbox_stays_and_is_empty() {
     assert_ne!(moved.uid_validity, before.uid_validity);
 
     // A large one in several commands.
-    node.fill(WORK_MAX + 10);
+    node.fill(COMMAND_MESSAGES_MAX + 10);
     let Response::Moving { from, to, rest } = node.run(rename("large")) else { panic!("all at once") };
     assert_eq!((from, rest.len()), (INBOX, 10));
     node.run(delivery(2));
     assert!(matches!(node.run(Action::Move { from, to, uids: rest }), Response::Copied { .. }));
     let (at, moved) = read::mailbox_by_name(&node.store, AT, &name("large")).unwrap().unwrap();
-    assert_eq!((at.mailbox, moved.exists as usize), (to, WORK_MAX + 10));
+    assert_eq!((at.mailbox, moved.exists as usize), (to, COMMAND_MESSAGES_MAX + 10));
     let inbox = read::mailbox(&node.store, node.inbox()).unwrap().unwrap();
     assert_eq!(inbox.exists, 1, "what came meanwhile stays");
     let refused = |refusal| Response::Refused(refusal);
     assert_eq!(node.run(rename("large")), refused(Refusal::Exists));
-    node.sound();
+    node.assert_consistent();
 }
 
 #[test]
 fn a_delivery_is_remembered_for_seven_days_at_least() {
     let mut node = Node::new();
     let first = delivered(&node.run(delivery(1)));
-    node.time_ms += DELIVERY_REMEMBERED_MS;
+    node.time_ms += DELIVERY_DEDUP_WINDOW_MS;
     assert_eq!(node.run(delivery(1)), Response::Duplicate(first));
     delivered(&node.run(delivery(2)));
-    node.time_ms += DELIVERY_REMEMBERED_MS;
+    node.time_ms += DELIVERY_DEDUP_WINDOW_MS;
     delivered(&node.run(delivery(3)));
     // Forgotten now, by the time of the log; nothing of it is left.
     let again = delivered(&node.run(delivery(1)));
     assert_eq!((first.uid.value(), again.uid.value()), (1, 4));
-    node.sound();
+    node.assert_consistent();
     assert_eq!(rows(&node.store).keys().filter(|key| key[16] == 4).count(), 3);
 }
 
 #[test]
-fn large_mailboxes_and_accounts_go_in_steps() {
+fn large_mailboxes_and_accounts_are_purged_in_steps() {
     let mut node = Node::new();
     node.fill(10);
     node.run(Action::Create { name: name("big"), special_use: None });
     let big = MailboxId(6);
     for _ in 0..2 {
-        node.run(Action::Append { mailbox: big, messages: vec![message(); WORK_MAX], quota: None });
+        node.run(Action::Append {
+            mailbox: big,
+            messages: vec![message(); COMMAND_MESSAGES_MAX],
+            quota: None,
+        });
     }
     assert_eq!(node.run(Action::Delete { name: name("big") }), Response::Purged { more: true });
-    node.sound();
+    node.assert_consistent();
     assert_eq!(read::usage(&node.store, AT).unwrap(), (40960, 10));
     assert_eq!(node.run(Action::Purge), Response::Purged { more: true });
-    node.sound();
+    node.assert_consistent();
     assert_eq!(node.run(Action::Purge), Response::Purged { more: false });
     assert_eq!(references(&node.store), 10);
-    node.sound();
+    node.assert_consistent();
 
     node.fill(3000);
     assert_eq!(node.run(Action::DeleteAccount), Response::Purged { more: true });
     assert_eq!(read::account(&node.store, AT).unwrap(), None);
     assert_eq!(read::mailboxes(&node.store, AT).unwrap(), []);
     assert_eq!(node.run(delivery(1)), Response::Refused(Refusal::NoAccount));
-    node.sound();
+    node.assert_consistent();
     assert_eq!(node.run(Action::Purge), Response::Purged { more: false });
     assert_eq!(references(&node.store), 0);
     // The tombstone alone is left, and holds.
@@ -247,7 +252,7 @@ fn references(store: &Store) -> i64 {
 }
 
 #[test]
-fn old_expunges_are_forgotten_and_it_is_said() {
+fn trimmed_expunge_records_are_reported_as_unknown() {
     let mut node = Node::new();
     node.fill(EXPUNGE_ROWS_MAX as usize + 10);
     let maps = UidMaps::default();
@@ -266,13 +271,13 @@ fn old_expunges_are_forgotten_and_it_is_said() {
     // A map that is older than what is recorded is read anew.
     let uids = maps.read(&node.store, node.inbox(), &row).unwrap();
     assert_eq!(*uids, set(EXPUNGE_ROWS_MAX + 2, EXPUNGE_ROWS_MAX + 10));
-    node.sound();
+    node.assert_consistent();
 }
 
 #[test]
 fn work_is_bounded() {
     let mut node = Node::new();
-    node.fill(WORK_MAX + 1);
+    node.fill(COMMAND_MESSAGES_MAX + 1);
     let all = || UidSet::range(Uid::MIN, Uid::MAX);
     let change = FlagChange::Add;
     let flags = Flags::from(SystemFlags::SEEN);
@@ -293,7 +298,7 @@ fn work_is_bounded() {
     let target = Target::Name { name: name("also too many"), create: true };
     let deliver = Action::Deliver { id, target, message: message(), quota: None };
     assert_eq!(delivered(&node.run(deliver)).mailbox, INBOX);
-    node.sound();
+    node.assert_consistent();
 }
 
 #[test]
@@ -317,11 +322,11 @@ fn keywords_are_bounded_and_no_mail_fails_for_them() {
     let (change, flags) = (FlagChange::Add, flags(1));
     let store = Action::Store { mailbox: INBOX, uids: set(1, 2), change, flags, unchanged_since: None };
     assert_eq!(node.run(store), Response::Refused(Refusal::TooManyKeywords));
-    node.sound();
+    node.assert_consistent();
 }
 
 #[test]
-fn an_import_is_remembered_for_ever() {
+fn import_ids_never_expire() {
     let mut node = Node::new();
     let id = |recipient| DeliveryId { message: [1; 16], recipient };
     let import = |ids: &[u32]| Action::Import {
@@ -336,21 +341,21 @@ fn an_import_is_remembered_for_ever() {
     assert_eq!(duplicates(node.run(import(&[1, 2]))), [false, false]);
     assert_eq!(node.run(import(&[3, 4])), Response::Refused(Refusal::OverQuota));
     for _ in 0..3 {
-        node.time_ms += DELIVERY_REMEMBERED_MS;
+        node.time_ms += DELIVERY_DEDUP_WINDOW_MS;
         node.run(Action::Expunge { mailbox: INBOX, uids: set(1, 9), only_deleted: false });
         delivered(&node.run(delivery(1)));
-        node.time_ms += DELIVERY_REMEMBERED_MS;
+        node.time_ms += DELIVERY_DEDUP_WINDOW_MS;
     }
     assert_eq!(duplicates(node.run(import(&[1, 2]))), [true, true]);
-    node.sound();
+    node.assert_consistent();
 }
 
 #[test]
-fn a_change_is_told_to_who_watches() {
+fn changes_notify_watchers() {
     #[derive(Default)]
     struct Count(AtomicU64);
     impl Listener for Count {
-        fn changed(&self, token: u64, _: News) {
+        fn changed(&self, token: u64, _: Notification) {
             self.0.fetch_add(token, Ordering::Relaxed);
         }
     }
@@ -358,13 +363,13 @@ fn a_change_is_told_to_who_watches() {
     let (watchers, count) = (Arc::new(Watchers::default()), Arc::new(Count::default()));
     let _inbox = watchers.watch(Topic::Mailbox(AT.account, INBOX), count.clone(), 1);
     let _list = watchers.watch(Topic::Mailboxes(AT.account), count.clone(), 100);
-    let mut news = Vec::new();
+    let mut notifications = Vec::new();
     let context = Context { shard: SHARD, time_ms: node.time_ms };
     let mut step = |action| {
         let mut tx = node.store.transaction();
-        apply(&context, &Command::new(AT.account, action), &mut tx, &mut news).unwrap();
+        apply(&context, &Command::new(AT.account, action), &mut tx, &mut notifications).unwrap();
         node.store.apply(tx).unwrap();
-        watchers.wake(&mut news);
+        watchers.wake(&mut notifications);
         count.0.swap(0, Ordering::Relaxed)
     };
     // The first command makes the account too.
@@ -384,9 +389,9 @@ fn damage_is_found() {
     node.run(Action::Store { mailbox: INBOX, uids: set(3, 5), change, flags, unchanged_since: None });
     node.run(Action::Expunge { mailbox: INBOX, uids: set(5, 6), only_deleted: false });
     node.run(delivery(1));
-    node.sound();
-    // Whatever row is lost or spoilt, something is missed. Subscriptions stand for themselves, and so
-    // does a remembered delivery, once lost.
+    node.assert_consistent();
+    // The check detects any lost or corrupt row. The exceptions are subscriptions and lost delivery
+    // records, to which nothing refers.
     for (key, value) in rows(&node.store) {
         let damaged: &[Option<&[u8]>] = match key[16] {
             3 => &[],
@@ -406,9 +411,9 @@ fn damage_is_found() {
     }
 }
 
-/// Viruses that were kept back came into Junk folders when they turned out to be sent to many.
+/// A quarantined virus must not move to Junk when it is later classified as bulk mail.
 #[test]
-fn what_is_kept_back_is_not_withdrawn_from_there() {
+fn quarantined_messages_are_not_withdrawn() {
     let mut node = Node::new();
     let named = |name| Target::Name { name, create: true };
     let places = [
@@ -424,5 +429,5 @@ fn what_is_kept_back_is_not_withdrawn_from_there() {
         let response = node.run(Action::Withdraw { id, target: to });
         assert_eq!(matches!(response, Response::Copied { .. }), moves, "{number}: {response:?}");
     }
-    node.sound();
+    node.assert_consistent();
 }

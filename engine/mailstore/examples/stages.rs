@@ -1,23 +1,25 @@
-//! What each stage of a message's way in and out costs, to be run under callgrind, once for 1 and once for 11 messages:
-//! `valgrind --tool=callgrind target/release/examples/stages STAGE BYTES MESSAGES`. The difference is that of 10.
+//! Profiles each stage of storing and fetching a message:
+//! `valgrind --tool=callgrind target/release/examples/stages STAGE BYTES MESSAGES`. Run it with 1
+//! and with 11 messages; the difference is the cost of 10.
 //!
-//! Stages: `none` (what making the messages costs), `receive` (DATA, 64 KiB at a time), `hash`, `scan`, `encode` (the row of
-//! the structure), `commit` (chunks into the write batch, the log and RocksDB's memory, synced), `fetch-row` and
-//! `fetch-scan` (the structure from its row, or from the body), `read` (the body), `intake` (a staged message, all of it).
+//! Stages: `none` (only generates the messages), `receive` (DATA in 64 KiB reads), `hash`, `scan`,
+//! `encode` (the structure row), `commit` (write batch, WAL, memtable and fsync), `fetch-row` and
+//! `fetch-scan` (the structure from its row or from the blob), `read` (the blob), and `spool` (a
+//! spooled message from start to finish).
 #![allow(clippy::unwrap_used, clippy::print_stderr)]
 
 use bytes::{Bytes, BytesMut};
 use estafette_mailbox::Structures;
 use estafette_mailstore::Spool;
 use estafette_mime::Structure;
-use estafette_raft::NewBody;
+use estafette_raft::NewBlob;
 use estafette_smtp::codec::{BodyLimits, Framing, Receiver};
-use estafette_storage::{Batch, BodyHash, Settings, Store};
+use estafette_storage::{Batch, BlobHash, Settings, Store};
 use std::fmt::Write as _;
 use std::hint::black_box;
 use std::sync::mpsc;
 
-/// A message as clients make them: some fields, a short text, an attachment in base64.
+/// A typical message: some headers, a short text and a base64 attachment.
 fn message(bytes: usize, number: usize) -> String {
     let mut text = String::with_capacity(bytes + 200);
     for hop in 0..4 {
@@ -36,7 +38,7 @@ fn message(bytes: usize, number: usize) -> String {
     text.push_str("Content-Type: text/plain; charset=utf-8\r\n\r\nHello,\r\n\r\nhere it is.\r\n\r\n--edge-0123456789\r\n");
     text.push_str("Content-Type: application/pdf\r\nContent-Transfer-Encoding: base64\r\n\r\n");
     while text.len() + 22 < bytes {
-        let line = BodyHash::of(&[Bytes::copy_from_slice(&text.len().to_le_bytes())]).to_string();
+        let line = BlobHash::of(&[Bytes::copy_from_slice(&text.len().to_le_bytes())]).to_string();
         text.push_str(&line);
         text.push_str("abcdefghijkl\r\n");
     }
@@ -53,10 +55,10 @@ fn receive(text: &[u8]) -> Vec<Bytes> {
     receiver.finish().unwrap().pieces
 }
 
-fn commit(store: &Store, body: NewBody) {
+fn commit(store: &Store, blob: NewBlob) {
     let mut batch = Batch::new();
-    batch.hold_body(body.hash(), b"log");
-    batch.bring_body(body);
+    batch.hold_blob(blob.hash(), b"log");
+    batch.add_blob(blob);
     let (done, wait) = mpsc::channel();
     store.commit(batch, Vec::new(), move |result| done.send(result).unwrap());
     wait.recv().unwrap().unwrap();
@@ -78,29 +80,29 @@ fn main() {
             "none" => {}
             "copy" => drop(black_box(pieces())),
             "receive" => drop(black_box(receive(text.as_bytes()))),
-            "hash" => drop(black_box(BodyHash::of(&pieces()))),
+            "hash" => drop(black_box(BlobHash::of(&pieces()))),
             "scan" => drop(black_box(Structure::of([text.as_bytes()]))),
             "encode" => drop(black_box(Structures::row(&Structure::of([text.as_bytes()])))),
-            "commit" => commit(&store, NewBody::of(pieces())),
+            "commit" => commit(&store, NewBlob::of(pieces())),
             "commit-row" => {
                 let row = Structures::row(&Structure::of([text.as_bytes()]));
-                commit(&store, NewBody::of(pieces()).with_structure(row));
+                commit(&store, NewBlob::of(pieces()).with_structure(row));
             }
             "fetch-row" | "fetch-scan" | "read" => {
-                let body = NewBody::of(pieces());
-                let hash = body.hash();
+                let blob = NewBlob::of(pieces());
+                let hash = blob.hash();
                 let row = Structures::row(&Structure::of([text.as_bytes()]));
-                commit(&store, if stage == "fetch-row" { body.with_structure(row) } else { body });
+                commit(&store, if stage == "fetch-row" { blob.with_structure(row) } else { blob });
                 if stage == "read" {
-                    drop(black_box(store.body(&hash).unwrap().unwrap().all().unwrap()));
+                    drop(black_box(store.blob(&hash).unwrap().unwrap().all().unwrap()));
                 } else {
                     drop(black_box(Structures::default().read(&store, &hash).unwrap().unwrap()));
                 }
             }
-            "intake" => {
-                let mut intake = Spool::new(&store).unwrap();
-                receive(text.as_bytes()).chunks(4).for_each(|part| intake.push(part).unwrap());
-                commit(&store, intake.finish().unwrap());
+            "spool" => {
+                let mut spool = Spool::new(&store).unwrap();
+                receive(text.as_bytes()).chunks(4).for_each(|part| spool.push(part).unwrap());
+                commit(&store, spool.finish().unwrap());
             }
             other => eprintln!("no stage {other}"),
         }

@@ -6,7 +6,7 @@
 
 use crate::MailStore;
 use estafette_raft::{GroupId, NodeId};
-use estafette_storage::{Batch, BodyHash, NewBody};
+use estafette_storage::{Batch, BlobHash, NewBlob};
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use parking_lot::Mutex;
@@ -20,7 +20,7 @@ const ON_DEMAND_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl MailStore {
     /// Fetches and stores a blob that a session is waiting for. Returns whether that succeeded in time.
-    pub(crate) async fn fetch_on_demand(&self, hash: BodyHash) -> bool {
+    pub(crate) async fn fetch_on_demand(&self, hash: BlobHash) -> bool {
         if !self.peers.is_joined() {
             return false;
         }
@@ -30,19 +30,19 @@ impl MailStore {
         }
     }
 
-    /// Fetches a blob from any node that has it. After each part, `pace` is given its size in bytes
+    /// Fetches a blob from any node that has it. After each part, `throttle` is given its size in bytes
     /// and returns the time at which to request the next.
     pub async fn fetch_blob(
         &self,
-        hash: BodyHash,
-        pace: &(dyn Fn(u64) -> Instant + Sync),
-    ) -> Option<NewBody> {
-        let heard = Heard(Mutex::new(Instant::now()));
-        let received = |bytes| heard.at(pace(bytes));
+        hash: BlobHash,
+        throttle: &(dyn Fn(u64) -> Instant + Sync),
+    ) -> Option<NewBlob> {
+        let progress = Progress(Mutex::new(Instant::now()));
+        let received = |bytes| progress.at(throttle(bytes));
         let from = |node| self.fetch_from(node, hash, &received);
-        let blob = first_of(self.blob_sources(&hash).into_iter(), from, &heard).await;
+        let blob = first_of(self.blob_sources(&hash).into_iter(), from, &progress).await;
         if blob.is_none() {
-            tracing::debug!(body = %hash, "no node that answers has a body that is named here");
+            tracing::debug!(blob = %hash, "blob not found on any reachable node");
         }
         blob
     }
@@ -50,17 +50,17 @@ impl MailStore {
     async fn fetch_from(
         &self,
         node: NodeId,
-        hash: BodyHash,
+        hash: BlobHash,
         received: &(dyn Fn(u64) -> Instant + Sync),
-    ) -> Option<NewBody> {
+    ) -> Option<NewBlob> {
         self.peers.raft().fetch(GroupId::CONTROL, hash, &[node], received).await.unwrap_or_else(|error| {
-            tracing::debug!(body = %hash, %node, %error, "a body cannot be fetched now");
+            tracing::debug!(blob = %hash, %node, %error, "blob fetch failed");
             None
         })
     }
 
     /// The other connected nodes, in an order that depends on the hash to spread the load.
-    pub fn blob_sources(&self, hash: &BodyHash) -> Vec<NodeId> {
+    pub fn blob_sources(&self, hash: &BlobHash) -> Vec<NodeId> {
         let mut nodes: Vec<NodeId> = self.directory().read().nodes().map(|node| node.id).collect();
         nodes.retain(|node| *node != self.peers.id() && self.peers.reaches(*node));
         let turn = usize::from(hash.0[0]).checked_rem(nodes.len()).unwrap_or(0);
@@ -69,21 +69,21 @@ impl MailStore {
     }
 
     /// Writes fetched blobs with one fsync. Returns whether that succeeded; a failure is logged.
-    pub async fn store_fetched(&self, fetched: Vec<NewBody>) -> bool {
+    pub async fn store_fetched(&self, fetched: Vec<NewBlob>) -> bool {
         let count = fetched.len();
         let mut batch = Batch::new();
-        fetched.into_iter().for_each(|body| batch.bring_body(body));
+        fetched.into_iter().for_each(|blob| batch.add_blob(blob));
         let (done, wait) = tokio::sync::oneshot::channel();
         self.store.commit(batch, Vec::new(), move |result| {
             let _ = done.send(result);
         });
         match wait.await {
             Ok(Ok(())) => {
-                metrics::counter!("estafette_bodies_fetched_total").increment(count as u64);
+                metrics::counter!("estafette_storage_blobs_fetched_total").increment(count as u64);
                 true
             }
             Ok(Err(error)) => {
-                tracing::warn!(%error, "bodies that were fetched cannot be written now");
+                tracing::warn!(%error, "cannot store fetched blobs");
                 false
             }
             Err(_) => false,
@@ -91,11 +91,11 @@ impl MailStore {
     }
 }
 
-/// When something came last from those who were asked; a pause that is kept on purpose does not count.
-struct Heard(Mutex<Instant>);
+/// The time of the latest progress from any node. Deliberate throttling does not count as a stall.
+struct Progress(Mutex<Instant>);
 
-impl Heard {
-    /// Something came, and more is asked for at this time, which it gives back.
+impl Progress {
+    /// Records progress, with the next part due at `next_at`, and returns that time.
     fn at(&self, next_at: Instant) -> Instant {
         *self.0.lock() = next_at;
         next_at
@@ -106,28 +106,29 @@ impl Heard {
     }
 }
 
-/// What the first of them gives who has it. One from whom nothing comes holds up nobody, as the next is asked meanwhile.
+/// Returns the first successful result. When a node fails or stalls, the next one is tried in
+/// parallel.
 async fn first_of<T, F: Future<Output = Option<T>>>(
     mut left: impl Iterator<Item = NodeId>,
-    ask: impl Fn(NodeId) -> F,
-    heard: &Heard,
+    fetch: impl Fn(NodeId) -> F,
+    progress: &Progress,
 ) -> Option<T> {
-    let mut asked = FuturesUnordered::new();
+    let mut attempts = FuturesUnordered::new();
     loop {
         let more = left.next();
         let is_last = more.is_none();
-        asked.extend(more.map(&ask));
-        heard.at(Instant::now());
+        attempts.extend(more.map(&fetch));
+        progress.at(Instant::now());
         loop {
-            let late_at = heard.late_at();
+            let late_at = progress.late_at();
             tokio::select! {
-                told = asked.next() => match told {
+                result = attempts.next() => match result {
                     Some(Some(found)) => return Some(found),
                     Some(None) if is_last => {}
                     None if is_last => return None,
                     Some(None) | None => break,
                 },
-                () = sleep_until(late_at), if !is_last => if heard.late_at() <= late_at {
+                () = sleep_until(late_at), if !is_last => if progress.late_at() <= late_at {
                     break;
                 },
             }
@@ -139,29 +140,29 @@ async fn first_of<T, F: Future<Output = Option<T>>>(
 mod tests {
     use super::*;
 
-    /// When each of two nodes is asked, in ms, if the first one's parts come with such a pause between them.
-    async fn asked(pause_ms: u64, parts: u32) -> Vec<u128> {
-        let (began, heard, asked) =
-            (Instant::now(), Heard(Mutex::new(Instant::now())), Mutex::new(Vec::new()));
-        let ask = async |node: NodeId| {
-            asked.lock().push(began.elapsed().as_millis());
+    /// Returns the times in ms at which two nodes are tried, if parts arrive `pause_ms` apart.
+    async fn attempts(pause_ms: u64, parts: u32) -> Vec<u128> {
+        let (began, progress, attempts) =
+            (Instant::now(), Progress(Mutex::new(Instant::now())), Mutex::new(Vec::new()));
+        let fetch = async |node: NodeId| {
+            attempts.lock().push(began.elapsed().as_millis());
             for _ in 0..parts {
                 tokio::time::sleep(Duration::from_millis(pause_ms)).await;
-                heard.at(Instant::now());
+                progress.at(Instant::now());
             }
             Some(node)
         };
-        first_of([NodeId(1), NodeId(2)].into_iter(), ask, &heard).await.unwrap();
-        asked.into_inner()
+        first_of([NodeId(1), NodeId(2)].into_iter(), fetch, &progress).await.unwrap();
+        attempts.into_inner()
     }
 
-    /// A large body that took over a second was once asked of every node.
+    /// A large blob that makes steady progress must not be requested from every node.
     #[tokio::test(start_paused = true)]
-    async fn the_next_node_is_asked_only_when_nothing_comes() {
-        assert_eq!(asked(900, 20).await, [0]);
-        assert_eq!(asked(1_500, 2).await, [0, 1_000]);
-        let heard = Heard(Mutex::new(Instant::now()));
-        let nobody = first_of([NodeId(1), NodeId(2)].into_iter(), async |_| None::<()>, &heard).await;
+    async fn the_next_node_is_tried_only_after_a_stall() {
+        assert_eq!(attempts(900, 20).await, [0]);
+        assert_eq!(attempts(1_500, 2).await, [0, 1_000]);
+        let progress = Progress(Mutex::new(Instant::now()));
+        let nobody = first_of([NodeId(1), NodeId(2)].into_iter(), async |_| None::<()>, &progress).await;
         assert_eq!(nobody, None);
     }
 }

@@ -1,7 +1,7 @@
 //! Errors of mailbox and queue operations.
 
 use estafette_mailbox::Refusal;
-use estafette_storage::BodyHash;
+use estafette_storage::BlobHash;
 use estafette_types::{AccountId, ShardId};
 
 /// A failure of the mail store. Protocol adapters turn it into their own replies.
@@ -14,13 +14,13 @@ pub enum Error {
     #[error("the mailbox was deleted")]
     MailboxGone,
     /// The account moved to another shard during a read. See [`crate::AccountSession::recover`].
-    #[error("the account has moved to another shard")]
+    #[error("the account has migrated to another shard")]
     Relocated,
     /// Only other nodes hold the account's shard now.
     #[error("the account is no longer served by this node")]
     Remote,
     /// The disk is full or has failed, so no new mail is accepted.
-    #[error("the disk is nearly full; no mail is taken")]
+    #[error("the disk is nearly full, so new mail is deferred; free some space")]
     DiskFull,
     /// The shard's group did not commit the proposal, or its outcome is unknown.
     #[error(transparent)]
@@ -35,19 +35,19 @@ pub enum Error {
     #[error(transparent)]
     Queue(#[from] estafette_queue::Error),
     /// No replica of the shard is known or reachable.
-    #[error("no node that has shard {0} can be reached now")]
+    #[error("no replica of shard {0} is reachable")]
     NoShard(ShardId),
     /// The cutover of the account's migration took longer than the timeout.
-    #[error("the account {} is on its way to another shard", .0.0)]
-    Moving(AccountId),
+    #[error("account {} is migrating to another shard; try again later", .0.0)]
+    Migrating(AccountId),
     /// No shard is available for a queue entry.
-    #[error("there is no shard that takes mail for other servers")]
+    #[error("no shard is available for the mail queue")]
     NoQueue,
     /// The operating system's random number generator failed.
-    #[error("the operating system gives no random numbers")]
+    #[error("the operating system's random number generator failed")]
     Random,
     /// A bug: a response does not fit its command, or a worker thread panicked.
-    #[error("the node gave an unexpected answer")]
+    #[error("internal error: unexpected response")]
     Unexpected,
 }
 
@@ -62,7 +62,9 @@ impl Error {
             Error::Queue(error) => error.is_fatal(),
             Error::Mailbox(_) | Error::Unexpected => true,
             Error::Refused(_) | Error::MailboxGone | Error::Relocated | Error::Remote => false,
-            Error::DiskFull | Error::NoShard(_) | Error::Moving(_) | Error::NoQueue | Error::Random => false,
+            Error::DiskFull | Error::NoShard(_) | Error::Migrating(_) | Error::NoQueue | Error::Random => {
+                false
+            }
         }
     }
 
@@ -87,8 +89,9 @@ impl Error {
 
     /// Whether only this shard is unavailable, so that the queue of another shard may take the message.
     pub fn is_shard_unavailable(&self) -> bool {
-        let transient = matches!(self, Error::Raft(error) if error.class() == estafette_raft::Class::Passing);
-        (transient || matches!(self, Error::NoShard(_) | Error::Moving(_))) && !self.is_disk_full()
+        let transient =
+            matches!(self, Error::Raft(error) if error.class() == estafette_raft::Class::Transient);
+        (transient || matches!(self, Error::NoShard(_) | Error::Migrating(_))) && !self.is_disk_full()
     }
 
     /// Whether the command may have taken effect although no response came.
@@ -97,7 +100,7 @@ impl Error {
     }
 
     /// The blob that a row refers to and this node does not have, if that is the cause.
-    pub fn missing_blob(&self) -> Option<BodyHash> {
+    pub fn missing_blob(&self) -> Option<BlobHash> {
         use estafette_storage::Error::Missing;
         match self {
             Error::Storage(Missing { hash })

@@ -9,6 +9,18 @@
 //! - A change is durable on a quorum, and applied on this node, when its call returns.
 //! - A command takes effect in exactly one shard, even while its account migrates.
 //! - No type of a wire protocol appears here; adapters convert.
+//!
+//! ```no_run
+//! use estafette_mailbox::{AccountRef, MailboxName};
+//! use estafette_mailstore::{AccountSession, Error, Location, MailStore};
+//! use std::sync::Arc;
+//!
+//! async fn inbox_size(mail: Arc<MailStore>, at: AccountRef) -> Result<u32, Error> {
+//!     let Location::Local(at) = mail.open_account(at).await? else { return Err(Error::Remote) };
+//!     let mut session = AccountSession::new(mail, at);
+//!     Ok(session.select(&MailboxName::inbox()).await?.uids.len())
+//! }
+//! ```
 #![forbid(unsafe_code)]
 
 mod blob_fetch;
@@ -26,10 +38,10 @@ mod store;
 
 pub use blob_fetch::HEDGE_DELAY;
 pub use error::Error;
-pub use locator::{AccountLocator, locate, move_id};
+pub use locator::{AccountLocator, locate, migration_id};
 pub use maildrop::MaildropSession;
 pub use proxy::PROXY_TIMEOUT;
-pub use queue_client::{NewItem, NewRecipient, PAGE_MAX, QueueClient, RECIPIENTS_MAX};
+pub use queue_client::{NewQueueEntry, NewRecipient, PAGE_MAX, QueueClient, RECIPIENTS_MAX};
 pub use remote_query::{MailboxInfo, Usage};
 pub use session::{
     AccountSession, BATCH_MESSAGES, Candidate, Changes, Copied, Counts, Depth, Detail, Expunged,

@@ -1,44 +1,49 @@
-//! Accounts where they are, also while they move from one shard to another.
+//! Finds the shard of an account, following migrations.
 //!
-//! The directory decides in which shard an account is; what the shards know of a move follows from that. Here whoever
-//! meets an account that is not (any more, or not yet) where he looked for it finds it: waits while it is on its way, and
-//! makes what follows from an ended move so, if nobody else has ([`AccountLocator::settle`]).
+//! The directory decides which shard holds an account, and the migration state in the shards
+//! follows that decision. A caller that finds an account absent or frozen waits for the cutover. If
+//! the migration has ended and no node has applied its outcome, the caller does so
+//! ([`AccountLocator::reconcile`]).
 //!
-//! - A command is carried out in one shard alone: a shard that refuses it as moved has changed nothing, and its name goes
-//!   with it to the next.
-//! - What [`AccountLocator::read_barrier`] says is where all that was told to anybody before can be read on this node.
-//! - A row of a shard is read first and the directory asked afterwards: a move is in the directory before it is in a row.
+//! Invariants:
+//! - A command is executed in exactly one shard. A shard that rejects it as moved has changed
+//!   nothing, and the retry carries the same request ID.
+//! - [`AccountLocator::read_barrier`] returns a shard whose local rows contain every write that was
+//!   acknowledged before the call.
+//! - The shard's row is read before the directory, because a migration appears in the directory
+//!   before it appears in a row.
 
 use crate::{Error, Shards};
-use estafette_directory::{Move, View};
-use estafette_mailbox::{AccountRef, AccountState, Action, MoveId, Refusal, Response, read};
-use estafette_raft::{Deadline, GroupClient, NewBody};
+use estafette_directory::{Migration, View};
+use estafette_mailbox::{AccountRef, AccountState, Action, MigrationId, Refusal, Response, read};
+use estafette_raft::{Deadline, GroupClient, NewBlob};
 use estafette_storage::Store;
 use estafette_types::AccountId;
 use std::time::Duration;
 use tokio::time::sleep;
 
-/// Between two looks at whether a move has ended; doubled each time.
-const PAUSE: Duration = Duration::from_millis(10);
-/// The longest such pause.
-const PAUSE_MAX: Duration = Duration::from_millis(160);
+/// The initial backoff while waiting for a cutover. It doubles with each attempt.
+const BACKOFF: Duration = Duration::from_millis(10);
+/// The maximum backoff.
+const BACKOFF_MAX: Duration = Duration::from_millis(160);
 
-/// What was left of an account stays for so long once it is known here to be elsewhere, so that reads which are under way
-/// find it.
+/// How long the source keeps its rows after this node learns of the cutover, so that reads in
+/// progress can finish.
 const CLEAR_AFTER: Duration = Duration::from_secs(3);
 
-/// The name in shards of a move of the directory.
-pub fn move_id(moving: &Move) -> MoveId {
-    MoveId(moving.begun_ms)
+/// Returns the ID under which shards know a migration.
+pub fn migration_id(migration: &Migration) -> MigrationId {
+    MigrationId(migration.started_ms)
 }
 
-/// Where the mailboxes of an account are, as the directory here knows it; `None` for an operator without any.
+/// Returns the shard of an account according to the local directory; `None` for an unknown account
+/// or an administrator without mailboxes.
 pub fn locate(directory: &View, account: AccountId) -> Option<AccountRef> {
     let shard = directory.read().account(account)?.shard?;
     Some(AccountRef { shard, account })
 }
 
-/// See the head of this module. A cheap handle.
+/// Routes commands and reads to the current shard of an account. Cloning is cheap.
 #[derive(Clone)]
 pub struct AccountLocator {
     store: Store,
@@ -47,21 +52,21 @@ pub struct AccountLocator {
     shards: Shards,
 }
 
-/// What has to be done in a shard for what the directory has decided.
+/// The work that brings a shard in line with the directory.
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum Due {
-    /// Nothing, or a move is under way.
+enum Fixup {
+    /// None is needed, or a migration is in progress.
     Nothing,
     /// One command.
     Do(Action),
-    /// A command, and then its removals to the end.
+    /// A command, followed by purges until nothing remains.
     Remove(Action),
-    /// The same after [`CLEAR_AFTER`]: who looked before may still read there.
+    /// Like `Remove`, but after [`CLEAR_AFTER`], because reads may still be in progress.
     RemoveLater(Action),
 }
 
 impl AccountLocator {
-    /// Of a node. `control`: the group of the directory.
+    /// Creates a locator. `control` is the client of the directory's Raft group.
     pub fn new(store: Store, directory: View, control: GroupClient, shards: Shards) -> AccountLocator {
         AccountLocator { store, directory, control, shards }
     }
@@ -86,32 +91,35 @@ impl AccountLocator {
         locate(&self.directory, account)
     }
 
-    /// True when the directory here knows the account in another shard.
+    /// Whether the local directory places the account in another shard.
     fn has_moved(&self, at: AccountRef) -> bool {
         self.of(at.account).is_some_and(|home| home != at)
     }
 
-    /// Where the account is, once the rows here hold all that was told to anybody when it was called.
+    /// Waits until the local rows of an account contain every write acknowledged before the call,
+    /// and returns the account's shard.
     ///
     /// # Errors
-    /// When a group cannot be asked, or the account is on its way for too long.
+    /// [`Error::Raft`] if a group is unavailable, [`Error::NoShard`], or [`Error::Migrating`] if
+    /// the cutover times out.
     pub async fn read_barrier(&self, at: AccountRef) -> Result<AccountRef, Error> {
-        let (wait, mut pause) = (self.shards.wait(), PAUSE);
+        let (deadline, mut backoff) = (self.shards.deadline(), BACKOFF);
         let mut at = self.of(at.account).unwrap_or(at);
         loop {
             self.shards.read_barrier(at.shard).await?;
-            if self.is_here(at).await? {
+            if self.is_current(at).await? {
                 return Ok(at);
             }
-            at = self.follow(at, &mut pause, wait).await?;
+            at = self.follow(at, &mut backoff, deadline).await?;
         }
     }
 
-    /// Whether the rows of a shard, which are fresh, are all that there is of an account.
-    async fn is_here(&self, at: AccountRef) -> Result<bool, Error> {
+    /// Whether the shard, after its read barrier, holds the current state of the account.
+    async fn is_current(&self, at: AccountRef) -> Result<bool, Error> {
         match read::state(&self.store, at)?.map(|(state, _)| state) {
-            Some(state) if state.is_elsewhere() => Ok(false),
-            // Nothing changes in either, as long as the directory has it here.
+            Some(state) if state.is_relocated() => Ok(false),
+            // Both states are read-only, so the rows are current while the directory names this
+            // shard.
             Some(AccountState::Sealed | AccountState::Ready) => {
                 self.control.read_barrier().await?;
                 Ok(!self.has_moved(at))
@@ -120,142 +128,147 @@ impl AccountLocator {
         }
     }
 
-    /// Where an account is that is not where it was looked for; waits a moment if that is not known.
+    /// Returns the new shard of an account that was not found in `at`. Backs off if that is not
+    /// known yet.
     async fn follow(
         &self,
         at: AccountRef,
-        pause: &mut Duration,
-        wait: Deadline,
+        backoff: &mut Duration,
+        deadline: Deadline,
     ) -> Result<AccountRef, Error> {
-        let asked = self.control.read_barrier().await;
+        let barrier = self.control.read_barrier().await;
         if self.has_moved(at) {
             return Ok(self.of(at.account).unwrap_or(at));
         }
-        if wait.is_up() {
-            asked?;
-            return Err(Error::Moving(at.account));
+        if deadline.leader_wait_expired() {
+            barrier?;
+            return Err(Error::Migrating(at.account));
         }
-        // Who carries out the move does it, unless he is gone.
-        if *pause >= PAUSE_MAX
-            && let Err(error) = Box::pin(self.settle_home(at)).await
+        // The migration job normally does this, but it may have crashed.
+        if *backoff >= BACKOFF_MAX
+            && let Err(error) = Box::pin(self.reconcile_for_request(at)).await
         {
-            tracing::debug!(account = at.account.0, %error, "an account on its way cannot be settled now");
+            tracing::debug!(account = at.account.0, %error, "cannot reconcile migrating account");
         }
-        sleep(*pause).await;
-        *pause = (*pause * 2).min(PAUSE_MAX);
+        sleep(*backoff).await;
+        *backoff = (*backoff * 2).min(BACKOFF_MAX);
         Ok(self.of(at.account).unwrap_or(at))
     }
 
-    /// Carries out a command where the account is; says where that was. As [`Shards::mailbox`].
+    /// Executes a command in the account's current shard, and returns that shard with the response.
     ///
     /// # Errors
-    /// As [`Shards::mailbox`]; [`Error::Moving`]: nothing was done.
+    /// As [`Shards::mailbox`]. After [`Error::Migrating`] nothing was changed.
     pub async fn mailbox(
         &self,
         at: AccountRef,
         action: Action,
-        bodies: Vec<NewBody>,
+        blobs: Vec<NewBlob>,
     ) -> Result<(AccountRef, Response), Error> {
         let home = self.of(at.account).unwrap_or(at);
-        self.mailbox_within(home, action, bodies, self.shards.wait_in(home.shard)).await
+        self.mailbox_within(home, action, blobs, self.shards.deadline_in(home.shard)).await
     }
 
-    /// The same, no longer than `wait` says.
+    /// Like [`AccountLocator::mailbox`], with an explicit deadline.
+    ///
+    /// # Errors
+    /// As [`AccountLocator::mailbox`].
     pub async fn mailbox_within(
         &self,
         at: AccountRef,
         action: Action,
-        bodies: Vec<NewBody>,
-        wait: Deadline,
+        blobs: Vec<NewBlob>,
+        deadline: Deadline,
     ) -> Result<(AccountRef, Response), Error> {
-        let (mut at, mut pause) = (self.of(at.account).unwrap_or(at), PAUSE);
+        let (mut at, mut backoff) = (self.of(at.account).unwrap_or(at), BACKOFF);
         let command = self.shards.command(at, action)?;
         loop {
-            // What is seen to be closed here need not be told so by the log.
-            if !self.is_closed(at)? || pause >= PAUSE_MAX {
-                let response = self.shards.carry_out(at.shard, &command, bodies.clone(), wait).await?;
+            // Avoid a proposal that the local rows show would be rejected.
+            if !self.is_closed(at)? || backoff >= BACKOFF_MAX {
+                let response = self.shards.execute(at.shard, &command, blobs.clone(), deadline).await?;
                 if response != Response::Refused(Refusal::Moved) {
                     return Ok((at, response));
                 }
             }
-            at = self.follow(at, &mut pause, wait).await?;
+            at = self.follow(at, &mut backoff, deadline).await?;
         }
     }
 
     fn is_closed(&self, at: AccountRef) -> Result<bool, Error> {
         let state = read::state(&self.store, at)?.map(|(state, _)| state);
         Ok(state.is_some_and(|state| {
-            state.is_elsewhere() || matches!(state, AccountState::Sealed | AccountState::Ready)
+            state.is_relocated() || matches!(state, AccountState::Sealed | AccountState::Ready)
         }))
     }
 
-    /// Makes in a shard what follows for an account from what the directory has decided: a move that has ended, or an
-    /// account that was deleted. Does nothing while a move is under way. Where the account has left, that takes a while.
+    /// Applies the directory's decision to a shard: the outcome of a migration, or the deletion of
+    /// the account. Does nothing while a migration is in progress. On the source of a finished
+    /// migration it first waits for reads to finish.
     ///
     /// # Errors
-    /// When a group cannot be reached.
-    pub async fn settle(&self, at: AccountRef) -> Result<(), Error> {
-        let mut due = self.due(at).await?;
-        if matches!(due, Due::RemoveLater(_)) {
+    /// [`Error::Raft`] or [`Error::NoShard`] if a group is unavailable.
+    pub async fn reconcile(&self, at: AccountRef) -> Result<(), Error> {
+        let mut fixup = self.fixup(at).await?;
+        if matches!(fixup, Fixup::RemoveLater(_)) {
             sleep(CLEAR_AFTER).await;
-            due = self.due(at).await?;
+            fixup = self.fixup(at).await?;
         }
-        self.make_so(at, due).await
+        self.apply_fixup(at, fixup).await
     }
 
-    /// The same for who waits for the account in this shard.
-    async fn settle_home(&self, at: AccountRef) -> Result<(), Error> {
-        match self.due(at).await? {
-            Due::RemoveLater(_) => Ok(()),
-            due => self.make_so(at, due).await,
+    /// Like `reconcile`, for a caller that waits for the account. It skips delayed removals.
+    async fn reconcile_for_request(&self, at: AccountRef) -> Result<(), Error> {
+        match self.fixup(at).await? {
+            Fixup::RemoveLater(_) => Ok(()),
+            fixup => self.apply_fixup(at, fixup).await,
         }
     }
 
-    async fn due(&self, at: AccountRef) -> Result<Due, Error> {
-        let Some((state, of)) = read::state(&self.store, at)? else { return Ok(Due::Nothing) };
+    async fn fixup(&self, at: AccountRef) -> Result<Fixup, Error> {
+        let Some((state, of)) = read::state(&self.store, at)? else { return Ok(Fixup::Nothing) };
         self.control.read_barrier().await?;
         let directory = self.directory.read();
         let home = directory.account(at.account).map(|account| account.shard == Some(at.shard));
-        Ok(due(state, of, at, home, directory.move_of(at.account)))
+        Ok(fixup(state, of, at, home, directory.migration_of(at.account)))
     }
 
-    async fn make_so(&self, at: AccountRef, due: Due) -> Result<(), Error> {
-        match due {
-            Due::Nothing => Ok(()),
-            Due::Do(action) => {
+    async fn apply_fixup(&self, at: AccountRef, fixup: Fixup) -> Result<(), Error> {
+        match fixup {
+            Fixup::Nothing => Ok(()),
+            Fixup::Do(action) => {
                 tracing::info!(
                     account = at.account.0,
                     shard = at.shard.0,
                     ?action,
-                    "what an ended move has left"
+                    "applying the outcome of a migration"
                 );
                 self.shards.mailbox(at, action, Vec::new()).await.map(drop)
             }
-            Due::Remove(action) | Due::RemoveLater(action) => self.remove(at, action).await,
+            Fixup::Remove(action) | Fixup::RemoveLater(action) => self.remove(at, action).await,
         }
     }
 
-    /// Follows up a move that the directory has given up, where nothing came after it: the source opens, the target is
-    /// emptied, and what is still under way of the move comes too late in both, also where nothing has come yet.
+    /// Cleans up after an aborted migration, unless another one has started. It unseals the source
+    /// and clears the target, so that both reject delayed steps even if no batch has arrived yet.
     ///
     /// # Errors
-    /// When a group cannot be reached.
-    pub async fn stays(&self, moving: &Move) -> Result<(), Error> {
+    /// [`Error::Raft`] or [`Error::NoShard`] if a group is unavailable.
+    pub async fn clean_up_aborted(&self, migration: &Migration) -> Result<(), Error> {
         self.control.read_barrier().await?;
-        let is_over = self.directory.read().move_of(moving.account).is_none();
-        let (account, of) = (moving.account, move_id(moving));
-        let source = AccountRef { shard: moving.from, account };
+        let is_over = self.directory.read().migration_of(migration.account).is_none();
+        let (account, of) = (migration.account, migration_id(migration));
+        let source = AccountRef { shard: migration.from, account };
         if !is_over || self.of(account) != Some(source) {
             return Ok(());
         }
-        // Neither waits for the other.
+        // A failure on one side must not block the other.
         let opened = self.shards.mailbox(source, Action::Unseal { of }, Vec::new()).await;
-        let cleared = self.remove(AccountRef { shard: moving.to, account }, Action::Clear { of }).await;
+        let cleared = self.remove(AccountRef { shard: migration.to, account }, Action::Clear { of }).await;
         opened?;
         cleared
     }
 
-    /// Goes on with what was deleted in a living account, wherever it is, until nothing is left.
+    /// Purges the deleted mailboxes of a live account completely, following migrations.
     ///
     /// # Errors
     /// As [`AccountLocator::mailbox`].
@@ -269,7 +282,7 @@ impl AccountLocator {
         Ok(())
     }
 
-    /// Removes in this shard until nothing is left.
+    /// Executes `first` in this shard, and then purges until nothing remains.
     ///
     /// # Errors
     /// As [`Shards::mailbox`].
@@ -282,26 +295,34 @@ impl AccountLocator {
     }
 }
 
-/// `home`: whether the directory has the account in this shard; `None`: it was deleted.
-fn due(state: AccountState, of: MoveId, at: AccountRef, home: Option<bool>, moving: Option<&Move>) -> Due {
-    use AccountState::{Arriving, Doomed, Gone, Leaving, Live, Moved, Ready, Sealed};
+/// `home` says whether the directory places the account in this shard; it is `None` if the account
+/// was deleted.
+fn fixup(
+    state: AccountState,
+    of: MigrationId,
+    at: AccountRef,
+    home: Option<bool>,
+    migration: Option<&Migration>,
+) -> Fixup {
+    use AccountState::{Arriving, Gone, Leaving, Live, Moved, Purging, Ready, Sealed};
     let Some(home) = home else {
         return match state {
-            Gone | Moved => Due::Nothing,
-            _ => Due::Remove(Action::DeleteAccount),
+            Gone | Moved => Fixup::Nothing,
+            _ => Fixup::Remove(Action::DeleteAccount),
         };
     };
-    let leaves = moving.is_some_and(|moving| moving.from == at.shard && move_id(moving) == of);
-    let comes = moving.is_some_and(|moving| moving.to == at.shard);
+    let leaves =
+        migration.is_some_and(|migration| migration.from == at.shard && migration_id(migration) == of);
+    let comes = migration.is_some_and(|migration| migration.to == at.shard);
     match state {
-        Sealed if leaves => Due::Nothing,
-        Arriving | Ready if comes => Due::Nothing,
-        Sealed if home => Due::Do(Action::Unseal { of }),
-        Ready if home => Due::Do(Action::Adopt { of }),
-        Sealed if !home => Due::RemoveLater(Action::Clear { of }),
-        Arriving | Ready if !home => Due::Remove(Action::Clear { of }),
-        Doomed | Leaving => Due::Remove(Action::Purge),
-        Live | Gone | Moved | Sealed | Arriving | Ready => Due::Nothing,
+        Sealed if leaves => Fixup::Nothing,
+        Arriving | Ready if comes => Fixup::Nothing,
+        Sealed if home => Fixup::Do(Action::Unseal { of }),
+        Ready if home => Fixup::Do(Action::Adopt { of }),
+        Sealed if !home => Fixup::RemoveLater(Action::Clear { of }),
+        Arriving | Ready if !home => Fixup::Remove(Action::Clear { of }),
+        Purging | Leaving => Fixup::Remove(Action::Purge),
+        Live | Gone | Moved | Sealed | Arriving | Ready => Fixup::Nothing,
     }
 }
 
@@ -312,47 +333,47 @@ mod tests {
 
     const SOURCE: AccountRef = AccountRef { shard: ShardId(1), account: AccountId(7) };
     const TARGET: AccountRef = AccountRef { shard: ShardId(2), account: AccountId(7) };
-    const OF: MoveId = MoveId(5);
+    const OF: MigrationId = MigrationId(5);
 
-    fn moving(begun_ms: u64) -> Move {
-        Move { account: AccountId(7), from: SOURCE.shard, to: TARGET.shard, begun_ms }
+    fn migration(started_ms: u64) -> Migration {
+        Migration { account: AccountId(7), from: SOURCE.shard, to: TARGET.shard, started_ms }
     }
 
     #[test]
-    fn a_move_under_way_is_left_alone() {
-        let moving = moving(5);
-        assert_eq!(due(AccountState::Sealed, OF, SOURCE, Some(true), Some(&moving)), Due::Nothing);
-        assert_eq!(due(AccountState::Arriving, OF, TARGET, Some(false), Some(&moving)), Due::Nothing);
-        assert_eq!(due(AccountState::Ready, OF, TARGET, Some(false), Some(&moving)), Due::Nothing);
+    fn a_migration_in_progress_needs_no_fixup() {
+        let migration = migration(5);
+        assert_eq!(fixup(AccountState::Sealed, OF, SOURCE, Some(true), Some(&migration)), Fixup::Nothing);
+        assert_eq!(fixup(AccountState::Arriving, OF, TARGET, Some(false), Some(&migration)), Fixup::Nothing);
+        assert_eq!(fixup(AccountState::Ready, OF, TARGET, Some(false), Some(&migration)), Fixup::Nothing);
     }
 
     #[test]
-    fn what_follows_from_the_end_of_a_move() {
+    fn fixups_after_a_migration() {
         use AccountState::{Arriving, Ready, Sealed};
-        let (unseal, adopt) = (Due::Do(Action::Unseal { of: OF }), Due::Do(Action::Adopt { of: OF }));
-        let clear = Due::Remove(Action::Clear { of: OF });
+        let (unseal, adopt) = (Fixup::Do(Action::Unseal { of: OF }), Fixup::Do(Action::Adopt { of: OF }));
+        let clear = Fixup::Remove(Action::Clear { of: OF });
         // Finished.
-        let later = Due::RemoveLater(Action::Clear { of: OF });
-        assert_eq!(due(Sealed, OF, SOURCE, Some(false), None), later);
-        // And begun again, back to where it was.
-        let back = Move { account: SOURCE.account, from: TARGET.shard, to: SOURCE.shard, begun_ms: 6 };
-        assert_eq!(due(Sealed, OF, SOURCE, Some(false), Some(&back)), later);
-        assert_eq!(due(Ready, OF, TARGET, Some(true), None), adopt);
+        let later = Fixup::RemoveLater(Action::Clear { of: OF });
+        assert_eq!(fixup(Sealed, OF, SOURCE, Some(false), None), later);
+        // Finished, and a migration back has started.
+        let back = Migration { account: SOURCE.account, from: TARGET.shard, to: SOURCE.shard, started_ms: 6 };
+        assert_eq!(fixup(Sealed, OF, SOURCE, Some(false), Some(&back)), later);
+        assert_eq!(fixup(Ready, OF, TARGET, Some(true), None), adopt);
         // Abandoned.
-        assert_eq!(due(Sealed, OF, SOURCE, Some(true), None), unseal);
-        assert_eq!(due(Arriving, OF, TARGET, Some(false), None), clear);
-        assert_eq!(due(Ready, OF, TARGET, Some(false), None), clear);
-        // Put off: the source opens, and what has come stays for the next.
-        let next = moving(6);
-        assert_eq!(due(Sealed, OF, SOURCE, Some(true), Some(&next)), unseal);
-        assert_eq!(due(Ready, OF, TARGET, Some(false), Some(&next)), Due::Nothing);
+        assert_eq!(fixup(Sealed, OF, SOURCE, Some(true), None), unseal);
+        assert_eq!(fixup(Arriving, OF, TARGET, Some(false), None), clear);
+        assert_eq!(fixup(Ready, OF, TARGET, Some(false), None), clear);
+        // Postponed: the source is unsealed, and the target keeps its rows for the next attempt.
+        let next = migration(6);
+        assert_eq!(fixup(Sealed, OF, SOURCE, Some(true), Some(&next)), unseal);
+        assert_eq!(fixup(Ready, OF, TARGET, Some(false), Some(&next)), Fixup::Nothing);
         // Deleted.
-        let delete = Due::Remove(Action::DeleteAccount);
+        let delete = Fixup::Remove(Action::DeleteAccount);
         for (state, at) in
             [(Sealed, SOURCE), (Arriving, TARGET), (Ready, TARGET), (AccountState::Live, SOURCE)]
         {
-            assert_eq!(due(state, OF, at, None, None), delete);
+            assert_eq!(fixup(state, OF, at, None, None), delete);
         }
-        assert_eq!(due(AccountState::Moved, OF, SOURCE, None, None), Due::Nothing);
+        assert_eq!(fixup(AccountState::Moved, OF, SOURCE, None, None), Fixup::Nothing);
     }
 }

@@ -1,21 +1,23 @@
 //! The INBOX as a POP3 maildrop (RFC 1939): a fixed list of messages that are read and then deleted.
 
-use crate::settings::COLLECT_AFTER_SECONDS_MIN;
+use crate::settings::GC_GRACE_MIN;
 use crate::{Error, MailStore};
 use bytes::Bytes;
-use estafette_mailbox::{AccountRef, Action, MailboxName, MailboxRef, Maildrop, Response, WORK_MAX, read};
-use estafette_storage::BodyHash;
+use estafette_mailbox::{
+    AccountRef, Action, COMMAND_MESSAGES_MAX, MailboxName, MailboxRef, Maildrop, Response, read,
+};
+use estafette_storage::BlobHash;
 use estafette_types::{AccountId, Uid, UidSet, UidValidity};
 use std::collections::VecDeque;
 use std::ops::Range;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-/// Messages that are looked up together by a client that reads one after the other.
+/// The number of message rows to read ahead for a sequential client.
 const AHEAD_MAX: usize = 16;
-/// For so long what was looked up is taken to be there: far less than a body stays that nobody refers to.
+/// How long read-ahead results are trusted. It is well below the garbage collection grace period.
 const AHEAD_VALID: Duration = Duration::from_secs(1);
-const _: () = assert!(AHEAD_VALID.as_secs() < COLLECT_AFTER_SECONDS_MIN);
+const _: () = assert!(AHEAD_VALID.as_secs() < GC_GRACE_MIN.get().as_secs());
 
 /// One client's access to a maildrop.
 pub struct MaildropSession {
@@ -28,10 +30,10 @@ pub struct MaildropSession {
     ahead: ReadAhead,
 }
 
-/// What of a message is needed to read it: its UID, its body and its size.
-type MessageRef = (Uid, BodyHash, u64);
+/// The UID, blob hash and size of a message.
+type MessageRef = (Uid, BlobHash, u64);
 
-/// The messages that a client which reads one after the other will want next.
+/// The messages that a sequential client will request next.
 struct ReadAhead {
     since: Instant,
     next: VecDeque<MessageRef>,
@@ -59,7 +61,7 @@ impl MaildropSession {
         self.inbox.is_some_and(|inbox| self.mail.remote_location(inbox.owner()).is_some())
     }
 
-    /// The maildrop as it is now; `None` for an account without mailboxes.
+    /// Opens the INBOX and returns its current listing; `None` for an account without mailboxes.
     ///
     /// # Errors
     /// As [`MailStore::read_barrier`].
@@ -99,15 +101,15 @@ impl MaildropSession {
             (Some(begun), _) => Some(begun),
             (None, Some(inbox)) => match self.look_up(inbox, uid)? {
                 Some(found) => Some(found),
-                None => self.look_up_elsewhere(inbox, uid).await?,
+                None => self.look_up_after_migration(inbox, uid).await?,
             },
             (None, None) => None,
         };
         self.begun = found;
         let Some((_, hash, size)) = found else { return Ok(None) };
-        let body = || self.mail.store.body_of(hash, size);
+        let body = || self.mail.store.blob_with_len(hash, size);
         match body().read(range.clone()) {
-            // It is to come from another node.
+            // Fetch the blob from another node.
             Err(estafette_storage::Error::Missing { hash }) if self.mail.fetch_on_demand(hash).await => {
                 Ok(Some(body().read(range)?))
             }
@@ -115,10 +117,14 @@ impl MaildropSession {
         }
     }
 
-    /// A message that is not found may be where the account has moved to.
-    async fn look_up_elsewhere(&mut self, inbox: MailboxRef, uid: Uid) -> Result<Option<MessageRef>, Error> {
+    /// Retries a failed lookup in the account's new shard, if it has migrated.
+    async fn look_up_after_migration(
+        &mut self,
+        inbox: MailboxRef,
+        uid: Uid,
+    ) -> Result<Option<MessageRef>, Error> {
         let state = read::state(&self.mail.store, inbox.owner())?;
-        if !state.is_some_and(|(state, _)| state.is_elsewhere()) {
+        if !state.is_some_and(|(state, _)| state.is_relocated()) {
             return Ok(None);
         }
         let inbox = self.mail.read_barrier(inbox.owner()).await?.mailbox(inbox.mailbox);
@@ -133,11 +139,11 @@ impl MaildropSession {
         self.ahead = ReadAhead { since: Instant::now(), next: VecDeque::new() };
         if self.begun.is_none_or(|(last, ..)| last >= uid) {
             let message = read::message(&self.mail.store, inbox, uid)?;
-            return Ok(message.map(|row| (uid, row.body, row.size)));
+            return Ok(message.map(|row| (uid, row.blob, row.size)));
         }
         for message in read::messages(&self.mail.store, inbox, uid..=self.last)?.take(AHEAD_MAX) {
             let message = message?;
-            self.ahead.next.push_back((message.uid, message.row.body, message.row.size));
+            self.ahead.next.push_back((message.uid, message.row.blob, message.row.size));
         }
         Ok(self.ahead.take(uid))
     }
@@ -149,12 +155,12 @@ impl MaildropSession {
     pub async fn delete(&self, uids: &UidSet) -> Result<(), Error> {
         let Some(inbox) = self.inbox else { return Ok(()) };
         let all: Vec<Uid> = uids.iter().collect();
-        for part in all.chunks(WORK_MAX) {
+        for part in all.chunks(COMMAND_MESSAGES_MAX) {
             let uids = UidSet::from_runs(part.iter().map(|uid| (*uid, *uid)));
             let action = Action::Expunge { mailbox: inbox.mailbox, uids, only_deleted: false };
             let (_, answer) = self.mail.execute(inbox.owner(), action, Vec::new()).await?;
             if let Response::Refused(refusal) = answer {
-                tracing::info!(%refusal, "messages could not be deleted");
+                tracing::info!(%refusal, "POP3 deletion rejected");
             }
         }
         Ok(())

@@ -1,7 +1,6 @@
 //! Finds a node to which a session can be proxied, and checks proxied sessions on that node.
 //!
-//! All waits are bounded, so a login fails soon when no replica is available
-//! (`docs/decisions/017-sessions-handed-over.md`).
+//! All waits are bounded, so a login fails soon when no replica is available (decision 017).
 
 use crate::{Location, MailStore};
 use bytes::Bytes;
@@ -36,11 +35,11 @@ impl MailStore {
                 opened = self.try_replicas(service, now, head, deadline).await;
             }
         }
-        let outcome = if opened.is_some() { "done" } else { "failed" };
-        let labels = [("listener", listener), ("outcome", outcome)];
-        metrics::counter!("estafette_sessions_handed_over_total", &labels).increment(1);
+        let outcome = if opened.is_some() { "success" } else { "failure" };
+        let labels = [("listener", listener), ("result", outcome)];
+        metrics::counter!("estafette_proxy_sessions_total", &labels).increment(1);
         if opened.is_none() {
-            tracing::warn!(account = at.account.0, shard = %at.shard, "no node that has the shard takes the session");
+            tracing::warn!(account = at.account.0, shard = %at.shard, "cannot proxy session: no replica accepted it");
         }
         opened
     }
@@ -59,11 +58,11 @@ impl MailStore {
             }
             match timeout(within, self.peers.network().open_stream(node, service, head)).await {
                 Ok(Ok(opened)) => {
-                    tracing::debug!(%node, shard = %at.shard, "the session goes on at another node");
+                    tracing::debug!(%node, shard = %at.shard, "session proxied");
                     return Some(opened);
                 }
-                Ok(Err(error)) => tracing::info!(%node, %error, "a session was not handed over"),
-                Err(_) => tracing::info!(%node, "a session was not handed over: it took too long"),
+                Ok(Err(error)) => tracing::info!(%node, %error, "session proxy attempt failed"),
+                Err(_) => tracing::info!(%node, "session proxy attempt timed out"),
             }
         }
         None
@@ -80,11 +79,11 @@ impl MailStore {
             self.peers.directory_barrier().await.map_err(|error| error.to_string())?;
             at = self.account_ref(account);
         }
-        match self.open_account(at.ok_or("the account is not known here")?).await {
+        match self.open_account(at.ok_or("unknown account")?).await {
             Ok(Location::Local(at)) => Ok(at),
-            Ok(Location::Remote(at)) => Err(format!("this node does not have shard {}", at.shard)),
-            Ok(Location::Deleted) => Err("the account is going".to_owned()),
-            Err(error) => Err(format!("the mailboxes cannot be used now: {error}")),
+            Ok(Location::Remote(at)) => Err(format!("this node has no replica of shard {}", at.shard)),
+            Ok(Location::Deleted) => Err("the account is being deleted".to_owned()),
+            Err(error) => Err(format!("the mailboxes are unavailable: {error}")),
         }
     }
 }

@@ -1,66 +1,69 @@
-//! The queue as others use it: putting items in, looking at them, trying or removing them.
+//! The client of the mail queue: adds, lists, retries and cancels queue entries.
+//!
+//! An entry's ID is derived from the message's queue ID, so a retry in the same shard adds nothing.
+//! After an unknown outcome, no other shard is tried.
 
 use crate::{Error, Shards};
 use estafette_queue::read::{self, Counters};
 use estafette_queue::{
-    Answer, Command, Item, ItemId, ItemInfo, ItemKey, ItemPage, LocalAction, Recipient, State,
+    Command, Entry, EntryId, EntryInfo, EntryKey, EntryPage, LocalAction, Recipient, Response, State,
 };
-use estafette_raft::{Deadline, NewBody};
-use estafette_storage::{BodyHash, Read, now_ms};
+use estafette_raft::{Deadline, NewBlob};
+use estafette_storage::{BlobHash, Read, now_ms};
 use estafette_types::{AccountId, Address, BodyType, DsnNotify, DsnReturn, ReversePath, ShardId};
 use std::collections::BTreeMap;
 
-/// Recipients of one item; a message for more becomes several items.
+/// The maximum number of recipients per queue entry. Larger messages are split.
 pub const RECIPIENTS_MAX: usize = 1000;
-/// Items of one page.
+/// The maximum number of entries per page.
 pub const PAGE_MAX: usize = 1000;
 
-/// A message for other servers, or for mailboxes whose shard cannot take it now.
+/// A message to queue, for remote delivery or for a local shard that is unavailable.
 #[derive(Clone, Debug)]
-pub struct NewItem {
-    /// The identifier of the message as it was accepted.
+pub struct NewQueueEntry {
+    /// The queue ID of the accepted message.
     pub message: [u8; 16],
-    /// Which part of the message it is, from 0, where its recipients are treated differently.
+    /// The index of this variant of the message, from 0, if its recipients are handled differently.
     pub part: u32,
-    /// The shard to take it, when it can: its submitter's.
+    /// The preferred shard, which is that of the submitter.
     pub shard: Option<ShardId>,
-    /// The sender.
+    /// The envelope sender.
     pub reverse_path: ReversePath,
-    /// To whom.
+    /// The envelope recipients.
     pub recipients: Vec<NewRecipient>,
-    /// The message.
-    pub body: BodyHash,
-    /// Its bytes.
+    /// The hash of the message's blob.
+    pub blob: BlobHash,
+    /// The size of the message in bytes.
     pub size: u64,
-    /// BODY of MAIL.
+    /// The BODY parameter of MAIL (RFC 6152).
     pub body_type: BodyType,
-    /// SMTPUTF8 of MAIL.
+    /// The SMTPUTF8 parameter of MAIL (RFC 6531).
     pub smtputf8: bool,
-    /// REQUIRETLS of MAIL.
+    /// The REQUIRETLS parameter of MAIL (RFC 8689).
     pub require_tls: bool,
-    /// RET of MAIL.
+    /// The RET parameter of MAIL (RFC 3461 §4.3).
     pub dsn_return: Option<DsnReturn>,
-    /// ENVID of MAIL.
+    /// The ENVID parameter of MAIL (RFC 3461 §4.4).
     pub dsn_envelope_id: Option<String>,
-    /// Who submitted it.
+    /// The authenticated submitter, if any.
     pub submitter: Option<AccountId>,
 }
 
-/// A recipient of an item.
+/// A recipient of a queue entry.
 #[derive(Clone, Debug)]
 pub struct NewRecipient {
     /// The address.
     pub address: Address,
-    /// The account here that it leads to; `None`: it is elsewhere.
+    /// The local account of the address; `None` for a remote recipient.
     pub local: Option<AccountId>,
-    /// NOTIFY of RCPT.
+    /// The NOTIFY parameter of RCPT (RFC 3461 §4.1).
     pub notify: Option<DsnNotify>,
-    /// ORCPT of RCPT.
+    /// The ORCPT parameter of RCPT (RFC 3461 §4.2).
     pub original: Option<(String, String)>,
-    /// An alias, group or redirection here leads to it.
+    /// Whether the address comes from a local alias, group or forward.
     pub forwarded: bool,
-    /// Of one here: what to do, if it is more than to put the message into the inbox.
-    pub errand: Option<LocalAction>,
+    /// The action for a local recipient, if it is not plain delivery to INBOX.
+    pub local_action: Option<LocalAction>,
 }
 
 impl NewRecipient {
@@ -79,28 +82,30 @@ impl NewRecipient {
     }
 }
 
-impl NewItem {
-    /// Items of at most [`RECIPIENTS_MAX`] recipients, with their names.
-    fn items(mut self) -> Vec<(ItemId, Item)> {
+impl NewQueueEntry {
+    /// Splits the message into entries of at most [`RECIPIENTS_MAX`] recipients, with their IDs.
+    fn entries(mut self) -> Vec<(EntryId, Entry)> {
         let mut rest = std::mem::take(&mut self.recipients).into_iter().peekable();
-        let mut items = Vec::new();
+        let mut entries = Vec::new();
         while rest.peek().is_some() {
             let mut part: Vec<NewRecipient> = rest.by_ref().take(RECIPIENTS_MAX).collect();
-            let errands =
-                (0..).zip(&mut part).filter_map(|(place, new)| Some((place, new.errand.take()?))).collect();
+            let local_actions = (0..)
+                .zip(&mut part)
+                .filter_map(|(place, new)| Some((place, new.local_action.take()?)))
+                .collect();
             let recipients = part.into_iter().map(NewRecipient::recipient).collect();
-            let id = match (self.part, u32::try_from(items.len()).unwrap_or(u32::MAX)) {
-                (0, 0) => ItemId(self.message),
-                (0, number) => ItemId(self.message).derived("part", &[number]),
-                (part, number) => ItemId(self.message).derived("part", &[part, number]),
+            let id = match (self.part, u32::try_from(entries.len()).unwrap_or(u32::MAX)) {
+                (0, 0) => EntryId(self.message),
+                (0, number) => EntryId(self.message).derived("part", &[number]),
+                (part, number) => EntryId(self.message).derived("part", &[part, number]),
             };
-            items.push((id, Item { errands, ..self.item(recipients) }));
+            entries.push((id, Entry { local_actions, ..self.entry(recipients) }));
         }
-        items
+        entries
     }
 
-    fn item(&self, recipients: Vec<Recipient>) -> Item {
-        Item {
+    fn entry(&self, recipients: Vec<Recipient>) -> Entry {
+        Entry {
             message: self.message,
             reverse_path: self.reverse_path.clone(),
             body_type: self.body_type,
@@ -109,91 +114,100 @@ impl NewItem {
             dsn_return: self.dsn_return,
             dsn_envelope_id: self.dsn_envelope_id.clone(),
             submitter: self.submitter,
-            body: self.body,
+            body: self.blob,
             size: self.size,
             created_ms: 0,
             attempts: 0,
             next_ms: 0,
-            delay_told: false,
+            delay_dsn_sent: false,
             recipients,
-            errands: BTreeMap::new(),
+            local_actions: BTreeMap::new(),
         }
     }
 }
 
-/// Puts items into the queue, and looks after them.
+/// Adds and manages queue entries. Cloning is cheap.
 #[derive(Clone)]
 pub struct QueueClient {
     shards: Shards,
 }
 
 impl QueueClient {
-    /// For a node.
+    /// Creates a client for the queues of `shards`.
     pub fn new(shards: Shards) -> QueueClient {
         QueueClient { shards }
     }
 
-    /// Durable when it answers. A repetition with the same identifier adds nothing.
+    /// Queues a message durably. A retry with the same queue ID adds nothing.
     ///
     /// # Errors
-    /// When no shard can take it now.
-    pub async fn enqueue(&self, item: NewItem, bodies: Vec<NewBody>) -> Result<(), Error> {
-        self.enqueue_past(item, bodies, &[], self.shards.wait()).await
+    /// [`Error::NoQueue`], [`Error::NoShard`] or [`Error::Raft`] if no shard accepts it.
+    pub async fn enqueue(&self, entry: NewQueueEntry, blobs: Vec<NewBlob>) -> Result<(), Error> {
+        self.enqueue_avoiding(entry, blobs, &[], self.shards.deadline()).await
     }
 
-    /// The same; the shards of `failing` are asked last.
-    pub async fn enqueue_past(
+    /// Like [`QueueClient::enqueue`], but tries the shards in `failing` last.
+    ///
+    /// # Errors
+    /// As [`QueueClient::enqueue`].
+    pub async fn enqueue_avoiding(
         &self,
-        item: NewItem,
-        bodies: Vec<NewBody>,
+        entry: NewQueueEntry,
+        blobs: Vec<NewBlob>,
         failing: &[ShardId],
-        wait: Deadline,
+        deadline: Deadline,
     ) -> Result<(), Error> {
-        let mut shards = self.shards.everywhere();
+        let mut shards = self.shards.all_known();
         let len = shards.len().max(1);
-        let turn = usize::try_from(ItemId(item.message).spread(0)).unwrap_or(0) % len;
+        let turn = usize::try_from(EntryId(entry.message).spread(0)).unwrap_or(0) % len;
         shards.rotate_left(turn);
         shards.sort_by_key(|shard| {
-            (failing.contains(shard), Some(*shard) != item.shard, !self.shards.is_here(*shard))
+            (failing.contains(shard), Some(*shard) != entry.shard, !self.shards.is_local(*shard))
         });
-        self.enqueue_in(&shards, item, &bodies, wait).await
+        self.enqueue_in(&shards, entry, &blobs, deadline).await
     }
 
-    /// The same, in the first of these shards that takes it.
+    /// Queues a message in the first of `shards` that accepts it.
+    ///
+    /// # Errors
+    /// As [`QueueClient::enqueue`].
     pub async fn enqueue_in(
         &self,
         shards: &[ShardId],
-        item: NewItem,
-        bodies: &[NewBody],
-        wait: Deadline,
+        entry: NewQueueEntry,
+        blobs: &[NewBlob],
+        deadline: Deadline,
     ) -> Result<(), Error> {
-        for (id, mut item) in item.items() {
-            item.next_ms = now_ms();
-            let command = Command::Enqueue { id, item: Box::new(item) }.encode();
-            self.propose_to_any(shards, &command, bodies, wait).await?;
+        for (id, mut entry) in entry.entries() {
+            entry.next_ms = now_ms();
+            let command = Command::Enqueue { id, entry: Box::new(entry) }.encode();
+            let shard = self.propose_to_any(shards, &command, blobs, deadline).await?;
+            tracing::info!(queue_entry = %format_args!("{shard}-{id}"), "message queued");
         }
         Ok(())
     }
 
-    /// The first that takes it at once; when none does, a leader is waited for.
+    /// Tries each shard without waiting for an election, and then each again with waiting.
     async fn propose_to_any(
         &self,
         shards: &[ShardId],
         command: &[u8],
-        bodies: &[NewBody],
-        wait: Deadline,
-    ) -> Result<(), Error> {
+        blobs: &[NewBlob],
+        deadline: Deadline,
+    ) -> Result<ShardId, Error> {
         let mut problem = Error::NoQueue;
-        for one in [wait.for_no_leader(), wait] {
+        for one in [deadline.without_leader_wait(), deadline] {
             for shard in shards {
-                match self.propose(*shard, command, bodies, one).await {
-                    Ok(Answer::Added | Answer::Known) => return Ok(()),
+                match self.propose(*shard, command, blobs, one).await {
+                    Ok(Response::Added | Response::Known) => return Ok(*shard),
                     Ok(_) => {
-                        return Err(Error::Queue(estafette_queue::Error::Undecodable { what: "an item" }));
+                        return Err(Error::Queue(estafette_queue::Error::Undecodable {
+                            what: "a queue entry",
+                        }));
                     }
-                    // Asking another shard could make two items of one.
+                    // Trying another shard could duplicate the entry.
                     Err(error) if error.is_uncertain() || !error.is_shard_unavailable() => return Err(error),
-                    Err(error) if wait.is_over() => return Err(error),
+                    Err(error) if deadline.fallback_expired() => return Err(error),
                     Err(error) => problem = error,
                 }
             }
@@ -205,76 +219,77 @@ impl QueueClient {
         &self,
         shard: ShardId,
         command: &[u8],
-        bodies: &[NewBody],
-        wait: Deadline,
-    ) -> Result<Answer, Error> {
-        Ok(Answer::decode(&self.shards.queue(shard, command, bodies.to_vec(), wait).await?)?)
+        blobs: &[NewBlob],
+        deadline: Deadline,
+    ) -> Result<Response, Error> {
+        Ok(Response::decode(&self.shards.queue(shard, command, blobs.to_vec(), deadline).await?)?)
     }
 
-    /// Tries an item at once; false: there is no such item.
+    /// Schedules an entry for immediate delivery. Returns false if it does not exist.
     ///
     /// # Errors
-    /// When the shard cannot take the command now.
-    pub async fn retry(&self, key: ItemKey) -> Result<bool, Error> {
+    /// [`Error::Raft`] or [`Error::NoShard`] if the shard is unavailable.
+    pub async fn retry(&self, key: EntryKey) -> Result<bool, Error> {
         let command = Command::RetryNow { id: key.id }.encode();
-        Ok(self.propose(key.shard, &command, &[], self.shards.wait()).await? == Answer::Changed)
+        Ok(self.propose(key.shard, &command, &[], self.shards.deadline()).await? == Response::Changed)
     }
 
-    /// Gives an item up, with a notice to its sender or without; false: there is no such item.
+    /// Cancels an entry, optionally with a DSN to its sender. Returns false if it does not exist.
     ///
     /// # Errors
-    /// When the shard cannot take the command now.
-    pub async fn cancel(&self, key: ItemKey, notice: bool) -> Result<bool, Error> {
-        let command = Command::Remove { id: key.id, notice }.encode();
-        Ok(self.propose(key.shard, &command, &[], self.shards.wait()).await? == Answer::Changed)
+    /// [`Error::Raft`] or [`Error::NoShard`] if the shard is unavailable.
+    pub async fn cancel(&self, key: EntryKey, bounce: bool) -> Result<bool, Error> {
+        let command = Command::Remove { id: key.id, bounce }.encode();
+        Ok(self.propose(key.shard, &command, &[], self.shards.deadline()).await? == Response::Changed)
     }
 
-    /// Up to `limit` items of all shards (at most [`PAGE_MAX`]), from the one after `after`.
+    /// Lists up to `limit` entries (at most [`PAGE_MAX`]) of the local shards, starting after
+    /// `after`.
     ///
     /// # Errors
-    /// The store's; a damaged row.
+    /// [`Error::Queue`] if a row cannot be read.
     pub fn list<R: Read + ?Sized>(
         &self,
         rows: &R,
-        after: Option<ItemKey>,
+        after: Option<EntryKey>,
         limit: usize,
-    ) -> Result<ItemPage, Error> {
+    ) -> Result<EntryPage, Error> {
         let limit = limit.clamp(1, PAGE_MAX);
-        let mut page = ItemPage::default();
+        let mut page = EntryPage::default();
         for shard in self.shards.all() {
             let after = match after {
                 Some(after) if shard < after.shard => continue,
                 Some(after) if shard == after.shard => Some(after.id),
                 _ => None,
             };
-            for (id, item) in read::list(rows, shard, after, limit.saturating_sub(page.items.len()))? {
-                page.items.push(ItemInfo::new(ItemKey { shard, id }, &item));
+            for (id, entry) in read::list(rows, shard, after, limit.saturating_sub(page.entries.len()))? {
+                page.entries.push(EntryInfo::new(EntryKey { shard, id }, &entry));
             }
-            if page.items.len() >= limit {
-                page.next = page.items.last().map(|item| item.id.clone());
+            if page.entries.len() >= limit {
+                page.next = page.entries.last().map(|entry| entry.id.clone());
                 break;
             }
         }
         Ok(page)
     }
 
-    /// One item, if it is there.
+    /// Reads one entry from the local rows.
     ///
     /// # Errors
-    /// The store's; a damaged row.
-    pub fn item<R: Read + ?Sized>(&self, rows: &R, key: ItemKey) -> Result<Option<ItemInfo>, Error> {
-        Ok(read::item(rows, key.shard, key.id)?.map(|item| ItemInfo::new(key, &item)))
+    /// [`Error::Queue`] if its row cannot be read.
+    pub fn entry<R: Read + ?Sized>(&self, rows: &R, key: EntryKey) -> Result<Option<EntryInfo>, Error> {
+        Ok(read::entry(rows, key.shard, key.id)?.map(|entry| EntryInfo::new(key, &entry)))
     }
 
-    /// What is in the queues of all shards.
+    /// Sums the queue counters of the local shards.
     ///
     /// # Errors
-    /// The store's; a damaged row.
+    /// [`Error::Queue`] if a row cannot be read.
     pub fn count<R: Read + ?Sized>(&self, rows: &R) -> Result<Counters, Error> {
         let mut sum = Counters::default();
         for shard in self.shards.all() {
             let of_shard = read::counters(rows, shard)?;
-            sum.items += of_shard.items;
+            sum.entries += of_shard.entries;
             sum.recipients += of_shard.recipients;
             sum.bytes += of_shard.bytes;
         }

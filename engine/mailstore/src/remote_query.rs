@@ -1,7 +1,7 @@
-//! What is asked of shards, wherever they are: on this node by its rows, else on a node that has them.
+//! Read-only queries on any shard: from the local rows if possible, otherwise by RPC to a replica.
 //!
-//! Only what is read. Commands go to a shard's group, sessions are handed over.
-//! On the wire: a byte for the version, then postcard. A question is about one shard.
+//! Each query concerns one shard. The wire format is a version byte followed by postcard. Writes go
+//! through the shard's Raft group instead, and sessions use the session proxy.
 
 use crate::{Error, MailStore};
 use bytes::Bytes;
@@ -9,8 +9,8 @@ use estafette_mailbox::AccountRef;
 use estafette_mailbox::read::{self as mailboxes, Listed};
 use estafette_mesh::BoxFuture;
 use estafette_peers::{RequestHandler, Service};
-use estafette_queue::{Counters, ItemId, ItemInfo, ItemKey, read};
-use estafette_raft::{Lane, NodeId};
+use estafette_queue::{Counters, EntryId, EntryInfo, EntryKey, read};
+use estafette_raft::{Channel, NodeId};
 use estafette_types::{AccountId, ShardId};
 use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
@@ -19,9 +19,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 const VERSION: u8 = 1;
-/// How long one node may take to answer.
-const ANSWER_WAIT: Duration = Duration::from_secs(3);
-/// Accounts in one question.
+/// The timeout for one node's response.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(3);
+/// The maximum number of accounts per query.
 const ACCOUNTS_MAX: usize = 4096;
 
 /// A mailbox as administrators see it.
@@ -67,27 +67,27 @@ impl From<Listed> for MailboxInfo {
     }
 }
 
-/// Bytes and messages of an account.
+/// The total size in bytes and the number of an account's messages.
 pub type Usage = (u64, u64);
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 enum Query {
-    /// Of accounts.
+    /// The usage of each account.
     Usage(Vec<AccountId>),
-    /// Of an account, once the rows hold all that was told to anybody.
+    /// The mailboxes of an account, after a read barrier.
     Mailboxes(AccountId),
     QueueCount,
     QueuePage {
-        after: Option<ItemId>,
+        after: Option<EntryId>,
         limit: u32,
     },
-    QueueItem(ItemId),
+    QueueEntry(EntryId),
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct Request {
     shard: ShardId,
-    ask: Query,
+    query: Query,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -95,14 +95,14 @@ enum Response {
     Usage(Vec<Usage>),
     Mailboxes(Vec<MailboxInfo>, Usage),
     QueueCount(Counters),
-    QueuePage(Vec<ItemInfo>),
-    QueueItem(Option<ItemInfo>),
-    /// The shard is not here, or its rows cannot be read now.
-    Not,
+    QueuePage(Vec<EntryInfo>),
+    QueueEntry(Option<EntryInfo>),
+    /// The node lacks the shard or cannot read it now.
+    Unavailable,
 }
 
 impl MailStore {
-    /// Bytes and messages of accounts, in their order; `None` where nobody who has the shard answers.
+    /// Returns the usage of each account, in order; `None` where no replica responds.
     pub async fn usage(&self, accounts: &[AccountRef]) -> Vec<Option<Usage>> {
         let mut of_shard: BTreeMap<ShardId, Vec<AccountId>> = BTreeMap::new();
         for at in accounts {
@@ -110,97 +110,109 @@ impl MailStore {
         }
         let parts =
             of_shard.iter().flat_map(|(shard, all)| all.chunks(ACCOUNTS_MAX).map(|some| (*shard, some)));
-        let answers =
-            parts.map(async |(shard, some)| match self.ask(shard, Query::Usage(some.to_vec())).await {
+        let responses =
+            parts.map(async |(shard, some)| match self.query(shard, Query::Usage(some.to_vec())).await {
                 Ok(Response::Usage(usage)) => some.iter().copied().zip(usage).collect(),
                 Ok(_) => Vec::new(),
                 Err(error) => {
-                    tracing::warn!(%shard, %error, "it is not known what accounts hold");
+                    tracing::warn!(%shard, %error, "cannot read account usage");
                     Vec::new()
                 }
             });
-        let known: BTreeMap<AccountId, Usage> = join_all(answers).await.into_iter().flatten().collect();
+        let known: BTreeMap<AccountId, Usage> = join_all(responses).await.into_iter().flatten().collect();
         accounts.iter().map(|at| known.get(&at.account).copied()).collect()
     }
 
-    /// The mailboxes of an account, and what it holds.
+    /// Returns the mailboxes and the usage of an account.
+    ///
+    /// # Errors
+    /// [`Error::NoShard`] if no replica responds; as [`MailStore::read_barrier`].
     pub async fn mailboxes(&self, at: AccountRef) -> Result<(Vec<MailboxInfo>, Usage), Error> {
-        match self.ask(at.shard, Query::Mailboxes(at.account)).await? {
+        match self.query(at.shard, Query::Mailboxes(at.account)).await? {
             Response::Mailboxes(mailboxes, usage) => Ok((mailboxes, usage)),
-            _ => Err(Error::NoShard(at.shard).into()),
+            _ => Err(Error::NoShard(at.shard)),
         }
     }
 
-    /// What waits in the queue of a shard.
+    /// Returns the queue counters of a shard.
+    ///
+    /// # Errors
+    /// [`Error::NoShard`] if no replica responds; [`Error::Queue`].
     pub async fn queue_count(&self, shard: ShardId) -> Result<Counters, Error> {
-        match self.ask(shard, Query::QueueCount).await? {
+        match self.query(shard, Query::QueueCount).await? {
             Response::QueueCount(counters) => Ok(counters),
-            _ => Err(Error::NoShard(shard).into()),
+            _ => Err(Error::NoShard(shard)),
         }
     }
 
-    /// Items of the queue of a shard, from the one after `after`.
+    /// Lists up to `limit` queue entries of a shard, starting after `after`.
+    ///
+    /// # Errors
+    /// [`Error::NoShard`] if no replica responds; [`Error::Queue`].
     pub async fn queue_page(
         &self,
         shard: ShardId,
-        after: Option<ItemId>,
+        after: Option<EntryId>,
         limit: usize,
-    ) -> Result<Vec<ItemInfo>, Error> {
+    ) -> Result<Vec<EntryInfo>, Error> {
         let limit = u32::try_from(limit).unwrap_or(u32::MAX);
-        match self.ask(shard, Query::QueuePage { after, limit }).await? {
+        match self.query(shard, Query::QueuePage { after, limit }).await? {
             Response::QueuePage(items) => Ok(items),
-            _ => Err(Error::NoShard(shard).into()),
+            _ => Err(Error::NoShard(shard)),
         }
     }
 
-    /// One item of the queue.
-    pub async fn queue_item(&self, key: ItemKey) -> Result<Option<ItemInfo>, Error> {
-        match self.ask(key.shard, Query::QueueItem(key.id)).await? {
-            Response::QueueItem(item) => Ok(item),
-            _ => Err(Error::NoShard(key.shard).into()),
+    /// Returns one queue entry.
+    ///
+    /// # Errors
+    /// [`Error::NoShard`] if no replica responds; [`Error::Queue`].
+    pub async fn queue_entry(&self, key: EntryKey) -> Result<Option<EntryInfo>, Error> {
+        match self.query(key.shard, Query::QueueEntry(key.id)).await? {
+            Response::QueueEntry(item) => Ok(item),
+            _ => Err(Error::NoShard(key.shard)),
         }
     }
 
-    /// Asks this node, or the first that has the shard and answers.
-    async fn ask(&self, shard: ShardId, ask: Query) -> Result<Response, Error> {
-        let asked = Request { shard, ask };
-        if self.shards.is_here(shard) || !self.peers.is_joined() {
-            return self.answer(asked).await;
+    /// Runs a query locally, or on the first replica that responds.
+    async fn query(&self, shard: ShardId, query: Query) -> Result<Response, Error> {
+        let request = Request { shard, query };
+        if self.shards.is_local(shard) || !self.peers.is_joined() {
+            return self.respond(request).await;
         }
-        let question = encode(&asked);
+        let encoded = encode(&request);
         for node in self.peers.replicas_of(shard) {
-            let told =
-                self.peers.network().call(node, Service::ShardQuery, Lane::Entries, vec![question.clone()]);
-            let told = tokio::time::timeout(ANSWER_WAIT, told).await.ok().and_then(Result::ok);
-            match told.as_deref().and_then(decode) {
-                Some(Response::Not) | None => {}
-                Some(answer) => return Ok(answer),
+            let reply =
+                self.peers.network().call(node, Service::ShardQuery, Channel::Entries, vec![encoded.clone()]);
+            let reply = tokio::time::timeout(RESPONSE_TIMEOUT, reply).await.ok().and_then(Result::ok);
+            match reply.as_deref().and_then(decode) {
+                Some(Response::Unavailable) | None => {}
+                Some(response) => return Ok(response),
             }
         }
-        // Nobody else tells: what is here is better than nothing.
+        // No replica responded, so fall back to the incomplete local copy.
         if self.shards.is_open(shard) {
-            return self.answer(asked).await;
+            return self.respond(request).await;
         }
-        Err(Error::NoShard(shard).into())
+        Err(Error::NoShard(shard))
     }
 
-    /// Answers from the rows here.
-    async fn answer(&self, question: Request) -> Result<Response, Error> {
-        let Request { shard, ask } = question;
+    /// Runs a query on the local rows.
+    async fn respond(&self, request: Request) -> Result<Response, Error> {
+        let Request { shard, query } = request;
         if self.shards.group(shard).is_ok_and(|group| group.status().leader.is_some()) {
-            // Without a leader, what is here is told.
+            // Without a leader, the possibly stale local rows are used.
             let _ = self.shards.read_barrier(shard).await;
         }
-        if let Query::Mailboxes(account) = ask {
+        if let Query::Mailboxes(account) = query {
             let at = self.read_barrier(AccountRef { shard, account }).await?;
             if at.shard != shard {
-                return Ok(Response::Not);
+                return Ok(Response::Unavailable);
             }
         }
         let view = self.store.view();
         let work = move || -> Result<Response, Error> {
             let at = |account| AccountRef { shard, account };
-            Ok(match ask {
+            Ok(match query {
                 Query::Usage(accounts) => {
                     let usage = accounts.into_iter().map(|account| mailboxes::usage(&view, at(account)));
                     Response::Usage(usage.collect::<Result<_, _>>()?)
@@ -214,17 +226,19 @@ impl MailStore {
                 Query::QueuePage { after, limit } => {
                     let items =
                         read::list(&view, shard, after, usize::try_from(limit).unwrap_or(usize::MAX))?;
-                    let info = |(id, item)| ItemInfo::new(ItemKey { shard, id }, &item);
+                    let info = |(id, item)| EntryInfo::new(EntryKey { shard, id }, &item);
                     Response::QueuePage(items.into_iter().map(info).collect())
                 }
-                Query::QueueItem(id) => {
-                    let key = ItemKey { shard, id };
-                    Response::QueueItem(read::item(&view, shard, id)?.map(|item| ItemInfo::new(key, &item)))
+                Query::QueueEntry(id) => {
+                    let key = EntryKey { shard, id };
+                    Response::QueueEntry(
+                        read::entry(&view, shard, id)?.map(|item| EntryInfo::new(key, &item)),
+                    )
                 }
             })
         };
-        // It only fails to come back when it panicked, which has been logged.
-        tokio::task::spawn_blocking(work).await.unwrap_or(Ok(Response::Not))
+        // The task fails only by a panic, which has been logged.
+        tokio::task::spawn_blocking(work).await.unwrap_or(Ok(Response::Unavailable))
     }
 }
 
@@ -235,20 +249,20 @@ impl RequestHandler for MailStore {
 }
 
 /// Serves the query of another node.
-async fn serve(mail: &MailStore, question: &[u8]) -> Bytes {
-    let question: Option<Request> = decode(question);
-    let answer = match question.filter(|question| mail.shards.is_here(question.shard)) {
-        Some(question) => mail.answer(question).await.unwrap_or_else(|error| {
-            tracing::warn!(%error, "a question of another node cannot be answered");
-            Response::Not
+async fn serve(mail: &MailStore, request: &[u8]) -> Bytes {
+    let request: Option<Request> = decode(request);
+    let response = match request.filter(|request| mail.shards.is_local(request.shard)) {
+        Some(request) => mail.respond(request).await.unwrap_or_else(|error| {
+            tracing::warn!(%error, "remote query failed");
+            Response::Unavailable
         }),
-        None => Response::Not,
+        None => Response::Unavailable,
     };
-    encode(&answer)
+    encode(&response)
 }
 
 fn encode<T: Serialize>(value: &T) -> Bytes {
-    // Writing plain values into memory cannot fail; what is empty is no answer.
+    // Serializing to memory cannot fail, and the decoder would reject empty output.
     postcard::to_extend(value, vec![VERSION]).unwrap_or_default().into()
 }
 
@@ -262,12 +276,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn questions_are_read_as_they_were_put() {
-        let question = Request { shard: ShardId(7), ask: Query::Usage(vec![AccountId(1), AccountId(900)]) };
-        let bytes = encode(&question);
+    fn queries_round_trip() {
+        let request = Request { shard: ShardId(7), query: Query::Usage(vec![AccountId(1), AccountId(900)]) };
+        let bytes = encode(&request);
         assert_eq!(&bytes[..], [1, 7, 0, 2, 1, 0x84, 7]);
         let read: Request = decode(&bytes).unwrap();
-        assert!(matches!(read.ask, Query::Usage(accounts) if accounts == [AccountId(1), AccountId(900)]));
+        assert!(matches!(read.query, Query::Usage(accounts) if accounts == [AccountId(1), AccountId(900)]));
         assert!(decode::<Request>(&[]).is_none() && decode::<Request>(&[2, 7, 0, 0]).is_none());
     }
 }

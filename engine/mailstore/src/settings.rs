@@ -1,49 +1,54 @@
 //! The `[storage]` section of the settings.
 
-use estafette_types::{OutOfRange, check_range};
+use estafette_types::{OutOfRange, Size, TimeSpan, check_range};
 use serde::{Deserialize, Serialize};
-use std::time::Duration;
 
-/// Who has found a body by its last name may still be about to name it again: that takes no longer.
-pub(crate) const COLLECT_AFTER_SECONDS_MIN: u64 = 5;
+/// The shortest grace period. A command that has looked up a blob adds its reference within this
+/// time.
+pub(crate) const GC_GRACE_MIN: TimeSpan = TimeSpan::seconds(5);
 
-/// The database.
+/// Caches, disk space and maintenance of the store.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Settings {
-    /// Memory for what was read.
-    pub cache_bytes: usize,
-    /// Memory for the structures and envelopes of messages.
-    pub structures_cache_bytes: u64,
-    /// Memory for the UIDs of mailboxes.
-    pub uids_cache_bytes: u64,
-    /// Memory for the sizes of messages in maildrops.
-    pub maildrops_cache_bytes: u64,
-    /// With less room than this on the disk no new mail is taken (452). A half of it again is kept back from other
-    /// programs.
-    pub min_free_bytes: u64,
-    /// How long a body is kept that no message refers to any more.
-    pub collect_after_seconds: u64,
-    /// A message of this size or more is written to the disk while it comes, not gathered in memory.
-    pub stage_from_bytes: usize,
-    /// So much of all of those may be under way; past it the next are told to come again.
-    pub under_way_max_bytes: u64,
-    /// Bytes a second of all bodies that are read again and compared with their hashes; 0 for none.
-    pub scrub_bytes_per_second: u64,
+    /// The size of the RocksDB block cache.
+    pub cache_size: Size,
+    /// The size of the cache of MIME structures and envelopes.
+    pub structure_cache_size: Size,
+    /// The size of the cache of mailbox UID lists.
+    pub uid_cache_size: Size,
+    /// The size of the cache of POP3 maildrop listings.
+    pub maildrop_cache_size: Size,
+    /// The free disk space below which new mail is deferred with a 452 reply. In addition, half of
+    /// this amount is reserved in the data directory, so that mail can still be deleted after other
+    /// programs have filled the disk. Minimum: 128MiB.
+    pub min_free_space: Size,
+    /// The grace period before an unreferenced blob (the stored content of a message) is
+    /// garbage-collected. Minimum: 5s.
+    pub gc_grace: TimeSpan,
+    /// The size from which an incoming message is spooled to disk instead of buffered in memory.
+    /// Range: 256KiB to 64MiB.
+    pub spool_threshold: Size,
+    /// The maximum total size of the messages that are being spooled. Further ones get a temporary
+    /// failure. It must be at least twice `smtp.max_message_size` and `imap.max_append_size`.
+    pub max_spool_size: Size,
+    /// The amount of stored mail per second that is read in the background and verified against its
+    /// hashes. Damaged blobs are repaired from another node. 0 disables scrubbing.
+    pub scrub_rate: Size,
 }
 
 impl Default for Settings {
     fn default() -> Self {
         Settings {
-            cache_bytes: 256 * 1024 * 1024,
-            structures_cache_bytes: estafette_mailbox::STRUCTURES_BYTES,
-            uids_cache_bytes: estafette_mailbox::UID_MAPS_BYTES,
-            maildrops_cache_bytes: estafette_mailbox::MAILDROPS_BYTES,
-            min_free_bytes: 256 * 1024 * 1024,
-            collect_after_seconds: 3_600,
-            stage_from_bytes: 1024 * 1024,
-            under_way_max_bytes: 16 << 30,
-            scrub_bytes_per_second: 1 << 20,
+            cache_size: Size::mib(256),
+            structure_cache_size: Size::from_bytes(estafette_mailbox::STRUCTURES_BYTES),
+            uid_cache_size: Size::from_bytes(estafette_mailbox::UID_MAPS_BYTES),
+            maildrop_cache_size: Size::from_bytes(estafette_mailbox::MAILDROPS_BYTES),
+            min_free_space: Size::mib(256),
+            gc_grace: TimeSpan::hours(1),
+            spool_threshold: Size::mib(1),
+            max_spool_size: Size::gib(16),
+            scrub_rate: Size::mib(1),
         }
     }
 }
@@ -52,33 +57,34 @@ impl Settings {
     /// Checks the ranges of all values.
     ///
     /// # Errors
-    /// The first setting that is out of range.
+    /// [`OutOfRange`] for the first setting that is out of range.
     pub fn validate(&self) -> Result<(), OutOfRange> {
         check_range(
-            "storage.min_free_bytes",
-            self.min_free_bytes >= estafette_storage::MIN_FREE_BYTES_MIN,
-            "134217728 (128 MiB) or more: what is under way when the disk fills up needs that much",
+            "storage.min_free_space",
+            self.min_free_space.bytes() >= estafette_storage::MIN_FREE_BYTES_MIN,
+            "at least 128MiB, because writes in progress need that much when the disk fills up",
         )?;
         check_range(
-            "storage.collect_after_seconds",
-            self.collect_after_seconds >= COLLECT_AFTER_SECONDS_MIN,
-            "5 or more: what is under way may still name a body that was just let go",
+            "storage.gc_grace",
+            self.gc_grace >= GC_GRACE_MIN,
+            "at least 5s, because a write in progress may still refer to a blob that was just released",
         )?;
+        let threshold = Size::kib(256)..=Size::mib(64);
         check_range(
-            "storage.stage_from_bytes",
-            (262_144..=67_108_864).contains(&self.stage_from_bytes),
-            "262144 (256 KiB) to 67108864 (64 MiB)",
+            "storage.spool_threshold",
+            threshold.contains(&self.spool_threshold),
+            "between 256KiB and 64MiB",
         )
     }
 
-    /// The settings of the database, which may keep `open_files` files open.
+    /// Returns the settings of the database, which may keep up to `open_files` files open.
     pub fn database(&self, open_files: i32) -> estafette_storage::Settings {
         estafette_storage::Settings {
             open_files,
-            cache_bytes: self.cache_bytes,
-            min_free_bytes: self.min_free_bytes,
-            under_way_max_bytes: self.under_way_max_bytes,
-            collect_after: Duration::from_secs(self.collect_after_seconds),
+            cache_bytes: self.cache_size.as_usize(),
+            min_free_bytes: self.min_free_space.bytes(),
+            spool_max_bytes: self.max_spool_size.bytes(),
+            gc_grace: self.gc_grace.get(),
             ..estafette_storage::Settings::default()
         }
     }

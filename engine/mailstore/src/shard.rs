@@ -1,31 +1,33 @@
-//! A shard: the mailboxes of its accounts and the queue items that it owns, behind one Raft group.
+//! Shards. Each is one Raft group that holds the mailboxes of its accounts and a part of the queue.
 //!
-//! A command in the log is one byte that says for which part it is, then that part's own encoding.
+//! [`ShardMachine`] applies a shard's log, and [`Shards`] routes proposals to local and remote
+//! groups. A log entry is a tag byte that selects the mailbox or queue state machine, followed by
+//! that machine's encoding.
 
 use crate::Error;
 use bytes::Bytes;
 use estafette_mailbox::{
-    AccountRef, Action, Command, Context as MailboxContext, News, RequestId, Response, Watchers,
+    AccountRef, Action, Command, Context as MailboxContext, Notification, RequestId, Response, Watchers,
 };
 use estafette_queue as queue;
 use estafette_raft::{
-    Context, Deadline, FarGroup, Group, GroupClient, GroupRoute, Machine, MachineError, NewBody, NodeId,
-    Proposal, References, Retry, Timeouts,
+    Context, Deadline, Group, GroupClient, GroupRoute, Machine, MachineError, NewBlob, NodeId, Proposal,
+    References, RemoteGroup, Retry, Timeouts,
 };
-use estafette_storage::{BodyHash, Family, Read, Transaction};
+use estafette_storage::{BlobHash, Family, Read, Transaction};
 use estafette_types::ShardId;
 use parking_lot::RwLock;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
 
-/// The first byte of a command for mailboxes.
+/// The tag of a mailbox command.
 const MAILBOX: u8 = 1;
-/// The first byte of a command for the queue.
+/// The tag of a queue command.
 const QUEUE: u8 = 2;
-/// The first byte of several commands for mailboxes: one message for many recipients.
+/// The tag of a batch of mailbox commands, which delivers one message to many recipients.
 const MAILBOXES: u8 = 3;
-/// Commands that one entry of several may hold.
+/// The maximum number of commands in a batch.
 pub(crate) const MAILBOXES_MAX: usize = 256;
 
 /// Applies the log of one shard.
@@ -33,14 +35,15 @@ pub struct ShardMachine {
     shard: ShardId,
     watchers: Arc<Watchers>,
     wakeup: Arc<queue::Wakeup>,
-    news: Vec<News>,
+    notifications: Vec<Notification>,
     queue_changed: bool,
 }
 
 impl ShardMachine {
-    /// For one shard; `watchers` are told of what changed in mailboxes, `wakeup` of new queue items.
+    /// Creates the state machine of `shard`. It reports mailbox changes to `watchers` and queue
+    /// changes to `wakeup`.
     pub fn new(shard: ShardId, watchers: Arc<Watchers>, wakeup: Arc<queue::Wakeup>) -> ShardMachine {
-        ShardMachine { shard, watchers, wakeup, news: Vec::new(), queue_changed: false }
+        ShardMachine { shard, watchers, wakeup, notifications: Vec::new(), queue_changed: false }
     }
 
     fn mailbox(
@@ -51,14 +54,14 @@ impl ShardMachine {
     ) -> Result<Bytes, MachineError> {
         let command = Command::decode(command).map_err(|error| fatal(error.into()))?;
         let context = MailboxContext { shard: self.shard, time_ms: context.time_ms };
-        let response = estafette_mailbox::apply(&context, &command, tx, &mut self.news)
+        let response = estafette_mailbox::apply(&context, &command, tx, &mut self.notifications)
             .map_err(|error| fatal(error.into()))?;
         Ok(response.encode().into())
     }
 }
 
 fn pack(parts: &[Vec<u8>]) -> Vec<u8> {
-    // Plain bytes into memory: this cannot fail, and an empty list would be refused by the reader.
+    // Serializing to memory cannot fail, and the decoder would reject empty output.
     postcard::to_allocvec(parts).unwrap_or_default()
 }
 
@@ -79,7 +82,7 @@ fn fatal(error: Error) -> MachineError {
         Error::Queue(estafette_queue::Error::Damaged { key, .. }) => {
             MachineError::BadRow { family: Family::Queue, key: key.0 }
         }
-        _ => MachineError::Inconsistent("rows of mailboxes contradict each other"),
+        _ => MachineError::Inconsistent("mailbox rows are inconsistent"),
     }
 }
 
@@ -88,29 +91,29 @@ impl Machine for ShardMachine {
         &mut self,
         context: &Context,
         command: &[u8],
-        bodies: &[BodyHash],
+        blobs: &[BlobHash],
         tx: &mut Transaction,
     ) -> Result<Bytes, MachineError> {
         match command.split_first() {
             Some((&MAILBOX, command)) => self.mailbox(context, command, tx),
             Some((&MAILBOXES, commands)) => {
                 let commands: Vec<Vec<u8>> = unpack(commands)?;
-                let mut answers = Vec::with_capacity(commands.len());
+                let mut responses = Vec::with_capacity(commands.len());
                 for command in commands {
-                    answers.push(self.mailbox(context, &command, tx)?.to_vec());
+                    responses.push(self.mailbox(context, &command, tx)?.to_vec());
                 }
-                Ok(pack(&answers).into())
+                Ok(pack(&responses).into())
             }
             Some((&QUEUE, command)) => {
                 self.queue_changed = true;
-                queue::apply(self.shard, context, command, bodies, tx).map_err(|error| fatal(error.into()))
+                queue::apply(self.shard, context, command, blobs, tx).map_err(|error| fatal(error.into()))
             }
             other => Err(MachineError::BadCommand { version: other.map_or(0, |(part, _)| *part) }),
         }
     }
 
     fn written(&mut self) {
-        self.watchers.wake(&mut self.news);
+        self.watchers.wake(&mut self.notifications);
         if std::mem::take(&mut self.queue_changed) {
             self.wakeup.wake(self.shard);
         }
@@ -125,7 +128,7 @@ impl Machine for ShardMachine {
 
     fn references(&self) -> Option<References> {
         let shard = self.shard;
-        let walk = move |rows: &dyn Read, note: &mut dyn FnMut(BodyHash, u64)| {
+        let walk = move |rows: &dyn Read, note: &mut dyn FnMut(BlobHash, u64)| {
             estafette_mailbox::check(rows, shard, note).map_err(|error| fatal(error.into()))?;
             queue::check(rows, shard, note).map_err(|error| fatal(error.into()))?;
             Ok(())
@@ -139,9 +142,10 @@ impl Machine for ShardMachine {
     }
 }
 
-/// The groups of all shards; a cheap handle.
+/// The routing table of all shards. Cloning is cheap.
 ///
-/// A shard is here, or elsewhere, or learned: opened here, and read elsewhere until its rows are whole.
+/// A shard is local, remote, or a learner. A learner is open on this node, but is read remotely
+/// until it has caught up.
 #[derive(Clone, Default)]
 pub struct Shards {
     known: Arc<RwLock<Known>>,
@@ -150,160 +154,164 @@ pub struct Shards {
 
 #[derive(Default)]
 struct Known {
-    here: BTreeMap<ShardId, GroupClient>,
+    local: BTreeMap<ShardId, GroupClient>,
     learned: BTreeMap<ShardId, Group>,
-    far: BTreeMap<ShardId, FarGroup>,
+    remote: BTreeMap<ShardId, RemoteGroup>,
 }
 
 impl Shards {
-    /// None yet; so long is waited for those that come.
+    /// Creates an empty table. `timeouts` applies to all groups that are added.
     pub fn new(timeouts: Timeouts) -> Shards {
         Shards { known: Arc::default(), timeouts }
     }
 
-    /// Adds the group of a shard.
+    /// Registers the local group of a shard.
     pub fn insert(&self, shard: ShardId, group: Group) {
         self.put(shard, GroupClient::new(group, self.timeouts));
     }
 
-    /// Adds a shard by the way to its group.
-    pub fn put(&self, shard: ShardId, reach: GroupClient) {
+    /// Registers a shard as local, with the client of its group.
+    pub fn put(&self, shard: ShardId, client: GroupClient) {
         let mut known = self.known.write();
         known.learned.remove(&shard);
-        known.here.insert(shard, reach);
+        known.local.insert(shard, client);
     }
 
-    /// Adds the group of a shard of which this node has not all yet.
+    /// Registers a shard for which this node is a learner that has not caught up.
     pub fn learn(&self, shard: ShardId, group: Group) {
         self.known.write().learned.insert(shard, group);
     }
 
-    /// The groups that are learned.
+    /// The groups that are still catching up.
     pub fn learned(&self) -> Vec<(ShardId, Group)> {
         self.known.read().learned.iter().map(|(shard, group)| (*shard, group.clone())).collect()
     }
 
-    /// Says who has a shard: it is used there while it is not here. `far` makes the way when there is none yet.
-    pub fn is_at(&self, shard: ShardId, nodes: &[NodeId], far: impl FnOnce() -> FarGroup) {
-        self.known.write().far.entry(shard).or_insert_with(far).is_at(nodes);
+    /// Sets the replicas to use while the shard is not local. `remote` creates the client on first
+    /// use.
+    pub fn set_replicas(&self, shard: ShardId, nodes: &[NodeId], remote: impl FnOnce() -> RemoteGroup) {
+        self.known.write().remote.entry(shard).or_insert_with(remote).set_replicas(nodes);
     }
 
-    /// Takes the group of a shard out: it is elsewhere now.
+    /// Unregisters the local group of a shard.
     pub fn remove(&self, shard: ShardId) {
         let mut known = self.known.write();
-        known.here.remove(&shard);
+        known.local.remove(&shard);
         known.learned.remove(&shard);
     }
 
-    /// True if this node has the rows of a shard.
-    pub fn is_here(&self, shard: ShardId) -> bool {
-        self.known.read().here.contains_key(&shard)
+    /// Whether this node has a usable replica of the shard.
+    pub fn is_local(&self, shard: ShardId) -> bool {
+        self.known.read().local.contains_key(&shard)
     }
 
-    /// True if this node has a part in the group of a shard.
+    /// Whether this node runs the shard's group, even if it has not caught up.
     pub fn is_open(&self, shard: ShardId) -> bool {
         let known = self.known.read();
-        known.here.contains_key(&shard) || known.learned.contains_key(&shard)
+        known.local.contains_key(&shard) || known.learned.contains_key(&shard)
     }
 
-    /// The shards that this node has.
+    /// The local shards.
     pub fn all(&self) -> Vec<ShardId> {
-        self.known.read().here.keys().copied().collect()
+        self.known.read().local.keys().copied().collect()
     }
 
-    /// Those and all others of which it is known where they are.
-    pub(crate) fn everywhere(&self) -> Vec<ShardId> {
+    /// The local shards and the remote shards whose replicas are known.
+    pub(crate) fn all_known(&self) -> Vec<ShardId> {
         let known = self.known.read();
-        let all: BTreeSet<ShardId> = known.here.keys().chain(known.far.keys()).copied().collect();
+        let all: BTreeSet<ShardId> = known.local.keys().chain(known.remote.keys()).copied().collect();
         all.into_iter().collect()
     }
 
-    /// The way to the group of a shard that this node has.
+    /// Returns the client of a local shard.
     ///
     /// # Errors
-    /// [`Error::NoShard`].
-    pub fn reach(&self, shard: ShardId) -> Result<GroupClient, Error> {
-        self.known.read().here.get(&shard).cloned().ok_or(Error::NoShard(shard))
+    /// [`Error::NoShard`] if the shard is not local.
+    pub fn client(&self, shard: ShardId) -> Result<GroupClient, Error> {
+        self.known.read().local.get(&shard).cloned().ok_or(Error::NoShard(shard))
     }
 
-    /// The way to the group of a shard, wherever it is.
-    fn way(&self, shard: ShardId) -> Result<GroupRoute, Error> {
+    /// Returns the route to a local or remote shard.
+    fn route(&self, shard: ShardId) -> Result<GroupRoute, Error> {
         let known = self.known.read();
-        match (known.here.get(&shard), known.far.get(&shard)) {
-            (Some(reach), _) => Ok(GroupRoute::Local(reach.clone())),
+        match (known.local.get(&shard), known.remote.get(&shard)) {
+            (Some(client), _) => Ok(GroupRoute::Local(client.clone())),
             (None, Some(group)) => Ok(GroupRoute::Remote(group.clone())),
             (None, None) => Err(Error::NoShard(shard)),
         }
     }
 
-    /// The group of a shard that this node has.
+    /// Returns the Raft group of a local shard.
     ///
     /// # Errors
-    /// [`Error::NoShard`].
+    /// [`Error::NoShard`] if the shard is not local.
     pub fn group(&self, shard: ShardId) -> Result<Group, Error> {
-        self.reach(shard).map(|reach| reach.group().clone())
+        self.client(shard).map(|client| client.group().clone())
     }
 
-    /// How long something that begins now may wait, of however many proposals it is made.
-    pub fn wait(&self) -> Deadline {
+    /// Returns the deadline for an operation that starts now, covering all of its proposals.
+    pub fn deadline(&self) -> Deadline {
         self.timeouts.from_now()
     }
 
-    /// The same for what begins in a shard.
-    pub(crate) fn wait_in(&self, shard: ShardId) -> Deadline {
-        self.reach(shard).map_or_else(|_| self.wait(), |reach| reach.deadline())
+    /// Returns the deadline for an operation in one shard.
+    pub(crate) fn deadline_in(&self, shard: ShardId) -> Deadline {
+        self.client(shard).map_or_else(|_| self.deadline(), |client| client.deadline())
     }
 
-    /// Waits until the rows of a shard here hold all that was told to anybody when it was called.
+    /// Waits until the local rows of a shard contain every write acknowledged before the call
+    /// (ReadIndex).
     ///
     /// # Errors
     /// [`Error::NoShard`]; as [`GroupClient::read_barrier`].
     pub async fn read_barrier(&self, shard: ShardId) -> Result<(), Error> {
-        Ok(self.reach(shard)?.read_barrier().await?)
+        Ok(self.client(shard)?.read_barrier().await?)
     }
 
-    /// Carries out a command on the mailboxes of an account: durable and applied here when it answers. What would be
-    /// done twice if it were repeated is named, where an answer can be lost on its way from another node.
+    /// Executes a mailbox command. On return it is durable and applied on this node. A
+    /// non-idempotent command gets a request ID if its response could be lost between nodes.
     ///
     /// # Errors
-    /// When the group cannot take it, or it is not known whether it did ([`Error::is_uncertain`]). What the command
-    /// did wrong is a [`Response::Refused`].
+    /// [`Error::Raft`] if the group is unavailable or the outcome is unknown
+    /// ([`Error::is_uncertain`]); [`Error::NoShard`]. An invalid command is a
+    /// [`Response::Refused`].
     pub async fn mailbox(
         &self,
         at: AccountRef,
         action: Action,
-        bodies: Vec<NewBody>,
+        blobs: Vec<NewBlob>,
     ) -> Result<Response, Error> {
         let command = self.command(at, action)?;
-        self.carry_out(at.shard, &command, bodies, self.wait_in(at.shard)).await
+        self.execute(at.shard, &command, blobs, self.deadline_in(at.shard)).await
     }
 
-    /// A command, with a name where it needs one.
+    /// Builds a command, with a request ID if it needs one.
     pub(crate) fn command(&self, at: AccountRef, action: Action) -> Result<Command, Error> {
         let mut command = Command::new(at.account, action);
-        if self.way(at.shard)?.is_shared() && !command.action.is_harmless_again() {
+        if self.route(at.shard)?.is_shared() && !command.action.is_idempotent() {
             command.request = random().ok();
         }
         Ok(command)
     }
 
-    pub(crate) async fn carry_out(
+    pub(crate) async fn execute(
         &self,
         shard: ShardId,
         command: &Command,
-        bodies: Vec<NewBody>,
-        wait: Deadline,
+        blobs: Vec<NewBlob>,
+        deadline: Deadline,
     ) -> Result<Response, Error> {
-        let retry = match command.request.is_some() || command.action.is_harmless_again() {
+        let retry = match command.request.is_some() || command.action.is_idempotent() {
             true => Retry::Idempotent,
             false => Retry::NotIdempotent,
         };
-        let proposal = proposal(MAILBOX, &command.encode(), bodies);
-        Ok(Response::decode(&self.propose(shard, proposal, retry, wait).await?)?)
+        let proposal = proposal(MAILBOX, &command.encode(), blobs);
+        Ok(Response::decode(&self.propose(shard, proposal, retry, deadline).await?)?)
     }
 
-    /// Carries out several deliveries that share the bodies, in one entry of the log; one answer for each. Durable and
-    /// applied at the leader when it answers: who delivers does not read.
+    /// Executes deliveries that share their blobs, batched into log entries, and returns one
+    /// response each. On return they are durable and applied on the leader, but not necessarily on
+    /// this node.
     ///
     /// # Errors
     /// As [`Shards::mailbox`].
@@ -311,33 +319,36 @@ impl Shards {
         &self,
         shard: ShardId,
         commands: Vec<Command>,
-        bodies: Vec<NewBody>,
-        wait: Deadline,
+        blobs: Vec<NewBlob>,
+        deadline: Deadline,
     ) -> Result<Vec<Response>, Error> {
-        let mut answers = Vec::with_capacity(commands.len());
+        let mut responses = Vec::with_capacity(commands.len());
         for part in commands.chunks(MAILBOXES_MAX) {
             let encoded: Vec<Vec<u8>> = part.iter().map(Command::encode).collect();
-            let proposal = proposal(MAILBOXES, &pack(&encoded), bodies.clone());
-            let answer = self.propose(shard, proposal, Retry::Idempotent, wait.until_done()).await?;
-            let parts = unpack(&answer)
-                .map_err(|_| Error::Queue(estafette_queue::Error::Undecodable { what: "an answer" }))?;
+            let proposal = proposal(MAILBOXES, &pack(&encoded), blobs.clone());
+            let response = self.propose(shard, proposal, Retry::Idempotent, deadline.until_done()).await?;
+            let parts = unpack(&response)
+                .map_err(|_| Error::Queue(estafette_queue::Error::Undecodable { what: "a response" }))?;
             for part in parts {
-                answers.push(Response::decode(&part)?);
+                responses.push(Response::decode(&part)?);
             }
         }
-        Ok(answers)
+        Ok(responses)
     }
 
-    /// Carries out an encoded command on the queue of a shard. All of them change nothing the second time.
+    /// Executes an encoded queue command. All queue commands are idempotent.
+    ///
+    /// # Errors
+    /// As [`Shards::mailbox`].
     pub async fn queue(
         &self,
         shard: ShardId,
         command: &[u8],
-        bodies: Vec<NewBody>,
-        wait: Deadline,
+        blobs: Vec<NewBlob>,
+        deadline: Deadline,
     ) -> Result<Bytes, Error> {
-        let proposal = proposal(QUEUE, command, bodies);
-        self.propose(shard, proposal, Retry::Idempotent, wait).await
+        let proposal = proposal(QUEUE, command, blobs);
+        self.propose(shard, proposal, Retry::Idempotent, deadline).await
     }
 
     async fn propose(
@@ -345,15 +356,15 @@ impl Shards {
         shard: ShardId,
         proposal: Proposal,
         retry: Retry,
-        wait: Deadline,
+        deadline: Deadline,
     ) -> Result<Bytes, Error> {
-        let way = self.way(shard)?;
-        let is_here = matches!(way, GroupRoute::Local(_));
-        match way.propose_within(proposal.clone(), retry, wait).await {
-            // It has left this node under way.
-            Err(error) if is_here && !self.is_here(shard) && may_repeat(&error, retry) => {
+        let route = self.route(shard)?;
+        let is_local = matches!(route, GroupRoute::Local(_));
+        match route.propose_within(proposal.clone(), retry, deadline).await {
+            // The shard left this node during the proposal.
+            Err(error) if is_local && !self.is_local(shard) && may_repeat(&error, retry) => {
                 let first = Error::from(error);
-                let again = async { Ok(self.way(shard)?.propose_within(proposal, retry, wait).await?) };
+                let again = async { Ok(self.route(shard)?.propose_within(proposal, retry, deadline).await?) };
                 // A rejection of the second attempt says nothing about the outcome of the first.
                 again.await.map_err(|second| if first.is_uncertain() { first } else { second })
             }
@@ -362,7 +373,7 @@ impl Shards {
     }
 }
 
-/// Whether something may be proposed once more after an error.
+/// Whether a proposal may be retried after this error.
 fn may_repeat(error: &estafette_raft::Error, retry: Retry) -> bool {
     use estafette_raft::Error::{Interrupted, NotLeader, Unavailable};
     match error {
@@ -377,11 +388,11 @@ fn random() -> Result<RequestId, getrandom::Error> {
     getrandom::fill(&mut id).map(|()| RequestId(id))
 }
 
-fn proposal(part: u8, command: &[u8], bodies: Vec<NewBody>) -> Proposal {
+fn proposal(part: u8, command: &[u8], blobs: Vec<NewBlob>) -> Proposal {
     let mut bytes = Vec::with_capacity(1 + command.len());
     bytes.push(part);
     bytes.extend_from_slice(command);
-    Proposal { command: bytes.into(), bodies }
+    Proposal { command: bytes.into(), blobs }
 }
 
 #[cfg(test)]
@@ -393,7 +404,7 @@ mod tests {
     use futures_util::future::BoxFuture;
     use std::time::Duration;
 
-    /// What lies in logs: never change these bytes.
+    /// These bytes exist in Raft logs: never change them.
     #[test]
     fn commands_of_version_1() {
         assert_eq!((MAILBOX, QUEUE, MAILBOXES), (1, 2, 3));
@@ -433,7 +444,7 @@ mod tests {
         let timeouts =
             Timeouts { leader: Duration::ZERO, outcome: Duration::from_millis(200), ..Timeouts::default() };
         let shards = Shards::new(timeouts);
-        shards.is_at(SHARD, &[], || node.far(group.id()));
+        shards.set_replicas(SHARD, &[], || node.remote(group.id()));
         shards.put(SHARD, GroupClient::new(group, timeouts).with_faults(Arc::new(Departure(shards.clone()))));
         let at = AccountRef { shard: SHARD, account: AccountId(1) };
         let error = shards.mailbox(at, Action::Ensure, Vec::new()).await.unwrap_err();

@@ -1,53 +1,52 @@
-//! A large message on its way in: it goes into the store while it comes, so that no more than a part of it lies in memory.
+//! Spools a large incoming message to the store, so that only a part of it is in memory.
 //!
-//! Each part is looked at while it is in the processor's cache: it is scanned for the structure, copied into a chunk, and
-//! the chunk hashed and written. What is dropped before the message is proposed leaves nothing behind (`storage`'s
-//! `Staging`).
+//! Each piece is parsed for its MIME structure, copied, hashed and written in one pass, while it is
+//! in the CPU cache. A spool that is dropped before its message is proposed leaves nothing behind.
 //!
-//! Must not: know of envelopes, or run on the thread of a session, for it writes to the disk.
+//! The methods write to disk, so they must not run on a session thread.
 
 use crate::Error;
 use bytes::Bytes;
 use estafette_mailbox::Structures;
 use estafette_mime::Scanner;
-use estafette_raft::NewBody;
-use estafette_storage::{Staging, Store};
+use estafette_raft::NewBlob;
+use estafette_storage::{SpoolWriter, Store};
 
 /// A message that is being written into the store.
 #[derive(Debug)]
 pub struct Spool {
-    staging: Staging,
+    writer: SpoolWriter,
     scanner: Scanner,
 }
 
 impl Spool {
-    /// Nothing of it yet.
+    /// Creates an empty spool.
     ///
     /// # Errors
-    /// [`estafette_storage::Error::Random`].
+    /// [`estafette_storage::Error::Random`] if no spool ID can be generated.
     pub fn new(store: &Store) -> Result<Spool, Error> {
-        Ok(Spool { staging: store.stage()?, scanner: Scanner::new() })
+        Ok(Spool { writer: store.spool()?, scanner: Scanner::new() })
     }
 
-    /// Takes what comes next. Blocks.
+    /// Appends the next pieces of the message. This call blocks.
     ///
     /// # Errors
-    /// [`Error::is_disk_full`], and other errors of the store.
+    /// [`Error::Storage`] if the write fails; see [`Error::is_disk_full`].
     pub fn push(&mut self, pieces: &[Bytes]) -> Result<(), Error> {
         for piece in pieces {
             self.scanner.feed(piece);
-            self.staging.push(piece)?;
+            self.writer.push(piece)?;
         }
         Ok(())
     }
 
-    /// The whole message, to be proposed, with its structure. Blocks.
+    /// Returns the finished blob with its MIME structure, ready to be proposed. This call blocks.
     ///
     /// # Errors
     /// As [`Spool::push`].
-    pub fn finish(self) -> Result<NewBody, Error> {
+    pub fn finish(self) -> Result<NewBlob, Error> {
         let structure = Structures::row(&self.scanner.finish());
-        Ok(self.staging.finish()?.with_structure(structure))
+        Ok(self.writer.finish()?.with_structure(structure))
     }
 }
 
@@ -64,18 +63,18 @@ mod tests {
         let store = Store::open(dir.path(), Settings::default()).unwrap();
         let text = format!("Subject: large\r\n\r\n{}", "0123456789abcdef\r\n".repeat(CHUNK_BYTES / 8));
         let pieces: Vec<Bytes> = text.as_bytes().chunks(100_000).map(Bytes::copy_from_slice).collect();
-        let mut intake = Spool::new(&store).unwrap();
-        pieces.chunks(2).for_each(|part| intake.push(part).unwrap());
-        let body = intake.finish().unwrap();
-        let hash = body.hash();
+        let mut spool = Spool::new(&store).unwrap();
+        pieces.chunks(2).for_each(|part| spool.push(part).unwrap());
+        let blob = spool.finish().unwrap();
+        let hash = blob.hash();
         let mut batch = Batch::new();
-        batch.hold_body(hash, b"log");
-        batch.bring_body(body);
+        batch.hold_blob(hash, b"log");
+        batch.add_blob(blob);
         let (done, wait) = mpsc::channel();
         store.commit(batch, Vec::new(), move |result| done.send(result).unwrap());
         wait.recv().unwrap().unwrap();
-        assert_eq!(store.body(&hash).unwrap().unwrap().all().unwrap().concat(), text.as_bytes());
-        // The structure is there without the body: nobody has to read it for that.
+        assert_eq!(store.blob(&hash).unwrap().unwrap().all().unwrap().concat(), text.as_bytes());
+        // The structure can be read without the blob.
         let structures = Structures::default();
         let mut batch = Batch::new();
         batch.delete_range(estafette_storage::Family::Blob, Vec::new()..Vec::new());

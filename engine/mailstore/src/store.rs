@@ -9,8 +9,8 @@ use estafette_mailbox::{
 };
 use estafette_peers::{Peers, Service};
 use estafette_queue::Wakeup;
-use estafette_raft::{NewBody, Timeouts};
-use estafette_storage::{BodyHash, Health, Store};
+use estafette_raft::{NewBlob, Timeouts};
+use estafette_storage::{BlobHash, Health, Store};
 use estafette_types::{AccountId, ShardId, UidSet};
 use std::sync::{Arc, OnceLock, Weak};
 
@@ -28,7 +28,7 @@ pub struct MailStore {
     feedback: OnceLock<Weak<dyn FeedbackObserver>>,
 }
 
-/// Hears of user actions that may be spam or ham reports. Its methods must not block.
+/// Observes user actions that may be spam or ham reports. Its methods must not block.
 pub trait FeedbackObserver: Send + Sync {
     /// Messages were moved or copied; `uids` are their UIDs in `to`.
     fn moved(self: Arc<Self>, from: MailboxRef, to: MailboxRef, uids: &UidSet);
@@ -57,7 +57,7 @@ pub enum Location {
 /// One message of [`MailStore::import`].
 #[derive(Clone, Debug)]
 pub struct ImportedMessage {
-    /// The account remembers this id for ever, which makes the import idempotent.
+    /// The idempotency key of the message. It never expires.
     pub id: DeliveryId,
     /// Its flags and keywords.
     pub flags: Flags,
@@ -78,9 +78,9 @@ impl MailStore {
             peers,
             shards,
             watchers: Arc::default(),
-            uid_maps: UidMaps::new(settings.uids_cache_bytes),
-            maildrops: Maildrops::new(settings.maildrops_cache_bytes),
-            structures: Structures::new(settings.structures_cache_bytes),
+            uid_maps: UidMaps::new(settings.uid_cache_size.bytes()),
+            maildrops: Maildrops::new(settings.maildrop_cache_size.bytes()),
+            structures: Structures::new(settings.structure_cache_size.bytes()),
             wakeup: Arc::default(),
             feedback: OnceLock::new(),
         });
@@ -108,7 +108,7 @@ impl MailStore {
         &self.shards
     }
 
-    /// Finds accounts, also while they migrate.
+    /// Finds the shard of an account, following migrations.
     pub fn locator(&self) -> &AccountLocator {
         &self.locator
     }
@@ -151,7 +151,7 @@ impl MailStore {
     /// returns the account's current shard.
     ///
     /// # Errors
-    /// [`Error::Raft`] without a quorum, [`Error::NoShard`] if the shard is not local, [`Error::Moving`].
+    /// [`Error::Raft`] without a quorum, [`Error::NoShard`] if the shard is not local, [`Error::Migrating`].
     pub async fn read_barrier(&self, at: AccountRef) -> Result<AccountRef, Error> {
         self.peers.require_quorum()?;
         Box::pin(self.locator.read_barrier(at)).await
@@ -161,12 +161,12 @@ impl MailStore {
     /// command is a [`Response::Refused`], not an error.
     ///
     /// # Errors
-    /// [`Error::Raft`] (see [`Error::is_uncertain`]), [`Error::NoShard`], [`Error::Moving`].
+    /// [`Error::Raft`] (see [`Error::is_uncertain`]), [`Error::NoShard`], [`Error::Migrating`].
     pub async fn execute(
         &self,
         at: AccountRef,
         action: Action,
-        blobs: Vec<NewBody>,
+        blobs: Vec<NewBlob>,
     ) -> Result<(AccountRef, Response), Error> {
         self.peers.require_quorum()?;
         Box::pin(self.locator.mailbox(at, action, blobs)).await
@@ -182,14 +182,14 @@ impl MailStore {
         name: MailboxName,
         messages: Vec<ImportedMessage>,
     ) -> Result<Vec<Imported>, Error> {
-        let mut blobs: Vec<NewBody> = Vec::with_capacity(messages.len());
+        let mut blobs: Vec<NewBlob> = Vec::with_capacity(messages.len());
         let mut list = Vec::with_capacity(messages.len());
         for ImportedMessage { id, flags, date_ms, body } in messages {
             let (size, chunks) = (body.len() as u64, vec![body]);
-            let hash = BodyHash::of(&chunks);
-            list.push((id, NewMessage { flags, internal_date_ms: date_ms, size, body: hash }));
+            let hash = BlobHash::of(&chunks);
+            list.push((id, NewMessage { flags, internal_date_ms: date_ms, size, blob: hash }));
             if !blobs.iter().any(|known| known.hash() == hash) {
-                blobs.push(NewBody::named(hash, chunks));
+                blobs.push(NewBlob::with_hash(hash, chunks));
             }
         }
         let action = Action::Import { name, messages: list, quota: self.quota(at.account) };
@@ -226,7 +226,7 @@ impl MailStore {
         }
         match self.execute(at, Action::Ensure, Vec::new()).await? {
             (at, Response::Refused(refusal)) => {
-                tracing::warn!(%refusal, account = at.account.0, "a login to an account that is going");
+                tracing::warn!(%refusal, account = at.account.0, "login to an account that is being deleted");
                 Ok(Location::Deleted)
             }
             (at, _) => Ok(Location::Local(at)),
@@ -243,7 +243,7 @@ impl MailStore {
     fn serves(&self, shard: ShardId) -> bool {
         let is_placed =
             || self.directory().read().placement(shard).contains(&self.peers.id()) || !self.peers.is_joined();
-        self.shards.is_here(shard) && is_placed()
+        self.shards.is_local(shard) && is_placed()
     }
 
     /// Stops serving a shard, and wakes the sessions that watch its mailboxes.
@@ -254,7 +254,8 @@ impl MailStore {
 
     /// Wakes the sessions that watch accounts which other nodes serve now; they would wait for ever.
     pub fn notify_remote_watchers(&self) {
-        self.watchers.tell_gone(|account| self.account_ref(account).is_some_and(|at| !self.serves(at.shard)));
+        self.watchers
+            .notify_gone(|account| self.account_ref(account).is_some_and(|at| !self.serves(at.shard)));
     }
 
     /// The number of watched mailboxes.
@@ -267,12 +268,12 @@ impl MailStore {
         estafette_storage::record_metrics(&self.store);
         let caches = [
             ("structures", self.structures.bytes()),
-            ("uids", self.uid_maps.bytes()),
+            ("uid_maps", self.uid_maps.bytes()),
             ("maildrops", self.maildrops.bytes()),
         ];
         for (kind, bytes) in caches {
-            metrics::gauge!("estafette_cache_bytes", "kind" => kind).set(bytes as f64);
+            metrics::gauge!("estafette_cache_bytes", "cache" => kind).set(bytes as f64);
         }
-        metrics::gauge!("estafette_watches").set(self.watch_count() as f64);
+        metrics::gauge!("estafette_mailbox_watches").set(self.watch_count() as f64);
     }
 }

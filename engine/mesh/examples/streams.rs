@@ -1,12 +1,13 @@
-//! What streams cost: how fast they are opened, what idle ones take of memory, and what one carries. Both ends are in
-//! this process.
+//! Measures streams: the rate at which they open, the memory of an idle stream, and throughput.
+//! Both ends run in this process.
 //!
-//!     cargo run --release -p estafette-mesh --example streams [count]
+//! `cargo run --release -p estafette-mesh --example streams [count]`
 #![allow(clippy::unwrap_used, clippy::print_stdout, missing_docs)]
 
 use bytes::Bytes;
 use estafette_mesh::{
-    Authority, BoxFuture, ClusterId, Identity, Lane, Mesh, NodeKey, NodeName, Serve, Settings, Stream, Taken,
+    AcceptedStream, Authority, BoxFuture, Channel, ClusterId, Identity, Mesh, NodeKey, NodeName, Serve,
+    Settings, Stream,
 };
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -17,27 +18,27 @@ use tokio::net::TcpListener;
 
 const CARRIED_BYTES: usize = 1 << 30;
 
-/// Reads all that comes.
+/// Reads and discards all input.
 struct Sink;
 
 impl Serve for Sink {
-    fn serve(&self, _: NodeName, _: Lane, request: Bytes) -> BoxFuture<'static, Vec<Bytes>> {
+    fn serve(&self, _: NodeName, _: Channel, request: Bytes) -> BoxFuture<'static, Vec<Bytes>> {
         Box::pin(async move { vec![request] })
     }
 
     fn join(&self, _: SocketAddr, _: Bytes) -> BoxFuture<'static, Result<Bytes, String>> {
-        Box::pin(async { Err("nobody joins".to_owned()) })
+        Box::pin(async { Err("joining is not supported".to_owned()) })
     }
 
-    fn stream(&self, _: NodeName, _: Bytes) -> BoxFuture<'static, Result<Taken, String>> {
+    fn stream(&self, _: NodeName, _: Bytes) -> BoxFuture<'static, Result<AcceptedStream, String>> {
         let hold = |mut stream: Stream| -> BoxFuture<'static, ()> {
             Box::pin(async move {
                 while matches!(stream.read(&mut [0; 16 * 1024]).await, Ok(1..)) {}
-                // The other side may have gone.
+                // The peer may have disconnected.
                 _ = stream.shutdown().await;
             })
         };
-        Box::pin(async move { Ok(Taken { answer: Bytes::new(), hold: Box::new(hold) }) })
+        Box::pin(async move { Ok(AcceptedStream { response: Bytes::new(), hold: Box::new(hold) }) })
     }
 }
 
@@ -53,7 +54,7 @@ async fn node(authority: &Authority, name: NodeName) -> Mesh {
     Mesh::start(identity, listener, settings, Arc::new(Sink)).await.unwrap()
 }
 
-/// Memory of this process in KiB.
+/// Returns the resident memory of this process in KiB.
 fn resident_kib() -> u64 {
     let status = std::fs::read_to_string("/proc/self/status").unwrap();
     let line = status.lines().find(|line| line.starts_with("VmRSS:")).unwrap();

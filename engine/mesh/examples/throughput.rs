@@ -1,13 +1,14 @@
-//! Calls a second and CPU time for each, of requests of 4 KiB answered by as much, between two nodes over loopback.
+//! Measures calls per second and CPU time per call between two nodes on loopback. Each response
+//! echoes its request.
 //!
-//! Both nodes run in this process, so the CPU time is that of both sides together, TLS and the kernel included.
-//! Arguments: bytes of a request (4096), seconds for each line (3).
+//! Both nodes run in this process, so the CPU time covers both sides, including TLS and the kernel.
+//! Arguments: the request size in bytes (default 4096) and the seconds per measurement (default 3).
 
 #![allow(clippy::print_stdout)]
 
 use bytes::Bytes;
 use estafette_mesh::{
-    Authority, BoxFuture, ClusterId, Error, Identity, Lane, Mesh, NodeKey, NodeName, Serve, Settings,
+    Authority, BoxFuture, Channel, ClusterId, Error, Identity, Mesh, NodeKey, NodeName, Serve, Settings,
 };
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -19,12 +20,12 @@ use tokio::task::JoinSet;
 struct Echo;
 
 impl Serve for Echo {
-    fn serve(&self, _: NodeName, _: Lane, request: Bytes) -> BoxFuture<'static, Vec<Bytes>> {
+    fn serve(&self, _: NodeName, _: Channel, request: Bytes) -> BoxFuture<'static, Vec<Bytes>> {
         Box::pin(async move { vec![request] })
     }
 
     fn join(&self, _: SocketAddr, _: Bytes) -> BoxFuture<'static, Result<Bytes, String>> {
-        Box::pin(async { Err("nobody joins a benchmark".to_owned()) })
+        Box::pin(async { Err("joining is not supported".to_owned()) })
     }
 }
 
@@ -37,10 +38,11 @@ async fn node(authority: &Authority, number: u64) -> Result<Mesh, Box<dyn std::e
     Ok(Mesh::start(identity, listener, Settings::default(), Arc::new(Echo)).await?)
 }
 
-/// CPU time of this process so far, of user and kernel.
+/// Returns the user and system CPU time of this process.
 fn cpu() -> Duration {
     let stat = std::fs::read_to_string("/proc/self/stat").unwrap_or_default();
-    // Behind the name, which may hold anything, the times are the 12th and 13th; in hundredths of a second.
+    // The process name may contain any character. The times are the 12th and 13th fields after it,
+    // in hundredths of a second.
     let rest = stat.rsplit_once(')').map_or("", |(_, rest)| rest);
     let ticks: u64 = rest.split_whitespace().skip(11).take(2).filter_map(|t| t.parse::<u64>().ok()).sum();
     Duration::from_millis(ticks * 10)
@@ -58,16 +60,16 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
         peers.into_iter().map(|(name, address)| (name, address.to_string())).collect();
     one.set_peers(peers.clone());
     two.set_peers(peers);
-    println!("{:>10} {:>10} {:>10} {:>12} {:>10}", "under way", "calls/s", "MiB/s", "CPU us/call", "mean us");
-    for under_way in [1u32, 16, 256] {
+    println!("{:>10} {:>10} {:>10} {:>12} {:>10}", "in flight", "calls/s", "MiB/s", "CPU us/call", "mean us");
+    for in_flight in [1u32, 16, 256] {
         let (began, cpu_before) = (Instant::now(), cpu());
         let mut callers = JoinSet::new();
-        for _ in 0..under_way {
+        for _ in 0..in_flight {
             let (mesh, body) = (one.clone(), Bytes::from(vec![7; bytes]));
             callers.spawn(async move {
                 let mut calls = 0u32;
                 while began.elapsed() < lasts {
-                    mesh.call(NodeName(2), Lane::Entries, vec![body.clone()]).await?;
+                    mesh.call(NodeName(2), Channel::Entries, vec![body.clone()]).await?;
                     calls += 1;
                 }
                 Ok::<_, Error>(calls)
@@ -81,11 +83,11 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
         let calls = f64::from(calls);
         let mib = 2.0 * calls * bytes as f64 / (1024.0 * 1024.0);
         println!(
-            "{under_way:>10} {:>10.0} {:>10.1} {:>12.1} {:>10.0}",
+            "{in_flight:>10} {:>10.0} {:>10.1} {:>12.1} {:>10.0}",
             calls / took,
             mib / took,
             used / calls * 1e6,
-            took * f64::from(under_way) / calls * 1e6
+            took * f64::from(in_flight) / calls * 1e6
         );
     }
     one.shutdown().await;

@@ -1,13 +1,14 @@
-//! The asking side of a connection: requests under way, and who waits for which answer.
+//! The client side of a connection: tracks requests in flight and matches responses to callers.
 //!
-//! - A request has room before it is sent; who finds none waits.
-//! - A caller that goes away gives its room back once the frame has left, and tells the other side.
-//! - When the connection ends, what had not left is told apart from what may have had an effect.
+//! - A request acquires flow-control permits before it is sent, and waits if none are available.
+//! - A cancelled call notifies the peer, and releases its permits once its frame has been written.
+//! - When the connection closes, unsent requests fail differently from those that may have had an
+//!   effect.
 
-use crate::connection::Inbox;
+use crate::connection::FrameHandler;
 use crate::frame::{Frame, Kind};
 use crate::hello::Limits;
-use crate::outgoing::{Held, Outgoing};
+use crate::outgoing::{Outgoing, Permits};
 use bytes::Bytes;
 use parking_lot::Mutex;
 use std::collections::HashMap;
@@ -16,26 +17,26 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use tokio::sync::{Semaphore, mpsc, oneshot};
 use tokio::time::{Instant, timeout_at};
 
-/// Why there is no answer.
+/// The reason why a call has no response.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Failure {
-    /// The request never left.
+    /// The request was not sent.
     NotSent(Arc<str>),
-    /// It may have.
-    NoAnswer(Arc<str>),
-    /// It is larger than both sides allow.
+    /// The request may have been sent.
+    NoResponse(Arc<str>),
+    /// The request exceeds the negotiated frame size.
     TooLarge { bytes: usize, limit: usize },
 }
 
-/// Requests under way on one connection.
+/// The requests in flight on one connection.
 pub(crate) struct Calls {
     limits: Limits,
     requests: Arc<Semaphore>,
     bytes: Arc<Semaphore>,
     out: mpsc::Sender<Outgoing>,
     waiting: Mutex<Waiting>,
-    /// Requests up to this number have left, or may have.
-    left: Arc<AtomicU64>,
+    /// The highest request number that may have been sent.
+    last_sent: Arc<AtomicU64>,
 }
 
 #[derive(Default)]
@@ -46,36 +47,36 @@ struct Waiting {
 }
 
 struct Waiter {
-    answer: oneshot::Sender<Result<Bytes, Failure>>,
-    _held: Arc<Held>,
+    response: oneshot::Sender<Result<Bytes, Failure>>,
+    _permits: Arc<Permits>,
 }
 
 impl Calls {
-    pub(crate) fn new(limits: Limits, out: mpsc::Sender<Outgoing>, left: Arc<AtomicU64>) -> Arc<Calls> {
+    pub(crate) fn new(limits: Limits, out: mpsc::Sender<Outgoing>, last_sent: Arc<AtomicU64>) -> Arc<Calls> {
         let semaphore =
             |count: u32| Arc::new(Semaphore::new(usize::try_from(count.max(1)).unwrap_or(usize::MAX)));
         Arc::new(Calls {
             limits,
             requests: semaphore(limits.requests_max),
-            bytes: semaphore(limits.under_way_max_bytes),
+            bytes: semaphore(limits.in_flight_max_bytes),
             out,
             waiting: Mutex::default(),
-            left,
+            last_sent,
         })
     }
 
-    /// Sends a request and waits for its answer, until `deadline`.
+    /// Sends a request and waits for the response until `deadline`.
     pub(crate) async fn call(self: Arc<Self>, body: Vec<Bytes>, deadline: Instant) -> Result<Bytes, Failure> {
-        let (number, answer) = match timeout_at(deadline, self.send(body)).await {
+        let (number, response) = match timeout_at(deadline, self.send(body)).await {
             Ok(sent) => sent?,
-            Err(_) => return Err(Failure::NotSent("too much is under way to it".into())),
+            Err(_) => return Err(Failure::NotSent("too many requests in flight".into())),
         };
-        // Withdrawn by whatever ends this future; without effect once there is an answer.
-        let _withdrawn = Withdrawn { calls: &self, number };
-        match timeout_at(deadline, answer).await {
-            Ok(Ok(answer)) => answer,
-            Ok(Err(_)) => Err(Failure::NoAnswer("the connection ended".into())),
-            Err(_) => Err(Failure::NoAnswer("it took too long".into())),
+        // Cancels the request however this future ends. It has no effect after a response.
+        let _cancel = CancelOnDrop { calls: &self, number };
+        match timeout_at(deadline, response).await {
+            Ok(Ok(response)) => response,
+            Ok(Err(_)) => Err(Failure::NoResponse("connection closed".into())),
+            Err(_) => Err(Failure::NoResponse("request timed out".into())),
         }
     }
 
@@ -88,83 +89,84 @@ impl Calls {
         let Some(wanted) = wanted else {
             return Err(Failure::TooLarge { bytes, limit: usize::try_from(limit).unwrap_or(usize::MAX) });
         };
-        let wanted = wanted.min(self.limits.under_way_max_bytes);
+        let wanted = wanted.min(self.limits.in_flight_max_bytes);
         let ended = || Failure::NotSent(self.ended());
         let _request = Arc::clone(&self.requests).acquire_owned().await.map_err(|_| ended())?;
         let _bytes = Arc::clone(&self.bytes).acquire_many_owned(wanted).await.map_err(|_| ended())?;
-        let place = self.out.reserve().await.map_err(|_| ended())?;
-        let held = Arc::new(Held { _request, _bytes });
+        let slot = self.out.reserve().await.map_err(|_| ended())?;
+        let permits = Arc::new(Permits { _request, _bytes });
         let (sender, receiver) = oneshot::channel();
         let mut waiting = self.waiting.lock();
-        if let Some(why) = &waiting.ended {
-            return Err(Failure::NotSent(Arc::clone(why)));
+        if let Some(reason) = &waiting.ended {
+            return Err(Failure::NotSent(Arc::clone(reason)));
         }
-        // Under the lock, so that requests leave in the order of their numbers.
+        // The lock is held so that requests are sent in the order of their numbers.
         waiting.last += 1;
         let number = waiting.last;
-        waiting.by_number.insert(number, Waiter { answer: sender, _held: Arc::clone(&held) });
-        place.send(Outgoing { kind: Kind::Request, number, body, _held: Some(held) });
+        waiting.by_number.insert(number, Waiter { response: sender, _permits: Arc::clone(&permits) });
+        slot.send(Outgoing { kind: Kind::Request, number, body, _permits: Some(permits) });
         Ok((number, receiver))
     }
 
     fn ended(&self) -> Arc<str> {
-        self.waiting.lock().ended.clone().unwrap_or_else(|| "the connection ended".into())
+        self.waiting.lock().ended.clone().unwrap_or_else(|| "connection closed".into())
     }
 
-    /// Requests that wait for their answer.
-    pub(crate) fn under_way(&self) -> usize {
+    /// Returns the number of requests that await a response.
+    pub(crate) fn in_flight(&self) -> usize {
         self.waiting.lock().by_number.len()
     }
 
-    /// To be called when nothing is written any more: all who wait are told.
-    pub(crate) fn end(&self, why: &Arc<str>) {
+    /// Fails all pending calls. Call this only after the writer has stopped.
+    pub(crate) fn end(&self, reason: &Arc<str>) {
         self.requests.close();
         self.bytes.close();
         let mut waiting = self.waiting.lock();
-        waiting.ended = Some(Arc::clone(why));
-        let left = self.left.load(Ordering::Acquire);
+        waiting.ended = Some(Arc::clone(reason));
+        let last_sent = self.last_sent.load(Ordering::Acquire);
         for (number, waiter) in waiting.by_number.drain() {
-            let why = Arc::clone(why);
-            let failure = if number > left { Failure::NotSent(why) } else { Failure::NoAnswer(why) };
-            _ = waiter.answer.send(Err(failure));
+            let reason = Arc::clone(reason);
+            let failure =
+                if number > last_sent { Failure::NotSent(reason) } else { Failure::NoResponse(reason) };
+            _ = waiter.response.send(Err(failure));
         }
     }
 
-    fn answered(&self, number: u64, answer: Result<Bytes, Failure>) {
+    fn answered(&self, number: u64, response: Result<Bytes, Failure>) {
         let waiter = self.waiting.lock().by_number.remove(&number);
-        // None: the caller has gone away, and the answer crossed its cancellation.
+        // There is no waiter if the response crossed a cancellation.
         if let Some(waiter) = waiter {
-            _ = waiter.answer.send(answer);
+            _ = waiter.response.send(response);
         }
     }
 }
 
-struct Withdrawn<'a> {
+struct CancelOnDrop<'a> {
     calls: &'a Calls,
     number: u64,
 }
 
-impl Drop for Withdrawn<'_> {
+impl Drop for CancelOnDrop<'_> {
     fn drop(&mut self) {
         if self.calls.waiting.lock().by_number.remove(&self.number).is_some() {
-            // If the queue is full the other side answers in vain.
+            // If the queue is full, the peer sends a response that is discarded.
             _ = self.calls.out.try_send(Outgoing::bare(Kind::Cancel, self.number));
         }
     }
 }
 
-/// Takes the answers.
-pub(crate) struct Answers(pub(crate) Arc<Calls>);
+/// Delivers incoming responses to their callers.
+pub(crate) struct ResponseHandler(pub(crate) Arc<Calls>);
 
-impl Inbox for Answers {
+impl FrameHandler for ResponseHandler {
     async fn take(&mut self, frame: Frame) -> Result<(), String> {
         match frame.kind {
-            Kind::Answer => self.0.answered(frame.number, Ok(frame.body)),
+            Kind::Response => self.0.answered(frame.number, Ok(frame.body)),
             Kind::Failed => {
-                let why = crate::connection::said(&frame.body).into();
-                self.0.answered(frame.number, Err(Failure::NoAnswer(why)));
+                let reason = crate::connection::peer_reason(&frame.body).into();
+                self.0.answered(frame.number, Err(Failure::NoResponse(reason)));
             }
-            other => return Err(format!("{other:?} is not for the side that dialled")),
+            other => return Err(format!("unexpected {other:?} frame from the server")),
         }
         Ok(())
     }

@@ -1,17 +1,18 @@
-//! A connection after its hello: frames in, frames out, signs of life, and an end in words.
+//! Runs a connection after the handshake: frame I/O, keepalive, and closing with a reason.
 //!
-//! Both sides run the same; what a frame means is for its [`Inbox`]: `calls.rs` on the side that dialled, `serving.rs`
-//! on the other. Reading and writing are two loops of one task, so neither waits for the other and both end together.
+//! Both sides run this code. A [`FrameHandler`] interprets the frames: `calls.rs` on the client
+//! side and `serving.rs` on the server side. The read loop and the write loop run concurrently in
+//! one task and end together.
 //!
-//! - The writer takes all that waits and writes it at once.
-//! - The reader never waits for the writer: else two sides that both wait could wait for each other.
+//! - The writer combines all queued frames into one write.
+//! - The reader never waits for the writer, because the two sides could otherwise deadlock.
 
 use crate::frame::{self, Frame, HEADER_BYTES, Kind};
-use crate::greet::part;
-use crate::life::Life;
+use crate::handshake::linger_close;
+use crate::keepalive::Keepalive;
 use crate::meters::Traffic;
 use crate::outgoing::{Outgoing, Queue, Rope};
-use crate::settings::LaneSettings;
+use crate::settings::ChannelSettings;
 use crate::tls;
 use bytes::{Buf, BytesMut};
 use std::future::poll_fn;
@@ -24,87 +25,90 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::sync::{mpsc, watch};
 use tokio::time::timeout;
 
-/// Frames that are written at once.
+/// The maximum number of frames in one write.
 const BATCH_FRAMES_MAX: usize = 256;
-/// Bytes of a new receive buffer, beyond which it grows for a frame alone.
+/// The size of a new receive buffer. It grows further only to hold a single frame.
 const READ_BYTES: usize = 64 * 1024;
-/// With less room than this, a receive buffer is replaced.
+/// The receive buffer is reallocated when it has less free capacity than this.
 const READ_MIN_BYTES: usize = 4096;
 
-/// Who takes the frames that come, but for signs of life and the goodbye.
-pub(crate) trait Inbox: Send {
-    /// Takes one; may wait, and nothing more is read while it does. An error ends the connection.
+/// Handles all incoming frames except ping, pong and bye.
+pub(crate) trait FrameHandler: Send {
+    /// Handles one frame. Reading pauses until this returns. An error closes the connection.
     fn take(&mut self, frame: Frame) -> impl Future<Output = Result<(), String>> + Send;
 }
 
-/// Tells a connection to end: with words for the other side, or without when the sender is dropped.
+/// Tells a connection to close. A value is sent to the peer as the reason. Dropping the sender
+/// closes the connection without a reason.
 pub(crate) type Stop = watch::Receiver<Option<Arc<str>>>;
 
-/// What a connection needs beside its stream.
-pub(crate) struct Terms {
-    pub(crate) lane: LaneSettings,
+/// The settings and shared counters of a connection.
+pub(crate) struct ConnectionParams {
+    pub(crate) channel: ChannelSettings,
     pub(crate) goodbye: Duration,
-    /// Whether this side asks for signs of life at all times, or only while there are none.
-    pub(crate) dialled: bool,
+    /// Whether this side is the client. A client always pings; a server pings only when idle.
+    pub(crate) is_client: bool,
     pub(crate) traffic: Traffic,
-    /// Requests up to this number have left, or may have.
-    pub(crate) left: Arc<AtomicU64>,
-    /// Nanoseconds that the last ping took; 0 before the first.
+    /// The highest request number that may have been sent.
+    pub(crate) last_sent: Arc<AtomicU64>,
+    /// The round-trip time of the last ping in nanoseconds, or 0 before the first.
     pub(crate) round_trip_ns: Arc<AtomicU64>,
 }
 
-/// Why a connection ends.
+/// The reason why a connection closes.
 struct End {
-    why: Arc<str>,
-    /// Whether the other side is to be told.
-    say: bool,
+    reason: Arc<str>,
+    /// Whether to send the reason to the peer.
+    notify_peer: bool,
 }
 
 impl End {
-    fn silent(why: impl Into<Arc<str>>) -> End {
-        End { why: why.into(), say: false }
+    fn silent(reason: impl Into<Arc<str>>) -> End {
+        End { reason: reason.into(), notify_peer: false }
     }
 }
 
-/// Runs a connection until it ends, and says why it did. `buffer` is what was read already.
+/// Runs a connection until it closes, and returns the reason. `buffer` holds bytes that were
+/// already read.
 pub(crate) async fn run<S: AsyncRead + AsyncWrite + Send>(
     stream: S,
     buffer: BytesMut,
-    inbox: &mut impl Inbox,
+    handler: &mut impl FrameHandler,
     (out, mut queue): Queue,
-    terms: &Terms,
+    params: &ConnectionParams,
     mut stop: Stop,
 ) -> Arc<str> {
     let (mut reader, mut writer) = tokio::io::split(stream);
-    let life = Life::new();
+    let keepalive = Keepalive::new();
     let end = {
-        let mut writing = pin!(write(&mut writer, &mut queue, &life, terms));
+        let mut writing = pin!(write(&mut writer, &mut queue, &keepalive, params));
         let end = tokio::select! {
             end = &mut writing => end,
-            end = read(&mut reader, buffer, inbox, &out, &life, terms) => end,
-            why = life.watch(&out, &terms.lane, terms.dialled) => End::silent(why),
-            words = stopped(&mut stop) => match words {
-                Some(why) => End { why, say: true },
+            end = read(&mut reader, buffer, handler, &out, &keepalive, params) => end,
+            reason = keepalive.watch(&out, &params.channel, params.is_client) => End::silent(reason),
+            reason = stopped(&mut stop) => match reason {
+                Some(reason) => End { reason, notify_peer: true },
                 None => End::silent("closed"),
             },
         };
-        // Behind what was begun, for the words could not be told from the rest of a frame that is cut short.
-        if end.say && out.try_send(Outgoing::words(Kind::Bye, 0, &end.why)).is_ok() {
-            _ = timeout(terms.goodbye, &mut writing).await;
+        // The reason is queued behind pending writes, so that it cannot land inside a partly
+        // written frame.
+        if end.notify_peer && out.try_send(Outgoing::with_reason(Kind::Bye, 0, &end.reason)).is_ok() {
+            _ = timeout(params.goodbye, &mut writing).await;
         }
         end
     };
-    if end.say {
-        _ = timeout(terms.goodbye, part(&mut reader, &mut writer)).await;
+    if end.notify_peer {
+        _ = timeout(params.goodbye, linger_close(&mut reader, &mut writer)).await;
     }
-    end.why
+    end.reason
 }
 
 async fn write(
     writer: &mut (impl AsyncWrite + Unpin),
     queue: &mut mpsc::Receiver<Outgoing>,
-    life: &Life,
-    terms: &Terms,
+    keepalive: &Keepalive,
+    params: &ConnectionParams,
 ) -> End {
     let mut batch = Vec::with_capacity(BATCH_FRAMES_MAX);
     let mut rope = Rope::default();
@@ -115,17 +119,17 @@ async fn write(
         }
         let requests = batch.iter().filter(|frame| frame.kind == Kind::Request);
         if let Some(number) = requests.map(|frame| frame.number).max() {
-            terms.left.store(number, Ordering::Release);
+            params.last_sent.store(number, Ordering::Release);
         }
         let last = batch.iter().any(|frame| frame.kind == Kind::Bye);
         for frame in &batch {
             if !rope.push(frame) {
-                return End::silent("a frame was too large to be written");
+                return End::silent("frame too large to send");
             }
         }
-        terms.traffic.sent(batch.len(), rope.remaining());
-        if let Err(e) = write_all(writer, &mut rope, life).await {
-            return End::silent(tls::words(&e));
+        params.traffic.sent(batch.len(), rope.remaining());
+        if let Err(e) = write_all(writer, &mut rope, keepalive).await {
+            return End::silent(tls::describe(&e));
         }
         if last {
             return End::silent("closed");
@@ -136,7 +140,7 @@ async fn write(
 async fn write_all(
     writer: &mut (impl AsyncWrite + Unpin),
     rope: &mut Rope,
-    life: &Life,
+    keepalive: &Keepalive,
 ) -> std::io::Result<()> {
     while rope.has_remaining() {
         let mut writing = pin!(writer.write_buf(rope));
@@ -144,7 +148,7 @@ async fn write_all(
             Poll::Ready(written) => written?,
             Poll::Pending => {
                 let written = writing.await?;
-                life.sign();
+                keepalive.record_activity();
                 written
             }
         };
@@ -158,71 +162,71 @@ async fn write_all(
 async fn read(
     reader: &mut (impl AsyncRead + Unpin),
     mut buffer: BytesMut,
-    inbox: &mut impl Inbox,
+    handler: &mut impl FrameHandler,
     out: &mpsc::Sender<Outgoing>,
-    life: &Life,
-    terms: &Terms,
+    keepalive: &Keepalive,
+    params: &ConnectionParams,
 ) -> End {
-    let content_max_bytes = usize::try_from(terms.lane.frame_max_bytes).unwrap_or(usize::MAX);
+    let content_max_bytes = usize::try_from(params.channel.frame_max_bytes).unwrap_or(usize::MAX);
     loop {
         loop {
             match frame::decode(&mut buffer, content_max_bytes) {
                 Ok(Some(frame)) => {
-                    terms.traffic.received(HEADER_BYTES + frame.body.len());
-                    if let Err(end) = take(frame, inbox, out, life, terms).await {
+                    params.traffic.received(HEADER_BYTES + frame.body.len());
+                    if let Err(end) = take(frame, handler, out, keepalive, params).await {
                         return end;
                     }
                 }
                 Ok(None) => break,
-                Err(e) => return End { why: e.to_string().into(), say: true },
+                Err(e) => return End { reason: e.to_string().into(), notify_peer: true },
             }
         }
         let wanted = match frame::wanted_bytes(&buffer, content_max_bytes) {
             0 => READ_MIN_BYTES,
             wanted => wanted,
         };
-        // Seldom, for what is there of the frame may have to move.
+        // Reserve in large steps, because reserving may copy the partial frame.
         if buffer.capacity() - buffer.len() < wanted {
             buffer.reserve(wanted.max(READ_BYTES));
         }
         match reader.read_buf(&mut buffer).await {
-            Ok(0) => return End::silent("the other side closed the connection"),
-            Ok(_) => life.sign(),
-            Err(e) => return End::silent(tls::words(&e)),
+            Ok(0) => return End::silent("connection closed by peer"),
+            Ok(_) => keepalive.record_activity(),
+            Err(e) => return End::silent(tls::describe(&e)),
         }
     }
 }
 
 async fn take(
     frame: Frame,
-    inbox: &mut impl Inbox,
+    handler: &mut impl FrameHandler,
     out: &mpsc::Sender<Outgoing>,
-    life: &Life,
-    terms: &Terms,
+    keepalive: &Keepalive,
+    params: &ConnectionParams,
 ) -> Result<(), End> {
     match frame.kind {
-        // If the queue is full, what is in it is a sign of life as good.
+        // If the queue is full, the queued frames prove liveness as well as a pong would.
         Kind::Ping => _ = out.try_send(Outgoing::bare(Kind::Pong, frame.number)),
         Kind::Pong => {
-            if let Some(took_ns) = life.pong(frame.number) {
-                terms.round_trip_ns.store(took_ns, Ordering::Relaxed);
+            if let Some(took_ns) = keepalive.pong(frame.number) {
+                params.round_trip_ns.store(took_ns, Ordering::Relaxed);
             }
         }
-        Kind::Bye => return Err(End::silent(said(&frame.body))),
-        _ => inbox.take(frame).await.map_err(|why| End { why: why.into(), say: true })?,
+        Kind::Bye => return Err(End::silent(peer_reason(&frame.body))),
+        _ => handler.take(frame).await.map_err(|reason| End { reason: reason.into(), notify_peer: true })?,
     }
     Ok(())
 }
 
-/// The last words of the other side.
-pub(crate) fn said(body: &[u8]) -> String {
-    format!("the other side says: {}", String::from_utf8_lossy(body))
+/// Formats a reason that the peer sent.
+pub(crate) fn peer_reason(body: &[u8]) -> String {
+    format!("peer reported: {}", String::from_utf8_lossy(body))
 }
 
-/// Waits until the connection is to end. None: without words.
+/// Waits for the stop signal, and returns the reason to send, if any.
 pub(crate) async fn stopped(stop: &mut Stop) -> Option<Arc<str>> {
     match stop.wait_for(Option::is_some).await {
-        Ok(words) => words.clone(),
+        Ok(reason) => reason.clone(),
         Err(_) => None,
     }
 }

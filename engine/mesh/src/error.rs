@@ -1,82 +1,82 @@
-//! Everything that can go wrong in this crate, by who has to act.
+//! The errors of this crate and their classification.
 
 use crate::NodeName;
 use std::sync::Arc;
 
-/// Who has to act on an [`Error`].
+/// Classifies an [`Error`] by the action that it requires.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Class {
-    /// The caller asked for what cannot be, or the other side said no; the same call will fail again.
+    /// The request is invalid or the peer rejected it. A retry will fail again.
     Caller,
-    /// It passes: the same call may succeed later.
-    Passing,
-    /// This node cannot speak to others; an operator is needed.
+    /// A retry may succeed.
+    Transient,
+    /// This node cannot communicate with other nodes until an operator intervenes.
     Fatal,
 }
 
-/// What goes wrong between nodes.
+/// An error in communication between nodes.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
-    /// The request never left this node.
-    #[error("{to} was not asked: {why}")]
+    /// The request was not sent and had no effect.
+    #[error("request not sent to {to}: {reason}")]
     NotSent {
-        /// Who was to be asked.
+        /// The destination node.
         to: NodeName,
-        /// Why it was not, in words.
-        why: Arc<str>,
+        /// A human-readable reason.
+        reason: Arc<str>,
     },
-    /// The request may have left, and no answer came: it may have had its effect or not.
-    #[error("{to} did not answer: {why}")]
-    NoAnswer {
-        /// Who was asked.
+    /// The request may have been sent, but no response arrived. Its outcome is unknown.
+    #[error("no response from {to}: {reason}")]
+    NoResponse {
+        /// The destination node.
         to: NodeName,
-        /// Why there is no answer, in words; of the other side, if it said some.
-        why: Arc<str>,
+        /// A human-readable reason, from the peer if it gave one.
+        reason: Arc<str>,
     },
-    /// The request is larger than a frame of its lane may be. Nothing was sent.
-    #[error("a request of {bytes} bytes is larger than the limit of {limit}")]
+    /// The request exceeds the channel's frame size limit and was not sent.
+    #[error("request of {bytes} bytes exceeds the limit of {limit} bytes")]
     TooLarge {
-        /// Its size.
+        /// The size of the request in bytes.
         bytes: usize,
-        /// What both sides allow.
+        /// The negotiated limit in bytes.
         limit: usize,
     },
-    /// Nobody who could be believed answered at an address.
-    #[error("{address} cannot be asked: {why}")]
-    Unreached {
-        /// The address.
+    /// No authenticated node responded at an address.
+    #[error("cannot reach {address}: {reason}")]
+    Unreachable {
+        /// The host and port.
         address: String,
-        /// Why not, in words.
-        why: Arc<str>,
+        /// A human-readable reason.
+        reason: Arc<str>,
     },
-    /// A node of the cluster said no.
-    #[error("{address} refused: {why}")]
+    /// A node of the cluster rejected the request.
+    #[error("{address} refused the request: {reason}")]
     Refused {
-        /// Its address.
+        /// The host and port.
         address: String,
-        /// Its words.
-        why: Arc<str>,
+        /// The reason that the node gave.
+        reason: Arc<str>,
     },
-    /// A key or certificate cannot be made or used.
-    #[error("the node's key or certificate cannot be used: {0}")]
+    /// A key or certificate cannot be created or is invalid.
+    #[error("invalid node key or certificate: {0}")]
     Identity(String),
 }
 
 impl Error {
-    /// Who has to act.
+    /// Returns the class of this error.
     #[must_use]
     pub fn class(&self) -> Class {
         match self {
             Self::TooLarge { .. } | Self::Refused { .. } => Class::Caller,
-            Self::NotSent { .. } | Self::NoAnswer { .. } | Self::Unreached { .. } => Class::Passing,
+            Self::NotSent { .. } | Self::NoResponse { .. } | Self::Unreachable { .. } => Class::Transient,
             Self::Identity(_) => Class::Fatal,
         }
     }
 
-    /// Whether the request surely had no effect elsewhere.
+    /// Returns whether the request certainly had no effect on the peer.
     #[must_use]
-    pub fn never_left(&self) -> bool {
-        !matches!(self, Self::NoAnswer { .. })
+    pub fn was_not_sent(&self) -> bool {
+        !matches!(self, Self::NoResponse { .. })
     }
 }
 

@@ -1,90 +1,95 @@
-//! Frames: where one ends, and which kind it is. Pure: bytes in, frames out.
+//! Encodes and decodes frames, without I/O.
 //!
-//! Length of what follows (u32), kind (u8), number of the request (u64), body; numbers in big-endian order. What a
-//! body means is decided later. The protocol's version is agreed upon in the hello, so a frame carries none.
+//! A frame consists of the length of the rest (u32), the kind (u8), the request number (u64) and
+//! the body. Integers are big-endian. This module does not interpret bodies. Frames carry no
+//! version, because the hello negotiates it.
 
 use bytes::{Buf, Bytes, BytesMut};
 
-/// Bytes in front of a body.
+/// The size of the header that precedes a body.
 pub const HEADER_BYTES: usize = 13;
-/// Bytes that the length counts beside the body: kind and number.
+/// The header bytes that the length field includes: the kind and the request number.
 const COUNTED_BYTES: usize = 9;
-/// The largest body of a hello or of words.
-pub const WORDS_MAX_BYTES: usize = 1024;
-/// A body up to this size is copied out of the receive buffer: whoever keeps it keeps no more than it.
+/// The maximum body size of a hello or of a frame that carries a reason.
+pub const TEXT_MAX_BYTES: usize = 1024;
+/// A body up to this size is copied, so that keeping it does not pin the whole receive buffer.
 const COPY_MAX_BYTES: usize = 16 * 1024;
 
-/// What a frame is for.
+/// The type of a frame.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 pub enum Kind {
-    /// The first of each side: see `hello.rs`.
+    /// The first frame in each direction. See [`crate::hello`].
     Hello = 1,
-    /// The last: the body says in words why.
+    /// The last frame. The body is the reason for closing, as text.
     Bye = 2,
-    /// The question of one who has no certificate.
+    /// A join request from a node that has no certificate yet.
     Join = 3,
-    /// A question.
+    /// A request, identified by its number.
     Request = 4,
-    /// The answer to the question of this number.
-    Answer = 5,
-    /// There is no answer to the question of this number; words why.
+    /// The response to the request with the same number.
+    Response = 5,
+    /// The request with the same number failed. The body is the reason, as text.
     Failed = 6,
-    /// Nobody waits any more for the answer of this number.
+    /// The caller no longer waits for the request with the same number.
     Cancel = 7,
-    /// To be returned as a pong of this number.
+    /// A keepalive probe. The peer returns a pong with the same number.
     Ping = 8,
-    /// The answer to a ping.
+    /// The response to a ping.
     Pong = 9,
 }
 
 impl Kind {
     fn from_byte(byte: u8) -> Option<Kind> {
-        use Kind::{Answer, Bye, Cancel, Failed, Hello, Join, Ping, Pong, Request};
-        [Hello, Bye, Join, Request, Answer, Failed, Cancel, Ping, Pong].into_iter().find(|k| *k as u8 == byte)
+        use Kind::{Bye, Cancel, Failed, Hello, Join, Ping, Pong, Request, Response};
+        [Hello, Bye, Join, Request, Response, Failed, Cancel, Ping, Pong]
+            .into_iter()
+            .find(|k| *k as u8 == byte)
     }
 
-    /// The largest body of this kind, if those with content may have `content_max_bytes`.
+    /// Returns the body size limit of this kind. `content_max_bytes` applies to requests and
+    /// responses.
     fn body_max_bytes(self, content_max_bytes: usize) -> usize {
         match self {
-            Kind::Join | Kind::Request | Kind::Answer => content_max_bytes,
-            Kind::Hello | Kind::Bye | Kind::Failed => WORDS_MAX_BYTES,
+            Kind::Join | Kind::Request | Kind::Response => content_max_bytes,
+            Kind::Hello | Kind::Bye | Kind::Failed => TEXT_MAX_BYTES,
             Kind::Cancel | Kind::Ping | Kind::Pong => 0,
         }
     }
 }
 
-/// One frame.
+/// A decoded frame.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Frame {
-    /// What it is for.
+    /// The frame type.
     pub kind: Kind,
-    /// The number of the request; 0 where there is none.
+    /// The request number, or 0 if the frame belongs to no request.
     pub number: u64,
-    /// What it says.
+    /// The payload.
     pub body: Bytes,
 }
 
-/// Why bytes are no frame: the peer's fault, and the end of the connection.
+/// A protocol violation by the peer. It closes the connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum FrameError {
-    /// Less than kind and number.
-    #[error("a frame of {0} bytes is too short")]
+    /// The length is too small to cover the kind and the request number.
+    #[error("frame length {0} is too short")]
     Short(usize),
-    /// A kind that no version knows which was agreed upon.
-    #[error("a frame of the unknown kind {0}")]
+    /// The kind is not defined in the negotiated version.
+    #[error("unknown frame kind {0}")]
     Kind(u8),
-    /// Larger than what may be.
-    #[error("a body of {bytes} bytes is larger than the limit of {limit}")]
+    /// The body exceeds the limit for its kind.
+    #[error("frame body of {bytes} bytes exceeds the limit of {limit} bytes")]
     TooLarge {
-        /// Bytes of the body.
+        /// The announced body size in bytes.
         bytes: usize,
-        /// How many there may be.
+        /// The limit in bytes.
         limit: usize,
     },
 }
 
-/// What stands in front of a body of `body_bytes`. None: no length can say so much.
+/// Encodes the header for a body of `body_bytes`. Returns `None` if the length does not fit in a
+/// u32.
 #[must_use]
 pub fn header(kind: Kind, number: u64, body_bytes: usize) -> Option<[u8; HEADER_BYTES]> {
     let length = u32::try_from(body_bytes.checked_add(COUNTED_BYTES)?).ok()?;
@@ -93,7 +98,7 @@ pub fn header(kind: Kind, number: u64, body_bytes: usize) -> Option<[u8; HEADER_
     Some([a, b, c, d, kind as u8, n0, n1, n2, n3, n4, n5, n6, n7])
 }
 
-/// A frame's kind, number, and bytes of its body, from its first bytes; none while they have not come.
+/// Parses the kind, request number and body size. Returns `None` if the header is incomplete.
 fn parse_header(buffer: &[u8], content_max_bytes: usize) -> Result<Option<(Kind, u64, usize)>, FrameError> {
     let Some(mut header) = buffer.get(..HEADER_BYTES) else { return Ok(None) };
     let length = usize::try_from(header.get_u32()).unwrap_or(usize::MAX);
@@ -107,7 +112,11 @@ fn parse_header(buffer: &[u8], content_max_bytes: usize) -> Result<Option<(Kind,
     Ok(Some((kind, header.get_u64(), bytes)))
 }
 
-/// Takes the first frame out of `buffer`; none while it is not whole. Never takes memory for what has not come.
+/// Removes the first frame from `buffer`, or returns `None` if the frame is incomplete. No memory
+/// is allocated for bytes that have not arrived.
+///
+/// # Errors
+/// A [`FrameError`] if the header is invalid or announces too large a body.
 pub fn decode(buffer: &mut BytesMut, content_max_bytes: usize) -> Result<Option<Frame>, FrameError> {
     let Some((kind, number, bytes)) = parse_header(buffer, content_max_bytes)? else { return Ok(None) };
     if buffer.len() - HEADER_BYTES < bytes {
@@ -124,7 +133,7 @@ pub fn decode(buffer: &mut BytesMut, content_max_bytes: usize) -> Result<Option<
     Ok(Some(Frame { kind, number, body }))
 }
 
-/// Bytes that the frame which begins in `buffer` still lacks; 0 if that is not known yet.
+/// Returns how many bytes the first frame in `buffer` still lacks, or 0 if that is not yet known.
 #[must_use]
 pub fn wanted_bytes(buffer: &[u8], content_max_bytes: usize) -> usize {
     match parse_header(buffer, content_max_bytes) {
@@ -133,7 +142,7 @@ pub fn wanted_bytes(buffer: &[u8], content_max_bytes: usize) -> usize {
     }
 }
 
-/// A frame as bytes, for those that are sent one at a time. None: no length can say so much.
+/// Encodes a single frame. Returns `None` if the length does not fit in a u32.
 #[must_use]
 pub fn encode(kind: Kind, number: u64, body: &[u8]) -> Option<Bytes> {
     let header = header(kind, number, body.len())?;
@@ -143,10 +152,10 @@ pub fn encode(kind: Kind, number: u64, body: &[u8]) -> Option<Bytes> {
     Some(bytes.freeze())
 }
 
-/// Words cut to what a frame of words may hold.
+/// Truncates `text` to [`TEXT_MAX_BYTES`] at a character boundary.
 #[must_use]
-pub fn words(text: &str) -> &str {
-    text.get(..text.floor_char_boundary(WORDS_MAX_BYTES)).unwrap_or_default()
+pub fn truncate_reason(text: &str) -> &str {
+    text.get(..text.floor_char_boundary(TEXT_MAX_BYTES)).unwrap_or_default()
 }
 
 #[cfg(test)]
@@ -168,11 +177,11 @@ mod tests {
     fn the_layout_is_as_documented() {
         let bytes = encode(Kind::Request, 0x0102, b"hi").unwrap();
         assert_eq!(&bytes[..], [0, 0, 0, 11, 4, 0, 0, 0, 0, 0, 0, 1, 2, b'h', b'i']);
-        assert_eq!(header(Kind::Answer, 1, usize::MAX), None);
+        assert_eq!(header(Kind::Response, 1, usize::MAX), None);
     }
 
     #[test]
-    fn what_is_no_frame_is_refused_at_its_header() {
+    fn an_invalid_header_is_rejected() {
         let refuse = |bytes: &[u8]| decode(&mut BytesMut::from(bytes), 100).unwrap_err();
         assert_eq!(refuse(&[0, 0, 0, 8, 4, 0, 0, 0, 0, 0, 0, 0, 0]), FrameError::Short(8));
         assert_eq!(refuse(&[0, 0, 0, 9, 99, 0, 0, 0, 0, 0, 0, 0, 0]), FrameError::Kind(99));
@@ -184,11 +193,11 @@ mod tests {
     }
 
     #[test]
-    fn words_are_cut_between_characters() {
-        let text = "ü".repeat(WORDS_MAX_BYTES);
-        assert_eq!(words(&text).len(), WORDS_MAX_BYTES);
-        assert_eq!(words(&format!("a{text}")).len(), WORDS_MAX_BYTES - 1);
-        assert_eq!(words("short"), "short");
+    fn a_reason_is_truncated_at_a_character_boundary() {
+        let text = "ü".repeat(TEXT_MAX_BYTES);
+        assert_eq!(truncate_reason(&text).len(), TEXT_MAX_BYTES);
+        assert_eq!(truncate_reason(&format!("a{text}")).len(), TEXT_MAX_BYTES - 1);
+        assert_eq!(truncate_reason("short"), "short");
     }
 
     fn frame() -> impl Strategy<Value = Frame> {
@@ -203,7 +212,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn frames_come_out_as_they_went_in_however_they_are_cut(
+        fn frames_round_trip_with_any_fragmentation(
             frames in prop::collection::vec(frame(), 0..8), piece in 1usize..5000,
         ) {
             let sent: Vec<u8> =
@@ -220,7 +229,7 @@ mod tests {
         }
 
         #[test]
-        fn any_bytes_are_frames_or_an_error(bytes in prop::collection::vec(any::<u8>(), 0..200)) {
+        fn arbitrary_bytes_never_panic(bytes in prop::collection::vec(any::<u8>(), 0..200)) {
             let mut buffer = BytesMut::from(&bytes[..]);
             let mut rest = bytes.len();
             while let Ok(Some(frame)) = decode(&mut buffer, CONTENT_MAX_BYTES) {

@@ -1,4 +1,5 @@
-//! All that a node needs to be believed by others: its key, its certificate, and the authority's certificate.
+//! A node's TLS credentials (its key, its certificate and the CA certificate), and certificate
+//! verification.
 
 use crate::authority::subject_of;
 use crate::name::Subject;
@@ -11,7 +12,7 @@ use std::sync::Arc;
 use std::time::SystemTime;
 use webpki::KeyUsage;
 
-/// What a node shows to others, and what it believes of them.
+/// The credentials that a node presents, and the CA that it trusts.
 #[derive(Clone)]
 pub struct Identity {
     cluster: ClusterId,
@@ -21,7 +22,11 @@ pub struct Identity {
 }
 
 impl Identity {
-    /// Puts the parts together (certificates in DER), if they belong together and the certificate has not run out.
+    /// Assembles an identity from a key and two DER-encoded certificates.
+    ///
+    /// # Errors
+    /// [`Error::Identity`] if the certificate has expired, was not issued to `node` by the CA of
+    /// `cluster`, or does not match `key`.
     pub fn new(
         cluster: ClusterId,
         node: NodeName,
@@ -29,39 +34,39 @@ impl Identity {
         key: &NodeKey,
         authority_certificate: Vec<u8>,
     ) -> Result<Identity, Error> {
-        let (own, authority) =
+        let (local, authority) =
             (CertificateDer::from(certificate), CertificateDer::from(authority_certificate));
         let trust = Trust::new(cluster, &authority)?;
-        let verified = trust.verify(&own, &[], UnixTime::now(), KeyUsage::server_auth());
+        let verified = trust.verify(&local, &[], UnixTime::now(), KeyUsage::server_auth());
         let subject = verified.map_err(|e| Error::Identity(e.to_string()))?;
         if subject != node {
-            return Err(Error::Identity(format!("the certificate is of {subject}, not of {node}")));
+            return Err(Error::Identity(format!("the certificate belongs to {subject}, not to {node}")));
         }
         let secret = PrivateKeyDer::from(PrivatePkcs8KeyDer::from(key.pkcs8().to_vec()));
-        // The authority's certificate goes along: who joins knows only its fingerprint.
-        let certified = CertifiedKey::from_der(vec![own, authority], secret, &provider());
+        // The chain includes the CA certificate, because a joining node knows only its fingerprint.
+        let certified = CertifiedKey::from_der(vec![local, authority], secret, &provider());
         let certified = Arc::new(certified.map_err(|e| Error::Identity(e.to_string()))?);
         Ok(Identity { cluster, node, certified, trust })
     }
 
-    /// The cluster.
+    /// Returns the cluster that the certificate belongs to.
     #[must_use]
     pub fn cluster(&self) -> ClusterId {
         self.cluster
     }
 
-    /// The node.
+    /// Returns the node that the certificate was issued to.
     #[must_use]
     pub fn node(&self) -> NodeName {
         self.node
     }
 
-    /// Whether others believe the certificate at that time: false once it has run out.
+    /// Returns whether the certificate is valid at the given time.
     #[must_use]
     pub fn is_valid_at(&self, at: SystemTime) -> bool {
         let since = at.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
         let at = UnixTime::since_unix_epoch(since);
-        let verify = |own| self.trust.verify(own, &[], at, KeyUsage::server_auth()).is_ok();
+        let verify = |local| self.trust.verify(local, &[], at, KeyUsage::server_auth()).is_ok();
         self.certified.end_entity_cert().is_ok_and(verify)
     }
 }
@@ -76,47 +81,47 @@ pub(crate) fn provider() -> CryptoProvider {
     rustls::crypto::ring::default_provider()
 }
 
-/// The one authority that is believed, for its own cluster.
+/// The only trusted CA, and the cluster for which it is trusted.
 #[derive(Clone, Debug)]
 pub(crate) struct Trust {
     pub(crate) cluster: ClusterId,
     anchor: TrustAnchor<'static>,
 }
 
-/// Why a certificate is not believed.
+/// The reason why a certificate was rejected.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum Disbelief {
-    #[error("the certificate is of cluster {found}, not of cluster {wanted}")]
+pub(crate) enum VerifyError {
+    #[error("the certificate belongs to cluster {found}, not to cluster {wanted}")]
     OtherCluster { found: ClusterId, wanted: ClusterId },
-    #[error("the certificate is not by the authority of cluster {0}")]
+    #[error("the certificate was not issued by the CA of cluster {0}")]
     OtherAuthority(ClusterId),
-    #[error("the certificate has run out, or is not valid yet: see to the clocks")]
+    #[error("the certificate has expired or is not yet valid; check the clocks")]
     Expired,
-    #[error("the certificate is of {found}, not of {wanted}")]
+    #[error("the certificate belongs to {found}, not to {wanted}")]
     OtherNode { found: NodeName, wanted: NodeName },
-    #[error("the certificate cannot be used: {0}")]
+    #[error("invalid certificate: {0}")]
     Unusable(String),
 }
 
 impl Trust {
     pub(crate) fn new(cluster: ClusterId, authority: &CertificateDer<'_>) -> Result<Trust, Error> {
         if subject_of(authority) != Some(Subject { cluster, node: None }) {
-            return Err(Error::Identity(format!("this is no authority of cluster {cluster}")));
+            return Err(Error::Identity(format!("not a CA certificate of cluster {cluster}")));
         }
         let anchor = webpki::anchor_from_trusted_cert(authority);
         let anchor = anchor.map_err(|e| Error::Identity(e.to_string()))?.to_owned();
         Ok(Trust { cluster, anchor })
     }
 
-    /// The node whose certificate this is, if it may be believed.
+    /// Verifies a certificate and returns the node that it was issued to.
     pub(crate) fn verify(
         &self,
         certificate: &CertificateDer<'_>,
         intermediates: &[CertificateDer<'_>],
         now: UnixTime,
         usage: KeyUsage,
-    ) -> Result<NodeName, Disbelief> {
-        let unusable = |e: webpki::Error| Disbelief::Unusable(e.to_string());
+    ) -> Result<NodeName, VerifyError> {
+        let unusable = |e: webpki::Error| VerifyError::Unusable(e.to_string());
         let parsed = webpki::EndEntityCert::try_from(certificate).map_err(unusable)?;
         let subject = subject_of(certificate);
         let other = subject.map(|s| s.cluster).filter(|cluster| *cluster != self.cluster);
@@ -125,19 +130,19 @@ impl Trust {
         match parsed.verify_for_usage(algorithms, anchors, intermediates, now, usage, None, None) {
             Ok(_) => (),
             Err(webpki::Error::CertExpired { .. } | webpki::Error::CertNotValidYet { .. }) => {
-                return Err(Disbelief::Expired);
+                return Err(VerifyError::Expired);
             }
-            // What it says of its cluster is not proven, and told only to explain.
+            // The claimed cluster is unverified and serves only to improve the error message.
             Err(_) => {
                 return Err(match other {
-                    Some(found) => Disbelief::OtherCluster { found, wanted: self.cluster },
-                    None => Disbelief::OtherAuthority(self.cluster),
+                    Some(found) => VerifyError::OtherCluster { found, wanted: self.cluster },
+                    None => VerifyError::OtherAuthority(self.cluster),
                 });
             }
         }
         match subject {
             Some(Subject { cluster, node: Some(node) }) if cluster == self.cluster => Ok(node),
-            _ => Err(Disbelief::Unusable("it names no node of this cluster".to_owned())),
+            _ => Err(VerifyError::Unusable("the subject is not a node of this cluster".to_owned())),
         }
     }
 }

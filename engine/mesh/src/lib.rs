@@ -1,16 +1,34 @@
-//! What the nodes of a cluster say to each other, and who may say it.
+//! The transport between the nodes of a cluster: RPC and byte streams over mutual TLS.
 //!
-//! Duty: a request goes to another node and its answer comes back, or the caller learns whether the request had left.
-//! Who is on the other side is read from a certificate of the cluster's authority; nobody else is answered, but for
-//! one request to join. Nothing waits without a bound, and a peer that is dead is noticed.
+//! A call either returns the peer's response or reports whether the request may have been sent.
+//! Peers are authenticated by certificates from the cluster's own CA. An unauthenticated client can
+//! only send a join request. Every wait has a timeout, and keepalives detect dead peers.
 //!
-//! - [`Mesh`] dials each peer once for each [`Lane`], so that nothing large stands in front of what is urgent, and
-//!   answers those who dial it by [`Serve`].
-//! - [`Mesh::stream`] opens a connection of its own to a peer, for bytes both ways ([`Stream`]).
-//! - [`frame`] and [`hello`] are the protocol, pure: where a frame ends, and what both sides say first.
-//! - [`Authority`] makes certificates, [`Identity`] is what a node shows, [`ask_to_join`] the way in without one.
+//! - [`Mesh`] keeps one connection to each peer for each [`Channel`], so that bulk data cannot
+//!   delay urgent requests. It passes incoming requests to a [`Serve`] implementation.
+//! - [`Mesh::stream`] opens a bidirectional [`Stream`] on a dedicated connection.
+//! - [`frame`] and [`hello`] define the wire format and do no I/O.
+//! - [`Authority`] issues certificates, [`Identity`] holds a node's credentials, and
+//!   [`request_join`] contacts a cluster without them.
 //!
-//! Must not: know what is said. `docs/decisions/013-cluster.md` says how the parts of a cluster divide.
+//! The crate does not interpret payloads. Decision 013 describes the division of work in a cluster.
+//!
+//! # Examples
+//!
+//! Create the identity that [`Mesh::start`] needs:
+//!
+//! ```
+//! use estafette_mesh::{Authority, ClusterId, Identity, NodeKey, NodeName};
+//! use std::time::{Duration, SystemTime};
+//!
+//! let authority = Authority::create(ClusterId::random()?)?;
+//! let (node, key) = (NodeName(1), NodeKey::create()?);
+//! let certificate = authority.certify(node, key.public_key()?, Duration::from_secs(3600))?;
+//! let ca_certificate = authority.certificate().to_vec();
+//! let identity = Identity::new(authority.cluster(), node, certificate, &key, ca_certificate)?;
+//! assert!(identity.is_valid_at(SystemTime::now()));
+//! # Ok::<(), estafette_mesh::Error>(())
+//! ```
 #![forbid(unsafe_code)]
 
 mod authority;
@@ -18,11 +36,11 @@ mod calls;
 mod connection;
 mod error;
 pub mod frame;
-mod greet;
+mod handshake;
 pub mod hello;
 mod identity;
 mod join;
-mod life;
+mod keepalive;
 mod link;
 mod listener;
 mod members;
@@ -40,10 +58,10 @@ mod tls;
 pub use authority::{Authority, NodeKey, PublicKey};
 pub use error::{Class, Error};
 pub use identity::Identity;
-pub use join::ask_to_join;
+pub use join::request_join;
 pub use link::LinkStatus;
 pub use members::{PeerStatus, REMOVED};
-pub use mesh::{BoxFuture, Mesh, Serve, Taken};
-pub use name::{ClusterId, Lane, NodeName};
-pub use settings::{LaneSettings, Settings};
+pub use mesh::{AcceptedStream, BoxFuture, Mesh, Serve};
+pub use name::{Channel, ClusterId, NodeName};
+pub use settings::{ChannelSettings, Settings};
 pub use stream::Stream;

@@ -1,16 +1,18 @@
-//! A link: the connection to one peer on one lane, dialled when it is first wanted and kept from then on.
+//! A link is the outgoing connection to one peer on one channel. It connects on first use and then
+//! reconnects with exponential backoff.
 //!
-//! While it is down calls fail at once, with the words of the last attempt; only the very first waits.
+//! While a link is down, calls fail immediately with the last connection error. Calls wait only for
+//! the first connection attempt.
 
-use crate::calls::{Answers, Calls, Failure};
-use crate::connection::{self, Stop, Terms, stopped};
-use crate::greet::{self, Greeted};
+use crate::calls::{Calls, Failure, ResponseHandler};
+use crate::connection::{self, ConnectionParams, Stop, stopped};
+use crate::handshake::{self, Established};
 use crate::hello::{Hello, Purpose};
 use crate::meters::{CallMeters, Traffic};
 use crate::outgoing::queue;
 use crate::streams::Streams;
 use crate::tls::Tls;
-use crate::{Lane, NodeName, Settings};
+use crate::{Channel, NodeName, Settings};
 use arc_swap::ArcSwap;
 use bytes::Bytes;
 use std::sync::Arc;
@@ -21,32 +23,32 @@ use tokio::sync::{Notify, mpsc, watch};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tokio_rustls::client::TlsStream;
 
-/// What a node is and may do, for all who dial or listen for it.
-pub(crate) struct Own {
+/// The local node's settings, credentials and streams, shared by all connections.
+pub(crate) struct LocalNode {
     pub(crate) settings: Settings,
     pub(crate) tls: ArcSwap<Tls>,
     pub(crate) streams: Arc<Streams>,
 }
 
-impl Own {
-    /// What this node says first.
+impl LocalNode {
+    /// Builds the hello that this node sends.
     pub(crate) fn hello(&self, purpose: Purpose) -> Hello {
         let tls = self.tls.load();
-        let lane = match purpose {
-            Purpose::Requests(lane) => lane,
-            Purpose::Join | Purpose::Stream => Lane::Urgent,
+        let channel = match purpose {
+            Purpose::Requests(channel) => channel,
+            Purpose::Join | Purpose::Stream => Channel::Urgent,
         };
         Hello {
             versions: self.settings.versions,
             purpose,
             cluster: tls.identity.cluster(),
             node: tls.identity.node(),
-            limits: self.settings.lane(lane).limits(),
+            limits: self.settings.channel(channel).limits(),
         }
     }
 }
 
-/// A connection that is there.
+/// An established connection.
 #[derive(Clone)]
 struct Up {
     calls: Arc<Calls>,
@@ -56,33 +58,33 @@ struct Up {
 
 #[derive(Clone)]
 enum State {
-    /// Nobody wanted it yet, or it is dialled for the first time.
+    /// The link is unused, or its first connection attempt is in progress.
     New,
     Up(Up),
     Down(Arc<str>),
 }
 
-/// How a link stands.
+/// The state of the outgoing connection to one peer on one channel.
 #[derive(Clone, Debug)]
 pub struct LinkStatus {
-    /// The lane.
-    pub lane: Lane,
-    /// How long it has been connected; none: it is not.
+    /// The channel that the link carries.
+    pub channel: Channel,
+    /// The age of the connection, or `None` if disconnected.
     pub connected_for: Option<Duration>,
-    /// The version of the protocol that both sides speak; none: it is not connected.
+    /// The negotiated protocol version, or `None` if disconnected.
     pub version: Option<u16>,
-    /// Why it is not connected, in words; none before the first attempt.
+    /// The reason why the link is down. It is `None` while connected and before the first attempt.
     pub last_error: Option<Arc<str>>,
-    /// How long the last sign of life took that was asked for.
+    /// The round-trip time of the last keepalive ping.
     pub round_trip: Option<Duration>,
-    /// Requests that wait for their answer.
-    pub under_way: usize,
+    /// The number of requests that await a response.
+    pub in_flight: usize,
 }
 
-/// One peer on one lane. Dropped, its connection closes.
+/// The handle of a link. Dropping it closes the connection.
 pub(crate) struct Link {
     to: NodeName,
-    lane: Lane,
+    channel: Channel,
     call_timeout: Duration,
     state: watch::Receiver<State>,
     wanted: Arc<Notify>,
@@ -92,51 +94,51 @@ pub(crate) struct Link {
 }
 
 impl Link {
-    /// Begins to keep it. `alive` is held until all has ended.
+    /// Spawns the link's task, which holds `alive` until it ends.
     pub(crate) fn start(
-        own: Arc<Own>,
+        local: Arc<LocalNode>,
         to: NodeName,
-        lane: Lane,
+        channel: Channel,
         address: String,
         alive: mpsc::Sender<()>,
     ) -> Arc<Link> {
         let (state, states) = watch::channel(State::New);
         let (stop, stops) = watch::channel(None);
         let (wanted, round_trip_ns) = (Arc::new(Notify::new()), Arc::default());
-        let meters = Arc::new(CallMeters::new(to, lane));
-        let keeper = Keeper {
+        let meters = Arc::new(CallMeters::new(to, channel));
+        let task = LinkTask {
             to,
-            lane,
+            channel,
             address,
             state,
             wanted: Arc::clone(&wanted),
             meters: Arc::clone(&meters),
             round_trip_ns: Arc::clone(&round_trip_ns),
-            own,
+            local,
         };
-        let call_timeout = keeper.own.settings.lane(lane).call_timeout();
+        let call_timeout = task.local.settings.channel(channel).call_timeout();
         tokio::spawn(async move {
-            keeper.keep(stops).await;
+            task.run(stops).await;
             drop(alive);
         });
-        Arc::new(Link { to, lane, call_timeout, state: states, wanted, stop, meters, round_trip_ns })
+        Arc::new(Link { to, channel, call_timeout, state: states, wanted, stop, meters, round_trip_ns })
     }
 
     pub(crate) async fn call(&self, body: Vec<Bytes>) -> Result<Bytes, crate::Error> {
         self.meters.calls.increment(1);
         let deadline = Instant::now() + self.call_timeout;
-        let answer = match self.up(deadline).await {
+        let response = match self.up(deadline).await {
             Ok(calls) => calls.call(body, deadline).await,
-            Err(why) => Err(Failure::NotSent(why)),
+            Err(reason) => Err(Failure::NotSent(reason)),
         };
-        answer.map_err(|failure| match failure {
-            Failure::NotSent(why) => {
+        response.map_err(|failure| match failure {
+            Failure::NotSent(reason) => {
                 self.meters.not_sent.increment(1);
-                crate::Error::NotSent { to: self.to, why }
+                crate::Error::NotSent { to: self.to, reason }
             }
-            Failure::NoAnswer(why) => {
+            Failure::NoResponse(reason) => {
                 self.meters.no_answer.increment(1);
-                crate::Error::NoAnswer { to: self.to, why }
+                crate::Error::NoResponse { to: self.to, reason }
             }
             Failure::TooLarge { bytes, limit } => crate::Error::TooLarge { bytes, limit },
         })
@@ -154,54 +156,54 @@ impl Link {
         match settled.await {
             Ok(Ok(state)) => match &*state {
                 State::Up(up) => Ok(Arc::clone(&up.calls)),
-                State::Down(why) => Err(Arc::clone(why)),
-                State::New => Err("it is not connected".into()),
+                State::Down(reason) => Err(Arc::clone(reason)),
+                State::New => Err("not connected".into()),
             },
-            Ok(Err(_)) => Err("it is no longer a peer".into()),
-            Err(_) => Err("connecting took too long".into()),
+            Ok(Err(_)) => Err("the node is no longer a peer".into()),
+            Err(_) => Err("connection timed out".into()),
         }
     }
 
-    /// The peer is there: an attempt to connect waits no longer.
-    pub(crate) fn hurry(&self) {
+    /// Skips the reconnect backoff, because the peer is known to be up.
+    pub(crate) fn retry_now(&self) {
         if !matches!(*self.state.borrow(), State::Up(..)) {
             self.wanted.notify_one();
         }
     }
 
-    /// Closes it with words for the other side.
-    pub(crate) fn close(&self, why: &Arc<str>) {
-        self.stop.send_replace(Some(Arc::clone(why)));
+    /// Closes the link and sends `reason` to the peer.
+    pub(crate) fn close(&self, reason: &Arc<str>) {
+        self.stop.send_replace(Some(Arc::clone(reason)));
     }
 
     pub(crate) fn status(&self) -> LinkStatus {
         let round_trip_ns = self.round_trip_ns.load(Ordering::Relaxed);
         let mut status = LinkStatus {
-            lane: self.lane,
+            channel: self.channel,
             connected_for: None,
             version: None,
             last_error: None,
             round_trip: (round_trip_ns > 0).then(|| Duration::from_nanos(round_trip_ns)),
-            under_way: 0,
+            in_flight: 0,
         };
         match &*self.state.borrow() {
             State::New => (),
-            State::Down(why) => status.last_error = Some(Arc::clone(why)),
+            State::Down(reason) => status.last_error = Some(Arc::clone(reason)),
             State::Up(up) => {
                 status.connected_for = Some(up.since.elapsed());
                 status.version = Some(up.version);
-                status.under_way = up.calls.under_way();
+                status.in_flight = up.calls.in_flight();
             }
         }
         status
     }
 }
 
-/// The task that keeps a link.
-struct Keeper {
-    own: Arc<Own>,
+/// The task that connects and reconnects a link.
+struct LinkTask {
+    local: Arc<LocalNode>,
     to: NodeName,
-    lane: Lane,
+    channel: Channel,
     address: String,
     state: watch::Sender<State>,
     wanted: Arc<Notify>,
@@ -209,15 +211,15 @@ struct Keeper {
     round_trip_ns: Arc<AtomicU64>,
 }
 
-impl Keeper {
-    async fn keep(self, mut stop: Stop) {
+impl LinkTask {
+    async fn run(self, mut stop: Stop) {
         tokio::select! {
             () = self.wanted.notified() => (),
             _ = stopped(&mut stop) => return,
         }
-        let settings = &self.own.settings;
+        let settings = &self.local.settings;
         let (shortest, longest) = (settings.redial_min_ms, settings.redial_max_ms);
-        let mut pause_ms = shortest;
+        let mut backoff_ms = shortest;
         let mut last_heard = Instant::now();
         loop {
             let began = Instant::now();
@@ -225,83 +227,90 @@ impl Keeper {
                 dialled = self.dial() => dialled,
                 _ = stopped(&mut stop) => return,
             };
-            let why = match dialled {
-                Ok(greeted) => self.speak(greeted, stop.clone()).await,
-                Err(why) => why,
+            let reason = match dialled {
+                Ok(established) => self.serve_calls(established, stop.clone()).await,
+                Err(reason) => reason,
             };
             let lasted_ms = u64::try_from(began.elapsed().as_millis()).unwrap_or(u64::MAX);
             if matches!(*self.state.borrow(), State::Up(..)) {
                 last_heard = Instant::now();
                 if lasted_ms > longest {
-                    pause_ms = shortest;
+                    backoff_ms = shortest;
                 }
             }
             self.end_streams(last_heard);
-            self.down(why);
+            self.down(reason);
             tokio::select! {
-                () = sleep(Duration::from_millis(pause_ms)) => (),
+                () = sleep(Duration::from_millis(backoff_ms)) => (),
                 () = self.wanted.notified() => (),
                 _ = stopped(&mut stop) => return,
             }
-            pause_ms = pause_ms.saturating_mul(2).min(longest);
+            backoff_ms = backoff_ms.saturating_mul(2).min(longest);
         }
     }
 
-    async fn dial(&self) -> Result<Greeted<TlsStream<TcpStream>>, Arc<str>> {
-        let tls = self.own.tls.load_full();
+    async fn dial(&self) -> Result<Established<TlsStream<TcpStream>>, Arc<str>> {
+        let tls = self.local.tls.load_full();
         let name = tls.server_name(self.to).map_err(|e| e.to_string())?;
-        let ours = self.own.hello(Purpose::Requests(self.lane));
-        let dialling = greet::dial(&self.address, (tls.connector.clone(), name), &ours);
-        match timeout(self.own.settings.connect_timeout(), dialling).await {
-            Ok(greeted) => greeted.map_err(|unheard| unheard.words().into()),
-            Err(_) => Err("connecting took too long".into()),
+        let ours = self.local.hello(Purpose::Requests(self.channel));
+        let dialling = handshake::dial(&self.address, (tls.connector.clone(), name), &ours);
+        match timeout(self.local.settings.connect_timeout(), dialling).await {
+            Ok(established) => established.map_err(|error| error.into_reason().into()),
+            Err(_) => Err("connection timed out".into()),
         }
     }
 
-    /// Carries calls until the connection ends, and says why it did.
-    async fn speak(&self, greeted: Greeted<TlsStream<TcpStream>>, stop: Stop) -> Arc<str> {
-        let lane = *self.own.settings.lane(self.lane);
-        let limits = lane.limits().both(greeted.theirs.limits);
+    /// Carries calls until the connection closes, and returns the reason.
+    async fn serve_calls(&self, established: Established<TlsStream<TcpStream>>, stop: Stop) -> Arc<str> {
+        let channel = *self.local.settings.channel(self.channel);
+        let limits = channel.limits().both(established.theirs.limits);
         let (out, queue) = queue(limits.requests_max);
-        let left: Arc<AtomicU64> = Arc::default();
-        let calls = Calls::new(limits, out.clone(), Arc::clone(&left));
-        let terms = Terms {
-            lane,
-            goodbye: self.own.settings.goodbye(),
-            dialled: true,
-            traffic: Traffic::new(self.to, self.lane),
-            left,
+        let last_sent: Arc<AtomicU64> = Arc::default();
+        let calls = Calls::new(limits, out.clone(), Arc::clone(&last_sent));
+        let params = ConnectionParams {
+            channel,
+            goodbye: self.local.settings.goodbye(),
+            is_client: true,
+            traffic: Traffic::new(self.to, self.channel),
+            last_sent,
             round_trip_ns: Arc::clone(&self.round_trip_ns),
         };
-        let (lane, version) = (self.lane.label(), greeted.version);
-        tracing::info!(peer = self.to.0, lane, address = self.address, version, "connected");
+        let (channel, version) = (self.channel.label(), established.version);
+        tracing::info!(peer = self.to.0, channel, address = self.address, version, "connected to peer");
         self.meters.connected.set(1.0);
         let up = Up { calls: Arc::clone(&calls), since: Instant::now(), version };
         self.state.send_replace(State::Up(up));
-        let mut answers = Answers(Arc::clone(&calls));
-        let running =
-            connection::run(greeted.stream, greeted.buffer, &mut answers, (out, queue), &terms, stop);
-        let why = running.await;
+        let mut handler = ResponseHandler(Arc::clone(&calls));
+        let running = connection::run(
+            established.stream,
+            established.buffer,
+            &mut handler,
+            (out, queue),
+            &params,
+            stop,
+        );
+        let reason = running.await;
         self.meters.connected.set(0.0);
-        calls.end(&why);
-        why
+        calls.end(&reason);
+        reason
     }
 
-    /// Streams ask for no signs of life themselves; this lane does.
+    /// Aborts the streams of a peer that has long been unreachable. Streams send no pings and rely
+    /// on the urgent channel for this.
     fn end_streams(&self, last_heard: Instant) {
         let silent_ms = u64::try_from(last_heard.elapsed().as_millis()).unwrap_or(u64::MAX);
-        if self.lane == Lane::Urgent && silent_ms > self.own.settings.stream_silent_max_ms {
-            let why = format!("{} could not be reached for {silent_ms} ms", self.to).into();
-            self.own.streams.end_of(self.to, &why);
+        if self.channel == Channel::Urgent && silent_ms > self.local.settings.stream_silent_max_ms {
+            let reason = format!("{} has been unreachable for {silent_ms} ms", self.to).into();
+            self.local.streams.abort_peer(self.to, &reason);
         }
     }
 
-    fn down(&self, why: Arc<str>) {
-        let known = matches!(&*self.state.borrow(), State::Down(before) if *before == why);
+    fn down(&self, reason: Arc<str>) {
+        let known = matches!(&*self.state.borrow(), State::Down(before) if *before == reason);
         if !known {
-            let (peer, lane) = (self.to.0, self.lane.label());
-            tracing::warn!(peer, lane, address = self.address, %why, "not connected");
+            let (peer, channel) = (self.to.0, self.channel.label());
+            tracing::warn!(peer, channel, address = self.address, %reason, "no connection to peer");
         }
-        self.state.send_replace(State::Down(why));
+        self.state.send_replace(State::Down(reason));
     }
 }

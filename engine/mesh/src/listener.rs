@@ -1,12 +1,14 @@
-//! The side that is dialled: accepts, shakes hands, and answers members; others may only ask to join.
+//! The server side: accepts connections, performs the handshake and serves members. Other clients
+//! may only send a join request.
 //!
-//! - Who a node is, is read from its certificate.
-//! - Until it is known who is there, time, bytes and connections are bounded; past the bound the oldest goes.
-//! - A member has one connection on each lane; a newer takes the place of the older.
+//! - A peer's identity comes from its certificate.
+//! - Unauthenticated connections are limited in time, bytes and number. At the limit, the oldest is
+//!   closed.
+//! - A member has one connection per channel. A new connection replaces the old one.
 
-use crate::connection::{self, Terms};
-use crate::frame::{Kind, WORDS_MAX_BYTES};
-use crate::greet::{finish, receive, refuse, same_cluster, send};
+use crate::connection::{self, ConnectionParams};
+use crate::frame::{Kind, TEXT_MAX_BYTES};
+use crate::handshake::{finish, receive, refuse, same_cluster, send};
 use crate::hello::{Hello, Purpose};
 use crate::members::{Admitted, Shared};
 use crate::meters::{self, Traffic};
@@ -25,45 +27,46 @@ use tokio::task::AbortHandle;
 use tokio::time::{sleep, timeout};
 use tokio_rustls::server::TlsStream;
 
-/// After an accept that failed (no descriptors left) it is tried again so much later.
-const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
+/// The delay after a failed accept, for example when file descriptors run out.
+const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 
-/// Accepts connections until it is dropped. `alive` is held by each connection.
+/// Accepts connections until the future is dropped. Each connection holds a clone of `alive`.
 pub(crate) async fn listen(listener: TcpListener, shared: Arc<Shared>, alive: mpsc::Sender<()>) {
-    let unknown = Arc::new(Unknown::default());
+    let pending = Arc::new(PendingHandshakes::default());
     loop {
         match listener.accept().await {
             Ok((stream, from)) => {
                 let (shared, alive) = (Arc::clone(&shared), alive.clone());
-                unknown.enter(shared.own.settings.handshakes_max, |place| {
+                pending.enter(shared.local.settings.handshakes_max, |slot| {
                     let task = tokio::spawn(async move {
-                        meet(&shared, stream, from, place, alive).await;
+                        handle_connection(&shared, stream, from, slot, alive).await;
                     });
                     task.abort_handle()
                 });
             }
             Err(error) => {
-                tracing::warn!(%error, "no connection of another node can be accepted");
-                sleep(ACCEPT_PAUSE).await;
+                tracing::warn!(%error, "cannot accept peer connection");
+                sleep(ACCEPT_BACKOFF).await;
             }
         }
     }
 }
 
-/// Connections of which it is not known yet who is there, oldest first.
+/// The connections that have not completed the handshake, oldest first.
 #[derive(Default)]
-struct Unknown(Mutex<Waiting>);
+struct PendingHandshakes(Mutex<Waiting>);
 
 #[derive(Default)]
 struct Waiting {
     last: u64,
-    /// None for a task that is about to begin.
+    /// The handle is `None` until the task has been spawned.
     oldest_first: VecDeque<(u64, Option<AbortHandle>)>,
 }
 
-impl Unknown {
-    /// Begins a task in a place of its own; if there are too many, the oldest ends.
-    fn enter(self: &Arc<Self>, max: usize, begin: impl FnOnce(Place) -> AbortHandle) {
+impl PendingHandshakes {
+    /// Spawns a handshake task in a new slot, and aborts the oldest task if there are more than
+    /// `max`.
+    fn enter(self: &Arc<Self>, max: usize, begin: impl FnOnce(Slot) -> AbortHandle) {
         let number = {
             let mut waiting = self.0.lock();
             waiting.last += 1;
@@ -71,166 +74,167 @@ impl Unknown {
             waiting.oldest_first.push_back((number, None));
             number
         };
-        let task = begin(Place { unknown: Arc::clone(self), number });
+        let task = begin(Slot { pending: Arc::clone(self), number });
         let mut waiting = self.0.lock();
-        // Gone, if it is known already.
-        if let Some((_, place)) = waiting.oldest_first.iter_mut().rfind(|(n, _)| *n == number) {
-            *place = Some(task);
+        // The entry is gone if the handshake has already finished.
+        if let Some((_, slot)) = waiting.oldest_first.iter_mut().rfind(|(n, _)| *n == number) {
+            *slot = Some(task);
         }
         let too_many = waiting.oldest_first.len() > max.max(1);
         let oldest = if too_many { waiting.oldest_first.pop_front() } else { None };
         drop(waiting);
         if let Some((_, Some(oldest))) = oldest {
-            meters::refused("too_many");
+            meters::refused("connection_limit");
             oldest.abort();
         }
     }
 }
 
-/// A place among those who are not known; given back when dropped.
-struct Place {
-    unknown: Arc<Unknown>,
+/// A slot in [`PendingHandshakes`], released on drop.
+struct Slot {
+    pending: Arc<PendingHandshakes>,
     number: u64,
 }
 
-impl Drop for Place {
+impl Drop for Slot {
     fn drop(&mut self) {
-        self.unknown.0.lock().oldest_first.retain(|(number, _)| *number != self.number);
+        self.pending.0.lock().oldest_first.retain(|(number, _)| *number != self.number);
     }
 }
 
-/// A connection after TLS and the hello of the other side.
-pub(crate) struct Met {
+/// An accepted connection after the TLS handshake and the peer's hello.
+pub(crate) struct Incoming {
     pub(crate) stream: TlsStream<TcpStream>,
     pub(crate) buffer: BytesMut,
-    /// By its certificate.
+    /// The node named in the client certificate, if there is one.
     node: Option<NodeName>,
     hello: Result<Hello, String>,
 }
 
-/// Finds out who is there and what they want, and does it. `alive` is held until all has ended.
-async fn meet(
+/// Authenticates the peer and dispatches on the purpose of the connection. `alive` is held until
+/// the connection ends.
+async fn handle_connection(
     shared: &Arc<Shared>,
     stream: TcpStream,
     from: SocketAddr,
-    place: Place,
+    slot: Slot,
     alive: mpsc::Sender<()>,
 ) {
-    let settings = &shared.own.settings;
-    let met = match timeout(settings.connect_timeout(), shake_hands(shared, stream)).await {
-        Ok(Ok(met)) => met,
-        Ok(Err(why)) => {
+    let settings = &shared.local.settings;
+    let incoming = match timeout(settings.connect_timeout(), accept_handshake(shared, stream)).await {
+        Ok(Ok(incoming)) => incoming,
+        Ok(Err(reason)) => {
             meters::refused("handshake");
-            return tracing::debug!(%from, why, "a connection of another node came to nothing");
+            return tracing::debug!(%from, reason, "peer handshake failed");
         }
-        Err(_) => return meters::refused("too_slow"),
+        Err(_) => return meters::refused("timeout"),
     };
-    let refused = match (&met.hello, met.node) {
-        (Err(why), _) => why.clone(),
-        (Ok(Hello { purpose: Purpose::Join, .. }), _) => return join(shared, met, from, place).await,
-        (Ok(hello @ Hello { purpose: Purpose::Requests(lane), .. }), Some(node)) => {
-            match shared.admit(node, *lane) {
+    let refused = match (&incoming.hello, incoming.node) {
+        (Err(reason), _) => reason.clone(),
+        (Ok(Hello { purpose: Purpose::Join, .. }), _) => return join(shared, incoming, from, slot).await,
+        (Ok(hello @ Hello { purpose: Purpose::Requests(channel), .. }), Some(node)) => {
+            match shared.admit(node, *channel) {
                 Ok(admitted) => {
-                    drop(place);
-                    let (hello, lane) = (*hello, lane.label());
-                    let why = answer(shared, met, admitted, &hello).await;
-                    return tracing::info!(peer = node.0, lane, %from, %why, "a node has gone");
+                    drop(slot);
+                    let (hello, channel) = (*hello, channel.label());
+                    let reason = response(shared, incoming, admitted, &hello).await;
+                    return tracing::info!(peer = node.0, channel, %from, %reason, "peer disconnected");
                 }
-                Err(why) => why,
+                Err(reason) => reason,
             }
         }
         (Ok(Hello { purpose: Purpose::Stream, .. }), Some(node)) => match shared.admit_stream(node) {
             Ok(admitted) => {
-                drop(place);
-                return Box::pin(streaming::take(shared, met, admitted, node, alive)).await;
+                drop(slot);
+                return Box::pin(streaming::take(shared, incoming, admitted, node, alive)).await;
             }
-            Err(why) => why,
+            Err(reason) => reason,
         },
-        (Ok(_), None) => "without a certificate of the cluster a node may only ask to join it".to_owned(),
+        (Ok(_), None) => "a client certificate is required, except for join requests".to_owned(),
     };
-    meters::refused("not_welcome");
-    tracing::warn!(%from, node = met.node.map(|node| node.0), why = refused, "a node was refused");
-    refuse(met.stream, &refused, settings.goodbye()).await;
+    meters::refused("unauthorized");
+    tracing::warn!(%from, node = incoming.node.map(|node| node.0), reason = refused, "peer connection refused");
+    refuse(incoming.stream, &refused, settings.goodbye()).await;
 }
 
-async fn shake_hands(shared: &Shared, stream: TcpStream) -> Result<Met, String> {
+async fn accept_handshake(shared: &Shared, stream: TcpStream) -> Result<Incoming, String> {
     stream.set_nodelay(true).map_err(|e| e.to_string())?;
-    let tls = shared.own.tls.load_full();
-    let mut stream = tls.acceptor.accept(stream).await.map_err(|e| tls::words(&e))?;
+    let tls = shared.local.tls.load_full();
+    let mut stream = tls.acceptor.accept(stream).await.map_err(|e| tls::describe(&e))?;
     let node = tls::peer(stream.get_ref().1);
     let mut buffer = BytesMut::new();
-    let first = receive(&mut stream, &mut buffer, WORDS_MAX_BYTES).await?;
+    let first = receive(&mut stream, &mut buffer, TEXT_MAX_BYTES).await?;
     if first.kind != Kind::Hello {
-        return Err(format!("it began with {:?}", first.kind));
+        return Err(format!("expected a Hello frame, got {:?}", first.kind));
     }
-    let hello = Hello::decode(&first.body, shared.own.settings.versions).and_then(|(hello, _)| {
+    let hello = Hello::decode(&first.body, shared.local.settings.versions).and_then(|(hello, _)| {
         same_cluster(tls.identity.cluster(), hello.cluster)?;
         match node {
             Some(node) if node != hello.node => {
-                Err(format!("the certificate is of {node}, not of {}", hello.node))
+                Err(format!("the certificate belongs to {node}, not to {}", hello.node))
             }
             _ => Ok(hello),
         }
     });
-    Ok(Met { stream, buffer, node, hello })
+    Ok(Incoming { stream, buffer, node, hello })
 }
 
-/// Answers a member's requests until the connection ends, and says why it did.
-async fn answer(shared: &Shared, mut met: Met, admitted: Admitted, theirs: &Hello) -> Arc<str> {
-    let (node, lane, stop) = (admitted.node, admitted.lane, admitted.stop.clone());
-    let settings = shared.own.settings.lane(lane);
-    let ours = shared.own.hello(Purpose::Requests(lane));
-    if let Err(why) = send(&mut met.stream, Kind::Hello, &ours.encode()).await {
-        return why.into();
+/// Serves a member's requests until the connection closes, and returns the reason.
+async fn response(shared: &Shared, mut incoming: Incoming, admitted: Admitted, theirs: &Hello) -> Arc<str> {
+    let (node, channel, stop) = (admitted.node, admitted.channel, admitted.stop.clone());
+    let settings = shared.local.settings.channel(channel);
+    let ours = shared.local.hello(Purpose::Requests(channel));
+    if let Err(reason) = send(&mut incoming.stream, Kind::Hello, &ours.encode()).await {
+        return reason.into();
     }
     let (out, queue) = queue(settings.requests_max);
-    let answer_max_bytes = ours.limits.both(theirs.limits).frame_max_bytes;
+    let response_max_bytes = ours.limits.both(theirs.limits).frame_max_bytes;
     let serve = Arc::clone(&shared.serve);
-    let mut serving = Serving::new((node, lane), serve, ours.limits, answer_max_bytes, out.clone());
-    let terms = Terms {
-        lane: *settings,
-        goodbye: shared.own.settings.goodbye(),
-        dialled: false,
-        traffic: Traffic::new(node, lane),
-        left: Arc::default(),
+    let mut serving = Serving::new((node, channel), serve, ours.limits, response_max_bytes, out.clone());
+    let params = ConnectionParams {
+        channel: *settings,
+        goodbye: shared.local.settings.goodbye(),
+        is_client: false,
+        traffic: Traffic::new(node, channel),
+        last_sent: Arc::default(),
         round_trip_ns: Arc::default(),
     };
-    connection::run(met.stream, met.buffer, &mut serving, (out, queue), &terms, stop).await
+    connection::run(incoming.stream, incoming.buffer, &mut serving, (out, queue), &params, stop).await
 }
 
-/// Answers one request to join.
-async fn join(shared: &Shared, mut met: Met, from: SocketAddr, place: Place) {
-    let settings = &shared.own.settings;
-    let answer = match timeout(settings.connect_timeout(), join_request(shared, &mut met)).await {
-        Err(_) => return meters::refused("too_slow"),
-        Ok(Err(why)) => Err(why),
+/// Serves one join request.
+async fn join(shared: &Shared, mut incoming: Incoming, from: SocketAddr, slot: Slot) {
+    let settings = &shared.local.settings;
+    let response = match timeout(settings.connect_timeout(), join_request(shared, &mut incoming)).await {
+        Err(_) => return meters::refused("timeout"),
+        Ok(Err(reason)) => Err(reason),
         Ok(Ok(request)) => match shared.joins.try_acquire() {
-            Err(_) => Err("too many ask to join at the moment; try again".to_owned()),
+            Err(_) => Err("too many concurrent join requests; try again later".to_owned()),
             Ok(_permit) => {
-                drop(place);
+                drop(slot);
                 let within = Duration::from_millis(settings.join_timeout_ms);
-                let answer = timeout(within, shared.serve.join(from, request)).await;
-                answer.unwrap_or_else(|_| Err("it took too long to let the node in".to_owned()))
+                let response = timeout(within, shared.serve.join(from, request)).await;
+                response.unwrap_or_else(|_| Err("join request timed out".to_owned()))
             }
         },
     };
-    match answer {
-        Ok(body) => finish(met.stream, Kind::Answer, &body, settings.connect_timeout()).await,
-        Err(why) => {
+    match response {
+        Ok(body) => finish(incoming.stream, Kind::Response, &body, settings.connect_timeout()).await,
+        Err(reason) => {
             meters::refused("join");
-            tracing::warn!(%from, why, "a request to join was refused");
-            refuse(met.stream, &why, settings.goodbye()).await;
+            tracing::warn!(%from, reason, "join request refused");
+            refuse(incoming.stream, &reason, settings.goodbye()).await;
         }
     }
 }
 
-async fn join_request(shared: &Shared, met: &mut Met) -> Result<Bytes, String> {
-    let ours = shared.own.hello(Purpose::Join);
-    send(&mut met.stream, Kind::Hello, &ours.encode()).await?;
-    let max = usize::try_from(shared.own.settings.join_max_bytes).unwrap_or(usize::MAX);
-    let request = receive(&mut met.stream, &mut met.buffer, max).await?;
+async fn join_request(shared: &Shared, incoming: &mut Incoming) -> Result<Bytes, String> {
+    let ours = shared.local.hello(Purpose::Join);
+    send(&mut incoming.stream, Kind::Hello, &ours.encode()).await?;
+    let max = usize::try_from(shared.local.settings.join_max_bytes).unwrap_or(usize::MAX);
+    let request = receive(&mut incoming.stream, &mut incoming.buffer, max).await?;
     match request.kind {
         Kind::Join => Ok(request.body),
-        other => Err(format!("{other:?} is no request to join")),
+        other => Err(format!("expected a Join frame, got {other:?}")),
     }
 }

@@ -1,36 +1,37 @@
-//! Who the members are: links to them, connections of them, and what happens to both when that changes.
+//! The set of peers, with the outgoing and incoming connections of each. Removing a peer closes all
+//! of its connections and streams.
 
 use crate::connection::Stop;
-use crate::link::{Link, LinkStatus, Own};
-use crate::streams::{Place, Side};
-use crate::{Lane, NodeName, Serve};
+use crate::link::{Link, LinkStatus, LocalNode};
+use crate::streams::{Side, Slot};
+use crate::{Channel, NodeName, Serve};
 use parking_lot::RwLock;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::sync::{Semaphore, mpsc, watch};
 
-/// What a node that is not among the peers is told, beside who it is. The other side finds it in
+/// Part of the reason that is sent to a node outside the peer set. That node can find it in
 /// [`crate::LinkStatus::last_error`].
 pub const REMOVED: &str = "was removed from the cluster";
 
-/// How a peer stands.
+/// The connection state of one peer.
 #[derive(Clone, Debug)]
 pub struct PeerStatus {
-    /// The node.
+    /// The peer's ID.
     pub node: NodeName,
-    /// Where it is dialled: host and port.
+    /// The peer's host and port.
     pub address: String,
-    /// This node's links to it, by lane.
+    /// The outgoing links to the peer, one per channel.
     pub links: Vec<LinkStatus>,
-    /// Lanes on which it is connected to this node.
-    pub connected_here: Vec<Lane>,
+    /// The channels on which the peer has connected to this node.
+    pub inbound_channels: Vec<Channel>,
 }
 
-/// What all connections of a node share.
+/// The state that all connections of a node share.
 pub(crate) struct Shared {
-    pub(crate) own: Arc<Own>,
+    pub(crate) local: Arc<LocalNode>,
     pub(crate) serve: Arc<dyn Serve>,
-    /// Places of those who ask to join.
+    /// Limits the number of concurrent join requests.
     pub(crate) joins: Semaphore,
     members: RwLock<Members>,
 }
@@ -38,36 +39,37 @@ pub(crate) struct Shared {
 #[derive(Default)]
 struct Members {
     peers: BTreeMap<NodeName, Peer>,
-    accepted: BTreeMap<(NodeName, Lane), Accepted>,
+    accepted: BTreeMap<(NodeName, Channel), Accepted>,
     last_accepted: u64,
     ended: bool,
 }
 
 struct Peer {
     address: String,
-    links: BTreeMap<Lane, Arc<Link>>,
-    /// Places of streams that are being opened to it: it has few for those whom it does not know yet.
+    links: BTreeMap<Channel, Arc<Link>>,
+    /// Limits concurrent stream handshakes, because the peer allows few unauthenticated
+    /// connections.
     dials: Arc<Semaphore>,
 }
 
-/// What it takes to open a stream.
-pub(crate) struct Way {
-    pub(crate) place: Place,
+/// The slot, address and handshake limit needed to open a stream.
+pub(crate) struct StreamRoute {
+    pub(crate) slot: Slot,
     pub(crate) address: String,
     pub(crate) dials: Arc<Semaphore>,
 }
 
-/// A connection that a member made to this node.
+/// An incoming connection from a member.
 struct Accepted {
     number: u64,
     stop: watch::Sender<Option<Arc<str>>>,
 }
 
-/// The place of a connection that a member made to this node; given back when dropped.
+/// The registration of an incoming connection, removed on drop.
 pub(crate) struct Admitted {
     shared: Arc<Shared>,
     pub(crate) node: NodeName,
-    pub(crate) lane: Lane,
+    pub(crate) channel: Channel,
     number: u64,
     pub(crate) stop: Stop,
 }
@@ -75,38 +77,38 @@ pub(crate) struct Admitted {
 impl Drop for Admitted {
     fn drop(&mut self) {
         let mut members = self.shared.members.write();
-        let place = (self.node, self.lane);
-        if members.accepted.get(&place).is_some_and(|accepted| accepted.number == self.number) {
-            members.accepted.remove(&place);
+        let slot = (self.node, self.channel);
+        if members.accepted.get(&slot).is_some_and(|accepted| accepted.number == self.number) {
+            members.accepted.remove(&slot);
         }
     }
 }
 
 impl Shared {
-    pub(crate) fn new(own: Arc<Own>, serve: Arc<dyn Serve>) -> Shared {
-        let joins = Semaphore::new(own.settings.joins_max.min(Semaphore::MAX_PERMITS));
-        Shared { own, serve, joins, members: RwLock::default() }
+    pub(crate) fn new(local: Arc<LocalNode>, serve: Arc<dyn Serve>) -> Shared {
+        let joins = Semaphore::new(local.settings.joins_max.min(Semaphore::MAX_PERMITS));
+        Shared { local, serve, joins, members: RwLock::default() }
     }
 
     pub(crate) fn set_peers(&self, mut wanted: BTreeMap<NodeName, String>, alive: &mpsc::Sender<()>) {
-        let own = self.own.tls.load().identity.node();
-        wanted.remove(&own);
+        let local = self.local.tls.load().identity.node();
+        wanted.remove(&local);
         let mut members = self.members.write();
         if members.ended {
             return;
         }
-        let gone: Arc<str> = format!("it {REMOVED}, as {own} knows it").into();
-        let moved: Arc<str> = "its address has changed".into();
+        let gone: Arc<str> = format!("the node {REMOVED}, according to {local}").into();
+        let moved: Arc<str> = "the peer's address has changed".into();
         members.peers.retain(|node, peer| {
-            let why = match wanted.get(node) {
+            let reason = match wanted.get(node) {
                 Some(address) if *address == peer.address => return true,
                 Some(_) => &moved,
                 None => {
-                    self.own.streams.end_of(*node, &gone);
+                    self.local.streams.abort_peer(*node, &gone);
                     &gone
                 }
             };
-            peer.links.values().for_each(|link| link.close(why));
+            peer.links.values().for_each(|link| link.close(reason));
             false
         });
         members.accepted.retain(|(node, _), accepted| {
@@ -118,66 +120,68 @@ impl Shared {
         });
         for (node, address) in wanted {
             members.peers.entry(node).or_insert_with(|| {
-                let link =
-                    |lane| Link::start(Arc::clone(&self.own), node, lane, address.clone(), alive.clone());
-                let links = Lane::ALL.into_iter().map(|lane| (lane, link(lane))).collect();
-                let dials = self.own.settings.stream_dials_max.clamp(1, Semaphore::MAX_PERMITS);
+                let link = |channel| {
+                    Link::start(Arc::clone(&self.local), node, channel, address.clone(), alive.clone())
+                };
+                let links = Channel::ALL.into_iter().map(|channel| (channel, link(channel))).collect();
+                let dials = self.local.settings.stream_dials_max.clamp(1, Semaphore::MAX_PERMITS);
                 Peer { address, links, dials: Arc::new(Semaphore::new(dials)) }
             });
         }
     }
 
-    pub(crate) fn link(&self, to: NodeName, lane: Lane) -> Option<Arc<Link>> {
-        self.members.read().peers.get(&to)?.links.get(&lane).cloned()
+    pub(crate) fn link(&self, to: NodeName, channel: Channel) -> Option<Arc<Link>> {
+        self.members.read().peers.get(&to)?.links.get(&channel).cloned()
     }
 
-    /// Takes a connection of `node`, if it is a member; an older one on the same lane ends.
-    pub(crate) fn admit(self: &Arc<Self>, node: NodeName, lane: Lane) -> Result<Admitted, String> {
+    /// Registers a connection from `node` if it is a member, and closes its previous connection on
+    /// that channel.
+    pub(crate) fn admit(self: &Arc<Self>, node: NodeName, channel: Channel) -> Result<Admitted, String> {
         let mut members = self.members.write();
         if members.ended {
-            return Err("this node shuts down".to_owned());
+            return Err("the node is shutting down".to_owned());
         }
-        let Some(peer) = members.peers.get(&node) else { return Err(stranger(node)) };
-        peer.links.values().for_each(|link| link.hurry());
+        let Some(peer) = members.peers.get(&node) else { return Err(not_a_member(node)) };
+        peer.links.values().for_each(|link| link.retry_now());
         members.last_accepted += 1;
         let number = members.last_accepted;
         let (sender, stop) = watch::channel(None);
         let accepted = Accepted { number, stop: sender };
-        if let Some(older) = members.accepted.insert((node, lane), accepted) {
-            older.stop.send_replace(Some("the node has connected anew".into()));
+        if let Some(older) = members.accepted.insert((node, channel), accepted) {
+            older.stop.send_replace(Some("replaced by a newer connection".into()));
         }
-        Ok(Admitted { shared: Arc::clone(self), node, lane, number, stop })
+        Ok(Admitted { shared: Arc::clone(self), node, channel, number, stop })
     }
 
-    /// The way of a stream to a peer; or why there is none.
-    pub(crate) fn stream_to(&self, to: NodeName) -> Result<Way, Arc<str>> {
+    /// Reserves a slot for an outgoing stream, or returns the reason why there is none.
+    pub(crate) fn stream_to(&self, to: NodeName) -> Result<StreamRoute, Arc<str>> {
         let members = self.members.read();
-        let peer = members.peers.get(&to).ok_or("it is not among the peers of this node")?;
-        let place = self.own.streams.enter(to, Side::Dialled)?;
-        // By the links it is noticed that the peer is gone.
-        peer.links.values().for_each(|link| link.hurry());
-        Ok(Way { place, address: peer.address.clone(), dials: Arc::clone(&peer.dials) })
+        let peer = members.peers.get(&to).ok_or("not a known peer")?;
+        let slot = self.local.streams.enter(to, Side::Outbound)?;
+        // The links must be active, because their keepalives detect a dead peer.
+        peer.links.values().for_each(|link| link.retry_now());
+        Ok(StreamRoute { slot, address: peer.address.clone(), dials: Arc::clone(&peer.dials) })
     }
 
-    /// A place for a stream that `node` has opened, if it is a member; or why there is none.
-    pub(crate) fn admit_stream(&self, node: NodeName) -> Result<Place, String> {
+    /// Reserves a slot for an incoming stream if `node` is a member.
+    pub(crate) fn admit_stream(&self, node: NodeName) -> Result<Slot, String> {
         let members = self.members.read();
-        let Some(peer) = members.peers.get(&node) else { return Err(stranger(node)) };
-        let place = self.own.streams.enter(node, Side::Accepted).map_err(|why| why.to_string())?;
-        peer.links.values().for_each(|link| link.hurry());
-        Ok(place)
+        let Some(peer) = members.peers.get(&node) else { return Err(not_a_member(node)) };
+        let slot = self.local.streams.enter(node, Side::Inbound).map_err(|reason| reason.to_string())?;
+        peer.links.values().for_each(|link| link.retry_now());
+        Ok(slot)
     }
 
-    /// Ends all connections with words, and takes no more.
-    pub(crate) fn end(&self, why: &Arc<str>) {
-        self.own.streams.end(why);
+    /// Closes all connections with `reason` and rejects new ones.
+    pub(crate) fn end(&self, reason: &Arc<str>) {
+        self.local.streams.end(reason);
         let mut members = self.members.write();
         members.ended = true;
         for peer in std::mem::take(&mut members.peers).into_values() {
-            peer.links.values().for_each(|link| link.close(why));
+            peer.links.values().for_each(|link| link.close(reason));
         }
         for accepted in std::mem::take(&mut members.accepted).into_values() {
-            accepted.stop.send_replace(Some(Arc::clone(why)));
+            accepted.stop.send_replace(Some(Arc::clone(reason)));
         }
     }
 
@@ -187,15 +191,15 @@ impl Shared {
             node: *node,
             address: peer.address.clone(),
             links: peer.links.values().map(|link| link.status()).collect(),
-            connected_here: Lane::ALL
+            inbound_channels: Channel::ALL
                 .into_iter()
-                .filter(|lane| members.accepted.contains_key(&(*node, *lane)))
+                .filter(|channel| members.accepted.contains_key(&(*node, *channel)))
                 .collect(),
         };
         members.peers.iter().map(status).collect()
     }
 }
 
-fn stranger(node: NodeName) -> String {
-    format!("{node} {REMOVED}, or this node has not heard of it yet")
+fn not_a_member(node: NodeName) -> String {
+    format!("{node} {REMOVED}, or is not yet known to this node")
 }

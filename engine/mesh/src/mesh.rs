@@ -1,12 +1,12 @@
-//! A node's place in the mesh: what the program holds.
+//! The public handle of a node's mesh, and the trait that serves incoming requests.
 
-use crate::link::Own;
+use crate::link::LocalNode;
 use crate::listener::listen;
 use crate::members::{PeerStatus, Shared};
 use crate::stream::Stream;
 use crate::streams::Streams;
 use crate::tls::Tls;
-use crate::{Error, Identity, Lane, NodeName, Settings, streaming};
+use crate::{Channel, Error, Identity, NodeName, Settings, streaming};
 use arc_swap::ArcSwap;
 use bytes::Bytes;
 use parking_lot::Mutex;
@@ -20,38 +20,46 @@ use tokio::sync::mpsc;
 use tokio::task::AbortHandle;
 use tokio::time::timeout;
 
-/// A future whose type does not matter.
+/// A boxed future that can be sent between threads.
 pub type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 
-/// What a node answers to others.
+/// Handles requests from other nodes.
 ///
-/// `serve` is called in the order in which the requests of a lane came, and must not block; its futures then run
-/// beside each other. They are dropped where they stand once nobody waits any more: what must go on is for a task of
-/// its own.
+/// `serve` is called in the order in which requests arrive on a channel, and must not block. The
+/// returned futures run concurrently. A future is dropped when its caller cancels or disconnects,
+/// so work that must complete needs its own task.
 pub trait Serve: Send + Sync + 'static {
-    /// Answers a request of another node, known by its certificate. The pieces are one after the other the answer.
-    fn serve(&self, from: NodeName, lane: Lane, request: Bytes) -> BoxFuture<'static, Vec<Bytes>>;
+    /// Handles a request from an authenticated member. The response is the concatenation of the
+    /// returned buffers.
+    fn serve(&self, from: NodeName, channel: Channel, request: Bytes) -> BoxFuture<'static, Vec<Bytes>>;
 
-    /// Answers a request of one who has no certificate and wants to join, or says in words why not. Anybody who
-    /// reaches the port can ask; size, number and time are bounded.
+    /// Handles a join request from an unauthenticated client. Anyone who can reach the port can
+    /// send one, so their size, number and duration are limited.
+    ///
+    /// # Errors
+    /// The reason for the rejection, which is sent to the client.
     fn join(&self, from: SocketAddr, request: Bytes) -> BoxFuture<'static, Result<Bytes, String>>;
 
-    /// Decides by its head on a stream that another node wants to open, or says in words why not.
-    fn stream(&self, _from: NodeName, _head: Bytes) -> BoxFuture<'static, Result<Taken, String>> {
-        Box::pin(async { Err("this node takes no streams".to_owned()) })
+    /// Accepts or rejects a stream, based on its opening message `head`.
+    ///
+    /// # Errors
+    /// The reason for the rejection, which is sent to the peer. The default rejects all streams.
+    fn stream(&self, _from: NodeName, _head: Bytes) -> BoxFuture<'static, Result<AcceptedStream, String>> {
+        Box::pin(async { Err("this node does not accept streams".to_owned()) })
     }
 }
 
-/// A stream that is taken.
-pub struct Taken {
-    /// What the other side is told.
-    pub answer: Bytes,
-    /// Who holds the stream from then on: it ends with this future, which is dropped where it stands when the mesh ends or
-    /// the other node is removed. Dropped without a call when the other side has gone already.
+/// The decision to accept a stream.
+pub struct AcceptedStream {
+    /// The response to the stream's opening message.
+    pub response: Bytes,
+    /// The handler that takes over the stream. The stream closes when the handler's future ends.
+    /// The future is dropped when the mesh shuts down or the peer is removed. The handler is not
+    /// called if the peer has already disconnected.
     pub hold: Box<dyn FnOnce(Stream) -> BoxFuture<'static, ()> + Send>,
 }
 
-/// A node's place in the mesh. When the last copy is dropped, all connections close.
+/// A node's endpoint in the mesh. Dropping the last clone closes all connections.
 #[derive(Clone)]
 pub struct Mesh(Arc<Running>);
 
@@ -59,14 +67,18 @@ struct Running {
     shared: Arc<Shared>,
     address: SocketAddr,
     listening: AbortHandle,
-    /// Held by every connection as well; none after the end.
+    /// Every connection holds a clone of this sender. It is `None` after shutdown.
     alive: Mutex<Option<mpsc::Sender<()>>>,
-    /// Ends when nobody holds the other side.
+    /// Closes when all clones of `alive` have been dropped.
     ended: Mutex<Option<mpsc::Receiver<()>>>,
 }
 
 impl Mesh {
-    /// Begins to answer at `listener`. Nobody is a peer before [`Mesh::set_peers`]. Needs a tokio runtime.
+    /// Starts serving on `listener`, on the current Tokio runtime. There are no peers until
+    /// [`Mesh::set_peers`] is called.
+    ///
+    /// # Errors
+    /// [`Error::Identity`] if TLS cannot be set up or the listener has no local address.
     pub async fn start(
         identity: Identity,
         listener: TcpListener,
@@ -75,49 +87,59 @@ impl Mesh {
     ) -> Result<Mesh, Error> {
         let address = listener.local_addr().map_err(|e| Error::Identity(e.to_string()))?;
         let streams = Streams::new(settings.streams_max);
-        let own = Arc::new(Own { settings, tls: ArcSwap::from_pointee(Tls::new(identity)?), streams });
-        let shared = Arc::new(Shared::new(own, serve));
+        let local =
+            Arc::new(LocalNode { settings, tls: ArcSwap::from_pointee(Tls::new(identity)?), streams });
+        let shared = Arc::new(Shared::new(local, serve));
         let (alive, ended) = mpsc::channel(1);
         let listening = tokio::spawn(listen(listener, Arc::clone(&shared), alive.clone())).abort_handle();
         let (alive, ended) = (Mutex::new(Some(alive)), Mutex::new(Some(ended)));
         Ok(Mesh(Arc::new(Running { shared, address, listening, alive, ended })))
     }
 
-    /// Where it listens.
+    /// Returns the local address of the listener.
     #[must_use]
     pub fn address(&self) -> SocketAddr {
         self.0.address
     }
 
-    /// Says who the other members are, and where (host and port). This node itself may be among them.
+    /// Replaces the set of members and their addresses (host and port). The set may include this
+    /// node.
     ///
-    /// Connections with those who are not are closed, and they are refused from now on. A peer is dialled when it is
-    /// called for the first time or has dialled this node, and is kept dialled.
+    /// Connections with all other nodes are closed and refused from now on. A link connects when it
+    /// is first used or when the peer connects to this node, and then stays connected.
     pub fn set_peers(&self, peers: BTreeMap<NodeName, String>) {
         if let Some(alive) = &*self.0.alive.lock() {
             self.0.shared.set_peers(peers, alive);
         }
     }
 
-    /// Asks a peer, and waits for its answer as long as the lane's limit says. The pieces are one after the other
-    /// the request. A call whose future is dropped is withdrawn.
+    /// Sends the concatenation of `request` to a peer and waits for the response, up to the
+    /// channel's call timeout. Dropping the future cancels the call.
+    ///
+    /// # Errors
+    /// [`Error::NotSent`] or [`Error::TooLarge`] if the request had no effect, and
+    /// [`Error::NoResponse`] if its outcome is unknown.
     pub fn call(
         &self,
         to: NodeName,
-        lane: Lane,
+        channel: Channel,
         request: Vec<Bytes>,
     ) -> impl Future<Output = Result<Bytes, Error>> + Send + 'static {
-        let link = self.0.shared.link(to, lane);
+        let link = self.0.shared.link(to, channel);
         async move {
             match link {
                 Some(link) => link.call(request).await,
-                None => Err(Error::NotSent { to, why: "it is not among the peers of this node".into() }),
+                None => Err(Error::NotSent { to, reason: "not a known peer".into() }),
             }
         }
     }
 
-    /// Opens a stream to a peer, on a connection of its own, and says what it answered to `head`. Every wait is bounded by
-    /// the settings.
+    /// Opens a stream to a peer on a dedicated connection. Returns the peer's response to the
+    /// opening message `head`, and the stream. Every step has a timeout.
+    ///
+    /// # Errors
+    /// [`Error::NotSent`] if no connection was established, [`Error::TooLarge`] if `head` exceeds
+    /// its limit, [`Error::Refused`] if the peer rejects the stream, or [`Error::NoResponse`].
     pub fn stream(
         &self,
         to: NodeName,
@@ -127,31 +149,34 @@ impl Mesh {
         streaming::open(Arc::clone(&self.0.shared), alive, to, head)
     }
 
-    /// How the peers stand.
+    /// Returns the connection state of every peer.
     #[must_use]
     pub fn peers(&self) -> Vec<PeerStatus> {
         self.0.shared.status()
     }
 
-    /// Shows another certificate from now on. Connections that are there stay.
+    /// Uses a new certificate for future handshakes. Established connections stay open.
+    ///
+    /// # Errors
+    /// [`Error::Identity`] if the identity belongs to another node or cannot be used for TLS.
     pub fn renew(&self, identity: Identity) -> Result<(), Error> {
-        let own = &self.0.shared.own;
-        let before = own.tls.load();
+        let local = &self.0.shared.local;
+        let before = local.tls.load();
         if (identity.cluster(), identity.node()) != (before.identity.cluster(), before.identity.node()) {
-            return Err(Error::Identity(format!("{identity:?} is not of this node")));
+            return Err(Error::Identity(format!("{identity:?} does not belong to this node")));
         }
-        own.tls.store(Arc::new(Tls::new(identity)?));
+        local.tls.store(Arc::new(Tls::new(identity)?));
         Ok(())
     }
 
-    /// Ends all connections, says so to the other sides, and waits until that is done, for a bounded time.
+    /// Closes all connections, notifies the peers, and waits a bounded time for completion.
     pub async fn shutdown(&self) {
         self.0.listening.abort();
-        self.0.shared.end(&"the node shuts down".into());
+        self.0.shared.end(&"the node is shutting down".into());
         self.0.alive.lock().take();
         let ended = self.0.ended.lock().take();
         if let Some(mut ended) = ended {
-            let goodbye_ms = self.0.shared.own.settings.goodbye_ms;
+            let goodbye_ms = self.0.shared.local.settings.goodbye_ms;
             let within = Duration::from_millis(goodbye_ms.saturating_mul(3));
             _ = timeout(within, ended.recv()).await;
         }
@@ -161,6 +186,6 @@ impl Mesh {
 impl Drop for Running {
     fn drop(&mut self) {
         self.listening.abort();
-        self.shared.end(&"the node shuts down".into());
+        self.shared.end(&"the node is shutting down".into());
     }
 }

@@ -1,10 +1,10 @@
-//! The metrics of a mesh, by peer and lane. Looked up once for each connection or link.
+//! The metrics of the mesh, by peer and channel. Handles are looked up once per connection or link.
 
 use crate::streams::Side;
-use crate::{Lane, NodeName};
+use crate::{Channel, NodeName};
 use metrics::{Counter, Gauge};
 
-/// What goes over connections with a peer, of both directions.
+/// Counts the frames and bytes on incoming and outgoing connections with a peer.
 pub(crate) struct Traffic {
     received_frames: Counter,
     received_bytes: Counter,
@@ -13,8 +13,8 @@ pub(crate) struct Traffic {
 }
 
 impl Traffic {
-    pub(crate) fn new(peer: NodeName, lane: Lane) -> Traffic {
-        let labels = [("peer", peer.0.to_string()), ("lane", lane.label().to_owned())];
+    pub(crate) fn new(peer: NodeName, channel: Channel) -> Traffic {
+        let labels = [("peer", peer.0.to_string()), ("channel", channel.label().to_owned())];
         Traffic {
             received_frames: metrics::counter!("estafette_mesh_received_frames_total", &labels),
             received_bytes: metrics::counter!("estafette_mesh_received_bytes_total", &labels),
@@ -34,7 +34,7 @@ impl Traffic {
     }
 }
 
-/// What calls to a peer come to.
+/// Counts the calls to a peer and their failures.
 pub(crate) struct CallMeters {
     pub(crate) connected: Gauge,
     pub(crate) calls: Counter,
@@ -43,23 +43,24 @@ pub(crate) struct CallMeters {
 }
 
 impl CallMeters {
-    pub(crate) fn new(peer: NodeName, lane: Lane) -> CallMeters {
-        let (peer, lane) = (peer.0.to_string(), lane.label());
-        let failed = |why: &'static str| {
-            let labels = [("peer", peer.clone()), ("lane", lane.to_owned()), ("why", why.to_owned())];
-            metrics::counter!("estafette_mesh_failed_calls_total", &labels)
+    pub(crate) fn new(peer: NodeName, channel: Channel) -> CallMeters {
+        let (peer, channel) = (peer.0.to_string(), channel.label());
+        let failed = |reason: &'static str| {
+            let labels =
+                [("peer", peer.clone()), ("channel", channel.to_owned()), ("reason", reason.to_owned())];
+            metrics::counter!("estafette_mesh_request_failures_total", &labels)
         };
-        let labels = [("peer", peer.clone()), ("lane", lane.to_owned())];
+        let labels = [("peer", peer.clone()), ("channel", channel.to_owned())];
         CallMeters {
             connected: metrics::gauge!("estafette_mesh_connected", &labels),
-            calls: metrics::counter!("estafette_mesh_calls_total", &labels),
+            calls: metrics::counter!("estafette_mesh_requests_total", &labels),
             not_sent: failed("not_sent"),
-            no_answer: failed("no_answer"),
+            no_answer: failed("no_response"),
         }
     }
 }
 
-/// What goes over a stream, which is counted as open until this is dropped.
+/// Counts the bytes of a stream. The stream counts as open until this value is dropped.
 pub(crate) struct StreamMeters {
     open: Gauge,
     received_bytes: Counter,
@@ -70,13 +71,13 @@ impl StreamMeters {
     pub(crate) fn new(peer: NodeName, side: Side) -> StreamMeters {
         let peer = peer.0.to_string();
         let opened_by = match side {
-            Side::Dialled => "this_node",
-            Side::Accepted => "the_peer",
+            Side::Outbound => "outbound",
+            Side::Inbound => "inbound",
         };
-        let labels = [("peer", peer.clone()), ("opened_by", opened_by.to_owned())];
+        let labels = [("peer", peer.clone()), ("direction", opened_by.to_owned())];
         let open = metrics::gauge!("estafette_mesh_streams", &labels);
         open.increment(1.0);
-        let labels = [("peer", peer), ("lane", "stream".to_owned())];
+        let labels = [("peer", peer), ("channel", "stream".to_owned())];
         StreamMeters {
             open,
             received_bytes: metrics::counter!("estafette_mesh_received_bytes_total", &labels),
@@ -99,7 +100,7 @@ impl Drop for StreamMeters {
     }
 }
 
-/// A connection that was not taken.
-pub(crate) fn refused(why: &'static str) {
-    metrics::counter!("estafette_mesh_refused_total", "why" => why).increment(1);
+/// Counts a rejected connection.
+pub(crate) fn refused(reason: &'static str) {
+    metrics::counter!("estafette_mesh_connections_rejected_total", "reason" => reason).increment(1);
 }

@@ -1,25 +1,31 @@
-//! Who is who: clusters, nodes and lanes, and the one name in a certificate that says cluster and node.
+//! Identifiers of clusters, nodes and channels, and the DNS name that identifies a node in its
+//! certificate.
 //!
-//! Pure. A name in a certificate is believed only after the certificate was verified (`tls.rs`).
+//! This module does no I/O. A name is trusted only after `tls.rs` has verified the certificate.
 
 use std::fmt;
 
-/// What the names in certificates end with. No zone of the Internet: `internal` is reserved for such use.
+/// The suffix of the DNS names in certificates. The `internal` top-level domain is reserved for
+/// private use.
 const ZONE: &str = "estafette.internal";
 
-/// A cluster: random, made once with its authority.
+/// The ID of a cluster, generated at random together with its CA.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ClusterId(pub [u8; 16]);
 
 impl ClusterId {
-    /// One that no other cluster has.
+    /// Generates a random cluster ID.
+    ///
+    /// # Errors
+    /// [`crate::Error::Identity`] if the system's random number generator fails.
     pub fn random() -> Result<ClusterId, crate::Error> {
         let mut id = [0; 16];
-        getrandom::fill(&mut id).map_err(|e| crate::Error::Identity(format!("no randomness: {e}")))?;
+        getrandom::fill(&mut id)
+            .map_err(|e| crate::Error::Identity(format!("random number generator failed: {e}")))?;
         Ok(ClusterId(id))
     }
 
-    /// Reads what [`Display`](fmt::Display) writes.
+    /// Parses 32 lower-case hexadecimal digits.
     #[must_use]
     pub fn parse(text: &str) -> Option<ClusterId> {
         let id: [u8; 16] = hex::FromHex::from_hex(text).ok()?;
@@ -28,7 +34,7 @@ impl ClusterId {
     }
 }
 
-/// 32 digits of lower hexadecimal.
+/// Writes 32 lower-case hexadecimal digits.
 impl fmt::Display for ClusterId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&hex::encode(self.0))
@@ -41,7 +47,7 @@ impl fmt::Debug for ClusterId {
     }
 }
 
-/// The number of a node; given once in a cluster.
+/// The ID of a node. It is never reused within a cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct NodeName(pub u64);
 
@@ -51,37 +57,38 @@ impl fmt::Display for NodeName {
     }
 }
 
-/// What a request must not stand behind: each has connections of its own.
+/// The priority class of a request. Each channel has its own connections, which prevents
+/// head-of-line blocking between classes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Lane {
-    /// Small, and late is as bad as lost.
+pub enum Channel {
+    /// Small, latency-critical requests.
     Urgent,
-    /// The ordinary.
+    /// Ordinary requests.
     Entries,
-    /// Large, and may take long.
+    /// Large or slow transfers.
     Bulk,
 }
 
-impl Lane {
-    /// All of them.
-    pub const ALL: [Lane; 3] = [Lane::Urgent, Lane::Entries, Lane::Bulk];
+impl Channel {
+    /// All channels, from highest to lowest priority.
+    pub const ALL: [Channel; 3] = [Channel::Urgent, Channel::Entries, Channel::Bulk];
 
-    /// The name in metrics and logs.
+    /// Returns the name used in metrics and logs.
     #[must_use]
     pub fn label(self) -> &'static str {
         match self {
-            Lane::Urgent => "urgent",
-            Lane::Entries => "entries",
-            Lane::Bulk => "bulk",
+            Channel::Urgent => "urgent",
+            Channel::Entries => "entries",
+            Channel::Bulk => "bulk",
         }
     }
 }
 
-/// Whom a certificate of a cluster's authority is for.
+/// The subject of a certificate issued by a cluster's CA.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Subject {
     pub(crate) cluster: ClusterId,
-    /// None: the authority itself.
+    /// `None` for the CA itself.
     pub(crate) node: Option<NodeName>,
 }
 
@@ -98,7 +105,7 @@ impl Subject {
         }
     }
 
-    /// Reads what [`Subject::dns_name`] writes, and nothing else.
+    /// Parses exactly the names that [`Subject::dns_name`] produces.
     pub(crate) fn parse(name: &str) -> Option<Subject> {
         let (who, rest) = name.split_once('.')?;
         let (cluster, zone) = rest.split_once('.')?;
@@ -109,7 +116,7 @@ impl Subject {
             None => return None,
         };
         let subject = Subject { cluster, node };
-        // One way to write each: no zeros in front, no sign.
+        // Accept only the canonical spelling, without leading zeros or a sign.
         (subject.dns_name() == name).then_some(subject)
     }
 }
@@ -120,7 +127,7 @@ mod tests {
     use proptest::prelude::*;
 
     #[test]
-    fn only_one_spelling_of_a_name_is_read() {
+    fn only_the_canonical_name_is_parsed() {
         let cluster = ClusterId([0xab; 16]);
         let name = Subject::node(cluster, NodeName(7)).dns_name();
         assert_eq!(name, format!("node-7.{}.estafette.internal", "ab".repeat(16)));
@@ -139,7 +146,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_name_means_what_was_written(cluster: [u8; 16], number: Option<u64>) {
+        fn a_subject_round_trips(cluster: [u8; 16], number: Option<u64>) {
             let subject = Subject { cluster: ClusterId(cluster), node: number.map(NodeName) };
             prop_assert_eq!(Subject::parse(&subject.dns_name()), Some(subject));
         }

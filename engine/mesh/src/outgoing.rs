@@ -1,6 +1,6 @@
-//! Frames on their way out: the queue in which they wait, and the rope of bytes that they become.
+//! Outgoing frames: the send queue, and the rope of buffers used for vectored writes.
 //!
-//! Nothing here waits or writes.
+//! This module neither waits nor does I/O.
 
 use crate::frame::{self, HEADER_BYTES, Kind};
 use bytes::{Buf, Bytes, BytesMut};
@@ -9,38 +9,38 @@ use std::io::IoSlice;
 use std::sync::Arc;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 
-/// Frames that may wait beside the requests: signs of life, cancellations, the goodbye.
+/// Extra queue capacity for control frames: pings, pongs, cancellations and the final bye.
 const SPARE_FRAMES: usize = 64;
 
-/// A piece of a body up to this size is copied behind its header; a larger one is written from where it lies.
+/// A buffer up to this size is copied after its header. A larger one is written without copying.
 const COPY_MAX_BYTES: usize = 2048;
-/// Small pieces are joined up to about this size.
+/// Small buffers are coalesced up to about this size.
 const JOINED_BYTES: usize = 64 * 1024;
 
-/// Room of a request under way; given back when the last who holds it is done.
-pub(crate) struct Held {
+/// The flow-control permits of a request in flight, released on drop.
+pub(crate) struct Permits {
     pub(crate) _request: OwnedSemaphorePermit,
     pub(crate) _bytes: OwnedSemaphorePermit,
 }
 
-/// A frame to be written.
+/// A frame in the send queue.
 pub(crate) struct Outgoing {
     pub(crate) kind: Kind,
     pub(crate) number: u64,
     pub(crate) body: Vec<Bytes>,
-    pub(crate) _held: Option<Arc<Held>>,
+    pub(crate) _permits: Option<Arc<Permits>>,
 }
 
 impl Outgoing {
-    /// One without content.
+    /// Creates a frame with an empty body.
     pub(crate) fn bare(kind: Kind, number: u64) -> Outgoing {
-        Outgoing { kind, number, body: Vec::new(), _held: None }
+        Outgoing { kind, number, body: Vec::new(), _permits: None }
     }
 
-    /// One of words.
-    pub(crate) fn words(kind: Kind, number: u64, text: &str) -> Outgoing {
-        let body = vec![Bytes::copy_from_slice(frame::words(text).as_bytes())];
-        Outgoing { kind, number, body, _held: None }
+    /// Creates a frame whose body is a reason, truncated to the size limit.
+    pub(crate) fn with_reason(kind: Kind, number: u64, text: &str) -> Outgoing {
+        let body = vec![Bytes::copy_from_slice(frame::truncate_reason(text).as_bytes())];
+        Outgoing { kind, number, body, _permits: None }
     }
 
     fn body_bytes(&self) -> usize {
@@ -48,17 +48,17 @@ impl Outgoing {
     }
 }
 
-/// Where frames wait to be written.
+/// Both ends of the send queue.
 pub(crate) type Queue = (mpsc::Sender<Outgoing>, mpsc::Receiver<Outgoing>);
 
-/// A queue of frames for a connection with so many requests under way.
+/// Creates the send queue for a connection with up to `requests_max` requests in flight.
 pub(crate) fn queue(requests_max: u32) -> Queue {
     // A request may be followed by its cancellation.
     let requests = usize::try_from(requests_max).unwrap_or(usize::MAX).saturating_mul(2);
     mpsc::channel(requests.saturating_add(SPARE_FRAMES).min(Semaphore::MAX_PERMITS))
 }
 
-/// What is to be written: pieces one after the other, small ones joined.
+/// The bytes to be written, as a list of buffers in which small ones are coalesced.
 #[derive(Default)]
 pub(crate) struct Rope {
     pieces: VecDeque<Bytes>,
@@ -67,7 +67,7 @@ pub(crate) struct Rope {
 }
 
 impl Rope {
-    /// Puts a frame at the end; false if no header can say how large it is.
+    /// Appends a frame. Returns false if its length does not fit in the header.
     pub(crate) fn push(&mut self, frame: &Outgoing) -> bool {
         let body_bytes = frame.body_bytes();
         let Some(header) = frame::header(frame.kind, frame.number, body_bytes) else { return false };
@@ -142,13 +142,13 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_rope_is_its_frames_however_it_is_taken(
+        fn a_rope_yields_its_frames_with_any_write_size(
             bodies in prop::collection::vec(body(), 1..20), step in 1usize..100_000, slices_max in 1usize..70,
         ) {
             let mut rope = Rope::default();
             for (number, body) in (1u64..).zip(&bodies) {
                 let body = body.iter().cloned().map(Bytes::from).collect();
-                let frame = Outgoing { kind: Kind::Answer, number, body, _held: None };
+                let frame = Outgoing { kind: Kind::Response, number, body, _permits: None };
                 prop_assert!(rope.push(&frame));
             }
             let mut written = BytesMut::new();
@@ -158,12 +158,12 @@ mod tests {
                 let seen: Vec<u8> = slices[..filled].iter().flat_map(|slice| slice.iter().copied()).collect();
                 prop_assert!(!seen.is_empty() && seen.len() <= rope.remaining());
                 prop_assert!(seen.starts_with(rope.chunk()) && !rope.chunk().is_empty());
-                let taken = step.min(seen.len());
-                written.extend_from_slice(&seen[..taken]);
-                rope.advance(taken);
+                let accepted = step.min(seen.len());
+                written.extend_from_slice(&seen[..accepted]);
+                rope.advance(accepted);
             }
             for (number, body) in (1u64..).zip(bodies) {
-                let frame = Frame { kind: Kind::Answer, number, body: body.concat().into() };
+                let frame = Frame { kind: Kind::Response, number, body: body.concat().into() };
                 prop_assert_eq!(decode(&mut written, 1 << 20).unwrap(), Some(frame));
             }
             prop_assert!(written.is_empty());

@@ -1,13 +1,14 @@
-//! The answering side of a connection: each request in a task of its own, as many at once as were promised.
+//! The server side of a connection: runs each request in its own task, up to the limits announced
+//! in the hello.
 //!
-//! - While all room is taken nothing more is read.
-//! - A request that nobody waits for any more, or whose connection ends, is dropped where it stands.
+//! - Reading stops while the limits are reached.
+//! - A request's task is aborted when the caller cancels or the connection closes.
 
-use crate::connection::Inbox;
+use crate::connection::FrameHandler;
 use crate::frame::{Frame, Kind};
 use crate::hello::Limits;
-use crate::outgoing::{Held, Outgoing};
-use crate::{Lane, NodeName, Serve};
+use crate::outgoing::{Outgoing, Permits};
+use crate::{Channel, NodeName, Serve};
 use bytes::Bytes;
 use parking_lot::Mutex;
 use std::collections::HashMap;
@@ -16,119 +17,119 @@ use std::sync::Arc;
 use tokio::sync::{Semaphore, mpsc};
 use tokio::task::AbortHandle;
 
-/// Requests of one connection that are being answered.
+/// The requests that are being served on one connection.
 pub(crate) struct Serving {
     from: NodeName,
-    lane: Lane,
+    channel: Channel,
     serve: Arc<dyn Serve>,
-    /// What this side promised.
+    /// The limits that this side announced.
     limits: Limits,
-    /// The largest answer that the other side takes.
-    answer_max_bytes: u32,
+    /// The largest response that the peer accepts.
+    response_max_bytes: u32,
     requests: Arc<Semaphore>,
     bytes: Arc<Semaphore>,
-    under_way: Arc<Mutex<UnderWay>>,
+    in_flight: Arc<Mutex<InFlight>>,
     out: mpsc::Sender<Outgoing>,
 }
 
-/// By number; none for a task that is about to begin.
-type UnderWay = HashMap<u64, Option<AbortHandle>>;
+/// The tasks by request number. A handle is `None` until its task has been spawned.
+type InFlight = HashMap<u64, Option<AbortHandle>>;
 
 impl Serving {
     pub(crate) fn new(
-        (from, lane): (NodeName, Lane),
+        (from, channel): (NodeName, Channel),
         serve: Arc<dyn Serve>,
         limits: Limits,
-        answer_max_bytes: u32,
+        response_max_bytes: u32,
         out: mpsc::Sender<Outgoing>,
     ) -> Serving {
         let semaphore =
             |count: u32| Arc::new(Semaphore::new(usize::try_from(count.max(1)).unwrap_or(usize::MAX)));
         Serving {
             from,
-            lane,
+            channel,
             serve,
             limits,
-            answer_max_bytes,
+            response_max_bytes,
             requests: semaphore(limits.requests_max),
-            bytes: semaphore(limits.under_way_max_bytes),
-            under_way: Arc::default(),
+            bytes: semaphore(limits.in_flight_max_bytes),
+            in_flight: Arc::default(),
             out,
         }
     }
 
     async fn begin(&self, number: u64, request: Bytes) -> Result<(), String> {
-        let bytes = u32::try_from(request.len()).unwrap_or(u32::MAX).min(self.limits.under_way_max_bytes);
-        let ended = |_| "the connection ended".to_owned();
+        let bytes = u32::try_from(request.len()).unwrap_or(u32::MAX).min(self.limits.in_flight_max_bytes);
+        let ended = |_| "connection closed".to_owned();
         let _request = Arc::clone(&self.requests).acquire_owned().await.map_err(ended)?;
         let _bytes = Arc::clone(&self.bytes).acquire_many_owned(bytes).await.map_err(ended)?;
-        let held = Arc::new(Held { _request, _bytes });
-        let answer = self.serve.serve(self.from, self.lane, request);
-        let (out, answer_max_bytes) = (self.out.clone(), self.answer_max_bytes);
-        match self.under_way.lock().entry(number) {
-            Entry::Vacant(place) => _ = place.insert(None),
+        let permits = Arc::new(Permits { _request, _bytes });
+        let response = self.serve.serve(self.from, self.channel, request);
+        let (out, response_max_bytes) = (self.out.clone(), self.response_max_bytes);
+        match self.in_flight.lock().entry(number) {
+            Entry::Vacant(slot) => _ = slot.insert(None),
             Entry::Occupied(_) => return Err(format!("request {number} was sent twice")),
         }
-        let done = Done { under_way: Arc::clone(&self.under_way), number, out: out.clone() };
+        let done = Done { in_flight: Arc::clone(&self.in_flight), number, out: out.clone() };
         let task = tokio::spawn(async move {
-            let body = answer.await;
+            let body = response.await;
             drop(done);
             let bytes: usize = body.iter().map(Bytes::len).sum();
             let frame = match u32::try_from(bytes) {
-                Ok(bytes) if bytes <= answer_max_bytes => {
-                    Outgoing { kind: Kind::Answer, number, body, _held: Some(held) }
+                Ok(bytes) if bytes <= response_max_bytes => {
+                    Outgoing { kind: Kind::Response, number, body, _permits: Some(permits) }
                 }
-                _ => Outgoing::words(Kind::Failed, number, "the answer is larger than a frame may be"),
+                _ => Outgoing::with_reason(Kind::Failed, number, "the response exceeds the frame size limit"),
             };
-            // An error: the connection has ended.
+            // Sending fails only if the connection has closed.
             _ = out.send(frame).await;
         });
-        // Gone, if it is done already.
-        if let Some(place) = self.under_way.lock().get_mut(&number) {
-            *place = Some(task.abort_handle());
+        // The entry is gone if the task has already finished.
+        if let Some(slot) = self.in_flight.lock().get_mut(&number) {
+            *slot = Some(task.abort_handle());
         }
         Ok(())
     }
 }
 
-/// Takes the number off the list, when the answer is there or never will be.
+/// Unregisters a request when its task completes, panics or is aborted.
 struct Done {
-    under_way: Arc<Mutex<UnderWay>>,
+    in_flight: Arc<Mutex<InFlight>>,
     number: u64,
     out: mpsc::Sender<Outgoing>,
 }
 
 impl Drop for Done {
     fn drop(&mut self) {
-        self.under_way.lock().remove(&self.number);
+        self.in_flight.lock().remove(&self.number);
         if std::thread::panicking() {
-            // If the queue is full the other side waits in vain, until it has waited long enough.
-            let words = "the other side failed while it answered";
-            _ = self.out.try_send(Outgoing::words(Kind::Failed, self.number, words));
+            // If the queue is full, the caller times out instead.
+            let reason = "the request handler panicked";
+            _ = self.out.try_send(Outgoing::with_reason(Kind::Failed, self.number, reason));
         }
     }
 }
 
-impl Inbox for Serving {
+impl FrameHandler for Serving {
     async fn take(&mut self, frame: Frame) -> Result<(), String> {
         match frame.kind {
             Kind::Request => self.begin(frame.number, frame.body).await,
             Kind::Cancel => {
-                let task = self.under_way.lock().remove(&frame.number);
+                let task = self.in_flight.lock().remove(&frame.number);
                 if let Some(Some(task)) = task {
                     task.abort();
                 }
                 Ok(())
             }
-            other => Err(format!("{other:?} is not for the side that was dialled")),
+            other => Err(format!("unexpected {other:?} frame from the client")),
         }
     }
 }
 
 impl Drop for Serving {
     fn drop(&mut self) {
-        let under_way = std::mem::take(&mut *self.under_way.lock());
-        for task in under_way.into_values().flatten() {
+        let in_flight = std::mem::take(&mut *self.in_flight.lock());
+        for task in in_flight.into_values().flatten() {
             task.abort();
         }
     }

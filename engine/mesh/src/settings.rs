@@ -1,88 +1,91 @@
-//! The limits of a mesh, by name.
+//! The limits and timeouts of the mesh.
 
-use crate::Lane;
+use crate::Channel;
 use crate::hello::{Limits, VERSIONS, Versions};
 use std::time::Duration;
 
-/// The limits of one lane. What both sides of a connection must keep to is the lower of what each has.
+/// The limits of one channel. A connection uses the lower of the two sides' size and concurrency
+/// limits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct LaneSettings {
-    /// Bytes of one request or answer.
+pub struct ChannelSettings {
+    /// The maximum size of one request or response.
     pub frame_max_bytes: u32,
-    /// Requests under way on a connection; who has more waits.
+    /// The maximum number of requests in flight on a connection. Further calls wait.
     pub requests_max: u32,
-    /// Bytes of requests under way on a connection; who has more waits. One request may be larger.
-    pub under_way_max_bytes: u32,
-    /// How long a call may take, with all its waits.
+    /// The maximum total size of the requests in flight on a connection. Further calls wait. A
+    /// single request may exceed this limit.
+    pub in_flight_max_bytes: u32,
+    /// The timeout of a call, including the time to connect and to queue.
     pub call_timeout_ms: u64,
-    /// How often the dialling side asks for a sign of life.
+    /// The interval between keepalive pings.
     pub keepalive_ms: u64,
-    /// A connection without a sign of life for so long is closed.
+    /// A connection is closed after this long without activity from the peer.
     pub silent_max_ms: u64,
 }
 
-/// The limits of a mesh.
+/// The limits and timeouts of a [`crate::Mesh`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Settings {
-    /// The versions of the protocol that this node says it speaks.
+    /// The protocol versions that this node announces.
     pub versions: Versions,
-    /// Of [`Lane::Urgent`].
-    pub urgent: LaneSettings,
-    /// Of [`Lane::Entries`].
-    pub entries: LaneSettings,
-    /// Of [`Lane::Bulk`].
-    pub bulk: LaneSettings,
-    /// How long it may take to connect: address, TCP, TLS and hello together, on either side.
+    /// The limits of [`Channel::Urgent`].
+    pub urgent: ChannelSettings,
+    /// The limits of [`Channel::Entries`].
+    pub entries: ChannelSettings,
+    /// The limits of [`Channel::Bulk`].
+    pub bulk: ChannelSettings,
+    /// The timeout for establishing a connection on either side, covering DNS, TCP, TLS and the
+    /// hello.
     pub connect_timeout_ms: u64,
-    /// The pause after the first failure to connect. It doubles with each.
+    /// The initial reconnect backoff. It doubles after each failure.
     pub redial_min_ms: u64,
-    /// The longest pause between two attempts.
+    /// The maximum reconnect backoff.
     pub redial_max_ms: u64,
-    /// Connections at once that have not said yet who they are; past it the oldest goes.
+    /// The maximum number of unauthenticated connections. Beyond it, the oldest is closed.
     pub handshakes_max: usize,
-    /// Requests to join at once; past it they are refused.
+    /// The maximum number of concurrent join requests. Further ones are rejected.
     pub joins_max: usize,
-    /// Bytes of a request to join, and of its answer.
+    /// The maximum size of a join request or its response.
     pub join_max_bytes: u32,
-    /// How long the answer to a request to join may take.
+    /// The timeout for handling a join request.
     pub join_timeout_ms: u64,
-    /// How long a connection that ends may take to say why.
+    /// The timeout for sending the reason when a connection closes.
     pub goodbye_ms: u64,
-    /// Streams at once that this node has opened, and as many that others have opened to it.
+    /// The maximum number of outgoing streams and, separately, of incoming streams.
     pub streams_max: usize,
-    /// Streams that are being opened to one peer at once; who wants more waits.
+    /// The maximum number of concurrent stream handshakes with one peer. Further ones wait.
     pub stream_dials_max: usize,
-    /// Bytes of the head of a stream, and of the answer to it.
+    /// The maximum size of a stream's opening message or its response.
     pub stream_head_max_bytes: u32,
-    /// How long the answer to the head of a stream may take.
-    pub stream_answer_timeout_ms: u64,
-    /// Streams of a peer that could not be spoken to for so long are ended.
+    /// The timeout for the response to a stream's opening message.
+    pub stream_response_timeout_ms: u64,
+    /// A peer's streams are aborted after it has been unreachable for this long.
     pub stream_silent_max_ms: u64,
 }
 
 impl Default for Settings {
     fn default() -> Settings {
         const MIB: u32 = 1024 * 1024;
-        let lane = LaneSettings {
+        let channel = ChannelSettings {
             frame_max_bytes: 32 * MIB,
             requests_max: 1024,
-            under_way_max_bytes: 64 * MIB,
+            in_flight_max_bytes: 64 * MIB,
             call_timeout_ms: 10_000,
             keepalive_ms: 1000,
             silent_max_ms: 4000,
         };
         Settings {
             versions: VERSIONS,
-            urgent: LaneSettings {
+            urgent: ChannelSettings {
                 frame_max_bytes: MIB,
                 requests_max: 4096,
-                under_way_max_bytes: 8 * MIB,
+                in_flight_max_bytes: 8 * MIB,
                 call_timeout_ms: 2000,
                 keepalive_ms: 500,
                 silent_max_ms: 1800,
             },
-            entries: lane,
-            bulk: LaneSettings { requests_max: 64, call_timeout_ms: 60_000, ..lane },
+            entries: channel,
+            bulk: ChannelSettings { requests_max: 64, call_timeout_ms: 60_000, ..channel },
             connect_timeout_ms: 2000,
             redial_min_ms: 50,
             redial_max_ms: 2000,
@@ -94,20 +97,20 @@ impl Default for Settings {
             streams_max: 50_000,
             stream_dials_max: 16,
             stream_head_max_bytes: 16 * 1024,
-            stream_answer_timeout_ms: 5000,
+            stream_response_timeout_ms: 5000,
             stream_silent_max_ms: 10_000,
         }
     }
 }
 
 impl Settings {
-    /// Those of a lane.
+    /// Returns the limits of `channel`.
     #[must_use]
-    pub fn lane(&self, lane: Lane) -> &LaneSettings {
-        match lane {
-            Lane::Urgent => &self.urgent,
-            Lane::Entries => &self.entries,
-            Lane::Bulk => &self.bulk,
+    pub fn channel(&self, channel: Channel) -> &ChannelSettings {
+        match channel {
+            Channel::Urgent => &self.urgent,
+            Channel::Entries => &self.entries,
+            Channel::Bulk => &self.bulk,
         }
     }
 
@@ -115,8 +118,8 @@ impl Settings {
         Duration::from_millis(self.connect_timeout_ms)
     }
 
-    pub(crate) fn stream_answer_timeout(&self) -> Duration {
-        Duration::from_millis(self.stream_answer_timeout_ms)
+    pub(crate) fn stream_response_timeout(&self) -> Duration {
+        Duration::from_millis(self.stream_response_timeout_ms)
     }
 
     pub(crate) fn stream_head_max(&self) -> usize {
@@ -128,12 +131,12 @@ impl Settings {
     }
 }
 
-impl LaneSettings {
+impl ChannelSettings {
     pub(crate) fn limits(&self) -> Limits {
         Limits {
             frame_max_bytes: self.frame_max_bytes,
             requests_max: self.requests_max,
-            under_way_max_bytes: self.under_way_max_bytes,
+            in_flight_max_bytes: self.in_flight_max_bytes,
         }
     }
 

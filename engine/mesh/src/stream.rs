@@ -1,11 +1,7 @@
-//! A stream to another node: bytes both ways over a TLS connection of its own.
-//!
-//! - Each direction ends by itself: `shutdown` ends ours, the other side then reads 0.
-//! - An end without that is an error: the other node, or the way to it, has gone.
-//! - It also ends with an error when the peer is removed, cannot be reached for long, or this node's mesh ends.
-//! - What was written leaves at the latest with `flush`.
+//! The I/O of a byte stream between two nodes. Every read and write first checks whether the stream
+//! was aborted.
 
-use crate::streams::{At, Place};
+use crate::streams::{Slot, WakerSlot};
 use bytes::{Buf, BytesMut};
 use std::io::{self, IoSlice};
 use std::pin::Pin;
@@ -15,13 +11,20 @@ use tokio::net::TcpStream;
 use tokio::sync::mpsc;
 use tokio_rustls::TlsStream;
 
-/// See the head of this file. Closes when it is dropped.
+/// A bidirectional byte stream to another node, on a dedicated TLS connection. Dropping it closes
+/// the connection.
+///
+/// - Each direction closes separately. After `shutdown`, the peer reads end-of-file.
+/// - A close without `shutdown` is an error: the peer or the network has failed.
+/// - I/O also fails when the peer is removed or has long been unreachable, or when the mesh shuts
+///   down.
+/// - Written data may stay buffered until `flush`.
 pub struct Stream {
     tls: TlsStream<TcpStream>,
-    /// What was read behind the frames at its beginning.
+    /// Bytes that were read together with the opening frames.
     front: BytesMut,
-    place: Place,
-    /// Held until it has ended.
+    slot: Slot,
+    /// Makes [`crate::Mesh::shutdown`] wait for this stream.
     _alive: mpsc::Sender<()>,
 }
 
@@ -29,10 +32,10 @@ impl Stream {
     pub(crate) fn new(
         tls: TlsStream<TcpStream>,
         front: BytesMut,
-        place: Place,
+        slot: Slot,
         alive: mpsc::Sender<()>,
     ) -> Stream {
-        Stream { tls, front, place, _alive: alive }
+        Stream { tls, front, slot, _alive: alive }
     }
 }
 
@@ -49,7 +52,7 @@ impl AsyncRead for Stream {
         to: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
         let this = self.get_mut();
-        this.place.cord.check(At::Reading, context)?;
+        this.slot.abort_signal.check(WakerSlot::Reading, context)?;
         let before = to.filled().len();
         if this.front.is_empty() {
             ready!(Pin::new(&mut this.tls).poll_read(context, to))?;
@@ -61,7 +64,7 @@ impl AsyncRead for Stream {
                 this.front = BytesMut::new();
             }
         }
-        this.place.meters.received(to.filled().len().saturating_sub(before));
+        this.slot.meters.received(to.filled().len().saturating_sub(before));
         Poll::Ready(Ok(()))
     }
 }
@@ -69,9 +72,9 @@ impl AsyncRead for Stream {
 impl AsyncWrite for Stream {
     fn poll_write(self: Pin<&mut Self>, context: &mut Context<'_>, from: &[u8]) -> Poll<io::Result<usize>> {
         let this = self.get_mut();
-        this.place.cord.check(At::Writing, context)?;
+        this.slot.abort_signal.check(WakerSlot::Writing, context)?;
         let written = ready!(Pin::new(&mut this.tls).poll_write(context, from))?;
-        this.place.meters.sent(written);
+        this.slot.meters.sent(written);
         Poll::Ready(Ok(written))
     }
 
@@ -81,9 +84,9 @@ impl AsyncWrite for Stream {
         from: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
         let this = self.get_mut();
-        this.place.cord.check(At::Writing, context)?;
+        this.slot.abort_signal.check(WakerSlot::Writing, context)?;
         let written = ready!(Pin::new(&mut this.tls).poll_write_vectored(context, from))?;
-        this.place.meters.sent(written);
+        this.slot.meters.sent(written);
         Poll::Ready(Ok(written))
     }
 
@@ -93,13 +96,13 @@ impl AsyncWrite for Stream {
 
     fn poll_flush(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
         let this = self.get_mut();
-        this.place.cord.check(At::Writing, context)?;
+        this.slot.abort_signal.check(WakerSlot::Writing, context)?;
         Pin::new(&mut this.tls).poll_flush(context)
     }
 
     fn poll_shutdown(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
         let this = self.get_mut();
-        this.place.cord.check(At::Writing, context)?;
+        this.slot.abort_signal.check(WakerSlot::Writing, context)?;
         Pin::new(&mut this.tls).poll_shutdown(context)
     }
 }

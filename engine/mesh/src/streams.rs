@@ -1,8 +1,8 @@
-//! The streams of a node, of both directions: how many there may be, and how they are ended from outside.
+//! The registry of a node's incoming and outgoing streams. It limits their number and can abort
+//! them.
 //!
-//! Invariant: a stream is on the list as long as anybody holds it, so whoever ends a peer's streams ends all of them;
-//! who holds one learns it with the next byte that he wants to read or write, and is woken for that.
-//! Must not: know what goes over them.
+//! A stream stays registered until it is dropped, so aborting a peer's streams reaches all of them.
+//! The owner of an aborted stream is woken, and its next read or write fails.
 
 use crate::NodeName;
 use crate::meters::StreamMeters;
@@ -14,19 +14,19 @@ use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-/// Who opened a stream.
+/// The side that opened a stream.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Side {
-    /// This node.
-    Dialled,
-    /// The other one.
-    Accepted,
+    /// This node opened the stream.
+    Outbound,
+    /// The peer opened the stream.
+    Inbound,
 }
 
-/// The list.
+/// The open streams of a node.
 pub(crate) struct Streams {
-    dialled: Arc<Semaphore>,
-    accepted: Arc<Semaphore>,
+    outbound: Arc<Semaphore>,
+    inbound: Arc<Semaphore>,
     open: Mutex<Open>,
 }
 
@@ -34,126 +34,129 @@ pub(crate) struct Streams {
 struct Open {
     last: u64,
     ended: Option<Arc<str>>,
-    cords: BTreeMap<(NodeName, u64), Arc<Cord>>,
+    abort_signals: BTreeMap<(NodeName, u64), Arc<AbortSignal>>,
 }
 
 impl Streams {
     pub(crate) fn new(max: usize) -> Arc<Streams> {
         let semaphore = || Arc::new(Semaphore::new(max.min(Semaphore::MAX_PERMITS)));
-        Arc::new(Streams { dialled: semaphore(), accepted: semaphore(), open: Mutex::default() })
+        Arc::new(Streams { outbound: semaphore(), inbound: semaphore(), open: Mutex::default() })
     }
 
-    /// Takes a place for a stream with a peer; or says in words why there is none.
-    pub(crate) fn enter(self: &Arc<Self>, peer: NodeName, side: Side) -> Result<Place, Arc<str>> {
-        let places = match side {
-            Side::Dialled => &self.dialled,
-            Side::Accepted => &self.accepted,
+    /// Reserves a slot for a stream with `peer`, or returns the reason why there is none.
+    pub(crate) fn enter(self: &Arc<Self>, peer: NodeName, side: Side) -> Result<Slot, Arc<str>> {
+        let slots = match side {
+            Side::Outbound => &self.outbound,
+            Side::Inbound => &self.inbound,
         };
-        let permit = Arc::clone(places).try_acquire_owned();
-        let permit = permit.map_err(|_| Arc::from("there are too many streams between nodes already"))?;
-        let cord = Arc::new(Cord::default());
+        let permit = Arc::clone(slots).try_acquire_owned();
+        let permit = permit.map_err(|_| Arc::from("too many streams between nodes"))?;
+        let abort_signal = Arc::new(AbortSignal::default());
         let mut open = self.open.lock();
-        if let Some(why) = &open.ended {
-            return Err(Arc::clone(why));
+        if let Some(reason) = &open.ended {
+            return Err(Arc::clone(reason));
         }
         open.last += 1;
         let number = open.last;
-        open.cords.insert((peer, number), Arc::clone(&cord));
+        open.abort_signals.insert((peer, number), Arc::clone(&abort_signal));
         drop(open);
         let meters = StreamMeters::new(peer, side);
-        Ok(Place { streams: Arc::clone(self), peer, number, cord, meters, _permit: permit })
+        Ok(Slot { streams: Arc::clone(self), peer, number, abort_signal, meters, _permit: permit })
     }
 
-    /// Ends all streams with a peer.
-    pub(crate) fn end_of(&self, peer: NodeName, why: &Arc<str>) {
-        let cords: Vec<Arc<Cord>> = {
+    /// Aborts all streams with `peer`.
+    pub(crate) fn abort_peer(&self, peer: NodeName, reason: &Arc<str>) {
+        let abort_signals: Vec<Arc<AbortSignal>> = {
             let open = self.open.lock();
-            open.cords.range((peer, 0)..=(peer, u64::MAX)).map(|(_, cord)| Arc::clone(cord)).collect()
+            open.abort_signals
+                .range((peer, 0)..=(peer, u64::MAX))
+                .map(|(_, abort_signal)| Arc::clone(abort_signal))
+                .collect()
         };
-        // Not under the lock: who is woken may let his stream go at once.
-        cords.iter().for_each(|cord| cord.pull(why));
+        // Abort outside the lock, because a woken owner may drop its stream immediately.
+        abort_signals.iter().for_each(|abort_signal| abort_signal.abort(reason));
     }
 
-    /// Ends all, and takes no more.
-    pub(crate) fn end(&self, why: &Arc<str>) {
-        let cords = {
+    /// Aborts all streams and rejects new ones.
+    pub(crate) fn end(&self, reason: &Arc<str>) {
+        let abort_signals = {
             let mut open = self.open.lock();
-            open.ended.get_or_insert_with(|| Arc::clone(why));
-            std::mem::take(&mut open.cords)
+            open.ended.get_or_insert_with(|| Arc::clone(reason));
+            std::mem::take(&mut open.abort_signals)
         };
-        cords.values().for_each(|cord| cord.pull(why));
+        abort_signals.values().for_each(|abort_signal| abort_signal.abort(reason));
     }
 }
 
-/// The place of a stream; given back when dropped.
-pub(crate) struct Place {
+/// The registration of a stream, removed on drop.
+pub(crate) struct Slot {
     streams: Arc<Streams>,
     peer: NodeName,
     number: u64,
-    pub(crate) cord: Arc<Cord>,
+    pub(crate) abort_signal: Arc<AbortSignal>,
     pub(crate) meters: StreamMeters,
     _permit: OwnedSemaphorePermit,
 }
 
-impl Drop for Place {
+impl Drop for Slot {
     fn drop(&mut self) {
-        self.streams.open.lock().cords.remove(&(self.peer, self.number));
+        self.streams.open.lock().abort_signals.remove(&(self.peer, self.number));
     }
 }
 
-/// By which a stream is ended, wherever it is held.
+/// Aborts a stream from outside the task that owns it.
 #[derive(Default)]
-pub(crate) struct Cord(Mutex<Ends>);
+pub(crate) struct AbortSignal(Mutex<Ends>);
 
 #[derive(Default)]
 struct Ends {
-    pulled: Option<Arc<str>>,
+    aborted: Option<Arc<str>>,
     wakers: [Option<Waker>; 3],
 }
 
-/// Who waits at a [`Cord`]: each has a place of his own.
+/// Identifies a waiter on an [`AbortSignal`]. Each has its own waker.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum At {
-    /// Who reads.
+pub(crate) enum WakerSlot {
+    /// The task that reads.
     Reading = 0,
-    /// Who writes.
+    /// The task that writes.
     Writing = 1,
-    /// Who holds it, whatever he waits for.
+    /// The task that waits in [`AbortSignal::aborted`].
     Holding = 2,
 }
 
-impl Cord {
-    fn pull(&self, why: &Arc<str>) {
+impl AbortSignal {
+    fn abort(&self, reason: &Arc<str>) {
         let mut ends = self.0.lock();
-        ends.pulled.get_or_insert_with(|| Arc::clone(why));
+        ends.aborted.get_or_insert_with(|| Arc::clone(reason));
         let wakers = std::mem::take(&mut ends.wakers);
         drop(ends);
         wakers.into_iter().flatten().for_each(Waker::wake);
     }
 
-    fn poll(&self, at: At, context: &Context<'_>) -> Option<Arc<str>> {
+    fn poll(&self, at: WakerSlot, context: &Context<'_>) -> Option<Arc<str>> {
         let mut ends = self.0.lock();
-        if ends.pulled.is_none()
-            && let Some(place) = ends.wakers.get_mut(at as usize)
-            && !place.as_ref().is_some_and(|waker| waker.will_wake(context.waker()))
+        if ends.aborted.is_none()
+            && let Some(slot) = ends.wakers.get_mut(at as usize)
+            && !slot.as_ref().is_some_and(|waker| waker.will_wake(context.waker()))
         {
-            *place = Some(context.waker().clone());
+            *slot = Some(context.waker().clone());
         }
-        ends.pulled.clone()
+        ends.aborted.clone()
     }
 
-    /// An error once it was pulled; else who asks is woken when it is.
-    pub(crate) fn check(&self, at: At, context: &Context<'_>) -> io::Result<()> {
+    /// Fails if the stream was aborted. Otherwise registers the caller to be woken on abort.
+    pub(crate) fn check(&self, at: WakerSlot, context: &Context<'_>) -> io::Result<()> {
         match self.poll(at, context) {
-            Some(why) => Err(io::Error::new(io::ErrorKind::ConnectionAborted, why.to_string())),
+            Some(reason) => Err(io::Error::new(io::ErrorKind::ConnectionAborted, reason.to_string())),
             None => Ok(()),
         }
     }
 
-    /// Waits until it is pulled.
-    pub(crate) async fn pulled(&self) -> Arc<str> {
-        poll_fn(|context| match self.poll(At::Holding, context) {
-            Some(why) => Poll::Ready(why),
+    /// Waits until the stream is aborted, and returns the reason.
+    pub(crate) async fn aborted(&self) -> Arc<str> {
+        poll_fn(|context| match self.poll(WakerSlot::Holding, context) {
+            Some(reason) => Poll::Ready(reason),
             None => Poll::Pending,
         })
         .await

@@ -1,10 +1,11 @@
-//! TLS between nodes: 1.3 alone, both sides verified against the one authority, nothing resumed.
+//! Mutual TLS between nodes: TLS 1.3 only (RFC 8446), verified against the cluster's CA, without
+//! session resumption.
 //!
-//! A client verifies that the server is the node that it dialled; a server takes clients without a certificate too,
-//! and `listener.rs` answers them nothing but requests to join. Why a handshake failed is told in words.
+//! A client verifies that the server is the node that it meant to reach. A server also accepts
+//! clients without a certificate, which `listener.rs` restricts to join requests.
 
 use crate::authority::{fingerprint, subject_of};
-use crate::identity::{Disbelief, Identity, Trust, provider};
+use crate::identity::{Identity, Trust, VerifyError, provider};
 use crate::name::Subject;
 use crate::{ClusterId, Error, NodeName};
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
@@ -22,7 +23,7 @@ use std::sync::Arc;
 use tokio_rustls::{TlsAcceptor, TlsConnector};
 use webpki::KeyUsage;
 
-/// An identity, ready for handshakes of both sides.
+/// The client and server TLS configurations for an identity.
 pub(crate) struct Tls {
     pub(crate) identity: Identity,
     pub(crate) acceptor: TlsAcceptor,
@@ -40,12 +41,12 @@ impl Tls {
             .map_err(bad)?
             .with_client_cert_verifier(Arc::clone(&verifier) as Arc<dyn ClientCertVerifier>)
             .with_cert_resolver(Arc::clone(&shown) as _);
-        // A session that is resumed would be believed by an earlier look at the certificate.
+        // A resumed session would skip certificate verification.
         server.send_tls13_tickets = 0;
         server.max_early_data_size = 0;
         let client = client_config(verifier, provider)?;
         let mut client = client.with_client_cert_resolver(shown);
-        private(&mut client);
+        disable_sni_and_resumption(&mut client);
         Ok(Tls {
             identity,
             acceptor: TlsAcceptor::from(Arc::new(server)),
@@ -53,19 +54,20 @@ impl Tls {
         })
     }
 
-    /// The name under which a node is dialled.
+    /// Returns the DNS name that the certificate of `node` must contain.
     pub(crate) fn server_name(&self, node: NodeName) -> Result<ServerName<'static>, Error> {
         let name = Subject::node(self.identity.cluster(), node).dns_name();
         ServerName::try_from(name).map_err(|e| Error::Identity(e.to_string()))
     }
 }
 
-/// For one who has no certificate: believes any node of the cluster whose authority has this fingerprint.
+/// Builds a connector without a client certificate. It trusts any node whose CA has this
+/// fingerprint.
 pub(crate) fn joiner(cluster: ClusterId, fingerprint: [u8; 32]) -> Result<TlsConnector, Error> {
     let provider = Arc::new(provider());
     let verifier = Arc::new(ByFingerprint { cluster, fingerprint, provider: Arc::clone(&provider) });
     let mut config = client_config(verifier, provider)?.with_no_client_auth();
-    private(&mut config);
+    disable_sni_and_resumption(&mut config);
     Ok(TlsConnector::from(Arc::new(config)))
 }
 
@@ -80,18 +82,18 @@ fn client_config(
     Ok(builder.dangerous().with_custom_certificate_verifier(verifier))
 }
 
-/// No name of a node in clear text, nothing resumed.
-fn private(config: &mut ClientConfig) {
+/// SNI would reveal the node's name in clear text, and resumption would skip verification.
+fn disable_sni_and_resumption(config: &mut ClientConfig) {
     config.enable_sni = false;
     config.resumption = rustls::client::Resumption::disabled();
 }
 
-/// The node on the other side of a handshake that succeeded; none if it showed no certificate.
+/// Returns the authenticated peer of a completed handshake, or `None` if it sent no certificate.
 pub(crate) fn peer(session: &rustls::CommonState) -> Option<NodeName> {
     subject_of(session.peer_certificates()?.first()?)?.node
 }
 
-/// What the verifiers of both sides must have beside their own duty: signatures as the provider knows them.
+/// Implements the signature methods that all verifiers share, by delegating to the crypto provider.
 macro_rules! signatures {
     () => {
         fn verify_tls12_signature(
@@ -128,18 +130,18 @@ macro_rules! signatures {
     };
 }
 
-/// Verifies both sides of connections between nodes.
+/// Verifies server and client certificates on connections between members.
 #[derive(Debug)]
 struct Members {
     trust: Trust,
     provider: Arc<CryptoProvider>,
 }
 
-fn disbelieve(why: Disbelief) -> rustls::Error {
-    rustls::Error::InvalidCertificate(match why {
-        // The alerts for these say something to the other side.
-        Disbelief::Expired => CertificateError::Expired,
-        Disbelief::OtherAuthority(_) => CertificateError::UnknownIssuer,
+fn to_tls_error(reason: VerifyError) -> rustls::Error {
+    rustls::Error::InvalidCertificate(match reason {
+        // These two map to specific TLS alerts, which tell the peer the cause.
+        VerifyError::Expired => CertificateError::Expired,
+        VerifyError::OtherAuthority(_) => CertificateError::UnknownIssuer,
         other => CertificateError::Other(OtherError(Arc::new(other))),
     })
 }
@@ -154,11 +156,11 @@ impl ServerCertVerifier for Members {
         now: UnixTime,
     ) -> Result<ServerCertVerified, rustls::Error> {
         let verified = self.trust.verify(certificate, intermediates, now, KeyUsage::server_auth());
-        let found = verified.map_err(disbelieve)?;
+        let found = verified.map_err(to_tls_error)?;
         match Subject::parse(&name.to_str()).and_then(|subject| subject.node) {
             Some(wanted) if wanted == found => Ok(ServerCertVerified::assertion()),
-            Some(wanted) => Err(disbelieve(Disbelief::OtherNode { found, wanted })),
-            None => Err(disbelieve(Disbelief::Unusable("no node was dialled".to_owned()))),
+            Some(wanted) => Err(to_tls_error(VerifyError::OtherNode { found, wanted })),
+            None => Err(to_tls_error(VerifyError::Unusable("the server name is not a node name".to_owned()))),
         }
     }
 
@@ -181,13 +183,13 @@ impl ClientCertVerifier for Members {
         now: UnixTime,
     ) -> Result<ClientCertVerified, rustls::Error> {
         let verified = self.trust.verify(certificate, intermediates, now, KeyUsage::client_auth());
-        verified.map(|_| ClientCertVerified::assertion()).map_err(disbelieve)
+        verified.map(|_| ClientCertVerified::assertion()).map_err(to_tls_error)
     }
 
     signatures!();
 }
 
-/// Verifies a server for one who knows no more than the fingerprint of the authority.
+/// Verifies a server certificate for a joining node, which knows only the CA's fingerprint.
 #[derive(Debug)]
 struct ByFingerprint {
     cluster: ClusterId,
@@ -205,42 +207,43 @@ impl ServerCertVerifier for ByFingerprint {
         now: UnixTime,
     ) -> Result<ServerCertVerified, rustls::Error> {
         let authority = intermediates.iter().find(|c| fingerprint(c) == self.fingerprint);
-        let authority = authority.ok_or_else(|| disbelieve(Disbelief::OtherAuthority(self.cluster)))?;
+        let authority = authority.ok_or_else(|| to_tls_error(VerifyError::OtherAuthority(self.cluster)))?;
         let trust = Trust::new(self.cluster, authority)
-            .map_err(|e| disbelieve(Disbelief::Unusable(e.to_string())))?;
+            .map_err(|e| to_tls_error(VerifyError::Unusable(e.to_string())))?;
         let verified = trust.verify(certificate, &[], now, KeyUsage::server_auth());
-        verified.map(|_| ServerCertVerified::assertion()).map_err(disbelieve)
+        verified.map(|_| ServerCertVerified::assertion()).map_err(to_tls_error)
     }
 
     signatures!();
 }
 
-/// What a failure of a handshake or connection means, in words.
-pub(crate) fn words(error: &io::Error) -> String {
+/// Describes a TLS or I/O error for an operator.
+pub(crate) fn describe(error: &io::Error) -> String {
     let Some(tls) = error.get_ref().and_then(|e| e.downcast_ref::<rustls::Error>()) else {
         return match error.kind() {
-            io::ErrorKind::UnexpectedEof => "the other side closed the connection".to_owned(),
+            io::ErrorKind::UnexpectedEof => "connection closed by peer".to_owned(),
             _ => error.to_string(),
         };
     };
     match tls {
-        rustls::Error::InvalidCertificate(CertificateError::Other(OtherError(why))) => why.to_string(),
-        rustls::Error::InvalidCertificate(CertificateError::Expired) => Disbelief::Expired.to_string(),
+        rustls::Error::InvalidCertificate(CertificateError::Other(OtherError(reason))) => reason.to_string(),
+        rustls::Error::InvalidCertificate(CertificateError::Expired) => VerifyError::Expired.to_string(),
         rustls::Error::InvalidCertificate(CertificateError::UnknownIssuer) => {
-            "the certificate is by the authority of another cluster".to_owned()
+            "the certificate was issued by the CA of another cluster".to_owned()
         }
         rustls::Error::AlertReceived(alert) => match alert {
             AlertDescription::UnknownCA => {
-                "the other side believes another authority: it belongs to another cluster".to_owned()
+                "the peer does not trust this node's CA; it belongs to another cluster".to_owned()
             }
             AlertDescription::CertificateExpired => {
-                "for the other side this certificate has run out, or is not valid yet: see to the clocks"
+                "the peer rejected this node's certificate as expired or not yet valid; check the clocks"
                     .to_owned()
             }
             AlertDescription::CertificateUnknown => {
-                "the other side did not expect this node at this address".to_owned()
+                "the peer rejected this node's certificate; check the node addresses and cluster IDs"
+                    .to_owned()
             }
-            other => format!("the other side ended the handshake: {other:?}"),
+            other => format!("the peer aborted the TLS handshake: {other:?}"),
         },
         other => other.to_string(),
     }

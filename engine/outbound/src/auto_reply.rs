@@ -1,18 +1,19 @@
-//! Automatic answers: sent when the queue comes to them, if they are still due then.
+//! Sends queued auto-replies.
 //!
-//! Whether one is due, the account's shard decides and remembers. An answer has a name that follows from its item, so one that
-//! is begun again after a crash is sent once. Its files are rows of the account: where those are not, the answer is left to the
-//! queue of the account's shard.
+//! The account's shard enforces the per-sender limits and records each reply. The ID of a reply is
+//! derived from its queue entry, so a retry after a crash sends no duplicate. Attachments are
+//! stored in the account, so a node without that shard transfers the reply to the shard's own
+//! queue.
 
 use super::job::Job;
 use crate::Error;
-use estafette_delivery::user_rules::auto_reply::{Facts, compose};
+use estafette_delivery::user_rules::auto_reply::{Inputs, compose};
 use estafette_delivery::user_rules::{MessagePrefix, files, name_of};
 use estafette_delivery::{Incoming, Outcome};
-use estafette_mailbox::{AccountRef, Action, AnswerName, Refusal, Response};
-use estafette_mailstore::{NewItem, NewRecipient};
-use estafette_queue::{AutoReply, Item, ItemId, LastReply, LocalAction, Recipient, State};
-use estafette_raft::NewBody;
+use estafette_mailbox::{AccountRef, Action, AutoReplyKey, Refusal, Response};
+use estafette_mailstore::{NewQueueEntry, NewRecipient};
+use estafette_queue::{AutoReply, Entry, EntryId, LastReply, LocalAction, Recipient, State};
+use estafette_raft::NewBlob;
 use estafette_types::{AccountId, ReversePath};
 
 fn done(text: &str) -> (State, LastReply) {
@@ -24,47 +25,53 @@ fn later(text: &str) -> (State, LastReply) {
 }
 
 impl Job<'_> {
-    /// What became of an answer, as a recipient's state: there is nothing to tell anybody of one that is not sent.
-    pub(super) async fn answer(
+    /// Sends one auto-reply, and returns the new recipient state. A suppressed reply counts as
+    /// delivered, because it needs no DSN.
+    pub(super) async fn send_auto_reply(
         &self,
-        item: &Item,
-        (place, recipient): (u32, &Recipient),
+        entry: &Entry,
+        (index, recipient): (u32, &Recipient),
         account: AccountId,
-        (name, answer): (Option<ItemId>, &AutoReply),
+        (name, auto_reply): (Option<EntryId>, &AutoReply),
     ) -> Result<(State, LastReply), Error> {
-        let ReversePath::Address(sender) = &item.reverse_path else { return Ok(done("nobody to answer")) };
+        let ReversePath::Address(sender) = &entry.reverse_path else {
+            return Ok(done("Auto-reply suppressed: null sender"));
+        };
         let account = self.context.acceptor.directory().read().account(account).cloned();
         let Some((account, shard)) = account.and_then(|account| Some((account.clone(), account.shard?)))
         else {
-            return Ok(done("the account does not exist any more"));
+            return Ok(done("Auto-reply suppressed: account was deleted"));
         };
         let at = AccountRef { shard, account: account.id };
-        let id = name.unwrap_or_else(|| self.key.id.derived("answer", &[place]));
-        if !answer.files.is_empty() && !self.context.acceptor.shards().is_here(shard) {
-            let answer = LocalAction::HandedOn(id.0, Box::new(answer.clone()));
-            return match self.hand_on(item, (place, recipient), at, answer).await {
-                Ok(()) => Ok(done("left to the nodes that have the account")),
-                Err(error) => Ok(self.unreached(&error)),
+        let id = name.unwrap_or_else(|| self.key.id.derived("answer", &[index]));
+        if !auto_reply.files.is_empty() && !self.context.acceptor.shards().is_local(shard) {
+            let auto_reply = LocalAction::TransferredReply(id.0, Box::new(auto_reply.clone()));
+            return match self.transfer(entry, (index, recipient), at, auto_reply).await {
+                Ok(()) => Ok(done("Auto-reply transferred to the account's shard")),
+                Err(error) => Ok(self.deferred(&error)),
             };
         }
-        let name =
-            AnswerName { by: answer.by, to: name_of(&[&sender.to_string().to_lowercase()]), answer: id.0 };
-        let action = Action::Answer { name, limits: answer.limits };
+        let name = AutoReplyKey {
+            by: auto_reply.by,
+            to: name_of(&[&sender.to_string().to_lowercase()]),
+            reply_id: id.0,
+        };
+        let action = Action::AutoReply { name, limits: auto_reply.limits };
         match self.context.acceptor.locator().mailbox(at, action, Vec::new()).await {
-            Ok((_, Response::Refused(Refusal::Answered))) => {
-                return Ok(done("the sender was answered before"));
+            Ok((_, Response::Refused(Refusal::AutoReplyLimit))) => {
+                return Ok(done("Auto-reply suppressed: limit for this sender reached"));
             }
             Ok((_, Response::Refused(refusal))) => return Ok(done(&refusal.to_string())),
             Ok(_) => {}
-            Err(error) => return Ok(self.unreached(&error)),
+            Err(error) => return Ok(self.deferred(&error)),
         }
-        let files = match self.files(at, &answer.files).await {
+        let files = match self.files(at, &auto_reply.files).await {
             Some(files) => files?,
-            None => return Ok(later("the files of the answer are on other nodes")),
+            None => return Ok(later("Auto-reply attachments are not available on this node")),
         };
-        let reading = MessagePrefix::of(&NewBody::stored(&self.body(item)?))?;
-        let (envelope, body) = compose(Facts {
-            answer,
+        let reading = MessagePrefix::of(&NewBlob::stored(&self.body(entry)?))?;
+        let (envelope, body) = compose(Inputs {
+            auto_reply,
             sender,
             written_to: &recipient.address,
             real_name: &account.real_name,
@@ -74,75 +81,73 @@ impl Job<'_> {
             hostname: &self.context.settings.hostname,
             now_ms: estafette_storage::now_ms(),
         });
-        let body = NewBody::of(body);
+        let body = NewBlob::of(body);
         let incoming = Incoming::own(envelope, body);
-        match self.context.acceptor.notice(id, shard, incoming).await.into_iter().next() {
-            Some(Outcome::Failed(problem)) if problem.is_passing() => {
-                Ok(later("the answer cannot be sent now"))
-            }
+        match self.context.acceptor.accept_generated(id, shard, incoming).await.into_iter().next() {
+            Some(Outcome::Failed(problem)) if problem.is_transient() => Ok(later("Auto-reply deferred")),
             Some(Outcome::Failed(problem)) => {
-                tracing::info!(item = %self.key, to = %sender, ?problem, "an automatic answer cannot be delivered");
-                Ok(done("the sender cannot be answered"))
+                tracing::info!(queue_entry = %self.key, recipient = %sender, ?problem, "auto-reply is undeliverable");
+                Ok(done("Auto-reply is undeliverable"))
             }
             _ => {
-                metrics::counter!("estafette_answers_total").increment(1);
-                tracing::info!(item = %self.key, to = %sender, account = account.id.0, "answered automatically");
-                Ok(done("answered"))
+                metrics::counter!("estafette_auto_replies_total").increment(1);
+                tracing::info!(queue_entry = %self.key, recipient = %sender, account = account.id.0, "auto-reply sent");
+                Ok(done("Auto-reply sent"))
             }
         }
     }
 
-    fn unreached(&self, error: &dyn std::error::Error) -> (State, LastReply) {
-        tracing::warn!(item = %self.key, %error, "an automatic answer has to wait");
-        later("the account cannot be reached now")
+    fn deferred(&self, error: &dyn std::error::Error) -> (State, LastReply) {
+        tracing::warn!(queue_entry = %self.key, %error, "auto-reply deferred");
+        later("Account temporarily unavailable")
     }
 
-    /// Has the queue of the account's shard send an answer. It keeps its name, so it is sent once however often it is handed on,
-    /// and whatever was done for it before.
-    async fn hand_on(
+    /// Transfers an auto-reply to the queue of the account's shard. The reply keeps its ID, so it
+    /// is sent once regardless of the number of transfers and earlier attempts.
+    async fn transfer(
         &self,
-        item: &Item,
-        (place, recipient): (u32, &Recipient),
+        entry: &Entry,
+        (index, recipient): (u32, &Recipient),
         at: AccountRef,
-        answer: LocalAction,
+        auto_reply: LocalAction,
     ) -> Result<(), Error> {
-        let to_answer = NewRecipient {
+        let new_recipient = NewRecipient {
             address: recipient.address.clone(),
             local: Some(at.account),
             notify: recipient.notify,
             original: None,
             forwarded: false,
-            errand: Some(answer),
+            local_action: Some(auto_reply),
         };
-        let new = NewItem {
-            // Another at each step: one that was there already would pass for it.
-            message: self.key.id.derived("handed on", &[place]).0,
+        let new = NewQueueEntry {
+            // Each transfer needs a new ID, or the queue would drop it as a duplicate.
+            message: self.key.id.derived("handed on", &[index]).0,
             part: 0,
             shard: Some(at.shard),
-            reverse_path: item.reverse_path.clone(),
-            recipients: vec![to_answer],
-            body: item.body,
-            size: item.size,
-            body_type: item.body_type,
-            smtputf8: item.smtputf8,
-            require_tls: item.require_tls,
+            reverse_path: entry.reverse_path.clone(),
+            recipients: vec![new_recipient],
+            blob: entry.body,
+            size: entry.size,
+            body_type: entry.body_type,
+            smtputf8: entry.smtputf8,
+            require_tls: entry.require_tls,
             dsn_return: None,
             dsn_envelope_id: None,
-            submitter: item.submitter,
+            submitter: entry.submitter,
         };
-        let (acceptor, body) = (&self.context.acceptor, NewBody::stored(&self.body(item)?));
-        acceptor.queue().enqueue_in(&[at.shard], new, &[body], acceptor.shards().wait()).await?;
-        tracing::info!(item = %self.key, shard = %at.shard, "an automatic answer is left to the queue of its account's shard");
+        let (acceptor, body) = (&self.context.acceptor, NewBlob::stored(&self.body(entry)?));
+        acceptor.queue().enqueue_in(&[at.shard], new, &[body], acceptor.shards().deadline()).await?;
+        tracing::info!(queue_entry = %self.key, shard = %at.shard, "auto-reply transferred to the account's shard");
         Ok(())
     }
 
-    /// `None`: the account's rows are not here. Files that are not there any more are left out, and so are those that would
-    /// make the answer too large.
+    /// Reads the attachments. Skips files that were deleted or would exceed the size limit. Returns
+    /// `None` if the account's shard cannot be read on this node.
     async fn files(
         &self,
         at: AccountRef,
         names: &[String],
-    ) -> Option<Result<Vec<(files::PoolFile, Vec<u8>)>, estafette_mailstore::Error>> {
+    ) -> Option<Result<Vec<(files::AttachmentFile, Vec<u8>)>, estafette_mailstore::Error>> {
         if names.is_empty() {
             return Some(Ok(Vec::new()));
         }
@@ -150,7 +155,7 @@ impl Job<'_> {
         let store = &self.context.store;
         Some(files::list(store, at).and_then(|all| {
             let mut room = files::SENT_MAX_BYTES;
-            let fits = |file: &files::PoolFile| {
+            let fits = |file: &files::AttachmentFile| {
                 let left = room.checked_sub(file.size);
                 room = left.unwrap_or(room);
                 left.is_some()

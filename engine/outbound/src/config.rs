@@ -1,27 +1,28 @@
 //! The `[relay]` and `[queue]` sections of the settings file.
 
 use crate::{Error, RelayTarget, RelayTls, Schedule};
-use estafette_types::{OutOfRange, check_range};
+use estafette_types::{OutOfRange, TimeSpan, check_range};
 use serde::{Deserialize, Serialize};
 use std::path::PathBuf;
-use std::time::Duration;
 
-/// Where mail for other servers goes.
+/// The relay host (smarthost) through which all outgoing mail is sent.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct RelaySettings {
-    /// `host:port` of the server that takes it; empty: it waits in the queue.
+    /// The relay host as "host:port". If empty, outgoing mail stays in the queue.
     pub host: String,
-    /// `none`, `starttls` (if offered), `required` (STARTTLS) or `implicit`.
+    /// The use of TLS: "none", "starttls" (opportunistic), "required" (mandatory STARTTLS) or
+    /// "implicit".
     pub tls: RelayTls,
-    /// PEM file of the authorities trusted under `required` and `implicit`; empty: any certificate is taken.
+    /// The PEM file with the certificate authorities that are trusted if `tls` is "required" or
+    /// "implicit". If empty, the certificate of the relay host is not verified.
     pub ca: PathBuf,
-    /// Login name; empty for none.
+    /// The username for SMTP AUTH. If empty, the node does not authenticate.
     pub username: String,
-    /// Password.
+    /// The password for SMTP AUTH.
     pub password: String,
-    /// Connections at the same time.
-    pub connections_max: usize,
+    /// The maximum number of concurrent connections to the relay host.
+    pub max_connections: usize,
 }
 
 impl Default for RelaySettings {
@@ -32,32 +33,34 @@ impl Default for RelaySettings {
             ca: PathBuf::new(),
             username: String::new(),
             password: String::new(),
-            connections_max: 20,
+            max_connections: 20,
         }
     }
 }
 
-/// The queue of mail for other servers.
+/// The retry schedule of the delivery queue.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct QueueSettings {
-    /// The pause after a first failed attempt; it doubles with each further one.
-    pub retry_first_seconds: u64,
-    /// The longest pause between two attempts.
-    pub retry_max_seconds: u64,
-    /// After this a message that could not be sent is returned to its sender.
-    pub lifetime_seconds: u64,
-    /// After this the sender is told that the message is late; 0 for never.
-    pub delay_notice_seconds: u64,
+    /// The backoff after the first failed delivery attempt. It doubles with each further attempt.
+    /// Minimum: 1s.
+    pub min_backoff: TimeSpan,
+    /// The maximum backoff between delivery attempts.
+    pub max_backoff: TimeSpan,
+    /// The time after which an undelivered message is bounced.
+    pub lifetime: TimeSpan,
+    /// The time after which the sender of an undelivered message receives a delay DSN (RFC 3464). 0
+    /// disables these warnings.
+    pub delay_warning: TimeSpan,
 }
 
 impl Default for QueueSettings {
     fn default() -> Self {
         QueueSettings {
-            retry_first_seconds: 60,
-            retry_max_seconds: 7_200,
-            lifetime_seconds: 5 * 86_400,
-            delay_notice_seconds: 4 * 3_600,
+            min_backoff: TimeSpan::minutes(1),
+            max_backoff: TimeSpan::hours(2),
+            lifetime: TimeSpan::days(5),
+            delay_warning: TimeSpan::hours(4),
         }
     }
 }
@@ -66,28 +69,27 @@ impl QueueSettings {
     /// Checks the ranges of all values.
     ///
     /// # Errors
-    /// The first setting that is out of range.
+    /// [`OutOfRange`] for the first setting that is out of range.
     pub fn validate(&self) -> Result<(), OutOfRange> {
-        check_range("queue.retry_first_seconds", self.retry_first_seconds >= 1, "1 or more")
+        check_range("queue.min_backoff", self.min_backoff >= TimeSpan::seconds(1), "at least 1s")
     }
 
-    /// The retry schedule.
+    /// Returns the schedule in the form that the sender uses.
     pub fn schedule(&self) -> Schedule {
-        let seconds = Duration::from_secs;
         Schedule {
-            retry_first: seconds(self.retry_first_seconds),
-            retry_max: seconds(self.retry_max_seconds),
-            lifetime: seconds(self.lifetime_seconds),
-            delay_notice: Some(seconds(self.delay_notice_seconds)).filter(|delay| !delay.is_zero()),
+            retry_first: self.min_backoff.get(),
+            retry_max: self.max_backoff.get(),
+            lifetime: self.lifetime.get(),
+            delay_warning: Some(self.delay_warning.get()).filter(|delay| !delay.is_zero()),
         }
     }
 }
 
 impl RelaySettings {
-    /// The relay, which is greeted with `hostname`; `None` if none is set.
+    /// Returns the relay host, or `None` if none is set. `hostname` is the name to send in EHLO.
     ///
     /// # Errors
-    /// [`Error::RelayPort`].
+    /// [`Error::RelayPort`] if `host` has no valid port.
     pub fn target(&self, hostname: &str) -> Result<Option<RelayTarget>, Error> {
         if self.host.is_empty() {
             return Ok(None);
@@ -100,7 +102,7 @@ impl RelaySettings {
         target.authorities = Some(self.ca.clone()).filter(|path| !path.as_os_str().is_empty());
         target.login =
             Some((self.username.clone(), self.password.clone())).filter(|(user, _)| !user.is_empty());
-        target.connections_max = self.connections_max;
+        target.connections_max = self.max_connections;
         Ok(Some(target))
     }
 }

@@ -1,4 +1,4 @@
-//! One connection to the relay: the client machine on a socket.
+//! A connection to the relay host: drives the SMTP client state machine over a socket.
 
 use super::leases::Hold;
 use super::message_reader::MessageReader;
@@ -16,12 +16,12 @@ use tokio::net::TcpStream;
 use tokio::time::{Instant, timeout, timeout_at};
 use tokio_rustls::TlsConnector;
 
-/// Bytes read at once.
+/// The size of a socket read in bytes.
 const READ_BYTES: usize = 16 * 1024;
-/// How long a server that takes no more bytes may need to say why.
-const LAST_WORDS: Duration = Duration::from_secs(1);
+/// The time to wait for a final reply, after QUIT or a failed write.
+const FINAL_REPLY_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Makes connections to the relay.
+/// Opens connections to the relay host.
 pub(super) struct Relay {
     pub(super) target: RelayTarget,
     connector: TlsConnector,
@@ -30,26 +30,26 @@ pub(super) struct Relay {
     plain: Arc<ClientConfig>,
 }
 
-/// What became of a message.
+/// The result of one SMTP transaction.
 #[derive(Debug)]
 pub(super) struct Sent {
     /// One for each recipient, in order.
     pub(super) outcomes: Vec<Outcome>,
-    /// The server passes on what the sender wants to know (DSN).
+    /// Whether the server supports DSN, and so takes over the duty to notify the sender.
     pub(super) dsn: bool,
-    /// The connection was closed before the server answered at all: nothing of the message was taken.
-    pub(super) unheard: bool,
-    /// The session went down with it.
+    /// Whether the connection closed before any reply, so that the server accepted nothing.
+    pub(super) closed_without_reply: bool,
+    /// Whether the session failed.
     pub(super) failed: bool,
-    /// It was broken off before its end, as another node may have it now.
+    /// Whether the transaction was aborted because the lease expired.
     pub(super) lost: bool,
 }
 
-/// What a client wants of the message that it sends.
+/// The client's pending request for message data.
 #[derive(Clone, Copy, Debug)]
 enum Wanted {
     Text,
-    Look,
+    Scan,
 }
 
 trait Stream: AsyncRead + AsyncWrite + Send + Sync + Unpin {}
@@ -63,18 +63,18 @@ pub(super) struct Connection {
     name: ServerName<'static>,
     input: BytesMut,
     deadline: Instant,
-    /// Bytes came since the last message was given to it.
+    /// Whether the server has sent anything since the current transaction began.
     heard: bool,
     ready: bool,
     closed: bool,
     finished: Option<Vec<Outcome>>,
     /// The message that is being sent.
-    letter: Option<MessageReader>,
+    reader: Option<MessageReader>,
     failure: Option<Failure>,
-    /// The right to send it.
+    /// The lease on the current queue entry.
     hold: Option<Arc<Hold>>,
     lost: bool,
-    /// It was used for a message before.
+    /// Whether the connection has carried a message.
     pub(super) used: bool,
 }
 
@@ -85,11 +85,11 @@ impl Relay {
         Ok(Relay { target, connector, name, secure, plain })
     }
 
-    /// A connection that is ready for a message.
+    /// Opens a session that is ready for MAIL. Opportunistic TLS falls back to plaintext.
     pub(super) async fn connect(&self) -> Result<Connection, Reply> {
         match self.connect_as(&self.secure).await {
             Err(failure) if failure.stage == Stage::Tls && self.target.tls == RelayTls::StartTls => {
-                tracing::warn!(relay = self.target.host, reply = %failure.reply, "TLS failed: sending in plain");
+                tracing::warn!(relay = self.target.host, reply = %failure.reply, "TLS handshake failed; retrying in plaintext");
                 self.connect_as(&self.plain).await.map_err(|failure| failure.reply)
             }
             other => other.map_err(|failure| failure.reply),
@@ -102,10 +102,10 @@ impl Relay {
         let to = (self.target.host.as_str(), self.target.port);
         let stream = match timeout(self.target.connect_timeout, TcpStream::connect(to)).await {
             Ok(Ok(stream)) => stream,
-            Ok(Err(error)) => return Err(failed(format!("the relay cannot be reached: {error}"))),
-            Err(_) => return Err(failed("the relay cannot be reached: it does not answer".to_owned())),
+            Ok(Err(error)) => return Err(failed(format!("Cannot connect to relay host: {error}"))),
+            Err(_) => return Err(failed("Cannot connect to relay host: Connection timed out".to_owned())),
         };
-        // Commands are written whole; waiting for more to join them only costs time.
+        // Commands are written whole, so Nagle's algorithm would only add latency.
         let _ = stream.set_nodelay(true);
         let mut connection = Connection {
             client: Client::new(Arc::clone(config)),
@@ -118,7 +118,7 @@ impl Relay {
             ready: false,
             closed: false,
             finished: None,
-            letter: None,
+            reader: None,
             failure: None,
             hold: None,
             lost: false,
@@ -126,7 +126,7 @@ impl Relay {
         };
         if self.target.tls == RelayTls::Implicit {
             if connection.start_tls().await.is_err() {
-                let reply = Reply::new(454, (4, 7, 5), "the TLS handshake failed");
+                let reply = Reply::new(454, (4, 7, 5), "Cannot start TLS: handshake failure");
                 return Err(Failure { stage: Stage::Tls, reply });
             }
             connection.step(Event::Secured).await;
@@ -136,21 +136,21 @@ impl Relay {
         match connection.failure.take() {
             Some(failure) => Err(failure),
             None if connection.ready => Ok(connection),
-            None => Err(failed("the relay takes no messages".to_owned())),
+            None => Err(failed("Relay host closed the session before MAIL".to_owned())),
         }
     }
 }
 
 impl Connection {
-    /// Sends a message; tells as soon as its outcomes are known. `hold` is looked at once more before its end is
-    /// written.
+    /// Sends a message, and returns as soon as its outcomes are known. `hold` is checked again just
+    /// before the end of the data is written.
     pub(super) async fn send(
         &mut self,
-        (message, letter): (Outgoing, MessageReader),
+        (message, reader): (Outgoing, MessageReader),
         hold: &Arc<Hold>,
     ) -> Sent {
         let recipients = message.envelope.recipients.len();
-        self.letter = Some(letter);
+        self.reader = Some(reader);
         self.hold = hold.token().is_some().then(|| Arc::clone(hold));
         self.drive(|connection| connection.ready).await;
         if self.ready {
@@ -159,18 +159,20 @@ impl Connection {
             self.drive(|connection| connection.finished.is_some()).await;
         }
         self.used = true;
-        (self.letter, self.hold) = (None, None);
-        let unheard = self.closed && !self.heard;
+        (self.reader, self.hold) = (None, None);
+        let closed_without_reply = self.closed && !self.heard;
         let failure = self.failure.take();
         let failed = failure.is_some();
-        let lost =
-            || failure.map_or_else(|| Reply::new(451, (4, 4, 2), "the connection was lost"), |f| f.reply);
+        let lost = || {
+            failure
+                .map_or_else(|| Reply::new(451, (4, 4, 2), "Lost connection with remote server"), |f| f.reply)
+        };
         let outcomes = match self.finished.take() {
             Some(outcomes) if outcomes.len() == recipients => outcomes,
-            // That says nothing about the message, so trying again may help.
+            // A lost connection is a transient failure.
             _ => vec![Outcome::Transient(lost()); recipients],
         };
-        Sent { outcomes, dsn: self.client.extensions().dsn, unheard, failed, lost: self.lost }
+        Sent { outcomes, dsn: self.client.extensions().dsn, closed_without_reply, failed, lost: self.lost }
     }
 
     /// True while another message may be sent.
@@ -178,7 +180,7 @@ impl Connection {
         !self.closed && self.stream.is_some()
     }
 
-    /// Looks whether an idle connection still serves: nothing may have come, and no end.
+    /// Checks that an idle connection has neither been closed nor received unsolicited data.
     pub(super) async fn is_alive(&mut self) -> bool {
         self.drive(|connection| connection.ready).await;
         let Some(stream) = self.stream.as_mut().filter(|_| self.ready) else { return false };
@@ -186,18 +188,18 @@ impl Connection {
         timeout(Duration::ZERO, stream.read(&mut byte)).await.is_err()
     }
 
-    /// Says goodbye; does not wait long for the answer.
+    /// Sends QUIT, and waits briefly for the reply.
     pub(super) async fn quit(mut self) {
-        let farewell = async {
+        let quit = async {
             self.drive(|connection| connection.ready).await;
             self.step(Event::Quit).await;
             self.drive(|connection| connection.closed).await;
         };
-        // The server closes by itself if it does not hear us.
-        let _ = timeout(LAST_WORDS, farewell).await;
+        // The connection is dropped either way.
+        let _ = timeout(FINAL_REPLY_TIMEOUT, quit).await;
     }
 
-    /// Goes on until `done` or the end.
+    /// Runs the session until `done` returns true or the connection closes.
     async fn drive(&mut self, done: impl Fn(&Connection) -> bool) {
         while !self.closed && !done(self) {
             let Some(stream) = &mut self.stream else {
@@ -226,7 +228,7 @@ impl Connection {
         self.carry_out(actions).await;
     }
 
-    /// Carries out actions and what follows from them, until the next bytes are awaited.
+    /// Performs actions and their follow-ups, until the client needs input from the server.
     async fn carry_out(&mut self, mut actions: Vec<ClientAction>) {
         loop {
             let (mut output, mut secure, mut wanted) = (Vec::new(), false, None);
@@ -235,7 +237,7 @@ impl Connection {
                     ClientAction::Send(bytes) => output.push(bytes),
                     ClientAction::StartTls => secure = true,
                     ClientAction::Read => wanted = Some(Wanted::Text),
-                    ClientAction::Look => wanted = Some(Wanted::Look),
+                    ClientAction::Scan => wanted = Some(Wanted::Scan),
                     ClientAction::Arm(time) => self.deadline = Instant::now() + time,
                     ClientAction::Ready => self.ready = true,
                     ClientAction::Finished(outcomes) => self.finished = Some(outcomes),
@@ -263,17 +265,17 @@ impl Connection {
         }
     }
 
-    /// What the client wants to know of the message.
+    /// Reads or scans the message for the client.
     async fn look_up(&mut self, wanted: Wanted) -> Event<'static> {
-        match (wanted, &mut self.letter) {
-            (Wanted::Text, Some(letter)) => Event::Text(letter.read()),
+        match (wanted, &mut self.reader) {
+            (Wanted::Text, Some(reader)) => Event::Text(reader.read()),
             (Wanted::Text, None) => Event::Text(Vec::new()),
-            (Wanted::Look, Some(letter)) => Event::Looked(letter.look().await),
-            (Wanted::Look, None) => Event::Looked(None),
+            (Wanted::Scan, Some(reader)) => Event::Scanned(reader.scan().await),
+            (Wanted::Scan, None) => Event::Scanned(None),
         }
     }
 
-    /// Writes it all; but not the end of a message that this node may not send any more.
+    /// Writes `output`, but withholds the end of the data if the lease has expired.
     async fn write(&mut self, output: &[Bytes]) -> Result<(), Event<'static>> {
         if let (Some(hold), true, Some((end, before))) =
             (self.hold.clone(), self.client.completes(), output.split_last())
@@ -302,16 +304,16 @@ impl Connection {
         }
     }
 
-    /// A server that refuses in the middle of a message may have said why before it closed.
+    /// Reads the reply that a server may have sent before it closed in the middle of a message.
     async fn after_write_failed(&mut self, event: Event<'static>) -> Vec<ClientAction> {
         let Some(stream) = &mut self.stream else { return self.client.step(event) };
         let mut input = std::mem::take(&mut self.input);
-        let words = timeout(LAST_WORDS, stream.read_buf(&mut input)).await;
+        let words = timeout(FINAL_REPLY_TIMEOUT, stream.read_buf(&mut input)).await;
         self.stream = None;
         let mut actions = Vec::new();
         if matches!(words, Ok(Ok(1..))) {
             self.heard = true;
-            // What it wants sent in turn can no longer be.
+            // Nothing more can be sent on this connection.
             actions = self.client.step(Event::Received(&mut input));
             actions.retain(|action| !matches!(action, ClientAction::Send(_) | ClientAction::Ready));
         }
@@ -328,7 +330,7 @@ impl Connection {
                 Ok(())
             }
             Ok(Err(error)) => {
-                tracing::warn!(%error, "TLS with the relay");
+                tracing::warn!(%error, "TLS handshake with the relay host failed");
                 Err(error)
             }
             Err(_) => Err(std::io::ErrorKind::TimedOut.into()),

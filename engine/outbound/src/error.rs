@@ -1,7 +1,7 @@
 //! Errors of the sender.
 
 use estafette_delivery::Problem;
-use estafette_queue::ItemKey;
+use estafette_queue::EntryKey;
 use std::path::PathBuf;
 
 /// A failure to start the sender, or to process a queue entry.
@@ -17,16 +17,16 @@ pub enum Error {
     #[error(transparent)]
     Storage(#[from] estafette_storage::Error),
     /// The entry's blob is not in the store.
-    #[error("the message of the item {0} is not in the store")]
-    NoBody(ItemKey),
+    #[error("the blob of queue entry {0} is missing; run `estafette check`")]
+    MissingBlob(EntryKey),
     /// The lease has expired, so another node may be sending the entry.
-    #[error("another node may have the item {0}")]
-    ClaimLost(ItemKey),
+    #[error("the lease on queue entry {0} has expired")]
+    LeaseLost(EntryKey),
     /// A DSN could not be delivered now.
-    #[error("a notice could not be delivered now: {0:?}")]
-    Notice(Problem),
+    #[error("DSN delivery was deferred: {0:?}")]
+    Dsn(Problem),
     /// The file of `relay.ca` cannot be used.
-    #[error("{path}: {source}", path = path.display())]
+    #[error("cannot load relay.ca from {path}: {source}", path = path.display())]
     Authorities {
         /// The file.
         path: PathBuf,
@@ -34,10 +34,10 @@ pub enum Error {
         source: CaFileError,
     },
     /// TLS cannot be configured for the relay.
-    #[error("TLS for the relay: {0}")]
+    #[error("cannot configure TLS for the relay host: {0}")]
     Tls(#[from] tokio_rustls::rustls::Error),
     /// The relay's host is neither a host name nor an IP address.
-    #[error("the relay's host '{0}' is no host name and no address")]
+    #[error("relay.host '{0}' is not a valid host name or IP address")]
     RelayHost(String),
     /// `relay.host` has no port.
     #[error("relay.host must be 'host:port', not '{0}'")]
@@ -54,7 +54,7 @@ pub enum CaFileError {
     #[error(transparent)]
     Certificate(#[from] tokio_rustls::rustls::Error),
     /// It holds no certificate.
-    #[error("there is no certificate in it")]
+    #[error("the file contains no certificate")]
     Empty,
 }
 
@@ -65,8 +65,8 @@ impl Error {
             Error::Mail(error) => error.is_fatal(),
             Error::Queue(error) => error.is_fatal(),
             Error::Storage(error) => error.is_fatal(),
-            Error::ClaimLost(_) | Error::Notice(_) => false,
-            Error::NoBody(_) | Error::Authorities { .. } | Error::Tls(_) => true,
+            Error::LeaseLost(_) | Error::Dsn(_) => false,
+            Error::MissingBlob(_) | Error::Authorities { .. } | Error::Tls(_) => true,
             Error::RelayHost(_) | Error::RelayPort(_) => true,
         }
     }

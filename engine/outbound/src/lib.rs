@@ -1,15 +1,35 @@
-//! Sends what lies in the queue: one task for a node, for the shards that it leads.
+//! Outbound mail: processes the queues of the shards that this node leads, and sends DSNs and
+//! auto-replies.
 //!
-//! - An item is worked on by one task at a time. What became of its recipients is written down before
-//!   anything else is done with it, again and again until that succeeds, so nothing is sent twice because of
-//!   us. After a crash between the 250 of the other server and that moment, SMTP itself cannot tell
-//!   (RFC 5321 §6.1, RFC 1047): the message is sent again.
-//! - Where another node could come to lead the shard, an item is claimed before (`claims`), so that two nodes do not
-//!   work on it: the claim is looked at once more before the end of the message is written.
-//! - At most [`RelayTarget::connections_max`] tasks and connections; a connection is used for several
-//!   messages. While the relay cannot be reached, little is tried.
+//! - One task at a time processes an entry. It commits the results of an attempt before it does
+//!   anything else, and retries until that succeeds. Only a crash between the remote server's 250
+//!   and that commit causes a duplicate, which SMTP cannot prevent (RFC 5321 §6.1, RFC 1047).
+//! - If another node could become the shard's leader, the entry is leased first. The lease is
+//!   checked again just before the end of the data is written.
+//! - At most [`RelayTarget::connections_max`] tasks and connections exist, and connections are
+//!   reused. Attempts are throttled while the relay host is unreachable.
 //!
-//! Must not: decide what is in the queue or who is told (that is done by the queue's commands).
+//! The queue's state machine decides which entries exist and which DSNs are due.
+//!
+//! ```no_run
+//! use estafette_outbound::{Error, LeaseSettings, RelayTarget, Schedule, Sender, Settings};
+//! # async fn example(
+//! #     store: estafette_storage::Store,
+//! #     acceptor: estafette_delivery::Acceptor,
+//! #     wakeup: std::sync::Arc<estafette_queue::Wakeup>,
+//! #     stopping: tokio::sync::watch::Receiver<bool>,
+//! # ) -> Result<(), Error> {
+//! let settings = Settings {
+//!     hostname: "mx.example.org".into(),
+//!     relay: Some(RelayTarget::new("relay.example.net", 25, "mx.example.org")),
+//!     schedule: Schedule::default(),
+//!     leases: LeaseSettings::default(),
+//!     observer: None,
+//! };
+//! Sender::new(store, acceptor, wakeup, settings)?.run(stopping).await;
+//! # Ok(())
+//! # }
+//! ```
 #![forbid(unsafe_code)]
 
 mod auto_reply;

@@ -1,27 +1,28 @@
-//! A message of the queue as it is sent: read from the store chunk by chunk, as the server takes it.
+//! Streams a queued message from the store, one chunk at a time, as the server accepts data.
 
 use crate::dsn;
 use bytes::Bytes;
-use estafette_smtp::client::{Looked, Outgoing};
-use estafette_storage::{Body, CHUNK_BYTES, Error as StorageError};
+use estafette_smtp::client::{Outgoing, Scanned};
+use estafette_storage::{Blob, CHUNK_BYTES, Error as StorageError};
 use estafette_types::Envelope;
 
-/// Bytes of a message that are held in memory while it is sent: what is read and what is on its way out.
+/// The bytes of a message that are buffered during sending: one chunk being read and one being
+/// written.
 pub(super) const HELD_BYTES: u64 = 2 * CHUNK_BYTES as u64;
 
-/// The text of a message and how far it was read. It begins after the Return-Path that is ours alone.
+/// A read position in a message. The leading Return-Path header is skipped.
 pub(super) struct MessageReader {
-    body: Body,
+    body: Blob,
     start: u64,
     at: u64,
 }
 
 impl MessageReader {
-    /// A message for a server, with the beginning of its text.
+    /// Reads the first chunk, and returns it as an outgoing message with a reader for the rest.
     ///
     /// # Errors
-    /// When the store cannot be read.
-    pub(super) fn open(body: &Body, envelope: Envelope) -> Result<(Outgoing, MessageReader), StorageError> {
+    /// Fails if the store cannot be read.
+    pub(super) fn open(body: &Blob, envelope: Envelope) -> Result<(Outgoing, MessageReader), StorageError> {
         let first = body.read(0..CHUNK_BYTES as u64)?;
         let at = length(&first);
         let first = dsn::without_return_path(first);
@@ -31,7 +32,7 @@ impl MessageReader {
         Ok((message, MessageReader { body: body.clone(), start, at }))
     }
 
-    /// What comes next; nothing when it cannot be read.
+    /// Reads the next chunk. Returns no pieces on a read error.
     pub(super) fn read(&mut self) -> Vec<Bytes> {
         match self.body.read(self.at..self.at.saturating_add(CHUNK_BYTES as u64)) {
             Ok(pieces) => {
@@ -45,11 +46,11 @@ impl MessageReader {
         }
     }
 
-    /// Looks through the whole text, on a thread where that may take its time; `None` when it cannot be read.
-    pub(super) async fn look(&self) -> Option<Looked> {
+    /// Scans the whole message for 8-bit data on a blocking thread. Returns `None` on a read error.
+    pub(super) async fn scan(&self) -> Option<Scanned> {
         let (body, start) = (self.body.clone(), self.start);
-        match tokio::task::spawn_blocking(move || look(&body, start)).await {
-            Ok(Ok(looked)) => return Some(looked),
+        match tokio::task::spawn_blocking(move || scan(&body, start)).await {
+            Ok(Ok(scanned)) => return Some(scanned),
             Ok(Err(error)) => unreadable(&error),
             Err(error) => unreadable(&error),
         }
@@ -58,10 +59,10 @@ impl MessageReader {
 }
 
 fn unreadable(error: &dyn std::error::Error) {
-    tracing::error!(%error, "a message on its way to another server cannot be read");
+    tracing::error!(%error, "cannot read a queued message");
 }
 
-fn look(body: &Body, start: u64) -> Result<Looked, StorageError> {
+fn scan(body: &Blob, start: u64) -> Result<Scanned, StorageError> {
     let (mut at, mut failed) = (start, None);
     let chunks = std::iter::from_fn(|| {
         let from = at;
@@ -69,11 +70,11 @@ fn look(body: &Body, start: u64) -> Result<Looked, StorageError> {
         let read = (from < at).then(|| body.read(from..at))?;
         read.map_err(|error| failed = Some(error)).ok()
     });
-    let mut looking = Looked::begin();
-    chunks.for_each(|pieces| pieces.iter().for_each(|piece| looking.see(piece)));
+    let mut scanning = Scanned::begin();
+    chunks.for_each(|pieces| pieces.iter().for_each(|piece| scanning.see(piece)));
     match failed {
         Some(error) => Err(error),
-        None => Ok(looking.end()),
+        None => Ok(scanning.end()),
     }
 }
 

@@ -1,13 +1,13 @@
-//! Hands items that are due to tasks, and keeps connections between them.
+//! The queue scheduler: starts a task for each due entry, and caches idle connections.
 
 use super::connection::Connection;
 use super::job::{Context, Done};
-use super::leases::{AHEAD, Hold, Leases, Turn};
+use super::leases::{AHEAD, Hold, Leases, Step};
 use super::overdue::Overdue;
 use super::settings::Settings;
 use crate::Error;
 use estafette_delivery::Acceptor;
-use estafette_queue::{ClaimRow, ItemKey, Wakeup, read};
+use estafette_queue::{EntryKey, LeaseRow, Wakeup, read};
 use estafette_storage::{Store, now_ms};
 use estafette_types::ShardId;
 use std::collections::{BTreeSet, HashMap};
@@ -17,45 +17,46 @@ use tokio::sync::watch;
 use tokio::task::{Id, JoinError, JoinSet};
 use tokio::time::{Instant, sleep_until, timeout};
 
-/// Tasks at once when no relay says how many.
+/// The number of concurrent tasks if no relay host is configured.
 const TASKS: usize = 20;
-/// How long a connection is kept for another message.
+/// The time for which an idle connection is cached.
 const IDLE_MAX: Duration = Duration::from_secs(10);
-/// Pause after the relay could not be reached.
-const RELAY_PAUSE: Duration = Duration::from_secs(5);
-/// Pause before an item is looked at again that could not be worked on; doubled each time.
+/// The backoff after the relay host was unreachable.
+const RELAY_BACKOFF: Duration = Duration::from_secs(5);
+/// The initial backoff for an entry whose job failed. It doubles with each failure.
 const HELD: Duration = Duration::from_secs(15);
-/// The longest such pause.
+/// The maximum backoff for such an entry.
 const HELD_LONGEST: Duration = Duration::from_secs(15 * 60);
-/// Items that are held at once; further ones are looked at again at once.
+/// The maximum number of entries in backoff. Further entries are retried without delay.
 const HELD_MAX: usize = 10_000;
-/// Longest pause between two looks at the queue.
-const LOOK_MAX: Duration = Duration::from_secs(60);
-/// The same where another node could come to lead, or this one, without a word.
-const LEAD_LOOK_MAX: Duration = Duration::from_secs(1);
-/// How long messages that are being sent may take when the node stops.
+/// The maximum interval between polls of the queue.
+const POLL_MAX: Duration = Duration::from_secs(60);
+/// The maximum poll interval if leadership can change, because that causes no wakeup.
+const LEADER_POLL_MAX: Duration = Duration::from_secs(1);
+/// The time that running deliveries get to finish at shutdown.
 const STOP_MAX: Duration = Duration::from_secs(8);
 
-/// Sends what lies in the queues of the shards that this node leads. See the head of [`super`].
+/// Processes the queues of the shards that this node leads. The crate documentation lists its
+/// guarantees.
 pub struct Sender {
     context: Arc<Context>,
     wakeup: Arc<Wakeup>,
     tasks: JoinSet<Done>,
-    busy: HashMap<Id, (ItemKey, Arc<Hold>)>,
-    claims: Leases,
-    /// The shards that it led when it looked last.
+    busy: HashMap<Id, (EntryKey, Arc<Hold>)>,
+    leases: Leases,
+    /// The shards that this node led at the last poll.
     led: BTreeSet<ShardId>,
     overdue: Overdue,
-    held: HashMap<ItemKey, Held>,
+    held: HashMap<EntryKey, Held>,
     idle: Vec<(Instant, Connection)>,
-    /// Until when nothing is tried because the relay could not be reached.
+    /// The end of the backoff for an unreachable relay host.
     relay_down: Option<Instant>,
 }
 
-/// An item that is due, and who has claimed it.
-type Found = (ItemKey, Option<ClaimRow>);
+/// A due entry and its lease.
+type Found = (EntryKey, Option<LeaseRow>);
 
-/// An item that could not be worked on.
+/// The backoff of an entry whose job failed.
 #[derive(Clone, Copy, Debug)]
 struct Held {
     until: Instant,
@@ -63,21 +64,23 @@ struct Held {
 }
 
 impl Sender {
-    /// For a node. `wakeup` is that of its shards' machines.
+    /// Creates the sender of a node. `wakeup` must be the one that the shards' state machines
+    /// signal.
     ///
     /// # Errors
-    /// The relay's settings cannot be used: [`Error::Authorities`], [`Error::RelayHost`], [`Error::Tls`].
+    /// [`Error::Authorities`], [`Error::RelayHost`] or [`Error::Tls`] if the relay settings are
+    /// invalid.
     pub fn new(
         store: Store,
         acceptor: Acceptor,
         wakeup: Arc<Wakeup>,
         settings: Settings,
     ) -> Result<Sender, Error> {
-        let overdue = Overdue::new(LOOK_MAX.min(settings.schedule.retry_first));
-        let claims = Leases::new(settings.claims, store.clone(), acceptor.shards().clone());
+        let overdue = Overdue::new(POLL_MAX.min(settings.schedule.retry_first));
+        let leases = Leases::new(settings.leases, store.clone(), acceptor.shards().clone());
         Ok(Sender {
             context: Arc::new(Context::new(store, acceptor, settings)?),
-            claims,
+            leases,
             led: BTreeSet::new(),
             overdue,
             wakeup,
@@ -89,19 +92,19 @@ impl Sender {
         })
     }
 
-    /// Works until `stopping` says true or is dropped; then ends what is under way, within a few seconds, and gives
-    /// back what it did not begin.
+    /// Runs until `stopping` becomes true or its sender is dropped. Running deliveries then get a
+    /// few seconds to finish, and unused leases are released.
     pub async fn run(mut self, mut stopping: watch::Receiver<bool>) {
         loop {
-            self.claims.renew(self.busy.values());
-            self.look_who_leads();
-            let overdue = self.overdue.look(&self.context, &self.led);
-            let look = self.begin().await.min(self.look_again()).min(overdue);
+            self.leases.renew(self.busy.values());
+            self.update_led_shards();
+            let overdue = self.overdue.scan(&self.context, &self.led);
+            let look = self.begin().await.min(self.next_leader_check()).min(overdue);
             tokio::select! {
                 biased;
                 _ = stopping.wait_for(|stop| *stop) => break,
                 Some(ended) = self.tasks.join_next_with_id(), if !self.tasks.is_empty() => self.ended(ended),
-                () = self.claims.answered() => {}
+                () = self.leases.completed() => {}
                 () = self.wakeup.woken() => {}
                 () = sleep_until(look) => {}
             }
@@ -109,17 +112,18 @@ impl Sender {
         }
         let finish = async { while self.tasks.join_next().await.is_some() {} };
         if timeout(STOP_MAX, finish).await.is_err() {
-            tracing::warn!("messages that were being sent are broken off; they are sent again");
+            tracing::warn!("deliveries aborted at shutdown; they will be retried");
         }
         self.close_idle(Duration::ZERO);
-        self.claims.release().await;
+        self.leases.release().await;
     }
 
     fn tasks_max(&self) -> usize {
         self.context.settings.relay.as_ref().map_or(TASKS, |relay| relay.connections_max.max(1))
     }
 
-    /// Begins work on what is due, as far as there is room; tells when to look again.
+    /// Starts jobs for due entries up to the concurrency limit, and returns the time of the next
+    /// poll.
     async fn begin(&mut self) -> Instant {
         let now = Instant::now();
         if let Some(until) = self.relay_down.filter(|until| *until > now) {
@@ -128,14 +132,14 @@ impl Sender {
         self.relay_down = None;
         let free = self.tasks_max().saturating_sub(self.tasks.len());
         if free == 0 {
-            return now + LOOK_MAX;
+            return now + POLL_MAX;
         }
-        let ahead = if self.needs_claims() { AHEAD } else { 0 };
-        let waiting = self.held.len() + self.claims.seen();
+        let ahead = if self.needs_leases() { AHEAD } else { 0 };
+        let waiting = self.held.len() + self.leases.seen();
         let (due, next_ms) = match self.due(free + self.tasks.len() + waiting + ahead).await {
             Ok(found) => found,
             Err(error) => {
-                tracing::error!(%error, "the queue cannot be read");
+                tracing::error!(%error, "cannot read the queue");
                 return now + HELD;
             }
         };
@@ -143,82 +147,79 @@ impl Sender {
         let next = next_ms.map(|next| now + Duration::from_millis(next.saturating_sub(now_ms())));
         let idle = self.idle.first().map(|(since, _)| *since + IDLE_MAX);
         let held = self.held.values().map(|held| held.until).filter(|until| *until > now).min();
-        [next, idle, held, foreign].into_iter().flatten().fold(now + LOOK_MAX, Instant::min)
+        [next, idle, held, foreign].into_iter().flatten().fold(now + POLL_MAX, Instant::min)
     }
 
-    /// Begins work on as many items as there is room for, and claims others; tells when a claim of another node can
-    /// be taken over.
+    /// Starts up to `free` jobs, and requests leases for further entries. Returns the earliest time
+    /// at which another node's lease can be taken over.
     fn start(&mut self, due: Vec<Found>, free: usize, ahead: usize, now: Instant) -> Option<Instant> {
-        self.claims.keep(&due.iter().map(|(key, _)| *key).collect::<Vec<_>>());
-        let busy: std::collections::HashSet<ItemKey> = self.busy.values().map(|(key, _)| *key).collect();
+        self.leases.keep(&due.iter().map(|(key, _)| *key).collect::<Vec<_>>());
+        let busy: std::collections::HashSet<EntryKey> = self.busy.values().map(|(key, _)| *key).collect();
         let (mut room, mut wanted, mut foreign) = (free, Vec::new(), None::<Instant>);
-        for (key, claim) in due {
+        for (key, lease) in due {
             let held = self.held.get(&key).is_some_and(|held| held.until > now);
             if held || busy.contains(&key) {
                 continue;
             }
-            match self.claims.turn(key, claim, now) {
-                Turn::Work(hold) if room > 0 => {
+            match self.leases.next_step(key, lease, now) {
+                Step::Work(hold) if room > 0 => {
                     room -= 1;
-                    self.claims.begun(key);
+                    self.leases.begun(key);
                     let connection = self.idle.pop().map(|(_, connection)| connection);
                     let context = Arc::clone(&self.context);
                     let task = self.tasks.spawn(context.work(key, Arc::clone(&hold), connection));
                     self.busy.insert(task.id(), (key, hold));
                 }
-                Turn::Work(_) => {}
-                Turn::Lease(over) => wanted.push((key, over)),
-                Turn::Leave(until) => foreign = foreign.into_iter().chain([until]).min(),
+                Step::Work(_) => {}
+                Step::Lease(over) => wanted.push((key, over)),
+                Step::Leave(until) => foreign = foreign.into_iter().chain([until]).min(),
             }
         }
-        // What is claimed ahead is claimed again when half of it is begun, not one by one.
+        // Refill the advance leases in a batch when half of them are used.
         if room > 0 || wanted.len() > ahead / 2 {
             wanted.truncate(room + ahead);
-            self.claims.ask(wanted);
+            self.leases.request(wanted);
         }
         foreign
     }
 
-    fn needs_claims(&self) -> bool {
-        self.led.iter().any(|shard| self.claims.are_needed(*shard))
+    fn needs_leases(&self) -> bool {
+        self.led.iter().any(|shard| self.leases.are_needed(*shard))
     }
 
-    /// When to look who leads, at the latest.
-    fn look_again(&self) -> Instant {
+    /// Returns the latest time for the next check of leadership.
+    fn next_leader_check(&self) -> Instant {
         let shards = self.context.acceptor.shards().all();
-        let alone = !shards.into_iter().any(|shard| self.claims.are_needed(shard));
-        Instant::now() + if alone { LOOK_MAX } else { LEAD_LOOK_MAX }
+        let alone = !shards.into_iter().any(|shard| self.leases.are_needed(shard));
+        Instant::now() + if alone { POLL_MAX } else { LEADER_POLL_MAX }
     }
 
-    /// What is due in the shards that this node leads, the most urgent first, with its claims, and the next moment
-    /// after it.
+    /// Reads the due entries of the led shards with their leases, oldest first, and the next due
+    /// time.
     async fn due(&self, limit: usize) -> Result<(Vec<Found>, Option<u64>), Error> {
         let store = self.context.store.clone();
         let shards: Vec<(ShardId, bool)> =
-            self.led.iter().map(|shard| (*shard, self.claims.are_needed(*shard))).collect();
+            self.led.iter().map(|shard| (*shard, self.leases.are_needed(*shard))).collect();
         let read = tokio::task::spawn_blocking(move || {
             let (mut due, mut next) = (Vec::new(), None::<u64>);
-            let mut waiting = 0;
             for (shard, claimed) in shards {
-                waiting += read::counters(&store, shard)?.items;
                 let found = read::due(&store, shard, now_ms(), limit)?;
-                for (time_ms, id) in found.items {
-                    let claim = if claimed { read::claim(&store, shard, id)? } else { None };
-                    due.push((time_ms, ItemKey { shard, id }, claim));
+                for (time_ms, id) in found.entries {
+                    let lease = if claimed { read::lease(&store, shard, id)? } else { None };
+                    due.push((time_ms, EntryKey { shard, id }, lease));
                 }
                 next = next.into_iter().chain(found.next_ms).min();
             }
-            metrics::gauge!("estafette_queue_items").set(waiting as f64);
             due.sort_unstable_by_key(|(time_ms, key, _)| (*time_ms, *key));
-            Ok((due.into_iter().map(|(_, key, claim)| (key, claim)).collect(), next))
+            Ok((due.into_iter().map(|(_, key, lease)| (key, lease)).collect(), next))
         });
-        // The runtime is ending.
+        // The runtime is shutting down.
         read.await.unwrap_or(Ok((Vec::new(), None)))
     }
 
-    fn look_who_leads(&mut self) {
+    fn update_led_shards(&mut self) {
         let shards = self.context.acceptor.shards();
-        let leads = |shard: &ShardId| shards.group(*shard).is_ok_and(|group| group.status().leads);
+        let leads = |shard: &ShardId| shards.group(*shard).is_ok_and(|group| group.status().is_leader);
         let led: BTreeSet<ShardId> = shards.all().into_iter().filter(leads).collect();
         if led.difference(&self.led).next().is_some() {
             self.overdue.soon();
@@ -234,29 +235,29 @@ impl Sender {
         };
         let Some((key, _)) = self.busy.remove(&id) else { return };
         let Some(done) = done else {
-            tracing::error!(item = %key, "the work on an item broke off: a mistake in the program");
+            tracing::error!(queue_entry = %key, "queue job panicked");
             self.hold(key, now);
             return;
         };
         match done.problem {
             Some(error) => {
-                tracing::warn!(item = %key, %error, "an item cannot be worked on now");
+                tracing::warn!(queue_entry = %key, %error, "queue job failed; backing off");
                 self.hold(key, now);
             }
             None => drop(self.held.remove(&key)),
         }
         if done.relay_down {
-            self.relay_down = Some(now + self.pause(RELAY_PAUSE));
+            self.relay_down = Some(now + self.pause(RELAY_BACKOFF));
         }
         self.idle.extend(done.connection.map(|connection| (now, connection)));
     }
 
-    /// A pause, but no longer than one after a failed attempt.
+    /// Caps a backoff at the schedule's minimum backoff.
     fn pause(&self, pause: Duration) -> Duration {
         pause.min(self.context.settings.schedule.retry_first)
     }
 
-    fn hold(&mut self, key: ItemKey, now: Instant) {
+    fn hold(&mut self, key: EntryKey, now: Instant) {
         let before = self.held.get(&key).map(|held| held.pause.saturating_mul(2));
         let pause = before.unwrap_or(self.pause(HELD)).min(HELD_LONGEST);
         if before.is_some() || self.held.len() < HELD_MAX {
@@ -264,7 +265,7 @@ impl Sender {
         }
     }
 
-    /// Says goodbye on connections that have been idle for so long.
+    /// Closes the connections that have been idle for at least `time`.
     fn close_idle(&mut self, time: Duration) {
         let now = Instant::now();
         let old = self.idle.partition_point(|(since, _)| now.duration_since(*since) >= time);

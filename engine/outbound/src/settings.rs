@@ -1,8 +1,8 @@
-//! How mail for other servers is sent, and when it is tried again.
+//! The runtime settings of the sender: the relay host and the retry schedule.
 
 use super::leases::LeaseSettings;
 use estafette_delivery::SentObserver;
-use estafette_queue::{Item, ItemId};
+use estafette_queue::{Entry, EntryId};
 use estafette_smtp::Secret;
 use estafette_smtp::client::{ClientConfig, ClientTimes, Login, TlsPolicy};
 use serde::{Deserialize, Serialize};
@@ -11,46 +11,46 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How the relay is spoken to.
+/// The use of TLS towards the relay host.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum RelayTls {
-    /// In plain.
+    /// Plaintext only.
     None,
-    /// STARTTLS when it is offered, with any certificate; in plain when its handshake fails.
+    /// Opportunistic STARTTLS with any certificate. Falls back to plaintext if the handshake fails.
     #[default]
     StartTls,
-    /// STARTTLS, or nothing is sent.
+    /// Mandatory STARTTLS.
     Required,
-    /// TLS from the first byte.
+    /// Implicit TLS (RFC 8314).
     Implicit,
 }
 
-/// The server that takes mail for other servers.
+/// The relay host (smarthost) that receives all outgoing mail.
 #[derive(Clone)]
 pub struct RelayTarget {
-    /// Its name or address; what its certificate is checked against.
+    /// The host name or IP address. The certificate is verified against it.
     pub host: String,
-    /// Its port.
+    /// The TCP port.
     pub port: u16,
-    /// How it is spoken to.
+    /// The use of TLS.
     pub tls: RelayTls,
-    /// PEM file of the authorities that its certificate is checked by under [`RelayTls::Required`] and
-    /// [`RelayTls::Implicit`]; `None`: any certificate is taken.
+    /// The PEM file of trusted CAs for [`RelayTls::Required`] and [`RelayTls::Implicit`]. With
+    /// `None`, the certificate is not verified.
     pub authorities: Option<PathBuf>,
-    /// Login name and password.
+    /// The username and password for SMTP AUTH.
     pub login: Option<(String, String)>,
-    /// Connections at the same time, at least one.
+    /// The maximum number of concurrent connections. 0 counts as 1.
     pub connections_max: usize,
-    /// The name said in EHLO.
+    /// The name to send in EHLO.
     pub hostname: String,
-    /// For a connection to come about.
+    /// The timeout for establishing the TCP connection.
     pub connect_timeout: Duration,
-    /// For its replies.
+    /// The timeouts for the server's replies.
     pub times: ClientTimes,
 }
 
-/// Without the password.
+/// Omits the password.
 impl fmt::Debug for RelayTarget {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("RelayTarget")
@@ -66,7 +66,7 @@ impl fmt::Debug for RelayTarget {
 }
 
 impl RelayTarget {
-    /// With STARTTLS where it is offered, no login, 20 connections.
+    /// Creates a target with opportunistic STARTTLS, no authentication and 20 connections.
     pub fn new(host: impl Into<String>, port: u16, hostname: impl Into<String>) -> RelayTarget {
         RelayTarget {
             host: host.into(),
@@ -81,7 +81,7 @@ impl RelayTarget {
         }
     }
 
-    /// Settings of the client machine; `plain`: after a failed handshake.
+    /// Returns the SMTP client's configuration. `plain` disables TLS, after a failed handshake.
     pub(super) fn client(&self, plain: bool) -> ClientConfig {
         let mut config = ClientConfig::new(self.hostname.clone());
         config.tls = match self.tls {
@@ -96,29 +96,29 @@ impl RelayTarget {
             password: Secret(password.clone()),
         };
         config.login = self.login.as_ref().map(login);
-        // Whoever sets a login and no TLS wants this.
+        // Credentials together with `tls = "none"` explicitly ask for plaintext authentication.
         config.login_without_tls = self.tls == RelayTls::None;
         config.times = self.times;
         config
     }
 }
 
-/// A pause is longer by up to this part of it.
-const LONGER_PART: u64 = 4;
-/// Clocks of nodes that are right differ by less.
-pub(super) const CLOCKS_DIFFER_MS: u64 = 10_000;
+/// Jitter lengthens a backoff by up to its length divided by this number.
+const JITTER_DIVISOR: u64 = 4;
+/// The assumed maximum clock skew between healthy nodes.
+pub(super) const CLOCK_SKEW_MS: u64 = 10_000;
 
-/// When an item is tried again, and for how long.
+/// The retry schedule of queue entries.
 #[derive(Clone, Copy, Debug)]
 pub struct Schedule {
-    /// The pause after a first failed attempt; it doubles with each further one.
+    /// The backoff after the first failed attempt. It doubles with each further attempt.
     pub retry_first: Duration,
-    /// The longest pause between two attempts.
+    /// The maximum backoff.
     pub retry_max: Duration,
-    /// After this, what could not be sent is returned to its sender.
+    /// The age at which an undelivered message is bounced.
     pub lifetime: Duration,
-    /// After this, the sender is told that the message is late; `None`: never.
-    pub delay_notice: Option<Duration>,
+    /// The age at which the sender gets a delay DSN. `None` disables it.
+    pub delay_warning: Option<Duration>,
 }
 
 impl Default for Schedule {
@@ -127,68 +127,69 @@ impl Default for Schedule {
             retry_first: Duration::from_secs(60),
             retry_max: Duration::from_secs(2 * 3600),
             lifetime: Duration::from_secs(5 * 24 * 3600),
-            delay_notice: Some(Duration::from_secs(4 * 3600)),
+            delay_warning: Some(Duration::from_secs(4 * 3600)),
         }
     }
 }
 
 impl Schedule {
-    /// When to try after attempt number `attempt` (from 1), at the latest at the next of the item's own
-    /// moments. The pause is up to a quarter longer, so that items that failed together part.
-    pub(crate) fn next_ms(&self, id: ItemId, item: &Item, attempt: u32, now_ms: u64) -> u64 {
+    /// Returns the time of the attempt after number `attempt` (from 1), but no later than the
+    /// entry's next deadline. Up to 25% of jitter spreads out entries that failed together.
+    pub(crate) fn next_ms(&self, id: EntryId, entry: &Entry, attempt: u32, now_ms: u64) -> u64 {
         let pause = self.pause_ms(attempt);
-        let longer = u128::from(pause / LONGER_PART);
+        let longer = u128::from(pause / JITTER_DIVISOR);
         let jitter = longer * u128::from(id.spread(attempt)) / u128::from(u32::MAX);
         let pause = pause.saturating_add(u64::try_from(jitter).unwrap_or(0));
-        now_ms.saturating_add(pause).min(self.moment_ms(item, now_ms))
+        now_ms.saturating_add(pause).min(self.deadline_ms(entry, now_ms))
     }
 
-    /// The pause after so many attempts, without what it is longer by.
+    /// Returns the backoff without jitter.
     fn pause_ms(&self, attempts: u32) -> u64 {
         let doubled =
             2u64.saturating_pow(attempts.saturating_sub(1)).saturating_mul(ms(self.retry_first).max(1));
         doubled.min(ms(self.retry_max).max(1))
     }
 
-    /// The next moment at which something has to happen whatever the attempts: the delay notice, the end.
-    pub(crate) fn moment_ms(&self, item: &Item, now_ms: u64) -> u64 {
-        let delay = self.delay_ms(item).filter(|delay| *delay > now_ms);
-        let end = Some(self.end_ms(item)).filter(|end| *end > now_ms);
-        // Past the end nothing waits but what could not be written down.
+    /// Returns the entry's next deadline: its delay DSN or its expiry.
+    pub(crate) fn deadline_ms(&self, entry: &Entry, now_ms: u64) -> u64 {
+        let delay = self.delay_ms(entry).filter(|delay| *delay > now_ms);
+        let end = Some(self.end_ms(entry)).filter(|end| *end > now_ms);
+        // After expiry, an entry remains only if its results could not be recorded.
         delay.into_iter().chain(end).min().unwrap_or(now_ms.saturating_add(ms(self.retry_max)))
     }
 
-    /// It waits for longer than after an attempt: for a time of a clock that was ahead. Not of an item that waits for a relay.
-    pub(crate) fn waits_too_long(&self, item: &Item, now_ms: u64) -> bool {
-        let pause = if item.attempts == 0 { 0 } else { self.pause_ms(item.attempts) };
-        let pause_max = pause.saturating_add(pause / LONGER_PART);
-        item.next_ms > now_ms.saturating_add(pause_max).saturating_add(CLOCKS_DIFFER_MS)
+    /// Returns whether the next attempt is further away than any backoff explains, which means that
+    /// a clock was ahead. This does not apply to entries that wait for a relay host.
+    pub(crate) fn waits_too_long(&self, entry: &Entry, now_ms: u64) -> bool {
+        let pause = if entry.attempts == 0 { 0 } else { self.pause_ms(entry.attempts) };
+        let pause_max = pause.saturating_add(pause / JITTER_DIVISOR);
+        entry.next_ms > now_ms.saturating_add(pause_max).saturating_add(CLOCK_SKEW_MS)
     }
 
-    /// When the item is given up.
-    pub(crate) fn end_ms(&self, item: &Item) -> u64 {
-        item.created_ms.saturating_add(ms(self.lifetime))
+    /// Returns the time at which the entry expires.
+    pub(crate) fn end_ms(&self, entry: &Entry) -> u64 {
+        entry.created_ms.saturating_add(ms(self.lifetime))
     }
 
-    /// When its sender is told that it is late, unless that was done.
-    pub(crate) fn delay_ms(&self, item: &Item) -> Option<u64> {
-        let delay = self.delay_notice.filter(|delay| !delay.is_zero() && *delay < self.lifetime)?;
-        (!item.delay_told).then(|| item.created_ms.saturating_add(ms(delay)))
+    /// Returns the time of the delay DSN, unless it is disabled or was sent.
+    pub(crate) fn delay_ms(&self, entry: &Entry) -> Option<u64> {
+        let delay = self.delay_warning.filter(|delay| !delay.is_zero() && *delay < self.lifetime)?;
+        (!entry.delay_dsn_sent).then(|| entry.created_ms.saturating_add(ms(delay)))
     }
 }
 
-/// All that a [`super::Sender`] is told.
+/// The configuration of a [`super::Sender`].
 #[derive(Clone, Debug)]
 pub struct Settings {
-    /// This server's name, in notices.
+    /// The host name of this server in DSNs and auto-replies.
     pub hostname: String,
-    /// Where mail for other servers goes; `None`: it waits.
+    /// The relay host. With `None`, remote mail stays in the queue.
     pub relay: Option<RelayTarget>,
-    /// When it is tried again.
+    /// The retry schedule.
     pub schedule: Schedule,
-    /// How items are kept from being sent by two nodes.
-    pub claims: LeaseSettings,
-    /// Hears of what other servers took.
+    /// The leases that keep two nodes from sending the same entry.
+    pub leases: LeaseSettings,
+    /// Is notified of each submitted message that a remote server accepted.
     pub observer: Option<Arc<dyn SentObserver>>,
 }
 
@@ -199,7 +200,7 @@ pub(crate) fn ms(duration: Duration) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use estafette_queue::samples::item;
+    use estafette_queue::samples::entry;
     use proptest::prelude::*;
 
     #[test]
@@ -215,19 +216,19 @@ mod tests {
             retry_first: Duration::from_secs(60),
             retry_max: Duration::from_secs(7200),
             lifetime: Duration::from_secs(100_000),
-            delay_notice: Some(Duration::from_secs(14_400)),
+            delay_warning: Some(Duration::from_secs(14_400)),
         }
     }
 
     #[test]
-    fn pauses_double_up_to_the_longest() {
-        let (id, mut item) = (ItemId([3; 16]), item(vec![]));
-        item.delay_told = true;
+    fn backoff_doubles_up_to_the_maximum() {
+        let (id, mut entry) = (EntryId([3; 16]), entry(vec![]));
+        entry.delay_dsn_sent = true;
         let mut now_ms = 0;
         let mut pauses = Vec::new();
         for attempt in 1..13 {
-            let next_ms = schedule().next_ms(id, &item, attempt, now_ms);
-            assert_eq!(next_ms, schedule().next_ms(id, &item, attempt, now_ms), "always the same");
+            let next_ms = schedule().next_ms(id, &entry, attempt, now_ms);
+            assert_eq!(next_ms, schedule().next_ms(id, &entry, attempt, now_ms), "always the same");
             pauses.push((next_ms - now_ms) / 1000);
             now_ms = next_ms;
         }
@@ -236,17 +237,17 @@ mod tests {
         {
             assert!((doubled..=doubled + doubled / 4).contains(pause), "{pauses:?}");
         }
-        let other = schedule().next_ms(ItemId([4; 16]), &item, 7, 0);
-        assert_ne!(other, schedule().next_ms(id, &item, 7, 0), "items that failed together part");
+        let other = schedule().next_ms(EntryId([4; 16]), &entry, 7, 0);
+        assert_ne!(other, schedule().next_ms(id, &entry, 7, 0), "jitter separates entries");
     }
 
-    /// An item that a clock which was ahead by a day put into the queue waited for a day.
+    /// An entry queued by a clock that is a day ahead must not wait for a day.
     #[test]
-    fn what_waits_for_a_time_of_a_wrong_clock_is_told() {
-        let (mut item, now_ms, day) = (item(vec![]), 1_000_000_000, 24 * 3_600_000);
+    fn entry_scheduled_by_a_fast_clock_is_detected() {
+        let (mut entry, now_ms, day) = (entry(vec![]), 1_000_000_000, 24 * 3_600_000);
         let mut waits = |attempts, next_ms| {
-            (item.attempts, item.next_ms) = (attempts, next_ms);
-            schedule().waits_too_long(&item, now_ms)
+            (entry.attempts, entry.next_ms) = (attempts, next_ms);
+            schedule().waits_too_long(&entry, now_ms)
         };
         assert!(waits(0, now_ms + day) && waits(3, now_ms + day) && waits(0, now_ms + 60_000));
         assert!(waits(1, now_ms + 3_600_000) && !waits(1, now_ms + 75_000));
@@ -259,23 +260,23 @@ mod tests {
     }
 
     #[test]
-    fn its_own_moments_are_not_missed() {
-        let (id, mut item) = (ItemId([3; 16]), item(vec![]));
-        item.created_ms = 1000;
-        assert_eq!(schedule().next_ms(id, &item, 20, 14_000_000), 14_401_000, "the delay notice");
-        assert_eq!(schedule().next_ms(id, &item, 20, 99_000_000), 100_001_000, "the end");
-        item.delay_told = true;
-        assert!(schedule().next_ms(id, &item, 20, 14_000_000) >= 21_200_000);
-        let never = Schedule { delay_notice: Some(Duration::ZERO), ..schedule() };
-        assert_eq!(never.delay_ms(&item), None);
+    fn backoff_stops_at_deadlines() {
+        let (id, mut entry) = (EntryId([3; 16]), entry(vec![]));
+        entry.created_ms = 1000;
+        assert_eq!(schedule().next_ms(id, &entry, 20, 14_000_000), 14_401_000, "the delay DSN");
+        assert_eq!(schedule().next_ms(id, &entry, 20, 99_000_000), 100_001_000, "the end");
+        entry.delay_dsn_sent = true;
+        assert!(schedule().next_ms(id, &entry, 20, 14_000_000) >= 21_200_000);
+        let never = Schedule { delay_warning: Some(Duration::ZERO), ..schedule() };
+        assert_eq!(never.delay_ms(&entry), None);
     }
 
     proptest! {
         #[test]
         fn the_next_attempt_is_always_later(attempt: u32, now_ms in 0..u64::MAX / 2, created_ms in 0..u64::MAX / 2) {
-            let mut item = item(vec![]);
-            item.created_ms = created_ms;
-            prop_assert!(schedule().next_ms(ItemId([1; 16]), &item, attempt, now_ms) > now_ms);
+            let mut entry = entry(vec![]);
+            entry.created_ms = created_ms;
+            prop_assert!(schedule().next_ms(EntryId([1; 16]), &entry, attempt, now_ms) > now_ms);
         }
     }
 }

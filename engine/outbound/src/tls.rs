@@ -1,4 +1,4 @@
-//! TLS as a client: against authorities from a file, or opportunistic with any certificate (RFC 7435).
+//! Client-side TLS: verified against a CA file, or opportunistic and unverified (RFC 7435).
 
 use super::settings::{RelayTarget, RelayTls};
 use crate::{CaFileError, Error};
@@ -15,13 +15,13 @@ use tokio_rustls::rustls::{
     ClientConfig, DigitallySignedStruct, Error as TlsError, RootCertStore, SignatureScheme,
 };
 
-/// The connector for a relay, and the name that it asks for.
+/// Builds the TLS connector and the server name for a relay host.
 pub(super) fn connector(relay: &RelayTarget) -> Result<(TlsConnector, ServerName<'static>), Error> {
     let name = ServerName::try_from(relay.host.clone()).map_err(|_| Error::RelayHost(relay.host.clone()))?;
     let provider = Arc::new(tokio_rustls::rustls::crypto::ring::default_provider());
     let builder =
         ClientConfig::builder_with_provider(Arc::clone(&provider)).with_safe_default_protocol_versions()?;
-    // Where TLS is only better than nothing, a certificate that cannot be checked is better than plain.
+    // With opportunistic TLS, an unverified certificate is still better than plaintext.
     let checked = matches!(relay.tls, RelayTls::Required | RelayTls::Implicit);
     let config = match relay.authorities.as_ref().filter(|_| checked) {
         Some(path) => {
@@ -45,8 +45,7 @@ fn authorities(path: &Path) -> Result<RootCertStore, CaFileError> {
     if roots.is_empty() { Err(CaFileError::Empty) } else { Ok(roots) }
 }
 
-/// Takes every certificate: better than sending in plain, which is what would happen otherwise. It still
-/// checks that the server has the key of the certificate that it shows.
+/// Accepts any certificate, but still verifies that the server holds its private key.
 #[derive(Debug)]
 struct AnyCertificate(WebPkiSupportedAlgorithms);
 

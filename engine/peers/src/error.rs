@@ -20,7 +20,7 @@ pub enum Error {
     /// A certificate is invalid, or a connection failed.
     #[error(transparent)]
     Mesh(#[from] estafette_mesh::Error),
-    /// A file in the data folder cannot be read or written.
+    /// A file in the data directory cannot be read or written.
     #[error("{path}: {source}", path = path.display())]
     File {
         /// The file.
@@ -29,7 +29,7 @@ pub enum Error {
         source: std::io::Error,
     },
     /// The identity file is damaged, or was written by a newer version.
-    #[error("{path} does not say who this node is: {reason}", path = path.display())]
+    #[error("invalid node identity in {path}: {reason}", path = path.display())]
     BadIdentity {
         /// The file.
         path: PathBuf,
@@ -45,18 +45,18 @@ pub enum Error {
         source: std::io::Error,
     },
     /// The operation needs other nodes, and this node is standalone.
-    #[error("this node belongs to no cluster")]
+    #[error("this node is not a member of a cluster")]
     Standalone,
     /// The program is shutting down.
-    #[error("what was begun with another node was cut off")]
+    #[error("the connection to another node was cancelled by the shutdown")]
     Cancelled,
-    /// The data folder belongs to a node that was removed from its cluster.
-    #[error("the node in {} was removed from its cluster: it can join with an empty folder", .0.display())]
+    /// The data directory belongs to a node that was removed from its cluster.
+    #[error("the node in {} was removed from its cluster; empty the data directory to join again", .0.display())]
     Removed(PathBuf),
     /// The store is gone. Starting would let the node vote without the entries that it acknowledged.
     #[error(
-        "the store of node {0} is gone, and it must not come back without what it had: if a disk is not mounted, mount it; \
-         else remove the node (`estafette cluster leave {0} --no-wait` on another one), empty its data folder, and join it anew"
+        "the store of node {0} is missing, and the node must not rejoin without its data: check that the disk is mounted; \
+         otherwise remove the node (`estafette cluster leave {0} --no-wait` on another node), empty its data directory, and join it again"
     )]
     StoreLost(NodeId),
 }
@@ -64,6 +64,6 @@ pub enum Error {
 impl Error {
     /// Whether a later retry may succeed.
     pub fn is_transient(&self) -> bool {
-        matches!(self, Error::Raft(error) if error.class() == estafette_raft::Class::Passing)
+        matches!(self, Error::Raft(error) if error.class() == estafette_raft::Class::Transient)
     }
 }

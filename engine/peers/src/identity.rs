@@ -1,6 +1,6 @@
-//! The node's identity: the files in `cluster/` of its data folder.
+//! The node's identity: the files in `cluster/` of its data directory.
 //!
-//! A data folder belongs to one node of one cluster for ever. The private key never leaves it.
+//! A data directory belongs to one node of one cluster for ever. The private key never leaves it.
 
 use crate::Error;
 use base64::Engine as _;
@@ -13,26 +13,23 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-/// The folder in the data folder.
 const FOLDER: &str = "cluster";
-/// Who the node is.
 const FILE: &str = "identity.json";
-/// Says that the node ended because it was removed from the cluster.
+/// Marks a node that exited because it was removed from the cluster.
 const REMOVED_FILE: &str = "removed";
-/// Says that the node has spoken to others: from then on they rely on its store.
+/// Marks a node that has contacted others, which rely on its store from then on.
 const STARTED_FILE: &str = "started";
-/// The form of the file.
 const VERSION: u8 = 1;
-/// How long a node's certificate is good.
+/// The validity of a node's mesh certificate.
 pub const CERTIFICATE_LIFE: Duration = Duration::from_secs(90 * 24 * 3600);
-/// It is made anew when no more of that is left.
+/// The certificate is renewed when this much of its validity is left.
 const CERTIFICATE_LEFT_MIN: Duration = Duration::from_secs(30 * 24 * 3600);
 
 /// The contents of `cluster/identity.json`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct NodeIdentity {
     version: u8,
-    /// 32 digits, hexadecimal.
+    /// 32 hexadecimal digits.
     cluster: String,
     /// This node.
     pub node: NodeId,
@@ -42,13 +39,12 @@ pub struct NodeIdentity {
     certificate: Vec<u8>,
     #[serde(with = "base")]
     authority: Vec<u8>,
-    /// When the certificate was made, seconds since 1970.
+    /// When the certificate was issued, in seconds since 1970.
     certified_s: u64,
-    /// Where the other nodes were when it joined.
+    /// The addresses of the other nodes at the time of joining.
     pub(crate) peers: Vec<(NodeId, String)>,
 }
 
-/// Bytes as text.
 mod base {
     use super::{URL_SAFE_NO_PAD, *};
     use serde::{Deserializer, Serializer};
@@ -92,7 +88,10 @@ impl NodeIdentity {
         data.join(FOLDER).join(FILE)
     }
 
-    /// Reads it; `None` if the node belongs to no cluster.
+    /// Reads the identity from a data directory; `None` if the node is standalone.
+    ///
+    /// # Errors
+    /// [`Error::File`]; [`Error::BadIdentity`] if the file is corrupt or of a newer version.
     pub fn read(data: &Path) -> Result<Option<NodeIdentity>, Error> {
         let path = NodeIdentity::path(data);
         let text = match std::fs::read(&path) {
@@ -108,7 +107,10 @@ impl NodeIdentity {
         Ok(Some(identity))
     }
 
-    /// Writes it so that it is there whole or not at all, readable by the owner alone.
+    /// Writes the identity atomically, readable only by its owner.
+    ///
+    /// # Errors
+    /// [`Error::File`].
     pub fn write(&self, data: &Path) -> Result<(), Error> {
         let text = serde_json::to_vec_pretty(self)
             .map_err(|error| Error::File { path: NodeIdentity::path(data), source: error.into() })?;
@@ -134,13 +136,16 @@ impl NodeIdentity {
         Ok(Identity::new(cluster, node, self.certificate.clone(), &self.key()?, self.authority.clone())?)
     }
 
-    /// True when the certificate is to be made anew.
+    /// Whether the certificate is invalid or close to its expiry.
     pub fn is_to_be_renewed(&self) -> bool {
         let age = now_s().saturating_sub(self.certified_s);
         age + CERTIFICATE_LEFT_MIN.as_secs() >= CERTIFICATE_LIFE.as_secs() || self.credentials().is_err()
     }
 
-    /// The same with a new certificate.
+    /// This identity with a new certificate.
+    ///
+    /// # Errors
+    /// [`Error::Mesh`] if the key is invalid or signing fails.
     pub fn renewed(&self, authority: &Authority) -> Result<NodeIdentity, Error> {
         let public = self.key()?.public_key()?;
         let certificate = authority.certify(NodeName(self.node.0), public, CERTIFICATE_LIFE)?;
@@ -148,7 +153,7 @@ impl NodeIdentity {
     }
 }
 
-/// Writes a file of the folder so that it is there whole or not at all, readable by the owner alone.
+/// Writes a file in `cluster/` atomically, readable only by its owner.
 fn write(data: &Path, name: &str, text: &[u8]) -> Result<(), Error> {
     use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
     let folder = data.join(FOLDER);
@@ -166,17 +171,20 @@ fn write(data: &Path, name: &str, text: &[u8]) -> Result<(), Error> {
     written().map_err(|source| Error::File { path: path.clone(), source })
 }
 
-/// Leaves a mark that the node was removed: once it has ended, nobody can ask it whether it was.
+/// Records that the node was removed, for commands that wait for it after its server has exited.
+///
+/// # Errors
+/// [`Error::File`].
 pub fn mark_removed(data: &Path) -> Result<(), Error> {
-    write(data, REMOVED_FILE, b"This node was removed from its cluster; its data folder can be removed.\n")
+    write(data, REMOVED_FILE, b"This node was removed from its cluster; its data directory can be removed.\n")
 }
 
-/// True if the node of this folder ended because it was removed from its cluster.
+/// Whether the node of this data directory exited because it was removed from its cluster.
 pub fn was_removed(data: &Path) -> bool {
     data.join(FOLDER).join(REMOVED_FILE).exists()
 }
 
-/// Leaves a mark that the node has a store, before it speaks to others.
+/// Records that the node has a store. This must precede any contact with other nodes.
 pub(crate) fn mark_started(data: &Path) -> Result<(), Error> {
     if has_started(data) {
         return Ok(());
@@ -188,7 +196,10 @@ fn has_started(data: &Path) -> bool {
     data.join(FOLDER).join(STARTED_FILE).exists()
 }
 
-/// Refuses the folder of a node that was removed, or that has its name and no longer its store.
+/// Checks that a node may start from this data directory.
+///
+/// # Errors
+/// [`Error::Removed`]; [`Error::StoreLost`] if it has an identity and its store is gone.
 pub fn may_start(data: &Path) -> Result<(), Error> {
     if was_removed(data) {
         return Err(Error::Removed(data.to_owned()));

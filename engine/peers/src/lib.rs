@@ -4,6 +4,15 @@
 //! call other nodes. It runs no placement or repair; the `cluster` crate does that.
 //!
 //! A standalone node is a cluster of one. It has the id [`FIRST_NODE`] and no peers.
+//!
+//! ```no_run
+//! # async fn example(peers: &estafette_peers::Peers) -> Result<(), estafette_raft::Error> {
+//! // After the barrier, the local directory has every change that any node has acknowledged.
+//! peers.directory_barrier().await?;
+//! let nodes = peers.directory().read().nodes().count();
+//! # Ok(())
+//! # }
+//! ```
 #![forbid(unsafe_code)]
 
 mod error;
@@ -22,7 +31,7 @@ pub use transport::MeshNetwork;
 use bytes::Bytes;
 use estafette_directory::{Actor, Change, Command, Origin, Reply, View};
 use estafette_mesh::BoxFuture;
-use estafette_raft::{GroupClient, GroupId, Lane, Node as RaftNode, NodeId, Proposal, Retry, Status};
+use estafette_raft::{Channel, GroupClient, GroupId, Node as RaftNode, NodeId, Proposal, Retry, Status};
 use estafette_types::ShardId;
 use futures_util::future::join_all;
 use std::sync::Arc;
@@ -127,13 +136,13 @@ impl Peers {
         let by_person = actor != Actor::System;
         let command = Command { actor, origin, change };
         self.directory.read().validate(&command)?;
-        let proposal = Proposal { command: Bytes::from(command.encode()?), bodies: Vec::new() };
+        let proposal = Proposal { command: Bytes::from(command.encode()?), blobs: Vec::new() };
         // A retry of a committed change would be rejected as a conflict, which would mislead its author.
         let response = self.control.propose(proposal, Retry::NotIdempotent).await?;
         let reply = Reply::decode_applied(&response)??;
         if by_person {
             let catch_up =
-                |node| self.network.call(node, Service::DirectoryBarrier, Lane::Entries, Vec::new());
+                |node| self.network.call(node, Service::DirectoryBarrier, Channel::Entries, Vec::new());
             let nodes = self.connected().into_iter();
             join_all(nodes.map(|node| tokio::time::timeout(CATCH_UP_TIMEOUT, catch_up(node)))).await;
         }
@@ -170,17 +179,17 @@ impl Peers {
     /// The status of a group as its leader reports it; `None` if no leader can be found.
     pub async fn leader_status(&self, group: GroupId) -> Option<Status> {
         if let Some(local) = self.raft.group(group)
-            && let Ok(status) = local.status_of_leader().await
+            && let Ok(status) = local.leader_status().await
         {
             return Some(status);
         }
         for node in self.candidates(group).into_iter().filter(|node| self.reaches(*node)) {
             let Some(status) = self.raft.status_at(node, group).await else { continue };
-            if status.leads {
+            if status.is_leader {
                 return Some(status);
             }
             let Some(leader) = status.leader.filter(|leader| *leader != node) else { continue };
-            if let Some(status) = self.raft.status_at(leader, group).await.filter(|status| status.leads) {
+            if let Some(status) = self.raft.status_at(leader, group).await.filter(|status| status.is_leader) {
                 return Some(status);
             }
         }
@@ -204,7 +213,7 @@ impl Peers {
         loop {
             tokio::time::sleep(RECONNECT_INTERVAL).await;
             let unreachable = self.network.nodes().into_iter().filter(|node| !self.reaches(*node));
-            join_all(unreachable.map(|node| self.raft.is_whole(node))).await;
+            join_all(unreachable.map(|node| self.raft.has_all_blobs(node))).await;
         }
     }
 }

@@ -8,8 +8,8 @@
 
 use crate::Error;
 use bytes::{Buf, Bytes};
-use estafette_mesh::{BoxFuture, PeerStatus, Stream, Taken};
-use estafette_raft::{Call, Lane, NodeId};
+use estafette_mesh::{AcceptedStream, BoxFuture, PeerStatus, Stream};
+use estafette_raft::{Call, Channel, NodeId};
 use parking_lot::RwLock;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -56,7 +56,7 @@ pub trait Network: Send + Sync {
     fn is_connected(&self, node: NodeId) -> bool;
 
     /// Sends the concatenation of `request` to a service of another node.
-    fn call(&self, to: NodeId, service: Service, lane: Lane, request: Vec<Bytes>) -> Call;
+    fn call(&self, to: NodeId, service: Service, lane: Channel, request: Vec<Bytes>) -> Call;
 
     /// The handlers of incoming requests.
     fn handlers(&self) -> &Handlers;
@@ -86,7 +86,11 @@ pub trait RequestHandler: Send + Sync {
 /// Accepts the streams of one [`StreamService`].
 pub trait StreamHandler: Send + Sync {
     /// Accepts a stream by its head, or returns the reason for rejecting it.
-    fn accept(self: Arc<Self>, from: NodeId, head: Bytes) -> BoxFuture<'static, Result<Taken, String>>;
+    fn accept(
+        self: Arc<Self>,
+        from: NodeId,
+        head: Bytes,
+    ) -> BoxFuture<'static, Result<AcceptedStream, String>>;
 }
 
 /// Serves join requests, which come from unauthenticated clients.
@@ -131,10 +135,10 @@ impl Handlers {
         &self,
         from: NodeId,
         mut head: Bytes,
-    ) -> BoxFuture<'static, Result<Taken, String>> {
+    ) -> BoxFuture<'static, Result<AcceptedStream, String>> {
         match find(&self.streams, &mut head) {
             Some(handler) => handler.accept(from, head),
-            None => Box::pin(async { Err("this node takes no sessions at the moment".to_owned()) }),
+            None => Box::pin(async { Err("this node is not accepting proxied sessions now".to_owned()) }),
         }
     }
 
@@ -146,7 +150,7 @@ impl Handlers {
         match self.join.get().and_then(Weak::upgrade) {
             Some(handler) => handler.join(from, request),
             None => Box::pin(async {
-                Err("this node is not ready to let others in; try again in a moment".to_owned())
+                Err("this node is not ready to admit others; try again in a moment".to_owned())
             }),
         }
     }

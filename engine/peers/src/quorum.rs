@@ -32,7 +32,7 @@ impl Peers {
     /// Whether no group of this node has a quorum. A group whose members are unknown may have one.
     fn has_no_quorum(&self) -> bool {
         self.raft.groups().iter().all(|group| {
-            let voters = group.status().voting();
+            let voters = group.status().voter_ids();
             !voters.is_empty()
                 && voters.iter().filter(|node| self.reaches(**node)).count() <= voters.len() / 2
         })
@@ -47,9 +47,9 @@ pub(crate) async fn monitor(peers: Arc<Peers>) {
         let is_lost = failed >= FAILED_CHECKS;
         match (peers.quorum_lost.swap(is_lost, Ordering::Relaxed), is_lost) {
             (false, true) => {
-                tracing::warn!("this node reaches no majority: mail and changes are put off at once")
+                tracing::warn!("quorum lost: deferring mail and rejecting changes")
             }
-            (true, false) => tracing::info!("this node reaches a majority again"),
+            (true, false) => tracing::info!("quorum restored"),
             _ => {}
         }
     }

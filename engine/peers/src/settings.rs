@@ -1,29 +1,32 @@
-//! `[cluster]`: the settings of a node among others.
+//! The `[cluster]` section of the settings.
 
 use estafette_raft::Timeouts;
-use estafette_types::{Endpoint, OutOfRange, check_range};
+use estafette_types::{Endpoint, OutOfRange, Size, TimeSpan, check_range};
 use serde::{Deserialize, Serialize};
 use std::net::{IpAddr, Ipv4Addr};
-use std::time::Duration;
 
-/// Several nodes.
+/// Communication between the nodes of a cluster.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Settings {
-    /// Where other nodes reach this one, once it belongs to a cluster.
+    /// The address on which this node accepts connections from other nodes, after `estafette
+    /// cluster init` or `estafette cluster join`.
     pub listen: Endpoint,
-    /// Where they are told to, as `host:port`; empty for `listen`.
+    /// The "host:port" to which other nodes connect. If empty, `listen` is used, which must then
+    /// not be a wildcard address.
     pub advertise: String,
-    /// What it shares its fate with: a rack, a room. Replicas of a shard are spread over labels.
-    pub label: String,
-    /// Bytes a second of the bodies that a new or returned replica fetches at most; rows and entries come as fast as
-    /// they are taken.
-    pub move_bytes_per_second: u64,
-    /// How long a client waits at most until this node is known to have all that other nodes told theirs; then it is
-    /// told to try again later.
-    pub fresh_timeout_ms: u64,
-    /// How long a change waits at most for a leader to take it; then the client is told to try again later.
-    pub write_timeout_ms: u64,
+    /// The failure domain of this node, such as a rack or a room. The replicas of a shard are
+    /// spread over different zones.
+    pub zone: String,
+    /// The maximum amount of message data per second that a new or recovering replica fetches. Rows
+    /// and log entries are not throttled. Minimum: 64KiB.
+    pub repair_rate: Size,
+    /// The timeout of a linearizable read (ReadIndex). After it, the client gets a temporary
+    /// failure. A standalone node never waits. Range: 1ms to 50s.
+    pub read_index_timeout: TimeSpan,
+    /// How long a write waits for a Raft leader to accept it. After that, the client gets a
+    /// temporary failure. Range: 1ms to 50s.
+    pub write_timeout: TimeSpan,
 }
 
 impl Default for Settings {
@@ -31,10 +34,10 @@ impl Default for Settings {
         Settings {
             listen: Endpoint { address: Some(IpAddr::V4(Ipv4Addr::LOCALHOST)), port: 7400 },
             advertise: String::new(),
-            label: String::new(),
-            move_bytes_per_second: 50 << 20,
-            fresh_timeout_ms: 2_000,
-            write_timeout_ms: 8_000,
+            zone: String::new(),
+            repair_rate: Size::mib(50),
+            read_index_timeout: TimeSpan::seconds(2),
+            write_timeout: TimeSpan::seconds(8),
         }
     }
 }
@@ -43,30 +46,38 @@ impl Settings {
     /// Checks the ranges of all values.
     ///
     /// # Errors
-    /// The first setting that is out of range.
+    /// [`OutOfRange`] for the first setting that is out of range.
     pub fn validate(&self) -> Result<(), OutOfRange> {
-        check_range("cluster.listen", self.listen.port > 0, "an address with a port of its own")?;
-        check_range("cluster.move_bytes_per_second", self.move_bytes_per_second >= 65_536, "65536 or more")?;
-        check_range("cluster.fresh_timeout_ms", (1..=50_000).contains(&self.fresh_timeout_ms), "1 to 50000")?;
-        check_range("cluster.write_timeout_ms", (1..=50_000).contains(&self.write_timeout_ms), "1 to 50000")
+        check_range("cluster.listen", self.listen.port > 0, "an address with a port other than 0")?;
+        check_range("cluster.repair_rate", self.repair_rate >= Size::kib(64), "at least 64KiB")?;
+        let timeouts = TimeSpan::from_millis(1)..=TimeSpan::seconds(50);
+        check_range(
+            "cluster.read_index_timeout",
+            timeouts.contains(&self.read_index_timeout),
+            "between 1ms and 50s",
+        )?;
+        check_range("cluster.write_timeout", timeouts.contains(&self.write_timeout), "between 1ms and 50s")
     }
 
-    /// As the groups take it.
+    /// Returns the timeouts for the clients of Raft groups.
     pub fn timeouts(&self) -> Timeouts {
         Timeouts {
-            leader: Duration::from_millis(self.write_timeout_ms),
-            read_index: Duration::from_millis(self.fresh_timeout_ms),
+            leader: self.write_timeout.get(),
+            read_index: self.read_index_timeout.get(),
             ..Timeouts::default()
         }
     }
 
-    /// What other nodes are told; the error is an address that stands for all of a host, where nobody can connect.
+    /// Returns the address to which other nodes connect.
+    ///
+    /// # Errors
+    /// The same address if it is a wildcard, to which no node can connect.
     pub fn advertised(&self) -> Result<String, String> {
         let address =
             if self.advertise.is_empty() { String::from(self.listen) } else { self.advertise.clone() };
         let host = address.rsplit_once(':').map_or(address.as_str(), |(host, _)| host);
         let ip = host.trim_start_matches('[').trim_end_matches(']').parse::<IpAddr>();
-        let stands_for_all = host == "*" || ip.is_ok_and(|ip| ip.to_canonical().is_unspecified());
-        if stands_for_all { Err(address) } else { Ok(address) }
+        let is_wildcard = host == "*" || ip.is_ok_and(|ip| ip.to_canonical().is_unspecified());
+        if is_wildcard { Err(address) } else { Ok(address) }
     }
 }

@@ -6,8 +6,8 @@
 use crate::identity::{self, NodeIdentity};
 use crate::{Error, Handlers, Network, Service, StreamService};
 use bytes::{Buf, Bytes};
-use estafette_mesh::{Authority, BoxFuture, Mesh, NodeName, PeerStatus, Serve, Stream, Taken};
-use estafette_raft::{Call, Lane, Node as RaftNode, NodeId, Transport, Unreached};
+use estafette_mesh::{AcceptedStream, Authority, BoxFuture, Mesh, NodeName, PeerStatus, Serve, Stream};
+use estafette_raft::{Call, Channel, Node as RaftNode, NodeId, Transport, TransportError};
 use estafette_types::Endpoint;
 use parking_lot::RwLock;
 use std::collections::BTreeMap;
@@ -28,7 +28,7 @@ pub struct MeshNetwork {
 }
 
 impl MeshNetwork {
-    /// Reads the identity from the data folder, without connecting yet. `streams_max` limits the
+    /// Reads the identity from the data directory, without connecting yet. `streams_max` limits the
     /// proxied sessions in each direction.
     ///
     /// # Errors
@@ -134,18 +134,19 @@ impl Network for MeshNetwork {
         self.links().get(&node).is_some_and(|peer| peer.links.iter().any(|link| link.connected_for.is_some()))
     }
 
-    fn call(&self, to: NodeId, service: Service, lane: Lane, request: Vec<Bytes>) -> Call {
-        let Some(mesh) = self.mesh.get() else { return Box::pin(async { Err(Unreached::NotSent) }) };
+    fn call(&self, to: NodeId, service: Service, lane: Channel, request: Vec<Bytes>) -> Call {
+        let Some(mesh) = self.mesh.get() else { return Box::pin(async { Err(TransportError::NotSent) }) };
         let lane = match lane {
-            Lane::Urgent => estafette_mesh::Lane::Urgent,
-            Lane::Entries => estafette_mesh::Lane::Entries,
-            Lane::Bulk => estafette_mesh::Lane::Bulk,
+            Channel::Urgent => estafette_mesh::Channel::Urgent,
+            Channel::Entries => estafette_mesh::Channel::Entries,
+            Channel::Bulk => estafette_mesh::Channel::Bulk,
         };
         let pieces = std::iter::once(Bytes::from(vec![service as u8])).chain(request).collect();
         let call = mesh.call(NodeName(to.0), lane, pieces);
         Box::pin(async move {
-            call.await
-                .map_err(|error| if error.never_left() { Unreached::NotSent } else { Unreached::NoAnswer })
+            call.await.map_err(|error| {
+                if error.was_not_sent() { TransportError::NotSent } else { TransportError::NoResponse }
+            })
         })
     }
 
@@ -178,7 +179,7 @@ impl Network for MeshNetwork {
 }
 
 impl Transport for MeshNetwork {
-    fn call(&self, to: NodeId, lane: Lane, request: Vec<Bytes>) -> Call {
+    fn call(&self, to: NodeId, lane: Channel, request: Vec<Bytes>) -> Call {
         Network::call(self, to, Service::Raft, lane, request)
     }
 }
@@ -193,7 +194,7 @@ impl Serve for Dispatcher {
     fn serve(
         &self,
         from: NodeName,
-        _: estafette_mesh::Lane,
+        _: estafette_mesh::Channel,
         mut request: Bytes,
     ) -> BoxFuture<'static, Vec<Bytes>> {
         let from = NodeId(from.0);
@@ -215,7 +216,7 @@ impl Serve for Dispatcher {
         self.handlers.dispatch_join(from, request)
     }
 
-    fn stream(&self, from: NodeName, head: Bytes) -> BoxFuture<'static, Result<Taken, String>> {
+    fn stream(&self, from: NodeName, head: Bytes) -> BoxFuture<'static, Result<AcceptedStream, String>> {
         self.handlers.dispatch_stream(NodeId(from.0), head)
     }
 }

@@ -1,68 +1,76 @@
-//! Commands of the log into rows. Deterministic: only the command, the time of the log and rows decide.
+//! Applies queue commands to rows. The result depends only on the command, the log's time and the
+//! existing rows.
 //!
-//! - An item is in the queue as long as a recipient waits or a notice is owed.
-//! - Its identifier is remembered for [`KNOWN_MS`] to twice that long after it left, so that a repeated
+//! - An entry exists while a recipient or a DSN is pending.
+//! - After its removal, its ID is kept for [`KNOWN_MS`] to twice that time, so that a repeated
 //!   proposal adds nothing.
-//! - It holds one reference to its body.
-//! - A claim stands beside an item, and goes when its attempt ends or the item leaves.
+//! - An entry holds one reference to its blob.
+//! - A lease is deleted when its attempt ends or its entry is removed.
 
-use super::command::{Answer, AttemptResult, Command};
-use super::read::{self, ClaimRow, Counters};
-use super::{Item, ItemId, LastReply, NoticeKind, State, key};
+use super::command::{AttemptResult, Command, Response};
+use super::read::{self, Counters, LeaseRow};
+use super::{DsnKind, Entry, EntryId, LastReply, State, key};
 use crate::Error;
 use bytes::Bytes;
 use estafette_raft::Context;
-use estafette_storage::{BodyHash, Family, Read, Transaction};
+use estafette_storage::{BlobHash, Family, Read, Transaction};
 use estafette_types::ShardId;
 
-/// How long an item that has left is remembered at least, in ms by the time of the log.
+/// The minimum time for which the ID of a removed entry is kept, in ms of log time.
 pub const KNOWN_MS: u64 = 7 * 24 * 3600 * 1000;
-/// The value of rows that have none.
+/// The value of rows that consist only of a key.
 pub(super) const EMPTY_ROW: [u8; 1] = [1];
 
-/// Applies a command of the log.
+/// Applies one encoded [`Command`] to `tx`, and returns the encoded [`Response`]. `bodies` lists
+/// the blobs that came with the log entry.
+///
+/// # Errors
+/// Fails if the command or a row cannot be decoded, or if the store cannot be read.
 pub fn apply(
     shard: ShardId,
     context: &Context,
     command: &[u8],
-    bodies: &[BodyHash],
+    bodies: &[BlobHash],
     tx: &mut Transaction,
 ) -> Result<Bytes, Error> {
     let mut work = Work { shard, time_ms: context.time_ms, index: context.index, tx };
-    let answer = match Command::decode(command)? {
-        Command::Enqueue { id, item } => work.enqueue(id, *item, bodies)?,
+    let response = match Command::decode(command)? {
+        Command::Enqueue { id, entry } => work.enqueue(id, *entry, bodies)?,
         Command::Attempted { id, attempt, next_ms, replies, results } => {
-            work.change(id, |item, time_ms| {
-                item.attempts = item.attempts.max(attempt);
-                item.next_ms = next_ms;
-                attempted(item, time_ms, &replies, &results);
+            work.change(id, |entry, time_ms| {
+                entry.attempts = entry.attempts.max(attempt);
+                entry.next_ms = next_ms;
+                attempted(entry, time_ms, &replies, &results);
             })?
         }
-        Command::Told { id, kind, places } => work.change(id, |item, _| told(item, kind, &places))?,
-        // Whatever the time is, in the log or by a clock.
-        Command::RetryNow { id } => work.change(id, |item, _| item.next_ms = 0)?,
-        Command::Remove { id, notice } => work.change(id, |item, time_ms| give_up(item, time_ms, notice))?,
-        Command::Claim { node, token, items } => work.claim(node, token, &items)?,
-        Command::Release { items } => work.release(&items)?,
+        Command::DsnSent { id, kind, indexes } => {
+            work.change(id, |entry, _| dsn_sent(entry, kind, &indexes))?
+        }
+        // Time 0 is due by every clock.
+        Command::RetryNow { id } => work.change(id, |entry, _| entry.next_ms = 0)?,
+        Command::Remove { id, bounce } => work.change(id, |entry, time_ms| cancel(entry, time_ms, bounce))?,
+        Command::Lease { node, token, entries } => work.lease(node, token, &entries)?,
+        Command::Release { entries } => work.release(&entries)?,
         Command::Reported { id, token, ends, attempt, next_ms, replies, mut results } => {
-            let held = read::claim(work.tx, shard, id)?.is_some_and(|claim| claim.token == token);
+            let held = read::lease(work.tx, shard, id)?.is_some_and(|lease| lease.token == token);
             if held && ends {
-                work.tx.delete(Family::Queue, key::claim(shard, id));
+                work.tx.delete(Family::Queue, key::lease(shard, id));
             }
             if !held {
-                // Another node works on it. But what was delivered must not be sent again.
+                // The lease has passed to another node, but completed deliveries must not be
+                // repeated.
                 results.retain(|result| result.state.is_delivered());
             }
-            work.change(id, |item, time_ms| {
+            work.change(id, |entry, time_ms| {
                 if held {
-                    item.attempts = item.attempts.max(attempt);
-                    item.next_ms = next_ms;
+                    entry.attempts = entry.attempts.max(attempt);
+                    entry.next_ms = next_ms;
                 }
-                attempted(item, time_ms, &replies, &results);
+                attempted(entry, time_ms, &replies, &results);
             })?
         }
     };
-    Ok(answer.encode().into())
+    Ok(response.encode().into())
 }
 
 struct Work<'a> {
@@ -73,66 +81,71 @@ struct Work<'a> {
 }
 
 impl Work<'_> {
-    fn enqueue(&mut self, id: ItemId, mut item: Item, bodies: &[BodyHash]) -> Result<Answer, Error> {
-        if read::item(self.tx, self.shard, id)?.is_some() || self.is_known(id)? {
-            return Ok(Answer::Known);
+    fn enqueue(&mut self, id: EntryId, mut entry: Entry, bodies: &[BlobHash]) -> Result<Response, Error> {
+        if read::entry(self.tx, self.shard, id)?.is_some() || self.is_known(id)? {
+            return Ok(Response::Known);
         }
-        if item.is_settled() || !bodies.contains(&item.body) {
-            return Ok(Answer::Refused);
+        if entry.is_settled() || !bodies.contains(&entry.body) {
+            return Ok(Response::Refused);
         }
-        item.created_ms = self.time_ms;
-        // The log's time may be ahead of all clocks for long: it never goes back, and one that led may have been wrong.
-        let given_ms = if item.next_ms == 0 { self.time_ms } else { item.next_ms };
-        item.next_ms = given_ms.min(self.time_ms);
-        self.tx.add_body_ref(item.body, self.shard.0, 1);
-        self.replace(id, None, Some(&item))?;
-        Ok(Answer::Added)
+        entry.created_ms = self.time_ms;
+        // The log's time never goes back, so a leader with a wrong clock can leave it far ahead.
+        let given_ms = if entry.next_ms == 0 { self.time_ms } else { entry.next_ms };
+        entry.next_ms = given_ms.min(self.time_ms);
+        self.tx.add_blob_ref(entry.body, self.shard.0, 1);
+        self.replace(id, None, Some(&entry))?;
+        Ok(Response::Added)
     }
 
-    fn change(&mut self, id: ItemId, change: impl FnOnce(&mut Item, u64)) -> Result<Answer, Error> {
-        let Some(before) = read::item(self.tx, self.shard, id)? else { return Ok(Answer::Gone) };
-        let mut item = before.clone();
-        change(&mut item, self.time_ms);
-        if item.is_settled() {
-            self.tx.add_body_ref(item.body, self.shard.0, -1);
+    fn change(&mut self, id: EntryId, change: impl FnOnce(&mut Entry, u64)) -> Result<Response, Error> {
+        let Some(before) = read::entry(self.tx, self.shard, id)? else { return Ok(Response::Gone) };
+        let mut entry = before.clone();
+        change(&mut entry, self.time_ms);
+        if entry.is_settled() {
+            self.tx.add_blob_ref(entry.body, self.shard.0, -1);
             self.replace(id, Some(&before), None)?;
             self.remember(id)?;
-            if read::claim(self.tx, self.shard, id)?.is_some() {
-                self.tx.delete(Family::Queue, key::claim(self.shard, id));
+            if read::lease(self.tx, self.shard, id)?.is_some() {
+                self.tx.delete(Family::Queue, key::lease(self.shard, id));
             }
         } else {
-            self.replace(id, Some(&before), Some(&item))?;
+            self.replace(id, Some(&before), Some(&entry))?;
         }
-        Ok(Answer::Changed)
+        Ok(Response::Changed)
     }
 
-    fn claim(&mut self, node: u64, token: u64, items: &[(ItemId, Option<u64>)]) -> Result<Answer, Error> {
-        for (id, over) in items {
-            let is_there = self.tx.read(Family::Queue, &key::item(self.shard, *id))?.is_some();
-            let granted = match read::claim(self.tx, self.shard, *id)? {
+    fn lease(
+        &mut self,
+        node: u64,
+        token: u64,
+        entries: &[(EntryId, Option<u64>)],
+    ) -> Result<Response, Error> {
+        for (id, over) in entries {
+            let is_there = self.tx.read(Family::Queue, &key::entry(self.shard, *id))?.is_some();
+            let granted = match read::lease(self.tx, self.shard, *id)? {
                 None => over.is_none(),
                 Some(before) => before.token == token || *over == Some(before.index),
             };
             if is_there && granted {
-                let claim = ClaimRow { node, token, index: self.index };
-                self.tx.put(Family::Queue, key::claim(self.shard, *id), claim.encode());
+                let lease = LeaseRow { node, token, index: self.index };
+                self.tx.put(Family::Queue, key::lease(self.shard, *id), lease.encode());
             }
         }
-        Ok(Answer::Changed)
+        Ok(Response::Changed)
     }
 
-    fn release(&mut self, items: &[(ItemId, u64)]) -> Result<Answer, Error> {
-        for (id, token) in items {
-            if read::claim(self.tx, self.shard, *id)?.is_some_and(|claim| claim.token == *token) {
-                self.tx.delete(Family::Queue, key::claim(self.shard, *id));
+    fn release(&mut self, entries: &[(EntryId, u64)]) -> Result<Response, Error> {
+        for (id, token) in entries {
+            if read::lease(self.tx, self.shard, *id)?.is_some_and(|lease| lease.token == *token) {
+                self.tx.delete(Family::Queue, key::lease(self.shard, *id));
             }
         }
-        Ok(Answer::Changed)
+        Ok(Response::Changed)
     }
 
-    /// The item, its due row and the counters.
-    fn replace(&mut self, id: ItemId, before: Option<&Item>, after: Option<&Item>) -> Result<(), Error> {
-        let (old, new) = (before.map(Item::due_ms), after.map(Item::due_ms));
+    /// Updates the entry, its due row and the counters.
+    fn replace(&mut self, id: EntryId, before: Option<&Entry>, after: Option<&Entry>) -> Result<(), Error> {
+        let (old, new) = (before.map(Entry::due_ms), after.map(Entry::due_ms));
         if old != new {
             if let Some(time_ms) = old {
                 self.tx.delete(Family::Queue, key::due(self.shard, time_ms, id));
@@ -141,9 +154,9 @@ impl Work<'_> {
                 self.tx.put(Family::Queue, key::due(self.shard, time_ms, id), EMPTY_ROW);
             }
         }
-        let row = key::item(self.shard, id);
+        let row = key::entry(self.shard, id);
         match after {
-            Some(item) => self.tx.put(Family::Queue, row, item.encode()),
+            Some(entry) => self.tx.put(Family::Queue, row, entry.encode()),
             None => self.tx.delete(Family::Queue, row),
         }
         let mut counters = read::counters(self.tx, self.shard)?;
@@ -157,7 +170,7 @@ impl Work<'_> {
         self.tx.put(Family::Queue, key::counters(self.shard), counters.encode());
     }
 
-    fn is_known(&self, id: ItemId) -> Result<bool, Error> {
+    fn is_known(&self, id: EntryId) -> Result<bool, Error> {
         let newest = read::counters(self.tx, self.shard)?.period.max(period_of(self.time_ms));
         for period in [newest, newest.saturating_sub(1)] {
             if self.tx.read(Family::Queue, &key::known(self.shard, period, id))?.is_some() {
@@ -167,8 +180,8 @@ impl Work<'_> {
         Ok(false)
     }
 
-    /// Remembers an item that has left; forgets those of the period before the last.
-    fn remember(&mut self, id: ItemId) -> Result<(), Error> {
+    /// Records the ID of a removed entry, and deletes the IDs older than the previous period.
+    fn remember(&mut self, id: EntryId) -> Result<(), Error> {
         let mut counters = read::counters(self.tx, self.shard)?;
         let newest = period_of(self.time_ms);
         if newest > counters.period {
@@ -181,21 +194,21 @@ impl Work<'_> {
     }
 }
 
-/// The period that a time lies in.
+/// Returns the number of the deduplication period that contains a time.
 fn period_of(time_ms: u64) -> u32 {
     u32::try_from(time_ms / KNOWN_MS).unwrap_or(u32::MAX)
 }
 
-/// Results for recipients that wait; what is decided stays.
-fn attempted(item: &mut Item, time_ms: u64, replies: &[LastReply], results: &[AttemptResult]) {
+/// Applies results to pending recipients. A final state never changes.
+fn attempted(entry: &mut Entry, time_ms: u64, replies: &[LastReply], results: &[AttemptResult]) {
     for result in results {
-        let place = usize::try_from(result.place).unwrap_or(usize::MAX);
-        let Some(recipient) = item.recipients.get(place).filter(|recipient| recipient.is_pending()) else {
+        let index = usize::try_from(result.index).unwrap_or(usize::MAX);
+        let Some(recipient) = entry.recipients.get(index).filter(|recipient| recipient.is_pending()) else {
             continue;
         };
-        let owed = item.owed(recipient, result.state);
+        let owed = entry.owed(recipient, result.state);
         let reply = usize::try_from(result.reply).ok().and_then(|reply| replies.get(reply)).cloned();
-        if let Some(recipient) = item.recipients.get_mut(place) {
+        if let Some(recipient) = entry.recipients.get_mut(index) {
             recipient.state = result.state;
             recipient.owed = owed;
             recipient.last = reply;
@@ -204,26 +217,26 @@ fn attempted(item: &mut Item, time_ms: u64, replies: &[LastReply], results: &[At
     }
 }
 
-fn told(item: &mut Item, kind: NoticeKind, places: &[u32]) {
-    if kind == NoticeKind::Delay {
-        item.delay_told = true;
+fn dsn_sent(entry: &mut Entry, kind: DsnKind, indexes: &[u32]) {
+    if kind == DsnKind::Delay {
+        entry.delay_dsn_sent = true;
         return;
     }
-    for place in places {
-        let recipient = usize::try_from(*place).ok().and_then(|place| item.recipients.get_mut(place));
+    for index in indexes {
+        let recipient = usize::try_from(*index).ok().and_then(|index| entry.recipients.get_mut(index));
         if let Some(recipient) = recipient.filter(|recipient| recipient.owed == Some(kind)) {
             recipient.owed = None;
         }
     }
 }
 
-fn give_up(item: &mut Item, time_ms: u64, notice: bool) {
+fn cancel(entry: &mut Entry, time_ms: u64, bounce: bool) {
     let reply = LastReply::own(550, (5, 7, 0), "removed from the queue by an operator");
     let results: Vec<AttemptResult> =
-        item.pending().map(|(place, _)| AttemptResult { place, state: State::Failed, reply: 0 }).collect();
-    attempted(item, time_ms, &[reply], &results);
-    if !notice {
-        for recipient in &mut item.recipients {
+        entry.pending().map(|(index, _)| AttemptResult { index, state: State::Failed, reply: 0 }).collect();
+    attempted(entry, time_ms, &[reply], &results);
+    if !bounce {
+        for recipient in &mut entry.recipients {
             recipient.owed = None;
         }
     }

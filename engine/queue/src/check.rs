@@ -1,34 +1,34 @@
-//! Holds the rows of a shard's queue against each other: items, due times, counters.
+//! Checks that the entries, due times, leases and counters of a shard's queue are consistent.
 //!
-//! What is wrong is reported, never mended.
+//! Problems are reported and never repaired.
 
 use super::apply::EMPTY_ROW;
 use super::key::{self, Parsed, shard_range};
-use super::read::{ClaimRow, Counters};
-use super::{Item, ItemId};
+use super::read::{Counters, LeaseRow};
+use super::{Entry, EntryId};
 use crate::Error;
 use estafette_mailbox::{HexKey, Problem};
-use estafette_storage::{BodyHash, Direction, Family, Read};
+use estafette_storage::{BlobHash, Direction, Family, Read};
 use estafette_types::ShardId;
 use std::collections::BTreeMap;
 
-/// The most problems that a report spells out.
+/// The maximum number of problems that a report lists.
 pub const PROBLEMS_MAX: usize = 1000;
 
-/// What a check has found.
+/// The result of a consistency check.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Report {
-    /// Items.
-    pub items: u64,
-    /// Recipients that wait.
+    /// The number of queue entries.
+    pub entries: u64,
+    /// The number of pending recipients.
     pub recipients: u64,
-    /// Bytes of the items' messages.
+    /// The total size of the queued messages in bytes.
     pub bytes: u64,
-    /// Rows read.
+    /// The number of rows read.
     pub rows: u64,
     /// The first [`PROBLEMS_MAX`] problems.
     pub problems: Vec<Problem>,
-    /// All problems.
+    /// The total number of problems.
     pub problem_count: u64,
 }
 
@@ -41,77 +41,80 @@ impl Report {
     }
 }
 
-/// Checks all rows of a shard's queue in one view. Each body is named to `reference` once for every item
-/// that refers to it. Keeps 24 bytes of memory for an item.
+/// Checks all rows of a shard's queue in one snapshot. Calls `reference` with the blob and size of
+/// each entry. Uses about 24 bytes of memory per entry.
 ///
 /// # Errors
-/// Only when the store cannot be read; what is wrong with the rows is in the report.
+/// Fails only if the store cannot be read. Inconsistencies are listed in the report.
 pub fn check<R: Read + ?Sized>(
     rows: &R,
     shard: ShardId,
-    reference: &mut dyn FnMut(BodyHash, u64),
+    reference: &mut dyn FnMut(BlobHash, u64),
 ) -> Result<Report, Error> {
     let mut report = Report::default();
     let mut stored = Counters::default();
     let mut counted = Counters::default();
-    // Items come before due times: what is left over at the end has no due row.
-    let mut due: BTreeMap<ItemId, u64> = BTreeMap::new();
+    // Entries sort before due rows, so any entry left here at the end has no due row.
+    let mut due: BTreeMap<EntryId, u64> = BTreeMap::new();
     for row in rows.scan(Family::Queue, shard_range(shard), Direction::Forward)? {
         let row = row?;
         report.rows += 1;
         match Parsed::of(&row.key) {
-            None => report.problem(&row.key, "the key is not known"),
+            None => report.problem(&row.key, "unknown row key"),
             Some(Parsed::Counters) => match Counters::decode(&row.value) {
                 Some(counters) => stored = counters,
-                None => report.problem(&row.key, "the counters row cannot be read"),
+                None => report.problem(&row.key, "damaged counters row"),
             },
-            Some(Parsed::Item(id)) => match Item::decode(&row.value) {
-                Some(item) => {
-                    if item.is_settled() {
-                        report.problem(&row.key, "nothing is left to be done for the item, but it is there");
+            Some(Parsed::Entry(id)) => match Entry::decode(&row.value) {
+                Some(entry) => {
+                    if entry.is_settled() {
+                        report.problem(&row.key, "completed queue entry was not removed");
                     }
-                    reference(item.body, item.size);
-                    counted.add(Some(&item));
-                    due.insert(id, item.due_ms());
+                    reference(entry.body, entry.size);
+                    counted.add(Some(&entry));
+                    due.insert(id, entry.due_ms());
                 }
-                None => report.problem(&row.key, "the item row cannot be read"),
+                None => report.problem(&row.key, "damaged queue entry row"),
             },
             Some(Parsed::Due { time_ms, id }) => {
                 if due.remove(&id) != Some(time_ms) {
-                    report.problem(&row.key, "the due time is not that of an item");
+                    report.problem(&row.key, "due row matches no queue entry");
                 }
                 empty(&mut report, &row.key, &row.value);
             }
-            Some(Parsed::Claim(id)) => {
-                if ClaimRow::decode(&row.value).is_none() {
-                    report.problem(&row.key, "the claim row cannot be read");
+            Some(Parsed::Lease(id)) => {
+                if LeaseRow::decode(&row.value).is_none() {
+                    report.problem(&row.key, "damaged lease row");
                 }
-                if rows.read(Family::Queue, &key::item(shard, id))?.is_none() {
-                    report.problem(&row.key, "a claim to an item that is not there");
+                if rows.read(Family::Queue, &key::entry(shard, id))?.is_none() {
+                    report.problem(&row.key, "lease on a missing queue entry");
                 }
             }
             Some(Parsed::Known { period }) => {
                 if period > stored.period || period.saturating_add(1) < stored.period {
-                    report.problem(&row.key, "the known item lies in a period that should not be there");
+                    report.problem(&row.key, "deduplication row is outside the retained periods");
                 }
                 empty(&mut report, &row.key, &row.value);
             }
         }
     }
     for id in due.into_keys() {
-        report.problem(&key::item(shard, id), "the item has no due time");
+        report.problem(&key::entry(shard, id), "queue entry has no due row");
     }
-    let equal =
-        (stored.items, stored.recipients, stored.bytes) == (counted.items, counted.recipients, counted.bytes);
+    let equal = (stored.entries, stored.recipients, stored.bytes)
+        == (counted.entries, counted.recipients, counted.bytes);
     if !equal {
-        report.problem(&key::counters(shard), format!("{stored:?} are stored, {counted:?} were counted"));
+        report.problem(
+            &key::counters(shard),
+            format!("counter mismatch: stored {stored:?}, counted {counted:?}"),
+        );
     }
-    (report.items, report.recipients, report.bytes) = (counted.items, counted.recipients, counted.bytes);
+    (report.entries, report.recipients, report.bytes) = (counted.entries, counted.recipients, counted.bytes);
     Ok(report)
 }
 
 fn empty(report: &mut Report, key: &[u8], value: &[u8]) {
     if value != EMPTY_ROW {
-        report.problem(key, "the row cannot be read");
+        report.problem(key, "damaged row value");
     }
 }

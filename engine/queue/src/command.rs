@@ -1,18 +1,18 @@
-//! What goes through the log for the queue of a shard, and what is answered.
+//! The commands and responses of a shard's queue, and their encoding in the Raft log.
 
-use super::{Item, ItemId, LastReply, NoticeKind, State};
+use super::{DsnKind, Entry, EntryId, LastReply, State};
 use crate::Error;
 use serde::{Deserialize, Serialize};
 use std::collections::HashMap;
 
 const COMMAND_VERSION: u8 = 1;
-/// Of an item, with its errands behind the rest.
-const ERRANDS_VERSION: u8 = 2;
-const ANSWER_VERSION: u8 = 1;
-/// Bytes of one command about an attempt. Commands up to 16 KiB are taken although the disk is nearly
-/// full, and what was sent must always be written down.
+/// The version of an `Enqueue` that is followed by the entry's local actions.
+const LOCAL_ACTIONS_VERSION: u8 = 2;
+const RESPONSE_VERSION: u8 = 1;
+/// The size limit of a command with attempt results. Commands up to 16 KiB are accepted even on a
+/// nearly full disk, and a delivery must always be recorded.
 const ATTEMPT_BYTES_MAX: usize = 12 * 1024;
-/// Bytes of one result, at most.
+/// The maximum encoded size of one result.
 const RESULT_BYTES: usize = 11;
 
 /// A command of the queue's state machine. All are idempotent. The order of the variants and their
@@ -22,14 +22,14 @@ pub enum Command {
     /// Adds an entry, with the time of the log entry. Returns `Added` or `Known`.
     Enqueue {
         /// The entry's id.
-        id: ItemId,
+        id: EntryId,
         /// The envelope and the blob.
-        item: Box<Item>,
+        entry: Box<Entry>,
     },
     /// Records the results of a delivery attempt. Returns `Changed` or `Gone`.
     Attempted {
         /// The entry.
-        id: ItemId,
+        id: EntryId,
         /// The number of the attempt, from 1.
         attempt: u32,
         /// The time of the next attempt, in ms since 1970.
@@ -40,40 +40,40 @@ pub enum Command {
         results: Vec<AttemptResult>,
     },
     /// Records that a DSN was sent. Returns `Changed` or `Gone`.
-    Told {
+    DsnSent {
         /// The entry.
-        id: ItemId,
+        id: EntryId,
         /// The kind of DSN.
-        kind: NoticeKind,
+        kind: DsnKind,
         /// The indexes of the recipients that it reported on.
-        places: Vec<u32>,
+        indexes: Vec<u32>,
     },
     /// Makes an entry due now. Returns `Changed` or `Gone`.
     RetryNow {
         /// The entry.
-        id: ItemId,
+        id: EntryId,
     },
     /// Cancels an entry. Returns `Changed` or `Gone`.
     Remove {
         /// The entry.
-        id: ItemId,
+        id: EntryId,
         /// Whether the sender gets a DSN.
-        notice: bool,
+        bounce: bool,
     },
     /// Leases entries to a node, or renews its leases. Returns `Changed`; the rows say which it got.
-    Claim {
+    Lease {
         /// The node.
         node: u64,
         /// Identifies the holder. Leases with the same token are renewed.
         token: u64,
         /// Each entry, with the log index of the expired lease that this one replaces.
-        items: Vec<(ItemId, Option<u64>)>,
+        entries: Vec<(EntryId, Option<u64>)>,
     },
     /// `Attempted` by the holder of a lease. If the lease has passed to another node, only successful
     /// deliveries count. Returns `Changed` or `Gone`.
     Reported {
         /// The entry.
-        id: ItemId,
+        id: EntryId,
         /// The token of the lease.
         token: u64,
         /// Whether the attempt is complete, which ends the lease.
@@ -90,33 +90,33 @@ pub enum Command {
     /// Returns leases under which nothing was attempted. Returns `Changed`.
     Release {
         /// Each entry, with the token of its lease.
-        items: Vec<(ItemId, u64)>,
+        entries: Vec<(EntryId, u64)>,
     },
 }
 
-/// What became of a recipient.
+/// The result of a delivery attempt for one recipient.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AttemptResult {
-    /// The recipient.
-    pub place: u32,
-    /// Its state now.
+    /// The index of the recipient in the entry.
+    pub index: u32,
+    /// The new state of the recipient.
     pub state: State,
-    /// Its reply among those of the command.
+    /// The index of the reply in the command's `replies`.
     pub reply: u32,
 }
 
-/// The answer to a command.
+/// The response to a [`Command`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Answer {
-    /// The item was added.
+pub enum Response {
+    /// The entry was added.
     Added,
-    /// It is here, or was here, already.
+    /// The entry exists or was recently removed.
     Known,
-    /// Done.
+    /// The command was applied.
     Changed,
-    /// There is no such item.
+    /// The entry does not exist.
     Gone,
-    /// An item with nothing left to be done, or whose body did not come with it: the proposer's fault.
+    /// The entry is invalid: it has nothing pending, or its blob was not in the proposal.
     Refused,
 }
 
@@ -124,31 +124,31 @@ impl Command {
     /// The bytes in the log, beginning with a version byte.
     pub fn encode(&self) -> Vec<u8> {
         match self {
-            Command::Enqueue { item, .. } if !item.errands.is_empty() => {
-                super::encode_with(ERRANDS_VERSION, self, &item.errands)
+            Command::Enqueue { entry, .. } if !entry.local_actions.is_empty() => {
+                super::encode_with(LOCAL_ACTIONS_VERSION, self, &entry.local_actions)
             }
             _ => super::encode(COMMAND_VERSION, self),
         }
     }
 
-    /// The inverse of `encode`.
+    /// Decodes the output of `encode`.
     ///
     /// # Errors
-    /// [`Error::Undecodable`].
+    /// [`Error::Undecodable`] for damaged bytes or an unknown version.
     pub fn decode(bytes: &[u8]) -> Result<Command, Error> {
         let bad = Error::Undecodable { what: "a command" };
-        if bytes.first() != Some(&ERRANDS_VERSION) {
+        if bytes.first() != Some(&LOCAL_ACTIONS_VERSION) {
             return super::decode(COMMAND_VERSION, bytes).ok_or(bad);
         }
-        match super::decode_with(ERRANDS_VERSION, bytes) {
-            Some((Command::Enqueue { id, item }, errands)) => {
-                Ok(Command::Enqueue { id, item: Box::new(Item { errands, ..*item }) })
+        match super::decode_with(LOCAL_ACTIONS_VERSION, bytes) {
+            Some((Command::Enqueue { id, entry }, local_actions)) => {
+                Ok(Command::Enqueue { id, entry: Box::new(Entry { local_actions, ..*entry }) })
             }
             _ => Err(bad),
         }
     }
 
-    /// The same by the holder of a claim.
+    /// Converts `Attempted` into `Reported` under the lease `token`. Other commands are unchanged.
     pub fn by(self, token: u64, ends: bool) -> Command {
         match self {
             Command::Attempted { id, attempt, next_ms, replies, results } => {
@@ -158,30 +158,30 @@ impl Command {
         }
     }
 
-    /// The results of an attempt, in as many commands as they need.
+    /// Splits the results of an attempt into commands that fit the size limit.
     pub fn attempted(
-        id: ItemId,
+        id: EntryId,
         attempt: u32,
         next_ms: u64,
         results: Vec<(u32, State, LastReply)>,
     ) -> Vec<Command> {
         let mut commands = Vec::new();
         let mut part = Part::default();
-        for (place, state, reply) in results {
+        for (index, state, reply) in results {
             if part.bytes + part.cost(&reply) > ATTEMPT_BYTES_MAX {
                 commands.push(std::mem::take(&mut part).command(id, attempt, next_ms));
             }
-            part.add(place, state, reply);
+            part.add(index, state, reply);
         }
         commands.push(part.command(id, attempt, next_ms));
         commands
     }
 }
 
-/// Results that go into one command; equal replies are said once.
+/// The results for one command. Equal replies are stored once.
 #[derive(Default)]
 struct Part {
-    places: HashMap<LastReply, u32>,
+    indexes: HashMap<LastReply, u32>,
     replies: Vec<LastReply>,
     results: Vec<AttemptResult>,
     bytes: usize,
@@ -189,37 +189,37 @@ struct Part {
 
 impl Part {
     fn cost(&self, reply: &LastReply) -> usize {
-        let said = self.places.contains_key(reply);
+        let said = self.indexes.contains_key(reply);
         RESULT_BYTES + if said { 0 } else { reply.server.len() + reply.text.len() + 20 }
     }
 
-    fn add(&mut self, place: u32, state: State, reply: LastReply) {
+    fn add(&mut self, index: u32, state: State, reply: LastReply) {
         self.bytes += self.cost(&reply);
         let next = u32::try_from(self.replies.len()).unwrap_or(u32::MAX);
-        let number = *self.places.entry(reply.clone()).or_insert(next);
+        let number = *self.indexes.entry(reply.clone()).or_insert(next);
         if number == next {
             self.replies.push(reply);
         }
-        self.results.push(AttemptResult { place, state, reply: number });
+        self.results.push(AttemptResult { index, state, reply: number });
     }
 
-    fn command(self, id: ItemId, attempt: u32, next_ms: u64) -> Command {
+    fn command(self, id: EntryId, attempt: u32, next_ms: u64) -> Command {
         Command::Attempted { id, attempt, next_ms, replies: self.replies, results: self.results }
     }
 }
 
-impl Answer {
+impl Response {
     /// The bytes in the log, beginning with a version byte.
     pub fn encode(self) -> Vec<u8> {
-        super::encode(ANSWER_VERSION, &self)
+        super::encode(RESPONSE_VERSION, &self)
     }
 
-    /// The inverse of `encode`.
+    /// Decodes the output of `encode`.
     ///
     /// # Errors
-    /// [`Error::Undecodable`].
-    pub fn decode(bytes: &[u8]) -> Result<Answer, Error> {
-        super::decode(ANSWER_VERSION, bytes).ok_or(Error::Undecodable { what: "an answer" })
+    /// [`Error::Undecodable`] for damaged bytes or an unknown version.
+    pub fn decode(bytes: &[u8]) -> Result<Response, Error> {
+        super::decode(RESPONSE_VERSION, bytes).ok_or(Error::Undecodable { what: "a response" })
     }
 }
 
@@ -228,30 +228,30 @@ mod tests {
     use super::*;
 
     #[test]
-    fn results_are_split_so_that_a_full_disk_takes_them() {
+    fn results_are_split_to_fit_a_full_disk() {
         let reply = |text: String| LastReply::own(550, (5, 1, 1), &text);
-        let same: Vec<_> = (0..1000).map(|place| (place, State::Failed, reply("no".into()))).collect();
-        assert_eq!(Command::attempted(ItemId([1; 16]), 1, 5, same).len(), 1);
+        let same: Vec<_> = (0..1000).map(|index| (index, State::Failed, reply("no".into()))).collect();
+        assert_eq!(Command::attempted(EntryId([1; 16]), 1, 5, same).len(), 1);
         let other: Vec<_> = (0..1000)
-            .map(|place| (place, State::Failed, reply(format!("{place}{}", "x".repeat(600)))))
+            .map(|index| (index, State::Failed, reply(format!("{index}{}", "x".repeat(600)))))
             .collect();
-        let commands = Command::attempted(ItemId([1; 16]), 1, 5, other);
-        let mut places = Vec::new();
+        let commands = Command::attempted(EntryId([1; 16]), 1, 5, other);
+        let mut indexes = Vec::new();
         for command in &commands {
             assert!(command.encode().len() <= 16 * 1024);
             assert_eq!(Command::decode(&command.encode()).unwrap(), *command);
             let Command::Attempted { results, replies, .. } = command else { panic!() };
             assert!(results.iter().all(|result| replies.get(result.reply as usize).is_some()));
-            places.extend(results.iter().map(|result| result.place));
+            indexes.extend(results.iter().map(|result| result.index));
         }
-        assert_eq!(places, (0..1000).collect::<Vec<u32>>());
+        assert_eq!(indexes, (0..1000).collect::<Vec<u32>>());
     }
 
     #[test]
-    fn what_is_not_known_is_refused() {
+    fn invalid_encodings_are_rejected() {
         assert!(Command::decode(&[]).is_err() && Command::decode(&[9, 0]).is_err());
-        assert!(Answer::decode(&[1]).is_err() && Answer::decode(&[1, 99]).is_err());
-        let mut long = Command::RetryNow { id: ItemId([0; 16]) }.encode();
+        assert!(Response::decode(&[1]).is_err() && Response::decode(&[1, 99]).is_err());
+        let mut long = Command::RetryNow { id: EntryId([0; 16]) }.encode();
         long.push(0);
         assert!(Command::decode(&long).is_err(), "bytes left over");
     }

@@ -9,13 +9,13 @@ pub enum Error {
     #[error(transparent)]
     Storage(#[from] estafette_storage::Error),
     /// A command or response is damaged, or was written by a newer version.
-    #[error("{what} of the queue cannot be read")]
+    #[error("cannot decode {what} of the queue: damaged, or written by a newer version")]
     Undecodable {
         /// The kind of value.
         what: &'static str,
     },
     /// A row is damaged, or was written by a newer version.
-    #[error("the {what} row of the queue with key {key} cannot be read")]
+    #[error("cannot decode the queue's {what} row {key}; run `estafette check`")]
     Damaged {
         /// The kind of row.
         what: &'static str,

@@ -1,18 +1,18 @@
-//! Names of items.
+//! Identifiers of queue entries.
 
 use estafette_types::ShardId;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::str::FromStr;
 
-/// An item of the queue, named by the message that was accepted.
+/// The ID of a queue entry within its shard. It is derived from the ID of the accepted message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub struct ItemId(pub [u8; 16]);
+pub struct EntryId(pub [u8; 16]);
 
-impl ItemId {
-    /// A name that follows from this one: the same at every repetition, and met by no other.
+impl EntryId {
+    /// Derives a deterministic, collision-resistant ID, such as that of a DSN for this entry.
     #[must_use]
-    pub fn derived(self, what: &str, numbers: &[u32]) -> ItemId {
+    pub fn derived(self, what: &str, numbers: &[u32]) -> EntryId {
         let mut hasher = blake3::Hasher::new_derive_key("estafette: names that follow from queue items");
         hasher.update(&self.0);
         hasher.update(what.as_bytes());
@@ -21,64 +21,64 @@ impl ItemId {
         }
         let mut id = [0; 16];
         hasher.finalize_xof().fill(&mut id);
-        ItemId(id)
+        EntryId(id)
     }
 
-    /// A number that looks random but is always the same for the same item and `salt`.
+    /// Returns a pseudo-random number that depends only on the ID and `salt`, for use as jitter.
     pub fn spread(self, salt: u32) -> u32 {
         let [a, b, c, d, ..] = self.derived("spread", &[salt]).0;
         u32::from_be_bytes([a, b, c, d])
     }
 }
 
-impl fmt::Display for ItemId {
+impl fmt::Display for EntryId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.0.iter().try_for_each(|byte| write!(f, "{byte:02x}"))
     }
 }
 
-/// Why a text is no name of an item.
+/// The string is not a valid queue entry ID.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("an item of the queue is named by its shard, '-' and 32 hexadecimal digits")]
-pub struct ItemKeyError;
+#[error("invalid queue entry ID: expected a shard number, '-' and 32 hexadecimal digits")]
+pub struct EntryKeyError;
 
-impl FromStr for ItemId {
-    type Err = ItemKeyError;
-    fn from_str(text: &str) -> Result<ItemId, ItemKeyError> {
+impl FromStr for EntryId {
+    type Err = EntryKeyError;
+    fn from_str(text: &str) -> Result<EntryId, EntryKeyError> {
         let mut id = [0; 16];
         let digits = text.as_bytes();
         if digits.len() != 32 {
-            return Err(ItemKeyError);
+            return Err(EntryKeyError);
         }
         for (byte, pair) in id.iter_mut().zip(digits.chunks(2)) {
             let digit = |at: usize| pair.get(at).and_then(|c| char::from(*c).to_digit(16));
-            let (Some(high), Some(low)) = (digit(0), digit(1)) else { return Err(ItemKeyError) };
-            *byte = u8::try_from(high * 16 + low).map_err(|_| ItemKeyError)?;
+            let (Some(high), Some(low)) = (digit(0), digit(1)) else { return Err(EntryKeyError) };
+            *byte = u8::try_from(high * 16 + low).map_err(|_| EntryKeyError)?;
         }
-        Ok(ItemId(id))
+        Ok(EntryId(id))
     }
 }
 
-/// An item and the shard that owns it. As text: `4-00112233445566778899aabbccddeeff`.
+/// A queue entry and its shard, written as `4-00112233445566778899aabbccddeeff`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct ItemKey {
-    /// The shard.
+pub struct EntryKey {
+    /// The shard whose queue holds the entry.
     pub shard: ShardId,
-    /// The item.
-    pub id: ItemId,
+    /// The ID within that shard.
+    pub id: EntryId,
 }
 
-impl fmt::Display for ItemKey {
+impl fmt::Display for EntryKey {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}-{}", self.shard, self.id)
     }
 }
 
-impl FromStr for ItemKey {
-    type Err = ItemKeyError;
-    fn from_str(text: &str) -> Result<ItemKey, ItemKeyError> {
-        let (shard, id) = text.split_once('-').ok_or(ItemKeyError)?;
-        Ok(ItemKey { shard: ShardId(shard.parse().map_err(|_| ItemKeyError)?), id: id.parse()? })
+impl FromStr for EntryKey {
+    type Err = EntryKeyError;
+    fn from_str(text: &str) -> Result<EntryKey, EntryKeyError> {
+        let (shard, id) = text.split_once('-').ok_or(EntryKeyError)?;
+        Ok(EntryKey { shard: ShardId(shard.parse().map_err(|_| EntryKeyError)?), id: id.parse()? })
     }
 }
 
@@ -87,8 +87,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_round_trip_and_bad_ones_are_refused() {
-        let key = ItemKey { shard: ShardId(4), id: ItemId(*b"0123456789abcdef") };
+    fn keys_round_trip_and_invalid_ones_are_rejected() {
+        let key = EntryKey { shard: ShardId(4), id: EntryId(*b"0123456789abcdef") };
         assert_eq!(key.to_string(), "4-30313233343536373839616263646566");
         assert_eq!(key.to_string().parse(), Ok(key));
         for bad in [
@@ -99,17 +99,17 @@ mod tests {
             "4-3031323334353637383961626364656",
             "4-é0313233343536373839616263646566",
         ] {
-            assert_eq!(bad.parse::<ItemKey>(), Err(ItemKeyError), "{bad}");
+            assert_eq!(bad.parse::<EntryKey>(), Err(EntryKeyError), "{bad}");
         }
     }
 
     #[test]
-    fn names_that_follow_are_stable_and_differ() {
-        let id = ItemId([7; 16]);
+    fn derived_ids_are_stable_and_distinct() {
+        let id = EntryId([7; 16]);
         assert_eq!(id.derived("a", &[1, 2]), id.derived("a", &[1, 2]));
         assert_ne!(id.derived("a", &[1, 2]), id.derived("a", &[1]));
         assert_ne!(id.derived("a", &[1]), id.derived("b", &[1]));
-        // On disk in mailboxes: never to change.
+        // Mailboxes store derived IDs, so the derivation must never change.
         assert_eq!(id.derived("failure", &[0]).to_string(), FIXED);
     }
 

@@ -1,66 +1,66 @@
-//! What is shown of items to operators and senders.
+//! Serializable summaries of queue entries, for listings.
 
-use super::{Item, ItemKey, LastReply, Recipient, State};
+use super::{Entry, EntryKey, LastReply, Recipient, State};
 use serde::{Deserialize, Serialize};
 
-/// An item.
+/// A summary of a queue entry.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ItemInfo {
-    /// Its name ([`ItemKey`] as text).
+pub struct EntryInfo {
+    /// The [`EntryKey`] as text.
     pub id: String,
-    /// The sender; empty for a notice.
+    /// The envelope sender. It is empty for a DSN or an auto-reply.
     pub sender: String,
-    /// The account that submitted it.
+    /// The account that submitted the message.
     pub submitter: Option<u64>,
-    /// Bytes of the message.
+    /// The size of the message in bytes.
     pub size: u64,
-    /// When it came, ms since 1970.
+    /// The time of queueing, in ms since 1970.
     pub created_ms: u64,
-    /// How often it was tried.
+    /// The number of delivery attempts.
     pub attempts: u32,
-    /// When it is tried next, ms since 1970.
+    /// The time of the next attempt, in ms since 1970.
     pub next_ms: u64,
-    /// To whom.
+    /// The recipients and their states.
     pub recipients: Vec<RecipientInfo>,
 }
 
-/// A recipient of an item.
+/// A summary of one recipient of a queue entry.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RecipientInfo {
     /// The address.
     pub address: String,
-    /// The account here that it leads to.
+    /// The target account, for a local recipient.
     pub account: Option<u64>,
     /// `waiting`, `delivered`, `relayed`, `failed` or `expired`.
     pub state: String,
-    /// What was said at the last attempt.
+    /// The SMTP reply of the last attempt.
     pub last_reply: Option<String>,
-    /// When that was, ms since 1970.
+    /// The time of the last attempt, in ms since 1970.
     pub last_attempt_ms: Option<u64>,
 }
 
-/// Some items, and where to go on.
+/// One page of a queue listing.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ItemPage {
-    /// The items.
-    pub items: Vec<ItemInfo>,
-    /// The name of the last one, when there may be more after it.
+pub struct EntryPage {
+    /// The entries on this page.
+    pub entries: Vec<EntryInfo>,
+    /// The cursor for the next page, or `None` at the end.
     pub next: Option<String>,
 }
 
-impl ItemInfo {
-    /// Of an item that was read.
+impl EntryInfo {
+    /// Summarizes an entry.
     #[must_use]
-    pub fn new(key: ItemKey, item: &Item) -> ItemInfo {
-        ItemInfo {
+    pub fn new(key: EntryKey, entry: &Entry) -> EntryInfo {
+        EntryInfo {
             id: key.to_string(),
-            sender: item.reverse_path.to_string(),
-            submitter: item.submitter.map(|account| account.0),
-            size: item.size,
-            created_ms: item.created_ms,
-            attempts: item.attempts,
-            next_ms: item.next_ms,
-            recipients: item.recipients.iter().map(RecipientInfo::new).collect(),
+            sender: entry.reverse_path.to_string(),
+            submitter: entry.submitter.map(|account| account.0),
+            size: entry.size,
+            created_ms: entry.created_ms,
+            attempts: entry.attempts,
+            next_ms: entry.next_ms,
+            recipients: entry.recipients.iter().map(RecipientInfo::new).collect(),
         }
     }
 }

@@ -1,6 +1,6 @@
-//! Where the rows of the queue lie: shard, kind, the rest. Numbers big-endian.
+//! The keys of queue rows: shard, row kind, and a kind-specific suffix. Numbers are big-endian.
 
-use super::ItemId;
+use super::EntryId;
 use estafette_storage::{Key, prefix_range};
 use estafette_types::ShardId;
 use std::ops::Range;
@@ -11,24 +11,24 @@ use std::ops::Range;
 pub(crate) enum Kind {
     /// The counters of the shard's queue.
     Counters = 1,
-    /// `id` → the item.
-    Item = 2,
-    /// `time (u64) ‖ id` → nothing: when there is something to be done.
+    /// `id` → the entry.
+    Entry = 2,
+    /// `time (u64) ‖ id` → empty: the index of due times.
     Due = 3,
-    /// `period (u32) ‖ id` → nothing: an item that was here.
+    /// `period (u32) ‖ id` → empty: a removed entry, for deduplication.
     Known = 4,
-    /// `id` → who works on the item.
-    Claim = 5,
+    /// `id` → the lease on the entry.
+    Lease = 5,
 }
 
 impl Kind {
     pub(crate) fn name(self) -> &'static str {
         match self {
             Kind::Counters => "counters",
-            Kind::Item => "item",
+            Kind::Entry => "entry",
             Kind::Due => "due time",
-            Kind::Known => "known item",
-            Kind::Claim => "claim",
+            Kind::Known => "deduplication",
+            Kind::Lease => "lease",
         }
     }
 }
@@ -37,7 +37,7 @@ fn start(shard: ShardId, kind: Kind) -> Key {
     Key::new().u32(shard.0).u8(kind as u8)
 }
 
-/// The rows of a shard's queue.
+/// Returns the key range of all queue rows of a shard.
 pub fn shard_range(shard: ShardId) -> Range<Vec<u8>> {
     prefix_range(&shard.0.to_be_bytes())
 }
@@ -50,40 +50,40 @@ pub(crate) fn counters(shard: ShardId) -> Vec<u8> {
     start(shard, Kind::Counters).build()
 }
 
-pub(crate) fn item(shard: ShardId, id: ItemId) -> Vec<u8> {
-    start(shard, Kind::Item).bytes(&id.0).build()
+pub(crate) fn entry(shard: ShardId, id: EntryId) -> Vec<u8> {
+    start(shard, Kind::Entry).bytes(&id.0).build()
 }
 
-pub(crate) fn due(shard: ShardId, time_ms: u64, id: ItemId) -> Vec<u8> {
+pub(crate) fn due(shard: ShardId, time_ms: u64, id: EntryId) -> Vec<u8> {
     start(shard, Kind::Due).u64(time_ms).bytes(&id.0).build()
 }
 
-/// Due rows from a time on.
+/// Returns the range of due rows at or after a time.
 pub(crate) fn due_from(shard: ShardId, time_ms: u64) -> Range<Vec<u8>> {
     start(shard, Kind::Due).u64(time_ms).build()..kind_range(shard, Kind::Due).end
 }
 
-pub(crate) fn known(shard: ShardId, period: u32, id: ItemId) -> Vec<u8> {
+pub(crate) fn known(shard: ShardId, period: u32, id: EntryId) -> Vec<u8> {
     start(shard, Kind::Known).u32(period).bytes(&id.0).build()
 }
 
-/// Known items of all periods before one.
+/// Returns the range of deduplication rows of all periods before `period`.
 pub(crate) fn known_before(shard: ShardId, period: u32) -> Range<Vec<u8>> {
     start(shard, Kind::Known).build()..start(shard, Kind::Known).u32(period).build()
 }
 
-pub(crate) fn claim(shard: ShardId, id: ItemId) -> Vec<u8> {
-    start(shard, Kind::Claim).bytes(&id.0).build()
+pub(crate) fn lease(shard: ShardId, id: EntryId) -> Vec<u8> {
+    start(shard, Kind::Lease).bytes(&id.0).build()
 }
 
-/// A key taken apart.
+/// A decoded key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Parsed {
     Counters,
-    Item(ItemId),
-    Due { time_ms: u64, id: ItemId },
+    Entry(EntryId),
+    Due { time_ms: u64, id: EntryId },
     Known { period: u32 },
-    Claim(ItemId),
+    Lease(EntryId),
 }
 
 impl Parsed {
@@ -92,11 +92,11 @@ impl Parsed {
         let (kind, tail) = rest.split_first()?;
         match *kind {
             kind if kind == Kind::Counters as u8 => tail.is_empty().then_some(Parsed::Counters),
-            kind if kind == Kind::Item as u8 => Some(Parsed::Item(ItemId(tail.try_into().ok()?))),
-            kind if kind == Kind::Claim as u8 => Some(Parsed::Claim(ItemId(tail.try_into().ok()?))),
+            kind if kind == Kind::Entry as u8 => Some(Parsed::Entry(EntryId(tail.try_into().ok()?))),
+            kind if kind == Kind::Lease as u8 => Some(Parsed::Lease(EntryId(tail.try_into().ok()?))),
             kind if kind == Kind::Due as u8 => {
                 let (time, id) = tail.split_first_chunk::<8>()?;
-                Some(Parsed::Due { time_ms: u64::from_be_bytes(*time), id: ItemId(id.try_into().ok()?) })
+                Some(Parsed::Due { time_ms: u64::from_be_bytes(*time), id: EntryId(id.try_into().ok()?) })
             }
             kind if kind == Kind::Known as u8 => {
                 let (period, id) = tail.split_first_chunk::<4>()?;
@@ -113,14 +113,14 @@ mod tests {
 
     #[test]
     fn keys_have_the_layout_of_version_one() {
-        let (shard, id) = (ShardId(0x0102), ItemId([9; 16]));
+        let (shard, id) = (ShardId(0x0102), EntryId([9; 16]));
         assert_eq!(counters(shard), [0, 0, 1, 2, 1]);
         let key = due(shard, 0x0A0B, id);
         assert_eq!(key.get(..13), Some(&[0, 0, 1, 2, 3, 0, 0, 0, 0, 0, 0, 0x0A, 0x0B][..]));
         assert_eq!(Parsed::of(&key), Some(Parsed::Due { time_ms: 0x0A0B, id }));
-        assert_eq!(Parsed::of(&item(shard, id)), Some(Parsed::Item(id)));
-        assert_eq!(Parsed::of(&claim(shard, id)), Some(Parsed::Claim(id)));
-        assert_eq!(claim(shard, id).get(..6), Some(&[0, 0, 1, 2, 5, 9][..]));
+        assert_eq!(Parsed::of(&entry(shard, id)), Some(Parsed::Entry(id)));
+        assert_eq!(Parsed::of(&lease(shard, id)), Some(Parsed::Lease(id)));
+        assert_eq!(lease(shard, id).get(..6), Some(&[0, 0, 1, 2, 5, 9][..]));
         assert_eq!(Parsed::of(&known(shard, 3, id)), Some(Parsed::Known { period: 3 }));
         assert!(shard_range(shard).contains(&key) && !shard_range(ShardId(0x0103)).contains(&key));
         assert!(due_from(shard, 0x0A0B).contains(&key) && !due_from(shard, 0x0A0C).contains(&key));

@@ -1,21 +1,31 @@
-//! The queue of mail for other servers: items in the rows of a shard, replicated like its mailboxes.
+//! The mail queue: a state machine that is replicated with the mailboxes of each shard.
 //!
-//! Rows in [`estafette_storage::Family::Queue`]: items, the times at which there is something to be done
-//! for them, counters, the names of those that were here, and who works on which. [`check`] holds them against each other.
+//! The rows in [`estafette_storage::Family::Queue`] hold the entries, an index of due times,
+//! counters, the IDs of removed entries, and leases. [`check`] verifies their consistency.
 //!
-//! Promises: an item is added once, however often it is proposed; it leaves when every recipient is
-//! decided and the sender was told what it wanted to know; what is decided for a recipient stays.
+//! Invariants:
+//! - An entry is added once, however often it is proposed.
+//! - An entry is removed when all recipients have a final state and all due DSNs were sent.
+//! - The final state of a recipient never changes.
 //!
-//! Must not: send anything, read a clock.
+//! This crate sends nothing and reads no clock.
+//!
+//! ```
+//! use estafette_queue::{Command, EntryKey};
+//!
+//! let key: EntryKey = "4-00112233445566778899aabbccddeeff".parse().unwrap();
+//! let command = Command::RetryNow { id: key.id };
+//! assert_eq!(Command::decode(&command.encode()).unwrap(), command);
+//! ```
 #![forbid(unsafe_code)]
 
 mod apply;
 mod check;
 mod command;
+mod entry;
 mod error;
 mod id;
 mod info;
-mod item;
 mod key;
 mod local_action;
 pub mod read;
@@ -27,24 +37,24 @@ mod wakeup;
 
 pub use apply::{KNOWN_MS, apply};
 pub use check::{PROBLEMS_MAX, Report, check};
-pub use command::{Answer, AttemptResult, Command};
+pub use command::{AttemptResult, Command, Response};
+pub use entry::{DsnKind, Entry, LastReply, REPLY_TEXT_MAX, Recipient, State};
 pub use error::Error;
-pub use id::{ItemId, ItemKey, ItemKeyError};
-pub use info::{ItemInfo, ItemPage, RecipientInfo};
-pub use item::{Item, LastReply, NoticeKind, REPLY_TEXT_MAX, Recipient, State};
+pub use id::{EntryId, EntryKey, EntryKeyError};
+pub use info::{EntryInfo, EntryPage, RecipientInfo};
 pub use key::shard_range;
-pub use local_action::{AutoReply, Filing, LocalAction, TextKind};
-pub use read::{ClaimRow, Counters};
+pub use local_action::{AutoReply, FileTarget, LocalAction, TextKind};
+pub use read::{Counters, LeaseRow};
 pub use wakeup::Wakeup;
 
 use serde::{Deserialize, Serialize};
 
 fn encode<T: Serialize>(version: u8, value: &T) -> Vec<u8> {
-    // Writing plain values into memory cannot fail; an empty value would be refused by the reader.
+    // Encoding plain values into memory cannot fail, and the reader would reject an empty result.
     postcard::to_extend(value, vec![version]).unwrap_or_default()
 }
 
-/// The same with what came later than the rest behind it.
+/// Encodes `value`, followed by the fields that a later version added.
 fn encode_with<T: Serialize, U: Serialize>(version: u8, value: &T, more: &U) -> Vec<u8> {
     postcard::to_extend(more, encode(version, value)).unwrap_or_default()
 }

@@ -1,58 +1,58 @@
-//! What is done for a recipient here beside putting the message into its inbox.
+//! Queued actions for local recipients, other than plain delivery to the inbox.
 
-use estafette_mailbox::{AnswerLimits, Flags, Target};
+use estafette_mailbox::{AutoReplyLimits, Flags, Target};
 use estafette_types::Address;
 use serde::{Deserialize, Serialize};
 
-/// Something to be done for a recipient whose account is here.
+/// A deferred action for a local recipient.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum LocalAction {
-    /// It is put somewhere else, or with flags.
-    File(Filing),
-    /// The sender may be due an automatic answer.
-    Answer(Box<AutoReply>),
-    /// The same, which another queue had first, and the name by which the account's shard knows it.
-    HandedOn([u8; 16], Box<AutoReply>),
+    /// Store the message in a given mailbox or with flags.
+    File(FileTarget),
+    /// Send an auto-reply, subject to its per-sender limits.
+    AutoReply(Box<AutoReply>),
+    /// An auto-reply that was transferred from another shard's queue, with its original ID.
+    TransferredReply([u8; 16], Box<AutoReply>),
 }
 
-/// How a mailbox takes a message.
+/// The mailbox and flags for one copy of a message, as from Sieve's `fileinto` or `keep`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Filing {
-    /// `None`: where the message is put for everybody.
+pub struct FileTarget {
+    /// The mailbox, or `None` for the default destination of the message.
     pub target: Option<Target>,
-    /// What it is marked with.
+    /// The flags to set.
     pub flags: Flags,
-    /// Which copy it is, from 0, where the owner's rules want several.
+    /// The number of the copy, from 0, for scripts that store several.
     pub copy: u32,
 }
 
-/// An automatic answer, as it is to be written.
+/// The content and limits of an auto-reply.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AutoReply {
-    /// A hash of what answers: its answers are counted together.
+    /// The ID of the rule. Replies with the same ID share their limits.
     pub by: [u8; 16],
-    /// How many answers an address is sent.
-    pub limits: AnswerLimits,
-    /// Whom it is from; `None`: the address that was written to.
+    /// The limits on replies to one sender.
+    pub limits: AutoReplyLimits,
+    /// The From address, or `None` for the recipient address of the original message.
     pub from: Option<Address>,
-    /// Where answers to it go.
+    /// The Reply-To address.
     pub reply_to: Option<Address>,
-    /// `None`: that of the message, marked as an automatic answer.
+    /// The subject, or `None` for `Auto: ` and the original subject.
     pub subject: Option<String>,
-    /// What it says.
+    /// The body.
     pub text: String,
-    /// What the text is.
+    /// The format of `text`.
     pub kind: TextKind,
-    /// Files of the account's pool that go with it.
+    /// The names of the account's files to attach.
     pub files: Vec<String>,
 }
 
-/// What the text of an answer is.
+/// The format of the body of an auto-reply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum TextKind {
-    /// Plain.
+    /// Plain text.
     Plain,
-    /// A page.
+    /// HTML.
     Html,
     /// A MIME entity, with a header of its own (RFC 5230 §4.3).
     Mime,

@@ -1,7 +1,7 @@
-//! Reading the queue of a shard, by a store, a view or a transaction. Never waits for writers.
+//! Reads a shard's queue from a store, a snapshot or a transaction. Reads never wait for writers.
 
 use super::key::{self, Kind, Parsed};
-use super::{Item, ItemId};
+use super::{Entry, EntryId};
 use crate::Error;
 use estafette_mailbox::HexKey;
 use estafette_storage::{Direction, Family, Read};
@@ -10,37 +10,37 @@ use serde::{Deserialize, Serialize};
 
 const VERSION: u8 = 1;
 
-/// What is in the queue of a shard.
+/// The totals of a shard's queue.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Counters {
-    /// Items.
-    pub items: u64,
-    /// Recipients that wait.
+    /// The number of entries.
+    pub entries: u64,
+    /// The number of pending recipients.
     pub recipients: u64,
-    /// Bytes of the items' messages.
+    /// The total size of the queued messages in bytes.
     pub bytes: u64,
-    /// The period of the newest item that is remembered.
+    /// The deduplication period of the most recently removed entry.
     pub period: u32,
 }
 
 impl Counters {
-    pub(super) fn add(&mut self, item: Option<&Item>) {
-        let Some(item) = item else { return };
-        self.items = self.items.saturating_add(1);
-        self.recipients = self.recipients.saturating_add(item.pending().count() as u64);
-        self.bytes = self.bytes.saturating_add(item.size);
+    pub(super) fn add(&mut self, entry: Option<&Entry>) {
+        let Some(entry) = entry else { return };
+        self.entries = self.entries.saturating_add(1);
+        self.recipients = self.recipients.saturating_add(entry.pending().count() as u64);
+        self.bytes = self.bytes.saturating_add(entry.size);
     }
 
-    pub(super) fn subtract(&mut self, item: Option<&Item>) {
-        let Some(item) = item else { return };
-        self.items = self.items.saturating_sub(1);
-        self.recipients = self.recipients.saturating_sub(item.pending().count() as u64);
-        self.bytes = self.bytes.saturating_sub(item.size);
+    pub(super) fn subtract(&mut self, entry: Option<&Entry>) {
+        let Some(entry) = entry else { return };
+        self.entries = self.entries.saturating_sub(1);
+        self.recipients = self.recipients.saturating_sub(entry.pending().count() as u64);
+        self.bytes = self.bytes.saturating_sub(entry.size);
     }
 
-    /// Adds what is in another shard.
+    /// Adds the totals of another shard.
     pub fn add_all(&mut self, other: &Counters) {
-        self.items = self.items.saturating_add(other.items);
+        self.entries = self.entries.saturating_add(other.entries);
         self.recipients = self.recipients.saturating_add(other.recipients);
         self.bytes = self.bytes.saturating_add(other.bytes);
     }
@@ -58,55 +58,55 @@ pub(super) fn damaged(kind: Kind, key: &[u8]) -> Error {
     Error::Damaged { what: kind.name(), key: HexKey(key.to_vec()) }
 }
 
-/// An item, if it is there.
+/// Reads an entry, if it exists.
 ///
 /// # Errors
-/// The store's; a damaged row.
-pub fn item<R: Read + ?Sized>(rows: &R, shard: ShardId, id: ItemId) -> Result<Option<Item>, Error> {
-    let key = key::item(shard, id);
+/// Fails if the store cannot be read or a row is damaged.
+pub fn entry<R: Read + ?Sized>(rows: &R, shard: ShardId, id: EntryId) -> Result<Option<Entry>, Error> {
+    let key = key::entry(shard, id);
     match rows.read(Family::Queue, &key)? {
         None => Ok(None),
-        Some(value) => Item::decode(&value).map(Some).ok_or_else(|| damaged(Kind::Item, &key)),
+        Some(value) => Entry::decode(&value).map(Some).ok_or_else(|| damaged(Kind::Entry, &key)),
     }
 }
 
-/// Who works on an item: a row beside it, for as long as an attempt takes.
+/// The lease on an entry. It exists for the duration of a delivery attempt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ClaimRow {
-    /// The node.
+pub struct LeaseRow {
+    /// The node that holds the lease.
     pub node: u64,
-    /// By which the node knows it; random.
+    /// A random number by which the holder recognizes its lease.
     pub token: u64,
-    /// Index in the log of its entry, or that of its last renewal.
+    /// The Raft log index at which the lease was granted or last renewed.
     pub index: u64,
 }
 
-impl ClaimRow {
+impl LeaseRow {
     pub(super) fn encode(&self) -> Vec<u8> {
         super::encode(VERSION, self)
     }
 
-    pub(super) fn decode(bytes: &[u8]) -> Option<ClaimRow> {
+    pub(super) fn decode(bytes: &[u8]) -> Option<LeaseRow> {
         super::decode(VERSION, bytes)
     }
 }
 
-/// Who works on an item, if anybody does.
+/// Reads the lease on an entry, if there is one.
 ///
 /// # Errors
-/// As [`item`].
-pub fn claim<R: Read + ?Sized>(rows: &R, shard: ShardId, id: ItemId) -> Result<Option<ClaimRow>, Error> {
-    let key = key::claim(shard, id);
+/// Fails if the store cannot be read or a row is damaged.
+pub fn lease<R: Read + ?Sized>(rows: &R, shard: ShardId, id: EntryId) -> Result<Option<LeaseRow>, Error> {
+    let key = key::lease(shard, id);
     match rows.read(Family::Queue, &key)? {
         None => Ok(None),
-        Some(value) => ClaimRow::decode(&value).map(Some).ok_or_else(|| damaged(Kind::Claim, &key)),
+        Some(value) => LeaseRow::decode(&value).map(Some).ok_or_else(|| damaged(Kind::Lease, &key)),
     }
 }
 
-/// What is in the queue of a shard.
+/// Reads the totals of a shard's queue.
 ///
 /// # Errors
-/// As [`item`].
+/// Fails if the store cannot be read or a row is damaged.
 pub fn counters<R: Read + ?Sized>(rows: &R, shard: ShardId) -> Result<Counters, Error> {
     let key = key::counters(shard);
     match rows.read(Family::Queue, &key)? {
@@ -115,45 +115,45 @@ pub fn counters<R: Read + ?Sized>(rows: &R, shard: ShardId) -> Result<Counters, 
     }
 }
 
-/// Up to `limit` items in the order of their names, from the one after `after`.
+/// Lists up to `limit` entries in ID order, starting after `after`.
 ///
 /// # Errors
-/// As [`item`].
+/// Fails if the store cannot be read or a row is damaged.
 pub fn list<R: Read + ?Sized>(
     rows: &R,
     shard: ShardId,
-    after: Option<ItemId>,
+    after: Option<EntryId>,
     limit: usize,
-) -> Result<Vec<(ItemId, Item)>, Error> {
-    let mut range = key::kind_range(shard, Kind::Item);
+) -> Result<Vec<(EntryId, Entry)>, Error> {
+    let mut range = key::kind_range(shard, Kind::Entry);
     if let Some(after) = after {
-        range.start = key::item(shard, after);
+        range.start = key::entry(shard, after);
         range.start.push(0);
     }
     let mut found = Vec::new();
     for row in rows.scan(Family::Queue, range, Direction::Forward)?.take(limit) {
         let row = row?;
-        match (Parsed::of(&row.key), Item::decode(&row.value)) {
-            (Some(Parsed::Item(id)), Some(item)) => found.push((id, item)),
-            _ => return Err(damaged(Kind::Item, &row.key)),
+        match (Parsed::of(&row.key), Entry::decode(&row.value)) {
+            (Some(Parsed::Entry(id)), Some(entry)) => found.push((id, entry)),
+            _ => return Err(damaged(Kind::Entry, &row.key)),
         }
     }
     Ok(found)
 }
 
-/// Items with something to be done.
+/// The entries that are due.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Due {
-    /// Since when, ms since 1970, and which; the most urgent first.
-    pub items: Vec<(u64, ItemId)>,
-    /// When there is next something to be done for another, ms since 1970.
+    /// The due time in ms since 1970 and the ID of each entry, oldest first.
+    pub entries: Vec<(u64, EntryId)>,
+    /// The earliest due time in the future, in ms since 1970.
     pub next_ms: Option<u64>,
 }
 
-/// Up to `limit` items with something to be done at this time.
+/// Lists up to `limit` entries that are due at `now_ms`.
 ///
 /// # Errors
-/// As [`item`].
+/// Fails if the store cannot be read or a row is damaged.
 pub fn due<R: Read + ?Sized>(rows: &R, shard: ShardId, now_ms: u64, limit: usize) -> Result<Due, Error> {
     let mut found = Vec::new();
     let range = key::kind_range(shard, Kind::Due);
@@ -163,26 +163,26 @@ pub fn due<R: Read + ?Sized>(rows: &R, shard: ShardId, now_ms: u64, limit: usize
             return Err(damaged(Kind::Due, &row.key));
         };
         if time_ms > now_ms {
-            return Ok(Due { items: found, next_ms: Some(time_ms) });
+            return Ok(Due { entries: found, next_ms: Some(time_ms) });
         }
         if found.len() == limit {
             break;
         }
         found.push((time_ms, id));
     }
-    Ok(Due { items: found, next_ms: next_after(rows, shard, now_ms)? })
+    Ok(Due { entries: found, next_ms: next_after(rows, shard, now_ms)? })
 }
 
-/// Up to `limit` items, due or not, with something to be done behind a time (ms since 1970) and identifier; in this order.
+/// Lists up to `limit` entries in order of due time and ID, starting after the given pair.
 ///
 /// # Errors
-/// As [`item`].
+/// Fails if the store cannot be read or a row is damaged.
 pub fn due_after<R: Read + ?Sized>(
     rows: &R,
     shard: ShardId,
-    (time_ms, id): (u64, ItemId),
+    (time_ms, id): (u64, EntryId),
     limit: usize,
-) -> Result<Vec<(u64, ItemId)>, Error> {
+) -> Result<Vec<(u64, EntryId)>, Error> {
     let mut range = key::due_from(shard, time_ms);
     range.start = key::due(shard, time_ms, id);
     range.start.push(0);

@@ -1,8 +1,8 @@
 //! Sample queue entries for the tests of this crate and of the crates above it.
 #![allow(clippy::unwrap_used)]
 
-use crate::{Item, Recipient, State};
-use estafette_storage::BodyHash;
+use crate::{Entry, Recipient, State};
+use estafette_storage::BlobHash;
 use estafette_types::{Address, BodyType, ReversePath};
 
 /// Parses an address; panics if it is invalid.
@@ -26,8 +26,8 @@ pub fn recipient(text: &str) -> Recipient {
 }
 
 /// An entry from `sender@example.org` that has not been attempted.
-pub fn item(recipients: Vec<Recipient>) -> Item {
-    Item {
+pub fn entry(recipients: Vec<Recipient>) -> Entry {
+    Entry {
         message: [7; 16],
         reverse_path: ReversePath::Address(address("sender@example.org")),
         body_type: BodyType::SevenBit,
@@ -36,13 +36,13 @@ pub fn item(recipients: Vec<Recipient>) -> Item {
         dsn_return: None,
         dsn_envelope_id: None,
         submitter: None,
-        body: BodyHash([1; 32]),
+        body: BlobHash([1; 32]),
         size: 10,
         created_ms: 0,
         attempts: 0,
         next_ms: 0,
-        delay_told: false,
+        delay_dsn_sent: false,
         recipients,
-        errands: std::collections::BTreeMap::new(),
+        local_actions: std::collections::BTreeMap::new(),
     }
 }

@@ -1,13 +1,13 @@
-//! The queue against a plain model, and the bytes of its rows.
+//! Tests the queue against a reference model, and checks the encoding of its rows.
 
-mod claims;
 mod fixtures;
+mod leases;
 
 use super::command::AttemptResult;
 use super::*;
-use crate::samples::{address, item, recipient};
+use crate::samples::{address, entry, recipient};
 use estafette_raft::Context;
-use estafette_storage::{BodyHash, Direction, Family, Read, Store};
+use estafette_storage::{BlobHash, Direction, Family, Read, Store};
 use estafette_types::{BodyType, DsnNotify, DsnReturn, EnhancedStatus, ReversePath, ShardId};
 use proptest::prelude::*;
 use std::collections::{BTreeMap, BTreeSet};
@@ -21,13 +21,13 @@ fn store(folder: &std::path::Path) -> Store {
 }
 
 /// Applies one command as the group would.
-fn run(store: &Store, time_ms: u64, command: &Command) -> Answer {
+fn run(store: &Store, time_ms: u64, command: &Command) -> Response {
     let mut tx = store.transaction();
     let context = Context { time_ms, index: 1, ordinal: 0, seed: [0; 16] };
-    let bodies = [BodyHash([1; 32])];
-    let answer = apply(SHARD, &context, &command.encode(), &bodies, &mut tx).unwrap();
+    let bodies = [BlobHash([1; 32])];
+    let response = apply(SHARD, &context, &command.encode(), &bodies, &mut tx).unwrap();
     store.apply(tx).unwrap();
-    Answer::decode(&answer).unwrap()
+    Response::decode(&response).unwrap()
 }
 
 fn rows(store: &Store) -> Vec<(Vec<u8>, Vec<u8>)> {
@@ -45,7 +45,7 @@ fn references(store: &Store) -> i64 {
 fn checked(store: &Store) -> u64 {
     let mut named = 0;
     let report = check(store, SHARD, &mut |hash, _| {
-        assert_eq!(hash, BodyHash([1; 32]));
+        assert_eq!(hash, BlobHash([1; 32]));
         named += 1;
     })
     .unwrap();
@@ -55,111 +55,111 @@ fn checked(store: &Store) -> u64 {
 
 fn enqueue(id: u8, recipients: usize) -> Command {
     let recipients = (0..recipients).map(|n| recipient(&format!("r{n}@example.net"))).collect();
-    Command::Enqueue { id: ItemId([id; 16]), item: Box::new(item(recipients)) }
+    Command::Enqueue { id: EntryId([id; 16]), entry: Box::new(entry(recipients)) }
 }
 
-fn result(place: u32, state: State) -> AttemptResult {
-    AttemptResult { place, state, reply: 0 }
+fn result(index: u32, state: State) -> AttemptResult {
+    AttemptResult { index, state, reply: 0 }
 }
 
 fn attempted(id: u8, attempt: u32, next_ms: u64, results: Vec<AttemptResult>) -> Command {
     let replies = vec![LastReply::own(550, (5, 1, 1), "said")];
-    Command::Attempted { id: ItemId([id; 16]), attempt, next_ms, replies, results }
+    Command::Attempted { id: EntryId([id; 16]), attempt, next_ms, replies, results }
 }
 
-/// A log's time stays ahead for as long as a clock that led was: what came then would wait until all clocks are there.
+/// A leader with a fast clock leaves the log's time ahead. New entries must not wait for it.
 #[test]
-fn an_item_is_due_by_the_clock_that_is_behind() {
+fn entry_is_due_by_the_earlier_clock() {
     let folder = tempfile::tempdir().unwrap();
     let store = store(folder.path());
     let due_of = |id: u8| {
         let due = read::due(&store, SHARD, u64::MAX, 10).unwrap();
-        due.items.iter().find(|(_, found)| *found == ItemId([id; 16])).map(|(time_ms, _)| *time_ms)
+        due.entries.iter().find(|(_, found)| *found == EntryId([id; 16])).map(|(time_ms, _)| *time_ms)
     };
     for (id, given_ms, log_ms, due_ms) in [(1, 500, 1000, 500), (2, 5000, 1000, 1000), (3, 0, 1000, 1000)] {
-        let mut item = item(vec![recipient("r@example.net")]);
-        item.next_ms = given_ms;
-        run(&store, log_ms, &Command::Enqueue { id: ItemId([id; 16]), item: Box::new(item) });
+        let mut entry = entry(vec![recipient("r@example.net")]);
+        entry.next_ms = given_ms;
+        run(&store, log_ms, &Command::Enqueue { id: EntryId([id; 16]), entry: Box::new(entry) });
         assert_eq!(due_of(id), Some(due_ms));
-        let item = read::item(&store, SHARD, ItemId([id; 16])).unwrap().unwrap();
-        assert_eq!(item.created_ms, log_ms, "its life is counted by the log");
+        let entry = read::entry(&store, SHARD, EntryId([id; 16])).unwrap().unwrap();
+        assert_eq!(entry.created_ms, log_ms, "its life is counted by the log");
     }
     run(&store, 1000, &attempted(1, 1, 9_000_000, vec![]));
     assert_eq!(due_of(1), Some(9_000_000));
-    run(&store, 99_000_000, &Command::RetryNow { id: ItemId([1; 16]) });
+    run(&store, 99_000_000, &Command::RetryNow { id: EntryId([1; 16]) });
     assert_eq!(due_of(1), Some(0), "at once, whatever the log's time is");
     checked(&store);
 }
 
 #[test]
-fn an_item_comes_once_and_leaves_when_all_is_done_and_told() {
+fn entry_is_added_once_and_removed_when_complete() {
     let folder = tempfile::tempdir().unwrap();
     let store = store(folder.path());
-    let id = ItemId([1; 16]);
-    assert_eq!(run(&store, 1000, &enqueue(1, 3)), Answer::Added);
-    assert_eq!(run(&store, 1001, &enqueue(1, 3)), Answer::Known);
+    let id = EntryId([1; 16]);
+    assert_eq!(run(&store, 1000, &enqueue(1, 3)), Response::Added);
+    assert_eq!(run(&store, 1001, &enqueue(1, 3)), Response::Known);
     assert_eq!((references(&store), checked(&store)), (1, 1));
     let due = |now_ms| {
         let due = read::due(&store, SHARD, now_ms, 10).unwrap();
-        (due.items, due.next_ms)
+        (due.entries, due.next_ms)
     };
     assert_eq!(due(1000), (vec![(1000, id)], None));
 
     let results = vec![result(0, State::Passed), result(1, State::Failed), result(2, State::Pending)];
-    assert_eq!(run(&store, 1100, &attempted(1, 1, 9000, results)), Answer::Changed);
-    let now = read::item(&store, SHARD, id).unwrap().unwrap();
+    assert_eq!(run(&store, 1100, &attempted(1, 1, 9000, results)), Response::Changed);
+    let now = read::entry(&store, SHARD, id).unwrap().unwrap();
     assert_eq!((now.created_ms, now.attempts, now.next_ms), (1000, 1, 9000));
-    assert_eq!((now.owing(NoticeKind::Failure), now.owing(NoticeKind::Success)), (vec![1], vec![]));
-    // A notice is owed: something is to be done at once.
+    assert_eq!((now.owing(DsnKind::Failure), now.owing(DsnKind::Success)), (vec![1], vec![]));
+    // A pending DSN makes the entry due at once.
     assert_eq!(due(0), (vec![(0, id)], None));
-    run(&store, 1200, &Command::Told { id, kind: NoticeKind::Failure, places: vec![1, 77] });
+    run(&store, 1200, &Command::DsnSent { id, kind: DsnKind::Failure, indexes: vec![1, 77] });
     assert_eq!(due(8999), (vec![], Some(9000)));
-    // What is decided stays.
+    // Final states do not change.
     run(&store, 1300, &attempted(1, 1, 9000, vec![result(0, State::Failed), result(99, State::Failed)]));
-    assert_eq!(read::item(&store, SHARD, id).unwrap().unwrap().recipients[0].state, State::Passed);
+    assert_eq!(read::entry(&store, SHARD, id).unwrap().unwrap().recipients[0].state, State::Passed);
     assert_eq!(read::counters(&store, SHARD).unwrap().recipients, 1);
     checked(&store);
 
     run(&store, 2000, &attempted(1, 2, 9000, vec![result(2, State::Relayed)]));
-    assert_eq!(read::item(&store, SHARD, id).unwrap(), None);
+    assert_eq!(read::entry(&store, SHARD, id).unwrap(), None);
     assert_eq!((references(&store), checked(&store)), (0, 0));
-    assert_eq!(read::counters(&store, SHARD).unwrap().items, 0);
-    // It was here: a late repetition adds nothing.
-    assert_eq!(run(&store, 2001, &enqueue(1, 3)), Answer::Known);
-    assert_eq!(run(&store, 2001, &Command::RetryNow { id }), Answer::Gone);
-    assert_eq!(run(&store, KNOWN_MS, &enqueue(1, 3)), Answer::Known);
+    assert_eq!(read::counters(&store, SHARD).unwrap().entries, 0);
+    // A late repetition of a removed entry adds nothing.
+    assert_eq!(run(&store, 2001, &enqueue(1, 3)), Response::Known);
+    assert_eq!(run(&store, 2001, &Command::RetryNow { id }), Response::Gone);
+    assert_eq!(run(&store, KNOWN_MS, &enqueue(1, 3)), Response::Known);
 }
 
 #[test]
-fn what_left_long_ago_is_forgotten() {
+fn old_ids_are_forgotten() {
     let folder = tempfile::tempdir().unwrap();
     let store = store(folder.path());
     for (turn, id) in (1..6_u8).enumerate() {
         let time_ms = KNOWN_MS * (10 + turn as u64);
         run(&store, time_ms, &enqueue(id, 1));
-        run(&store, time_ms, &Command::Remove { id: ItemId([id; 16]), notice: false });
+        run(&store, time_ms, &Command::Remove { id: EntryId([id; 16]), bounce: false });
         checked(&store);
     }
     // The counters, and the last two periods.
     assert_eq!(rows(&store).len(), 3);
-    assert_eq!(run(&store, KNOWN_MS * 14, &enqueue(4, 1)), Answer::Known);
-    assert_eq!(run(&store, KNOWN_MS * 14, &enqueue(3, 1)), Answer::Added);
+    assert_eq!(run(&store, KNOWN_MS * 14, &enqueue(4, 1)), Response::Known);
+    assert_eq!(run(&store, KNOWN_MS * 14, &enqueue(3, 1)), Response::Added);
 }
 
 #[test]
-fn what_makes_no_sense_is_refused_and_changes_nothing() {
+fn invalid_entries_are_rejected() {
     let folder = tempfile::tempdir().unwrap();
     let store = store(folder.path());
-    assert_eq!(run(&store, 5, &enqueue(1, 0)), Answer::Refused);
-    let mut other = item(vec![recipient("a@example.net")]);
-    other.body = BodyHash([2; 32]);
-    let other = Command::Enqueue { id: ItemId([2; 16]), item: Box::new(other) };
-    assert_eq!(run(&store, 5, &other), Answer::Refused, "its body did not come with it");
-    // Found by fuzzing: it stayed in the queue for ever.
-    let mut settled = item(vec![recipient("a@example.net")]);
+    assert_eq!(run(&store, 5, &enqueue(1, 0)), Response::Refused);
+    let mut other = entry(vec![recipient("a@example.net")]);
+    other.body = BlobHash([2; 32]);
+    let other = Command::Enqueue { id: EntryId([2; 16]), entry: Box::new(other) };
+    assert_eq!(run(&store, 5, &other), Response::Refused, "its body did not come with it");
+    // An entry with nothing pending would stay in the queue forever.
+    let mut settled = entry(vec![recipient("a@example.net")]);
     settled.recipients[0].state = State::Delivered;
-    let settled = Command::Enqueue { id: ItemId([3; 16]), item: Box::new(settled) };
-    assert_eq!(run(&store, 5, &settled), Answer::Refused, "nothing is left to be done");
+    let settled = Command::Enqueue { id: EntryId([3; 16]), entry: Box::new(settled) };
+    assert_eq!(run(&store, 5, &settled), Response::Refused, "nothing is left to be done");
     assert!(rows(&store).is_empty());
     let mut tx = store.transaction();
     let context = Context { time_ms: 1, index: 1, ordinal: 0, seed: [0; 16] };
@@ -167,13 +167,13 @@ fn what_makes_no_sense_is_refused_and_changes_nothing() {
 }
 
 #[test]
-fn who_is_told() {
+fn dsns_follow_notify() {
     let on = |success, failure, delay| Some(DsnNotify::On { success, failure, delay });
     let owed = |notify, state| {
         let recipient = Recipient { notify, ..recipient("a@example.net") };
-        item(vec![]).owed(&recipient, state)
+        entry(vec![]).owed(&recipient, state)
     };
-    let (failure, success) = (Some(NoticeKind::Failure), Some(NoticeKind::Success));
+    let (failure, success) = (Some(DsnKind::Failure), Some(DsnKind::Success));
     for state in [State::Failed, State::Expired] {
         assert_eq!(owed(None, state), failure);
         assert_eq!(owed(on(false, true, false), state), failure);
@@ -186,7 +186,7 @@ fn who_is_told() {
     }
     assert_eq!(owed(on(true, true, true), State::Passed), None, "the next server tells");
     assert_eq!(owed(on(true, true, true), State::Pending), None);
-    let null = Item { reverse_path: ReversePath::Null, ..item(vec![]) };
+    let null = Entry { reverse_path: ReversePath::Null, ..entry(vec![]) };
     assert_eq!(null.owed(&recipient("a@example.net"), State::Failed), None);
 }
 
@@ -196,7 +196,7 @@ fn damage_is_found() {
     let store = store(folder.path());
     run(&store, 1000, &enqueue(1, 2));
     run(&store, 1000, &enqueue(2, 2));
-    let (first, second) = (ItemId([1; 16]), ItemId([2; 16]));
+    let (first, second) = (EntryId([1; 16]), EntryId([2; 16]));
     let damage = |change: &dyn Fn(&mut estafette_storage::Transaction)| {
         let mut tx = store.transaction();
         change(&mut tx);
@@ -206,17 +206,17 @@ fn damage_is_found() {
     assert_eq!(damage(&|tx| tx.delete(Family::Queue, key::due(SHARD, 1000, first))), 1);
     assert_eq!(damage(&|tx| tx.put(Family::Queue, key::due(SHARD, 7, first), [1])), 1 + 1);
     assert_eq!(damage(&|tx| tx.put(Family::Queue, key::due(SHARD, 1000, first), [2])), 1);
-    assert_eq!(damage(&|tx| tx.put(Family::Queue, key::item(SHARD, second), [1, 2])), 3);
-    assert_eq!(damage(&|tx| tx.delete(Family::Queue, key::item(SHARD, second))), 2);
+    assert_eq!(damage(&|tx| tx.put(Family::Queue, key::entry(SHARD, second), [1, 2])), 3);
+    assert_eq!(damage(&|tx| tx.delete(Family::Queue, key::entry(SHARD, second))), 2);
     assert_eq!(damage(&|tx| tx.put(Family::Queue, [0, 0, 0, 3, 99], [1])), 1);
     assert_eq!(damage(&|tx| tx.delete(Family::Queue, key::counters(SHARD))), 1);
 }
 
-/// What came with version 2 lies behind the rest.
+/// Version 2 appends the local actions to the encoding of version 1.
 #[test]
-fn errands_are_kept() {
-    let limits = estafette_mailbox::AnswerLimits { per_day: 1, pause_ms: 300, remembered: 2 };
-    let answer = AutoReply {
+fn local_actions_round_trip() {
+    let limits = estafette_mailbox::AutoReplyLimits { per_day: 1, interval_ms: 300, remembered: 2 };
+    let reply = AutoReply {
         by: [1; 16],
         limits,
         from: None,
@@ -227,26 +227,27 @@ fn errands_are_kept() {
         files: vec!["f".into()],
     };
     let filing =
-        Filing { target: Some(estafette_mailbox::Target::Inbox), flags: Default::default(), copy: 1 };
-    let answer = Box::new(answer);
-    let errands = [
+        FileTarget { target: Some(estafette_mailbox::Target::Inbox), flags: Default::default(), copy: 1 };
+    let reply = Box::new(reply);
+    let local_actions = [
         (0, LocalAction::File(filing)),
-        (1, LocalAction::Answer(answer.clone())),
-        (2, LocalAction::HandedOn([3; 16], answer)),
+        (1, LocalAction::AutoReply(reply.clone())),
+        (2, LocalAction::TransferredReply([3; 16], reply)),
     ];
-    let errands = errands.into();
-    let item = Item { errands, ..item(vec![recipient("a@example.net"), recipient("b@example.net")]) };
-    let bytes = item.encode();
-    assert_eq!((bytes.first(), Item::decode(&bytes)), (Some(&2), Some(item.clone())));
-    assert_eq!(Item::decode(&bytes[..bytes.len() - 1]), None);
-    let command = Command::Enqueue { id: ItemId([1; 16]), item: Box::new(item) };
+    let local_actions = local_actions.into();
+    let entry =
+        Entry { local_actions, ..entry(vec![recipient("a@example.net"), recipient("b@example.net")]) };
+    let bytes = entry.encode();
+    assert_eq!((bytes.first(), Entry::decode(&bytes)), (Some(&2), Some(entry.clone())));
+    assert_eq!(Entry::decode(&bytes[..bytes.len() - 1]), None);
+    let command = Command::Enqueue { id: EntryId([1; 16]), entry: Box::new(entry) };
     assert_eq!(Command::decode(&command.encode()).unwrap(), command);
 }
 
 /// The bytes of version 1 stay readable for ever: never change these, add others.
 #[test]
 fn fixtures() {
-    let full = Item {
+    let full = Entry {
         message: [7; 16],
         reverse_path: ReversePath::Address(address("s@example.org")),
         body_type: BodyType::EightBitMime,
@@ -255,12 +256,12 @@ fn fixtures() {
         dsn_return: Some(DsnReturn::Headers),
         dsn_envelope_id: Some("e".into()),
         submitter: Some(estafette_types::AccountId(300)),
-        body: BodyHash([9; 32]),
+        body: BlobHash([9; 32]),
         size: 1000,
         created_ms: 2000,
         attempts: 3,
         next_ms: 4000,
-        delay_told: true,
+        delay_dsn_sent: true,
         recipients: vec![Recipient {
             address: address("r@example.net"),
             local: Some(estafette_types::AccountId(1)),
@@ -268,7 +269,7 @@ fn fixtures() {
             original: Some(("rfc822".into(), "o@x.y".into())),
             forwarded: true,
             state: State::Expired,
-            owed: Some(NoticeKind::Success),
+            owed: Some(DsnKind::Success),
             last: Some(LastReply {
                 server: "mx".into(),
                 code: 451,
@@ -277,27 +278,27 @@ fn fixtures() {
             }),
             last_ms: 5000,
         }],
-        errands: std::collections::BTreeMap::new(),
+        local_actions: std::collections::BTreeMap::new(),
     };
     let hex = |bytes: Vec<u8>| bytes.iter().map(|byte| format!("{byte:02x}")).collect::<String>();
     assert_eq!(hex(full.encode()), include_str!("fixtures/item_1.hex").trim());
-    assert_eq!(Item::decode(&full.encode()), Some(full.clone()));
+    assert_eq!(Entry::decode(&full.encode()), Some(full.clone()));
     let mut counters = Counters::default();
-    counters.add(Some(&item(vec![recipient("a@b.c")])));
+    counters.add(Some(&entry(vec![recipient("a@b.c")])));
     assert_eq!(hex(counters.encode()), "0101010a00");
     assert_eq!(Counters::decode(&counters.encode()), Some(counters));
     let command = attempted(5, 2, 700, vec![result(1, State::Pending)]);
     assert_eq!(hex(command.encode()), include_str!("fixtures/attempted_1.hex").trim());
     let mut newer = full.encode();
     newer[0] = 2;
-    assert_eq!(Item::decode(&newer), None);
+    assert_eq!(Entry::decode(&newer), None);
 }
 
 #[derive(Clone, Debug)]
 enum Step {
     Enqueue(u8, usize),
     Attempt(u8, Vec<(u32, u8)>, u64),
-    Told(u8, bool),
+    DsnSent(u8, bool),
     Retry(u8),
     Remove(u8, bool),
     Pass(u64),
@@ -309,15 +310,15 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
         3 => (id(), 0..4_usize).prop_map(|(id, n)| Step::Enqueue(id, n)),
         4 => (id(), proptest::collection::vec((0..5_u32, 0..6_u8), 0..4), 0..9000_u64)
             .prop_map(|(id, results, next)| Step::Attempt(id, results, next)),
-        3 => (id(), any::<bool>()).prop_map(|(id, failure)| Step::Told(id, failure)),
+        3 => (id(), any::<bool>()).prop_map(|(id, failure)| Step::DsnSent(id, failure)),
         1 => id().prop_map(Step::Retry),
-        1 => (id(), any::<bool>()).prop_map(|(id, notice)| Step::Remove(id, notice)),
+        1 => (id(), any::<bool>()).prop_map(|(id, bounce)| Step::Remove(id, bounce)),
         1 => (0..KNOWN_MS).prop_map(Step::Pass),
     ];
     proptest::collection::vec(step, 0..60)
 }
 
-/// What a plain queue knows of an item: for each recipient, whether it waits and whether a failure is owed.
+/// The model of an entry: for each recipient, whether it is pending and whether a bounce is due.
 type Plain = Vec<(bool, bool)>;
 
 fn state(number: u8) -> State {
@@ -328,7 +329,7 @@ fn state(number: u8) -> State {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(24))]
     #[test]
-    fn it_does_as_a_plain_queue_does(steps in steps()) {
+    fn queue_matches_the_model(steps in steps()) {
         let (one, two) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
         let stores = [store(one.path()), store(two.path())];
         let mut plain: BTreeMap<u8, Plain> = BTreeMap::new();
@@ -341,45 +342,45 @@ proptest! {
                 Step::Pass(ms) => { time_ms += ms; continue }
                 Step::Enqueue(id, n) => {
                     let known = gone.get(&id).is_some_and(|left| period(*left) + 1 >= period(time_ms));
-                    let want = if known || plain.contains_key(&id) { Answer::Known }
-                        else if n == 0 { Answer::Refused }
-                        else { plain.insert(id, vec![(true, false); n]); Answer::Added };
+                    let want = if known || plain.contains_key(&id) { Response::Known }
+                        else if n == 0 { Response::Refused }
+                        else { plain.insert(id, vec![(true, false); n]); Response::Added };
                     (enqueue(id, n), want)
                 }
                 Step::Attempt(id, results, next) => {
-                    let want = if plain.contains_key(&id) { Answer::Changed } else { Answer::Gone };
-                    if let Some(item) = plain.get_mut(&id) {
-                        for (place, number) in &results {
-                            if let Some(recipient) = item.get_mut(*place as usize).filter(|r| r.0) {
+                    let want = if plain.contains_key(&id) { Response::Changed } else { Response::Gone };
+                    if let Some(entry) = plain.get_mut(&id) {
+                        for (index, number) in &results {
+                            if let Some(recipient) = entry.get_mut(*index as usize).filter(|r| r.0) {
                                 *recipient = (*number == 0, *number >= 4);
                             }
                         }
                     }
-                    let results = results.into_iter().map(|(place, number)| result(place, state(number))).collect();
+                    let results = results.into_iter().map(|(index, number)| result(index, state(number))).collect();
                     (attempted(id, 1, time_ms + next, results), want)
                 }
-                Step::Told(id, failure) => {
-                    let want = if plain.contains_key(&id) { Answer::Changed } else { Answer::Gone };
-                    if failure && let Some(item) = plain.get_mut(&id) {
-                        item.iter_mut().for_each(|recipient| recipient.1 = false);
+                Step::DsnSent(id, failure) => {
+                    let want = if plain.contains_key(&id) { Response::Changed } else { Response::Gone };
+                    if failure && let Some(entry) = plain.get_mut(&id) {
+                        entry.iter_mut().for_each(|recipient| recipient.1 = false);
                     }
-                    let kind = if failure { NoticeKind::Failure } else { NoticeKind::Delay };
-                    (Command::Told { id: ItemId([id; 16]), kind, places: (0..9).collect() }, want)
+                    let kind = if failure { DsnKind::Failure } else { DsnKind::Delay };
+                    (Command::DsnSent { id: EntryId([id; 16]), kind, indexes: (0..9).collect() }, want)
                 }
                 Step::Retry(id) => {
-                    let want = if plain.contains_key(&id) { Answer::Changed } else { Answer::Gone };
-                    (Command::RetryNow { id: ItemId([id; 16]) }, want)
+                    let want = if plain.contains_key(&id) { Response::Changed } else { Response::Gone };
+                    (Command::RetryNow { id: EntryId([id; 16]) }, want)
                 }
-                Step::Remove(id, notice) => {
-                    let want = if plain.contains_key(&id) { Answer::Changed } else { Answer::Gone };
-                    if let Some(item) = plain.get_mut(&id) {
-                        item.iter_mut().for_each(|r| *r = (false, notice && (r.0 || r.1)));
+                Step::Remove(id, bounce) => {
+                    let want = if plain.contains_key(&id) { Response::Changed } else { Response::Gone };
+                    if let Some(entry) = plain.get_mut(&id) {
+                        entry.iter_mut().for_each(|r| *r = (false, bounce && (r.0 || r.1)));
                     }
-                    (Command::Remove { id: ItemId([id; 16]), notice }, want)
+                    (Command::Remove { id: EntryId([id; 16]), bounce }, want)
                 }
             };
-            plain.retain(|id, item| {
-                let stays = item.iter().any(|(waits, owed)| *waits || *owed);
+            plain.retain(|id, entry| {
+                let stays = entry.iter().any(|(waits, owed)| *waits || *owed);
                 if !stays { gone.insert(*id, time_ms); }
                 stays
             });
@@ -389,11 +390,11 @@ proptest! {
                 prop_assert_eq!(references(store), i64::try_from(plain.len()).unwrap());
             }
             let listed = read::list(&stores[0], SHARD, None, 100).unwrap();
-            let found: BTreeMap<u8, Plain> = listed.iter().map(|(id, item)| {
-                (id.0[0], item.recipients.iter().map(|r| (r.is_pending(), r.owed.is_some())).collect())
+            let found: BTreeMap<u8, Plain> = listed.iter().map(|(id, entry)| {
+                (id.0[0], entry.recipients.iter().map(|r| (r.is_pending(), r.owed.is_some())).collect())
             }).collect();
             prop_assert_eq!(&found, &plain);
-            let due: BTreeSet<u8> = read::due(&stores[0], SHARD, u64::MAX, 100).unwrap().items.iter().map(|(_, id)| id.0[0]).collect();
+            let due: BTreeSet<u8> = read::due(&stores[0], SHARD, u64::MAX, 100).unwrap().entries.iter().map(|(_, id)| id.0[0]).collect();
             prop_assert_eq!(due, plain.keys().copied().collect());
         }
         prop_assert_eq!(rows(&stores[0]), rows(&stores[1]), "equal commands, equal rows");

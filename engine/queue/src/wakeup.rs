@@ -3,17 +3,17 @@
 use estafette_types::ShardId;
 use tokio::sync::Notify;
 
-/// Wakes the one who sends; several wakes may be told as one.
+/// Wakes the queue's sender task. Several wakeups may be coalesced into one.
 #[derive(Debug, Default)]
 pub struct Wakeup(Notify);
 
 impl Wakeup {
-    /// The queue of this shard has changed.
+    /// Signals that the queue of a shard has changed.
     pub fn wake(&self, _shard: ShardId) {
         self.0.notify_one();
     }
 
-    /// Resolves after the next wake, or at once when there was one since the last time.
+    /// Resolves at the next wakeup, or at once if one occurred since the last call.
     pub async fn woken(&self) {
         self.0.notified().await;
     }

@@ -1,11 +1,12 @@
-//! Runs a session: one task each, on the thread that accepted its connection.
+//! Drives one session's state machine, as a task on the thread that accepted its connection.
 //!
-//! Keeps the promises at the head of `estafette_machine`. Output is gathered and sent when the
-//! session has to wait, so that the answers to pipelined commands leave together.
+//! The driver implements the contract in the documentation of `estafette_machine`. It buffers
+//! output until the session has to wait, so that the responses to pipelined commands are sent
+//! together.
 
 use crate::Error;
-use crate::meters::Meters;
-use crate::protocol::{Elsewhere, Limits, Protocol, Service};
+use crate::listener_metrics::ListenerMetrics;
+use crate::protocol::{Limits, Protocol, ProxyTarget, Service};
 use crate::relay::Relay;
 use crate::stream::Stream;
 use crate::thread::{BULK_BYTES, Core, Timer, poll_once, within};
@@ -20,14 +21,14 @@ use std::task::Poll;
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
 use tokio_rustls::TlsAcceptor;
 
-/// Bytes asked of the socket at a time while commands are read.
+/// The size of a socket read while the session expects commands.
 pub(crate) const READ_COMMAND_BYTES: usize = 4 * 1024;
-/// An input limit from which a session is taken to read a message.
+/// A session with at least this input limit is assumed to be receiving a message.
 const BULK_FROM_BYTES: usize = 256 * 1024;
-/// Output past which it is sent even though the session could go on.
+/// Buffered output above this size is sent even if the session could continue.
 const OUTPUT_HIGH_BYTES: usize = 64 * 1024;
 
-/// What a connection moved, for metrics.
+/// The bytes that a connection has transferred, for metrics.
 #[derive(Default)]
 pub(crate) struct Traffic {
     pub(crate) received_bytes: u64,
@@ -40,22 +41,22 @@ pub(crate) struct Driver<P: Protocol> {
     stream: Option<Stream>,
     acceptor: Option<TlsAcceptor>,
     limits: Limits,
-    meters: Arc<Meters>,
+    metrics: Arc<ListenerMetrics>,
     began: Instant,
     input: BytesMut,
-    /// Something has happened since the session last looked at its input.
-    fresh: bool,
+    /// An event has occurred since the state machine last examined its input.
+    input_pending: bool,
     output: VecDeque<Bytes>,
     output_bytes: usize,
-    actions: Actions<<P::Machine as Machine>::Ask>,
+    actions: Actions<<P::Machine as Machine>::Request>,
     timer: Timer,
     core: Rc<Core>,
-    /// Output has left while a question was open; the session has still to be told.
+    /// Output was sent during a backend request, and the state machine has not been notified yet.
     drained: bool,
     closing: bool,
-    /// The session has ended here, and goes on there.
-    elsewhere: Option<Box<Elsewhere>>,
-    /// The peer sends nothing more.
+    /// Set when the session is to be proxied from now on.
+    proxy_target: Option<Box<ProxyTarget>>,
+    /// The peer has closed its sending side.
     peer_ended: bool,
     pub(crate) traffic: Traffic,
 }
@@ -73,7 +74,7 @@ impl<P: Protocol> Driver<P> {
         stream: Stream,
         acceptor: Option<TlsAcceptor>,
         limits: Limits,
-        meters: Arc<Meters>,
+        metrics: Arc<ListenerMetrics>,
     ) -> Driver<P> {
         Driver {
             machine,
@@ -81,10 +82,10 @@ impl<P: Protocol> Driver<P> {
             stream: Some(stream),
             acceptor,
             limits,
-            meters,
+            metrics,
             began: Instant::now(),
             input: BytesMut::new(),
-            fresh: false,
+            input_pending: false,
             output: VecDeque::new(),
             output_bytes: 0,
             actions: Vec::new(),
@@ -92,31 +93,31 @@ impl<P: Protocol> Driver<P> {
             core: Core::current(),
             drained: false,
             closing: false,
-            elsewhere: None,
+            proxy_target: None,
             peer_ended: false,
             traffic: Traffic::default(),
         }
     }
 
-    /// From the first byte to the last. All but the wait is in boxes: an idle session
-    /// holds no room for it.
+    /// Runs the session to its end. Every step except the wait is boxed, which keeps the future of
+    /// an idle session small.
     pub(crate) async fn run(&mut self, implicit_tls: bool) -> Result<(), Error> {
         if implicit_tls {
             Box::pin(self.handshake()).await?;
         }
         let now = self.now();
         self.machine.opened(now, &mut self.actions);
-        let mut told = false;
+        let mut shutdown_notified = false;
         loop {
             Box::pin(self.settle()).await?;
             if self.closing {
                 self.flush().await?;
-                return Box::pin(self.finish(!told && !self.peer_ended)).await;
+                return Box::pin(self.finish(!shutdown_notified && !self.peer_ended)).await;
             }
-            if let Some(elsewhere) = self.elsewhere.take() {
-                return Box::pin(self.relay(*elsewhere)).await;
+            if let Some(proxy_target) = self.proxy_target.take() {
+                return Box::pin(self.relay(*proxy_target)).await;
             }
-            match self.wait(told).await? {
+            match self.wait(shutdown_notified).await? {
                 Event::Read(0) => {
                     self.peer_ended = true;
                     let now = self.now();
@@ -126,7 +127,7 @@ impl<P: Protocol> Driver<P> {
                 }
                 Event::Read(count) => {
                     self.traffic.received_bytes += count as u64;
-                    self.fresh = true;
+                    self.input_pending = true;
                 }
                 Event::TimedOut => {
                     self.timer.set(None);
@@ -138,7 +139,7 @@ impl<P: Protocol> Driver<P> {
                     self.machine.notified(now, &mut self.actions);
                 }
                 Event::Shutdown => {
-                    told = true;
+                    shutdown_notified = true;
                     let now = self.now();
                     self.machine.shutdown(now, &mut self.actions);
                 }
@@ -151,47 +152,47 @@ impl<P: Protocol> Driver<P> {
         Now { monotonic: self.began.elapsed(), unix_ms: u64::try_from(unix.as_millis()).unwrap_or(u64::MAX) }
     }
 
-    /// Carries out actions and feeds input until the session waits for the world, with all output sent.
+    /// Performs actions and feeds input until all output is sent and the session needs a new event.
     async fn settle(&mut self) -> Result<(), Error> {
         loop {
-            self.carry_out().await?;
-            if self.closing || self.elsewhere.is_some() {
+            self.perform_actions().await?;
+            if self.closing || self.proxy_target.is_some() {
                 return Ok(());
             }
             if self.output_bytes > OUTPUT_HIGH_BYTES {
-                self.flush_and_tell().await?;
+                self.flush_and_notify().await?;
                 continue;
             }
-            if self.fresh && !self.input.is_empty() {
-                self.fresh = false;
+            if self.input_pending && !self.input.is_empty() {
+                self.input_pending = false;
                 let now = self.now();
                 self.machine.received(now, &mut self.input, &mut self.actions);
                 if self.actions.is_empty() && self.input.len() >= self.machine.input_limit() {
                     self.machine.overflowed(now, &mut self.input, &mut self.actions);
-                    self.fresh = true;
+                    self.input_pending = true;
                 }
                 continue;
             }
             if self.output.is_empty() && !self.drained {
                 return Ok(());
             }
-            self.flush_and_tell().await?;
+            self.flush_and_notify().await?;
         }
     }
 
-    async fn flush_and_tell(&mut self) -> Result<(), Error> {
+    async fn flush_and_notify(&mut self) -> Result<(), Error> {
         self.flush().await?;
         self.drained = false;
         let now = self.now();
         self.machine.drained(now, &mut self.actions);
-        // It may now take commands that it had left in its input.
-        self.fresh |= !self.actions.is_empty();
+        // The state machine may now accept commands that it had left in its input.
+        self.input_pending |= !self.actions.is_empty();
         Ok(())
     }
 
-    async fn carry_out(&mut self) -> Result<(), Error> {
+    async fn perform_actions(&mut self) -> Result<(), Error> {
         while !self.actions.is_empty() {
-            let mut question = None;
+            let mut pending = None;
             for action in std::mem::take(&mut self.actions) {
                 match action {
                     Action::Send(bytes) => {
@@ -199,7 +200,7 @@ impl<P: Protocol> Driver<P> {
                         self.output.push_back(bytes);
                     }
                     Action::Arm(after) => self.timer.set(Some(after)),
-                    Action::Ask(ask) => question = Some(ask),
+                    Action::Request(ask) => pending = Some(ask),
                     Action::StartTls => {
                         self.flush().await?;
                         self.input.clear();
@@ -211,53 +212,53 @@ impl<P: Protocol> Driver<P> {
                     }
                 }
             }
-            if let Some(ask) = question {
-                let (question, asked) = (P::Service::question(&ask), Instant::now());
+            if let Some(ask) = pending {
+                let (kind, started) = (P::Service::request_kind(&ask), Instant::now());
                 let answer = self.ask(ask).await?;
-                self.meters.answered(question, asked.elapsed());
+                self.metrics.record_request(kind, started.elapsed());
                 self.answered(answer);
             }
         }
         Ok(())
     }
 
-    fn answered(&mut self, answer: <P::Machine as Machine>::Answer) {
+    fn answered(&mut self, answer: <P::Machine as Machine>::Response) {
         let now = self.now();
-        self.fresh = true;
-        self.elsewhere = self.service.handed_over();
-        if self.elsewhere.is_none() {
-            return self.machine.answered(now, answer, &mut self.actions);
+        self.input_pending = true;
+        self.proxy_target = self.service.take_proxy_target();
+        if self.proxy_target.is_none() {
+            return self.machine.responded(now, answer, &mut self.actions);
         }
         let mut input = self.machine.handed_over(now, answer, &mut self.actions);
         input.unsplit(std::mem::take(&mut self.input));
         self.input = input;
     }
 
-    /// Carries bytes to where the session goes on, and from there, to its end.
-    async fn relay(&mut self, elsewhere: Elsewhere) -> Result<(), Error> {
+    /// Relays bytes between the client and the backend until the session ends.
+    async fn relay(&mut self, proxy_target: ProxyTarget) -> Result<(), Error> {
         let Some(stream) = self.stream.as_mut() else { return Ok(()) };
         self.timer.set(None);
         let (input, output) = (std::mem::take(&mut self.input), std::mem::take(&mut self.output));
         self.output_bytes = 0;
-        let mut relay = Relay::new(stream, elsewhere, input, output);
+        let mut relay = Relay::new(stream, proxy_target, input, output);
         let ended = relay.run(&mut self.timer, self.limits.write_timeout).await;
-        let (words, linger) = (relay.words(), relay.may_go_on());
+        let (final_response, linger) = (relay.final_response(), relay.client_may_send());
         self.traffic.received_bytes += relay.traffic.received_bytes;
         self.traffic.sent_bytes += relay.traffic.sent_bytes;
         drop(relay);
         ended?;
-        self.output_bytes = words.as_ref().map_or(0, Bytes::len);
-        self.output.extend(words);
+        self.output_bytes = final_response.as_ref().map_or(0, Bytes::len);
+        self.output.extend(final_response);
         self.flush().await?;
         self.finish(linger).await
     }
 
-    /// Puts a question; what was to be sent leaves meanwhile, unless the answer is there at once.
+    /// Performs a backend request. Unless it completes at once, buffered output is sent meanwhile.
     async fn ask(
         &mut self,
-        ask: <P::Machine as Machine>::Ask,
-    ) -> Result<<P::Machine as Machine>::Answer, Error> {
-        let mut answer = pin!(self.service.answer(ask));
+        ask: <P::Machine as Machine>::Request,
+    ) -> Result<<P::Machine as Machine>::Response, Error> {
+        let mut answer = pin!(self.service.handle(ask));
         if let Some(answer) = poll_once(answer.as_mut()).await {
             return Ok(answer);
         }
@@ -265,7 +266,7 @@ impl<P: Protocol> Driver<P> {
             let sent = std::mem::take(&mut self.output_bytes);
             within(self.limits.write_timeout, stream.send(&mut self.output))
                 .await
-                .ok_or(Error::TooSlow("sending"))??;
+                .ok_or(Error::Timeout("sending"))??;
             self.traffic.sent_bytes += sent as u64;
             self.drained = true;
         }
@@ -280,7 +281,7 @@ impl<P: Protocol> Driver<P> {
         let sent = std::mem::take(&mut self.output_bytes);
         within(self.limits.write_timeout, stream.send(&mut self.output))
             .await
-            .ok_or(Error::TooSlow("sending"))??;
+            .ok_or(Error::Timeout("sending"))??;
         self.traffic.sent_bytes += sent as u64;
         Ok(())
     }
@@ -292,37 +293,40 @@ impl<P: Protocol> Driver<P> {
         let handshake = stream.secure(acceptor);
         let (stream, tls) = within(self.limits.handshake_timeout, handshake)
             .await
-            .ok_or(Error::TooSlow("the TLS handshake"))
+            .ok_or(Error::Timeout("the TLS handshake"))
             .and_then(|done| done.map_err(Error::from))
-            .inspect_err(|_| self.meters.tls_failed())?;
+            .inspect_err(|_| self.metrics.tls_failed())?;
         self.stream = Some(stream);
         let now = self.now();
         self.machine.secured(now, tls, &mut self.actions);
         Ok(())
     }
 
-    async fn wait(&mut self, told: bool) -> Result<Event, Error> {
+    async fn wait(&mut self, shutdown_notified: bool) -> Result<Event, Error> {
         let Some(stream) = self.stream.as_mut() else { return Ok(Event::Read(0)) };
         let want =
             if self.machine.input_limit() >= BULK_FROM_BYTES { BULK_BYTES } else { READ_COMMAND_BYTES };
         let watching = self.machine.watching();
         let core = &self.core;
-        // Every task of the thread is polled when the program stops.
-        let stopping = poll_fn(|_| if !told && core.is_stopping() { Poll::Ready(()) } else { Poll::Pending });
+        // No waker is needed, because shutdown polls every task of the thread.
+        let stopping =
+            poll_fn(
+                |_| if !shutdown_notified && core.is_stopping() { Poll::Ready(()) } else { Poll::Pending },
+            );
         tokio::select! {
             biased;
             () = stopping => Ok(Event::Shutdown),
             count = stream.fill(&mut self.input, want) => Ok(Event::Read(count?)),
-            () = self.timer.come() => Ok(Event::TimedOut),
+            () = self.timer.expired() => Ok(Event::TimedOut),
             () = self.service.changed(), if watching => Ok(Event::Notified),
         }
     }
 
     async fn finish(&mut self, linger: bool) -> Result<(), Error> {
-        // Nobody reads it any more.
+        // The remaining input will not be read, so its memory is freed.
         self.input = BytesMut::new();
         if let Some(stream) = self.stream.as_mut() {
-            // A peer that has gone already is no error here.
+            // It is not an error if the peer has already disconnected.
             let _ = within(self.limits.handshake_timeout, stream.shutdown(linger)).await;
             if linger {
                 let _ = within(self.limits.linger, stream.discard()).await;

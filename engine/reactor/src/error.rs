@@ -1,48 +1,49 @@
-//! What can go wrong in the front end, and whose fault it is.
+//! The errors of listeners, connections and TLS.
 
 use std::path::PathBuf;
 
-/// An error of the front end.
+/// An error of a connection, of a listener or of the I/O driver.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
-    /// The peer's: it went away, was too slow, or does not speak TLS.
-    #[error("the connection ended: {0}")]
+    /// The peer disconnected, timed out, or failed the TLS handshake.
+    #[error("connection failed: {0}")]
     Connection(#[from] std::io::Error),
-    /// The peer's: a balancer that does not say who is behind it.
-    #[error("no usable PROXY header: {0}")]
-    Balancer(#[from] estafette_proxy::Error),
-    /// The peer's: it took longer than the limit.
-    #[error("{0} took too long")]
-    TooSlow(&'static str),
-    /// Passing: a session cannot be taken over since all places are taken.
-    #[error("all places for sessions are taken")]
+    /// A load balancer sent no valid PROXY protocol header.
+    #[error("invalid PROXY protocol header: {0}")]
+    ProxyHeader(#[from] estafette_proxy::Error),
+    /// The named operation exceeded its timeout because of the peer.
+    #[error("{0} timed out")]
+    Timeout(&'static str),
+    /// A session cannot be injected because the session limit is reached. Transient.
+    #[error("the session limit (sessions.max) is reached")]
     Full,
-    /// Passing: a session cannot be taken over any more.
-    #[error("the program is stopping")]
+    /// A session cannot be injected because the server is shutting down. Transient.
+    #[error("the server is shutting down")]
     Stopping,
-    /// Fatal at start: bytes cannot be moved in the way that the settings ask for.
+    /// The configured I/O driver is unavailable. Fatal at start.
     #[error("{0}")]
     Io(String),
-    /// Fatal at start: the system gives no thread, or nothing to wake it by.
-    #[error("a thread for sessions cannot be started: {0}")]
+    /// A session thread or its eventfd cannot be created. Fatal at start.
+    #[error("cannot start a session thread: {0}")]
     Thread(std::io::Error),
-    /// Fatal at start: an address cannot be bound.
+    /// An address cannot be bound. Fatal at start.
     #[error("cannot listen on {address}: {source}")]
     Bind {
-        /// The address wanted.
+        /// The address of the listener.
         address: std::net::SocketAddr,
-        /// Why not.
+        /// The system's error.
         source: std::io::Error,
     },
-    /// Fatal at start: no keys for TLS session tickets.
-    #[error("TLS cannot be set up: {0}")]
+    /// The keys for TLS session tickets cannot be generated. Fatal at start.
+    #[error("cannot initialize TLS: {0}")]
     Tls(#[from] rustls::Error),
-    /// Fatal at start, passing at a reload: a certificate or key cannot be used.
-    #[error("the certificate file {path} cannot be used: {reason}", path = path.display())]
+    /// A certificate or key is unusable. Fatal at start; at a reload, the previous certificates
+    /// stay in use.
+    #[error("cannot use the certificate or key file {path}: {reason}", path = path.display())]
     Certificate {
-        /// The file.
+        /// The certificate or key file.
         path: PathBuf,
-        /// Why not.
+        /// A description of the problem.
         reason: String,
     },
 }

@@ -1,19 +1,19 @@
-//! Which way bytes move: by io_uring where the kernel lets us, by epoll elsewhere.
+//! Selects the I/O driver: io_uring where the kernel allows it, and epoll otherwise.
 
 use crate::Error;
 use crate::thread::{Threads, probe};
 
-/// A way to move bytes.
+/// An I/O driver.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Io {
-    /// `io_uring`: Linux 6.13 or newer, unless it is forbidden.
+    /// `io_uring`, which needs Linux 6.13 or newer and may be disabled by policy.
     Uring,
-    /// epoll: everywhere.
+    /// epoll, which is always available.
     Epoll,
 }
 
 impl Io {
-    /// The word for it in settings and the ready file.
+    /// Returns the driver's name in the settings and in the ready file.
     pub fn name(self) -> &'static str {
         match self {
             Io::Uring => "uring",
@@ -22,51 +22,57 @@ impl Io {
     }
 }
 
-/// Which way is wanted.
+/// The configured choice of I/O driver.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Wanted {
-    /// io_uring if it works here.
+pub enum IoPreference {
+    /// io_uring if it is available, and epoll otherwise.
     #[default]
     Auto,
-    /// This one or none.
+    /// This driver, without a fallback.
     Only(Io),
 }
 
-/// A way that works here, and why it was taken.
+/// The selected I/O driver.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Choice {
-    /// The way.
+    /// The driver.
     pub io: Io,
-    /// A sentence for the log.
+    /// The reason for the selection, for the log.
     pub reason: String,
 }
 
-impl Wanted {
-    /// Tries what is wanted, by making a ring as the threads will, with places for so many connections.
+impl IoPreference {
+    /// Selects a driver. To test io_uring, it creates a ring for `connections` connections, as a
+    /// session thread would.
     ///
     /// # Errors
-    /// [`Error::Io`] when io_uring is wanted alone and does not work here.
+    /// [`Error::Io`] if io_uring is required and unavailable.
     pub fn choose(self, connections: u32) -> Result<Choice, Error> {
         let choice = |io, reason: String| Ok(Choice { io, reason });
         match self {
-            Wanted::Only(Io::Epoll) => choice(Io::Epoll, "the settings ask for epoll".to_owned()),
-            Wanted::Only(Io::Uring) => match probe(connections) {
-                Ok(()) => choice(Io::Uring, "the settings ask for io_uring".to_owned()),
+            IoPreference::Only(Io::Epoll) => choice(Io::Epoll, "node.io is set to epoll".to_owned()),
+            IoPreference::Only(Io::Uring) => match probe(connections) {
+                Ok(()) => choice(Io::Uring, "node.io is set to uring".to_owned()),
                 Err(why) => Err(Error::Io(explain(&why))),
             },
-            Wanted::Auto => match probe(connections) {
-                Ok(()) => choice(Io::Uring, "io_uring works here".to_owned()),
+            IoPreference::Auto => match probe(connections) {
+                Ok(()) => choice(Io::Uring, "io_uring is available".to_owned()),
                 Err(why) => choice(Io::Epoll, explain(&why)),
             },
         }
     }
 
-    /// Starts so many threads in the way that is wanted, each with the places for connections that this way has. Where it is
-    /// left open, they work by epoll unless all of them get a ring: the limit of locked memory counts those of other
-    /// programs too, so one that was tried says little about the next. Blocks, for some seconds where that limit is reached.
+    /// Selects a driver and starts `count` session threads. `connections` gives the capacity of one
+    /// thread under each driver.
+    ///
+    /// With [`IoPreference::Auto`], all threads fall back to epoll unless each of them obtains a
+    /// ring. A successful probe does not guarantee that, because the rings of other processes count
+    /// towards the locked-memory limit too. The call blocks, for some seconds if that limit is
+    /// reached.
     ///
     /// # Errors
-    /// [`Error::Io`] as in [`Wanted::choose`], and when the kernel gives no ring or no epoll; [`Error::Thread`].
+    /// [`Error::Io`] as in [`IoPreference::choose`], or if a ring or an epoll instance cannot be
+    /// created. [`Error::Thread`] if a thread cannot be started.
     pub fn start(
         self,
         count: usize,
@@ -75,11 +81,14 @@ impl Wanted {
     ) -> Result<(Threads, Choice), Error> {
         let choice = self.choose(connections(Io::Uring))?;
         match Threads::start(count, choice.io, connections(choice.io), runtime) {
-            Err(Error::Io(reason)) if self == Wanted::Auto && choice.io == Io::Uring => {
+            Err(Error::Io(reason)) if self == IoPreference::Auto && choice.io == Io::Uring => {
                 let threads = Threads::start(count, Io::Epoll, connections(Io::Epoll), runtime)?;
                 Ok((
                     threads,
-                    Choice { io: Io::Epoll, reason: format!("not every thread gets a ring: {reason}") },
+                    Choice {
+                        io: Io::Epoll,
+                        reason: format!("cannot create an io_uring instance for every thread: {reason}"),
+                    },
                 ))
             }
             started => Ok((started?, choice)),
@@ -87,18 +96,18 @@ impl Wanted {
     }
 }
 
-/// Why there is no io_uring, for people.
+/// Explains to an operator why io_uring is unavailable.
 pub(crate) fn explain(why: &std::io::Error) -> String {
-    let told = match why.kind() {
+    let cause = match why.kind() {
         std::io::ErrorKind::PermissionDenied => {
-            "it is forbidden here (by seccomp, as in many containers, or by kernel.io_uring_disabled)"
+            "it is blocked by seccomp, as in many containers, or by kernel.io_uring_disabled"
         }
-        std::io::ErrorKind::OutOfMemory => "the limit of locked memory is too low for it",
-        std::io::ErrorKind::Unsupported => "the kernel has none, or lacks a part of it",
+        std::io::ErrorKind::OutOfMemory => "the locked-memory limit (RLIMIT_MEMLOCK) is too low",
+        std::io::ErrorKind::Unsupported => "the kernel lacks io_uring or a required feature",
         std::io::ErrorKind::InvalidInput => "the kernel is older than Linux 6.13",
-        _ => "it does not work here",
+        _ => "its set-up failed",
     };
-    format!("no io_uring: {told} ({why})")
+    format!("io_uring is unavailable: {cause} ({why})")
 }
 
 #[cfg(test)]
@@ -106,19 +115,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn epoll_is_always_to_be_had_and_every_choice_has_its_reason() {
-        let epoll = Wanted::Only(Io::Epoll).choose(1).unwrap();
+    fn epoll_is_always_available_and_every_choice_has_a_reason() {
+        let epoll = IoPreference::Only(Io::Epoll).choose(1).unwrap();
         assert_eq!((epoll.io, epoll.io.name()), (Io::Epoll, "epoll"));
-        let auto = Wanted::Auto.choose(1).unwrap();
+        let auto = IoPreference::Auto.choose(1).unwrap();
         assert!(!auto.reason.is_empty());
-        assert_eq!(auto.io == Io::Uring, Wanted::Only(Io::Uring).choose(1).is_ok());
+        assert_eq!(auto.io == Io::Uring, IoPreference::Only(Io::Uring).choose(1).is_ok());
     }
 
     #[test]
-    fn what_forbids_it_is_told() {
+    fn the_cause_of_a_missing_io_uring_is_explained() {
         let forbidden = explain(&std::io::Error::from_raw_os_error(libc::EPERM));
         assert!(forbidden.contains("seccomp"), "{forbidden}");
         let missing = explain(&std::io::Error::from_raw_os_error(libc::ENOSYS));
-        assert!(missing.contains("has none"), "{missing}");
+        assert!(missing.contains("lacks io_uring"), "{missing}");
     }
 }

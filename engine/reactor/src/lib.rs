@@ -1,32 +1,35 @@
-//! The front end: listeners, TLS, timers and limits, and the drivers that run protocol sessions.
+//! The network front end: listeners, TLS, timers, connection limits and the I/O drivers.
 //!
-//! A session is a [`estafette_machine::Machine`]; a [`Service`] answers its questions; a
-//! [`Protocol`] makes both for each connection. None of them knows the driver, so a further driver
-//! is one more module beside [`driver`]. Nothing here knows a protocol or mail.
+//! A session is an [`estafette_machine::Machine`], a protocol state machine without I/O. A
+//! [`Service`] handles its backend requests, and a [`Protocol`] creates both for each connection.
+//! None of them depends on the I/O driver, and this crate knows nothing about mail protocols.
 //!
-//! The only crate with unsafe code: in `thread/uring` and `thread/epoll`, what the kernel reads or writes by address.
+//! This is the only crate with unsafe code. That code is confined to `thread/uring` and
+//! `thread/epoll`, where the kernel reads and writes memory by address.
 #![deny(clippy::undocumented_unsafe_blocks)]
 
-mod adopter;
-mod balancer;
 mod driver;
 mod error;
-mod gate;
+mod injector;
 mod io;
+mod limiter;
 mod listener;
-mod meters;
+mod listener_metrics;
 mod protocol;
+mod proxy_header;
 mod relay;
 mod sessions;
 mod stream;
 mod thread;
 pub mod tls;
 
-pub use adopter::Adopter;
 pub use error::Error;
-pub use gate::{Gate, GateLimits, Pass};
-pub use io::{Choice, Io, Wanted};
+pub use injector::Injector;
+pub use io::{Choice, Io, IoPreference};
+pub use limiter::{ConnectionLimiter, ConnectionLimits, ConnectionPermit};
 pub use listener::{Listener, bind, serve};
-pub use protocol::{Duplex, Elsewhere, Limits, Parted, Parting, Peer, Protocol, Refusal, Service, SessionId};
+pub use protocol::{
+    Duplex, Limits, Peer, Protocol, ProxyEnd, ProxyObserver, ProxyTarget, Refusal, Service, SessionId,
+};
 pub use sessions::Sessions;
 pub use thread::Threads;

@@ -1,11 +1,11 @@
-//! Accepts connections and gives each a session, on every thread of sessions.
+//! Accepts connections on every session thread, and starts a session for each.
 
 use crate::Error;
-use crate::balancer::read_header;
 use crate::driver::Driver;
-use crate::gate::{Gate, Pass};
-use crate::meters::Meters;
+use crate::limiter::{ConnectionLimiter, ConnectionPermit};
+use crate::listener_metrics::ListenerMetrics;
 use crate::protocol::{Limits, Peer, Protocol, Service, SessionId};
+use crate::proxy_header::read_header;
 use crate::stream::Stream;
 use crate::thread::{Core, Listening, Socket, Threads, within};
 use estafette_proxy::Addresses;
@@ -18,40 +18,42 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use tokio::sync::{mpsc, watch};
 use tokio_rustls::TlsAcceptor;
+use tracing::field::Empty;
 use tracing::{Instrument, debug, info_span, warn};
 
-/// Connections that the kernel may hold until they are accepted.
+/// The `listen` backlog of each socket.
 const BACKLOG: i32 = 4096;
-/// The pause after an accept failed for want of descriptors or memory.
-const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
+/// The backoff after a failed accept, which usually means a lack of descriptors or memory.
+const ACCEPT_BACKOFF: Duration = Duration::from_millis(50);
 
-/// The longest that a refused client is waited for.
-const REFUSAL_LONGEST: Duration = Duration::from_secs(1);
+/// The timeout for sending the rejection to a client that exceeds a connection limit.
+const REFUSAL_TIMEOUT: Duration = Duration::from_secs(1);
 
 static SESSIONS: AtomicU64 = AtomicU64::new(1);
 
-/// The sockets of an address and how their connections are to be served.
+/// The sockets of one address, and the options for their connections.
 pub struct Listener {
-    /// From [`bind`].
+    /// The sockets that [`bind`] returned.
     pub sockets: Vec<TcpListener>,
-    /// TLS, for STARTTLS or from the start.
+    /// The TLS configuration, for STARTTLS or implicit TLS.
     pub acceptor: Option<TlsAcceptor>,
-    /// The connection begins with a handshake.
+    /// Whether connections begin with a TLS handshake (RFC 8314).
     pub implicit_tls: bool,
-    /// The driver's limits.
+    /// The timeouts of the sessions.
     pub limits: Limits,
-    /// Balancers: their connections begin with a header that says who is behind them.
+    /// The load balancers, whose connections must begin with a PROXY protocol header.
     pub proxy_from: Arc<Networks>,
 }
 
-/// Binds an address for many clients: as many sockets as there are threads, between which the kernel
-/// divides the connections.
+/// Binds `count` sockets to `address` with `SO_REUSEPORT`, one for each session thread. The kernel
+/// distributes the connections among them.
 ///
-/// `patience`: how long the kernel waits for a peer that takes nothing of what was sent, also when the session is over.
+/// `user_timeout` is the `TCP_USER_TIMEOUT`: how long the kernel waits for a peer that accepts no
+/// data, even after the session has ended.
 ///
 /// # Errors
-/// [`Error::Bind`].
-pub fn bind(address: SocketAddr, count: usize, patience: Duration) -> Result<Vec<TcpListener>, Error> {
+/// [`Error::Bind`] if the address is in use or cannot be bound.
+pub fn bind(address: SocketAddr, count: usize, user_timeout: Duration) -> Result<Vec<TcpListener>, Error> {
     let attempt = |address: SocketAddr, shared: bool| {
         let socket = Socket2::new(Domain::for_address(address), Type::STREAM, Some(Ip::TCP))?;
         socket.set_reuse_address(true)?;
@@ -59,15 +61,16 @@ pub fn bind(address: SocketAddr, count: usize, patience: Duration) -> Result<Vec
         socket.set_nonblocking(true)?;
         socket.bind(&address.into())?;
         if shared {
-            // Handed down to its connections: what is sent leaves at once.
+            // Accepted connections inherit these options.
             socket.set_tcp_nodelay(true)?;
-            socket.set_tcp_user_timeout(Some(patience))?;
+            socket.set_tcp_user_timeout(Some(user_timeout))?;
             socket.listen(BACKLOG)?;
         }
         std::io::Result::Ok(TcpListener::from(socket))
     };
     let bind = || {
-        // Alone first: a port that another program shares with its own threads must not be taken for free.
+        // An exclusive bind comes first. It detects another process that has bound the port with
+        // `SO_REUSEPORT`.
         drop(attempt(address, false)?);
         let mut sockets = vec![attempt(address, true)?];
         let address = match sockets.first() {
@@ -82,30 +85,32 @@ pub fn bind(address: SocketAddr, count: usize, patience: Duration) -> Result<Vec
     bind().map_err(|source| Error::Bind { address, source })
 }
 
-/// What the sessions of a listener share.
+/// The state that the sessions of a listener share.
 pub(crate) struct Serving<P> {
     pub(crate) protocol: Arc<P>,
     pub(crate) acceptor: Option<TlsAcceptor>,
     pub(crate) implicit_tls: bool,
     pub(crate) limits: Limits,
     pub(crate) proxy_from: Arc<Networks>,
-    pub(crate) meters: Arc<Meters>,
-    pub(crate) gate: Gate,
+    pub(crate) metrics: Arc<ListenerMetrics>,
+    pub(crate) limiter: ConnectionLimiter,
 }
 
-/// Serves until `stopping` turns true and the sessions have ended or the drain limit is over.
+/// Serves a listener. Completes after `stopping` has become true and either all sessions have ended
+/// or the drain timeout has expired.
 pub async fn serve<P: Protocol>(
     threads: Arc<Threads>,
     protocol: Arc<P>,
     listener: Listener,
-    gate: Gate,
+    limiter: ConnectionLimiter,
     mut stopping: watch::Receiver<bool>,
 ) {
     let Listener { sockets, acceptor, implicit_tls, limits, proxy_from } = listener;
-    let meters = Arc::new(Meters::new(protocol.name(), P::Service::QUESTIONS));
+    let metrics = Arc::new(ListenerMetrics::new(protocol.name(), P::Service::REQUEST_KINDS));
     let name = protocol.name();
-    let serving = Arc::new(Serving { protocol, acceptor, implicit_tls, limits, proxy_from, meters, gate });
-    // Every task holds a clone; when the last has gone, all sessions have ended.
+    let serving =
+        Arc::new(Serving { protocol, acceptor, implicit_tls, limits, proxy_from, metrics, limiter });
+    // Every task holds a clone, so the channel closes when the last session ends.
     let (alive, mut ended) = mpsc::channel::<()>(1);
     for (thread, socket) in sockets.into_iter().enumerate() {
         let (serving, alive) = (Arc::clone(&serving), alive.clone());
@@ -113,9 +118,9 @@ pub async fn serve<P: Protocol>(
     }
     drop(alive);
     let _ = stopping.wait_for(|stop| *stop).await;
-    threads.tell_stopping();
+    threads.notify_stopping();
     if tokio::time::timeout(limits.drain_timeout, ended.recv()).await.is_err() {
-        warn!(listener = name, "sessions were cut off after the drain limit");
+        warn!(listener = name, "drain timeout expired; closing the remaining sessions");
     }
 }
 
@@ -124,7 +129,7 @@ async fn accept<P: Protocol>(serving: Arc<Serving<P>>, socket: TcpListener, aliv
     let (mut listening, local) = match listening {
         Ok(listening) => listening,
         Err(error) => {
-            tracing::error!(listener = serving.protocol.name(), %error, "a thread cannot listen");
+            tracing::error!(listener = serving.protocol.name(), %error, "cannot register the listening socket");
             return;
         }
     };
@@ -139,8 +144,8 @@ async fn accept<P: Protocol>(serving: Arc<Serving<P>>, socket: TcpListener, aliv
                 });
             }
             Err(error) => {
-                warn!(listener = serving.protocol.name(), %error, "a connection could not be accepted");
-                let _ = within(ACCEPT_PAUSE, std::future::pending::<()>()).await;
+                warn!(listener = serving.protocol.name(), %error, "accept failed");
+                let _ = within(ACCEPT_BACKOFF, std::future::pending::<()>()).await;
             }
         }
     }
@@ -154,68 +159,67 @@ async fn connection<P: Protocol>(
 ) {
     let name = serving.protocol.name();
     if serving.proxy_from.contain(remote.ip()) {
-        // Before the gate, which counts who is behind the balancer.
+        // The header comes first, because the limiter must count the real client address.
         let core = Core::current();
         let header = core.unless_stopping(read_header(&mut socket));
         let header = Box::pin(within(serving.limits.handshake_timeout, header)).await.flatten();
-        match header.unwrap_or(Err(Error::TooSlow("the PROXY header"))) {
+        match header.unwrap_or(Err(Error::Timeout("the PROXY header"))) {
             Ok(Some(Addresses { source, destination })) => (remote, local) = (source, destination),
             Ok(None) => {}
             Err(error) => {
-                debug!(listener = name, balancer = %remote, %error, "a connection without its header");
+                debug!(listener = name, balancer = %remote, %error, "missing or invalid PROXY protocol header");
                 return;
             }
         }
     }
-    let pass = match serving.gate.enter(remote.ip()) {
-        Ok(pass) => pass,
+    let permit = match serving.limiter.acquire(remote.ip()) {
+        Ok(permit) => permit,
         Err(why) => {
-            serving.meters.refused(why);
+            serving.metrics.rejected(why);
             if !serving.implicit_tls {
                 let mut say = VecDeque::from([serving.protocol.refusal(why)]);
-                let _ = Box::pin(within(REFUSAL_LONGEST, socket.send(&mut say))).await;
+                let _ = Box::pin(within(REFUSAL_TIMEOUT, socket.send(&mut say))).await;
             }
             return;
         }
     };
     let peer = Peer { session: next_session(), remote, local, implicit_tls: serving.implicit_tls };
     let driver = driver(serving, serving.protocol.open(peer), socket);
-    session(serving, driver, peer, pass).await;
+    session(serving, driver, peer, permit).await;
 }
 
-/// The number of one more session.
 pub(crate) fn next_session() -> SessionId {
     SessionId(SESSIONS.fetch_add(1, Ordering::Relaxed))
 }
 
-/// What runs a session.
 pub(crate) fn driver<P: Protocol>(
     serving: &Serving<P>,
     opened: (P::Machine, P::Service),
     socket: Socket,
 ) -> Box<Driver<P>> {
     let (stream, acceptor) = (Stream::Plain(socket), serving.acceptor.clone());
-    Box::new(Driver::new(opened, stream, acceptor, serving.limits, Arc::clone(&serving.meters)))
+    Box::new(Driver::new(opened, stream, acceptor, serving.limits, Arc::clone(&serving.metrics)))
 }
 
-/// Runs a session from its beginning to its end. Takes nothing large by value: a future has room for what it was given as
-/// long as it lasts, and an idle session is to have that once.
+/// Runs a session to its end. No large argument is passed by value, because a future reserves space
+/// for its arguments for its whole life, which would enlarge every idle session.
 pub(crate) async fn session<P: Protocol>(
     serving: &Serving<P>,
     mut driver: Box<Driver<P>>,
     peer: Peer,
-    pass: Pass,
+    permit: ConnectionPermit,
 ) {
     let name = serving.protocol.name();
-    let _open = serving.meters.opened();
-    let span = info_span!("session", id = %peer.session, listener = name, peer = %peer.remote);
+    let _open = serving.metrics.opened();
+    let span =
+        info_span!("session", id = %peer.session, listener = name, client = %peer.remote, login = Empty);
     let ended = driver.run(serving.implicit_tls).instrument(span.clone()).await;
     span.in_scope(|| match ended {
-        Ok(()) => debug!("the session ended"),
-        Err(error) => debug!(%error, "the session was cut off"),
+        Ok(()) => debug!("session ended"),
+        Err(error) => debug!(%error, "session aborted"),
     });
-    serving.meters.moved(driver.traffic.received_bytes, driver.traffic.sent_bytes);
-    drop(pass);
+    serving.metrics.record_traffic(driver.traffic.received_bytes, driver.traffic.sent_bytes);
+    drop(permit);
 }
 
 #[cfg(test)]
@@ -225,21 +229,21 @@ mod tests {
     use bytes::{Bytes, BytesMut};
     use estafette_machine::{Actions, Machine, Now, Tls};
 
-    /// A session of this size.
+    /// The size of the test's state machine.
     const BYTES: usize = 64 * 1024;
 
     struct Large([u8; BYTES]);
 
     impl Machine for Large {
-        type Ask = ();
-        type Answer = ();
+        type Request = ();
+        type Response = ();
         fn opened(&mut self, _: Now, _: &mut Actions<()>) {}
         fn input_limit(&self) -> usize {
             self.0.len()
         }
         fn received(&mut self, _: Now, _: &mut BytesMut, _: &mut Actions<()>) {}
         fn overflowed(&mut self, _: Now, _: &mut BytesMut, _: &mut Actions<()>) {}
-        fn answered(&mut self, _: Now, (): (), _: &mut Actions<()>) {}
+        fn responded(&mut self, _: Now, (): (), _: &mut Actions<()>) {}
         fn timed_out(&mut self, _: Now, _: &mut Actions<()>) {}
         fn secured(&mut self, _: Now, _: Tls, _: &mut Actions<()>) {}
         fn closed(&mut self, _: Now, _: &mut Actions<()>) {}
@@ -247,16 +251,16 @@ mod tests {
     }
 
     impl Service<Large> for () {
-        const QUESTIONS: &'static [&'static str] = &[];
-        fn question((): &()) -> usize {
+        const REQUEST_KINDS: &'static [&'static str] = &[];
+        fn request_kind((): &()) -> usize {
             0
         }
-        async fn answer(&mut self, (): ()) {}
+        async fn handle(&mut self, (): ()) {}
     }
 
-    struct OfLarge;
+    struct LargeProtocol;
 
-    impl Protocol for OfLarge {
+    impl Protocol for LargeProtocol {
         type Machine = Large;
         type Service = ();
         fn name(&self) -> &'static str {
@@ -271,17 +275,16 @@ mod tests {
     }
 
     fn size_of_future<S, F>(
-        _: impl FnOnce(&'static Serving<OfLarge>, S, SocketAddr, SocketAddr) -> F,
+        _: impl FnOnce(&'static Serving<LargeProtocol>, S, SocketAddr, SocketAddr) -> F,
     ) -> usize {
         size_of::<F>()
     }
 
-    /// What a session is made from once stayed in the future of its connection beside the session itself, which cost every
-    /// idle one half as much again.
+    /// A copy of the state machine in the connection's future would enlarge every idle session.
     #[test]
     fn the_future_of_a_connection_does_not_hold_the_session_itself() {
         let bytes = size_of_future(|serving, socket: Socket, remote, local| {
-            connection::<OfLarge>(serving, socket, remote, local)
+            connection::<LargeProtocol>(serving, socket, remote, local)
         });
         assert!(bytes < BYTES / 16, "{bytes} bytes");
     }

@@ -1,4 +1,4 @@
-//! What a driver needs of a protocol: sessions, answers to their questions, and limits.
+//! The interface between the driver and a protocol: sessions, backend requests and timeouts.
 
 use bytes::Bytes;
 use estafette_machine::Machine;
@@ -7,7 +7,8 @@ use std::net::SocketAddr;
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite};
 
-/// A number for each connection since the start of the program; stands in every line of its log.
+/// The number of a session, unique within one run of the process. Every log line of the session
+/// carries it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct SessionId(pub u64);
 
@@ -17,112 +18,117 @@ impl std::fmt::Display for SessionId {
     }
 }
 
-/// Who is connected.
+/// The client connection of a session.
 #[derive(Clone, Copy, Debug)]
 pub struct Peer {
-    /// The connection's number.
+    /// The ID of the session.
     pub session: SessionId,
-    /// The client.
+    /// The client's address.
     pub remote: SocketAddr,
-    /// The listener's address; an unspecified one when it listens on all of them.
+    /// The listener's address, which is unspecified if it listens on all interfaces.
     pub local: SocketAddr,
-    /// The connection began with TLS.
+    /// Whether the connection began with a TLS handshake.
     pub implicit_tls: bool,
 }
 
-/// Why a connection is not served.
+/// The connection limit for which a client is rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Refusal {
-    /// All places are taken.
+    /// The node has reached its limit on all sessions.
     Full,
-    /// This address has as many sessions as it may have.
+    /// The client address has reached its limit.
     Address,
 }
 
 impl Refusal {
-    /// The word that stands in metrics.
+    /// Returns the value of the `reason` label in metrics.
     pub fn label(self) -> &'static str {
         match self {
-            Refusal::Full => "full",
-            Refusal::Address => "address",
+            Refusal::Full => "session_limit",
+            Refusal::Address => "client_limit",
         }
     }
 }
 
-/// Answers the questions of one session.
+/// Handles the backend requests of one session.
 pub trait Service<M: Machine>: Send + 'static {
-    /// The kinds of questions, as they stand in metrics.
-    const QUESTIONS: &'static [&'static str];
-    /// Of which kind a question is: its place in [`Service::QUESTIONS`]. One past the last is not counted.
-    fn question(ask: &M::Ask) -> usize;
-    /// Answers a question.
-    fn answer(&mut self, ask: M::Ask) -> impl Future<Output = M::Answer> + Send;
-    /// Where the session goes on, if the question that was answered last has ended it here.
-    fn handed_over(&mut self) -> Option<Box<Elsewhere>> {
+    /// The kinds of request, as values of the `command` label in metrics.
+    const REQUEST_KINDS: &'static [&'static str];
+    /// Returns the index of a request's kind in [`Service::REQUEST_KINDS`]. A request with an index
+    /// out of range is not counted.
+    fn request_kind(ask: &M::Request) -> usize;
+    /// Performs a request and returns its response.
+    fn handle(&mut self, ask: M::Request) -> impl Future<Output = M::Response> + Send;
+    /// Returns the backend to which the session is proxied from now on, if the last request chose
+    /// one.
+    fn take_proxy_target(&mut self) -> Option<Box<ProxyTarget>> {
         None
     }
-    /// Resolves when something that the session watches has changed. May be dropped at any time.
+    /// Completes when something that the session watches has changed. The future must be
+    /// cancellation safe.
     fn changed(&mut self) -> impl Future<Output = ()> + Send {
         std::future::pending()
     }
 }
 
-/// Where a session goes on that has ended here.
-pub struct Elsewhere {
-    /// Bytes of the client to there, and from there to the client. Its end is that of the session, and an error means that
-    /// the session was lost.
+/// The backend to which the rest of a session is proxied.
+pub struct ProxyTarget {
+    /// The connection to the backend. End of file ends the session normally, and an error means
+    /// that the backend was lost.
     pub stream: Box<dyn Duplex>,
-    /// What is to be said when it is over.
-    pub parting: Box<dyn Parting>,
+    /// Supplies the final response to the client.
+    pub observer: Box<dyn ProxyObserver>,
 }
 
-/// Bytes both ways.
+/// A bidirectional byte stream.
 pub trait Duplex: AsyncRead + AsyncWrite + Send + Sync + Unpin {}
 
 impl<T: AsyncRead + AsyncWrite + Send + Sync + Unpin> Duplex for T {}
 
-/// Looks on at what a client is told from elsewhere, to know what may be added in the end.
-pub trait Parting: Send + Sync {
-    /// The client is told this.
-    fn told(&mut self, bytes: &[u8]);
-    /// What can be said behind all that was told; `None` if it would be taken for part of that.
-    fn words(&self, why: Parted) -> Option<Bytes>;
+/// Observes the backend's output, to decide whether a final response can be appended to it.
+pub trait ProxyObserver: Send + Sync {
+    /// Receives the next bytes that are sent to the client.
+    fn observe(&mut self, bytes: &[u8]);
+    /// Returns the final response, or `None` if the client would read it as part of an unfinished
+    /// one.
+    fn final_response(&self, why: ProxyEnd) -> Option<Bytes>;
 }
 
-/// Why nothing more comes from elsewhere.
+/// The reason for which a proxied session ends early.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Parted {
-    /// It was lost.
+pub enum ProxyEnd {
+    /// The connection to the backend was lost.
     Lost,
-    /// The program here stops.
+    /// This node is shutting down.
     Stopping,
 }
 
-/// Makes the sessions of a listener.
+/// Creates the sessions of a listener.
 pub trait Protocol: Send + Sync + 'static {
-    /// The session.
-    type Machine: Machine<Ask: Send, Answer: Send> + Send + 'static;
-    /// What answers it.
+    /// The state machine of a session.
+    type Machine: Machine<Request: Send, Response: Send> + Send + 'static;
+    /// The handler of the state machine's backend requests.
     type Service: Service<Self::Machine>;
     /// The listener's name in logs and metrics (`smtp`, `imaps`).
     fn name(&self) -> &'static str;
-    /// A session and its service for a new connection.
+    /// Creates the state machine and its service for a new connection.
     fn open(&self, peer: Peer) -> (Self::Machine, Self::Service);
-    /// What a client is told that cannot be served (`421 …`, `* BYE …`).
+    /// Returns the response for a client that exceeds a connection limit (`421 …`, `* BYE …`).
     fn refusal(&self, why: Refusal) -> Bytes;
 }
 
-/// Time limits of the driver, for all sessions of a listener.
+/// The timeouts that the driver applies to all sessions of a listener.
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
-    /// For a TLS handshake.
+    /// The timeout of a TLS handshake, and of a PROXY protocol header.
     pub handshake_timeout: Duration,
-    /// For the client to take what is sent to it.
+    /// The time within which the client must accept pending output.
     pub write_timeout: Duration,
-    /// For sessions to end once the server is stopping.
+    /// The time that sessions have to end after shutdown has begun.
     pub drain_timeout: Duration,
-    /// How long the peer may go on sending after we have closed. Closing for good with bytes unread would
-    /// reset the connection, and a reset can take away the last answer before the peer has read it.
+    /// How long input is read and discarded after the server has closed its side. Closing a socket
+    /// with unread input resets the connection, which can destroy the last response before the peer
+    /// reads it.
     pub linger: Duration,
 }
 

@@ -1,14 +1,15 @@
-//! A session that goes on elsewhere: bytes both ways between its client and there, to the end of both.
+//! Relays the bytes of a proxied session between the client and the backend.
 //!
-//! - Neither direction waits for the other. Each holds one piece, and reads no more before that has left.
-//! - An end of the client, or of the program, is told there, and what still comes from there is brought to the client.
-//! - While nothing comes, no memory is held for it.
-//!
-//! Must not: know what the bytes mean.
+//! - Neither direction waits for the other. Each buffers one chunk, and reads again only after that
+//!   chunk has been sent.
+//! - End of input from the client, or a shutdown, half-closes the backend connection. The backend's
+//!   remaining output still reaches the client.
+//! - An idle relay holds no buffers.
+//! - The relay never interprets the bytes.
 
 use crate::Error;
 use crate::driver::{READ_COMMAND_BYTES, Traffic};
-use crate::protocol::{Duplex, Elsewhere, Parted, Parting};
+use crate::protocol::{Duplex, ProxyEnd, ProxyObserver, ProxyTarget};
 use crate::stream::Stream;
 use crate::thread::{BULK_BYTES, Core, Timer};
 use bytes::{Buf, Bytes, BytesMut};
@@ -20,93 +21,93 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWrite};
 
-/// Bytes that are asked for from elsewhere at a time, unless they come in masses.
+/// The size of a read from the backend, except during a bulk transfer.
 const READ_BYTES: usize = 16 * 1024;
 
 pub(crate) struct Relay<'a> {
     client: &'a mut Stream,
-    there: Box<dyn Duplex>,
-    parting: Box<dyn Parting>,
+    backend: Box<dyn Duplex>,
+    observer: Box<dyn ProxyObserver>,
     core: Rc<Core>,
     pub(crate) traffic: Traffic,
-    /// From the client.
+    /// Bytes from the client that the backend has not accepted yet.
     up: BytesMut,
-    /// Not all that was given to the connection has left it.
+    /// Bytes have been written to the backend, but not flushed.
     up_unflushed: bool,
-    /// Bytes of the client come in masses.
-    up_masses: bool,
-    upwards: Upwards,
-    /// To the client.
+    /// The client is sending bulk data, so reads are large.
+    up_bulk: bool,
+    upstream: Upstream,
+    /// Bytes that await sending to the client.
     down: VecDeque<Bytes>,
-    /// As `up_unflushed`.
+    /// A send to the client is incomplete.
     down_unflushed: bool,
-    down_masses: bool,
+    down_bulk: bool,
     ended: Option<Ended>,
-    /// The program stops.
+    /// The server is shutting down.
     stopping: bool,
 }
 
-/// How the bytes of the client stand.
+/// The state of the direction from the client to the backend.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Upwards {
-    /// They are read.
+enum Upstream {
+    /// The client's input is being read.
     Open,
-    /// No more are read; it is still to be said there.
+    /// Reading has stopped, and the backend connection has yet to be half-closed.
     Ending,
-    /// It was said.
+    /// The backend connection is half-closed.
     Ended,
-    /// Nothing is taken there any more.
+    /// A write to the backend has failed.
     Lost,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Ended {
-    InOrder,
+    Normally,
     Lost,
 }
 
 impl<'a> Relay<'a> {
-    /// `input`: what was read of the client already; `output`: what it is told first.
+    /// `input` holds bytes already read from the client, and `output` is sent to the client first.
     pub(crate) fn new(
         client: &'a mut Stream,
-        elsewhere: Elsewhere,
+        proxy_target: ProxyTarget,
         input: BytesMut,
         output: VecDeque<Bytes>,
     ) -> Relay<'a> {
-        let Elsewhere { stream, parting } = elsewhere;
+        let ProxyTarget { stream, observer } = proxy_target;
         let down_unflushed = !output.is_empty();
         let traffic = Traffic { sent_bytes: bytes_of(&output), ..Traffic::default() };
         Relay {
             client,
-            there: stream,
-            parting,
+            backend: stream,
+            observer,
             core: Core::current(),
             traffic,
             up: input,
             up_unflushed: false,
-            up_masses: false,
-            upwards: Upwards::Open,
+            up_bulk: false,
+            upstream: Upstream::Open,
             down: output,
             down_unflushed,
-            down_masses: false,
+            down_bulk: false,
             ended: None,
             stopping: false,
         }
     }
 
-    /// Carries bytes until nothing more comes from elsewhere and the client has all of it.
+    /// Relays until the backend's output has ended and has been sent to the client.
     ///
     /// # Errors
-    /// When the client has gone, or takes nothing for so long.
+    /// If a send to the client fails, or makes no progress within `write_timeout`.
     pub(crate) async fn run(&mut self, timer: &mut Timer, write_timeout: Duration) -> Result<(), Error> {
         if self.down_unflushed {
             timer.set(Some(write_timeout));
         }
         poll_fn(|context| {
             if !self.stopping && self.core.is_stopping() {
-                // Every task of the thread is polled when the program stops.
+                // No waker is needed, because shutdown polls every task of the thread.
                 self.stopping = true;
-                self.end_upwards();
+                self.end_upstream();
             }
             self.poll_up(context)?;
             let before = self.traffic.sent_bytes;
@@ -116,8 +117,8 @@ impl<'a> Relay<'a> {
             }
             match polled {
                 Poll::Pending if !self.down_unflushed => timer.set(None),
-                Poll::Pending if pin!(timer.come()).poll(context).is_ready() => {
-                    return Poll::Ready(Err(Error::TooSlow("sending")));
+                Poll::Pending if pin!(timer.expired()).poll(context).is_ready() => {
+                    return Poll::Ready(Err(Error::Timeout("sending")));
                 }
                 _ => {}
             }
@@ -126,37 +127,37 @@ impl<'a> Relay<'a> {
         .await
     }
 
-    /// What is to be said behind all that was told.
-    pub(crate) fn words(&self) -> Option<Bytes> {
+    /// Returns the response to append after the backend's output, if there is one.
+    pub(crate) fn final_response(&self) -> Option<Bytes> {
         match self.ended? {
-            Ended::Lost => self.parting.words(Parted::Lost),
-            Ended::InOrder if self.stopping => self.parting.words(Parted::Stopping),
-            Ended::InOrder => None,
+            Ended::Lost => self.observer.final_response(ProxyEnd::Lost),
+            Ended::Normally if self.stopping => self.observer.final_response(ProxyEnd::Stopping),
+            Ended::Normally => None,
         }
     }
 
-    /// The client may still send something.
-    pub(crate) fn may_go_on(&self) -> bool {
-        !self.stopping && matches!(self.upwards, Upwards::Open | Upwards::Lost)
+    /// Whether the client may still send input.
+    pub(crate) fn client_may_send(&self) -> bool {
+        !self.stopping && matches!(self.upstream, Upstream::Open | Upstream::Lost)
     }
 
-    fn end_upwards(&mut self) {
-        if self.upwards == Upwards::Open {
-            self.upwards = Upwards::Ending;
+    fn end_upstream(&mut self) {
+        if self.upstream == Upstream::Open {
+            self.upstream = Upstream::Ending;
         }
     }
 
-    /// From the client to there, as far as it goes now.
+    /// Relays from the client to the backend until either would block.
     fn poll_up(&mut self, context: &mut Context<'_>) -> Result<(), Error> {
         loop {
-            let there = Pin::new(&mut self.there);
+            let backend = Pin::new(&mut self.backend);
             if !self.up.is_empty() {
-                match there.poll_write(context, &self.up) {
+                match backend.poll_write(context, &self.up) {
                     Poll::Ready(Ok(count @ 1..)) => {
                         self.up.advance(count);
                         self.up_unflushed = true;
                     }
-                    Poll::Ready(_) => self.lose_upwards(),
+                    Poll::Ready(_) => self.lose_upstream(),
                     Poll::Pending => return Ok(()),
                 }
                 if self.up.is_empty() {
@@ -165,45 +166,47 @@ impl<'a> Relay<'a> {
                 continue;
             }
             if self.up_unflushed {
-                match there.poll_flush(context) {
+                match backend.poll_flush(context) {
                     Poll::Ready(Ok(())) => self.up_unflushed = false,
-                    Poll::Ready(Err(_)) => self.lose_upwards(),
+                    Poll::Ready(Err(_)) => self.lose_upstream(),
                     Poll::Pending => return Ok(()),
                 }
                 continue;
             }
-            match self.upwards {
-                Upwards::Open => {
-                    let want = if self.up_masses { BULK_BYTES } else { READ_COMMAND_BYTES };
+            match self.upstream {
+                Upstream::Open => {
+                    let want = if self.up_bulk { BULK_BYTES } else { READ_COMMAND_BYTES };
                     let filled = pin!(self.client.fill(&mut self.up, want)).poll(context);
                     match filled {
-                        Poll::Ready(Ok(0)) => self.end_upwards(),
+                        Poll::Ready(Ok(0)) => self.end_upstream(),
                         Poll::Ready(Ok(count)) => {
                             self.traffic.received_bytes += count as u64;
-                            self.up_masses = count >= READ_COMMAND_BYTES;
+                            self.up_bulk = count >= READ_COMMAND_BYTES;
                         }
-                        // What it has asked for is done all the same; who sends to it finds that it has gone.
-                        Poll::Ready(Err(_)) => self.end_upwards(),
+                        // The backend still executes the client's commands. The next send to the
+                        // client reports the error.
+                        Poll::Ready(Err(_)) => self.end_upstream(),
                         Poll::Pending => return Ok(()),
                     }
                 }
-                Upwards::Ending => match there.poll_shutdown(context) {
-                    Poll::Ready(Ok(())) => self.upwards = Upwards::Ended,
-                    Poll::Ready(Err(_)) => self.lose_upwards(),
+                Upstream::Ending => match backend.poll_shutdown(context) {
+                    Poll::Ready(Ok(())) => self.upstream = Upstream::Ended,
+                    Poll::Ready(Err(_)) => self.lose_upstream(),
                     Poll::Pending => return Ok(()),
                 },
-                Upwards::Ended | Upwards::Lost => return Ok(()),
+                Upstream::Ended | Upstream::Lost => return Ok(()),
             }
         }
     }
 
-    fn lose_upwards(&mut self) {
+    fn lose_upstream(&mut self) {
         self.up = BytesMut::new();
         self.up_unflushed = false;
-        self.upwards = Upwards::Lost;
+        self.upstream = Upstream::Lost;
     }
 
-    /// From there to the client; ready when nothing more comes and all has left.
+    /// Relays from the backend to the client. Ready once the backend's output has ended and is
+    /// sent.
     fn poll_down(&mut self, context: &mut Context<'_>) -> Result<Poll<()>, Error> {
         loop {
             if self.down_unflushed {
@@ -214,29 +217,30 @@ impl<'a> Relay<'a> {
                 self.down_unflushed = false;
             }
             if self.ended.is_some() {
-                // If it cannot be said at once, the end of the connection says it.
-                _ = Pin::new(&mut self.there).poll_shutdown(context);
+                // If the half-close cannot complete at once, dropping the connection has the same
+                // effect.
+                _ = Pin::new(&mut self.backend).poll_shutdown(context);
                 return Ok(Poll::Ready(()));
             }
-            let mut piece = BytesMut::with_capacity(if self.down_masses { BULK_BYTES } else { READ_BYTES });
-            match pin!(self.there.read_buf(&mut piece)).poll(context) {
-                Poll::Ready(Ok(0)) => self.ended = Some(Ended::InOrder),
+            let mut chunk = BytesMut::with_capacity(if self.down_bulk { BULK_BYTES } else { READ_BYTES });
+            match pin!(self.backend.read_buf(&mut chunk)).poll(context) {
+                Poll::Ready(Ok(0)) => self.ended = Some(Ended::Normally),
                 Poll::Ready(Ok(count)) => {
-                    self.down_masses = count >= READ_BYTES;
-                    self.parting.told(&piece);
+                    self.down_bulk = count >= READ_BYTES;
+                    self.observer.observe(&chunk);
                     self.traffic.sent_bytes += count as u64;
-                    self.down.push_back(piece.freeze());
+                    self.down.push_back(chunk.freeze());
                     self.down_unflushed = true;
                 }
                 Poll::Ready(Err(_)) => self.ended = Some(Ended::Lost),
-                // Who takes nothing, and has nothing to say, is not waited for.
-                Poll::Pending if self.upwards == Upwards::Lost => self.ended = Some(Ended::Lost),
+                // A backend that accepts no input and has no output counts as lost.
+                Poll::Pending if self.upstream == Upstream::Lost => self.ended = Some(Ended::Lost),
                 Poll::Pending => return Ok(Poll::Pending),
             }
         }
     }
 }
 
-fn bytes_of(pieces: &VecDeque<Bytes>) -> u64 {
-    pieces.iter().map(|piece| piece.len() as u64).sum()
+fn bytes_of(chunks: &VecDeque<Bytes>) -> u64 {
+    chunks.iter().map(|chunk| chunk.len() as u64).sum()
 }

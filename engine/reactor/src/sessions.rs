@@ -1,6 +1,6 @@
 //! The resources that all listeners of a node share.
 
-use crate::{Adopter, Gate, Limits, Listener, Protocol, Threads, serve};
+use crate::{ConnectionLimiter, Injector, Limits, Listener, Protocol, Threads, serve};
 use std::sync::Arc;
 use tokio::sync::watch;
 
@@ -10,7 +10,7 @@ pub struct Sessions {
     /// The threads that run sessions.
     pub threads: Arc<Threads>,
     /// Counts the sessions of all listeners.
-    pub gate: Gate,
+    pub limiter: ConnectionLimiter,
     /// The timeouts of proxied sessions. A listener carries its own.
     pub limits: Limits,
     /// Becomes true when the node stops.
@@ -18,23 +18,23 @@ pub struct Sessions {
 }
 
 impl Sessions {
-    /// [`serve`] with these resources.
+    /// Calls [`serve`] with these resources.
     pub fn serve<P: Protocol>(&self, protocol: P, listener: Listener) -> impl Future<Output = ()> + use<P> {
         serve(
             Arc::clone(&self.threads),
             Arc::new(protocol),
             listener,
-            self.gate.clone(),
+            self.limiter.clone(),
             self.stopping.clone(),
         )
     }
 
-    /// [`Adopter::new`] with these resources.
-    pub fn adopter<P: Protocol>(
+    /// Calls [`Injector::new`] with these resources.
+    pub fn injector<P: Protocol>(
         &self,
         protocol: P,
-    ) -> (Arc<Adopter<P>>, impl Future<Output = ()> + Send + use<P>) {
-        let (threads, gate) = (Arc::clone(&self.threads), self.gate.clone());
-        Adopter::new(threads, Arc::new(protocol), self.limits, gate, self.stopping.clone())
+    ) -> (Arc<Injector<P>>, impl Future<Output = ()> + Send + use<P>) {
+        let (threads, limiter) = (Arc::clone(&self.threads), self.limiter.clone());
+        Injector::new(threads, Arc::new(protocol), self.limits, limiter, self.stopping.clone())
     }
 }

@@ -1,4 +1,4 @@
-//! A connection, plain or under TLS, that holds no buffer of its own while it is idle.
+//! A plaintext or TLS connection that holds no buffer of its own while it is idle.
 
 use crate::thread::Socket;
 use bytes::{Buf, Bytes, BytesMut};
@@ -11,7 +11,7 @@ use tokio::io::{AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 
-/// How much is thrown away in one call.
+/// The size of a read whose data is discarded.
 const DISCARD_BYTES: usize = 16 * 1024;
 
 pub(crate) enum Stream {
@@ -20,8 +20,8 @@ pub(crate) enum Stream {
 }
 
 impl Stream {
-    /// Waits for bytes and appends up to about `want` of them; 0 at the end. May be dropped while it
-    /// waits. While nothing is there, `input` owns no memory unless it holds bytes.
+    /// Waits for data and appends up to about `want` bytes. Returns 0 at end of file. The future is
+    /// cancellation safe. An empty `input` holds no allocation during the wait.
     pub(crate) async fn fill(&mut self, input: &mut BytesMut, want: usize) -> io::Result<usize> {
         match self {
             Stream::Plain(socket) => socket.recv(input, want).await,
@@ -50,28 +50,29 @@ impl Stream {
         }
     }
 
-    /// Waits until all has left that was sent, and ends our direction: with a close_notify under TLS; on a plain
-    /// connection, whose closing says as much, only if it is to stay for a while.
-    pub(crate) async fn shutdown(&mut self, stays: bool) -> io::Result<()> {
+    /// Waits until all output is sent, and closes the sending side. TLS sends `close_notify`. A
+    /// plaintext connection is half-closed only if `linger` is set, because otherwise it is about
+    /// to be closed anyway.
+    pub(crate) async fn shutdown(&mut self, linger: bool) -> io::Result<()> {
         match self {
-            Stream::Plain(socket) if stays => socket.end().await,
-            Stream::Plain(socket) => socket.left().await,
+            Stream::Plain(socket) if linger => socket.end().await,
+            Stream::Plain(socket) => socket.flushed().await,
             Stream::Tls(tls) => tls.shutdown().await,
         }
     }
 
-    /// Reads and throws away what the peer still sends, until its end.
+    /// Discards input until end of file.
     pub(crate) async fn discard(&mut self) -> io::Result<()> {
         let socket = match self {
             Stream::Plain(socket) => socket,
             Stream::Tls(tls) => tls.get_mut().0,
         };
-        // A sink for each piece: nothing is held while the next one is waited for.
+        // Each read has its own buffer, so no memory is held during the wait.
         while socket.recv(&mut BytesMut::new(), DISCARD_BYTES).await? > 0 {}
         Ok(())
     }
 
-    /// Makes the handshake as the server on a plain connection.
+    /// Performs the server side of a TLS handshake on a plaintext connection.
     pub(crate) async fn secure(self, acceptor: &TlsAcceptor) -> io::Result<(Stream, Tls)> {
         let Stream::Plain(socket) = self else {
             return Err(io::Error::new(io::ErrorKind::InvalidInput, "TLS within TLS"));
@@ -91,7 +92,7 @@ impl Stream {
     }
 }
 
-/// TLS makes records of what it is given, so the pieces go in one after the other.
+/// Writes the chunks one by one. TLS copies them into records, so a vectored write gains nothing.
 async fn send_all<W: AsyncWrite + Unpin>(writer: &mut W, output: &mut VecDeque<Bytes>) -> io::Result<()> {
     while let Some(front) = output.front_mut() {
         let sent = writer.write(front).await?;

@@ -1,9 +1,10 @@
-//! Certificates: chosen by SNI, read from files, reloaded without a restart, made at the first start.
+//! Server certificates: loading, selection by SNI, reloading without a restart, and self-signed
+//! generation.
 //!
-//! All listeners share one configuration of TLS, so a client may resume at one what it began at another. What it
-//! needs for that lies with the client, in a ticket under keys that only this process has; here nothing is kept of
-//! a session. A new certificate leaves tickets valid: they speak for a handshake that was made, under a name that
-//! is asked for again.
+//! All listeners share one TLS configuration, so a client can resume a session on any of them.
+//! Resumption is stateless: the client holds a ticket, encrypted under keys that only this process
+//! has. A certificate change leaves tickets valid, because a ticket attests to a completed
+//! handshake for the same server name.
 
 use crate::Error;
 use arc_swap::ArcSwap;
@@ -25,21 +26,23 @@ use std::sync::Arc;
 use std::time::SystemTime;
 use tokio_rustls::TlsAcceptor;
 
-/// Sessions kept of clients that know no tickets (TLS 1.2 alone); past it the oldest goes.
+/// The size of the session cache for TLS 1.2 clients without ticket support. The oldest entry is
+/// evicted.
 const SESSIONS_MAX: usize = 1024;
 
-/// A certificate chain and its key, as PEM files, and the names it is for.
+/// The PEM files of a certificate chain and its key, and the server names that select them.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CertificateFiles {
-    /// The chain, the server's own certificate first.
+    /// The file of the chain, which begins with the server's certificate.
     pub chain: PathBuf,
-    /// The private key.
+    /// The file of the private key.
     pub key: PathBuf,
-    /// The names it serves (`mail.example.org`, `*.example.org`); empty for the one that serves all others.
+    /// The SNI names (`mail.example.org`, `*.example.org`). May be empty for the default
+    /// certificate.
     pub names: Vec<String>,
 }
 
-/// The certificates in use, and the configuration of TLS that serves them.
+/// The current certificates, and the TLS configuration that serves them.
 #[derive(Debug)]
 pub struct Certificates {
     files: Vec<CertificateFiles>,
@@ -55,14 +58,21 @@ struct Loaded {
 }
 
 impl Certificates {
-    /// Reads all files; at least one certificate is needed, the first serves names not found.
+    /// Loads the certificates. The first one is the default for names that no certificate lists.
+    ///
+    /// # Errors
+    /// [`Error::Certificate`] if `files` is empty, a file is unreadable or invalid, or a key does
+    /// not match its certificate. [`Error::Tls`] if the ticket keys cannot be generated.
     pub fn load(files: Vec<CertificateFiles>) -> Result<Arc<Certificates>, Error> {
         let current = Arc::new(ArcSwap::from_pointee(read_all(&files)?));
         let config = Arc::new(config(Resolver(Arc::clone(&current)))?);
         Ok(Arc::new(Certificates { files, current, config }))
     }
 
-    /// Reads the files again if one of them changed; on an error the ones in use stay. True if changed.
+    /// Reloads all files if the modification time of one has changed, and returns whether it did.
+    ///
+    /// # Errors
+    /// [`Error::Certificate`] as in [`Certificates::load`]. The previous certificates stay in use.
     pub fn reload(&self) -> Result<bool, Error> {
         if modified(&self.files) == self.current.load().changed {
             return Ok(false);
@@ -71,7 +81,8 @@ impl Certificates {
         Ok(true)
     }
 
-    /// What listeners use; certificates are looked up anew for each handshake.
+    /// Returns an acceptor for a listener. Each handshake uses the certificates that are current at
+    /// that time.
     pub fn acceptor(&self) -> TlsAcceptor {
         TlsAcceptor::from(Arc::clone(&self.config))
     }
@@ -82,9 +93,9 @@ fn config(certificates: Resolver) -> Result<ServerConfig, Error> {
     let mut config = ServerConfig::builder()
         .with_client_cert_verifier(verifier)
         .with_cert_resolver(Arc::new(certificates));
-    // What comes with the first flight can be sent again by anybody.
+    // Early data is disabled because it can be replayed (RFC 8446 §8).
     config.max_early_data_size = 0;
-    // Keys are changed every six hours, and those before them still taken.
+    // The ticket key is rotated every six hours, and the previous key is still accepted.
     config.ticketer = Ticketer::new()?;
     config.send_tls13_tickets = 1;
     config.session_storage = ServerSessionMemoryCache::new(SESSIONS_MAX);
@@ -115,18 +126,43 @@ fn read_all(files: &[CertificateFiles]) -> Result<Loaded, Error> {
     let changed = modified(files);
     let mut by_name = HashMap::new();
     let mut fallback = None;
+    let mut expiries = Vec::new();
     for file in files {
         let key = Arc::new(read(file)?);
         for name in &file.names {
             by_name.insert(name.to_ascii_lowercase(), Arc::clone(&key));
         }
+        expiries.extend(key.cert.first().and_then(|leaf| not_after(leaf)).map(|time| (&file.chain, time)));
         fallback.get_or_insert(key);
     }
     let fallback = fallback.ok_or_else(|| Error::Certificate {
         path: PathBuf::new(),
         reason: "no certificate is configured".to_owned(),
     })?;
+    // The gauges change only when all files are valid, so they describe the certificates in use.
+    for (path, time) in expiries {
+        let labels = [("certificate", path.display().to_string())];
+        metrics::gauge!("estafette_tls_certificate_expiry_timestamp_seconds", &labels).set(time as f64);
+    }
     Ok(Loaded { by_name, fallback, changed })
+}
+
+/// Returns the end of a DER certificate's validity as Unix time in seconds (RFC 5280 §4.1.2.5).
+fn not_after(certificate: &[u8]) -> Option<i64> {
+    /// The tag of the optional first field of `TBSCertificate`.
+    const VERSION_TAG: u8 = 0xa0;
+    let fields = |der: &[u8]| yasna::parse_der(der, |der| der.collect_sequence_of(|der| der.read_der())).ok();
+    let signed = fields(fields(certificate)?.first()?)?;
+    // The serial number, the signature algorithm and the issuer precede the validity.
+    let validity = signed.iter().skip_while(|field| field.first() == Some(&VERSION_TAG)).nth(3)?;
+    let time = fields(validity)?.pop()?;
+    yasna::parse_der(&time, |der| der.read_utctime())
+        .map(|time| time.datetime().unix_timestamp())
+        .or_else(|_| {
+            yasna::parse_der(&time, |der| der.read_generalized_time())
+                .map(|time| time.datetime().unix_timestamp())
+        })
+        .ok()
 }
 
 fn read(files: &CertificateFiles) -> Result<CertifiedKey, Error> {
@@ -135,7 +171,7 @@ fn read(files: &CertificateFiles) -> Result<CertifiedKey, Error> {
         .and_then(Iterator::collect::<Result<Vec<_>, _>>)
         .map_err(|e| bad(&files.chain, e.to_string()))?;
     if chain.is_empty() {
-        return Err(bad(&files.chain, "it holds no certificate".to_owned()));
+        return Err(bad(&files.chain, "the file contains no PEM certificate".to_owned()));
     }
     let key = PrivateKeyDer::from_pem_file(&files.key).map_err(|e| bad(&files.key, e.to_string()))?;
     let signer =
@@ -147,8 +183,11 @@ fn read(files: &CertificateFiles) -> Result<CertifiedKey, Error> {
     }
 }
 
-/// Makes an authority and a certificate signed by it, in `folder`, unless they are there. Returns
-/// the certificate's files and the path of the authority's certificate, which clients may trust.
+/// Generates a private CA and a server certificate for `names` in `folder`, unless the files exist.
+/// Returns the server's files and the path of the CA certificate, which clients can trust.
+///
+/// # Errors
+/// [`Error::Certificate`] if the certificates cannot be generated or written.
 pub fn self_signed(folder: &Path, names: &[String]) -> Result<(CertificateFiles, PathBuf), Error> {
     let files =
         CertificateFiles { chain: folder.join("cert.pem"), key: folder.join("key.pem"), names: Vec::new() };
@@ -171,7 +210,7 @@ fn make(names: &[String]) -> Result<(String, String, String), rcgen::Error> {
     let years = rcgen::date_time_ymd(2060, 1, 1);
     let ca_key = KeyPair::generate()?;
     let mut ca = CertificateParams::new(Vec::<String>::new())?;
-    ca.distinguished_name.push(DnType::CommonName, "Estafette self-made authority");
+    ca.distinguished_name.push(DnType::CommonName, "Estafette self-signed CA");
     ca.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
     ca.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
     ca.not_after = years;
@@ -194,4 +233,21 @@ fn write_file(path: &Path, text: &str, secret: bool) -> std::io::Result<()> {
     let mut file = fs::OpenOptions::new().write(true).create(true).truncate(true).mode(mode).open(path)?;
     file.write_all(text.as_bytes())?;
     file.sync_all()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Dates before 2050 are encoded as `UTCTime`, and later ones as `GeneralizedTime`.
+    #[test]
+    fn the_expiry_is_read_in_both_time_formats() {
+        for (year, expected) in [(2030, 1_893_456_000), (2060, 2_840_140_800)] {
+            let mut params = CertificateParams::new(vec!["mail.example.org".to_owned()]).unwrap();
+            params.not_after = rcgen::date_time_ymd(year, 1, 1);
+            let certificate = params.self_signed(&KeyPair::generate().unwrap()).unwrap();
+            assert_eq!(not_after(certificate.der()), Some(expected));
+        }
+        assert_eq!(not_after(b"not a certificate"), None);
+    }
 }

@@ -1,12 +1,13 @@
-//! The driver keeps the promises of `estafette_machine`, shown with a machine that echoes lines.
+//! Tests the driver against the contract of `estafette_machine`, with a state machine that echoes
+//! lines.
 #![allow(missing_docs, clippy::unwrap_used, clippy::expect_used, clippy::panic, clippy::indexing_slicing)]
 
 use bytes::{Bytes, BytesMut};
 use estafette_machine::{Action, Actions, Machine, Now, Tls};
 use estafette_proxy::Addresses;
 use estafette_reactor::{
-    Gate, GateLimits, Io, Limits, Listener, Peer, Protocol, Refusal, Service, Threads, Wanted, bind, serve,
-    tls,
+    ConnectionLimiter, ConnectionLimits, Io, IoPreference, Limits, Listener, Peer, Protocol, Refusal,
+    Service, Threads, bind, serve, tls,
 };
 use estafette_types::{Network, Networks};
 use std::pin::Pin;
@@ -17,11 +18,11 @@ use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncReadExt, AsyncWrite, AsyncWrite
 use tokio::net::TcpStream;
 use tokio::sync::watch;
 
-/// How long a client may be silent: longer than any test takes under a sanitizer on a busy machine.
-const PATIENCE: Duration = Duration::from_secs(60);
+/// The idle timeout, which exceeds the duration of any test under a sanitizer on a busy machine.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// `ask X` is answered by the service after a while; `tls` starts TLS; `idle` watches; `hurry` ends the patience;
-/// else echo.
+/// Echoes lines, except for commands: `ask X` makes a slow backend request, `tls` starts TLS,
+/// `idle` watches for a change, and `hurry` shortens the idle timeout.
 struct Echo {
     peer: Peer,
     asking: bool,
@@ -33,14 +34,14 @@ fn say(out: &mut Actions<String>, text: &str) {
 }
 
 impl Machine for Echo {
-    type Ask = String;
-    type Answer = String;
+    type Request = String;
+    type Response = String;
     fn opened(&mut self, _: Now, out: &mut Actions<String>) {
         say(out, "hello");
-        out.push(Action::Arm(PATIENCE));
+        out.push(Action::Arm(IDLE_TIMEOUT));
     }
     fn received(&mut self, _: Now, input: &mut BytesMut, out: &mut Actions<String>) {
-        assert!(!self.asking, "no input while a question is open");
+        assert!(!self.asking, "no input during a backend request");
         while let Some(end) = input.iter().position(|b| *b == b'\n') {
             let line = String::from_utf8(input.split_to(end + 1).to_vec()).unwrap();
             match line.trim() {
@@ -52,7 +53,7 @@ impl Machine for Echo {
                 "idle" => self.watching = true,
                 "hurry" => out.push(Action::Arm(Duration::from_millis(400))),
                 "who" => say(out, &format!("{} at {}", self.peer.remote, self.peer.local)),
-                "much" => (0..64).for_each(|piece| out.push(Action::Send(Bytes::from(vec![piece; 100_000])))),
+                "much" => (0..64).for_each(|chunk| out.push(Action::Send(Bytes::from(vec![chunk; 100_000])))),
                 "panic" => panic!("as it was told"),
                 "bye" => {
                     say(out, "bye");
@@ -61,7 +62,7 @@ impl Machine for Echo {
                 line => match line.strip_prefix("ask ") {
                     Some(question) => {
                         self.asking = true;
-                        out.push(Action::Ask(question.to_owned()));
+                        out.push(Action::Request(question.to_owned()));
                         return;
                     }
                     None => say(out, line),
@@ -69,7 +70,7 @@ impl Machine for Echo {
             }
         }
     }
-    fn answered(&mut self, _: Now, answer: String, out: &mut Actions<String>) {
+    fn responded(&mut self, _: Now, answer: String, out: &mut Actions<String>) {
         self.asking = false;
         say(out, &answer);
     }
@@ -106,11 +107,11 @@ impl Machine for Echo {
 
 struct Answers;
 impl Service<Echo> for Answers {
-    const QUESTIONS: &'static [&'static str] = &["any"];
-    fn question(_: &String) -> usize {
+    const REQUEST_KINDS: &'static [&'static str] = &["any"];
+    fn request_kind(_: &String) -> usize {
         0
     }
-    async fn answer(&mut self, ask: String) -> String {
+    async fn handle(&mut self, ask: String) -> String {
         let pause = if ask == "never" { Duration::MAX } else { Duration::from_millis(20) };
         tokio::time::sleep(pause).await;
         format!("answer to {ask}")
@@ -142,11 +143,11 @@ struct Server {
     _folder: tempfile::TempDir,
 }
 
-/// What differs between the servers of the tests.
+/// The options of a test server.
 struct Setup {
     sessions: usize,
-    /// Of one thread.
-    places: u32,
+    /// The connection slots per thread.
+    slots: u32,
     threads: usize,
     proxy_from: Networks,
     implicit_tls: bool,
@@ -155,9 +156,9 @@ struct Setup {
 
 impl Default for Setup {
     fn default() -> Setup {
-        let (sessions, places, threads) = (100, 1000, 2);
+        let (sessions, slots, threads) = (100, 1000, 2);
         let (proxy_from, limits) = (Networks::default(), Limits::default());
-        Setup { sessions, places, threads, proxy_from, implicit_tls: false, limits }
+        Setup { sessions, slots, threads, proxy_from, implicit_tls: false, limits }
     }
 }
 
@@ -166,12 +167,12 @@ async fn server(io: Io, sessions: usize) -> Server {
 }
 
 async fn server_with(io: Io, setup: Setup) -> Server {
-    let Setup { sessions, places, threads, proxy_from, implicit_tls, limits } = setup;
+    let Setup { sessions, slots, threads, proxy_from, implicit_tls, limits } = setup;
     let folder = tempfile::tempdir().unwrap();
     let (files, _) =
         tls::self_signed(folder.path(), &["localhost".to_owned(), "127.0.0.1".to_owned()]).unwrap();
     let certificates = tls::Certificates::load(vec![files]).unwrap();
-    let threads = Arc::new(Threads::start(threads, io, places, &tokio::runtime::Handle::current()).unwrap());
+    let threads = Arc::new(Threads::start(threads, io, slots, &tokio::runtime::Handle::current()).unwrap());
     let sockets = bind("127.0.0.1:0".parse().unwrap(), threads.count(), limits.write_timeout).unwrap();
     let address = sockets[0].local_addr().unwrap();
     let listener = Listener {
@@ -181,9 +182,9 @@ async fn server_with(io: Io, setup: Setup) -> Server {
         limits,
         proxy_from: Arc::new(proxy_from),
     };
-    let gate = Gate::new(GateLimits { sessions, sessions_per_address: 100 });
+    let limiter = ConnectionLimiter::new(ConnectionLimits { sessions, sessions_per_address: 100 });
     let (stop, stopping) = watch::channel(false);
-    let task = tokio::spawn(serve(threads, Arc::new(EchoProtocol), listener, gate, stopping));
+    let task = tokio::spawn(serve(threads, Arc::new(EchoProtocol), listener, limiter, stopping));
     Server { address, stop, task, _folder: folder }
 }
 
@@ -212,7 +213,7 @@ async fn a_session_that_panics_ends_alone(io: Io) {
     }
 }
 
-async fn lines_questions_and_closing_keep_their_order(io: Io) {
+async fn lines_requests_and_close_keep_their_order(io: Io) {
     let server = server(io, 10).await;
     let got = exchange(server.address, b"a\nask 1\nb\nask 2\nc\nbye\nnever\n").await;
     assert_eq!(got, "hello\na\nanswer to 1\nb\nanswer to 2\nc\nbye\n");
@@ -224,9 +225,9 @@ async fn a_silent_client_is_timed_out_and_a_long_line_is_cut(io: Io) {
     assert_eq!(exchange(server.address, &[b'x'; 5000]).await, "hello\ntoo long\n");
 }
 
-/// Closing with bytes unread resets the connection, and the last answer could be lost.
-async fn who_sends_on_after_the_end_still_reads_the_last_answer(io: Io) {
-    let limits = Limits { linger: PATIENCE, ..Limits::default() };
+/// Closing a socket with unread input resets the connection, which could destroy the last response.
+async fn the_last_response_survives_input_after_close(io: Io) {
+    let limits = Limits { linger: IDLE_TIMEOUT, ..Limits::default() };
     let server = server_with(io, Setup { limits, ..Setup::default() }).await;
     let mut client = TcpStream::connect(server.address).await.unwrap();
     client.write_all(b"bye\n").await.unwrap();
@@ -244,7 +245,7 @@ async fn a_watching_session_is_notified(io: Io) {
     assert_eq!(exchange(server.address, b"hurry\nidle\n").await, "hello\nnews\nlate\n");
 }
 
-async fn a_half_closed_client_gets_its_answers(io: Io) {
+async fn a_half_closed_client_gets_its_responses(io: Io) {
     let server = server(io, 10).await;
     let mut client = TcpStream::connect(server.address).await.unwrap();
     client.write_all(b"ask 1\n").await.unwrap();
@@ -263,7 +264,7 @@ fn connector(server: &Server) -> tokio_rustls::TlsConnector {
     tokio_rustls::TlsConnector::from(Arc::new(config))
 }
 
-async fn what_was_sent_before_tls_is_forgotten(io: Io) {
+async fn plaintext_pipelined_after_starttls_is_discarded(io: Io) {
     let server = server(io, 10).await;
     let tcp = TcpStream::connect(server.address).await.unwrap();
     let mut reader = BufReader::new(tcp);
@@ -281,12 +282,12 @@ async fn what_was_sent_before_tls_is_forgotten(io: Io) {
     assert_eq!(text, "TLSv1.3\ninside\nbye\n");
 }
 
-async fn the_gate_refuses_and_shutdown_is_told(io: Io) {
+async fn the_limiter_rejects_and_sessions_are_notified_of_shutdown(io: Io) {
     let server = server(io, 1).await;
     let mut first = TcpStream::connect(server.address).await.unwrap();
     let mut hello = [0; 6];
     first.read_exact(&mut hello).await.unwrap();
-    assert_eq!(exchange(server.address, b"").await, "refused full\n");
+    assert_eq!(exchange(server.address, b"").await, "refused session_limit\n");
     server.stop.send(true).unwrap();
     let mut text = String::new();
     first.read_to_string(&mut text).await.unwrap();
@@ -294,7 +295,7 @@ async fn the_gate_refuses_and_shutdown_is_told(io: Io) {
     server.task.await.unwrap();
 }
 
-/// Partly sent answers go on where they stopped, in order, large ones and many small ones.
+/// Partial sends resume at the right offset and in order, for large and for many small responses.
 async fn a_client_that_reads_late_gets_everything(io: Io) {
     let server = server(io, 10).await;
     let mut client = TcpStream::connect(server.address).await.unwrap();
@@ -303,7 +304,7 @@ async fn a_client_that_reads_late_gets_everything(io: Io) {
     let mut got = Vec::new();
     client.read_to_end(&mut got).await.unwrap();
     let mut want = b"hello\n".to_vec();
-    let much: Vec<u8> = (0..64).flat_map(|piece| vec![piece; 100_000]).collect();
+    let much: Vec<u8> = (0..64).flat_map(|chunk| vec![chunk; 100_000]).collect();
     want.extend_from_slice(&much);
     want.extend_from_slice(b"and more\n");
     want.extend_from_slice(&much);
@@ -311,7 +312,7 @@ async fn a_client_that_reads_late_gets_everything(io: Io) {
     assert!(got == want, "{} of {} bytes", got.len(), want.len());
 }
 
-async fn many_answers_that_nobody_reads_wait_for_the_client(io: Io) {
+async fn unread_responses_apply_backpressure(io: Io) {
     let server = server(io, 10).await;
     let client = TcpStream::connect(server.address).await.unwrap();
     let line = [b'x'; 99];
@@ -341,7 +342,7 @@ fn header() -> Vec<u8> {
     estafette_proxy::header(Some(&Addresses { source, destination }))
 }
 
-/// Puts a header in front of the first bytes that are written, in one segment with them.
+/// Prepends a PROXY protocol header to the first write, in the same TCP segment.
 struct Headed {
     tcp: TcpStream,
     header: Vec<u8>,
@@ -389,17 +390,17 @@ async fn tls_may_follow_the_header_of_a_balancer_in_one_segment(io: Io) {
     assert_eq!(text, "TLSv1.3\nhello\n192.0.2.7:1234 at 198.51.100.1:143\nbye\n");
 }
 
-async fn who_waits_for_a_header_does_not_hold_up_the_end(io: Io) {
+async fn a_pending_proxy_header_does_not_delay_shutdown(io: Io) {
     let server = server_with(io, Setup { proxy_from: loopback(), ..Setup::default() }).await;
     let mut client = TcpStream::connect(server.address).await.unwrap();
     client.write_all(&header()[..5]).await.unwrap();
     tokio::time::sleep(Duration::from_millis(100)).await;
     server.stop.send(true).unwrap();
-    // Long before the limits of the header and of the drain.
+    // This timeout is far shorter than the header and drain timeouts.
     tokio::time::timeout(Duration::from_secs(5), server.task).await.unwrap().unwrap();
 }
 
-/// The state of the server's side of a connection, as the kernel tells it; none when there is none.
+/// Returns the kernel's TCP state of the server side of a connection, if it exists.
 fn tcp_state(server: std::net::SocketAddr, client: std::net::SocketAddr) -> Option<u8> {
     let table = std::fs::read_to_string("/proc/net/tcp").unwrap();
     let ends = [format!(":{:04X}", server.port()), format!(":{:04X}", client.port())];
@@ -410,7 +411,7 @@ fn tcp_state(server: std::net::SocketAddr, client: std::net::SocketAddr) -> Opti
     })
 }
 
-/// Bytes that the kernel takes from their place must not hold the connection, nor its place.
+/// A pending zero-copy send must keep neither the connection open nor its slot occupied.
 async fn a_peer_that_stays_and_never_reads_is_closed(io: Io) {
     const ESTABLISHED: u8 = 1;
     let limits = Limits { write_timeout: Duration::from_millis(300), ..Limits::default() };
@@ -431,15 +432,16 @@ async fn a_peer_that_stays_and_never_reads_is_closed(io: Io) {
         tokio::time::sleep(Duration::from_millis(50)).await;
     }
     assert_eq!(exchange(server.address, b"bye\n").await, "hello\nbye\n");
-    // Only now the kernel has done with what was sent, or it would keep that for longer than the threads live.
+    // Closing the client makes the kernel release the buffers, which would otherwise outlive the
+    // threads.
     drop(client);
     server.stop.send(true).unwrap();
     server.task.await.unwrap();
 }
 
-/// More connections than places: they wait in the queue of the listener, and none is lost.
-async fn connections_wait_for_a_place(io: Io) {
-    let server = server_with(io, Setup { places: 5, threads: 1, ..Setup::default() }).await;
+/// Connections beyond the number of slots wait in the listen backlog, and none is lost.
+async fn connections_wait_for_a_free_slot(io: Io) {
+    let server = server_with(io, Setup { slots: 5, threads: 1, ..Setup::default() }).await;
     let mut clients = Vec::new();
     for _ in 0..40 {
         clients.push(TcpStream::connect(server.address).await.unwrap());
@@ -452,16 +454,16 @@ async fn connections_wait_for_a_place(io: Io) {
     }
 }
 
-/// While a question is open nothing more is read than what is bounded, and the peer has to wait.
-async fn a_peer_that_goes_on_waits_while_a_question_is_open(io: Io) {
+/// During a backend request the driver reads a bounded amount, so the peer is blocked.
+async fn input_is_bounded_during_a_backend_request(io: Io) {
     const MORE_THAN_ANY_SOCKET_HOLDS: usize = 64 << 20;
     let server = server(io, 10).await;
     let mut client = TcpStream::connect(server.address).await.unwrap();
     client.write_all(b"ask never\n").await.unwrap();
     let mut written = 0;
     let blocked = loop {
-        let piece = [b'x'; 64 * 1024];
-        match tokio::time::timeout(Duration::from_millis(500), client.write(&piece)).await {
+        let chunk = [b'x'; 64 * 1024];
+        match tokio::time::timeout(Duration::from_millis(500), client.write(&chunk)).await {
             Ok(count) => written += count.unwrap(),
             Err(_) => break true,
         }
@@ -472,8 +474,9 @@ async fn a_peer_that_goes_on_waits_while_a_question_is_open(io: Io) {
     assert!(blocked, "{written} bytes were taken");
 }
 
-/// The header may come byte by byte, and with commands behind it; without one, nobody is served.
-async fn a_balancer_says_who_is_there(io: Io) {
+/// The header may arrive byte by byte, or together with commands. A connection without it is
+/// closed.
+async fn the_proxy_header_supplies_the_client_address(io: Io) {
     let server = server_with(io, Setup { proxy_from: loopback(), ..Setup::default() }).await;
     let header = header();
     let want = "hello\n192.0.2.7:1234 at 198.51.100.1:143\nbye\n";
@@ -491,26 +494,26 @@ async fn a_balancer_says_who_is_there(io: Io) {
     let mut client = TcpStream::connect(server.address).await.unwrap();
     client.write_all(b"who are you to ask?\n").await.unwrap();
     let mut rest = Vec::new();
-    // The end, or a reset since the line was not read.
+    // The result is end of file, or a reset because the line was not read.
     let _ = client.read_to_end(&mut rest).await;
     assert!(rest.is_empty());
 }
 
 on_both!(
     tls_may_follow_the_header_of_a_balancer_in_one_segment,
-    who_waits_for_a_header_does_not_hold_up_the_end,
+    a_pending_proxy_header_does_not_delay_shutdown,
     a_peer_that_stays_and_never_reads_is_closed,
-    a_peer_that_goes_on_waits_while_a_question_is_open,
-    connections_wait_for_a_place,
-    a_balancer_says_who_is_there,
+    input_is_bounded_during_a_backend_request,
+    connections_wait_for_a_free_slot,
+    the_proxy_header_supplies_the_client_address,
     a_client_that_reads_late_gets_everything,
-    many_answers_that_nobody_reads_wait_for_the_client,
+    unread_responses_apply_backpressure,
     a_session_that_panics_ends_alone,
-    lines_questions_and_closing_keep_their_order,
+    lines_requests_and_close_keep_their_order,
     a_silent_client_is_timed_out_and_a_long_line_is_cut,
-    who_sends_on_after_the_end_still_reads_the_last_answer,
+    the_last_response_survives_input_after_close,
     a_watching_session_is_notified,
-    a_half_closed_client_gets_its_answers,
-    what_was_sent_before_tls_is_forgotten,
-    the_gate_refuses_and_shutdown_is_told,
+    a_half_closed_client_gets_its_responses,
+    plaintext_pipelined_after_starttls_is_discarded,
+    the_limiter_rejects_and_sessions_are_notified_of_shutdown,
 );

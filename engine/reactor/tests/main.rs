@@ -4,5 +4,5 @@
 mod both;
 
 mod echo;
-mod handed;
+mod proxy;
 mod resumption;

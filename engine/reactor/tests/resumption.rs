@@ -1,4 +1,4 @@
-//! Clients that come back resume their TLS sessions, at any listener, also after the certificate changed.
+//! Tests of TLS session resumption, across listeners and certificate changes.
 #![allow(missing_docs, clippy::unwrap_used, clippy::expect_used, clippy::panic, clippy::indexing_slicing)]
 
 use estafette_reactor::tls::{CertificateFiles, Certificates, self_signed};
@@ -17,14 +17,14 @@ use tokio_rustls::TlsAcceptor;
 const TLS12: &SupportedProtocolVersion = &rustls::version::TLS12;
 const TLS13: &SupportedProtocolVersion = &rustls::version::TLS13;
 
-/// Certificates of a folder, under two names.
+/// Generates and loads a certificate for two names.
 fn certificates(folder: &Path) -> (Arc<Certificates>, CertificateFiles) {
     let (files, _) =
         self_signed(folder, &["mail.example.org".to_owned(), "mx.example.org".to_owned()]).unwrap();
     (Certificates::load(vec![files.clone()]).unwrap(), files)
 }
 
-/// A client that trusts the authority of a folder and remembers its sessions.
+/// Returns a client that trusts the CA in `folder`, and caches its sessions.
 fn client(folder: &Path, version: &'static SupportedProtocolVersion) -> ClientConfig {
     let mut roots = RootCertStore::empty();
     roots.add(CertificateDer::from_pem_file(folder.join("ca.pem")).unwrap()).unwrap();
@@ -33,7 +33,7 @@ fn client(folder: &Path, version: &'static SupportedProtocolVersion) -> ClientCo
         .with_no_client_auth()
 }
 
-/// Carries bytes between the two until neither has more to say.
+/// Exchanges TLS records until neither side has more to send.
 fn carry(client: &mut ClientConnection, server: &mut ServerConnection) -> Result<(), rustls::Error> {
     loop {
         let mut bytes = Vec::new();
@@ -60,7 +60,7 @@ fn carry(client: &mut ClientConnection, server: &mut ServerConnection) -> Result
     }
 }
 
-/// One connection, with all that the server sends after the handshake.
+/// Completes one handshake, including the server's post-handshake messages.
 fn connect(
     config: &Arc<ClientConfig>,
     acceptor: &TlsAcceptor,
@@ -75,7 +75,7 @@ fn connect(
 }
 
 #[test]
-fn who_comes_back_resumes_at_any_listener() {
+fn a_session_resumes_on_any_listener() {
     for version in [TLS12, TLS13] {
         let folder = tempfile::tempdir().unwrap();
         let (certificates, _) = certificates(folder.path());
@@ -91,9 +91,9 @@ fn who_comes_back_resumes_at_any_listener() {
     }
 }
 
-/// Old clients of TLS 1.2.
+/// Old TLS 1.2 clients resume by session ID.
 #[test]
-fn who_knows_no_tickets_resumes_too() {
+fn a_client_without_tickets_resumes_by_session_id() {
     let folder = tempfile::tempdir().unwrap();
     let (certificates, _) = certificates(folder.path());
     let mut config = client(folder.path(), TLS12);

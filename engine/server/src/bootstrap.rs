@@ -1,10 +1,12 @@
-//! The first contents of an empty node, and the demonstration domain.
+//! Initializes the directory of a new node, and creates the demo domain.
+//!
+//! Both steps are idempotent, so the next start completes an interrupted one.
 
 use crate::config::Config;
 use crate::node::StartError;
 use estafette_api::Services;
 use estafette_directory::{
-    Administrator, Change, NewAccount, NewDomain, Plan, PlanFields, QuotaChoice, Reply, Role, Standing,
+    Administrator, Change, NewAccount, NewDomain, Plan, PlanFields, PlanSource, QuotaChoice, Reply, Role,
     password,
 };
 use estafette_types::{Domain, LocalPart, ShardId, Username};
@@ -14,30 +16,29 @@ use std::path::Path;
 
 /// The name of the first operator.
 const OPERATOR: &str = "admin";
-/// The demonstration domain (RFC 2606 §2).
+/// The demo domain, under a reserved top-level domain (RFC 2606 §2).
 const DEMO_DOMAIN: &str = "demo.test";
-/// The plan of the demonstration domain.
 const DEMO_PLAN: &str = "demonstration";
-/// What it keeps of itself, to be told again at the next start.
+/// The file in the data directory that keeps the demo credentials for later starts.
 const DEMO_FILE: &str = "demo.json";
 
-/// The first administrator, told once.
+/// The credentials of the first operator.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct FirstOperator {
     pub(crate) user: String,
     pub(crate) password: String,
 }
 
-/// The demonstration domain as it is told.
+/// The demo domain, as stored in [`DEMO_FILE`].
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Demo {
     pub(crate) domain: String,
     pub(crate) accounts: Vec<DemoAccount>,
-    /// The first administrator, when the demonstration was made with the node.
+    /// The first operator, if it was created during the same start as the demo domain.
     pub(crate) admin: Option<FirstOperator>,
 }
 
-/// An account of it.
+/// The credentials of a demo account.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct DemoAccount {
     pub(crate) username: String,
@@ -45,14 +46,9 @@ pub(crate) struct DemoAccount {
     pub(crate) password: String,
 }
 
-impl Demo {
-    pub(crate) fn described(&self) -> Demo {
-        self.clone()
-    }
-}
-
-/// Makes shards, plans and the first operator where there are none yet. `Some` when it was made now.
-pub(crate) async fn first_contents(
+/// Creates the shards, the built-in plans and the first operator if they are missing, and copies
+/// `smtp.recipient_delimiter` to the directory. Returns the operator if this call created it.
+pub(crate) async fn initialize(
     services: &Services,
     config: &Config,
 ) -> Result<Option<FirstOperator>, StartError> {
@@ -61,7 +57,7 @@ pub(crate) async fn first_contents(
         services.peers.system_change(Change::SetShards { shards }).await?;
     }
     let mut settings = services.peers.directory().read().settings().clone();
-    let separator = config.smtp.detail_separator.chars().next();
+    let separator = config.smtp.recipient_delimiter.chars().next();
     if settings.detail_separator != separator {
         settings.detail_separator = separator;
         services.peers.system_change(Change::SetSettings(settings)).await?;
@@ -84,18 +80,18 @@ pub(crate) async fn first_contents(
     Ok(Some(FirstOperator { user: OPERATOR.to_owned(), password: secret }))
 }
 
-/// Makes the demonstration domain with so many accounts, or adds what is missing.
+/// Creates the demo domain, or extends it, so that it has at least `accounts` accounts.
 pub(crate) async fn demo(
     services: &Services,
     data: &Path,
     accounts: usize,
-    made: Option<&FirstOperator>,
+    first_operator: Option<&FirstOperator>,
 ) -> Result<Demo, StartError> {
     let path = data.join(DEMO_FILE);
     let known: Option<Demo> = std::fs::read(&path).ok().and_then(|text| serde_json::from_slice(&text).ok());
     let mut demo = match known {
         Some(demo) => demo,
-        None => Demo { domain: DEMO_DOMAIN.to_owned(), accounts: Vec::new(), admin: made.cloned() },
+        None => Demo { domain: DEMO_DOMAIN.to_owned(), accounts: Vec::new(), admin: first_operator.cloned() },
     };
     let secret = match demo.accounts.first() {
         Some(account) => account.password.clone(),
@@ -114,7 +110,7 @@ async fn grow(services: &Services, demo: &mut Demo, accounts: usize, secret: &st
     let known = services.peers.directory().read().domain_named(&name).map(|domain| domain.id);
     let domain = match known {
         Some(domain) => domain,
-        None => make_domain(services, name, &hash).await?,
+        None => create_demo_domain(services, name, &hash).await?,
     };
     for number in demo.accounts.len() + 1..=accounts {
         let local = LocalPart::parse(&format!("user{number}"))?;
@@ -123,7 +119,7 @@ async fn grow(services: &Services, demo: &mut Demo, accounts: usize, secret: &st
         let username = match services.peers.system_change(Change::CreateAccount { domain, account }).await {
             Ok(Reply::Account { username, .. }) => username.to_string(),
             Ok(_) => continue,
-            // Made before, by a start that ended before it could write it down.
+            // An earlier start created the account, but ended before it wrote the demo file.
             Err(estafette_peers::Error::Refused(_)) => {
                 match services.peers.directory().read().login(&address) {
                     Some(login) => login.account.username.to_string(),
@@ -153,7 +149,7 @@ fn new_account(
     }
 }
 
-async fn make_domain(
+async fn create_demo_domain(
     services: &Services,
     name: Domain,
     hash: &password::PasswordHash,
@@ -171,7 +167,7 @@ async fn make_domain(
             };
             match services.peers.system_change(Change::CreatePlan(fields)).await? {
                 Reply::Plan(plan) => plan,
-                _ => return Err(StartError::Answer),
+                _ => return Err(StartError::UnexpectedReply),
             }
         }
     };
@@ -180,15 +176,15 @@ async fn make_domain(
     let domain = NewDomain {
         name,
         prefix: None,
-        standing: Standing::Plan(plan),
-        description: "for trying things out".to_owned(),
+        plan_source: PlanSource::Plan(plan),
+        description: "Demo domain".to_owned(),
         contact: None,
         default_quota_bytes: None,
         administrator,
     };
     match services.peers.system_change(Change::CreateDomain(domain)).await? {
         Reply::Domain { id, .. } => Ok(id),
-        _ => Err(StartError::Answer),
+        _ => Err(StartError::UnexpectedReply),
     }
 }
 

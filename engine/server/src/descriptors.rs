@@ -1,54 +1,55 @@
-//! Files and connections that the system lets the program have open, and who may have how many.
+//! Divides the limit on open files among the store, sessions and proxy streams.
 //!
-//! Invariant: sessions never take what the store needs. A store that cannot open its next file takes
-//! no more mail until a restart, so whoever opens many connections must not bring it there.
+//! Sessions never use the store's share. A store that fails to open a file accepts no mail until it
+//! is restarted, so a connection flood must not be able to cause that failure.
 
 use estafette_reactor::Io;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
-/// By how much the places of the threads exceed the sessions: the kernel divides connections by chance, and every
-/// listener waits for some.
+/// The extra connection slots of each io_uring thread. The kernel distributes connections unevenly,
+/// and every listener holds slots for its pending accepts.
 const SLACK: usize = 256;
 
-/// Files of the store that are open at most, when there is room for them.
+/// The maximum number of table files that the store keeps open.
 const STORE_FILES_MAX: u64 = 1024;
-/// Files of the store beside those that it counts, the API, the relay, logs, the runtime.
+/// The allowance for the store's other files, the API, the relay host, logs and the runtime.
 const OTHERS: u64 = 768;
-/// Direct descriptors that the kernel gives one ring at most; fewer if fewer files may be open.
+/// The kernel's limit on the direct descriptors of one ring. The limit on open files also applies.
 const DIRECT_MAX: u64 = 1 << 20;
-/// Files of a session that is handed from one node to another, on both of them together: each may be either.
+/// The descriptors of one proxied session on its proxy and its backend together. A node can have
+/// both roles.
 const STREAM_FILES: usize = 3;
-/// Such sessions of each direction at most.
+/// The maximum number of proxied sessions in each direction.
 const STREAMS_MAX: usize = 50_000;
-/// And at least, out of the files that nobody has counted.
+/// The number of proxied sessions that is always allowed, within the [`OTHERS`] allowance.
 const STREAMS_MIN: usize = 64;
-/// What is assumed when there is no limit.
+/// The limit that is assumed if the system has none.
 const UNLIMITED: u64 = 1 << 20;
 
-/// A division of the descriptors.
+/// The division of the file descriptors.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Descriptors {
-    /// For sessions.
+    /// The descriptors for sessions.
     pub(crate) sessions: usize,
-    /// For tables of the store.
+    /// The descriptors for the store's table files.
     pub(crate) store_files: i32,
-    /// Direct descriptors of one ring, which are counted apart from files.
+    /// The direct descriptors of one ring, which do not count as open files.
     direct: usize,
 }
 
-/// How many sessions there may be.
+/// The session limits that follow from the available descriptors.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Places {
-    /// On all threads together.
+pub(crate) struct SessionLimits {
+    /// The maximum number of sessions on all threads.
     pub(crate) sessions: usize,
-    /// Connections of one thread, where it has to be said beforehand.
+    /// The size of each io_uring thread's connection table; 0 for epoll.
     pub(crate) connections: u32,
-    /// Sessions that are handed to other nodes, and as many that come from them.
+    /// The maximum number of proxied sessions in each direction.
     pub(crate) streams: usize,
 }
 
 impl Descriptors {
-    /// Raises the limit to what the system allows, and divides it.
+    /// Raises the soft limit on open files to the hard limit, and divides it.
     pub(crate) fn of_system() -> Descriptors {
         let limit = getrlimit(Resource::Nofile);
         let raised = setrlimit(Resource::Nofile, Rlimit { current: limit.maximum, maximum: limit.maximum });
@@ -56,15 +57,16 @@ impl Descriptors {
         Descriptors::divide(current.unwrap_or(UNLIMITED))
     }
 
-    /// How many of the sessions that are wanted have places on so many threads. `joined`: there are other nodes.
-    pub(crate) fn places(self, io: Io, threads: usize, wanted: usize, joined: bool) -> Places {
+    /// Computes how many of the `wanted` sessions fit on `threads` threads. If `joined` is true,
+    /// the node is a cluster member and reserves descriptors for proxied sessions.
+    pub(crate) fn limits(self, io: Io, threads: usize, wanted: usize, joined: bool) -> SessionLimits {
         let for_streams = if joined { self.sessions / 4 } else { 0 };
         let (sessions, connections) = match io {
             Io::Epoll => (wanted.min(self.sessions - for_streams), 0),
             Io::Uring => {
                 let share = wanted.div_ceil(threads);
                 let each = self.direct.min(share.saturating_add(share / 4).saturating_add(SLACK));
-                // A tenth is kept for chance: a full thread lets connections wait.
+                // A tenth is left as headroom, because a full thread delays new connections.
                 (wanted.min((each - each / 10).saturating_mul(threads)), each)
             }
         };
@@ -72,12 +74,12 @@ impl Descriptors {
             Io::Epoll => self.sessions - sessions,
             Io::Uring => self.sessions,
         };
-        // A node that founds a cluster while it runs has few.
+        // A node that runs `cluster init` has reserved none, and gets the minimum.
         let streams = STREAMS_MAX.min(left / STREAM_FILES).max(STREAMS_MIN);
-        Places { sessions, connections: u32::try_from(connections).unwrap_or(u32::MAX), streams }
+        SessionLimits { sessions, connections: u32::try_from(connections).unwrap_or(u32::MAX), streams }
     }
 
-    /// Half of what there is stays with the store where it is little.
+    /// Under a low limit, half of the descriptors are withheld from sessions.
     fn divide(limit: u64) -> Descriptors {
         let kept = (STORE_FILES_MAX + OTHERS).min(limit / 2);
         let store_files = kept.saturating_sub(OTHERS).max(kept / 4);
@@ -107,26 +109,27 @@ mod tests {
     }
 
     #[test]
-    fn direct_descriptors_get_round_the_limit_of_files() {
-        let places = |io, limit, threads, wanted| {
-            let places = Descriptors::divide(limit).places(io, threads, wanted, false);
-            (places.sessions, places.connections)
+    fn direct_descriptors_bypass_the_open_file_limit() {
+        let limits = |io, limit, threads, wanted| {
+            let limits = Descriptors::divide(limit).limits(io, threads, wanted, false);
+            (limits.sessions, limits.connections)
         };
-        assert_eq!(places(Io::Epoll, 20_000, 2, 100_000), (18_208, 0));
-        assert_eq!(places(Io::Uring, 20_000, 2, 100_000), (36_000, 20_000));
-        assert_eq!(places(Io::Uring, 20_000, 3, 50_000), (50_000, 20_000));
-        assert_eq!(places(Io::Uring, 1 << 20, 2, 1_000), (1_000, 881));
+        assert_eq!(limits(Io::Epoll, 20_000, 2, 100_000), (18_208, 0));
+        assert_eq!(limits(Io::Uring, 20_000, 2, 100_000), (36_000, 20_000));
+        assert_eq!(limits(Io::Uring, 20_000, 3, 50_000), (50_000, 20_000));
+        assert_eq!(limits(Io::Uring, 1 << 20, 2, 1_000), (1_000, 881));
     }
 
     #[test]
-    fn sessions_of_a_cluster_leave_files_for_the_ways_between_nodes() {
-        let places = |io, limit, joined| {
-            let Places { sessions, streams, .. } = Descriptors::divide(limit).places(io, 2, 100_000, joined);
+    fn cluster_members_reserve_descriptors_for_proxy_streams() {
+        let limits = |io, limit, joined| {
+            let SessionLimits { sessions, streams, .. } =
+                Descriptors::divide(limit).limits(io, 2, 100_000, joined);
             (sessions, streams)
         };
-        assert_eq!(places(Io::Epoll, 20_000, false), (18_208, STREAMS_MIN));
-        assert_eq!(places(Io::Epoll, 20_000, true), (13_656, 1517));
-        assert_eq!(places(Io::Uring, 20_000, true), (36_000, 6069));
-        assert_eq!(places(Io::Epoll, 524_288, true), (100_000, STREAMS_MAX));
+        assert_eq!(limits(Io::Epoll, 20_000, false), (18_208, STREAMS_MIN));
+        assert_eq!(limits(Io::Epoll, 20_000, true), (13_656, 1517));
+        assert_eq!(limits(Io::Uring, 20_000, true), (36_000, 6069));
+        assert_eq!(limits(Io::Epoll, 524_288, true), (100_000, STREAMS_MAX));
     }
 }

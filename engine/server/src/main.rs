@@ -1,4 +1,7 @@
-//! The program `estafette`: a node of the mail engine, and its command line.
+//! The `estafette` program: the mail server and its command line.
+//!
+//! This crate only reads the settings, wires the service crates together, and implements the
+//! commands that need no running server.
 #![forbid(unsafe_code)]
 
 mod background;
@@ -7,13 +10,14 @@ mod commands;
 mod config;
 mod descriptors;
 mod listeners;
+mod logging;
 mod node;
 mod ready;
 mod services;
 mod shared_state;
 mod signals;
 
-/// Gives memory back to the system when sessions, caches or the store have done with it; RocksDB allocates by it too.
+/// jemalloc returns freed memory to the operating system. RocksDB uses it too.
 #[global_allocator]
 static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 

@@ -1,12 +1,12 @@
 //! The lifecycle of a node.
 //!
-//! Startup order: data folder, store, groups and services, initial contents, listeners, background tasks.
+//! Startup order: data directory, store, groups and services, initial contents, listeners, background tasks.
 //! Shutdown order: drain the sessions, wait for other nodes that are stopping too, transfer leadership,
 //! stop the groups, close the store.
 
-use crate::bootstrap::{self, Demo};
+use crate::bootstrap;
 use crate::config::{Config, ConfigError};
-use crate::descriptors::{Descriptors, Places};
+use crate::descriptors::{Descriptors, SessionLimits};
 use crate::listeners::{self, Bound};
 use crate::ready::Ready;
 use crate::signals::Signals;
@@ -21,97 +21,78 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
 
-/// How long a node that stops waits until others lead what it led.
-const HAND_OVER: Duration = Duration::from_secs(2);
+/// The timeout for transferring Raft leadership at shutdown.
+const TRANSFER_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Nodes that stop too are waited for as long as their sessions may take, and so much longer: they may have been told later.
-const OTHERS_LATER: Duration = Duration::from_secs(2);
+/// How much longer than the drain timeout a node waits for other stopping nodes, which may have
+/// received their signal later.
+const SHUTDOWN_SKEW: Duration = Duration::from_secs(2);
 
-/// For what is to be kept of the last moments: failed logins that were not shared yet.
+/// The timeout for replicating pending login failures, and then filter events, at shutdown.
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// What the start is told.
+/// The command-line options that affect startup.
 #[derive(Clone, Debug)]
 pub(crate) struct StartOptions {
-    /// The data folder.
+    /// The data directory.
     pub(crate) data: PathBuf,
-    /// Accounts of the demonstration domain; `None`: no such domain.
+    /// The number of demo accounts, or `None` for no demo domain.
     pub(crate) demo_accounts: Option<usize>,
-    /// Where to say that all listeners serve.
+    /// The file to write once all listeners accept connections.
     pub(crate) ready_file: Option<PathBuf>,
 }
 
-/// Why a node cannot start, or had to stop.
+/// The reason why a node cannot start, or had to stop.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum StartError {
-    /// A file or folder.
+    /// A file or directory cannot be accessed.
     #[error("{path}: {source}", path = path.display())]
-    File {
-        /// Which.
-        path: PathBuf,
-        /// Why not.
-        source: std::io::Error,
-    },
-    /// The settings.
+    File { path: PathBuf, source: std::io::Error },
     #[error(transparent)]
     Config(#[from] ConfigError),
-    /// The store.
     #[error(transparent)]
     Storage(#[from] estafette_storage::Error),
-    /// The groups.
     #[error(transparent)]
     Raft(#[from] estafette_raft::Error),
-    /// Listeners and certificates.
     #[error(transparent)]
     Reactor(#[from] estafette_reactor::Error),
-    /// The node's identity, the mesh or the directory.
     #[error(transparent)]
     Peers(#[from] estafette_peers::Error),
-    /// Its part in a cluster.
     #[error(transparent)]
     Cluster(#[from] estafette_cluster::Error),
-    /// Signals of the system.
-    #[error("signals cannot be awaited: {0}")]
+    #[error("cannot install the signal handlers: {0}")]
     Signals(std::io::Error),
-    /// Threads of the mail filter.
-    #[error("the threads of the mail filter cannot be started: {0}")]
+    #[error("cannot start the threads of the spam filter: {0}")]
     ScanThreads(std::io::Error),
-    /// Password hashing.
     #[error(transparent)]
     Hash(#[from] estafette_directory::password::HashError),
-    /// The relay's settings.
     #[error(transparent)]
     Outbound(#[from] estafette_outbound::Error),
-    /// A name of the demonstration is none.
     #[error(transparent)]
     Username(#[from] estafette_types::UsernameError),
-    /// Likewise.
     #[error(transparent)]
     Address(#[from] estafette_types::AddressError),
-    /// The directory answered a change with something that does not belong to it.
-    #[error("the directory gave an answer that does not fit the question")]
-    Answer,
-    /// A listener without an address.
+    #[error("unexpected reply from the directory")]
+    UnexpectedReply,
     #[error("a listener has no address")]
     NoAddress,
-    /// A part of the start was lost.
-    #[error("a part of the start ended before its time: {0}")]
+    #[error("a startup task failed: {0}")]
     Task(#[from] tokio::task::JoinError),
-    /// A storage that refuses to write any more.
+    /// A write or an fsync failed, after which the store accepts no writes.
     #[error(
-        "the node stopped because its disk failed: a write or sync went wrong, and it is not tried again; see the log"
+        "the node stopped because its disk failed a write or an fsync, which is never retried; see the log"
     )]
     DiskFailed,
-    /// A storage that has lost what was written to it.
+    /// The store has lost or corrupted data.
     #[error(
-        "the database of this node is damaged ({0}): if other nodes have its data, remove it from the cluster, \
-         empty its data folder, and join it anew; else save the folder, and restore a backup"
+        "the database of this node is damaged ({0}): if other nodes have replicas, remove it from the cluster, \
+         empty its data directory, and join it again; otherwise save the directory and restore a backup"
     )]
     Damaged(Arc<str>),
 }
 
 impl StartError {
-    /// True if no further start of the program helps, since the data is not whole.
+    /// Whether the data is damaged, so that a restart cannot help.
     pub(crate) fn is_damage(&self) -> bool {
         use estafette_raft::Error::{Hole, LogBehind, VoteBehind};
         use estafette_storage::Error::{Behind, Damaged};
@@ -139,56 +120,53 @@ pub(crate) struct Node {
 }
 
 impl Node {
-    /// Starts everything; when it returns, all listeners serve.
+    /// Starts the node. On return, all listeners accept connections.
     pub(crate) async fn start(config: Config, options: &StartOptions) -> Result<(Node, Ready), StartError> {
         let mut config = config;
         let descriptors = Descriptors::of_system();
         let joined = NodeIdentity::read(&options.data)?.is_some();
         estafette_peers::may_start(&options.data)?;
-        let places = |io| descriptors.places(io, config.node.threads(), config.sessions.max, joined);
+        let limits = |io| descriptors.limits(io, config.node.threads(), config.sessions.max, joined);
         let runtime = tokio::runtime::Handle::current();
-        let connections = |io| places(io).connections;
+        let connections = |io| limits(io).connections;
         let (threads, choice) =
             config.node.io.wanted().start(config.node.threads(), connections, &runtime)?;
-        tracing::info!(io = choice.io.name(), reason = choice.reason, "how sessions move their bytes");
-        let places = places(choice.io);
-        if config.sessions.max > places.sessions {
-            tracing::warn!(
-                sessions = places.sessions,
-                "sessions.max is lowered to what the limit of open files leaves"
-            );
-            config.sessions.max = places.sessions;
+        tracing::info!(io = choice.io.name(), reason = choice.reason, "I/O driver selected");
+        let limits = limits(choice.io);
+        if config.sessions.max > limits.sessions {
+            tracing::warn!(sessions = limits.sessions, "sessions.max lowered to fit the limit on open files");
+            config.sessions.max = limits.sessions;
         }
         let data = &options.data;
         let file = |path: &Path| {
             let path = path.to_owned();
             move |source| StartError::File { path, source }
         };
-        make_folder(data).map_err(file(data))?;
+        create_data_directory(data).map_err(file(data))?;
         let store = open_store(&config, data, descriptors.store_files).await?;
-        let started = Node::start_on(store.clone(), config, (threads, choice.io), places, options).await;
-        started.map_err(|error| because_of(&store, error))
+        let started = Node::start_on(store.clone(), config, (threads, choice.io), limits, options).await;
+        started.map_err(|error| attribute_to_damage(&store, error))
     }
 
-    /// The same with the store open.
+    /// Continues the startup once the store is open.
     async fn start_on(
         store: Store,
         config: Config,
         (threads, io): (Threads, Io),
-        places: Places,
+        limits: SessionLimits,
         options: &StartOptions,
     ) -> Result<(Node, Ready), StartError> {
         let data = &options.data;
-        let network = Arc::new(MeshNetwork::new(data, config.cluster.listen, places.streams)?);
+        let network = Arc::new(MeshNetwork::new(data, config.cluster.listen, limits.streams)?);
         let services = Arc::new(services::open(&config, data, store, &network).await?);
         let peers = &services.peers;
-        // A node that joined gets its contents from the others.
-        let made =
-            if peers.is_joined() { None } else { bootstrap::first_contents(&services, &config).await? };
+        // A cluster member receives the directory by replication.
+        let first_operator =
+            if peers.is_joined() { None } else { bootstrap::initialize(&services, &config).await? };
         services::open_shards(&services.cluster, &services.mail).await?;
         let demo = match options.demo_accounts {
             Some(accounts) if peers.id() == FIRST_NODE => {
-                Some(bootstrap::demo(&services, data, accounts, made.as_ref()).await?)
+                Some(bootstrap::demo(&services, data, accounts, first_operator.as_ref()).await?)
             }
             _ => None,
         };
@@ -197,30 +175,31 @@ impl Node {
         let (stop, stopping) = watch::channel(false);
         let mut tasks = tokio::task::JoinSet::new();
         let sessions = config.sessions.share(threads, stopping.clone());
-        ConnectionCounts::start(Arc::clone(peers), sessions.gate.clone(), &mut tasks);
+        ConnectionCounts::start(Arc::clone(peers), sessions.limiter.clone(), &mut tasks);
         let bound = listeners::start(&services, &config, &certificates, sessions, data, &mut tasks)?;
         let sender = background::start(&services, &config, certificates, stopping, &mut tasks)?;
         let shutdown = Shutdown::new(Arc::clone(peers));
-        let ready = Ready::new(io, &bound, made.as_ref(), demo.as_ref().map(Demo::described), authority);
-        let drain_timeout = Duration::from_secs(config.sessions.drain_timeout_seconds);
+        let ready = Ready::new(io, &bound, first_operator.as_ref(), demo, authority);
+        let drain_timeout = config.sessions.drain_timeout.get();
         let data = data.clone();
         Ok((Node { services, network, shutdown, data, drain_timeout, bound, stop, tasks, sender }, ready))
     }
 
-    /// Serves until a signal comes, or its store fails and others serve.
+    /// Runs until a signal arrives, the node is removed from the cluster, or its store fails while
+    /// other nodes can take over. Then shuts down.
     pub(crate) async fn run(mut self, mut signals: Signals) -> Result<(), StartError> {
-        let failure = self.until_told(&mut signals).await;
-        tracing::info!("stopping: sessions are told and drained");
+        let failure = self.wait_for_stop(&mut signals).await;
+        tracing::info!("shutting down; draining sessions");
         self.shutdown.begin();
         let _ = self.stop.send(true);
         self.bound.drained().await;
         let _ = tokio::time::timeout(FLUSH_TIMEOUT, self.services.auth.flush()).await;
-        // It bounds its own end.
+        // The sender applies its own shutdown timeout.
         let _ = self.sender.await;
         let _ = tokio::time::timeout(FLUSH_TIMEOUT, self.services.antispam.flush()).await;
-        self.shutdown.wait_for_others(self.drain_timeout + OTHERS_LATER).await;
+        self.shutdown.wait_for_others(self.drain_timeout + SHUTDOWN_SKEW).await;
         self.tasks.shutdown().await;
-        self.services.peers.raft().hand_over(HAND_OVER).await;
+        self.services.peers.raft().transfer_leadership(TRANSFER_TIMEOUT).await;
         self.network.shutdown().await;
         self.services.peers.raft().shutdown().await;
         match failure {
@@ -230,44 +209,44 @@ impl Node {
         }
     }
 
-    /// Gives the failure when it ends because its store failed.
-    async fn until_told(&self, signals: &mut Signals) -> Option<StoreFailure> {
-        let mut look = tokio::time::interval(Duration::from_secs(1));
-        let (Services { peers, mail, cluster, .. }, mut told) = (&*self.services, None);
+    /// Waits for a reason to shut down, and returns the store failure if that is the reason.
+    async fn wait_for_stop(&self, signals: &mut Signals) -> Option<StoreFailure> {
+        let mut poll = tokio::time::interval(Duration::from_secs(1));
+        let (Services { peers, mail, cluster, .. }, mut reported) = (&*self.services, None);
         loop {
             tokio::select! {
                 () = signals.stop() => return None,
-                _ = look.tick() => {
+                _ = poll.tick() => {
                     if cluster.is_removed() {
-                        tracing::error!("this node was removed from the cluster: it ends, and its data folder can be removed");
+                        tracing::error!("this node was removed from the cluster and is shutting down; its data directory can be deleted");
                         if let Err(error) = estafette_peers::mark_removed(&self.data) {
-                            tracing::error!(%error, "that this node was removed cannot be noted in its data folder");
+                            tracing::error!(%error, "cannot record the removal in the data directory");
                         }
                         return None;
                     }
                     let failure = StoreFailure::of(mail.store());
-                    if let Some(failure) = failure.as_ref().filter(|failure| told.as_ref() != Some(*failure)) {
+                    if let Some(failure) = failure.as_ref().filter(|failure| reported.as_ref() != Some(*failure)) {
                         failure.log(peers.id(), peers.is_joined());
                     }
                     if failure.is_some() && is_dispensable(mail).await {
-                        tracing::error!("the other nodes go on, and this one ends");
+                        tracing::error!("shutting down after a store failure; the other nodes keep serving");
                         return failure;
                     }
-                    told = failure;
+                    reported = failure;
                 }
             }
         }
     }
 }
 
-/// A start that failed, and came upon damage, failed because of it.
-fn because_of(store: &Store, error: StartError) -> StartError {
+/// Attributes a failed start to damage, if the store has detected any.
+fn attribute_to_damage(store: &Store, error: StartError) -> StartError {
     let Some(reason) = store.damage() else { return error };
-    tracing::error!(%error, "the node cannot start");
+    tracing::error!(%error, "startup failed");
     StartError::Damaged(reason)
 }
 
-fn make_folder(path: &Path) -> std::io::Result<()> {
+fn create_data_directory(path: &Path) -> std::io::Result<()> {
     use std::os::unix::fs::DirBuilderExt;
     std::fs::DirBuilder::new().recursive(true).mode(0o700).create(path)
 }
@@ -282,7 +261,7 @@ async fn open_store(config: &Config, data: &Path, open_files: i32) -> Result<Sto
     })
 }
 
-/// The certificates to load, and the authority that clients may trust when they are our own.
+/// Returns the certificate files to load, and the CA certificate if they are self-signed.
 fn certificates(
     config: &Config,
     hostname: &str,

@@ -1,4 +1,4 @@
-//! What a node says once it serves: to people on standard output, to programs in the ready file.
+//! Announces that the node is ready, as text on standard output and as JSON in the ready file.
 
 use crate::bootstrap::{Demo, FirstOperator};
 use crate::listeners::Bound;
@@ -9,10 +9,10 @@ use std::collections::BTreeMap;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
-/// Accounts of the demonstration that are printed; the ready file has all.
+/// The maximum number of demo accounts that are printed. The ready file lists all of them.
 const PRINTED_ACCOUNTS: usize = 5;
 
-/// The ready file's contents.
+/// The contents of the ready file. External tools depend on the field names.
 #[derive(Clone, Debug, Serialize)]
 pub(crate) struct Ready {
     listeners: BTreeMap<String, String>,
@@ -27,11 +27,11 @@ impl Ready {
     pub(crate) fn new(
         io: Io,
         bound: &Bound,
-        made: Option<&FirstOperator>,
+        first_operator: Option<&FirstOperator>,
         demo: Option<Demo>,
         ca: Option<PathBuf>,
     ) -> Ready {
-        let operator = made.cloned().or_else(|| demo.as_ref().and_then(|demo| demo.admin.clone()));
+        let operator = first_operator.cloned().or_else(|| demo.as_ref().and_then(|demo| demo.admin.clone()));
         let admin = match operator {
             Some(operator) => json!({ "user": operator.user, "password": operator.password }),
             None => json!({ "user": "admin", "password": null }),
@@ -46,7 +46,7 @@ impl Ready {
         }
     }
 
-    /// Writes the file so that whoever sees it sees all of it; it has passwords in it.
+    /// Writes the file atomically, with mode 0600 because it contains passwords.
     pub(crate) fn write(&self, path: &Path) -> std::io::Result<()> {
         use std::os::unix::fs::OpenOptionsExt;
         let part = path.with_extension("part");
@@ -57,23 +57,23 @@ impl Ready {
         std::fs::rename(part, path)
     }
 
-    /// Says it to a person.
+    /// Prints the listeners and the initial credentials.
     pub(crate) fn print(&self, data: &Path) -> std::io::Result<()> {
         let mut out = std::io::stdout().lock();
-        writeln!(out, "Estafette serves from {}:", data.display())?;
+        writeln!(out, "Estafette is running with the data directory {}:", data.display())?;
         for (name, address) in &self.listeners {
             writeln!(out, "  {name:<12} {address}")?;
         }
-        writeln!(out, "  {:<12} {}", "(moved by)", self.io)?;
+        writeln!(out, "  {:<12} {}", "I/O driver", self.io)?;
         if let Some(ca) = &self.ca {
-            writeln!(out, "Certificates are self-made; clients may trust {}", ca.display())?;
+            writeln!(out, "The TLS certificate is self-signed; its CA certificate is {}", ca.display())?;
         }
         if let Some(password) = self.admin.get("password").and_then(Value::as_str) {
-            writeln!(out, "The first administrator is 'admin' with the password {password}")?;
+            writeln!(out, "The first operator is 'admin' with the password {password}")?;
         }
         let accounts = self.demo.as_ref().and_then(|demo| demo.get("accounts")).and_then(Value::as_array);
         if let Some(accounts) = accounts {
-            writeln!(out, "Demonstration accounts (username or address, password):")?;
+            writeln!(out, "Demo accounts (username, address, password):")?;
             for account in accounts.iter().take(PRINTED_ACCOUNTS) {
                 let text =
                     |key: &str| account.get(key).and_then(Value::as_str).unwrap_or_default().to_owned();

@@ -19,7 +19,7 @@ use tokio::task::spawn_blocking;
 
 /// How long a cluster member waits for a leader of the control group before it starts without one.
 const CONTROL_TIMEOUT: Duration = Duration::from_secs(20);
-/// The same for the other groups.
+/// How long a cluster member waits for the leader of any other group.
 const GROUP_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long one attempt of a proposal waits for a leader. [`GroupClient`] retries it.
 const ATTEMPT_TIMEOUT_MS: u64 = 250;
@@ -34,11 +34,11 @@ pub(crate) async fn open(
     let (id, joined) = (network.local_node().unwrap_or(FIRST_NODE), network.local_node().is_some());
     let raft = RaftNode::connected(store.clone(), id, Arc::clone(network) as _, raft_settings(config, data))?;
     let cache = Arc::new(CredentialCache::new(&config.login)?);
-    let machine = DirectoryMachine::new().witnessed_by(Arc::clone(&cache) as _);
+    let machine = DirectoryMachine::new().observed_by(Arc::clone(&cache) as _);
     let (directory, control) = (machine.view(), open_group(&raft, GroupId::CONTROL, machine, joined).await?);
     let machine = SharedStateMachine::default();
     let (failures, filter_state) = (machine.auth.view(), machine.antispam.view());
-    let shared_state = open_group(&raft, GroupId::TRAFFIC, machine, joined).await?;
+    let shared_state = open_group(&raft, GroupId::SHARED_STATE, machine, joined).await?;
 
     let timeouts = config.cluster.timeouts();
     let control = GroupClient::new(control, timeouts);
@@ -64,8 +64,8 @@ pub(crate) async fn open(
     };
     let settings = estafette_cluster::Settings {
         shards_per_node: config.node.shards(),
-        repair_bytes_per_second: config.cluster.move_bytes_per_second,
-        scrub_bytes_per_second: config.storage.scrub_bytes_per_second,
+        repair_bytes_per_second: config.cluster.repair_rate.bytes(),
+        scrub_bytes_per_second: config.storage.scrub_rate.bytes(),
     };
     Ok(Services {
         cluster: ClusterController::new(settings, Arc::clone(&mail)),
@@ -76,8 +76,8 @@ pub(crate) async fn open(
         membership,
         shared_state,
         hostname,
-        message_max_bytes: config.smtp.message_max_bytes,
-        min_free_bytes: config.storage.min_free_bytes,
+        message_max_bytes: config.smtp.max_message_size.bytes(),
+        min_free_bytes: config.storage.min_free_space.bytes(),
     })
 }
 
@@ -96,11 +96,11 @@ pub(crate) async fn open_shards(cluster: &ClusterController, mail: &MailStore) -
 fn raft_settings(config: &Config, data: &Path) -> estafette_raft::Settings {
     let mut settings = estafette_raft::Settings::new(data.join("snapshots"));
     settings.compact_entries = config.raft.snapshot_after_entries;
-    settings.company_wait_ms = config.raft.company_wait_ms;
-    settings.commit_wait_ms = config.raft.commit_wait_ms;
-    settings.recent_bytes = config.raft.recent_bytes;
-    settings.propose_wait_ms = ATTEMPT_TIMEOUT_MS.min(config.cluster.write_timeout_ms);
-    settings.fresh_wait_ms = config.cluster.fresh_timeout_ms;
+    settings.batch_delay_ms = config.raft.batch_delay.millis();
+    settings.commit_notify_delay_ms = config.raft.commit_notify_delay.millis();
+    settings.row_cache_bytes = config.raft.row_cache_size.as_usize();
+    settings.propose_wait_ms = ATTEMPT_TIMEOUT_MS.min(config.cluster.write_timeout.millis());
+    settings.read_index_timeout_ms = config.cluster.read_index_timeout.millis();
     settings
 }
 
@@ -118,12 +118,12 @@ async fn open_group(
 async fn wait_for_leader(group: &Group, timeout: Option<Duration>) -> Result<(), estafette_raft::Error> {
     let Some(timeout) = timeout else { return group.ready().await };
     tokio::time::timeout(timeout, group.ready()).await.unwrap_or_else(|_| {
-        tracing::warn!(group = %group.id(), "the group has no leader yet: the start goes on without it");
+        tracing::warn!(group = %group.id(), "Raft group has no leader yet; continuing startup");
         Ok(())
     })
 }
 
-/// The setting, or what the host calls itself.
+/// Returns `node.hostname`, or else the name of the system if that is a valid domain name.
 fn hostname(config: &Config) -> String {
     if !config.node.hostname.is_empty() {
         return config.node.hostname.clone();

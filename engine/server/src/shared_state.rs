@@ -6,7 +6,7 @@ use bytes::Bytes;
 use estafette_antispam::StateMachine;
 use estafette_auth::FailureMachine;
 use estafette_raft::{Context, Machine, MachineError};
-use estafette_storage::{BodyHash, Family, Read, Transaction};
+use estafette_storage::{BlobHash, Family, Read, Transaction};
 use std::ops::Range;
 
 #[derive(Default)]
@@ -20,7 +20,7 @@ impl Machine for SharedStateMachine {
         &mut self,
         context: &Context,
         command: &[u8],
-        blobs: &[BodyHash],
+        blobs: &[BlobHash],
         tx: &mut Transaction,
     ) -> Result<Bytes, MachineError> {
         match StateMachine::handles(command) {

@@ -1,15 +1,16 @@
-//! SIGTERM and SIGINT, noted from the start of the program on: one that comes before the node serves is not lost.
+//! Handles SIGTERM and SIGINT. The handlers are installed before startup, so that an early signal
+//! is not lost.
 
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
-/// The signals that ask for a graceful end.
+/// The signals that request a graceful shutdown.
 pub(crate) struct Signals {
     terminate: Signal,
     interrupt: Signal,
 }
 
 impl Signals {
-    /// From now on they do not end the program by themselves.
+    /// Installs the handlers, after which the signals no longer terminate the process.
     pub(crate) fn new() -> std::io::Result<Signals> {
         Ok(Signals {
             terminate: signal(SignalKind::terminate())?,
@@ -17,7 +18,7 @@ impl Signals {
         })
     }
 
-    /// Resolves when one has come. May be dropped at any time.
+    /// Waits for either signal. This future is cancel-safe.
     pub(crate) async fn stop(&mut self) {
         tokio::select! {
             _ = self.terminate.recv() => {}

@@ -1,60 +1,79 @@
-//! The contract between a protocol session and the driver that runs it.
+//! The sans-I/O interface between a protocol session and the driver that runs it.
 //!
-//! A session is a value with steps: bytes or an event and the time go in, [`Action`]s come out. It
-//! never blocks, sleeps, reads a clock or a socket, so the same session runs on tokio, on io_uring,
-//! in a fuzzer and in a simulation.
+//! A session is a state machine. Each step takes input or an event and the time, and produces
+//! [`Action`]s. A session never blocks or reads a clock or a socket, so the same code runs under
+//! the reactor, in a fuzzer and in a simulation. The engine is the backend that handles its
+//! requests.
 //!
-//! What the driver promises:
-//! - `opened` is called first and once; after an [`Action::Close`] nothing is called any more.
-//! - While an [`Action::Ask`] is unanswered, neither `received` nor `notified` is called: only
-//!   `answered`, `timed_out`, `closed` or `shutdown`. A session has at most one question open.
-//! - `received` is not called while more than a limit of the output waits to be sent. `drained` is
-//!   called once all of it has left and no question is open, so that a session can go on with a long
-//!   answer piece by piece; input that it had left is given again after a `drained` that did something.
-//! - Nothing is read from the peer while a question is open, so an engine that takes a message part by part
-//!   ([`Deposit`]) slows its sender down.
-//! - An answer may end a session that goes on elsewhere: `handed_over` brings it, and is the last that is called.
-//! - Actions of one step are carried out in their order.
-//! - Bytes that the session leaves in `input` are given again, with what came after them; the
-//!   driver bounds how many it holds, by [`Machine::input_limit`], and calls `overflowed` past it.
+//! The driver guarantees:
+//! - `opened` is called once, at the start. Nothing is called after [`Action::Close`].
+//! - A session has at most one [`Action::Request`] pending. Meanwhile only `responded`,
+//!   `timed_out`, `closed` and `shutdown` are called.
+//! - Nothing is read from the peer while a request is pending. An engine that spools a message in
+//!   parts ([`SpoolHandle`]) thereby applies backpressure to the sender.
+//! - `received` is not called while the unsent output exceeds a limit. `drained` is called when all
+//!   output is sent and no request is pending, so that a session can stream a long response.
+//!   Leftover input is offered again after a `drained` that produced actions.
+//! - If a response moves the session to another node, it is passed to `handed_over`, which is the
+//!   last call.
+//! - The actions of a step are performed in order.
+//! - Bytes left in `input` are offered again together with later bytes. The driver buffers up to
+//!   [`Machine::input_limit`] bytes, and calls `overflowed` beyond that.
+//!
+//! ```
+//! use estafette_machine::{Action, Machine, Now};
+//!
+//! /// Opens a session and returns its greeting.
+//! fn greeting(session: &mut impl Machine) -> Vec<u8> {
+//!     let (mut actions, mut output) = (Vec::new(), Vec::new());
+//!     session.opened(Now::default(), &mut actions);
+//!     for action in actions {
+//!         if let Action::Send(bytes) = action {
+//!             output.extend_from_slice(&bytes);
+//!         }
+//!     }
+//!     output
+//! }
+//! ```
 #![forbid(unsafe_code)]
 
-mod deposit;
+mod spool_handle;
 
-pub use deposit::Deposit;
+pub use spool_handle::SpoolHandle;
 
 use bytes::{Bytes, BytesMut};
 use std::time::Duration;
 
-/// The time of a step, as the driver tells it.
+/// The time of a step, supplied by the driver.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub struct Now {
-    /// Since an arbitrary moment; never goes back.
+    /// Monotonic time since an arbitrary origin.
     pub monotonic: Duration,
     /// Milliseconds since 1970-01-01 UTC.
     pub unix_ms: u64,
 }
 
-/// What a session wants done.
+/// An instruction from a session to its driver.
 #[derive(Debug)]
-pub enum Action<Ask> {
+pub enum Action<Request> {
     /// Send these bytes.
     Send(Bytes),
-    /// After all that was sent has left: start TLS as the server. The session has thrown away what
-    /// was still in its input (RFC 3207 §4.2); the driver calls `secured` when the handshake is done.
+    /// Flush the output, and then start TLS as the server. The session has discarded its buffered
+    /// input (RFC 3207 §4.2). The driver calls `secured` after the handshake.
     StartTls,
-    /// Put a question to the engine; `answered` brings the answer.
-    Ask(Ask),
-    /// Set the one timer of the session; replaces what was set. `timed_out` is called when it runs out.
+    /// Send a request to the engine. The response is passed to `responded`.
+    Request(Request),
+    /// Set the session's only timer, replacing the previous setting. `timed_out` is called on
+    /// expiry.
     Arm(Duration),
-    /// Send what waits, then close. The last action of a session.
+    /// Flush the output and close the connection. This is the last action of a session.
     Close,
 }
 
 /// The actions of a step, in order.
-pub type Actions<Ask> = Vec<Action<Ask>>;
+pub type Actions<Request> = Vec<Action<Request>>;
 
-/// What is known of a TLS connection once the handshake is done.
+/// The negotiated parameters of a TLS connection.
 #[derive(Clone, Debug, PartialEq, Eq, Default)]
 pub struct Tls {
     /// For example `TLSv1.3`.
@@ -67,38 +86,45 @@ pub struct Tls {
 
 /// A protocol session without I/O.
 pub trait Machine {
-    /// What the session asks of the engine.
-    type Ask;
-    /// What the engine answers.
-    type Answer;
+    /// A request from the session to the engine.
+    type Request;
+    /// The engine's response to a request.
+    type Response;
 
     /// The connection is open (and, on an implicit TLS port, `secured` comes first).
-    fn opened(&mut self, now: Now, out: &mut Actions<Self::Ask>);
+    fn opened(&mut self, now: Now, out: &mut Actions<Self::Request>);
     /// Bytes arrived. The session takes what it understands from the front of `input`.
-    fn received(&mut self, now: Now, input: &mut BytesMut, out: &mut Actions<Self::Ask>);
-    /// The engine answered the open question.
-    fn answered(&mut self, now: Now, answer: Self::Answer, out: &mut Actions<Self::Ask>);
-    /// The engine answered the open question, and from here on others go on with the session. It says what is still its own to
-    /// say, asks nothing, and gives back what it has taken of its input and not carried out.
-    fn handed_over(&mut self, now: Now, answer: Self::Answer, out: &mut Actions<Self::Ask>) -> BytesMut {
-        self.answered(now, answer, out);
+    fn received(&mut self, now: Now, input: &mut BytesMut, out: &mut Actions<Self::Request>);
+    /// Delivers the response to the pending request.
+    fn responded(&mut self, now: Now, response: Self::Response, out: &mut Actions<Self::Request>);
+    /// Delivers a response after which the connection is proxied to another node. The session emits
+    /// its remaining output, makes no request, and returns the input that it has consumed but not
+    /// executed.
+    fn handed_over(
+        &mut self,
+        now: Now,
+        response: Self::Response,
+        out: &mut Actions<Self::Request>,
+    ) -> BytesMut {
+        self.responded(now, response, out);
         BytesMut::new()
     }
-    /// TLS is up.
-    fn secured(&mut self, now: Now, tls: Tls, out: &mut Actions<Self::Ask>);
-    /// The timer ran out.
-    fn timed_out(&mut self, now: Now, out: &mut Actions<Self::Ask>);
+    /// The TLS handshake has completed.
+    fn secured(&mut self, now: Now, tls: Tls, out: &mut Actions<Self::Request>);
+    /// The timer has expired.
+    fn timed_out(&mut self, now: Now, out: &mut Actions<Self::Request>);
     /// The peer will send nothing more.
-    fn closed(&mut self, now: Now, out: &mut Actions<Self::Ask>);
-    /// The server is stopping: say so (421, BYE) and close at the next good moment.
-    fn shutdown(&mut self, now: Now, out: &mut Actions<Self::Ask>);
-    /// All that was sent has left the program.
-    fn drained(&mut self, _now: Now, _out: &mut Actions<Self::Ask>) {}
+    fn closed(&mut self, now: Now, out: &mut Actions<Self::Request>);
+    /// The server is shutting down. The session announces this (421, BYE) and closes at the next
+    /// safe point.
+    fn shutdown(&mut self, now: Now, out: &mut Actions<Self::Request>);
+    /// All output has been written to the socket.
+    fn drained(&mut self, _now: Now, _out: &mut Actions<Self::Request>) {}
     /// Something that the session watches has changed (new mail while in IDLE).
-    fn notified(&mut self, _now: Now, _out: &mut Actions<Self::Ask>) {}
-    /// More bytes than [`Machine::input_limit`] wait and the session takes none of them.
-    fn overflowed(&mut self, now: Now, input: &mut BytesMut, out: &mut Actions<Self::Ask>);
-    /// How many bytes the driver may hold for the session at this moment.
+    fn notified(&mut self, _now: Now, _out: &mut Actions<Self::Request>) {}
+    /// The unconsumed input exceeds [`Machine::input_limit`].
+    fn overflowed(&mut self, now: Now, input: &mut BytesMut, out: &mut Actions<Self::Request>);
+    /// Returns the number of input bytes that the driver may buffer in the current state.
     fn input_limit(&self) -> usize;
     /// True while `notified` should be called.
     fn watching(&self) -> bool {

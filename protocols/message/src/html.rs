@@ -564,7 +564,7 @@ mod tests {
     }
 
     #[test]
-    fn what_people_see() {
+    fn visible_text_is_extracted() {
         for (html, text) in [
             ("V<b></b>i<!-- x > y -->a<font size=2>g</font>ra<p>now", "Viagra now"),
             ("a<br>b<td>c</td>d", "a b c d"),
@@ -581,7 +581,7 @@ mod tests {
     }
 
     #[test]
-    fn what_people_do_not_see() {
+    fn hidden_text_is_dropped() {
         for (html, text) in [
             ("a<span style='display:none'>x<span>y</span>z</span>b", "ab"),
             ("a<font color=#ffffff>x</font>b<font color='#FFF'>x</font>", "ab"),
@@ -599,7 +599,7 @@ mod tests {
     }
 
     #[test]
-    fn links_and_what_they_say() {
+    fn anchor_text_is_compared_with_the_target() {
         let mut links = Vec::new();
         read(
             "<a href=\"http://Bad.example/?a&amp;b\">http://www.bank.example</a><img src=http://i.example/1>",
@@ -642,7 +642,7 @@ mod tests {
 
     /// The first case is the usual layout of a newsletter.
     #[test]
-    fn what_only_seems_to_be_hidden() {
+    fn overridden_hiding_styles_leave_text_visible() {
         for html in [
             "<td style='font-size:0px'>x<div style='font-size:16px'>a</div><b style='font-size:2em'>x",
             "<p style='font-size:0'><font size=3>a",

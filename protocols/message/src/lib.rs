@@ -6,6 +6,14 @@
 //!
 //! Every sequence of bytes has a view, and building it takes linear time. The constants below limit
 //! how much is decoded; [`Message::is_cut`] reports that a limit was reached.
+//!
+//! ```
+//! use estafette_message::Message;
+//!
+//! let message = Message::read(b"Subject: Hello\r\n\r\nSee https://www.example.com/a\r\n", true);
+//! assert_eq!(message.subject(), "Hello");
+//! assert_eq!(message.links()[0].site(), "example.com");
+//! ```
 #![forbid(unsafe_code)]
 
 mod address;

@@ -285,7 +285,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_too_odd() {
+    fn degenerate_input_is_accepted() {
         for bytes in
             [&b""[..], b"\r\n", b"a", b"Content-Type: multipart/alternative; boundary=b\r\n\r\n--b--"]
         {
@@ -304,7 +304,7 @@ mod tests {
     }
 
     #[test]
-    fn it_is_told_when_links_are_left_out() {
+    fn the_link_limit_marks_the_view_as_cut() {
         let bytes = format!("Content-Type: text/html\r\n\r\n{}", "<a href=#>".repeat(LINKS_MAX + 1));
         assert!(Message::read(bytes.as_bytes(), true).is_cut());
     }

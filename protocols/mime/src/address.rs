@@ -1,15 +1,15 @@
-//! Lists of addresses as header fields have them (RFC 5322 §3.4 and §4.4), read leniently.
+//! A lenient parser for address lists in headers (RFC 5322 §3.4 and §4.4).
 //!
-//! What cannot be read is still shown: an address without a local part or a domain gets
-//! `MISSING_MAILBOX`, `MISSING_DOMAIN` in its place, a malformed one `SYNTAX_ERROR`, so that a client
-//! shows what there is. These are the words that Dovecot uses.
+//! Malformed addresses are kept, so that a client can display the readable part. As in Dovecot, a
+//! missing local part becomes `MISSING_MAILBOX`, a missing domain becomes `MISSING_DOMAIN`, and the
+//! domain of a malformed address becomes `SYNTAX_ERROR`.
 
 use crate::EnvelopeAddress;
 use crate::cursor::{After, Cursor};
-use crate::text::{shown, shown_to_people};
+use crate::text::{display_text, sanitized};
 use bytes::Bytes;
 
-/// The addresses of an unfolded field value, at most `limit` of them.
+/// Parses at most `limit` addresses from an unfolded header value.
 pub(crate) fn address_list(value: &[u8], limit: usize) -> Vec<EnvelopeAddress> {
     let mut list = List { cursor: Cursor::new(value), found: Vec::new() };
     if list.cursor.skip_cfws() == After::More {
@@ -19,7 +19,8 @@ pub(crate) fn address_list(value: &[u8], limit: usize) -> Vec<EnvelopeAddress> {
     list.found
 }
 
-/// The addresses of a field's value as `local@domain`, at most `limit` of them: without names, groups, and what is no address.
+/// Returns at most `limit` addresses of a header value as `local@domain`. Display names, group
+/// names and malformed addresses are omitted.
 pub fn addresses(value: &[u8], limit: usize) -> Vec<String> {
     let address = |found: EnvelopeAddress| {
         let (mailbox, host) = (found.mailbox?, found.host?);
@@ -34,7 +35,7 @@ struct List<'a> {
     found: Vec<EnvelopeAddress>,
 }
 
-/// An address while it is read.
+/// A partly parsed address.
 #[derive(Default)]
 struct Draft {
     name: Option<Vec<u8>>,
@@ -45,10 +46,11 @@ struct Draft {
 
 impl Draft {
     fn completed(self) -> EnvelopeAddress {
-        let missing = |value: Option<Vec<u8>>, word| value.map_or(Bytes::from_static(word), |v| shown(&v));
+        let missing =
+            |value: Option<Vec<u8>>, word| value.map_or(Bytes::from_static(word), |v| sanitized(&v));
         EnvelopeAddress {
-            name: self.name.map(|n| shown_to_people(&n)),
-            route: self.route.map(|r| shown(&r)),
+            name: self.name.map(|n| display_text(&n)),
+            route: self.route.map(|r| sanitized(&r)),
             mailbox: Some(missing(self.mailbox, b"MISSING_MAILBOX")),
             host: Some(missing(self.host.filter(|h| !h.is_empty()), b"MISSING_DOMAIN")),
         }
@@ -70,8 +72,8 @@ impl List<'_> {
         }
     }
 
-    /// `address = mailbox / group`. A group is known by the colon after its name; when there is none,
-    /// the same words are read again as a mailbox.
+    /// Parses `address = mailbox / group`. If no colon follows the leading phrase, the parser
+    /// backtracks and reads a mailbox.
     fn address(&mut self) -> After {
         let start = self.cursor.position();
         let mut name = Vec::new();
@@ -82,11 +84,12 @@ impl List<'_> {
         self.mailbox()
     }
 
-    /// The rest of a group after its name; never [`After::Broken`], as its end is always written.
+    /// Parses a group after its name. Always appends the end marker, and never returns
+    /// [`After::Broken`].
     fn group(&mut self, name: &[u8]) -> After {
         self.cursor.advance();
         let mut after = self.cursor.skip_cfws();
-        self.found.push(EnvelopeAddress { mailbox: Some(shown(name)), ..EnvelopeAddress::default() });
+        self.found.push(EnvelopeAddress { mailbox: Some(sanitized(name)), ..EnvelopeAddress::default() });
         while after == After::More && self.cursor.peek() != Some(b';') {
             self.mailbox();
             if self.cursor.peek() != Some(b',') {
@@ -159,7 +162,7 @@ impl List<'_> {
         self.cursor.skip_cfws()
     }
 
-    /// `obs-domain-list`; `None` when a domain of it is malformed or nothing comes after it.
+    /// Parses `obs-domain-list`. Returns `None` if a domain is malformed or the input ends.
     fn route(&mut self) -> Option<Vec<u8>> {
         let mut route = Vec::new();
         while self.cursor.peek()? == b'@' {
@@ -199,7 +202,8 @@ impl List<'_> {
         after
     }
 
-    /// `addr-spec`; a comment beside it is the name (`a@b (Name)`). Words without an `@` are a name.
+    /// Parses `addr-spec`. An adjacent comment becomes the display name, as in `a@b (Name)`. So
+    /// does a phrase without an `@`.
     fn addr_spec(&mut self, draft: &mut Draft) -> After {
         self.cursor.comment.clear();
         let quoted = self.cursor.peek() == Some(b'"');
@@ -278,7 +282,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_missing_is_named() {
+    fn missing_parts_get_placeholders() {
         assert_eq!(read("user"), ["NIL|NIL|user|MISSING_DOMAIN"]);
         assert_eq!(read("Some One"), ["Some One|NIL|MISSING_MAILBOX|MISSING_DOMAIN"]);
         assert_eq!(read("<>"), ["NIL|NIL|MISSING_MAILBOX|MISSING_DOMAIN"]);

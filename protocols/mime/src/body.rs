@@ -1,4 +1,5 @@
-//! The body of a part as text: transfer encoding and charset taken off, chunk by chunk, bounded.
+//! Decodes the content transfer encoding and the charset of a body. Input is processed in chunks,
+//! and the caller limits the size of the output.
 
 use crate::Part;
 use crate::words::{encoding_of, hex, plain};
@@ -6,18 +7,17 @@ use encoding_rs::{CoderResult, Decoder, Encoding, UTF_16BE, UTF_16LE};
 use std::borrow::Cow;
 use std::sync::LazyLock;
 
-/// Text of a body.
+/// A body that has been decoded to UTF-8.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Decoded {
-    /// As UTF-8; what is no text is U+FFFD.
+    /// The text. Invalid byte sequences are replaced by U+FFFD.
     pub text: String,
-    /// There is more of it, past the limit.
+    /// Whether the text was truncated at the size limit.
     pub cut: bool,
 }
 
-/// The bytes of a part with its transfer encoding taken off (RFC 2045 §6), at most `limit` of them. An
-/// encoding that is not known leaves them as they are. Never fails: malformed input is read as far
-/// as it can be.
+/// Decodes the content transfer encoding (RFC 2045 §6) and returns at most `limit` bytes. An
+/// unknown encoding leaves the bytes unchanged. Malformed input is decoded as far as possible.
 pub fn decode_body<C: AsRef<[u8]>>(
     encoding: Option<&[u8]>,
     chunks: impl IntoIterator<Item = C>,
@@ -39,28 +39,28 @@ pub fn decode_body<C: AsRef<[u8]>>(
     out
 }
 
-/// Takes the transfer encoding off a body that comes in pieces (see [`decode_body`]).
+/// A streaming decoder for content transfer encodings. It follows the rules of [`decode_body`].
 pub struct BodyDecoder(Transfer);
 
 impl BodyDecoder {
-    /// For a body of this encoding.
+    /// Creates a decoder for the given `Content-Transfer-Encoding` value.
     pub fn new(encoding: Option<&[u8]>) -> BodyDecoder {
         BodyDecoder(Transfer::of(encoding))
     }
 
-    /// Appends what the next piece holds.
+    /// Decodes the next chunk and appends the result to `out`.
     pub fn push(&mut self, piece: &[u8], out: &mut Vec<u8>) {
         self.0.decode(piece, out);
     }
 
-    /// No more comes: appends what was held back.
+    /// Ends the input and appends any buffered bytes to `out`.
     pub fn end(mut self, out: &mut Vec<u8>) {
         self.0.end(out);
     }
 }
 
-/// The text of a part from the raw bytes of its body, at most `limit` bytes of it. The charset is that
-/// of its type; when none is known, UTF-8 or else Windows-1252.
+/// Decodes the raw body of a part into at most `limit` bytes of UTF-8. If the `charset` parameter
+/// is missing or unknown, the body is read as UTF-8 if valid, and as Windows-1252 otherwise.
 pub fn decode_text<C: AsRef<[u8]>>(
     part: &Part,
     chunks: impl IntoIterator<Item = C>,
@@ -69,7 +69,8 @@ pub fn decode_text<C: AsRef<[u8]>>(
     decode(part, chunks, Text { charset: Charset::of(encoding_named(part)), out: String::new(), limit })
 }
 
-/// Whether [`decode_text`] has to guess: the charset or the transfer encoding is not known, or base64 has other signs than its own.
+/// Returns whether [`decode_text`] has to guess, because the charset or the transfer encoding is
+/// unknown, or because a base64 body contains characters outside its alphabet.
 pub fn is_guessed(part: &Part, body: &[u8]) -> bool {
     let encoding = part.encoding.as_deref();
     let is = |name: &&str| encoding.is_none_or(|e| e.trim_ascii().eq_ignore_ascii_case(name.as_bytes()));
@@ -84,10 +85,10 @@ pub fn is_guessed(part: &Part, body: &[u8]) -> bool {
     !is_decoded || (part.parameter("charset").is_some() && encoding_named(part).is_none())
 }
 
-/// [`decode_text`] for a page that is a file, as browsers read it: the mark at its beginning says more than its type,
-/// which a file does not have any more.
+/// Decodes an HTML attachment as a browser would read the saved file. Unlike in [`decode_text`], a
+/// byte order mark overrides the `charset` parameter, and a declared UTF-16 charset is ignored.
 pub fn decode_page(part: &Part, body: &[u8], limit: usize) -> Decoded {
-    /// Encoded bytes that are decoded at once to find the mark.
+    /// The chunk size for decoding the byte order mark.
     const START_BYTES: usize = 256;
     let start = decode_body(part.encoding.as_deref(), body.chunks(START_BYTES), 3);
     let named = encoding_named(part).filter(|encoding| *encoding != UTF_16LE && *encoding != UTF_16BE);
@@ -119,13 +120,13 @@ fn decode<C: AsRef<[u8]>>(part: &Part, chunks: impl IntoIterator<Item = C>, mut 
     Decoded { text: text.out, cut: !whole }
 }
 
-/// How much is decoded at once, so that the limit is passed by no more than this.
+/// The chunk size for decoding. It bounds the work done beyond the size limit.
 const PIECE_BYTES: usize = 16 * 1024;
-/// Room that a decoder of a charset gets beyond its input, and with the last of it.
+/// Extra output capacity for the charset decoder. The next constant applies to the last chunk.
 const SPARE_BYTES: usize = 128;
 const SPARE_AT_END_BYTES: usize = 16;
 
-/// Cuts a text to `limit` bytes at a boundary of characters.
+/// Truncates `text` to at most `limit` bytes at a character boundary.
 pub(crate) fn cut(text: &mut String, limit: usize) {
     text.truncate(text.floor_char_boundary(limit));
 }
@@ -163,14 +164,14 @@ impl Transfer {
     }
 }
 
-/// Base64 (RFC 2045 §6.8): characters outside of the alphabet are passed over.
+/// A base64 decoder (RFC 2045 §6.8). Characters outside the alphabet are ignored.
 #[derive(Default)]
 pub(crate) struct Base64 {
     bits: u32,
     count: u32,
 }
 
-/// What each character of the alphabet stands for; [`NO_VALUE`] for others.
+/// The value of each base64 character, and [`NO_VALUE`] for other bytes.
 static VALUES: LazyLock<[u8; 256]> = LazyLock::new(|| {
     let alphabet = (b'A'..=b'Z').chain(b'a'..=b'z').chain(b'0'..=b'9').chain(*b"+/").zip(0..);
     std::array::from_fn(|byte| {
@@ -196,7 +197,7 @@ impl Base64 {
                 continue;
             }
             rest = after;
-            // Padding ends a group; another may follow where texts were joined.
+            // Padding ends a group. More groups can follow if encoded texts were concatenated.
             if byte == b'=' {
                 (self.bits, self.count) = (0, 0);
             }
@@ -212,16 +213,16 @@ impl Base64 {
     }
 }
 
-/// Quoted-printable (RFC 2045 §6.7): what is malformed stays as it is.
+/// A quoted-printable decoder (RFC 2045 §6.7). Malformed escapes are copied unchanged.
 #[derive(Default)]
 struct QuotedPrintable {
-    /// What followed an `=` so far, with it; at most `=`, a digit, or `=` and a CR.
+    /// An incomplete escape: `=`, optionally followed by one hexadecimal digit or a CR.
     pending: Vec<u8>,
-    /// White space at the end of a line is not part of the text.
+    /// Buffered white space, which is dropped if the line ends after it.
     spaces: Vec<u8>,
 }
 
-/// White space at the end of a line that is held back; more is taken as text.
+/// The maximum amount of buffered white space. A longer run is treated as text.
 const SPACES_MAX_BYTES: usize = 1024;
 
 impl QuotedPrintable {
@@ -229,7 +230,7 @@ impl QuotedPrintable {
         out.reserve(input.len());
         let mut rest = input;
         while let Some((&byte, after)) = rest.split_first() {
-            // Up to the next sign or the white space before it, a line is as it stands.
+            // Fast path: copy up to the next `=` or line ending, except trailing white space.
             if self.pending.is_empty() && byte > b' ' && byte != b'=' {
                 let (line, _) =
                     rest.split_at(memchr::memchr3(b'=', b'\r', b'\n', rest).unwrap_or(rest.len()));
@@ -293,7 +294,8 @@ impl QuotedPrintable {
 
 enum Charset {
     Known(Box<Decoder>),
-    /// Not named, or UTF-16 in whatever order its first bytes tell: all are gathered to see what they are.
+    /// The charset is unknown or UTF-16. The input is buffered to detect the encoding or byte
+    /// order.
     Gathered(Vec<u8>, Option<&'static Encoding>),
 }
 
@@ -312,7 +314,7 @@ fn encoding_named(part: &Part) -> Option<&'static Encoding> {
     part.parameter("charset").and_then(|label| encoding_of(label.trim_ascii()))
 }
 
-/// Bytes of UTF-16, which their mark tells the order of (RFC 2781 §3.2).
+/// Decodes UTF-16. A byte order mark overrides the declared order (RFC 2781 §3.2).
 fn utf_16<'a>(bytes: &'a [u8], named: &'static Encoding) -> Cow<'a, str> {
     let encoding = match bytes {
         [0xfe, 0xff, ..] => UTF_16BE,
@@ -329,13 +331,13 @@ struct Text {
 }
 
 impl Text {
-    /// False when the limit is reached and there is more.
+    /// Decodes a chunk. Returns `false` if the text exceeds the limit.
     fn push(&mut self, bytes: &[u8], last: bool) -> bool {
         match &mut self.charset {
             Charset::Known(decoder) => {
                 let mut rest = bytes;
                 loop {
-                    // More than is needed, so that the end of the text does not make it grow once more.
+                    // Reserve extra space, so that the last chunk needs no reallocation.
                     self.out.reserve(rest.len().saturating_add(if last {
                         SPARE_AT_END_BYTES
                     } else {
@@ -356,7 +358,7 @@ impl Text {
                 gathered.extend_from_slice(bytes);
                 let over = gathered.len() > self.limit;
                 if over || last {
-                    // A character cut at the limit must not make the whole be no UTF-8.
+                    // Drop a character that the limit splits, or UTF-8 detection would fail.
                     if over {
                         gathered.truncate(self.limit);
                         if let Err(error) = std::str::from_utf8(gathered)
@@ -434,7 +436,7 @@ mod tests {
     }
 
     #[test]
-    fn a_mark_counts_in_files_alone() {
+    fn bom_applies_only_to_attachments() {
         for header in ["Content-Type: text/html", "Content-Type: text/html; charset=iso-8859-1"] {
             let structure = Structure::of([format!("{header}\r\n\r\n").as_bytes()]);
             let part = structure.root().map(|p| p.part().clone()).unwrap();

@@ -1,7 +1,7 @@
-//! The encoding of a [`Structure`] for a cache: a version byte, then numbers of variable length and
-//! strings with their lengths before them. Strings of a decoded structure are slices of the input.
+//! Serializes a [`Structure`] for caching. The format is a version byte followed by varints and
+//! length-prefixed strings. The strings of a decoded structure are slices of the input.
 //!
-//! A version once written is read for ever; see the fixture in the tests.
+//! Every version that was ever written must remain readable. The tests contain a fixture.
 
 use crate::part::Printed;
 use crate::{
@@ -12,25 +12,26 @@ use bytes::{Buf, BufMut, Bytes, BytesMut};
 
 /// The version that is written.
 const VERSION: u8 = 1;
-/// Up to so many things of a list have their room at once.
+/// The maximum number of list elements that are preallocated.
 const USUAL_COUNT: usize = 32;
 
-/// Why bytes are no encoded structure: the store is at fault, never a peer.
+/// The reason why a stored structure cannot be decoded. It indicates a storage problem, never bad
+/// input from a client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DecodeError {
-    /// Written by a newer program, or no structure at all.
-    #[error("structure in version {0}, which is not known")]
+    /// The version is unknown. The data comes from a newer release or is not a structure.
+    #[error("unsupported MIME structure version {0}")]
     Version(u8),
-    /// Fewer bytes than it says.
-    #[error("structure is cut short")]
+    /// The data is truncated.
+    #[error("the encoded MIME structure is truncated")]
     Short,
-    /// A number that cannot be.
-    #[error("structure is damaged")]
+    /// The data contains an invalid value or an inconsistent part tree.
+    #[error("the encoded MIME structure is damaged")]
     Damaged,
 }
 
 impl Structure {
-    /// As bytes for a cache.
+    /// Serializes the structure for caching. [`Structure::decode`] is the inverse.
     pub fn encode(&self) -> Bytes {
         let mut out = BytesMut::with_capacity(512);
         out.put_u8(VERSION);
@@ -45,7 +46,10 @@ impl Structure {
         out.freeze()
     }
 
-    /// From the bytes of [`Structure::encode`], of this version or one before.
+    /// Deserializes the output of [`Structure::encode`].
+    ///
+    /// # Errors
+    /// [`DecodeError`] if the bytes are damaged or have an unknown version.
     pub fn decode(bytes: Bytes) -> Result<Structure, DecodeError> {
         let mut input = Input(bytes);
         match input.byte()? {
@@ -82,7 +86,7 @@ fn put_length(out: &mut BytesMut, length: usize) {
     put_number(out, u64::try_from(length).unwrap_or(u64::MAX));
 }
 
-/// `None` is 0, a string its length and one.
+/// Writes 0 for `None`. Otherwise writes the length plus one, and then the bytes.
 fn put_string(out: &mut BytesMut, string: Option<&Bytes>) {
     match string {
         None => put_number(out, 0),
@@ -148,8 +152,8 @@ fn put_envelope(out: &mut BytesMut, envelope: &Envelope) {
     }
 }
 
-/// Whether parts are a tree in order and no deeper than a scan makes it: whoever walks it by
-/// recursion counts on that.
+/// Checks that the parts form a tree in preorder within the nesting limit. Recursive traversals
+/// rely on this.
 fn is_tree(parts: &[Part]) -> bool {
     let mut path: Vec<(u32, u32)> = Vec::new();
     for (part, index) in parts.iter().zip(0u32..) {
@@ -193,7 +197,7 @@ impl Input {
         Err(DecodeError::Damaged)
     }
 
-    /// The number of things that follow, each of one byte at least.
+    /// Reads an element count. Each element takes at least one byte of the remaining input.
     fn length(&mut self) -> Result<usize, DecodeError> {
         let length = usize::try_from(self.number()?).map_err(|_| DecodeError::Damaged)?;
         if length > self.0.remaining() { Err(DecodeError::Short) } else { Ok(length) }
@@ -217,13 +221,14 @@ impl Input {
         self.many(count, one)
     }
 
-    /// Holds no more than it needs: structures are kept in memory for long.
+    /// Reads `count` elements into a vector without spare capacity, because structures stay cached
+    /// for a long time.
     fn many<T>(
         &mut self,
         count: usize,
         one: impl Fn(&mut Input) -> Result<T, DecodeError>,
     ) -> Result<Vec<T>, DecodeError> {
-        // A count that is damaged takes no memory beforehand.
+        // A corrupt count must not cause a large allocation.
         let mut found = Vec::with_capacity(count.min(USUAL_COUNT));
         for _ in 0..count {
             found.push(one(self)?);
@@ -314,7 +319,7 @@ mod tests {
         Content-Type: message/rfc822\r\n\r\nTo: c@example.org\r\n\r\nd\r\n--b--\r\n";
 
     #[test]
-    fn there_and_back() {
+    fn round_trip() {
         let structure = Structure::of([MESSAGE.as_bytes()]);
         assert_eq!(structure.parts().len(), 4);
         let bytes = structure.encode();
@@ -326,9 +331,9 @@ mod tests {
         assert_eq!(Structure::decode(Bytes::from_static(b"\x09")), Err(DecodeError::Version(9)));
     }
 
-    /// What is kept in memory has no room to grow, and says what it takes.
+    /// Decoded lists have no spare capacity, and `list_bytes` reports their exact size.
     #[test]
-    fn lists_have_no_room_to_grow() {
+    fn decoded_lists_have_no_spare_capacity() {
         for addresses in [0, 1, 40] {
             let to = vec!["a@example.org"; addresses].join(", ");
             let text = format!("To: {to}\r\nContent-Type: text/plain; charset=utf-8; format=flowed\r\n\r\n");
@@ -344,7 +349,7 @@ mod tests {
         }
     }
 
-    /// Written by version 1: to be read for ever.
+    /// Data written in format version 1 must remain readable.
     #[test]
     fn fixture_of_version_1() {
         let fixture: &[u8] = b"\x01\x0fSubject: x\r\n\r\n\x01\0\0\x01\0\x0e\x01\0\x05text\x06plain\0\0\0\0\0\0\0\0\x01\0\x02x\0\0\0\0\0\0\0\0";

@@ -1,7 +1,7 @@
 //! The Content-* fields of a part (RFC 2045, 2183, 2231, 3282, 2557, 1864).
 
 use crate::cursor::{After, Cursor};
-use crate::text::shown;
+use crate::text::sanitized;
 use crate::{BOUNDARY_MAX_BYTES, Disposition, PARAMETERS_MAX, Parameter};
 use bytes::Bytes;
 
@@ -14,8 +14,8 @@ pub(crate) struct ContentType {
 }
 
 impl ContentType {
-    /// Never fails: what names no type and subtype is `text/plain` when it says `text` or nothing
-    /// (RFC 2045 §5.2), and `application/octet-stream` when it says anything else.
+    /// Parses a `Content-Type` value. Without a subtype, an empty type or `text` becomes
+    /// `text/plain` (RFC 2045 §5.2), and any other type becomes `application/octet-stream`.
     pub(crate) fn parse(value: &[u8]) -> ContentType {
         let mut cursor = Cursor::new(value);
         let (mut media_type, mut subtype) = (Vec::new(), Vec::new());
@@ -44,14 +44,14 @@ impl ContentType {
         self.media_type.eq_ignore_ascii_case(b"multipart")
     }
 
-    /// The boundary, cut to what is compared.
+    /// Returns the `boundary` parameter, truncated to [`BOUNDARY_MAX_BYTES`].
     pub(crate) fn boundary(&self) -> Option<Bytes> {
         let found = self.parameters.iter().find(|p| p.name.eq_ignore_ascii_case(b"boundary"))?;
         Some(found.value.slice(..found.value.len().min(BOUNDARY_MAX_BYTES)))
     }
 }
 
-/// Content-Disposition; `None` when nothing of it can be read.
+/// Parses `Content-Disposition`. Returns `None` if the disposition type is unreadable.
 pub(crate) fn disposition(value: &[u8]) -> Option<Disposition> {
     let mut cursor = Cursor::new(value);
     let mut kind = Vec::new();
@@ -62,7 +62,7 @@ pub(crate) fn disposition(value: &[u8]) -> Option<Disposition> {
     Some(Disposition { kind: Bytes::from(kind), parameters: parameters(&mut cursor) })
 }
 
-/// Content-Transfer-Encoding: one token and nothing else.
+/// Parses `Content-Transfer-Encoding`. Returns `None` unless the value is exactly one token.
 pub(crate) fn transfer_encoding(value: &[u8]) -> Option<Bytes> {
     let mut cursor = Cursor::new(value);
     let mut token = Vec::new();
@@ -91,7 +91,7 @@ pub(crate) fn languages(value: &[u8]) -> Vec<Bytes> {
     found
 }
 
-/// A piece of a parameter that is spread over several (RFC 2231 §3).
+/// One section of a parameter with continuations (RFC 2231 §3).
 struct Piece {
     name: Vec<u8>,
     number: u32,
@@ -99,8 +99,9 @@ struct Piece {
     value: Vec<u8>,
 }
 
-/// `*(";" name "=" value)`; the first semicolon may be missing. What is malformed is passed over up to
-/// the next semicolon. Pieces of one parameter are joined (RFC 2231 §6: IMAP servers do so) and come last; their escapes stay.
+/// Parses `*(";" name "=" value)`. The first semicolon is optional, and malformed text is skipped
+/// up to the next one. Continuations are joined, as RFC 2231 §6 asks of IMAP servers, and placed
+/// last. Percent escapes are not decoded.
 fn parameters(cursor: &mut Cursor<'_>) -> Vec<Parameter> {
     let mut found = Vec::new();
     let mut pieces = Vec::new();
@@ -119,7 +120,7 @@ fn parameters(cursor: &mut Cursor<'_>) -> Vec<Parameter> {
                 Some((stem, number, extended)) => {
                     pieces.push(Piece { name: stem.to_vec(), number, extended, value });
                 }
-                None => found.push(Parameter { name: Bytes::from(name), value: shown(&value) }),
+                None => found.push(Parameter { name: Bytes::from(name), value: sanitized(&value) }),
             },
             None if cursor.position() > start && cursor.peek() == Some(b';') => {}
             None => cursor.advance(),
@@ -138,7 +139,7 @@ fn parameter(cursor: &mut Cursor<'_>) -> Option<(Vec<u8>, Vec<u8>)> {
     let after = match cursor.skip_cfws() {
         After::More => match cursor.peek() {
             Some(b'"') => cursor.quoted_string(&mut value),
-            // `name==?utf-8?b?…?=`, an encoded word where none may be.
+            // Tolerate an unquoted encoded word, as in `name==?utf-8?b?…?=`.
             Some(b'=') => {
                 cursor.take_while(&mut value, |b| !matches!(b, b';' | b' ' | b'\t' | b'\r' | b'\n'));
                 After::More
@@ -150,7 +151,8 @@ fn parameter(cursor: &mut Cursor<'_>) -> Option<(Vec<u8>, Vec<u8>)> {
     (after != After::Broken).then_some((name, value))
 }
 
-/// `name*`, `name*3`, `name*3*`: the name, the number and whether the value is extended.
+/// Splits `name*`, `name*3` or `name*3*` into the name, the section number and whether the value is
+/// extended.
 fn piece_of(name: &[u8]) -> Option<(&[u8], u32, bool)> {
     let star = name.iter().position(|&b| b == b'*')?;
     let (stem, tail) = name.split_at_checked(star)?;
@@ -175,12 +177,12 @@ fn join_pieces(mut pieces: Vec<Piece>, found: &mut Vec<Parameter>) {
     for group in pieces.chunk_by(|a, b| a.name.eq_ignore_ascii_case(&b.name)) {
         let extended = group.iter().any(|p| p.extended);
         if !(0u32..).zip(group).all(|(number, piece)| piece.number == number) {
-            // A piece is missing: each is shown as it came.
+            // A section is missing or duplicated, so the sections stay separate.
             for piece in group {
                 let star = if piece.extended { "*" } else { "" };
                 let number = format!("*{}{star}", piece.number);
                 let name = Bytes::from([piece.name.as_slice(), number.as_bytes()].concat());
-                found.push(Parameter { name, value: shown(&piece.value) });
+                found.push(Parameter { name, value: sanitized(&piece.value) });
             }
             continue;
         }
@@ -204,7 +206,7 @@ fn join_pieces(mut pieces: Vec<Piece>, found: &mut Vec<Parameter>) {
         if extended {
             name.push(b'*');
         }
-        found.push(Parameter { name: Bytes::from(name), value: shown(&value) });
+        found.push(Parameter { name: Bytes::from(name), value: sanitized(&value) });
     }
 }
 

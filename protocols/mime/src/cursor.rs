@@ -1,34 +1,34 @@
-//! Reading the words of structured header fields (RFC 5322 §3.2, RFC 2045 §5.1).
+//! A tokenizer for structured headers (RFC 5322 §3.2, RFC 2045 §5.1).
 //!
-//! Every function appends what it read to `out`, passes over comments and white space after it, and
-//! tells what comes then. None of them goes back, so reading a field is linear in its length.
+//! Each token method appends the token to `out`, skips the comments and white space after it, and
+//! reports whether input remains. No token method backtracks, so the time is linear in the input.
 
-/// What stands after a word.
+/// The state of the input after a token.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum After {
-    /// More of the field.
+    /// More input follows.
     More,
     /// The end of the field.
     End,
-    /// The word or the comment after it is malformed.
+    /// The token or the comment after it is malformed.
     Broken,
 }
 
-/// A place in an unfolded field value.
+/// A position in an unfolded header value.
 #[derive(Clone, Debug)]
 pub(crate) struct Cursor<'a> {
     data: &'a [u8],
     at: usize,
-    /// The text of the comment that was passed over last, without its outer parentheses.
+    /// The most recently skipped comment, without its outer parentheses.
     pub(crate) comment: Vec<u8>,
 }
 
-/// A character of an atom; 8-bit characters are taken for letters (RFC 6532 §3.2).
+/// Whether `byte` is `atext`, which includes 8-bit bytes (RFC 6532 §3.2).
 pub(crate) fn is_atext(byte: u8) -> bool {
     byte >= 0x80 || byte.is_ascii_alphanumeric() || b"!#$%&'*+-/=?^_`{|}~".contains(&byte)
 }
 
-/// A character of a MIME token; the same, 8-bit characters being let through.
+/// Whether `byte` is valid in a MIME token. 8-bit bytes are tolerated.
 fn is_token(byte: u8) -> bool {
     byte == b'.' || (is_atext(byte) && !b"/=?".contains(&byte))
 }
@@ -58,7 +58,7 @@ impl<'a> Cursor<'a> {
         if self.at < self.data.len() { After::More } else { After::End }
     }
 
-    /// Takes the characters for which `wanted` holds.
+    /// Consumes bytes while `wanted` returns true.
     pub(crate) fn take_while(&mut self, out: &mut Vec<u8>, wanted: impl Fn(u8) -> bool) {
         let rest = self.data.get(self.at..).unwrap_or_default();
         let length = rest.iter().position(|&b| !wanted(b)).unwrap_or(rest.len());
@@ -66,7 +66,7 @@ impl<'a> Cursor<'a> {
         self.at = self.at.saturating_add(length);
     }
 
-    /// Passes over white space and comments.
+    /// Skips white space and comments.
     pub(crate) fn skip_cfws(&mut self) -> After {
         while let Some(byte) = self.peek() {
             match byte {
@@ -79,7 +79,7 @@ impl<'a> Cursor<'a> {
         self.here()
     }
 
-    /// False when the comment has no end. Nesting is counted, not followed.
+    /// Skips a comment, tracking nesting without recursion. Returns `false` if it is unterminated.
     fn skip_comment(&mut self) -> bool {
         self.comment.clear();
         let mut depth = 0u64;
@@ -106,7 +106,7 @@ impl<'a> Cursor<'a> {
         false
     }
 
-    /// `atom`, of one character at least.
+    /// Reads a nonempty `atom`.
     pub(crate) fn atom(&mut self, out: &mut Vec<u8>) -> After {
         if !self.peek().is_some_and(is_atext) {
             return After::Broken;
@@ -128,7 +128,8 @@ impl<'a> Cursor<'a> {
         }
     }
 
-    /// The same with dots at the start, at the end and beside one another, as local parts have them.
+    /// Reads a `dot-atom`, but allows the leading, trailing and consecutive dots of real local
+    /// parts.
     pub(crate) fn dotted_words(&mut self, out: &mut Vec<u8>) -> After {
         let mut after = After::Broken;
         loop {
@@ -153,7 +154,7 @@ impl<'a> Cursor<'a> {
         self.skip_cfws()
     }
 
-    /// A quoted string, without its quotes; the cursor stands at the first.
+    /// Reads a quoted string and removes the quoting. The cursor must be at the opening quote.
     pub(crate) fn quoted_string(&mut self, out: &mut Vec<u8>) -> After {
         self.advance();
         loop {
@@ -198,7 +199,7 @@ impl<'a> Cursor<'a> {
         }
     }
 
-    /// `domain` after its `@`, at which the cursor stands.
+    /// Reads a `domain`. The cursor must be at the preceding `@`.
     pub(crate) fn domain(&mut self, out: &mut Vec<u8>) -> After {
         self.advance();
         if self.skip_cfws() != After::More {
@@ -243,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn what_has_no_end_is_broken() {
+    fn unterminated_tokens_are_malformed() {
         for text in ["(a", "(a (b)", "(a\\", "  ("] {
             assert_eq!(Cursor::new(text.as_bytes()).skip_cfws(), After::Broken, "{text}");
         }

@@ -1,20 +1,20 @@
-//! The fields of a raw header block, as they stand in the message.
+//! Splits a raw header block into fields without changing any bytes.
 //!
-//! A field is a line and the lines after it that begin with white space. Nothing is left out: a line
-//! without a colon is a field that is all name, so that joining all fields gives the block again.
+//! A field is a line and its continuation lines, which begin with white space. A line without a
+//! colon is a field with a name and no value, so concatenating all fields reproduces the block.
 
 use bytes::{Bytes, BytesMut};
 use std::ops::Range;
 
-/// One field; ranges count bytes from the start of the block.
+/// A header field. Its ranges are byte offsets from the start of the block.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Field<'a> {
     block: &'a [u8],
-    /// All of it, with its line ends.
+    /// The whole field, including line endings.
     pub raw: Range<usize>,
-    /// Its name, without the white space before the colon.
+    /// The name, without any white space before the colon.
     pub name: Range<usize>,
-    /// What is after the colon, folded as it is, without the last line end.
+    /// The folded value after the colon, without the final line ending.
     pub value: Range<usize>,
 }
 
@@ -34,14 +34,14 @@ impl<'a> Field<'a> {
         self.block.get(self.raw.clone()).unwrap_or_default()
     }
 
-    /// Whether it has this name, in any case.
+    /// Returns whether the field has this name, ignoring case.
     #[inline]
     pub fn is(&self, name: &str) -> bool {
         self.name.len() == name.len() && self.name().eq_ignore_ascii_case(name.as_bytes())
     }
 }
 
-/// The fields of a header block in order, up to its empty line or its end.
+/// An iterator over the fields of a header block. It stops at the first empty line.
 #[derive(Clone, Debug)]
 pub struct Fields<'a> {
     block: &'a [u8],
@@ -53,12 +53,12 @@ pub fn fields(block: &[u8]) -> Fields<'_> {
     Fields { block, at: 0 }
 }
 
-/// The values of all fields of a name, in order, still folded.
+/// Returns the folded values of all fields called `name`, in order. Case is ignored.
 pub fn field_values<'a>(block: &'a [u8], name: &str) -> impl Iterator<Item = &'a [u8]> {
     fields(block).filter(move |field| field.is(name)).map(|field| field.value())
 }
 
-/// A value without its line ends and without the white space around it (RFC 5322 §2.2.3).
+/// Unfolds a header value (RFC 5322 §2.2.3) and trims the surrounding white space.
 pub fn unfolded(value: &[u8]) -> Vec<u8> {
     let value = value.trim_ascii();
     let mut out = Vec::with_capacity(value.len());
@@ -113,17 +113,17 @@ impl<'a> Iterator for Fields<'a> {
     }
 }
 
-/// Which fields of a header are wanted (RFC 9051 §6.4.5, `HEADER.FIELDS` and `HEADER.FIELDS.NOT`).
+/// The mode of [`select_fields`] (RFC 9051 §6.4.5).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Select {
-    /// Those that are named.
+    /// `HEADER.FIELDS`: select the listed fields.
     Named,
-    /// All others.
+    /// `HEADER.FIELDS.NOT`: select all other fields.
     NotNamed,
 }
 
-/// The wanted fields of a header block as they stand, and the empty line that ends them; the latter
-/// is left out of all-but-named fields when the block has none.
+/// Returns the selected fields unchanged, followed by an empty line. With [`Select::NotNamed`], the
+/// empty line is omitted if the block has none.
 pub fn select_fields<N: AsRef<[u8]>>(block: &[u8], names: &[N], select: Select) -> Bytes {
     let mut out = BytesMut::new();
     let mut end = 0;
@@ -135,7 +135,7 @@ pub fn select_fields<N: AsRef<[u8]>>(block: &[u8], names: &[N], select: Select) 
         end = field.raw.end;
     }
     if select == Select::Named || end < block.len() {
-        // A header that ends without a line end gets one, so that the empty line is one.
+        // Terminate an unterminated last field before adding the empty line.
         if out.last().is_some_and(|b| *b != b'\n') {
             out.extend_from_slice(b"\r\n");
         }

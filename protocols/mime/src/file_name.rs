@@ -1,12 +1,14 @@
-//! What a part is called as a file, in all ways in which mail programs read it.
+//! Extracts the file name of a part in every interpretation that mail clients use.
 
 use crate::words::{decode_extended, decode_words};
 use crate::{Parameter, Part};
 
 impl Part {
-    /// What it is called as a file (RFC 2183 §2.3, RFC 2231), at most `limit` bytes of each name. Where several are given, or
-    /// pieces of one that do not fit together, mail programs do not agree on what they show: all readings are here, what most
-    /// prefer first, some of them twice.
+    /// Returns the possible file names of the part (RFC 2183 §2.3, RFC 2231), each truncated to
+    /// `limit` bytes.
+    ///
+    /// Clients disagree about repeated parameters and inconsistent continuations, so all
+    /// interpretations are returned, the most common first. The list can contain duplicates.
     pub fn file_names(&self, limit: usize) -> Vec<String> {
         let disposition = self.disposition.as_ref().map_or(&[][..], |disposition| &disposition.parameters);
         let mut names = file_names_in(disposition, "filename", limit);
@@ -32,7 +34,7 @@ fn file_names_in(parameters: &[Parameter], stem: &str, limit: usize) -> Vec<Stri
         match tail {
             b"" => plain.push(text),
             b"*" => extended.push(text),
-            // Pieces come in the order of their numbers, and only when some are missing or there twice.
+            // Sections remain only if some are missing or duplicated. They are sorted by number.
             [b'*', number @ ..] => {
                 joined.add(number.strip_suffix(b"*").unwrap_or(number), &text);
                 pieces.push(text);
@@ -43,13 +45,13 @@ fn file_names_in(parameters: &[Parameter], stem: &str, limit: usize) -> Vec<Stri
     extended.into_iter().chain(plain).chain([joined.of_first, joined.of_last]).chain(pieces).collect()
 }
 
-/// Pieces of a name up to the first that is missing.
+/// The continuations of a file name, joined up to the first missing section.
 #[derive(Default)]
 struct Joined {
-    /// Of those with the same number, the first or the last counts.
+    /// If a section number is repeated, `of_first` uses the first value and `of_last` the last.
     of_first: String,
     of_last: String,
-    /// Where the latest piece begins in the latter.
+    /// The offset of the most recent section in `of_last`.
     latest: usize,
     next: u32,
 }
@@ -76,7 +78,7 @@ mod tests {
     use crate::Structure;
 
     #[test]
-    fn files_have_the_names_that_any_program_shows() {
+    fn all_readings_of_a_file_name_are_returned() {
         let names = |fields: &str| {
             let structure = Structure::of([format!("MIME-Version: 1.0\r\n{fields}\r\n\r\n").as_bytes()]);
             structure.root().map(|part| part.file_names(100)).unwrap_or_default()

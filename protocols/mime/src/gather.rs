@@ -1,13 +1,14 @@
-//! What the header of one part says, gathered field by field while it is scanned.
+//! Collects the MIME and envelope headers of one part while the scanner reads them.
 
 use crate::content::{ContentType, disposition, languages, transfer_encoding};
-use crate::text::{shown, without_leading_space};
+use crate::text::{sanitized, without_leading_space};
 use crate::{
     ADDRESSES_MAX, Disposition, Envelope, EnvelopeAddress, FIELD_MAX_BYTES, Parameter, Part, VALUES_MAX_BYTES,
 };
 use bytes::Bytes;
 
-/// How many bytes of values may still be kept for a message: what bounds the memory of a structure.
+/// The number of bytes of header values that may still be stored for a message. It bounds the
+/// memory of a structure.
 #[derive(Debug)]
 pub(crate) struct Budget(usize);
 
@@ -16,7 +17,7 @@ impl Budget {
         Budget(VALUES_MAX_BYTES)
     }
 
-    /// False when there is not so much left; then nothing is taken.
+    /// Subtracts `bytes`. Returns `false` and changes nothing if the budget is too small.
     fn spend(&mut self, bytes: usize) -> bool {
         match self.0.checked_sub(bytes) {
             Some(left) => {
@@ -31,14 +32,13 @@ impl Budget {
 /// The fields of a header that matter for the structure.
 #[derive(Debug, Default)]
 pub(crate) struct Gathered {
-    /// The field that is being read: its first line with what was folded under it, and whether it
-    /// is one that matters.
+    /// The current field with its continuation lines. It is collected only if `wanted` is set.
     field: Vec<u8>,
     wanted: bool,
-    /// Any line was seen.
+    /// Whether a header line has been read.
     begun: bool,
-    /// The part stands in a multipart, or its header has MIME-Version or Content-Type: only then do
-    /// its Content-* fields count.
+    /// Whether `Content-*` headers apply. They do if the part is in a multipart or has a
+    /// `MIME-Version` or `Content-Type` header.
     pub(crate) mime: bool,
     pub(crate) content_type: Option<ContentType>,
     id: Option<Bytes>,
@@ -52,13 +52,13 @@ pub(crate) struct Gathered {
 }
 
 impl Gathered {
-    /// `in_multipart`: the part is a child of a multipart; `message`: it is a message with an envelope.
+    /// Set `in_multipart` for a child of a multipart, and `message` to collect an envelope.
     pub(crate) fn new(in_multipart: bool, message: bool) -> Gathered {
         let envelope = message.then(Box::<Envelope>::default);
         Gathered { mime: in_multipart, envelope, ..Gathered::default() }
     }
 
-    /// Takes a line of the header, without its line end.
+    /// Processes one header line, given without its line ending.
     pub(crate) fn line(&mut self, line: &[u8], budget: &mut Budget) {
         let folded = self.begun && matches!(line.first(), Some(b' ' | b'\t'));
         if !folded {
@@ -82,7 +82,7 @@ impl Gathered {
             || (self.envelope.is_some() && Envelope::wants(name))
     }
 
-    /// The field has no more lines.
+    /// Parses the current field after its last line.
     pub(crate) fn end_field(&mut self, budget: &mut Budget) {
         if !std::mem::take(&mut self.wanted) {
             return;
@@ -93,7 +93,7 @@ impl Gathered {
             return;
         }
         if let Some(envelope) = self.envelope.as_mut() {
-            // An address takes far more room than its two shortest bytes.
+            // A parsed address needs far more memory than its shortest input of two bytes.
             let limit = ADDRESSES_MAX.min(budget.0 / size_of::<EnvelopeAddress>());
             let commas = value.iter().filter(|b| matches!(b, b',' | b';' | b':')).count();
             let addresses = limit.min(commas.saturating_add(1));
@@ -108,7 +108,7 @@ impl Gathered {
     fn take(&mut self, name: &[u8], value: &[u8], budget: &mut Budget) {
         fn first(slot: &mut Option<Bytes>, value: &[u8]) {
             if slot.is_none() {
-                *slot = Some(shown(value));
+                *slot = Some(sanitized(value));
             }
         }
         match name.to_ascii_lowercase().as_slice() {
@@ -143,7 +143,7 @@ impl Gathered {
         }
     }
 
-    /// Writes what was found into the part. The type is left to the caller.
+    /// Moves the collected values into `part`. The caller sets the content type.
     pub(crate) fn fill(self, part: &mut Part) {
         part.envelope = self.envelope;
         if self.mime {

@@ -1,12 +1,21 @@
-//! The structure of a message, as IMAP needs it: where each part lies, what it is, its envelope.
+//! A MIME parser (RFC 2045, RFC 2046) that finds the offsets, types and envelopes of message parts,
+//! as IMAP needs them.
 //!
-//! Duty: one pure scan over the bytes of a message (in chunks, never copied together) that is linear
-//! in their number whatever they hold; the envelope; header fields; decoded text for searching; a
-//! versioned encoding of all this for a cache. Total: every sequence of bytes has a structure.
-//! Must not: do I/O, recurse without a bound, change a byte of the message, decide what is shown.
+//! [`Scanner`] reads a message in one pass and in linear time, from chunks that it never
+//! concatenates. Parsing cannot fail: every byte sequence yields a [`Structure`]. The crate also
+//! splits headers, decodes text for searching, and serializes structures for caching. It performs
+//! no I/O, never modifies a message, and has no unbounded recursion.
 //!
-//! The rules of thumb where the RFCs are silent (broken boundaries, missing types, odd addresses)
-//! follow what Dovecot shows its clients, so that a mailbox looks the same after a move.
+//! Where the RFCs are silent, as on broken boundaries, missing types and malformed addresses, the
+//! parser follows Dovecot, so that a mailbox looks the same after a migration.
+//!
+//! ```
+//! use estafette_mime::Structure;
+//!
+//! let structure = Structure::of([b"Subject: x\r\n\r\nbody\r\n"]);
+//! assert_eq!(structure.parts().len(), 1);
+//! assert_eq!(structure.section(&[1]).map(|part| part.body_range()), Some(14..20));
+//! ```
 #![forbid(unsafe_code)]
 
 mod address;
@@ -33,20 +42,20 @@ pub use part::{Disposition, HeaderBlock, Kind, PRINTED_MAX_BYTES, Parameter, Par
 pub use scan::Scanner;
 pub use words::decode_words;
 
-/// Parts that a structure has at most; what comes after belongs to the last of them.
+/// The maximum number of parts in a structure. The rest of the message belongs to the last part.
 pub const PARTS_MAX: usize = 10_000;
-/// How deep parts stand in one another at most; what would be deeper is shown as one part of type
-/// `application/octet-stream`.
+/// The maximum nesting depth. A container at this depth is reported as a single
+/// `application/octet-stream` part.
 pub const NESTING_MAX: usize = 100;
-/// How much of a boundary is compared (RFC 2046 §5.1.1 allows 70 characters).
+/// The number of bytes of a boundary that are compared. RFC 2046 §5.1.1 allows 70 characters.
 pub const BOUNDARY_MAX_BYTES: usize = 80;
-/// How much of one header field is read.
+/// The maximum number of bytes that are parsed of one header field.
 pub const FIELD_MAX_BYTES: usize = 256 * 1024;
-/// Parameters of a field that are kept.
+/// The maximum number of parameters that are kept per header field.
 pub const PARAMETERS_MAX: usize = 1000;
-/// Addresses of a field that are kept.
+/// The maximum number of addresses that are kept per address list.
 pub const ADDRESSES_MAX: usize = 10_000;
-/// Bytes of field values that a structure keeps in all; fields past it are passed over.
+/// The total size in bytes of the header values in a structure. Fields beyond it are ignored.
 pub const VALUES_MAX_BYTES: usize = 4 * 1024 * 1024;
-/// Up to this size, the header block of the message is kept with its structure.
+/// The maximum size in bytes of a top-level header block that is stored in the structure.
 pub const HEADER_KEPT_MAX_BYTES: usize = 64 * 1024;

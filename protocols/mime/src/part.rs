@@ -1,15 +1,15 @@
-//! The parts of a message: a tree kept as one list in the order in which they stand.
+//! The MIME tree of a message, stored as a flat list in preorder.
 
 use crate::{Envelope, NESTING_MAX, PARTS_MAX};
 use bytes::Bytes;
 use std::ops::{Deref, Range};
 use std::sync::OnceLock;
 
-/// Bytes of an envelope as it is printed up to which it is kept; most have fewer.
+/// The maximum size in bytes of a formatted envelope that is cached. Most envelopes are smaller.
 pub const PRINTED_MAX_BYTES: usize = 512;
 
-/// What a message is made of. Parts are in the order of their headers (a parent before its
-/// children); the first is the message itself.
+/// The MIME structure of a message. Parts are in message order, so a parent precedes its children.
+/// The first part is the message itself.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Structure {
     pub(crate) parts: Vec<Part>,
@@ -17,8 +17,7 @@ pub struct Structure {
     pub(crate) printed: Printed,
 }
 
-/// What a protocol prints of the envelope, made once. Says nothing that the envelope does not say, so all
-/// are equal.
+/// A cache of the formatted envelope. It is derived data, so all values compare equal.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Printed(OnceLock<Bytes>);
 
@@ -33,47 +32,46 @@ impl Eq for Printed {}
 /// The header block of a message, with the empty line that ends it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum HeaderBlock {
-    /// Kept beside the structure.
+    /// The block is stored in the structure.
     Kept(Bytes),
-    /// Longer than [`crate::HEADER_KEPT_MAX_BYTES`]: to be read from the message.
+    /// The block is not stored and must be read from the message, usually because it exceeds
+    /// [`crate::HEADER_KEPT_MAX_BYTES`].
     InMessage,
 }
 
-/// What a part holds.
+/// The structural type of a part.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
-    /// Text, an image, …: no parts of its own.
+    /// A leaf part, such as text or an image.
     Single,
-    /// `multipart/*`: its children are its parts. May be without children: IMAP then shows one empty
-    /// `text/plain`.
+    /// A `multipart/*` part. If it has no children, IMAP reports one empty `text/plain` part.
     Multipart,
-    /// `message/rfc822` (or `message/global`): its one child is the message within, which has an
-    /// envelope.
+    /// A `message/rfc822` or `message/global` part. Its only child is the encapsulated message.
     Message,
 }
 
 /// A part. Offsets count bytes from the start of the message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Part {
-    /// What it holds.
+    /// The structural type of a part.
     pub kind: Kind,
-    /// The index of the part around it; `None` for the message itself.
+    /// The index of the parent part, or `None` for the top-level message.
     pub parent: Option<u32>,
-    /// The index after that of the last part within it.
+    /// The index after the last descendant of this part.
     pub subtree_end: u32,
-    /// Where its header begins.
+    /// The offset of the header.
     pub header_start: u64,
-    /// Where its body begins: after the empty line.
+    /// The offset of the body, after the empty line.
     pub body_start: u64,
-    /// Where its body ends: before the line end that belongs to the boundary after it.
+    /// The end offset of the body. It excludes the line ending before the next boundary.
     pub body_end: u64,
     /// Line feeds in the body.
     pub lines: u64,
-    /// `text`, as written; `text` when the header has none (or none that can be read).
+    /// The media type as written, such as `image`. The default is `text`.
     pub media_type: Bytes,
-    /// `plain`, as written.
+    /// The subtype as written, such as `plain`.
     pub subtype: Bytes,
-    /// Parameters of the type as written, RFC 2231 left raw; quotes taken off.
+    /// The `Content-Type` parameters, unquoted. RFC 2231 escapes are not decoded.
     pub parameters: Vec<Parameter>,
     /// `Content-ID`.
     pub id: Option<Bytes>,
@@ -89,16 +87,16 @@ pub struct Part {
     pub language: Vec<Bytes>,
     /// `Content-Location`.
     pub location: Option<Bytes>,
-    /// The envelope: of the message itself and of every message within; `None` for other parts.
+    /// The envelope of a top-level or encapsulated message. `None` for other parts.
     pub envelope: Option<Box<Envelope>>,
 }
 
 /// `name=value` of a Content-Type or Content-Disposition field.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Parameter {
-    /// As written.
+    /// The name in its original case.
     pub name: Bytes,
-    /// Without quotes.
+    /// The value, unquoted.
     pub value: Bytes,
 }
 
@@ -112,12 +110,13 @@ pub struct Disposition {
 }
 
 impl Part {
-    /// The bytes of its header with the empty line (what `BODY[n.MIME]` and `HEADER` show).
+    /// Returns the byte range of the header and its empty line (`BODY[n.MIME]` or `HEADER` in
+    /// IMAP).
     pub fn header_range(&self) -> Range<u64> {
         self.header_start..self.body_start
     }
 
-    /// The bytes of its body (what `BODY[n]` shows).
+    /// Returns the byte range of the body (`BODY[n]` in IMAP).
     pub fn body_range(&self) -> Range<u64> {
         self.body_start..self.body_end
     }
@@ -136,13 +135,13 @@ impl Part {
         list_bytes(&self.parameters) + list_bytes(&self.language) + disposition + envelope
     }
 
-    /// The value of a parameter of its type, by its name in any case.
+    /// Returns the value of a `Content-Type` parameter. The name is compared ignoring case.
     pub fn parameter(&self, name: &str) -> Option<&Bytes> {
         self.parameters.iter().find(|p| p.name.eq_ignore_ascii_case(name.as_bytes())).map(|p| &p.value)
     }
 }
 
-/// A part and the structure it stands in. All of [`Part`] can be read through it.
+/// A reference to a part that can also navigate its structure. It dereferences to [`Part`].
 #[derive(Clone, Copy, Debug)]
 pub struct PartRef<'a> {
     structure: &'a Structure,
@@ -158,12 +157,12 @@ impl Deref for PartRef<'_> {
 }
 
 impl<'a> PartRef<'a> {
-    /// Its place in [`Structure::parts`].
+    /// Returns the index of the part in [`Structure::parts`].
     pub fn index(&self) -> u32 {
         self.index
     }
 
-    /// The part itself, for as long as the structure lives.
+    /// Returns the part with the lifetime of the structure.
     pub fn part(&self) -> &'a Part {
         self.part
     }
@@ -173,7 +172,7 @@ impl<'a> PartRef<'a> {
         self.children().next().filter(|_| self.part.kind == Kind::Message)
     }
 
-    /// Its children in order.
+    /// Returns the direct children in order.
     pub fn children(&self) -> impl Iterator<Item = PartRef<'a>> + use<'a> {
         let (structure, end) = (self.structure, self.part.subtree_end);
         let mut next = self.index.saturating_add(1);
@@ -191,16 +190,16 @@ impl Structure {
         &self.parts
     }
 
-    /// The part at a place of [`Structure::parts`].
+    /// Returns the part at `index` in [`Structure::parts`].
     pub fn at(&self, index: u32) -> Option<PartRef<'_>> {
         let part = self.parts.get(usize::try_from(index).ok()?)?;
         Some(PartRef { structure: self, part, index })
     }
 
-    /// The message may have more parts, or deeper ones, than are told apart.
+    /// Returns whether [`PARTS_MAX`] or [`NESTING_MAX`] was reached, so that parts may be missing.
     pub fn is_full(&self) -> bool {
         let mut depths: Vec<usize> = Vec::new();
-        // Who stands deep has as many parts before it.
+        // The nesting limit cannot be reached with fewer than `NESTING_MAX` parts.
         for part in self.parts.iter().filter(|_| self.parts.len() >= NESTING_MAX) {
             let around = part.parent.and_then(|parent| depths.get(usize::try_from(parent).ok()?));
             depths.push(around.map_or(1, |depth| depth + 1));
@@ -208,17 +207,17 @@ impl Structure {
         self.parts.len() >= PARTS_MAX || depths.iter().any(|depth| *depth >= NESTING_MAX)
     }
 
-    /// The message itself. (A structure always has it; `None` cannot be.)
+    /// Returns the top-level message. The result is always `Some`.
     pub fn root(&self) -> Option<PartRef<'_>> {
         self.at(0)
     }
 
-    /// The part that an IMAP section number names (RFC 9051 §6.4.5.1): none is the message itself;
-    /// `1` of a message that is not multipart is its body; numbers go on into messages within, whose
-    /// header and text are those of [`PartRef::message`].
+    /// Resolves an IMAP part specifier (RFC 9051 §6.4.5.1). An empty list selects the whole
+    /// message. Part 1 of a message that is not multipart is its body. Numbering continues into
+    /// encapsulated messages, whose header and text are available through [`PartRef::message`].
     pub fn section(&self, numbers: &[u32]) -> Option<PartRef<'_>> {
         let mut part = self.root()?;
-        // What the next number counts in: a multipart, or a message.
+        // The multipart or message that the next number refers to.
         let mut within = Some(part);
         for &number in numbers {
             let holder = within?;
@@ -247,21 +246,20 @@ impl Structure {
         self.parts.first()?.envelope.as_deref()
     }
 
-    /// The envelope as it was printed before ([`Structure::keep_printed`]).
+    /// Returns the formatted envelope, if [`Structure::keep_printed`] has cached it.
     pub fn printed(&self) -> Option<&Bytes> {
         self.printed.0.get()
     }
 
-    /// Keeps the envelope as it is printed, for all who share the structure, unless it has more than
-    /// [`PRINTED_MAX_BYTES`]. The first text stays.
+    /// Caches the formatted envelope, unless it exceeds [`PRINTED_MAX_BYTES`] or is already cached.
     pub fn keep_printed(&self, text: &[u8]) {
         if text.len() <= PRINTED_MAX_BYTES {
             self.printed.0.get_or_init(|| Bytes::copy_from_slice(text));
         }
     }
 
-    /// Bytes of memory that its lists take, without the strings: those of a decoded structure are
-    /// slices of what it was decoded from.
+    /// Returns the heap size of the lists in bytes. Strings are excluded, because in a decoded
+    /// structure they are slices of the encoded buffer.
     pub fn list_bytes(&self) -> usize {
         self.parts.iter().map(Part::list_bytes).sum::<usize>() + list_bytes(&self.parts)
     }
@@ -298,9 +296,9 @@ mod tests {
         }
     }
 
-    /// A structure held far more than a cache had counted for it.
+    /// The limit keeps a structure from outgrowing the size that a cache has accounted for.
     #[test]
-    fn what_is_printed_is_kept_up_to_a_limit() {
+    fn printed_envelope_is_cached_up_to_a_limit() {
         let structure = Structure::of([b"Subject: x\r\n\r\nbody\r\n"]);
         structure.keep_printed(&[b'x'; PRINTED_MAX_BYTES + 1]);
         assert_eq!(structure.printed(), None);

@@ -1,8 +1,8 @@
-//! The scan of a message: line by line, each byte once, into a [`Structure`].
+//! Builds a [`Structure`] from a message in a single pass, line by line.
 //!
-//! Invariants: `open` is the path from the message to the part that is being read, so its length is
-//! the depth; every boundary belongs to a part of `open`, outermost first. Work for a line is bounded
-//! by its length and by [`NESTING_MAX`] boundaries of [`BOUNDARY_MAX_BYTES`].
+//! Invariants: `open` is the path from the root to the current part, so its length is the depth.
+//! Every entry of `boundaries` belongs to a part in `open`, outermost first. The work per line is
+//! bounded by its length and by [`NESTING_MAX`] comparisons of [`BOUNDARY_MAX_BYTES`].
 
 use crate::content::ContentType;
 use crate::gather::{Budget, Gathered};
@@ -13,13 +13,13 @@ use crate::{
 };
 use bytes::Bytes;
 
-/// How much of a line of a body is looked at: `--`, a boundary, `--`, CR and something.
+/// The length of the buffered prefix of a body line. It suffices to detect a closing boundary.
 const BODY_LINE_KEPT_BYTES: usize = BOUNDARY_MAX_BYTES + 16;
 
-/// Of a usual message: room for it is made at once.
+/// The initial capacity of the header buffer.
 const USUAL_HEADER_BYTES: usize = 4096;
 
-/// Scans a message that comes in chunks of any size.
+/// An incremental MIME parser that accepts a message in chunks of any size.
 #[derive(Debug)]
 pub struct Scanner {
     parts: Vec<Part>,
@@ -28,17 +28,17 @@ pub struct Scanner {
     /// `Some` while the header of the innermost open part is read.
     header: Option<Gathered>,
     budget: Budget,
-    /// Messages are given their envelopes.
+    /// Whether envelopes are collected.
     has_envelopes: bool,
     /// The header block of the message as far as it was read; `None` once it is too long.
     block: Option<Vec<u8>>,
-    /// Where the line begins that is being read, and the line feeds before it.
+    /// The offset of the current line. `lines` counts the line feeds before it.
     offset: u64,
     lines: u64,
-    /// The length of the line end before it, when a boundary in this line would take that away from
-    /// the part: 0, 1 or 2.
+    /// The length (0, 1 or 2) of the preceding line ending that a boundary on this line would
+    /// exclude from the part.
     line_end_before: u64,
-    /// The start of a line that is not complete yet, its whole length so far, its last byte.
+    /// The prefix of an incomplete line. The next two fields hold its full length and last byte.
     line: Vec<u8>,
     line_length: u64,
     line_last: u8,
@@ -54,18 +54,18 @@ struct Open {
 
 #[derive(Debug)]
 struct Boundary {
-    /// The place in `open` of the multipart that it separates.
+    /// The index in `open` of the multipart that owns this boundary.
     depth: usize,
     value: Bytes,
 }
 
 /// A line of the message.
 struct Line<'a> {
-    /// Its content without the line end, possibly cut.
+    /// The content without the line ending, possibly truncated.
     content: &'a [u8],
-    /// Where it ends, after its line end.
+    /// The offset after the line ending.
     end: u64,
-    /// 0 (the message ends), 1 (LF) or 2 (CRLF).
+    /// The length of the line ending: 0 (end of message), 1 (LF) or 2 (CRLF).
     line_end: u64,
 }
 
@@ -76,19 +76,19 @@ impl Default for Scanner {
 }
 
 impl Structure {
-    /// The structure of a message that lies in chunks.
+    /// Parses a complete message from its chunks.
     pub fn of<C: AsRef<[u8]>>(chunks: impl IntoIterator<Item = C>) -> Structure {
         Scanner::new().scan(chunks)
     }
 
-    /// The same, for who looks at parts alone: no message has its envelope, and the header is not kept.
+    /// Parses only the parts of a message. The result has no envelopes and no stored header block.
     pub fn without_envelopes<C: AsRef<[u8]>>(chunks: impl IntoIterator<Item = C>) -> Structure {
         Scanner::start(false).scan(chunks)
     }
 }
 
 impl Scanner {
-    /// At the start of a message.
+    /// Creates a scanner for one message.
     pub fn new() -> Scanner {
         Scanner::start(true)
     }
@@ -118,7 +118,7 @@ impl Scanner {
         scanner
     }
 
-    /// Takes the next bytes of the message.
+    /// Processes the next chunk of the message.
     pub fn feed(&mut self, mut chunk: &[u8]) {
         while !self.is_last()
             && let Some(at) = memchr::memchr(b'\n', chunk)
@@ -146,12 +146,12 @@ impl Scanner {
         self.keep(chunk);
     }
 
-    /// Nothing can come any more but the end: only lines are counted.
+    /// Whether no header or boundary can follow, so that only lines remain to be counted.
     fn is_last(&self) -> bool {
         self.header.is_none() && self.boundaries.is_empty()
     }
 
-    /// The message is complete.
+    /// Ends the input and returns the structure.
     pub fn finish(mut self) -> Structure {
         if self.line_length > 0 {
             self.end_line(false);
@@ -167,11 +167,11 @@ impl Scanner {
         Structure { parts: self.parts, header, printed: Printed::default() }
     }
 
-    /// Adds to the line that is not complete.
+    /// Appends bytes to the incomplete line.
     fn keep(&mut self, piece: &[u8]) {
         let Some(last) = piece.last() else { return };
         self.line_last = match piece {
-            // What is before the LF decides whether the line ends in CRLF.
+            // The byte before the LF decides whether the line ends in CRLF.
             [.., before, b'\n'] => *before,
             [b'\n'] => self.line_last,
             _ => *last,
@@ -244,9 +244,8 @@ impl Scanner {
         }
     }
 
-    /// The boundary that a line is, by its place in `boundaries`, and whether it is the closing one.
-    /// Only the beginning of the line has to be the boundary; the longest that fits wins, then the
-    /// innermost.
+    /// If the line is a boundary, returns its index in `boundaries` and whether it is a closing
+    /// one. A prefix match suffices. The longest match wins, and the innermost one breaks a tie.
     fn boundary_of(&self, content: &[u8]) -> Option<(usize, bool)> {
         let rest = content.strip_prefix(b"--")?;
         if self.boundaries.is_empty() || self.parts.len() >= PARTS_MAX {
@@ -280,7 +279,7 @@ impl Scanner {
         }
     }
 
-    /// Opens a part within the innermost one; its header begins.
+    /// Opens a child of the innermost open part and starts reading its header.
     fn open_part(&mut self, header_start: u64, in_multipart: bool, message: bool) {
         let parent = self.open.last().and_then(|open| u32::try_from(open.part).ok());
         let part = self.parts.len();
@@ -290,7 +289,7 @@ impl Scanner {
         self.line_end_before = 0;
     }
 
-    /// The header of the innermost part ends. `complete`: with an empty line, so that a body follows.
+    /// Ends the header of the innermost part. `complete` means that an empty line ended it.
     fn end_header(&mut self, body_start: u64, lines_before_body: u64, complete: bool) {
         let Some(mut gathered) = self.header.take() else { return };
         gathered.end_field(&mut self.budget);
@@ -340,7 +339,7 @@ fn length(bytes: &[u8]) -> u64 {
 }
 
 impl Part {
-    /// A part of which nothing is known but where its header begins.
+    /// Creates an empty `text/plain` part at the given offset.
     fn at(parent: Option<u32>, header_start: u64) -> Part {
         Part {
             kind: Kind::Single,
@@ -364,7 +363,8 @@ impl Part {
         }
     }
 
-    /// The type, and what follows from it (RFC 2046 §5.1.5: in a digest, parts are messages).
+    /// Sets the content type and the kind. In a digest, the default is `message/rfc822`
+    /// (RFC 2046 §5.1.5).
     fn take_type(&mut self, found: Option<ContentType>, in_digest: bool) {
         let message = match &found {
             Some(found) => found.is("message", "rfc822") || found.is("message", "global"),
@@ -386,7 +386,7 @@ impl Part {
         }
     }
 
-    /// Past the limits: what is within is not looked at.
+    /// Turns a container into an opaque leaf part when a limit is reached.
     fn flatten(&mut self) {
         self.kind = Kind::Single;
         self.media_type = Bytes::from_static(b"application");

@@ -1,12 +1,12 @@
-//! How values of header fields are made into strings that IMAP can show.
+//! Converts header values to strings that are valid in IMAP responses.
 
 use bytes::Bytes;
 
-/// U+FFFD in UTF-8: what NUL is shown as, for no IMAP string can hold it (RFC 9051 §9, CHAR8).
+/// U+FFFD replaces NUL, which an IMAP string cannot contain (RFC 9051 §9, CHAR8).
 const REPLACEMENT: &[u8] = "\u{fffd}".as_bytes();
 
-/// A value without line ends, and without NUL.
-pub(crate) fn shown(value: &[u8]) -> Bytes {
+/// Removes CR and LF, and replaces NUL.
+pub(crate) fn sanitized(value: &[u8]) -> Bytes {
     if !value.iter().any(|b| matches!(b, 0 | b'\r' | b'\n')) {
         return Bytes::copy_from_slice(value);
     }
@@ -21,9 +21,8 @@ pub(crate) fn shown(value: &[u8]) -> Bytes {
     Bytes::from(out)
 }
 
-/// The same, for texts that people read (subject, names): white space is one space, none at the end
-/// nor at the start.
-pub(crate) fn shown_to_people(value: &[u8]) -> Bytes {
+/// Sanitizes a subject or display name, and also collapses and trims its white space.
+pub(crate) fn display_text(value: &[u8]) -> Bytes {
     let mut out = Vec::with_capacity(value.len());
     for &byte in value {
         match byte {
@@ -40,8 +39,7 @@ pub(crate) fn shown_to_people(value: &[u8]) -> Bytes {
     Bytes::from(out)
 }
 
-/// The value of a field as it is parsed: the space after the colon taken off. Of a value that is
-/// nothing but space, only the first is.
+/// Removes the white space after the colon. A value of only white space loses just its first byte.
 pub(crate) fn without_leading_space(value: &[u8]) -> &[u8] {
     match value.iter().position(|b| !matches!(b, b' ' | b'\t')) {
         Some(start) => value.get(start..).unwrap_or_default(),
@@ -55,9 +53,9 @@ mod tests {
 
     #[test]
     fn strings_can_be_shown() {
-        assert_eq!(shown(b"a\r\n\tb\0c"), "a\tb\u{fffd}c".as_bytes());
-        assert_eq!(shown_to_people(b"  a \t b\n  c \xe9 "), b"a b c \xe9"[..]);
-        assert_eq!(shown_to_people(b" \t "), b""[..]);
+        assert_eq!(sanitized(b"a\r\n\tb\0c"), "a\tb\u{fffd}c".as_bytes());
+        assert_eq!(display_text(b"  a \t b\n  c \xe9 "), b"a b c \xe9"[..]);
+        assert_eq!(display_text(b" \t "), b""[..]);
         assert_eq!(without_leading_space(b"  a "), b"a ");
         assert_eq!(without_leading_space(b"  "), b" ");
         assert_eq!(without_leading_space(b""), b"");

@@ -1,4 +1,5 @@
-//! Encoded words (RFC 2047) and the bytes of header values, as text.
+//! Decodes header values to UTF-8: encoded words (RFC 2047), extended parameters (RFC 2231) and raw
+//! 8-bit text.
 
 use encoding_rs::Encoding;
 use std::borrow::Cow;
@@ -10,9 +11,9 @@ struct Word<'a> {
     text: &'a [u8],
 }
 
-/// A header value as text: unfolded, encoded words decoded, at most `limit` bytes. Never fails: what
-/// cannot be decoded stays as it is, bytes that are no text become U+FFFD. Most values have nothing to be
-/// decoded and are given as they stand.
+/// Unfolds a header value, decodes its encoded words (RFC 2047), and returns at most `limit` bytes.
+/// Undecodable words are left unchanged, and bytes that are invalid in their charset become U+FFFD.
+/// A value that needs no decoding is borrowed.
 pub fn decode_words(value: &[u8], limit: usize) -> Cow<'_, str> {
     let bare = value.trim_ascii();
     if bare.len() <= limit
@@ -27,7 +28,7 @@ pub fn decode_words(value: &[u8], limit: usize) -> Cow<'_, str> {
 fn decoded(value: &[u8], limit: usize) -> String {
     let value = crate::unfolded(value);
     let mut out = String::new();
-    // Bytes of adjacent words in one charset, joined: a character may be cut between two words.
+    // Adjacent words in one charset are decoded together, because a character can span two words.
     let mut pending: Option<(&'static Encoding, Vec<u8>)> = None;
     let mut plain_start = 0;
     let mut at = 0;
@@ -62,8 +63,8 @@ fn decoded(value: &[u8], limit: usize) -> String {
     out
 }
 
-/// The value of an extended parameter as text (RFC 2231 §4, `charset'language'%41`), at most `limit` bytes. Never fails, as
-/// [`decode_words`].
+/// Decodes an extended parameter (RFC 2231 §4, `charset'language'%41`) into at most `limit` bytes.
+/// Like [`decode_words`], it tolerates malformed input.
 pub(crate) fn decode_extended(value: &[u8], limit: usize) -> String {
     let mut parts = value.splitn(3, |byte| *byte == b'\'');
     let (charset, escaped) = match (parts.next(), parts.next(), parts.next()) {
@@ -80,7 +81,7 @@ pub(crate) fn decode_extended(value: &[u8], limit: usize) -> String {
     text
 }
 
-/// `%41` is `A`; what is no escape stays.
+/// Decodes percent escapes. Invalid escapes are left unchanged.
 fn unescaped(value: &[u8]) -> Vec<u8> {
     let mut out = Vec::with_capacity(value.len());
     let mut rest = value;
@@ -100,8 +101,8 @@ fn unescaped(value: &[u8]) -> Vec<u8> {
     out
 }
 
-/// The encoding that a charset label names; `None` when it is not known, or is one that nobody decodes any more: what else the
-/// bytes say is to be seen then.
+/// Looks up a charset label. Returns `None` for unknown charsets and for obsolete ones without a
+/// decoder, such as ISO-2022-KR, so that the caller can fall back to the raw bytes.
 pub(crate) fn encoding_of(label: &[u8]) -> Option<&'static Encoding> {
     Encoding::for_label_no_replacement(label).or_else(|| {
         let lower = label.to_ascii_lowercase();
@@ -110,7 +111,7 @@ pub(crate) fn encoding_of(label: &[u8]) -> Option<&'static Encoding> {
     })
 }
 
-/// Bytes that name no charset: UTF-8 when they are that, else Windows-1252, its superset of Latin-1.
+/// Decodes bytes without a declared charset as UTF-8 if valid, and as Windows-1252 otherwise.
 pub(crate) fn plain(bytes: &[u8]) -> Cow<'_, str> {
     match std::str::from_utf8(bytes) {
         Ok(text) => text.into(),
@@ -124,10 +125,10 @@ fn flush(pending: &mut Option<(&'static Encoding, Vec<u8>)>, out: &mut String) {
     }
 }
 
-/// The word at `=?`, and where it ends. White space within the text is let through for `Q`, as many
-/// programs write it.
+/// Parses the encoded word at `start` and returns it with its end offset. White space in the
+/// encoded text is tolerated, because many mailers produce it.
 fn word_at(value: &[u8], start: usize) -> Option<(Word<'_>, usize)> {
-    /// A charset and a language are far shorter; more than this is no encoded word.
+    /// The maximum length of the charset and language in an encoded word.
     const LABEL_MAX_BYTES: usize = 80;
     let charset_start = start.checked_add(2)?;
     let rest = value.get(charset_start..)?;
@@ -223,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn what_needs_no_decoding_is_given_as_it_stands() {
+    fn plain_values_are_borrowed() {
         for value in ["", " plain ", "\tGrüße aus Köln", "a = b", "a\0b"] {
             assert!(matches!(decode_words(value.as_bytes(), 100), Cow::Borrowed(_)), "{value}");
             assert_eq!(decode_words(value.as_bytes(), 100), decoded(value.as_bytes(), 100), "{value}");

@@ -2,27 +2,27 @@
 
 use crate::Secret;
 
-/// What is wrong with a command: always the client's fault.
+/// A protocol error in a client's command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
     /// No such command.
-    #[error("unknown command")]
+    #[error("Unknown command")]
     Unknown,
-    /// The arguments do not fit; how they should be.
-    #[error("syntax: {0}")]
+    /// Invalid arguments, with the expected syntax.
+    #[error("Invalid arguments, usage: {0}")]
     Syntax(&'static str),
-    /// More bytes than a line may have.
-    #[error("line too long")]
+    /// The line exceeds the length limit.
+    #[error("Line too long")]
     TooLong,
-    /// LF without CR before it (RFC 1939 §3). What reads lines in another way, such as a proxy, may
-    /// take what follows for a part of this line, so nothing of it is carried out.
-    #[error("a line ends with CR LF, not with LF alone")]
+    /// A bare LF (RFC 1939 §3). A proxy might split lines differently, so the command is not
+    /// executed.
+    #[error("Lines must end with CRLF")]
     BareLf,
     /// CR without LF after it.
-    #[error("CR within a line")]
+    #[error("Bare CR is not allowed")]
     BareCr,
     /// NUL, or text that is not UTF-8.
-    #[error("line holds characters that are not allowed")]
+    #[error("Invalid characters in command")]
     Characters,
 }
 
@@ -31,7 +31,7 @@ pub enum Error {
 pub(crate) enum Command {
     User(String),
     Pass(Secret),
-    /// Mechanism and initial response; without a mechanism: which are there?
+    /// The mechanism and initial response. Without them, AUTH lists the mechanisms.
     Auth(Option<(String, Option<Secret>)>),
     Apop,
     Capa,
@@ -101,11 +101,11 @@ fn top(arguments: &str) -> Result<Command, Error> {
     if lines.is_empty() || !lines.bytes().all(|b| b.is_ascii_digit()) {
         return Err(Error::Syntax(SYNTAX));
     }
-    // A number that does not fit is more lines than any message has.
+    // An overflowing count means all lines.
     Ok(Command::Top(number(message, SYNTAX)?, lines.parse().unwrap_or(u64::MAX)))
 }
 
-/// A message number; one that does not fit 32 bits names no message, as zero does.
+/// Parses a message number. One that overflows becomes 0, which matches no message.
 fn number(text: &str, syntax: &'static str) -> Result<u32, Error> {
     if text.is_empty() || !text.bytes().all(|b| b.is_ascii_digit()) {
         return Err(Error::Syntax(syntax));

@@ -7,32 +7,32 @@ use std::time::Duration;
 pub(crate) const COMMAND_LINE_MAX_BYTES: usize = 1024;
 /// The longest line of a SASL exchange, with its line end (RFC 5034 §4: base64 of a PLAIN message).
 pub(crate) const SASL_LINE_MAX_BYTES: usize = 12_288;
-/// How much of a message is asked for at once.
+/// The size of one read request to the backend.
 pub(crate) const READ_RANGE_BYTES: u64 = 256 * 1024;
-/// How much of a listing is made at once, and how much may wait to be sent before more commands are
-/// carried out.
+/// The size of one batch of a listing, and the unsent output at which command processing pauses.
 pub(crate) const OUTPUT_BATCH_BYTES: usize = 16 * 1024;
-/// Pipelined commands that a session holds while it is busy.
+/// The maximum amount of pipelined input that is buffered.
 pub(crate) const PIPELINE_MAX_BYTES: usize = 64 * 1024;
 
 /// The settings of the sessions of a listener.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Config {
-    /// What the greeting says after `+OK `; no `<…>` in it, for that would offer APOP.
+    /// The greeting text after `+OK `. It must not contain `<…>`, which would advertise APOP.
     pub greeting: String,
-    /// What CAPA tells as IMPLEMENTATION; one word or more, without the version before login.
+    /// The IMPLEMENTATION capability (RFC 2449 §6.9). It is visible before login, so it should omit
+    /// the version.
     pub implementation: String,
-    /// STLS can be had.
+    /// Whether STLS is offered.
     pub offer_stls: bool,
-    /// A password is taken only over TLS.
+    /// Whether authentication requires TLS.
     pub require_tls_for_auth: bool,
-    /// The time for all until the login.
+    /// The total time allowed for logging in.
     pub login_timeout: Duration,
-    /// The time without a command after the login; RFC 1939 §3 asks for 10 minutes at least.
+    /// The inactivity timeout after login. RFC 1939 §3 requires at least 10 minutes.
     pub idle_timeout: Duration,
-    /// After so many failed logins the session ends.
+    /// The number of failed logins that ends the session.
     pub auth_failures_max: u32,
-    /// After so many malformed commands the session ends.
+    /// The number of malformed commands that ends the session.
     pub errors_max: u32,
 }
 

@@ -1,7 +1,7 @@
-//! The messages of a session: the snapshot of its login and the marks that it has set since.
+//! A session's maildrop: the snapshot taken at login, and its DELE marks.
 //!
-//! A million messages take four bytes each, which sessions of one account share, and a bit each once one is marked. Message numbers count from 1 and do not change
-//! within a session (RFC 1939 §5).
+//! Each message costs four bytes, shared by the sessions of an account, plus one bit once any
+//! message is marked. Message numbers start at 1 and are stable within a session (RFC 1939 §5).
 
 use crate::Snapshot;
 use estafette_types::{Uid, UidSet, UidValidity};
@@ -38,7 +38,7 @@ pub(crate) struct Maildrop {
 }
 
 impl Maildrop {
-    /// `None` when there is not a size for each message.
+    /// Returns `None` unless the snapshot has one size per message.
     pub(crate) fn new(snapshot: Snapshot) -> Option<Maildrop> {
         let Snapshot { uid_validity, uids, sizes } = snapshot;
         if u32::try_from(sizes.len()) != Ok(uids.len()) {
@@ -95,7 +95,7 @@ impl Maildrop {
         Ok(())
     }
 
-    /// Takes all marks away.
+    /// Clears all marks.
     pub(crate) fn reset(&mut self) {
         self.marks = Vec::new();
         self.marked = 0;

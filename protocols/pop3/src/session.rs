@@ -1,8 +1,10 @@
-//! The session: framing of lines, states, and what waits for what.
+//! The POP3 session: line framing, protocol states and flow control.
 //!
-//! Invariants: at most one question is open; while `busy` is not [`Busy::Free`] no command is carried
-//! out, so answers come in the order of the commands; all input is taken at once and kept here, within
-//! a limit, so that pipelined commands go on without new input (RFC 2449 §6.6).
+//! Invariants:
+//! - At most one backend request is outstanding.
+//! - Commands run only while `busy` is [`Busy::Free`], so responses are in command order.
+//! - Input is buffered here, up to a limit, so that pipelined commands proceed without new input
+//!   (RFC 2449 §6.6).
 
 mod login;
 mod sending;
@@ -13,7 +15,7 @@ mod transaction;
 use crate::command::Command;
 use crate::config::{COMMAND_LINE_MAX_BYTES, OUTPUT_BATCH_BYTES, PIPELINE_MAX_BYTES, SASL_LINE_MAX_BYTES};
 use crate::maildrop::Maildrop;
-use crate::{Answer, Ask, Config, Error, Failure};
+use crate::{Config, Error, Failure, Request, Response};
 use bytes::{Buf, Bytes, BytesMut};
 use estafette_machine::{Action, Actions, Machine, Now, Tls};
 use estafette_sasl::Exchange;
@@ -21,7 +23,7 @@ use estafette_types::AccountId;
 use sending::{Listing, Reading};
 use std::sync::Arc;
 
-type Out = Actions<Ask>;
+type Out = Actions<Request>;
 
 /// A POP3 session.
 #[derive(Debug)]
@@ -32,18 +34,18 @@ pub struct Session {
     tls: Option<Tls>,
     utf8: bool,
     input: BytesMut,
-    /// The rest of a line that was too long is thrown away.
+    /// Whether the rest of an overlong line is being discarded.
     skipping: bool,
-    /// The client sends nothing more; the server is stopping.
+    /// Whether the client has closed its sending side.
     half_closed: bool,
     stopping: bool,
     auth_failures: u32,
     errors: u32,
-    /// Bytes put out since the output was last known to be empty.
+    /// The bytes sent since the output last drained.
     waiting_bytes: usize,
 }
 
-/// The states of RFC 1939; UPDATE is [`Busy::Asking`] with [`Question::Delete`].
+/// The states of RFC 1939. UPDATE is [`Busy::Waiting`] with [`Pending::Delete`].
 #[derive(Debug)]
 enum State {
     /// AUTHORIZATION, with the name that USER gave.
@@ -52,17 +54,17 @@ enum State {
     Exchange(Exchange),
     /// TRANSACTION.
     Transaction(Maildrop),
-    /// [`Action::Close`] was said.
+    /// [`Action::Close`] was issued.
     Closed,
 }
 
-/// What must come to its end before the next command.
+/// The work that must finish before the next command.
 #[derive(Debug)]
 enum Busy {
     Free,
-    /// A question is open.
-    Asking(Question),
-    /// Much waits to be sent.
+    /// A backend request is outstanding.
+    Waiting(Pending),
+    /// The output must drain first.
     Draining,
     /// A listing goes on when the output is empty.
     Listing(Listing),
@@ -71,11 +73,11 @@ enum Busy {
 }
 
 #[derive(Debug)]
-enum Question {
+enum Pending {
     Login,
     Open,
-    /// As `Open`, for a session that has nothing to do without its maildrop.
-    Admit(AccountId),
+    /// Like `Open`, for a proxied session, which ends if the maildrop cannot be opened.
+    OpenProxied(AccountId),
     Read(Reading),
     Delete {
         count: u32,
@@ -101,12 +103,12 @@ impl Session {
         }
     }
 
-    /// A session that begins behind a login which was made elsewhere and is still to be answered: it opens the maildrop, says
-    /// how the login ended, and ends with a login that failed.
-    pub fn admitted(config: Arc<Config>, account: AccountId) -> Session {
+    /// Creates a proxied session that another node has authenticated. It opens the maildrop and
+    /// sends the login response, and closes if that fails.
+    pub fn proxied(config: Arc<Config>, account: AccountId) -> Session {
         let mut session = Session::new(config);
-        session.busy = Busy::Asking(Question::Admit(account));
-        // Whatever it was over, a password was taken there; there is no TLS to begin here.
+        session.busy = Busy::Waiting(Pending::OpenProxied(account));
+        // The proxy has already enforced the TLS policy, and STLS is impossible here.
         session.tls = Some(Tls::default());
         session
     }
@@ -117,14 +119,14 @@ impl Session {
         out.push(Action::Send(bytes));
     }
 
-    /// A response of one line, with its status.
-    fn say(&mut self, response: &str, out: &mut Out) {
+    /// Sends a one-line response, including its status indicator.
+    fn reply(&mut self, response: &str, out: &mut Out) {
         self.send(format!("{response}\r\n"), out);
     }
 
-    fn ask(&mut self, question: Question, ask: Ask, out: &mut Out) {
-        self.busy = Busy::Asking(question);
-        out.push(Action::Ask(ask));
+    fn request(&mut self, pending: Pending, request: Request, out: &mut Out) {
+        self.busy = Busy::Waiting(pending);
+        out.push(Action::Request(request));
     }
 
     fn close(&mut self, out: &mut Out) {
@@ -139,17 +141,18 @@ impl Session {
     }
 
     fn arm(&self, out: &mut Out) {
-        // Until the login one timer runs for all, so that a slow client cannot stay by sending little.
+        // Before login the timer is not restarted, so that a slow client cannot hold the
+        // connection.
         if matches!(self.state, State::Transaction(_)) {
             out.push(Action::Arm(self.config.idle_timeout));
         }
     }
 
-    /// Carries out commands as long as nothing has to be waited for.
+    /// Executes buffered commands until one must wait.
     fn work(&mut self, out: &mut Out) {
         while !self.is_closed() && matches!(self.busy, Busy::Free) {
             if self.stopping {
-                self.say("-ERR [SYS/TEMP] the server is stopping", out);
+                self.reply("-ERR [SYS/TEMP] Server shutting down", out);
                 return self.close(out);
             }
             if self.waiting_bytes > OUTPUT_BATCH_BYTES {
@@ -174,7 +177,8 @@ impl Session {
         let Some(length) = memchr::memchr(b'\n', &self.input) else {
             if self.input.len() >= limit {
                 self.skipping = true;
-                // The last byte may be the CR of the line's end. It lies in no buffer that was large enough for the rest.
+                // Keep the last byte, which may be the final CR. Copying it releases the large
+                // buffer.
                 self.input =
                     self.input.last().map_or_else(BytesMut::new, |last| BytesMut::from(&[*last][..]));
             }
@@ -219,14 +223,13 @@ impl Session {
         }
     }
 
-    /// A command that cannot be understood. After a bare LF the session ends: where the next command
-    /// begins is not sure.
+    /// Reports a malformed command. A bare LF ends the session, because the framing is ambiguous.
     fn error(&mut self, error: Error, out: &mut Out) {
         if let State::Exchange(_) = self.state {
             self.state = State::Authorization(None);
         }
         self.errors = self.errors.saturating_add(1);
-        self.say(&format!("-ERR {error}"), out);
+        self.reply(&format!("-ERR {error}"), out);
         if error == Error::BareLf || self.errors >= self.config.errors_max {
             self.close(out);
         }
@@ -236,7 +239,7 @@ impl Session {
         match (command, &self.state) {
             (Command::Capa, _) => self.capabilities(out),
             (Command::Quit, _) => self.quit(out),
-            (Command::Apop, State::Authorization(_)) => self.say("-ERR APOP is not offered", out),
+            (Command::Apop, State::Authorization(_)) => self.reply("-ERR APOP is not supported", out),
             (command, State::Authorization(_)) => self.authorization(command, out),
             (command, _) => self.transaction(command, out),
         }
@@ -270,23 +273,23 @@ impl Session {
         match &self.state {
             State::Transaction(maildrop) if maildrop.marked() > 0 => {
                 let (uids, count) = (maildrop.marked_uids(), maildrop.marked());
-                self.ask(Question::Delete { count }, Ask::Delete { uids }, out);
+                self.request(Pending::Delete { count }, Request::Delete { uids }, out);
             }
             _ => {
-                self.say("+OK bye", out);
+                self.reply("+OK Logging out", out);
                 self.close(out);
             }
         }
     }
 
-    /// The answer to QUIT, when there was something to delete.
-    fn deleted(&mut self, answer: &Answer, count: u32, out: &mut Out) {
-        match answer {
-            Answer::Deleted => self.say(&format!("+OK bye, deleted: {count}"), out),
-            Answer::Failed(failure) => {
-                self.say(&format!("-ERR {} the messages were not deleted", code(*failure)), out);
+    /// Sends the response to QUIT after the UPDATE state.
+    fn deleted(&mut self, response: &Response, count: u32, out: &mut Out) {
+        match response {
+            Response::Deleted => self.reply(&format!("+OK Logging out, messages deleted: {count}"), out),
+            Response::Failed(failure) => {
+                self.reply(&format!("-ERR {} Some deleted messages not removed", code(*failure)), out);
             }
-            _ => self.say("-ERR [SYS/TEMP] the messages were not deleted", out),
+            _ => self.reply("-ERR [SYS/TEMP] Some deleted messages not removed", out),
         }
         self.close(out);
     }
@@ -301,16 +304,16 @@ fn code(failure: Failure) -> &'static str {
 }
 
 impl Machine for Session {
-    type Ask = Ask;
-    type Answer = Answer;
+    type Request = Request;
+    type Response = Response;
 
     fn opened(&mut self, _now: Now, out: &mut Out) {
         out.push(Action::Arm(self.config.login_timeout));
-        if let Busy::Asking(Question::Admit(account)) = self.busy {
-            return out.push(Action::Ask(Ask::Open { account }));
+        if let Busy::Waiting(Pending::OpenProxied(account)) = self.busy {
+            return out.push(Action::Request(Request::Open { account }));
         }
         let greeting = format!("+OK {}", self.config.greeting);
-        self.say(&greeting, out);
+        self.reply(&greeting, out);
     }
 
     fn received(&mut self, _now: Now, input: &mut BytesMut, out: &mut Out) {
@@ -322,33 +325,33 @@ impl Machine for Session {
         self.work(out);
     }
 
-    fn answered(&mut self, _now: Now, answer: Answer, out: &mut Out) {
+    fn responded(&mut self, _now: Now, response: Response, out: &mut Out) {
         match std::mem::replace(&mut self.busy, Busy::Free) {
-            Busy::Asking(Question::Login) => self.login_answered(answer, out),
-            Busy::Asking(Question::Open) => self.open_answered(answer, out),
-            Busy::Asking(Question::Admit(_)) => {
-                self.open_answered(answer, out);
+            Busy::Waiting(Pending::Login) => self.on_login_response(response, out),
+            Busy::Waiting(Pending::Open) => self.on_open_response(response, out),
+            Busy::Waiting(Pending::OpenProxied(_)) => {
+                self.on_open_response(response, out);
                 if !matches!(self.state, State::Transaction(_)) {
                     self.close(out);
                 }
             }
-            Busy::Asking(Question::Read(reading)) => self.read_answered(answer, reading, out),
-            Busy::Asking(Question::Delete { count }) => self.deleted(&answer, count, out),
-            // An answer that nobody waits for.
+            Busy::Waiting(Pending::Read(reading)) => self.on_read_response(response, reading, out),
+            Busy::Waiting(Pending::Delete { count }) => self.deleted(&response, count, out),
+            // No request is outstanding.
             busy => self.busy = busy,
         }
         self.work(out);
     }
 
-    /// The login is answered by who opens the maildrop.
-    fn handed_over(&mut self, _now: Now, _answer: Answer, _out: &mut Out) -> BytesMut {
+    /// Returns the unprocessed input for the backend node, which also sends the login response.
+    fn handed_over(&mut self, _now: Now, _response: Response, _out: &mut Out) -> BytesMut {
         self.state = State::Closed;
         self.busy = Busy::Free;
         std::mem::take(&mut self.input)
     }
 
     fn secured(&mut self, _now: Now, tls: Tls, out: &mut Out) {
-        // What was said in plain is forgotten (RFC 2595 §4).
+        // Discard everything learned before TLS (RFC 2595 §4).
         self.tls = Some(tls);
         if !self.is_closed() {
             self.state = State::Authorization(None);
@@ -384,11 +387,11 @@ impl Machine for Session {
         match std::mem::replace(&mut self.busy, Busy::Free) {
             Busy::Listing(listing) => {
                 self.arm(out);
-                self.go_on_listing(listing, out);
+                self.resume_listing(listing, out);
             }
             Busy::Sending(reading) => {
                 self.arm(out);
-                self.read_on(reading, out);
+                self.read_next(reading, out);
             }
             Busy::Draining | Busy::Free => {}
             asking => self.busy = asking,
@@ -396,11 +399,11 @@ impl Machine for Session {
         self.work(out);
     }
 
-    /// Only while the session is busy and holds all the pipelined commands that it may.
+    /// This happens only when the session is busy and its pipeline buffer is full.
     fn overflowed(&mut self, _now: Now, input: &mut BytesMut, out: &mut Out) {
         input.clear();
         if !self.is_closed() {
-            self.say("-ERR too many commands at once", out);
+            self.reply("-ERR Too many pipelined commands", out);
             self.close(out);
         }
     }

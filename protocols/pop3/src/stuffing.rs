@@ -1,8 +1,8 @@
-//! A message as a multi-line response carries it (RFC 1939 §3): lines end in CRLF, one that begins
-//! with a dot gets another, a line with a dot alone is the end.
+//! Dot-stuffing for multi-line responses (RFC 1939 §3): lines end in CRLF, a leading dot is
+//! doubled, and a lone dot terminates the response.
 //!
-//! Long stretches without anything to insert are slices of what came in, not copies; short ones are
-//! joined, so that a message of nothing but dots does not become a million pieces.
+//! Long unchanged spans are passed on without copying. Short ones are coalesced, so that a message
+//! full of dots does not become a million pieces.
 
 use bytes::{Bytes, BytesMut};
 
@@ -12,7 +12,7 @@ const COPY_BELOW_BYTES: usize = 1024;
 /// The state between two pieces of a message.
 #[derive(Clone, Debug)]
 pub(crate) struct Stuffing {
-    /// Lines of the body that are wanted still (TOP); `None`: all.
+    /// The remaining body lines for TOP; `None` for RETR.
     lines_left: Option<u64>,
     in_header: bool,
     /// Bytes of the line so far, as far as it matters: 0, 1, or more.
@@ -22,13 +22,12 @@ pub(crate) struct Stuffing {
 }
 
 impl Stuffing {
-    /// At the start of a message. With `top`, after the header and so many lines of the body it is
-    /// complete.
+    /// Starts a message. With `top`, output ends after the header and that many body lines.
     pub(crate) fn new(top: Option<u64>) -> Stuffing {
         Stuffing { lines_left: top, in_header: true, line_bytes: 0, last_is_cr: false, complete: false }
     }
 
-    /// No more of the message is wanted.
+    /// Whether TOP has all the lines that it requested.
     pub(crate) fn is_complete(&self) -> bool {
         self.complete
     }
@@ -66,7 +65,7 @@ impl Stuffing {
         out.slice(piece, sent, at);
     }
 
-    /// A line of so many bytes before its LF has ended.
+    /// Ends a line that has `bytes` bytes before its LF.
     fn end_line(&mut self, bytes: usize, crlf: bool) {
         let empty = bytes == usize::from(crlf);
         self.line_bytes = 0;
@@ -88,7 +87,7 @@ impl Stuffing {
     }
 }
 
-/// What is to be sent, in order.
+/// The output, as an ordered list of buffers.
 #[derive(Debug, Default)]
 pub(crate) struct Pieces {
     done: Vec<Bytes>,
@@ -117,7 +116,7 @@ impl Pieces {
         }
     }
 
-    /// All of it.
+    /// Returns the buffers.
     pub(crate) fn finish(mut self) -> Vec<Bytes> {
         self.flush();
         self.done
@@ -185,7 +184,7 @@ mod tests {
     }
 
     proptest! {
-        /// What a client makes of it is the message with CRLF, however it is cut.
+        /// For any fragmentation, the client decodes the original message with CRLF line endings.
         #[test]
         fn a_client_gets_the_message(message in "[.a\r\n]{0,40}", size in 1usize..7) {
             let sent = stuffed(message.as_bytes(), size, None);

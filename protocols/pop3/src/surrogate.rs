@@ -1,40 +1,39 @@
-//! What a client that has not said UTF8 gets of an internationalized message (RFC 6856 §2.1): the message
-//! with a header in ASCII, made as RFC 6858 says.
+//! Downgrades the header of an internationalized message to ASCII (RFC 6858) for clients that have
+//! not sent UTF8 (RFC 6856 §2.1).
 //!
-//! Such a message is one that came by SMTPUTF8, as its newest Received field tells (RFC 6531 §4.3). Raw
-//! 8-bit bytes in other headers are nobody's promise and are sent as they are stored, as every server
-//! does. The headers of parts are not looked at.
+//! A message is internationalized if its newest Received header shows SMTPUTF8 (RFC 6531 §4.3). Raw
+//! 8-bit headers of other messages are sent unchanged, and so are the headers of MIME parts.
 //!
-//! - Addresses outside ASCII become [`INVALID`], with what they were as the display name.
-//! - Subject and other texts for people become encoded words (RFC 2047).
-//! - Parameters of Content-Type and Content-Disposition outside ASCII are left out.
-//! - Other fields outside ASCII are left out.
+//! - Non-ASCII addresses become [`INVALID`], with the original as the display name.
+//! - Subject and other free text become encoded words (RFC 2047).
+//! - Non-ASCII parameters of Content-Type and Content-Disposition are removed.
+//! - Other non-ASCII headers are removed.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use estafette_mime::{EnvelopeAddress, Field, Structure, decode_words, fields};
 
-/// In place of an address that cannot be told (RFC 6858 §2.1).
+/// The replacement for a non-ASCII address (RFC 6858 §2.1).
 const INVALID: &str = "invalid@internationalized-address.invalid";
 /// Bytes of UTF-8 of one encoded word, so that it has at most 75 characters (RFC 2047 §2).
 const WORD_BYTES: usize = 45;
 /// The longest text that is encoded, in bytes.
 const TEXT_MAX_BYTES: usize = 16 * 1024;
 
-/// How a message begins for such a client.
+/// The header to send to a client without UTF8.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Head {
-    /// As it is stored.
+    /// The stored header.
     Stored,
-    /// With this in place of its first bytes.
+    /// A downgraded header, which replaces the first `replaced` bytes.
     Surrogate { header: Vec<u8>, replaced: usize },
     /// The header does not end within what was read.
     TooLong,
 }
 
 impl Head {
-    /// Looks at the first pieces of a message; `whole`: there are no others.
+    /// Examines the first pieces of a message. `whole` means that they are the entire message.
     pub(crate) fn of(pieces: &[Bytes], whole: bool) -> Head {
         let joined;
         let first = match pieces {
@@ -69,7 +68,7 @@ fn header_length(text: &[u8]) -> Option<usize> {
     None
 }
 
-/// Came by SMTPUTF8: `with UTF8SMTPS` and the like in the Received field of this server.
+/// Whether this server's Received header has a protocol such as `with UTF8SMTPS`.
 fn is_internationalized(header: &[u8]) -> bool {
     let Some(newest) = fields(header).find(|field| field.is("Received")) else { return false };
     let words: Vec<&[u8]> =
@@ -169,7 +168,8 @@ fn one_address(address: &EnvelopeAddress) -> String {
     }
 }
 
-/// A display name (RFC 5322 §3.2.5). What was decoded may hold line ends: they never stand bare.
+/// Encodes a display name (RFC 5322 §3.2.5). Decoded text may contain line breaks, which are never
+/// emitted raw.
 fn phrase(name: &str) -> String {
     let plain = name.bytes().all(|byte| (b' '..=b'~').contains(&byte));
     if plain { quoted(name) } else { words(name) }
@@ -231,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn addresses_are_told_by_name_alone() {
+    fn non_ascii_addresses_become_display_names() {
         let (header, plain) =
             ("From: Jos\u{e9} <jos\u{e9}@example.org>\r\n", "Jos\u{e9} <jos\u{e9}@example.org>");
         let expected = format!("From: {} <{INVALID}>\r\n", words(plain));

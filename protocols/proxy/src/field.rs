@@ -1,9 +1,8 @@
-//! The fields behind the addresses: a byte of type, two of length, a value. They are stepped over; the
-//! checksum is checked.
+//! The TLV fields after the addresses. The checksum is verified, and all others are skipped.
 
 use crate::Error;
 
-/// CRC-32C of the whole header, computed with zeros in its own place.
+/// The TLV type of the CRC-32C, which covers the whole header with its own value zeroed.
 pub(crate) const CRC32C: u8 = 0x03;
 /// Type and length.
 const HEAD_BYTES: usize = 3;
@@ -29,7 +28,7 @@ pub(crate) fn check_fields(header: &[u8], mut at: usize) -> Result<(), Error> {
     Ok(())
 }
 
-/// The checksum of a header that has room for it at `at`.
+/// Computes the checksum of a header whose checksum value is at offset `at`.
 pub(crate) fn checksum(header: &[u8], at: usize) -> u32 {
     let before = crc32c::crc32c(header.get(..at).unwrap_or_default());
     let zeros = crc32c::crc32c_append(before, &[0; 4]);

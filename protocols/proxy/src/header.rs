@@ -1,12 +1,12 @@
-//! From bytes to the addresses of a connection.
+//! Parses a PROXY protocol header.
 
 use crate::Error;
 use crate::field::check_fields;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 
-/// The longest header that is taken, in bytes. The addresses need 52; fields are few and short.
+/// The maximum accepted header size in bytes. An IPv6 header without TLVs takes 52.
 pub const HEADER_MAX_BYTES: usize = 4096;
-/// What every header begins with; chosen so that no other protocol's client sends it.
+/// The signature of version 2.
 pub(crate) const SIGNATURE: [u8; 12] = *b"\r\n\r\n\0\r\nQUIT\n";
 /// Signature, version and command, family and transport, length.
 pub(crate) const FIXED_BYTES: usize = 16;
@@ -17,41 +17,40 @@ pub(crate) const UNSPEC: u8 = 0x00;
 pub(crate) const TCP_OVER_IPV4: u8 = 0x11;
 pub(crate) const TCP_OVER_IPV6: u8 = 0x21;
 pub(crate) const UNIX_STREAM: u8 = 0x31;
-/// Two paths.
+/// The size of the two socket paths of `AF_UNIX`.
 const UNIX_BYTES: usize = 216;
 
-/// The ends of the connection that the balancer took.
+/// The endpoints of the connection that the load balancer accepted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Addresses {
     /// The client.
     pub source: SocketAddr,
-    /// Where it connected to.
+    /// The address that the client connected to.
     pub destination: SocketAddr,
 }
 
-/// What the bytes so far are.
+/// The result of parsing the bytes received so far.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Parsed {
-    /// The beginning of a header.
+    /// The header is incomplete.
     Partial {
-        /// So many bytes, counted from the first, are part of it for certain: who reads no more than these
-        /// reads nothing of what follows.
+        /// The minimum total length of the header. Reading up to it never consumes client data.
         wanted_bytes: usize,
     },
-    /// A whole header; what follows is the client's.
+    /// The header is complete, and client data follows.
     Header {
-        /// How many bytes it has.
+        /// The length of the header in bytes.
         bytes: usize,
-        /// `None`: take those of the connection itself. The balancer speaks for itself (LOCAL, as in its
-        /// checks of health), or what it forwards has no IP addresses.
+        /// `None` if the connection's own addresses apply: for LOCAL, as in health checks, and for
+        /// a proxied connection without IP addresses.
         addresses: Option<Addresses>,
     },
 }
 
-/// Looks at the first bytes of a connection.
+/// Parses the first bytes of a connection.
 ///
 /// # Errors
-/// They are no header, or one that cannot be used; more bytes do not change that.
+/// Fails if the bytes cannot be the start of a valid header, regardless of what follows.
 pub fn parse(input: &[u8]) -> Result<Parsed, Error> {
     if input.iter().zip(SIGNATURE).any(|(byte, expected)| *byte != expected) {
         return Err(Error::Signature);
@@ -79,10 +78,10 @@ pub fn parse(input: &[u8]) -> Result<Parsed, Error> {
     Ok(Parsed::Header { bytes, addresses })
 }
 
-/// What the addresses are.
+/// The address family of a header.
 #[derive(Clone, Copy)]
 enum Transport {
-    /// Nothing of the rest is looked at.
+    /// The rest of the header is ignored.
     None,
     Ipv4,
     Ipv6,
@@ -100,7 +99,7 @@ fn command(byte: u8) -> Result<u8, Error> {
 
 fn transport(command: Option<u8>, byte: u8) -> Result<Transport, Error> {
     match byte {
-        // Whatever stands there.
+        // The family is ignored for LOCAL.
         _ if command == Some(LOCAL) => Ok(Transport::None),
         UNSPEC => Ok(Transport::None),
         TCP_OVER_IPV4 => Ok(Transport::Ipv4),
@@ -131,7 +130,7 @@ fn ipv6(header: &[u8]) -> Result<Addresses, Error> {
     ends(header, rest, source, destination)
 }
 
-/// The ports, and the fields behind them.
+/// Reads the ports, and checks the TLVs after them.
 fn ends<A: Into<std::net::IpAddr>>(
     header: &[u8],
     mut rest: &[u8],

@@ -1,12 +1,21 @@
-//! The PROXY protocol, version 2: what a balancer says of a connection before the client's first byte.
+//! Version 2 of the PROXY protocol, by which a load balancer passes on the client's address.
 //!
-//! A header is 12 bytes of signature, a byte with version and command, one with address family and
-//! transport, the length of the rest (two bytes, as all numbers in network order), the addresses, then
-//! type-length-value fields. [`parse`] looks at what has come so far, as often as one likes: it keeps
-//! nothing, and what it once said of some bytes it says of all that begin with them.
+//! A header consists of a 12-byte signature, a byte for version and command, a byte for address
+//! family and transport, a 16-bit length, the addresses, and type-length-value fields (TLVs).
+//! Numbers are big-endian. [`parse`] is stateless, and further input never changes a complete
+//! header or an error.
 //!
-//! Only a connection over a stream is described here: datagrams are an error. Must not: decide who may send
-//! a header. From anybody else, anything could be told with it.
+//! Only stream transports are supported. A header is unauthenticated, so the caller must accept it
+//! from trusted networks only.
+//!
+//! ```
+//! use estafette_proxy::{Addresses, Parsed, header, parse};
+//!
+//! let source = "192.0.2.7:51234".parse().unwrap();
+//! let addresses = Some(Addresses { source, destination: "198.51.100.25:993".parse().unwrap() });
+//! let bytes = header(addresses.as_ref());
+//! assert_eq!(parse(&bytes), Ok(Parsed::Header { bytes: bytes.len(), addresses }));
+//! ```
 #![forbid(unsafe_code)]
 
 mod field;
@@ -19,31 +28,31 @@ mod tests;
 pub use header::{Addresses, HEADER_MAX_BYTES, Parsed, parse};
 pub use write::header;
 
-/// Why bytes are no header that could be used; the connection must be closed without an answer.
+/// An invalid header. The connection must be closed without a reply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
-    /// They are something else, or version 1.
+    /// The version 2 signature is missing. This includes version 1 headers.
     #[error("the connection does not begin with a PROXY protocol header of version 2")]
     Signature,
-    /// The signature of version 2, then another version.
-    #[error("version {0} of the PROXY protocol is not known")]
+    /// The signature is followed by a version other than 2.
+    #[error("unsupported PROXY protocol version {0}")]
     Version(u8),
     /// Neither LOCAL nor PROXY.
-    #[error("command {0} of the PROXY protocol is not known")]
+    #[error("unknown PROXY protocol command {0}")]
     Command(u8),
-    /// A family or transport that is not known, or datagrams.
-    #[error("family and transport {0:#04x} do not describe a stream")]
+    /// The family or transport is unknown, or is a datagram transport.
+    #[error("unsupported PROXY protocol family and transport {0:#04x}")]
     Transport(u8),
     /// Longer than [`HEADER_MAX_BYTES`].
     #[error("a PROXY protocol header of {0} bytes is too long")]
     TooLong(usize),
-    /// The addresses do not fit into the length that it says.
+    /// The declared length is too short for the addresses.
     #[error("a PROXY protocol header is shorter than its addresses")]
     TooShort,
-    /// A field does not fit into the length.
+    /// A TLV extends beyond the declared length.
     #[error("a field of the PROXY protocol header runs past its end")]
     Field,
-    /// The checksum is not that of the header, or there are two.
+    /// The checksum is wrong or occurs twice.
     #[error("the checksum of the PROXY protocol header is wrong")]
     Checksum,
 }

@@ -1,4 +1,4 @@
-//! Headers by hand, and properties of all.
+//! Tests with handwritten headers, and property tests.
 
 use crate::header::{LOCAL, PROXY, SIGNATURE, TCP_OVER_IPV4, TCP_OVER_IPV6, UNIX_STREAM, UNSPEC};
 use crate::{Addresses, Error, HEADER_MAX_BYTES, Parsed, header, parse};
@@ -63,7 +63,7 @@ fn tcp_over_ipv6() {
 }
 
 #[test]
-fn a_balancer_that_speaks_for_itself_or_knows_no_address() {
+fn local_and_non_ip_headers_have_no_addresses() {
     whole(&build(LOCAL, UNSPEC, &[]), None);
     whole(&build(LOCAL, TCP_OVER_IPV4, &FOUR), None);
     whole(&build(LOCAL, 0xff, b"whatever stands there"), None);
@@ -74,7 +74,7 @@ fn a_balancer_that_speaks_for_itself_or_knows_no_address() {
 }
 
 #[test]
-fn what_is_no_header_is_found_at_the_first_byte_that_shows_it() {
+fn invalid_headers_fail_at_the_first_bad_byte() {
     for text in ["PROXY TCP4 192.0.2.7 198.51.100.25 51234 993\r\n", "EHLO x\r\n", "\r\n\r\nx", "\u{16}\u{3}"]
     {
         let end = text.bytes().zip(SIGNATURE).position(|(byte, expected)| byte != expected).unwrap();
@@ -98,10 +98,10 @@ fn what_is_no_header_is_found_at_the_first_byte_that_shows_it() {
 }
 
 #[test]
-fn fields_are_stepped_over_and_must_fit() {
+fn tlvs_are_skipped_and_must_fit() {
     let addresses = Some(ends("192.0.2.7:51234", "198.51.100.25:993"));
     let with = |fields: &[u8]| build(PROXY, TCP_OVER_IPV4, &[&FOUR[..], fields].concat());
-    // The name that the client asked for, padding, a type of a vendor.
+    // The authority (SNI), padding, and a vendor-specific TLV.
     let fields = [field(0x02, b"mail.example.org"), field(0x04, &[0; 9]), field(0xea, &[1, 2])].concat();
     whole(&with(&fields), addresses);
     assert_eq!(parse(&with(&fields[..fields.len() - 1])), Err(Error::Field));
@@ -113,13 +113,13 @@ fn fields_are_stepped_over_and_must_fit() {
     assert_eq!(parse(&build(PROXY, UNIX_STREAM, &[&unix[..], &[4, 0]].concat())), Err(Error::Field));
 }
 
-/// Of "123456789", by which the sums of the world are told apart.
+/// The standard check value of CRC-32C.
 #[test]
-fn the_sum_is_castagnolis() {
+fn checksum_is_crc32c() {
     assert_eq!(crc32c::crc32c(b"123456789"), 0xe306_9283);
 }
 
-/// CRC-32C bit by bit, to hold the crate's against.
+/// A bitwise reference implementation of CRC-32C.
 fn slow_sum(bytes: &[u8]) -> u32 {
     let mut sum = u32::MAX;
     for byte in bytes {
@@ -183,14 +183,14 @@ fn same_family() -> impl Strategy<Value = Addresses> {
 
 proptest! {
     #[test]
-    fn what_is_written_is_read(addresses in proptest::option::of(same_family()), after: Vec<u8>) {
+    fn headers_round_trip(addresses in proptest::option::of(same_family()), after: Vec<u8>) {
         let mut bytes = header(addresses.as_ref());
         let length = bytes.len();
         bytes.extend(after);
         prop_assert_eq!(parse(&bytes), Ok(Parsed::Header { bytes: length, addresses }));
     }
 
-    /// A byte that was changed on the way gives no other address: at worst none, or a wait for more.
+    /// A corrupted byte never yields a different address.
     #[test]
     fn a_changed_byte_gives_no_other_address(addresses in same_family(), at: prop::sample::Index, by in 1u8..) {
         let mut bytes = header(Some(&addresses));
@@ -201,7 +201,7 @@ proptest! {
         }
     }
 
-    /// What is said of some bytes is said of all that begin with them.
+    /// A final result for a prefix holds for every extension of it.
     #[test]
     fn more_bytes_change_nothing(
         transport in prop::sample::select(vec![UNSPEC, TCP_OVER_IPV4, TCP_OVER_IPV6, UNIX_STREAM, 0x12]),
@@ -221,7 +221,7 @@ proptest! {
     }
 
     #[test]
-    fn any_bytes_are_judged(bytes: Vec<u8>) {
+    fn arbitrary_bytes_do_not_panic(bytes: Vec<u8>) {
         let _ = parse(&bytes);
         let _ = parse(&[&SIGNATURE[..], &bytes].concat());
     }

@@ -1,10 +1,11 @@
-//! From addresses to bytes: for what connects as a balancer does, loads and tests above all.
+//! Writes PROXY protocol headers, mainly for load generators and tests.
 
 use crate::field::{CRC32C, checksum};
 use crate::header::{Addresses, LOCAL, PROXY, SIGNATURE, TCP_OVER_IPV4, TCP_OVER_IPV6, UNSPEC, VERSION};
 use std::net::{IpAddr, Ipv6Addr};
 
-/// A header with a checksum: PROXY, or LOCAL without addresses. When only one end is IPv4, both are written as IPv6.
+/// Encodes a header with a checksum: PROXY with addresses, or LOCAL without. If only one address is
+/// IPv4, both are written as IPv6.
 pub fn header(addresses: Option<&Addresses>) -> Vec<u8> {
     let mut header = SIGNATURE.to_vec();
     let (command, transport, described) = match addresses {

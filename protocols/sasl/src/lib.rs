@@ -7,6 +7,14 @@
 //!
 //! The crate extracts [`Credentials`] but does not verify them. It performs no I/O, and the caller
 //! limits the length of a line. Passwords never appear in `Debug` output or in an [`Error`].
+//!
+//! ```
+//! use estafette_sasl::{Credentials, Exchange, Mechanism, Step};
+//!
+//! let step = Exchange::start(Mechanism::Plain, Some("AHRlc3QAMTIzNA==".as_bytes()));
+//! let credentials = Credentials::new("", "test", "1234").unwrap();
+//! assert_eq!(step, Ok(Step::Verify(Mechanism::Plain, credentials)));
+//! ```
 #![forbid(unsafe_code)]
 
 mod credentials;

@@ -1,78 +1,78 @@
-//! What is wrong with a script, for whoever wrote it.
+//! Compile errors. Their messages are shown to the author of the script.
 
-/// A script that cannot be used: where, and why.
+/// A compile error and its location in the script.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("line {line}: {fault}")]
 pub struct Error {
-    /// From 1.
+    /// The line number, starting at 1.
     pub line: u32,
-    /// What.
+    /// The cause of the error.
     pub fault: Fault,
 }
 
-/// Why a script cannot be used. All are its author's.
+/// The reason why a script does not compile.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Fault {
-    /// Over [`crate::SCRIPT_MAX_BYTES`].
+    /// The script exceeds [`crate::SCRIPT_MAX_BYTES`].
     #[error("the script is longer than {} bytes", crate::SCRIPT_MAX_BYTES)]
     TooLong,
-    /// Over [`crate::NESTING_MAX`].
-    #[error("blocks or tests stand too deep in one another")]
+    /// The nesting depth exceeds [`crate::NESTING_MAX`].
+    #[error("blocks or tests are nested too deeply")]
     TooDeep,
-    /// A character that begins nothing.
-    #[error("'{0}' cannot stand here")]
+    /// The character cannot start a token.
+    #[error("unexpected character '{0}'")]
     Character(char),
-    /// The script ends within a text or a comment.
+    /// A string or comment is not terminated.
     #[error("{0} is not closed")]
     Open(&'static str),
-    /// A number that is too large, or followed by letters.
-    #[error("this is no number that can be used")]
+    /// A number is too large or has an invalid suffix.
+    #[error("invalid or too large number")]
     Number,
-    /// Something else should be here.
-    #[error("{0} is expected here")]
+    /// A syntax error. The value describes the expected token.
+    #[error("expected {0}")]
     Expected(&'static str),
-    /// No such command or test.
-    #[error("there is no {what} '{name}'")]
+    /// The command or test is unknown.
+    #[error("unknown {what} '{name}'")]
     Unknown {
         /// `command` or `test`.
         what: &'static str,
-        /// As it is written.
+        /// The unknown name, in lower case.
         name: String,
     },
-    /// A tag, value or number that does not belong there.
+    /// The command or test does not accept this argument.
     #[error("'{of}' does not take {what}")]
     Argument {
-        /// The command or test.
+        /// The name of the command or test.
         of: String,
-        /// As it is written, or what kind it is.
+        /// The unexpected argument, or a description of its type.
         what: String,
     },
     /// An argument is missing.
     #[error("'{of}' needs {what}")]
     Missing {
-        /// The command or test.
+        /// The name of the command or test.
         of: String,
-        /// What.
+        /// A description of the missing argument.
         what: &'static str,
     },
-    /// An extension is used that was not asked for (RFC 5228 §3.2).
-    #[error("this needs: require \"{0}\";")]
+    /// An extension is used without being declared with `require` (RFC 5228 §3.2).
+    #[error("missing require \"{0}\";")]
     NotRequired(&'static str),
-    /// `require` names what is not there.
+    /// `require` names an unsupported extension.
     #[error("the extension \"{0}\" is not supported")]
     Extension(String),
-    /// `require` after other commands.
-    #[error("'require' stands before all other commands")]
+    /// `require` follows another command.
+    #[error("'require' must precede all other commands")]
     LateRequire,
     /// `elsif` or `else` without `if`.
     #[error("'{0}' has no 'if' before it")]
     NoIf(String),
-    /// A value that cannot be used.
-    #[error("'{value}' is no {what}")]
+    /// An argument has the right type but an invalid value.
+    #[error("'{value}' is not a valid {what}")]
     Value {
-        /// As it is written.
+        /// The invalid value.
         value: String,
-        /// What it should be.
+        /// A description of the expected value.
         what: &'static str,
     },
 }

@@ -1,4 +1,5 @@
-//! From words to commands and tests of any name (RFC 5228 §8.2). What they mean is not known here.
+//! Parses tokens into a syntax tree (RFC 5228 §8.2). Names and arguments are validated later, by
+//! the compiler. Recursion is limited by [`NESTING_MAX`].
 //!
 //! ```text
 //! command   = identifier arguments (";" / block)
@@ -15,24 +16,24 @@ use crate::lexer::{Lexer, Token};
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Call {
     pub(crate) line: u32,
-    /// In lower case.
+    /// The identifier, in lower case.
     pub(crate) name: String,
     pub(crate) arguments: Vec<Value>,
     pub(crate) tests: Vec<Call>,
-    /// `None`: it ends with a semicolon, or is a test.
+    /// `None` for a test, and for a command that ends with a semicolon.
     pub(crate) block: Option<Vec<Call>>,
 }
 
 /// An argument.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Value {
-    /// One text is a list of one (RFC 5228 §2.4.2.1).
+    /// A string list. A single string is a list with one element (RFC 5228 §2.4.2.1).
     Texts(Vec<String>),
     Number(u64),
     Tag(String),
 }
 
-/// All commands of a script.
+/// Parses a script into its top-level commands.
 pub(crate) fn parse(script: &str) -> Result<Vec<Call>, Error> {
     let mut parser = Parser { lexer: Lexer::new(script), next: None };
     parser.advance()?;
@@ -49,7 +50,7 @@ struct Parser<'a> {
 }
 
 impl Parser<'_> {
-    /// Takes the next word.
+    /// Returns the lookahead token and reads the next one.
     fn advance(&mut self) -> Result<Option<Token>, Error> {
         let next = self.lexer.next()?;
         Ok(std::mem::replace(&mut self.next, next))
@@ -130,7 +131,7 @@ impl Parser<'_> {
         self.advance()?;
         let mut texts = Vec::new();
         loop {
-            let Some(Token::Text(text)) = self.advance()? else { return Err(self.expected("a text")) };
+            let Some(Token::Text(text)) = self.advance()? else { return Err(self.expected("a string")) };
             texts.push(text);
             if !self.is(',') {
                 break;
@@ -158,13 +159,13 @@ mod tests {
     }
 
     #[test]
-    fn what_is_missing_is_said() {
+    fn syntax_errors_name_the_expected_token() {
         for (script, line, what) in [
             ("keep", 1, "';'"),
             ("if true {\nkeep;", 2, "'}' or a command"),
             ("}", 1, "a command"),
             ("a [\"b\"", 1, "',' or ']'"),
-            ("a [;", 1, "a text"),
+            ("a [;", 1, "a string"),
             ("if anyof (a b;", 1, "',' or ')'"),
             ("if anyof () {}", 1, "a test"),
         ] {

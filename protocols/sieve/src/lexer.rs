@@ -1,4 +1,4 @@
-//! From characters to words (RFC 5228 §8.1).
+//! Splits a script into tokens (RFC 5228 §8.1). A bare LF is accepted as a line ending.
 //!
 //! ```text
 //! identifier = (ALPHA / "_") *(ALPHA / DIGIT / "_")
@@ -6,16 +6,14 @@
 //! number     = 1*DIGIT [ "K" / "M" / "G" ]
 //! string     = quoted-string / multi-line
 //! ```
-//! Lines may end with LF alone.
 
 use crate::error::{Error, Fault};
 
-/// A word of a script.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Token {
-    /// In lower case: case does not matter.
+    /// An identifier, converted to lower case.
     Identifier(String),
-    /// Without its colon, in lower case.
+    /// A tag without its colon, converted to lower case.
     Tag(String),
     Number(u64),
     Text(String),
@@ -23,7 +21,6 @@ pub(crate) enum Token {
     Mark(char),
 }
 
-/// The words of a script, one after another.
 pub(crate) struct Lexer<'a> {
     rest: &'a str,
     line: u32,
@@ -34,7 +31,7 @@ impl<'a> Lexer<'a> {
         Lexer { rest: script, line: 1 }
     }
 
-    /// The line that was reached.
+    /// The current line number, starting at 1.
     pub(crate) fn line(&self) -> u32 {
         self.line
     }
@@ -73,7 +70,7 @@ impl<'a> Lexer<'a> {
         fault.at(self.line)
     }
 
-    /// Goes on by so many bytes, and gives them.
+    /// Consumes and returns `bytes` bytes, and updates the line number.
     fn take(&mut self, bytes: usize) -> &'a str {
         let (taken, rest) = self.rest.split_at_checked(bytes).unwrap_or((self.rest, ""));
         let lines = taken.bytes().filter(|byte| *byte == b'\n').count();
@@ -82,7 +79,7 @@ impl<'a> Lexer<'a> {
         taken
     }
 
-    /// White space and comments: `# …` to the end of the line, `/* … */`.
+    /// Skips white space, hash comments and bracketed comments.
     fn skip_space(&mut self) -> Result<(), Error> {
         loop {
             let space = self.rest.len() - self.rest.trim_start_matches([' ', '\t', '\r', '\n']).len();
@@ -115,7 +112,7 @@ impl<'a> Lexer<'a> {
         number.map(Token::Number).ok_or_else(|| self.wrong(Fault::Number))
     }
 
-    /// `"…"`: a backslash takes the character after it as it is.
+    /// Reads a quoted string. A backslash escapes the next character.
     fn quoted(&mut self) -> Result<Token, Error> {
         let (mut text, mut escaped) = (String::new(), false);
         for (at, next) in self.rest.char_indices().skip(1) {
@@ -132,13 +129,14 @@ impl<'a> Lexer<'a> {
                 _ => text.push(next),
             }
         }
-        Err(self.wrong(Fault::Open("a text")))
+        Err(self.wrong(Fault::Open("a string")))
     }
 
-    /// `text:` and the lines after it up to one that is a dot alone. Its lines end with CRLF, however they are written.
+    /// Reads a `text:` string up to a line with a single dot. Removes dot-stuffing and converts
+    /// line endings to CRLF.
     fn multi_line(&mut self) -> Result<Token, Error> {
         let begun = self.line;
-        let head = self.rest.find('\n').ok_or_else(|| self.wrong(Fault::Open("a text")))?;
+        let head = self.rest.find('\n').ok_or_else(|| self.wrong(Fault::Open("a string")))?;
         let after = self.rest.get(1..head).unwrap_or_default().trim();
         if !after.is_empty() && !after.starts_with('#') {
             return Err(self.wrong(Fault::Expected("the end of the line")));
@@ -154,7 +152,7 @@ impl<'a> Lexer<'a> {
             text.push_str(if line.starts_with("..") { line.get(1..).unwrap_or_default() } else { line });
             text.push_str("\r\n");
         }
-        Err(Fault::Open("a text").at(begun))
+        Err(Fault::Open("a string").at(begun))
     }
 }
 
@@ -189,9 +187,9 @@ mod tests {
     #[test]
     fn faults_name_their_line() {
         for (script, line, fault) in [
-            ("\n\n\"a", 3, Fault::Open("a text")),
+            ("\n\n\"a", 3, Fault::Open("a string")),
             ("a\n/* b", 2, Fault::Open("a comment")),
-            ("text:\na\n", 1, Fault::Open("a text")),
+            ("text:\na\n", 1, Fault::Open("a string")),
             ("text: x\n.\n", 1, Fault::Expected("the end of the line")),
             ("é", 1, Fault::Character('é')),
             ("\n10x", 2, Fault::Number),

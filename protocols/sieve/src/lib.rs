@@ -1,11 +1,34 @@
-//! Sieve, the language in which people say what is done with their mail (RFC 5228).
+//! A compiler and interpreter for Sieve, the mail filtering language (RFC 5228).
 //!
-//! Duty: from a text to a [`Script`], or an [`Error`] that names the line; from a script and a [`Mail`] to what is to be
-//! done. Pure: no clock, no I/O. Every script ends, and costs no more than [`WORK_MAX`] steps whatever it holds: one that
-//! would take more, or goes wrong while it runs, leaves the message where it would be without a script, and says so.
+//! Parsing yields a [`Script`], or an [`Error`] with a line number. [`Script::run`] evaluates the
+//! script against a [`Mail`] and returns the actions, which the caller carries out. The crate
+//! performs no I/O, reads no clock and has no access to mailboxes.
 //!
-//! First `lexer` finds words, then `grammar` commands with their arguments, of whatever name; `compile` knows what they mean.
-//! Must not: know mailboxes, send anything.
+//! Every run ends within [`WORK_MAX`] steps. After a runtime error, including an exceeded limit,
+//! the only action is the implicit keep, and the [`Outcome`] reports the error.
+//!
+//! A script passes through the modules `lexer` (tokens), `grammar` (syntax tree), `compile`
+//! (validation) and `run` (evaluation).
+//!
+//! ```
+//! use estafette_sieve::{Action, BodyPart, Mail, Script};
+//!
+//! fn texts(_: BodyPart) -> Vec<String> {
+//!     Vec::new()
+//! }
+//!
+//! let source = r#"require "fileinto"; if header :contains "subject" "team" { fileinto "Work"; }"#;
+//! let mail = Mail {
+//!     header: "Subject: team meeting\r\n\r\n".as_bytes(),
+//!     size: 5000,
+//!     sender: "ann@example.org",
+//!     recipient: "bob@example.net",
+//!     now_ms: 1_800_000_000_000,
+//!     texts: &texts,
+//! };
+//! let outcome = source.parse::<Script>().unwrap().run(&mail);
+//! assert_eq!(outcome.actions, [Action::FileInto { mailbox: "Work".into(), flags: Vec::new() }]);
+//! ```
 #![forbid(unsafe_code)]
 
 mod compile;
@@ -18,10 +41,10 @@ mod script;
 
 pub use error::{Error, Fault};
 pub use mail::{BodyPart, Mail};
-pub use run::{Action, Answer, MAILBOXES_MAX, Outcome, Problem, WORK_MAX};
+pub use run::{Action, AutoReply, MAILBOXES_MAX, Outcome, Problem, WORK_MAX};
 pub use script::Script;
 
-/// What `require` may name, beside the comparators.
+/// The extensions that `require` accepts, in addition to the two built-in comparators.
 pub const EXTENSIONS: [&str; 14] = [
     "body",
     "copy",
@@ -39,13 +62,14 @@ pub const EXTENSIONS: [&str; 14] = [
     "comparator-i;ascii-numeric",
 ];
 
-/// The longest script in bytes.
+/// The maximum size of a script in bytes.
 pub const SCRIPT_MAX_BYTES: usize = 64 * 1024;
-/// How deep blocks and tests may stand in one another (RFC 5228 §2.10.5 asks for 15).
+/// The maximum nesting depth of blocks and tests. RFC 5228 requires at least 15.
 pub const NESTING_MAX: usize = 32;
-/// To how many addresses a script may send one message.
+/// The maximum number of addresses to which a script can redirect one message.
 pub const REDIRECTS_MAX: usize = 5;
-/// Bytes of a variable (RFC 5229 §6 asks for 4,000).
+/// The maximum size of a variable in bytes. Longer values are truncated. RFC 5229 §6 requires at
+/// least 4,000 characters.
 pub const VARIABLE_MAX_BYTES: usize = 8 * 1024;
-/// Variables of a script (RFC 5229 §6 asks for 128).
+/// The maximum number of variables in one run. RFC 5229 §6 requires at least 128.
 pub const VARIABLES_MAX: usize = 128;

@@ -1,46 +1,46 @@
-//! What a script sees of a message.
+//! The input of a script: the message, its SMTP envelope and the current time.
 
 use std::collections::HashMap;
 
-/// A message, as scripts ask about it.
+/// The message and the delivery context that a script is evaluated against.
 #[derive(Clone, Copy)]
 pub struct Mail<'a> {
-    /// The header block, as it came.
+    /// The raw header block.
     pub header: &'a [u8],
-    /// Bytes of the whole message.
+    /// The size of the whole message in bytes.
     pub size: u64,
-    /// The sender of the envelope; empty for notices.
+    /// The envelope sender. It is empty for the null sender, as in a bounce.
     pub sender: &'a str,
-    /// The address of the envelope by which it came.
+    /// The envelope recipient.
     pub recipient: &'a str,
-    /// The time, ms since 1970.
+    /// The current time in milliseconds since the Unix epoch.
     pub now_ms: u64,
-    /// Texts of the body, asked for only when a script needs them.
+    /// Returns the body in the requested form. It is called only for a `body` test.
     pub texts: &'a dyn Fn(BodyPart) -> Vec<String>,
 }
 
-/// Which part of the body is meant (RFC 5173 §5).
+/// The body transform of a `body` test (RFC 5173 §5).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum BodyPart {
-    /// All of it as it came.
+    /// `:raw`: the whole body, undecoded.
     Raw,
-    /// What people see of its texts.
+    /// `:text`: the visible text of the text parts.
     Text,
-    /// Its texts with their markup; `Some(true)`: only pages, `Some(false)`: only plain ones.
+    /// `:content`: the decoded text parts, including their markup.
     Source {
-        /// Whether pages are meant.
-        pages: Option<bool>,
+        /// `Some(true)` selects HTML parts, `Some(false)` plain text parts, and `None` both.
+        html: Option<bool>,
     },
 }
 
-/// Header fields by their names in lower case: the header is gone through once, however many tests ask.
+/// An index of header values by lowercase name, so that the header is parsed once per run.
 pub(crate) struct Header<'a>(HashMap<String, Vec<&'a [u8]>>);
 
-/// Bytes of a field that are looked at.
+/// Decoded header values are truncated to this length.
 const FIELD_MAX_BYTES: usize = 16 * 1024;
-/// Fields that are looked at.
+/// The maximum number of headers that are indexed.
 const FIELDS_MAX: usize = 10_000;
-/// Addresses of a field that are looked at.
+/// The maximum number of addresses that are returned for one header name.
 const ADDRESSES_MAX: usize = 1000;
 
 impl<'a> Header<'a> {
@@ -57,18 +57,18 @@ impl<'a> Header<'a> {
         self.0.get(&name.to_ascii_lowercase()).into_iter().flatten().copied()
     }
 
-    /// Bytes of the fields of a name.
+    /// Returns the total size in bytes of the raw values of the headers called `name`.
     pub(crate) fn bytes(&self, name: &str) -> usize {
         self.values(name).map(<[u8]>::len).sum()
     }
 
-    /// The fields of a name, decoded.
+    /// Returns the values of the headers called `name`, unfolded and decoded (RFC 2047).
     pub(crate) fn fields(&self, name: &str) -> Vec<String> {
         let decoded = |value| estafette_mime::decode_words(value, FIELD_MAX_BYTES).into_owned();
         self.values(name).map(decoded).collect()
     }
 
-    /// The addresses of the fields of a name.
+    /// Returns the addresses in the headers called `name`.
     pub(crate) fn addresses(&self, name: &str) -> Vec<String> {
         let values = self.values(name);
         values.flat_map(|value| estafette_mime::addresses(value, ADDRESSES_MAX)).take(ADDRESSES_MAX).collect()

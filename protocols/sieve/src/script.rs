@@ -1,10 +1,10 @@
-//! A script as it runs: every name resolved, every argument of the right kind.
+//! The compiled form of a script, in which all names are resolved and all arguments are validated.
 
 use crate::error::Error;
 use crate::{compile, grammar};
 use std::str::FromStr;
 
-/// A script that can be run.
+/// A compiled Sieve script. Create one with [`str::parse`] and evaluate it with [`Script::run`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Script {
     pub(crate) steps: Vec<Step>,
@@ -13,7 +13,10 @@ pub struct Script {
 impl FromStr for Script {
     type Err = Error;
 
-    /// Reads a script; the error says in which line it is wrong, and why.
+    /// Compiles a script.
+    ///
+    /// # Errors
+    /// An [`Error`] with the line number and the cause, if the script is invalid or too long.
     fn from_str(script: &str) -> Result<Script, Error> {
         if script.len() > crate::SCRIPT_MAX_BYTES {
             return Err(crate::Fault::TooLong.at(1));
@@ -22,7 +25,7 @@ impl FromStr for Script {
     }
 }
 
-/// A text of a script, which may have variables in it (`${name}`).
+/// A string argument, which may contain variable references (`${name}`).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Text {
     pub(crate) text: String,
@@ -31,7 +34,7 @@ pub(crate) struct Text {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Step {
-    /// The first branch whose test holds; `else` is one that always does.
+    /// Runs the first branch whose test is true. `else` is a branch with a constant true test.
     If(Vec<(Test, Vec<Step>)>),
     Stop,
     Keep {
@@ -47,7 +50,8 @@ pub(crate) enum Step {
         copy: bool,
     },
     Discard,
-    /// `setflag`, `addflag`, `removeflag`; without a variable, the flags of the message.
+    /// `setflag`, `addflag` or `removeflag`. Without a variable, the command changes the flags of
+    /// the message.
     Flags {
         change: FlagChange,
         variable: Option<String>,
@@ -68,7 +72,7 @@ pub(crate) enum FlagChange {
     Remove,
 }
 
-/// Of `set`, in the order in which they are carried out (RFC 5229 §4.1).
+/// The modifiers of `set`, declared in order of application (RFC 5229 §4.1).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Modifier {
     Lower,
@@ -82,7 +86,7 @@ pub(crate) enum Modifier {
 /// `vacation` (RFC 5230).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Vacation {
-    pub(crate) pause_ms: Option<u64>,
+    pub(crate) interval_ms: Option<u64>,
     pub(crate) subject: Option<Text>,
     pub(crate) from: Option<Text>,
     pub(crate) addresses: Vec<Text>,
@@ -102,7 +106,7 @@ pub(crate) enum Test {
     Compare { source: Source, matcher: Matcher, keys: Vec<Text> },
 }
 
-/// What is compared.
+/// The source of the values that a test compares.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Source {
     Header(Vec<Text>),
@@ -115,11 +119,11 @@ pub(crate) enum Source {
         fields: Vec<EnvelopeField>,
     },
     Body(Vec<crate::BodyPart>),
-    /// `hasflag`: of the message, or of variables.
+    /// `hasflag`: the named variables, or the flags of the message if the list is empty.
     Flags(Vec<String>),
     /// `string`.
     Texts(Vec<Text>),
-    /// `date`, and `currentdate` without a header.
+    /// `date`, or `currentdate` if `header` is `None`.
     Date {
         header: Option<Text>,
         zone: Zone,
@@ -133,7 +137,7 @@ pub(crate) enum EnvelopeField {
     To,
 }
 
-/// RFC 5228 §2.7.4, RFC 5233 §4.
+/// The part of an address that a test compares (RFC 5228 §2.7.4, RFC 5233 §4).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum AddressPart {
     All,
@@ -145,15 +149,15 @@ pub(crate) enum AddressPart {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Zone {
-    /// That of the server: UTC.
+    /// The server's time zone, which is always UTC.
     Local,
-    /// That of the header.
+    /// The time zone given in the header (`:originalzone`).
     Original,
-    /// Minutes east of Greenwich.
+    /// An offset in minutes east of UTC (`:zone`).
     Fixed(i16),
 }
 
-/// RFC 5260 §4.2.
+/// The date part that a test compares (RFC 5260 §4.2).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum DatePart {
     Year,
@@ -174,12 +178,12 @@ pub(crate) enum DatePart {
 /// How values and keys are compared (RFC 5228 §2.7).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Matcher {
-    pub(crate) how: How,
+    pub(crate) match_type: MatchType,
     pub(crate) comparator: Comparator,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum How {
+pub(crate) enum MatchType {
     Is,
     Contains,
     Matches,
@@ -194,7 +198,7 @@ pub(crate) enum Comparator {
     AsciiNumeric,
 }
 
-/// RFC 5231 §3.
+/// A relational operator of `:value` or `:count` (RFC 5231).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Relation {
     Greater,

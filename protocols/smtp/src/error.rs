@@ -1,78 +1,78 @@
-//! What a peer can do wrong, and the reply that says so.
+//! Protocol errors of the peer, and their SMTP replies.
 
 use crate::Reply;
 
-/// A fault of the peer; there is no other kind in a crate without I/O.
+/// A protocol error of the peer. Its `Display` output is the text of the reply.
 ///
-/// The order matters for the faults of a message: of several, the greatest is told, so that the
-/// answer does not depend on how the bytes were cut into segments.
+/// The order of the variants matters. If a message has several errors, the greatest is reported, so
+/// that the reply does not depend on how the input was segmented.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, thiserror::Error)]
 pub enum Error {
-    /// A command line over the limit, taken up to its end.
-    #[error("line too long")]
+    /// A command line exceeds the limit, and was skipped.
+    #[error("Error: line too long")]
     LineTooLong,
-    /// A line that does not end at all.
-    #[error("line without an end")]
+    /// A line exceeds [`crate::codec::LINE_ENDLESS`] or the input buffer.
+    #[error("Error: unterminated line")]
     LineEndless,
     /// LF without CR in a command.
-    #[error("bare LF received; lines end in CR LF")]
+    #[error("Error: bare <LF> received")]
     BareLf,
     /// CR without LF in a command.
-    #[error("bare CR received; lines end in CR LF")]
+    #[error("Error: bare <CR> received")]
     BareCr,
     /// A NUL in a command.
-    #[error("NUL is not allowed in a command")]
+    #[error("Error: NUL character in command")]
     Nul,
     /// A TLS handshake where a command was awaited.
-    #[error("this is a TLS handshake, not a command; use STARTTLS or the TLS port")]
+    #[error("Error: TLS handshake on a plaintext port; use STARTTLS or the implicit TLS port")]
     UnexpectedTls,
-    /// Bytes that are no UTF-8, or UTF-8 where only ASCII may stand.
-    #[error("8-bit characters are not allowed here")]
+    /// A command contains invalid UTF-8, or UTF-8 where only ASCII is allowed.
+    #[error("Error: invalid 8-bit characters in command")]
     EightBit,
     /// A non-ASCII address without the SMTPUTF8 parameter (RFC 6531 §3.5).
-    #[error("non-ASCII addresses need the SMTPUTF8 parameter")]
+    #[error("Must declare SMTPUTF8 to use a non-ASCII address")]
     NeedsSmtpUtf8,
-    /// An argument is missing, malformed, or stands where none is taken.
-    #[error("syntax: {0}")]
+    /// An argument is missing, malformed or not allowed.
+    #[error("Syntax: {0}")]
     Syntax(&'static str),
-    /// The address of MAIL FROM.
-    #[error("bad sender address syntax")]
+    /// The address in MAIL FROM is invalid.
+    #[error("Bad sender address syntax")]
     ReversePath,
-    /// The address of RCPT TO.
-    #[error("bad recipient address syntax")]
+    /// The address in RCPT TO is invalid.
+    #[error("Bad recipient address syntax")]
     ForwardPath,
     /// A parameter with a bad value, or given twice.
-    #[error("bad or repeated parameter {0}")]
+    #[error("Bad or duplicate {0} parameter")]
     Parameter(&'static str),
     /// A parameter that is not offered.
-    #[error("unsupported parameter")]
+    #[error("Unsupported option")]
     UnknownParameter,
-    /// AUTH: no base64, or not what the mechanism asks for.
-    #[error("cannot decode the response")]
+    /// An AUTH response is not base64, or is malformed for its mechanism.
+    #[error("Error: cannot decode authentication response")]
     Base64,
-    /// BDAT: no chunk size, so what follows cannot be framed.
-    #[error("syntax: BDAT size [LAST]")]
+    /// The arguments of BDAT are invalid, so the following data cannot be framed.
+    #[error("Syntax: BDAT count [LAST]")]
     ChunkSize,
     /// A message with a line over the limit.
-    #[error("message has a line that is too long")]
+    #[error("Error: message contains a line that is too long")]
     BodyLineTooLong,
     /// A message with NUL that was not announced as BINARYMIME.
-    #[error("message has NUL characters")]
+    #[error("Error: message contains NUL characters")]
     BodyNul,
     /// A message with bare CR or LF that was not announced as BINARYMIME.
-    #[error("message has bare CR or LF; lines end in CR LF")]
+    #[error("Error: message contains bare <CR> or <LF>")]
     BodyBareNewline,
     /// A header section over the limit.
-    #[error("message header too large")]
+    #[error("Error: message header size exceeds limit")]
     HeaderTooLarge,
     /// A message over the limit.
-    #[error("message exceeds the size limit")]
+    #[error("Message size exceeds fixed limit")]
     MessageTooLarge,
-    /// Client: a reply that is none.
-    #[error("malformed reply from the server")]
+    /// The server's reply is malformed (client only).
+    #[error("Malformed reply from remote server")]
     ReplySyntax,
-    /// Client: a reply with too many or too long lines.
-    #[error("reply from the server is too long")]
+    /// The server's reply has too many or too long lines (client only).
+    #[error("Reply from remote server is too long")]
     ReplyTooLong,
 }
 

@@ -1,10 +1,21 @@
-//! SMTP, message submission and LMTP as machines without I/O: codec, server session, client session.
+//! SMTP (RFC 5321), message submission (RFC 6409) and LMTP (RFC 2033) as sans-I/O state machines.
 //!
-//! - [`codec`] frames first (lines, DATA, BDAT) and alone decides about bare CR or LF; then parses.
-//! - [`server`] is a [`estafette_machine::Machine`]: it answers the peer and puts questions to the engine.
-//! - [`client`] sends messages to another server, with one outcome per recipient.
+//! - [`codec`] frames lines, DATA and BDAT, and parses them. It alone handles bare CR and LF.
+//! - [`server`] is an [`estafette_machine::Machine`] that replies to the client and sends requests
+//!   to the engine.
+//! - [`client`] sends messages to another server, and reports one outcome per recipient.
 //!
-//! Nothing here opens a socket, reads a clock or knows what a mailbox is.
+//! This crate opens no socket, reads no clock and knows nothing about mailboxes.
+//!
+//! ```
+//! use estafette_machine::{Action, Machine, Now};
+//! use estafette_smtp::server::{Kind, ServerConfig, Session};
+//!
+//! let mut session = Session::new(ServerConfig::new(Kind::Mx, "mx.example.org").into());
+//! let mut actions = Vec::new();
+//! session.opened(Now::default(), &mut actions);
+//! assert!(matches!(&actions[0], Action::Send(bytes) if bytes.starts_with(b"220 mx.example.org")));
+//! ```
 #![forbid(unsafe_code)]
 
 pub mod client;

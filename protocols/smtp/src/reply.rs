@@ -1,6 +1,6 @@
-//! A reply: code, enhanced status code and text (RFC 5321 §4.2, RFC 2034).
+//! An SMTP reply: code, enhanced status code and text (RFC 5321 §4.2, RFC 2034).
 //!
-//! Whatever text is put in, what leaves is well-formed: printable ASCII in lines of bounded length.
+//! Encoding reduces any text to printable ASCII in lines of bounded length.
 
 use bytes::{BufMut, BytesMut};
 use estafette_types::EnhancedStatus;
@@ -15,13 +15,13 @@ pub const REPLY_LINES_MAX: usize = 128;
 /// The first digit of a reply code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ReplyClass {
-    /// 2yz
+    /// 2yz: positive completion.
     Positive,
-    /// 3yz
+    /// 3yz: positive intermediate.
     Intermediate,
-    /// 4yz: trying again may help.
+    /// 4yz: transient failure.
     Transient,
-    /// 5yz, and whatever is no reply code.
+    /// 5yz: permanent failure. Invalid codes also count as this class.
     Permanent,
 }
 
@@ -43,12 +43,12 @@ impl Reply {
         Reply { code, status: Some(status), text: text.into() }
     }
 
-    /// A reply without one.
+    /// A reply without an enhanced status code.
     pub fn bare(code: u16, text: impl Into<Cow<'static, str>>) -> Reply {
         Reply { code, status: None, text: text.into() }
     }
 
-    /// What the first digit says.
+    /// Returns the class of the reply code.
     pub fn class(&self) -> ReplyClass {
         match self.code {
             200..=299 => ReplyClass::Positive,

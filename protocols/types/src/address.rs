@@ -8,16 +8,16 @@ pub const LOCAL_PART_MAX: usize = 64;
 /// The longest domain in bytes (RFC 5321 §4.5.3.1.2).
 pub const DOMAIN_MAX: usize = 255;
 
-/// Why a text is no address.
+/// The reason why a string is not a valid address.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AddressError {
     /// No `@`.
-    #[error("an address has a local part, '@' and a domain")]
+    #[error("the address has no '@'; write it as user@domain")]
     NoAt,
     /// The local part is empty, too long or has characters that it must not have.
-    #[error("the part before '@' is empty, too long or has characters that are not allowed")]
+    #[error("the local part is empty, too long or contains invalid characters")]
     LocalPart,
-    /// The domain is no domain name and no address literal.
+    /// The domain is neither a domain name nor an address literal.
     #[error("the domain is not a valid domain name")]
     Domain,
 }
@@ -29,7 +29,10 @@ pub enum AddressError {
 pub struct Domain(String);
 
 impl Domain {
-    /// Checks and brings into canonical form.
+    /// Validates a domain name or address literal, and converts it to canonical form.
+    ///
+    /// # Errors
+    /// [`AddressError::Domain`] if it is invalid or too long.
     pub fn parse(text: &str) -> Result<Domain, AddressError> {
         if text.is_empty() || text.len() > DOMAIN_MAX {
             return Err(AddressError::Domain);
@@ -49,8 +52,8 @@ impl Domain {
         }
         let (unicode, result) = idna::domain_to_unicode(&ascii);
         result.map_err(|_| AddressError::Domain)?;
-        // The canonical form must be a name itself, of the same meaning: punycode is shorter than what
-        // it stands for, and may hide what looks like punycode again.
+        // The canonical form must parse back to the same name. Decoding punycode can make a name
+        // too long, or yield a label that again looks like punycode.
         let same = unicode.len() <= DOMAIN_MAX && idna::domain_to_ascii(&unicode).is_ok_and(|a| a == ascii);
         if same { Ok(Domain(unicode)) } else { Err(AddressError::Domain) }
     }
@@ -70,7 +73,7 @@ impl Domain {
         &self.0
     }
 
-    /// The name as it stands in the DNS (`xn--bcher-kva.example`).
+    /// Returns the name in A-labels, as used in the DNS (`xn--bcher-kva.example`).
     pub fn to_ascii(&self) -> String {
         idna::domain_to_ascii(&self.0).unwrap_or_else(|_| self.0.clone())
     }
@@ -110,13 +113,16 @@ impl From<Domain> for String {
     }
 }
 
-/// A local part with its quotes taken off (`a b` for `"a b"`), in the case that was given.
+/// An unquoted local part (`a b` for `"a b"`), in its original case.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct LocalPart(String);
 
 impl LocalPart {
-    /// Takes the unquoted text: 1 to 64 bytes, no control characters.
+    /// Validates an unquoted local part.
+    ///
+    /// # Errors
+    /// [`AddressError::LocalPart`] unless it has 1 to 64 bytes and no control characters.
     pub fn parse(text: &str) -> Result<LocalPart, AddressError> {
         let bad = text.is_empty() || text.len() > LOCAL_PART_MAX || text.chars().any(char::is_control);
         if bad { Err(AddressError::LocalPart) } else { Ok(LocalPart(text.to_owned())) }
@@ -132,7 +138,7 @@ impl LocalPart {
         self.0.to_lowercase()
     }
 
-    /// True when it can stand without quotes (RFC 5321 `Dot-string`, RFC 6531).
+    /// Returns whether it needs no quotes (RFC 5321 `Dot-string`, RFC 6531).
     fn is_dot_string(&self) -> bool {
         let atext = |c: char| !c.is_ascii() || c.is_ascii_alphanumeric() || "!#$%&'*+-/=?^_`{|}~".contains(c);
         self.0.split('.').all(|atom| !atom.is_empty() && atom.chars().all(atext))
@@ -173,12 +179,15 @@ impl From<LocalPart> for String {
 pub struct Address {
     /// Before the `@`.
     pub local: LocalPart,
-    /// After it.
+    /// After the `@`.
     pub domain: Domain,
 }
 
 impl Address {
-    /// Reads `local@domain`, the local part quoted or not, without angle brackets or comments.
+    /// Parses `local@domain` without angle brackets or comments. The local part may be quoted.
+    ///
+    /// # Errors
+    /// Fails if the `@` is missing or either side is invalid.
     pub fn parse(text: &str) -> Result<Address, AddressError> {
         let at = text.rfind('@').ok_or(AddressError::NoAt)?;
         let (local, domain) = text.split_at(at);
@@ -196,7 +205,7 @@ impl Address {
         Ok(Address { local, domain })
     }
 
-    /// True when the address cannot be said without SMTPUTF8 (RFC 6531): the local part is not ASCII.
+    /// Returns whether the local part is non-ASCII, which requires SMTPUTF8 (RFC 6531).
     pub fn needs_smtputf8(&self) -> bool {
         !self.local.as_str().is_ascii()
     }
@@ -248,7 +257,7 @@ mod tests {
         assert_eq!(Domain::parse("bücher.example").unwrap().to_ascii(), "xn--bcher-kva.example");
     }
 
-    /// Found by fuzzing: the canonical form was longer than a domain may be, so that it was not read again.
+    /// A canonical form over the length limit could not be parsed again.
     #[test]
     fn punycode_does_not_grow_over_the_limit() {
         let label = idna::domain_to_ascii(&"台".repeat(40)).unwrap();
@@ -258,7 +267,7 @@ mod tests {
         assert!(Domain::parse(&[&label[..]; 2].join(".")).is_ok());
     }
 
-    /// Found by fuzzing: punycode of a label that begins with `xn--` and is none.
+    /// The decoded label begins with `xn--`, but is not valid punycode.
     #[test]
     fn punycode_within_punycode_is_refused() {
         let name = "xD.xn--xn--6-b0chexA5n--bchxamexear";

@@ -1,10 +1,10 @@
-//! The envelope of a message: who sends it, to whom, and how (RFC 5321 §2.3.1, RFC 3461).
+//! The SMTP envelope: sender, recipients and their parameters (RFC 5321 §2.3.1, RFC 3461).
 
 use crate::Address;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// The argument of MAIL FROM: an address, or nothing for a notice (RFC 5321 §4.5.5).
+/// The argument of MAIL FROM: an address, or the null sender of a DSN (RFC 5321 §4.5.5).
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum ReversePath {
     /// `<>`
@@ -43,7 +43,7 @@ impl fmt::Display for ForwardPath {
 /// The BODY parameter of MAIL FROM (RFC 6152, RFC 3030).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Default, Serialize, Deserialize)]
 pub enum BodyType {
-    /// `7BIT`, also when nothing is said.
+    /// `7BIT`, which is the default.
     #[default]
     SevenBit,
     /// `8BITMIME`
@@ -52,7 +52,7 @@ pub enum BodyType {
     BinaryMime,
 }
 
-/// The RET parameter: what a failure notice returns (RFC 3461 §4.3).
+/// The RET parameter, which selects the content that a bounce returns (RFC 3461 §4.3).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum DsnReturn {
     /// `FULL`
@@ -68,11 +68,11 @@ pub enum DsnNotify {
     Never,
     /// Any of `SUCCESS`, `FAILURE`, `DELAY`.
     On {
-        /// Tell when delivered.
+        /// Send a DSN on delivery.
         success: bool,
-        /// Tell when delivery failed.
+        /// Send a DSN on permanent failure.
         failure: bool,
-        /// Tell when delivery takes long.
+        /// Send a DSN on delay.
         delay: bool,
     },
 }
@@ -80,7 +80,7 @@ pub enum DsnNotify {
 /// A recipient as RCPT TO gave it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Recipient {
-    /// Where to.
+    /// The recipient address.
     pub path: ForwardPath,
     /// NOTIFY, when it was given.
     pub notify: Option<DsnNotify>,
@@ -88,7 +88,7 @@ pub struct Recipient {
     pub original: Option<(String, String)>,
 }
 
-/// What MAIL and RCPT said of a message.
+/// The arguments of MAIL and RCPT for one message.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Envelope {
     /// MAIL FROM.
@@ -112,14 +112,14 @@ pub struct Envelope {
 }
 
 impl Recipient {
-    /// As RCPT without parameters says it.
+    /// Creates a recipient without parameters.
     pub fn new(path: ForwardPath) -> Recipient {
         Recipient { path, notify: None, original: None }
     }
 }
 
 impl Envelope {
-    /// As MAIL without parameters says it (RFC 5321 §4.1.1.2).
+    /// Creates an envelope without MAIL parameters (RFC 5321 §4.1.1.2).
     pub fn new(reverse_path: ReversePath, recipients: Vec<Recipient>) -> Envelope {
         Envelope {
             reverse_path,

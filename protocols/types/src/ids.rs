@@ -19,19 +19,19 @@ macro_rules! number {
 }
 
 number!(
-    /// An account; never used again once given out.
+    /// The ID of an account. It is never reused.
     AccountId, u64
 );
 number!(
-    /// A domain; never used again once given out.
+    /// The ID of a domain. It is never reused.
     DomainId, u64
 );
 number!(
-    /// A shard of mailboxes (1 and up); never used again once given out.
+    /// The ID of a shard, from 1. It is never reused.
     ShardId, u32
 );
 number!(
-    /// A mailbox within its account; never used again within it (MAILBOXID of RFC 8474).
+    /// The ID of a mailbox, never reused within its account (MAILBOXID of RFC 8474).
     MailboxId, u32
 );
 number!(
@@ -51,7 +51,7 @@ pub struct Uid(pub NonZeroU32);
 impl Uid {
     /// The first UID of a mailbox.
     pub const MIN: Uid = Uid(NonZeroU32::MIN);
-    /// The last UID that there can be.
+    /// The highest possible UID.
     pub const MAX: Uid = Uid(NonZeroU32::MAX);
 
     /// `None` for zero.
@@ -87,19 +87,22 @@ impl fmt::Display for UidValidity {
 #[serde(try_from = "String", into = "String")]
 pub struct Username(String);
 
-/// Why a text is no [`Username`].
+/// The reason why a string is not a valid [`Username`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum UsernameError {
     /// Empty or over 64 bytes.
-    #[error("a username has 1 to 64 characters")]
+    #[error("a username must have 1 to 64 characters")]
     Length,
     /// A character that is not allowed.
-    #[error("a username has lower case letters, digits, '.', '-' and '_' only")]
+    #[error("a username may contain only letters, digits, '.', '-' and '_'")]
     Character,
 }
 
 impl Username {
-    /// Checks and takes a text, in lower case.
+    /// Validates a username and converts it to lower case.
+    ///
+    /// # Errors
+    /// Fails if the length or a character is invalid.
     pub fn parse(text: &str) -> Result<Username, UsernameError> {
         if text.is_empty() || text.len() > 64 {
             return Err(UsernameError::Length);

@@ -14,7 +14,7 @@ pub struct Keyword(String);
 
 /// The string is empty, too long, or contains a character that is not allowed in an atom.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("a keyword is an atom of 1 to 100 characters")]
+#[error("a keyword must be an atom of 1 to 100 characters")]
 pub struct KeywordError;
 
 impl Keyword {

@@ -1,7 +1,14 @@
-//! The nouns of mail, one newtype each, as the standards name them.
+//! The basic types of mail, named as in the standards.
 //!
-//! Values are valid by construction: a `Domain` is a domain name in its canonical form, a `Uid` is
-//! never zero. Nothing here does I/O, and nothing here knows a protocol's grammar beyond addresses.
+//! Values are valid by construction: a `Domain` is in canonical form, and a `Uid` is never zero.
+//! This crate performs no I/O, and parses no protocol grammar other than addresses.
+//!
+//! ```
+//! use estafette_types::Address;
+//!
+//! let address = Address::parse("Ann@Example.ORG").unwrap();
+//! assert_eq!(address.to_string(), "Ann@example.org");
+//! ```
 #![forbid(unsafe_code)]
 
 mod address;
@@ -22,6 +29,6 @@ pub use ids::{
 pub use keyword::{KEYWORD_MAX_BYTES, Keyword, KeywordError};
 pub use mailbox_name::{LEVEL_MAX_BYTES, LEVELS_MAX, MailboxName, NAME_MAX_BYTES, NameError, SEPARATOR};
 pub use network::{Network, NetworkError, Networks, client_network};
-pub use setting::{Endpoint, OutOfRange, check_range};
+pub use setting::{Endpoint, OutOfRange, Size, TimeSpan, check_range};
 pub use status::{EnhancedStatus, StatusClass};
 pub use uid_set::UidSet;

@@ -29,7 +29,7 @@ pub struct MailboxName(String);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum NameError {
     /// The name or one of its levels is empty.
-    #[error("a mailbox name has no empty level")]
+    #[error("the mailbox name has an empty hierarchy level")]
     Empty,
     /// The name exceeds [`NAME_MAX_BYTES`], [`LEVEL_MAX_BYTES`] or [`LEVELS_MAX`].
     #[error("the mailbox name is too long or too deep")]
@@ -183,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn families_are_told_apart() {
+    fn hierarchy_relations() {
         let name = |text| MailboxName::parse(text).unwrap();
         assert!(name("a/b/c").is_below(&name("a")));
         assert!(!name("ab").is_below(&name("a")));

@@ -1,7 +1,7 @@
-//! Networks of IP addresses, as settings name them: `192.0.2.0/24`, `2001:db8::/32`, or one address.
+//! IP networks as written in settings: `192.0.2.0/24`, `2001:db8::/32`, or a single address.
 //!
-//! An IPv4 address that an IPv6 socket shows as `::ffff:192.0.2.1` is the IPv4 address. So `::/0` holds all of
-//! IPv6 and nothing of IPv4.
+//! An IPv4-mapped address such as `::ffff:192.0.2.1` counts as IPv4. Therefore `::/0` contains no
+//! IPv4 address.
 
 use ipnet::IpNet;
 use serde::{Deserialize, Serialize};
@@ -17,18 +17,18 @@ const IPV4_MAPPED_PREFIX_BITS: u8 = 96;
 #[serde(try_from = "String", into = "String")]
 pub struct Network(IpNet);
 
-/// Why a text is no network.
+/// The reason why a string is not a valid network.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum NetworkError {
-    /// Neither an address nor one with a length.
-    #[error("'{0}' is no network; write '192.0.2.0/24', '2001:db8::/32', or one address")]
+    /// The string is neither an address nor in CIDR notation.
+    #[error("'{0}' is not a valid network; write '192.0.2.0/24', '2001:db8::/32', or one address")]
     Form(String),
-    /// Bits are set behind the prefix.
-    #[error("'{given}' names an address within a network; the network is '{network}'")]
+    /// Host bits are set.
+    #[error("'{given}' has host bits set; the network is '{network}'")]
     Host {
         /// As written.
         given: String,
-        /// What it would be.
+        /// The network with the host bits cleared.
         network: Network,
     },
 }
@@ -91,12 +91,12 @@ impl From<Network> for String {
     }
 }
 
-/// Some networks, perhaps none.
+/// A list of networks, which may be empty.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Networks(Vec<Network>);
 
-/// Networks that no packet from elsewhere comes from.
+/// The loopback, private, link-local and carrier-grade NAT ranges.
 const PRIVATE: [&str; 9] = [
     "127.0.0.0/8",
     "10.0.0.0/8",
@@ -110,17 +110,17 @@ const PRIVATE: [&str; 9] = [
 ];
 
 impl Networks {
-    /// Those of this machine and of private networks.
+    /// Returns the loopback, private, link-local and carrier-grade NAT networks.
     pub fn private() -> Networks {
         Networks(PRIVATE.iter().filter_map(|network| Network::parse(network).ok()).collect())
     }
 
-    /// Whether an address is in one of them.
+    /// Returns whether any of the networks contains `address`.
     pub fn contain(&self, address: IpAddr) -> bool {
         self.0.iter().any(|network| network.contains(address))
     }
 
-    /// Whether there is none, so that no address is in them.
+    /// Returns whether the list is empty.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
@@ -171,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_network_is_refused() {
+    fn invalid_networks_are_rejected() {
         for text in [
             "",
             "/",
@@ -191,18 +191,18 @@ mod tests {
             assert_eq!(Network::parse(text), Err(NetworkError::Form(text.to_owned())), "{text}");
         }
         let said = Network::parse("192.0.2.1/24").unwrap_err().to_string();
-        assert_eq!(said, "'192.0.2.1/24' names an address within a network; the network is '192.0.2.0/24'");
+        assert_eq!(said, "'192.0.2.1/24' has host bits set; the network is '192.0.2.0/24'");
     }
 
     #[test]
-    fn what_is_said_is_read_again() {
+    fn networks_round_trip() {
         for text in ["192.0.2.0/24", "192.0.2.1/32", "0.0.0.0/0", "2001:db8::/32", "::/0", "::1/128"] {
             assert_eq!(network(text).to_string(), text);
         }
     }
 
     #[test]
-    fn several_hold_what_one_of_them_holds() {
+    fn list_contains_the_addresses_of_its_members() {
         let networks: Networks = ["192.0.2.0/24", "::1"].map(network).into_iter().collect();
         assert!(networks.contain("::1".parse().unwrap()) && networks.contain("192.0.2.4".parse().unwrap()));
         assert!(!networks.contain("127.0.0.1".parse().unwrap()) && !networks.is_empty());

@@ -3,14 +3,14 @@
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// The first digit: how final an answer is.
+/// The class of an enhanced status code (RFC 3463 §3.1).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum StatusClass {
-    /// 2.X.X
+    /// 2.X.X: success.
     Success,
-    /// 4.X.X: trying again may help.
+    /// 4.X.X: transient failure.
     Transient,
-    /// 5.X.X: trying again will not help.
+    /// 5.X.X: permanent failure.
     Permanent,
 }
 

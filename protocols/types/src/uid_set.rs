@@ -1,8 +1,9 @@
-//! A set of UIDs held as runs, and the sequence numbers that follow from it.
+//! A run-length encoded set of UIDs, which also maps them to sequence numbers.
 //!
-//! A mailbox of a million messages without gaps is one run of twelve bytes. Each run knows how many
-//! UIDs stand before it, so sequence number to UID and back are binary searches (RFC 9051 §2.3.1.2).
-//! Invariant: runs ascend, do not touch each other, and `before` is the sum of the lengths before.
+//! A million consecutive UIDs take one run of twelve bytes. Each run stores the number of UIDs
+//! before it, so both mappings are binary searches (RFC 9051 §2.3.1.2).
+//!
+//! Invariant: runs ascend and are not adjacent, and `before` is the total length of earlier runs.
 
 use crate::Uid;
 use std::fmt;
@@ -28,7 +29,7 @@ pub struct UidSet {
 }
 
 impl UidSet {
-    /// No UID at all.
+    /// Creates an empty set.
     pub const fn new() -> UidSet {
         UidSet { runs: Vec::new() }
     }
@@ -70,7 +71,7 @@ impl UidSet {
         self.runs.last().map_or(0, |run| run.before.saturating_add(run.len()))
     }
 
-    /// True without any UID.
+    /// Returns whether the set is empty.
     pub fn is_empty(&self) -> bool {
         self.runs.is_empty()
     }
@@ -90,7 +91,7 @@ impl UidSet {
         self.sequence_of(uid).is_some()
     }
 
-    /// The sequence number of a UID: its place in the set, from 1.
+    /// Returns the sequence number of a UID, which is its position in the set, from 1.
     pub fn sequence_of(&self, uid: Uid) -> Option<u32> {
         let run = self.runs.get(self.runs.partition_point(|run| run.last < uid))?;
         if run.first > uid { None } else { Some(run.before + (uid.value() - run.first.value()) + 1) }
@@ -126,7 +127,7 @@ impl UidSet {
         }
     }
 
-    /// Takes a UID out; says whether it was there. Linear in the runs after it.
+    /// Removes a UID, and returns whether it was present. Linear in the number of runs.
     pub fn remove(&mut self, uid: Uid) -> bool {
         let there = self.contains(uid);
         if there {
@@ -145,7 +146,7 @@ impl UidSet {
         self.runs.iter().flat_map(|run| (run.first.value()..=run.last.value()).filter_map(Uid::new))
     }
 
-    /// Those in either set; linear in the runs.
+    /// Returns the UIDs in either set. Linear in the number of runs.
     pub fn union(&self, other: &UidSet) -> UidSet {
         let mut set = UidSet::new();
         let (mut left, mut right) = (self.runs().peekable(), other.runs().peekable());
@@ -160,7 +161,7 @@ impl UidSet {
         }
     }
 
-    /// Those in both sets; linear in the runs.
+    /// Returns the UIDs in both sets. Linear in the number of runs.
     pub fn intersection(&self, other: &UidSet) -> UidSet {
         let mut set = UidSet::new();
         let (mut left, mut right) = (self.runs().peekable(), other.runs().peekable());
@@ -178,7 +179,7 @@ impl UidSet {
         set
     }
 
-    /// Those in this set but not in the other; linear in the runs.
+    /// Returns the UIDs that are not in `other`. Linear in the number of runs.
     pub fn difference(&self, other: &UidSet) -> UidSet {
         let mut set = UidSet::new();
         let mut right = other.runs().peekable();
@@ -209,12 +210,12 @@ impl UidSet {
         set
     }
 
-    /// Bytes of memory that it takes beside itself.
+    /// Returns the size of the set's heap allocation in bytes.
     pub fn heap_bytes(&self) -> usize {
         self.runs.capacity() * size_of::<Run>()
     }
 
-    /// Takes the lowest `count` UIDs out of the set and hands them over.
+    /// Removes and returns the lowest `count` UIDs.
     pub fn split_off_first(&mut self, count: u32) -> UidSet {
         let Some(end) = self.uid_at(count.min(self.len())) else { return UidSet::new() };
         let head = self.intersection(&UidSet::range(Uid::MIN, end));
@@ -222,7 +223,7 @@ impl UidSet {
         head
     }
 
-    /// Those above a UID.
+    /// Returns the UIDs greater than `uid`.
     pub fn after(&self, uid: Uid) -> UidSet {
         match uid.value().checked_add(1).and_then(Uid::new) {
             Some(next) => self.intersection(&UidSet::range(next, Uid::MAX)),

@@ -1,32 +1,33 @@
-//! Bodies that a node asks others for: what it lacks, or has damaged.
+//! Fetches missing or corrupt blobs from peers, and serves such requests.
 //!
-//! Small ones come many in one answer, large ones part by part. What comes is believed by its hash alone.
+//! Small blobs are fetched in batches and large ones in parts. Every blob is verified against its
+//! hash.
 
 use std::collections::HashSet;
 
 use bytes::Bytes;
-use estafette_storage::{BodyHash, NewBody, Store};
+use estafette_storage::{BlobHash, NewBlob, Store};
 use tokio::time::{Instant, sleep_until};
 
-use super::Hub;
-use super::bodies::{INLINE_BYTES, PART_BYTES};
-use super::wire::{Ask, BodyBytes, Refused, SmallBody, Told};
-use crate::blocking::{GivenUp, blocking};
-use crate::{Error, GroupId, Lane, NodeId, Unreached};
+use super::PeerClient;
+use super::blobs::{INLINE_BYTES, PART_BYTES};
+use super::wire::{BlobBytes, Refused, Reply, Rpc, SmallBlob};
+use crate::blocking::{Cancelled, blocking};
+use crate::{Channel, Error, GroupId, NodeId, TransportError};
 
-/// Bodies that may be asked for at once.
+/// The maximum number of blobs in one batch request.
 pub(crate) const SMALL_MAX: usize = 256;
-/// Bytes of bodies in one answer, but for the last one of them: it comes within a moment also by a slow link.
+/// A batch response ends once it reaches this size, so that it arrives quickly even on a slow link.
 const SMALL_BYTES: usize = 256 << 10;
 
-impl Hub {
-    /// A part of a body that is here, for a peer that lacks it or has it damaged.
+impl PeerClient {
+    /// Reads one part of a local blob for a peer.
     pub(crate) async fn part_of(
         &self,
-        hash: BodyHash,
+        hash: BlobHash,
         offset: u64,
         bytes_max: u32,
-    ) -> Result<Option<BodyBytes>, Refused> {
+    ) -> Result<Option<BlobBytes>, Refused> {
         let store = self.store.clone();
         blocking(&self.store, move || part_of(&store, hash, offset, bytes_max))
             .await
@@ -34,113 +35,114 @@ impl Hub {
             .map_err(|_| Refused::Storage)
     }
 
-    /// Gets a body from a peer that may have it; checked by its hash. `None`: it has none. `came` is told of the bytes of
-    /// each part and says when it goes on.
+    /// Fetches a blob from a peer and verifies its hash. Returns `None` if the peer has no intact
+    /// copy. `came` receives the size of each part and returns the time at which to continue.
     ///
     /// # Errors
-    /// The peer does not answer; this store has no room.
+    /// [`Error::Unavailable`] if the peer does not respond, or a storage error from spooling.
     pub(crate) async fn fetch(
         &self,
         from: NodeId,
         group: GroupId,
-        hash: BodyHash,
+        hash: BlobHash,
         came: &(dyn Fn(u64) -> Instant + Sync),
-    ) -> Result<Option<NewBody>, Error> {
-        let unreached = |_: Unreached| Error::Unavailable { group };
-        let interrupted = |_: GivenUp| Error::Interrupted { group };
-        let mut staging = self.store.stage()?;
+    ) -> Result<Option<NewBlob>, Error> {
+        let transport_error = |_: TransportError| Error::Unavailable { group };
+        let interrupted = |_: Cancelled| Error::Interrupted { group };
+        let mut writer = self.store.spool()?;
         loop {
             let bytes_max = u32::try_from(PART_BYTES).unwrap_or(u32::MAX);
-            let ask = Ask::BodyRead { hash: hash.0, offset: staging.len(), bytes_max };
-            let told: Told<Option<BodyBytes>> =
-                self.ask(from, Lane::Bulk, group, ask, []).await.map_err(unreached)?;
-            let Told::Value(Some(part)) = told else { return Ok(None) };
-            if part.bytes.is_empty() && part.len > staging.len() {
+            let call = Rpc::BlobRead { hash: hash.0, offset: writer.len(), bytes_max };
+            let reply: Reply<Option<BlobBytes>> =
+                self.call(from, Channel::Bulk, group, call, []).await.map_err(transport_error)?;
+            let Reply::Value(Some(part)) = reply else { return Ok(None) };
+            if part.bytes.is_empty() && part.len > writer.len() {
                 return Ok(None);
             }
-            let BodyBytes { len, structure, bytes } = part;
+            let BlobBytes { len, structure, bytes } = part;
             let next_at = came(bytes.len() as u64);
-            let push = move || (staging.push(&bytes), staging);
+            let push = move || (writer.push(&bytes), writer);
             let (pushed, grown) = blocking(&self.store, push).await.map_err(interrupted)?;
             pushed?;
-            staging = grown;
+            writer = grown;
             sleep_until(next_at).await;
-            if staging.len() >= len {
-                let finished = blocking(&self.store, move || staging.finish()).await;
-                let body = finished.map_err(interrupted)??;
-                let body = match structure {
-                    Some(row) => body.with_structure(row.into()),
-                    None => body,
+            if writer.len() >= len {
+                let finished = blocking(&self.store, move || writer.finish()).await;
+                let blob = finished.map_err(interrupted)??;
+                let blob = match structure {
+                    Some(row) => blob.with_structure(row.into()),
+                    None => blob,
                 };
-                return Ok(Some(body).filter(|body| body.hash() == hash));
+                return Ok(Some(blob).filter(|blob| blob.hash() == hash));
             }
         }
     }
 
-    /// Those of these bodies that are here and small, as far as they fit into one answer.
-    pub(crate) async fn small_ones(&self, hashes: Vec<[u8; 32]>) -> Result<Vec<SmallBody>, Refused> {
+    /// Reads as many of the requested small blobs as fit into one response.
+    pub(crate) async fn small_blobs(&self, hashes: Vec<[u8; 32]>) -> Result<Vec<SmallBlob>, Refused> {
         if hashes.len() > SMALL_MAX {
             return Err(Refused::Unknown);
         }
         let store = self.store.clone();
-        blocking(&self.store, move || small_ones(&store, hashes))
+        blocking(&self.store, move || small_blobs(&store, hashes))
             .await
             .map_err(|_| Refused::Storage)?
             .map_err(|_| Refused::Storage)
     }
 
-    /// Asks a peer for up to [`SMALL_MAX`] bodies at once; gives those that came.
+    /// Requests up to [`SMALL_MAX`] blobs from a peer, and returns those that arrive.
     ///
     /// # Errors
-    /// The peer does not answer, or refuses.
+    /// [`Error::Unavailable`] if the peer does not respond or rejects the request.
     pub(crate) async fn fetch_small(
         &self,
         from: NodeId,
         group: GroupId,
-        wanted: &[BodyHash],
-    ) -> Result<Vec<NewBody>, Error> {
+        wanted: &[BlobHash],
+    ) -> Result<Vec<NewBlob>, Error> {
         let unavailable = Error::Unavailable { group };
         let wanted: HashSet<[u8; 32]> = wanted.iter().take(SMALL_MAX).map(|hash| hash.0).collect();
-        let ask = Ask::BodiesRead { hashes: wanted.iter().copied().collect() };
-        let told: Result<Told<Vec<SmallBody>>, Unreached> = self.ask(from, Lane::Bulk, group, ask, []).await;
-        let Ok(Told::Value(came)) = told else { return Err(unavailable) };
-        let bodies = came.into_iter().filter_map(|small| {
-            let body = NewBody::of(vec![Bytes::from(small.bytes)]);
-            // Not what was asked for, or damaged there.
-            wanted.contains(&body.hash().0).then(|| match small.structure {
-                Some(row) => body.with_structure(row.into()),
-                None => body,
+        let call = Rpc::BlobsRead { hashes: wanted.iter().copied().collect() };
+        let reply: Result<Reply<Vec<SmallBlob>>, TransportError> =
+            self.call(from, Channel::Bulk, group, call, []).await;
+        let Ok(Reply::Value(came)) = reply else { return Err(unavailable) };
+        let blobs = came.into_iter().filter_map(|small| {
+            let blob = NewBlob::of(vec![Bytes::from(small.bytes)]);
+            // Drop a blob that was not requested or is corrupt on the peer.
+            wanted.contains(&blob.hash().0).then(|| match small.structure {
+                Some(row) => blob.with_structure(row.into()),
+                None => blob,
             })
         });
-        Ok(bodies.collect())
+        Ok(blobs.collect())
     }
 }
 
 fn part_of(
     store: &Store,
-    hash: BodyHash,
+    hash: BlobHash,
     offset: u64,
     bytes_max: u32,
-) -> Result<Option<BodyBytes>, estafette_storage::Error> {
-    let Some(body) = store.body(&hash)? else { return Ok(None) };
-    let stored = NewBody::stored(&body);
+) -> Result<Option<BlobBytes>, estafette_storage::Error> {
+    let Some(blob) = store.blob(&hash)? else { return Ok(None) };
+    let stored = NewBlob::stored(&blob);
     let end = offset.saturating_add(u64::from(bytes_max).min(PART_BYTES));
     let bytes = stored.read(offset..end)?.concat();
     let structure = stored.structure().map(|row| row.to_vec());
-    Ok(Some(BodyBytes { len: body.len(), structure, bytes }))
+    Ok(Some(BlobBytes { len: blob.len(), structure, bytes }))
 }
 
-fn small_ones(store: &Store, hashes: Vec<[u8; 32]>) -> Result<Vec<SmallBody>, estafette_storage::Error> {
+fn small_blobs(store: &Store, hashes: Vec<[u8; 32]>) -> Result<Vec<SmallBlob>, estafette_storage::Error> {
     let (mut found, mut bytes) = (Vec::new(), 0);
     for hash in hashes {
-        let Some(body) = store.body(&BodyHash(hash))?.filter(|body| body.len() <= INLINE_BYTES) else {
+        let Some(blob) = store.blob(&BlobHash(hash))?.filter(|blob| blob.len() <= INLINE_BYTES) else {
             continue;
         };
-        let stored = NewBody::stored(&body);
-        // One that cannot be read here may be readable elsewhere.
-        let Ok(pieces) = stored.read(0..body.len()) else { continue };
+        let stored = NewBlob::stored(&blob);
+        // Skip an unreadable blob. Another node may have an intact copy.
+        let Ok(pieces) = stored.read(0..blob.len()) else { continue };
         let small =
-            SmallBody { structure: stored.structure().map(|row| row.to_vec()), bytes: pieces.concat() };
+            SmallBlob { structure: stored.structure().map(|row| row.to_vec()), bytes: pieces.concat() };
         bytes += small.bytes.len();
         found.push(small);
         if bytes >= SMALL_BYTES {

@@ -1,7 +1,7 @@
-//! Snapshot files on their way between nodes.
+//! Transfers snapshot files between nodes (InstallSnapshot, Raft §7).
 //!
-//! A file is sent part by part, each answered before the next, so the receiver sets the pace. What was not finished goes
-//! with the next start, or when its sender is silent for too long.
+//! Each part is acknowledged before the next is sent, which gives the receiver flow control. An
+//! incomplete file is removed at startup, or after its sender has been silent for too long.
 
 use std::collections::HashMap;
 use std::fs::{self, File};
@@ -16,43 +16,43 @@ use estafette_storage::Store;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-use super::Hub;
-use super::wire::{Ask, Refused, SnapshotPart, Told};
+use super::PeerClient;
+use super::wire::{Refused, Reply, Rpc, SnapshotPart};
 use crate::blocking::blocking;
 use crate::codec::VoteRow;
-use crate::{GroupId, Lane, NodeId, Unreached};
+use crate::{Channel, GroupId, NodeId, TransportError};
 
-/// Bytes of one part.
+/// The size of one part.
 const PART_BYTES: usize = 1 << 20;
-/// Files that may come at once.
+/// The maximum number of concurrent incoming transfers.
 const FILES_MAX: usize = 64;
-/// How long a file waits for its next part.
+/// How long an incomplete file waits for its next part.
 const PART_WAIT: Duration = Duration::from_secs(60);
-/// What the name of a file begins with while it comes.
-const COMING: &str = "incoming-";
+/// The name prefix of a file that is being received.
+const INCOMING_PREFIX: &str = "incoming-";
 
-/// Files that come, by who sends them and the number of the transfer.
+/// The incoming snapshot files, by sender and transfer ID.
 pub(crate) struct Files {
     folder: PathBuf,
-    coming: Mutex<HashMap<(NodeId, u64), Coming>>,
+    incoming: Mutex<HashMap<(NodeId, u64), Incoming>>,
 }
 
-struct Coming {
+struct Incoming {
     file: File,
     path: PathBuf,
     bytes: u64,
     since: Instant,
 }
 
-impl Drop for Coming {
-    /// Whoever takes the file over has renamed it by then.
+impl Drop for Incoming {
+    /// An installed file has been renamed by now, so this removes only unused files.
     fn drop(&mut self) {
         let _ = fs::remove_file(&self.path);
     }
 }
 
-/// A file that came whole. Removed when this goes, unless it was moved.
-pub(crate) struct Received(Coming);
+/// A completely received file. It is removed on drop unless it was renamed.
+pub(crate) struct Received(Incoming);
 
 impl Received {
     pub(crate) fn path(&self) -> &Path {
@@ -61,22 +61,22 @@ impl Received {
 }
 
 impl Files {
-    /// In this folder; what did not come whole before the last stop is removed.
+    /// Uses `folder` for incoming files, and removes incomplete ones from an earlier run.
     pub(crate) fn new(folder: PathBuf) -> Files {
         for file in fs::read_dir(&folder).into_iter().flatten().flatten() {
-            if file.file_name().to_string_lossy().starts_with(COMING) {
+            if file.file_name().to_string_lossy().starts_with(INCOMING_PREFIX) {
                 let _ = fs::remove_file(file.path());
             }
         }
-        Files { folder, coming: Mutex::default() }
+        Files { folder, incoming: Mutex::default() }
     }
 
-    /// Where snapshots lie.
+    /// Returns the snapshot directory.
     pub(crate) fn folder(&self) -> &Path {
         &self.folder
     }
 
-    /// Adds a part; gives the file when it was the last. Blocks.
+    /// Appends a part, and returns the file after the last one. This call blocks.
     pub(crate) fn add(
         &self,
         from: NodeId,
@@ -85,70 +85,71 @@ impl Files {
         bytes: &[u8],
     ) -> Result<Option<Received>, Refused> {
         let SnapshotPart { transfer, offset, last, .. } = *part;
-        let mut coming = self.take(from, group, transfer, offset)?;
-        let written = coming.file.write_all(bytes);
+        let mut incoming = self.take(from, group, transfer, offset)?;
+        let written = incoming.file.write_all(bytes);
         if let Err(error) = written {
-            tracing::warn!(%group, %from, %error, "a snapshot that comes cannot be written");
+            tracing::warn!(%group, %from, %error, "cannot write incoming snapshot");
             return Err(Refused::Storage);
         }
-        coming.bytes += bytes.len() as u64;
-        coming.since = Instant::now();
+        incoming.bytes += bytes.len() as u64;
+        incoming.since = Instant::now();
         if last {
-            return Ok(Some(Received(coming)));
+            return Ok(Some(Received(incoming)));
         }
-        self.coming.lock().insert((from, transfer), coming);
+        self.incoming.lock().insert((from, transfer), incoming);
         Ok(None)
     }
 
-    fn take(&self, from: NodeId, group: GroupId, transfer: u64, offset: u64) -> Result<Coming, Refused> {
-        let mut all = self.coming.lock();
-        all.retain(|_, coming| coming.since.elapsed() < PART_WAIT);
+    fn take(&self, from: NodeId, group: GroupId, transfer: u64, offset: u64) -> Result<Incoming, Refused> {
+        let mut all = self.incoming.lock();
+        all.retain(|_, incoming| incoming.since.elapsed() < PART_WAIT);
         if offset > 0 {
-            let coming = all.remove(&(from, transfer)).filter(|coming| coming.bytes == offset);
-            return coming.ok_or(Refused::Unknown);
+            let incoming = all.remove(&(from, transfer)).filter(|incoming| incoming.bytes == offset);
+            return incoming.ok_or(Refused::Unknown);
         }
         if all.len() >= FILES_MAX {
             return Err(Refused::Storage);
         }
-        let path = self.folder.join(format!("{COMING}{group}-{from}-{transfer:016x}"));
+        let path = self.folder.join(format!("{INCOMING_PREFIX}{group}-{from}-{transfer:016x}"));
         let made = fs::create_dir_all(&self.folder).and_then(|()| File::create(&path));
         let file = made.map_err(|_| Refused::Storage)?;
-        Ok(Coming { file, path, bytes: 0, since: Instant::now() })
+        Ok(Incoming { file, path, bytes: 0, since: Instant::now() })
     }
 }
 
-impl Hub {
-    /// Sends a snapshot file; gives the vote of the receiver once it has installed it.
+impl PeerClient {
+    /// Sends a snapshot file, and returns the receiver's vote after it has installed the snapshot.
     ///
     /// # Errors
-    /// The peer does not answer, or does not take it; the file cannot be read.
+    /// A [`SendSnapshotError`] if the peer is unreachable or rejects the file, or if the file
+    /// cannot be read.
     pub(crate) async fn send_file(
         &self,
         to: NodeId,
         group: GroupId,
         vote: VoteRow,
         file: File,
-    ) -> Result<VoteRow, Unsent> {
+    ) -> Result<VoteRow, SendSnapshotError> {
         let file = Arc::new(file);
         let mut number = [0; 8];
-        getrandom::fill(&mut number).map_err(|_| Unsent::Unreadable)?;
+        getrandom::fill(&mut number).map_err(|_| SendSnapshotError::Unreadable)?;
         let transfer = u64::from_le_bytes(number);
         let mut offset = 0;
         loop {
             let (bytes, last) = read_part(&self.store, Arc::clone(&file), offset).await?;
             let end = offset + bytes.len() as u64;
-            let ask = Ask::SnapshotPart(SnapshotPart { transfer, offset, last, vote });
-            match self.ask::<Told<Option<VoteRow>>>(to, Lane::Bulk, group, ask, [bytes]).await? {
-                Told::Value(Some(vote)) => return Ok(vote),
-                Told::Value(None) if !last => offset = end,
-                Told::Value(None) => return Err(Unsent::Refused(Refused::Unknown)),
-                Told::Refused(refused) => return Err(Unsent::Refused(refused)),
+            let call = Rpc::SnapshotPart(SnapshotPart { transfer, offset, last, vote });
+            match self.call::<Reply<Option<VoteRow>>>(to, Channel::Bulk, group, call, [bytes]).await? {
+                Reply::Value(Some(vote)) => return Ok(vote),
+                Reply::Value(None) if !last => offset = end,
+                Reply::Value(None) => return Err(SendSnapshotError::Refused(Refused::Unknown)),
+                Reply::Refused(refused) => return Err(SendSnapshotError::Refused(refused)),
             }
         }
     }
 }
 
-async fn read_part(store: &Store, file: Arc<File>, offset: u64) -> Result<(Bytes, bool), Unsent> {
+async fn read_part(store: &Store, file: Arc<File>, offset: u64) -> Result<(Bytes, bool), SendSnapshotError> {
     let read = move || -> std::io::Result<(Bytes, bool)> {
         let left = file.metadata()?.len().saturating_sub(offset);
         let bytes = usize::try_from(left).unwrap_or(usize::MAX).min(PART_BYTES);
@@ -158,17 +159,17 @@ async fn read_part(store: &Store, file: Arc<File>, offset: u64) -> Result<(Bytes
     };
     match blocking(store, read).await {
         Ok(Ok(part)) => Ok(part),
-        _ => Err(Unsent::Unreadable),
+        _ => Err(SendSnapshotError::Unreadable),
     }
 }
 
-/// Why a file did not get to a peer.
+/// The reason why a snapshot could not be sent to a peer.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum Unsent {
+pub(crate) enum SendSnapshotError {
     #[error(transparent)]
-    Unreached(#[from] Unreached),
-    #[error("the peer does not take the snapshot: {0:?}")]
+    TransportError(#[from] TransportError),
+    #[error("the peer refused the snapshot: {0:?}")]
     Refused(Refused),
-    #[error("the snapshot cannot be read")]
+    #[error("cannot read the snapshot")]
     Unreadable,
 }

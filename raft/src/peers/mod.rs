@@ -1,17 +1,21 @@
-//! Groups over several nodes: what is said to peers and answered to them.
+//! The RPCs between the replicas of a group.
 //!
-//! [`Hub`] is a node's one place for that: it packs requests, gives them to the [`Transport`], and reads answers.
-//! `network` is openraft's client to a peer (`pieces` and `pipeline` are how entries go), `serve` answers what peers ask,
-//! `forward` brings proposals and questions of followers to the leader, `bodies` and `files` carry what is too large for
-//! one request, `arrivals` keeps it until it is named, and `fetching` gets what is missing.
+//! [`PeerClient`] encodes requests, sends them through the [`Transport`] and decodes the responses.
+//!
+//! - `wire` defines the encoding, and `serve` handles incoming requests.
+//! - `network` is openraft's client for one peer. `batches` and `pipeline` replicate entries.
+//! - `forward` sends proposals and ReadIndex requests to the leader.
+//! - `blobs` and `files` transfer blobs and snapshots, and `blob_cache` keeps blobs until they are
+//!   used.
+//! - `fetching` retrieves missing blobs.
 
-pub(crate) mod arrivals;
-pub(crate) mod bodies;
+pub(crate) mod batches;
+pub(crate) mod blob_cache;
+pub(crate) mod blobs;
 pub(crate) mod fetching;
 pub(crate) mod files;
 pub(crate) mod forward;
 pub(crate) mod network;
-pub(crate) mod pieces;
 pub(crate) mod pipeline;
 pub(crate) mod serve;
 pub(crate) mod wire;
@@ -23,52 +27,57 @@ use bytes::Bytes;
 use estafette_storage::Store;
 use serde::Deserialize;
 
-use self::arrivals::{Arrivals, Lent};
+use self::blob_cache::{BlobCache, PinnedBlobs};
 use self::files::Files;
-use self::wire::{Ask, Request};
-use crate::{GroupId, Lane, NodeId, Transport, Unreached};
+use self::wire::{Request, Rpc};
+use crate::{Channel, GroupId, NodeId, Transport, TransportError};
 
-/// A node's way to its peers. One for all groups.
-pub(crate) struct Hub {
+/// A node's RPC client and transfer state, shared by all groups.
+pub(crate) struct PeerClient {
     pub(crate) id: NodeId,
     pub(crate) store: Store,
-    pub(crate) arrivals: Arrivals,
-    pub(crate) lent: Arc<Lent>,
+    pub(crate) blob_cache: BlobCache,
+    pub(crate) pinned: Arc<PinnedBlobs>,
     pub(crate) files: Files,
     transport: Arc<dyn Transport>,
 }
 
-impl Hub {
-    pub(crate) fn new(id: NodeId, store: Store, transport: Arc<dyn Transport>, snapshots: PathBuf) -> Hub {
-        Hub {
+impl PeerClient {
+    pub(crate) fn new(
+        id: NodeId,
+        store: Store,
+        transport: Arc<dyn Transport>,
+        snapshots: PathBuf,
+    ) -> PeerClient {
+        PeerClient {
             id,
             store,
-            arrivals: Arrivals::default(),
-            lent: Arc::default(),
+            blob_cache: BlobCache::default(),
+            pinned: Arc::default(),
             files: Files::new(snapshots),
             transport,
         }
     }
 
-    /// True if every body that is named here is here.
-    pub(crate) fn is_whole(&self) -> Result<bool, estafette_storage::Error> {
+    /// Returns whether the store has no missing blobs.
+    pub(crate) fn has_all_blobs(&self) -> Result<bool, estafette_storage::Error> {
         Ok(self.store.missing(None, 1)?.is_empty())
     }
 
-    /// Asks a peer and reads its answer. One that does not decode counts as none.
-    pub(crate) async fn ask<T: for<'a> Deserialize<'a>>(
+    /// Sends a request and decodes the response. An undecodable response counts as no response.
+    pub(crate) async fn call<T: for<'a> Deserialize<'a>>(
         &self,
         to: NodeId,
-        lane: Lane,
+        channel: Channel,
         group: GroupId,
-        ask: Ask,
+        call: Rpc,
         tail: impl IntoIterator<Item = Bytes>,
-    ) -> Result<T, Unreached> {
-        let request = wire::request(&Request { group: group.0, ask }, tail);
-        let answer = self.transport.call(to, lane, request).await?;
-        wire::read_answer(&answer).map_err(|_| {
-            tracing::warn!(%to, %group, "a peer answered what this version does not understand");
-            Unreached::NoAnswer
+    ) -> Result<T, TransportError> {
+        let request = wire::request(&Request { group: group.0, call }, tail);
+        let response = self.transport.call(to, channel, request).await?;
+        wire::read_response(&response).map_err(|_| {
+            tracing::warn!(%to, %group, "cannot decode response from peer");
+            TransportError::NoResponse
         })
     }
 }

@@ -1,13 +1,13 @@
-//! openraft's client to a peer, for one group.
+//! openraft's network client for one peer of one group.
 //!
-//! Entries go with the bodies that they name, in pieces ([`super::pieces`]) of which several are under way
-//! ([`super::pipeline`]). Heartbeats do not stand behind them.
+//! Entries are sent with their blobs, in batches ([`super::batches`]) that are pipelined
+//! ([`super::pipeline`]). Heartbeats use a separate channel.
 
 use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
 
-use estafette_storage::{BodyHash, NewBody};
+use estafette_storage::{BlobHash, NewBlob};
 use futures_util::future::ready;
 use futures_util::{Stream, StreamExt, stream};
 use openraft::base::{BoxFuture, BoxStream};
@@ -19,35 +19,35 @@ use openraft::raft::{
 };
 use openraft::{OptionalSend, RaftNetworkFactory, RaftNetworkV2, Snapshot};
 
-use super::Hub;
-use super::bodies::Unpushed;
-use super::files::Unsent;
-use super::pieces::Piece;
+use super::PeerClient;
+use super::batches::AppendBatch;
+use super::blobs::PushError;
+use super::files::SendSnapshotError;
 use super::pipeline;
-use super::wire::{Appended, Ask, Done, Refused, Told, Voted};
+use super::wire::{Appended, Done, Refused, Reply, Rpc, Voted};
 use crate::blocking::blocking;
 use crate::codec::{self, LogIdRow, VoteRow};
 use crate::log::Shared;
 use crate::snapshot;
 use crate::state::Source;
-use crate::types::{Brought, Entry, Leader, LogId, Payload, Types, Vote};
-use crate::{Lane, NodeId, Unreached};
+use crate::types::{Entry, Leader, LogId, Payload, PendingBlob, Types, Vote};
+use crate::{Channel, NodeId, TransportError};
 
-/// How often a request is sent again since bodies were missing.
+/// The maximum number of attempts when the peer reports missing blobs.
 const APPEND_TRIES: usize = 3;
-/// Between two tries to reach a peer that is not there.
-const PAUSE: Duration = Duration::from_millis(200);
+/// The interval between attempts to reach an unreachable peer.
+const RETRY_INTERVAL: Duration = Duration::from_millis(200);
 
-/// Makes the clients of one group.
+/// Creates the peer clients of one group.
 #[derive(Clone)]
 pub(crate) struct Network {
-    pub(crate) hub: Arc<Hub>,
+    pub(crate) client: Arc<PeerClient>,
     pub(crate) shared: Arc<Shared>,
 }
 
-/// A client to one peer.
+/// The client for one peer.
 pub(crate) struct Peer {
-    pub(crate) hub: Arc<Hub>,
+    pub(crate) client: Arc<PeerClient>,
     pub(crate) shared: Arc<Shared>,
     pub(crate) target: NodeId,
 }
@@ -56,107 +56,117 @@ impl RaftNetworkFactory<Types> for Network {
     type Network = Peer;
 
     async fn new_client(&mut self, target: u64, _node: &()) -> Peer {
-        Peer { hub: Arc::clone(&self.hub), shared: Arc::clone(&self.shared), target: NodeId(target) }
+        Peer { client: Arc::clone(&self.client), shared: Arc::clone(&self.shared), target: NodeId(target) }
     }
 }
 
-/// A peer that cannot be reached: openraft pauses before it tries again.
-pub(crate) fn away(why: &(impl std::error::Error + 'static)) -> RPCError<Types> {
+/// Wraps an error as `Unreachable`, which makes openraft back off before it retries.
+pub(crate) fn unreachable_error(why: &(impl std::error::Error + 'static)) -> RPCError<Types> {
     Unreachable::new(why).into()
 }
 
-/// Why a peer did not do what it was asked.
+/// A peer rejected a request.
 #[derive(Clone, Debug, thiserror::Error)]
 #[error("the peer refused: {0:?}")]
 struct PeerRefused(Refused);
 
-/// A peer that no longer has what it had.
+/// A peer has lost entries that it acknowledged.
 #[derive(Clone, Copy, Debug, thiserror::Error)]
-#[error("the peer's log ends before what it has acknowledged")]
+#[error("the peer has lost log entries that it acknowledged")]
 struct LogLost;
 
-/// Bodies that were asked for again and again.
+/// A peer repeatedly reported blobs as missing, or reported them as corrupt.
 #[derive(Clone, Copy, Debug, thiserror::Error)]
-#[error("bodies did not get to the peer")]
-struct NoBodies;
+#[error("cannot transfer blobs to the peer")]
+struct NoBlobs;
 
 impl Peer {
-    /// Sends a piece, with what the peer lacks of its bodies before it.
+    /// Sends a batch, first pushing any blobs that the peer reports missing.
     ///
     /// # Errors
-    /// The peer cannot be reached, or bodies do not get there.
-    pub(crate) async fn send(&self, piece: &Piece, lane: Lane) -> Result<Appended, RPCError<Types>> {
+    /// `Unreachable` if the peer cannot be reached or the blobs cannot be transferred.
+    pub(crate) async fn send(
+        &self,
+        batch: &AppendBatch,
+        channel: Channel,
+    ) -> Result<Appended, RPCError<Types>> {
         for _ in 0..APPEND_TRIES {
-            let ask = Ask::Append(piece.append.clone());
-            let answer = self.hub.ask(self.target, lane, self.shared.group, ask, piece.tail.clone()).await;
-            match answer.map_err(|unreached| away(&unreached))? {
+            let call = Rpc::Append(batch.append.clone());
+            let response =
+                self.client.call(self.target, channel, self.shared.group, call, batch.tail.clone()).await;
+            match response.map_err(|transport_error| unreachable_error(&transport_error))? {
                 Appended::Missing(hashes) => {
-                    let known = |hash| piece.large.iter().find(|body| body.hash() == hash).cloned();
-                    let pushed = self.hub.push_missing(self.target, self.shared.group, &hashes, known).await;
-                    pushed.map_err(|unpushed: Unpushed| away(&unpushed))?;
+                    let known = |hash| batch.large.iter().find(|blob| blob.hash() == hash).cloned();
+                    let pushed =
+                        self.client.push_missing(self.target, self.shared.group, &hashes, known).await;
+                    pushed.map_err(|error: PushError| unreachable_error(&error))?;
                 }
                 other => return Ok(other),
             }
         }
-        Err(away(&NoBodies))
+        Err(unreachable_error(&NoBlobs))
     }
 
-    /// An answer that lets nothing go on.
-    pub(crate) fn refused(&self, answer: Appended) -> RPCError<Types> {
-        match answer {
-            Appended::Refused(refused) => away(&PeerRefused(refused)),
+    /// Converts a response that prevents further replication into an error.
+    pub(crate) fn refused(&self, response: Appended) -> RPCError<Types> {
+        match response {
+            Appended::Refused(refused) => unreachable_error(&PeerRefused(refused)),
             Appended::Damaged(hashes) => {
                 for hash in hashes {
-                    tracing::error!(body = %BodyHash(hash), "a body here is damaged: a peer refused it");
+                    tracing::error!(blob = %BlobHash(hash), "peer rejected a damaged local blob");
                 }
-                away(&NoBodies)
+                unreachable_error(&NoBlobs)
             }
-            _ => away(&LogLost),
+            _ => unreachable_error(&LogLost),
         }
     }
 
-    async fn ask_vote(
+    async fn request_vote(
         &self,
         rpc: VoteRequest<Types>,
         pre: bool,
     ) -> Result<VoteResponse<Types>, RPCError<Types>> {
-        let ask = Ask::Vote {
+        let call = Rpc::Vote {
             pre,
             vote: VoteRow::from(&rpc.vote),
             last: rpc.last_log_id.as_ref().map(LogIdRow::from),
             transfer: rpc.leadership_transfer,
         };
-        let answer = self.hub.ask(self.target, Lane::Urgent, self.shared.group, ask, []).await;
-        match answer.map_err(|unreached| away(&unreached))? {
-            Voted::Answer { vote, granted, last } => {
+        let response = self.client.call(self.target, Channel::Urgent, self.shared.group, call, []).await;
+        match response.map_err(|transport_error| unreachable_error(&transport_error))? {
+            Voted::Response { vote, granted, last } => {
                 Ok(VoteResponse::new(Vote::from(vote), last.map(LogId::from), granted))
             }
-            Voted::Refused(refused) => Err(away(&PeerRefused(refused))),
+            Voted::Refused(refused) => Err(unreachable_error(&PeerRefused(refused))),
         }
     }
 
-    async fn send_snapshot(&self, vote: Vote, source: Source) -> Result<SnapshotResponse<Types>, Unsent> {
+    async fn send_snapshot(
+        &self,
+        vote: Vote,
+        source: Source,
+    ) -> Result<SnapshotResponse<Types>, SendSnapshotError> {
         let rows = match source {
             Source::Rows(rows) => rows,
-            // Only what was received is a file, and that is never sent on.
-            Source::File(_) => return Err(Unsent::Unreadable),
+            // Only a received snapshot is a file, and it is never forwarded.
+            Source::File(_) => return Err(SendSnapshotError::Unreadable),
         };
-        let (folder, group) = (self.hub.files.folder().to_owned(), self.shared.group);
-        // openraft tries again and again: nothing is written for a peer that is not there.
-        match self.hub.ask(self.target, Lane::Urgent, group, Ask::Status, []).await {
-            Ok(Told::<crate::Status>::Value(_)) => {}
-            Ok(Told::Refused(refused)) => return Err(Unsent::Refused(refused)),
-            Err(unreached) => return Err(unreached.into()),
+        let (folder, group) = (self.client.files.folder().to_owned(), self.shared.group);
+        // Probe the peer first. openraft retries indefinitely, and each attempt would write a file.
+        match self.client.call(self.target, Channel::Urgent, group, Rpc::Status, []).await {
+            Ok(Reply::<crate::Status>::Value(_)) => {}
+            Ok(Reply::Refused(refused)) => return Err(SendSnapshotError::Refused(refused)),
+            Err(transport_error) => return Err(transport_error.into()),
         }
         let shared = Arc::clone(&self.shared);
-        let write = move || snapshot::write_in_turn(&shared, &folder, &rows);
-        let written = blocking(&self.hub.store, write).await;
-        let (path, file) = written.map_err(|_| Unsent::Unreadable)?.map_err(|error| {
-            tracing::error!(%group, %error, "a snapshot for a peer cannot be written");
-            Unsent::Unreadable
+        let write = move || snapshot::write_exclusive(&shared, &folder, &rows);
+        let written = blocking(&self.client.store, write).await;
+        let (path, file) = written.map_err(|_| SendSnapshotError::Unreadable)?.map_err(|error| {
+            tracing::error!(%group, %error, "cannot write snapshot for peer");
+            SendSnapshotError::Unreadable
         })?;
-        tracing::info!(%group, to = %self.target, path = %path.display(), "sending a snapshot");
-        let vote = self.hub.send_file(self.target, group, VoteRow::from(&vote), file).await?;
+        tracing::info!(%group, to = %self.target, path = %path.display(), "sending snapshot");
+        let vote = self.client.send_file(self.target, group, VoteRow::from(&vote), file).await?;
         Ok(SnapshotResponse::new(vote.into()))
     }
 }
@@ -164,18 +174,18 @@ impl Peer {
 impl RaftNetworkV2<Types> for Peer {
     type SnapshotData = Source;
 
-    /// A stream of one request.
+    /// Runs the pipeline for a single request.
     async fn append_entries(
         &mut self,
         rpc: AppendEntriesRequest<Types>,
         _option: RPCOption,
     ) -> Result<AppendEntriesResponse<Types>, RPCError<Types>> {
-        let mut told = pipeline::run(self, Box::pin(stream::once(ready(rpc))));
-        match told.next().await {
+        let mut reply = pipeline::run(self, Box::pin(stream::once(ready(rpc))));
+        match reply.next().await {
             Some(Ok(Ok(last))) => Ok(AppendEntriesResponse::PartialSuccess(last)),
             Some(Ok(refused)) => Ok(refused.into()),
             Some(Err(error)) => Err(error),
-            None => Err(away(&Unreached::NoAnswer)),
+            None => Err(unreachable_error(&TransportError::NoResponse)),
         }
     }
 
@@ -183,7 +193,7 @@ impl RaftNetworkV2<Types> for Peer {
         &'s mut self,
         input: S,
         _option: RPCOption,
-    ) -> BoxFuture<'s, Result<BoxStream<'s, pipeline::Told>, RPCError<Types>>>
+    ) -> BoxFuture<'s, Result<BoxStream<'s, pipeline::Reply>, RPCError<Types>>>
     where
         S: Stream<Item = AppendEntriesRequest<Types>> + OptionalSend + Unpin + 'static,
     {
@@ -195,7 +205,7 @@ impl RaftNetworkV2<Types> for Peer {
         rpc: VoteRequest<Types>,
         _option: RPCOption,
     ) -> Result<VoteResponse<Types>, RPCError<Types>> {
-        self.ask_vote(rpc, false).await
+        self.request_vote(rpc, false).await
     }
 
     async fn pre_vote(
@@ -203,7 +213,7 @@ impl RaftNetworkV2<Types> for Peer {
         rpc: VoteRequest<Types>,
         _option: RPCOption,
     ) -> Result<VoteResponse<Types>, RPCError<Types>> {
-        self.ask_vote(rpc, true).await
+        self.request_vote(rpc, true).await
     }
 
     async fn full_snapshot(
@@ -215,8 +225,8 @@ impl RaftNetworkV2<Types> for Peer {
     ) -> Result<SnapshotResponse<Types>, StreamingError<Types>> {
         tokio::select! {
             closed = cancel => Err(StreamingError::Closed(closed)),
-            sent = self.send_snapshot(vote, snapshot.snapshot) => sent.map_err(|unsent| match unsent {
-                Unsent::Unreached(Unreached::NoAnswer) => StreamingError::Network(NetworkError::new(&unsent)),
+            sent = self.send_snapshot(vote, snapshot.snapshot) => sent.map_err(|error| match error {
+                SendSnapshotError::TransportError(TransportError::NoResponse) => StreamingError::Network(NetworkError::new(&error)),
                 other => StreamingError::Unreachable(Unreachable::new(&other)),
             }),
         }
@@ -227,35 +237,36 @@ impl RaftNetworkV2<Types> for Peer {
         request: TransferLeaderRequest<Types>,
         _option: RPCOption,
     ) -> Result<TransferLeaderResponse<Types>, RPCError<Types>> {
-        let ask = Ask::Lead {
+        let call = Rpc::TimeoutNow {
             from: VoteRow::from(request.from_leader()),
             to: *request.to_node_id(),
             last: request.last_log_id().map(LogIdRow::from),
         };
-        let answer = self.hub.ask::<Done>(self.target, Lane::Urgent, self.shared.group, ask, []).await;
-        match answer.map_err(|unreached| away(&unreached))? {
-            Told::Value(()) => Ok(Ok(())),
-            Told::Refused(refused) => Err(away(&PeerRefused(refused))),
+        let response =
+            self.client.call::<Done>(self.target, Channel::Urgent, self.shared.group, call, []).await;
+        match response.map_err(|transport_error| unreachable_error(&transport_error))? {
+            Reply::Value(()) => Ok(Ok(())),
+            Reply::Refused(refused) => Err(unreachable_error(&PeerRefused(refused))),
         }
     }
 
     fn backoff(&self) -> Option<Backoff> {
-        Some(Backoff::new(std::iter::repeat(PAUSE)))
+        Some(Backoff::new(std::iter::repeat(RETRY_INTERVAL)))
     }
 }
 
-/// The entry of a row that a peer sent, with those of the bodies that it names.
+/// Decodes an entry from a peer and attaches its blobs.
 pub(crate) fn entry(
     index: u64,
     row: &[u8],
-    bodies: &std::collections::HashMap<BodyHash, NewBody>,
+    blobs: &std::collections::HashMap<BlobHash, NewBlob>,
 ) -> Result<Entry, codec::Undecodable> {
     let mut entry = codec::decode_entry(index, row)?;
-    if let Payload::Normal(joined) = &mut entry.payload {
-        let named = joined.commands.bodies();
-        let brought = named.iter().filter_map(|hash| bodies.get(hash).cloned());
-        joined.bodies = brought.map(|body| Brought { body, by: None }).collect();
-        if joined.bodies.len() != named.len() {
+    if let Payload::Normal(data) = &mut entry.payload {
+        let named = data.commands.blobs();
+        let pending = named.iter().filter_map(|hash| blobs.get(hash).cloned());
+        data.blobs = pending.map(|blob| PendingBlob { blob, by: None }).collect();
+        if data.blobs.len() != named.len() {
             return Err(codec::Undecodable);
         }
     }

@@ -1,15 +1,15 @@
-//! Entries to one peer, several pieces under way at once.
+//! Pipelines AppendEntries batches to one peer.
 //!
-//! - Pieces go in the order of the log, and their answers are taken in that order.
-//! - The peer may get them in another order. One that comes before its predecessor waits there a moment for it; if that was
-//!   too short, it is sent again once the predecessor has been answered. So openraft hears of a conflict only where there
-//!   is one.
-//! - An answer vouches for nothing that was asked after it: see [`Ends`]. The leader's lease hangs on that.
-//! - Heartbeats do not stand behind entries.
-//! - Word of a commit alone waits a moment for entries that take it along, unless somebody waits on a peer to read what was
-//!   committed: with one entry after the other, that is half of all requests.
-//! - The first failure ends the stream. What was sent after it is not waited for: openraft begins anew behind what was
-//!   answered.
+//! - Batches are sent in log order, and their responses are processed in that order.
+//! - The peer may receive them out of order. An early batch waits there briefly for its
+//!   predecessor, and is otherwise resent after the predecessor is acknowledged. openraft thus sees
+//!   only real conflicts.
+//! - A response never acknowledges a later request. The leader lease depends on this; see
+//!   [`Unacknowledged`].
+//! - Heartbeats use the urgent channel and are not delayed by entries.
+//! - A commit notification waits briefly to piggyback on entries, unless a reader on a follower is
+//!   waiting for it. With sequential entries, this halves the number of requests.
+//! - The first failure ends the stream. openraft then restarts after the last acknowledged entry.
 
 use std::collections::VecDeque;
 use std::pin::pin;
@@ -22,67 +22,70 @@ use openraft::raft::{AppendEntriesRequest, StreamAppendError, StreamAppendResult
 use parking_lot::Mutex;
 use tokio::time::sleep;
 
-use super::network::{Peer, away};
-use super::pieces::{Piece, Pieces};
+use super::batches::{AppendBatch, AppendBatches};
+use super::network::{Peer, unreachable_error};
 use super::wire::Appended;
-use crate::Lane;
+use crate::Channel;
 use crate::types::{LogId, Types};
 
-/// Pieces of one group that may be under way to one peer.
-const PIECES_IN_FLIGHT: usize = 3;
-/// How often a piece is sent again that came before its predecessor.
-const AGAIN_MAX: usize = 3;
+/// The maximum number of batches in flight to one peer, per group.
+const BATCHES_IN_FLIGHT: usize = 3;
+/// How often a batch is resent after it arrived before its predecessor.
+const RESENDS_MAX: usize = 3;
 
-/// What openraft is told of a piece.
-pub(crate) type Told = Result<StreamAppendResult<Types>, RPCError<Types>>;
+/// The result of a batch as reported to openraft.
+pub(crate) type Reply = Result<StreamAppendResult<Types>, RPCError<Types>>;
 
-/// A piece, and what the peer said when it first came.
-type Sent = Result<(Piece, Result<Appended, RPCError<Types>>), RPCError<Types>>;
+/// A batch and the peer's first response to it.
+type Sent = Result<(AppendBatch, Result<Appended, RPCError<Types>>), RPCError<Types>>;
 
-/// Where the requests end that were taken from openraft and are not answered.
+/// The last log ID of each request that was taken from openraft and is not yet acknowledged.
 ///
-/// openraft takes an answer for all requests that end where it says or before, as of the moment when the newest of them was
-/// made. One without entries ends where the one before it does. So that one's answer is held back until this one is
-/// answered too: else the leader would count its lease from a moment of which the peer has not heard.
+/// openraft applies a response to all requests that end at or before its log ID, and dates the
+/// acknowledgement to the newest of them. An empty request ends at the same ID as its predecessor.
+/// The predecessor's response is therefore withheld until the empty request is acknowledged too.
+/// Otherwise the leader would extend its lease from a request that the peer has not seen.
 #[derive(Clone, Default)]
-struct Ends(Arc<Mutex<VecDeque<Option<LogId>>>>);
+struct Unacknowledged(Arc<Mutex<VecDeque<Option<LogId>>>>);
 
-impl Ends {
+impl Unacknowledged {
     fn taken(&self, request: &AppendEntriesRequest<Types>) {
         self.0.lock().push_back(request.entries.last().map_or(request.prev_log_id, |last| Some(last.log_id)));
     }
 
-    /// The peer has all up to there: of the oldest request at most that was sent. True if openraft may be told.
+    /// Records that the peer has the log up to `last`, which acknowledges at most the oldest sent
+    /// request. Returns whether openraft may be told.
     fn answered(&self, last: Option<LogId>) -> bool {
-        let mut ends = self.0.lock();
-        // Those that were not sent, as this one said what they had to say.
-        while ends.front().is_some_and(|end| *end < last) {
-            ends.pop_front();
+        let mut unacknowledged = self.0.lock();
+        // Drop notifications that were never sent because this request superseded them.
+        while unacknowledged.front().is_some_and(|end| *end < last) {
+            unacknowledged.pop_front();
         }
-        if ends.front() == Some(&last) {
-            ends.pop_front();
+        if unacknowledged.front() == Some(&last) {
+            unacknowledged.pop_front();
         }
-        ends.front() != Some(&last)
+        unacknowledged.front() != Some(&last)
     }
 }
 
-/// Sends what comes until there is no more, or something fails.
-pub(crate) fn run<'s, S>(peer: &'s Peer, requests: S) -> BoxStream<'s, Told>
+/// Replicates `requests` until the stream ends or a batch fails.
+pub(crate) fn run<'s, S>(peer: &'s Peer, requests: S) -> BoxStream<'s, Reply>
 where
     S: Stream<Item = AppendEntriesRequest<Types>> + Send + Unpin + 'static,
 {
-    let ends = Ends::default();
-    let sent =
-        pieces(peer, requests, ends.clone()).map(move |piece| send(peer, piece)).buffered(PIECES_IN_FLIGHT);
-    let state = Some((Box::pin(sent), ends, Reached::Nothing));
+    let unacknowledged = Unacknowledged::default();
+    let sent = batches(peer, requests, unacknowledged.clone())
+        .map(move |batch| send(peer, batch))
+        .buffered(BATCHES_IN_FLIGHT);
+    let state = Some((Box::pin(sent), unacknowledged, Reached::Nothing));
     Box::pin(stream::unfold(state, move |state| async move {
-        let (mut sent, ends, mut reached) = state?;
+        let (mut sent, unacknowledged, mut reached) = state?;
         loop {
             match settle(peer, sent.next().await?, &reached).await {
                 Ok(Ok(last)) => {
                     reached = Reached::To(last);
-                    if ends.answered(last) {
-                        return Some((Ok(Ok(last)), Some((sent, ends, reached))));
+                    if unacknowledged.answered(last) {
+                        return Some((Ok(Ok(last)), Some((sent, unacknowledged, reached))));
                     }
                 }
                 failed => return Some((failed, None)),
@@ -91,105 +94,112 @@ where
     }))
 }
 
-/// Up to where the peer is known to have the log, from this stream.
+/// The last entry that the peer has acknowledged in this stream.
 enum Reached {
     Nothing,
     To(Option<LogId>),
 }
 
-/// The pieces of all requests, each packed when it is asked for.
-fn pieces<S>(
+/// Lazily encodes the batches of all requests.
+fn batches<S>(
     peer: &Peer,
     requests: S,
-    ends: Ends,
-) -> impl Stream<Item = Result<Piece, RPCError<Types>>> + Send
+    unacknowledged: Unacknowledged,
+) -> impl Stream<Item = Result<AppendBatch, RPCError<Types>>> + Send
 where
     S: Stream<Item = AppendEntriesRequest<Types>> + Send + Unpin + 'static,
 {
-    let state = (requests, ends, None::<Pieces>, None);
-    stream::unfold(state, move |(mut requests, ends, open, told)| async move {
-        let follows = told.is_some();
+    let state = (requests, unacknowledged, None::<AppendBatches>, None);
+    stream::unfold(state, move |(mut requests, unacknowledged, open, notified_commit)| async move {
+        let follows = notified_commit.is_some();
         let mut open = match open {
-            // openraft takes the first request of a stream for a question, and its first answer for the end of it.
+            // openraft treats the first request of a stream as a probe, and its first response as
+            // final.
             Some(open) if !open.ended() && !open.follows() => return None,
             Some(open) if !open.ended() => open,
             _ => {
                 let request = requests.next().await?;
-                ends.taken(&request);
-                let request = match told {
-                    Some(told) => with_entries(peer, request, &mut requests, &ends, told).await?,
+                unacknowledged.taken(&request);
+                let request = match notified_commit {
+                    Some(notified_commit) => {
+                        with_entries(peer, request, &mut requests, &unacknowledged, notified_commit).await?
+                    }
                     None => request,
                 };
-                Pieces::new(request, follows)
+                AppendBatches::new(request, follows)
             }
         };
-        let piece = open.next(&peer.hub, peer.target)?.map_err(|error| {
-            tracing::error!(group = %peer.shared.group, %error, "entries for a peer cannot be read");
-            away(&error)
+        let batch = open.next(&peer.client, peer.target)?.map_err(|error| {
+            tracing::error!(group = %peer.shared.group, %error, "cannot read log entries for replication");
+            unreachable_error(&error)
         });
-        let told = open.commit();
-        Some((piece, (requests, ends, Some(open), Some(told))))
+        let notified_commit = open.commit();
+        Some((batch, (requests, unacknowledged, Some(open), Some(notified_commit))))
     })
 }
 
-/// A request, or the next one in its place that has entries, if that comes soon enough. `told`: up to where the peer knows
-/// that all is committed. None: there are no more requests.
+/// Holds back an empty request until one with entries replaces it or the delay ends.
+/// `notified_commit` is the commit index that the peer was last sent. Returns `None` when the
+/// requests end.
 ///
-/// What does not say that all is committed that was sent goes at once: an answer that it holds back may be awaited.
+/// An empty request is sent at once while sent entries are uncommitted, because it withholds a
+/// response that the commit may depend on.
 async fn with_entries<S>(
     peer: &Peer,
     mut request: AppendEntriesRequest<Types>,
     requests: &mut S,
-    ends: &Ends,
-    told: u64,
+    unacknowledged: &Unacknowledged,
+    notified_commit: u64,
 ) -> Option<AppendEntriesRequest<Types>>
 where
     S: Stream<Item = AppendEntriesRequest<Types>> + Send + Unpin + 'static,
 {
-    if peer.shared.commit_wait.is_zero() || request.leader_commit < request.prev_log_id {
+    if peer.shared.commit_notify_delay.is_zero() || request.leader_commit < request.prev_log_id {
         return Some(request);
     }
     let mut awaited = peer.shared.awaited.subscribe();
-    let mut end = pin!(sleep(peer.shared.commit_wait));
+    let mut end = pin!(sleep(peer.shared.commit_notify_delay));
     while request.entries.is_empty() {
         tokio::select! {
             biased;
             next = requests.next() => {
                 request = next?;
-                // One end stands for all words of which the newest is sent.
+                // Consecutive notifications collapse into the newest and share one record.
                 if !request.entries.is_empty() {
-                    ends.taken(&request);
+                    unacknowledged.taken(&request);
                 }
             }
-            _ = awaited.wait_for(|index| *index > told) => break,
+            _ = awaited.wait_for(|index| *index > notified_commit) => break,
             () = &mut end => break,
         }
     }
     Some(request)
 }
 
-async fn send(peer: &Peer, piece: Result<Piece, RPCError<Types>>) -> Sent {
-    let piece = piece?;
-    // A heartbeat is a stream of its own, without entries. In a stream of entries, all has to come in order.
-    let is_urgent = piece.append.entries.is_empty() && !piece.append.follows;
-    let answer = peer.send(&piece, if is_urgent { Lane::Urgent } else { Lane::Entries }).await;
-    Ok((piece, answer))
+async fn send(peer: &Peer, batch: Result<AppendBatch, RPCError<Types>>) -> Sent {
+    let batch = batch?;
+    // A heartbeat is a separate stream without entries. Batches of a replication stream share one
+    // channel to stay in order.
+    let is_urgent = batch.append.entries.is_empty() && !batch.append.follows;
+    let response = peer.send(&batch, if is_urgent { Channel::Urgent } else { Channel::Entries }).await;
+    Ok((batch, response))
 }
 
-/// What openraft is told of a piece, once all before it were answered.
-async fn settle(peer: &Peer, sent: Sent, reached: &Reached) -> Told {
-    let (piece, mut answer) = sent?;
-    let has_prev = matches!(reached, Reached::To(last) if *last == piece.prev);
-    for _ in 0..AGAIN_MAX {
-        if !(has_prev && matches!(answer, Ok(Appended::Conflict))) {
+/// Determines the result of a batch after all earlier batches have been acknowledged.
+async fn settle(peer: &Peer, sent: Sent, reached: &Reached) -> Reply {
+    let (batch, mut response) = sent?;
+    let has_prev = matches!(reached, Reached::To(last) if *last == batch.prev);
+    for _ in 0..RESENDS_MAX {
+        if !(has_prev && matches!(response, Ok(Appended::Conflict))) {
             break;
         }
-        answer = peer.send(&piece, Lane::Entries).await;
+        response = peer.send(&batch, Channel::Entries).await;
     }
-    match (answer?, piece.prev) {
-        (Appended::Success, _) => Ok(Ok(piece.last)),
+    match (response?, batch.prev) {
+        (Appended::Success, _) => Ok(Ok(batch.last)),
         (Appended::HigherVote(vote), _) => Ok(Err(StreamAppendError::HigherVote(vote.into()))),
-        // It has had that, and lost it: openraft may not be told so as a conflict.
+        // If the peer has already acknowledged `prev`, it has lost entries, which must not be
+        // reported as a conflict.
         (Appended::Conflict, Some(prev)) if !has_prev => Ok(Err(StreamAppendError::Conflict(prev))),
         (other, _) => Err(peer.refused(other)),
     }

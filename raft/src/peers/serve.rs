@@ -1,6 +1,7 @@
-//! What peers ask of a node's groups, and the answers.
+//! Handles the Raft RPCs that peers send to this node.
 //!
-//! A peer is believed who it is by the transport; what it says is checked for form, and bodies by their hashes.
+//! The transport authenticates the sender. Requests are checked for well-formedness, and blobs
+//! against their hashes.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -12,11 +13,11 @@ use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, TransferLeader
 use openraft::{ChangeMembers, Snapshot};
 use serde::Serialize;
 
-use super::bodies::Trouble;
+use super::blobs::ReceiveError;
 use super::wire::{
-    self, Append, Appended, Ask, BodyHead, Proposed, Refused, Request, SnapshotPart, Told, Voted,
+    self, Append, Appended, BlobHead, Proposed, Refused, Reply, Request, Rpc, SnapshotPart, Voted,
 };
-use super::{Hub, network};
+use super::{PeerClient, network};
 use crate::blocking::blocking;
 use crate::codec::{LogIdRow, VoteRow};
 use crate::error::Error;
@@ -24,135 +25,135 @@ use crate::group::Inner;
 use crate::invariants;
 use crate::snapshot::Reader;
 use crate::state::Source;
-use crate::types::{LogId, Sealed, SnapshotMeta, Vote};
-use crate::{Group, NodeId, Order, Proposal};
+use crate::types::{BoxedResult, LogId, SnapshotMeta, Vote};
+use crate::{Group, NodeId, Proposal, Reconfiguration};
 
-/// How long entries wait for those before them, which were sent earlier and come later.
+/// How long a batch that arrived out of order waits for its predecessor.
 const FOLLOWS_WAIT: Duration = Duration::from_millis(500);
 
-/// Answers a request about a group that is open here, or about none.
+/// Handles one request. `group` is `None` if the addressed group is not open on this node.
 pub(crate) async fn serve(
-    hub: &Arc<Hub>,
+    client: &Arc<PeerClient>,
     group: Option<Group>,
     from: NodeId,
     request: Request,
     tail: Bytes,
 ) -> Bytes {
-    match (request.ask, group) {
-        (Ask::BodyPart(part), _) => told(hub.take_part(from, part, tail).await),
-        (Ask::BodyRead { hash, offset, bytes_max }, _) => {
-            told(hub.part_of(estafette_storage::BodyHash(hash), offset, bytes_max).await)
+    match (request.call, group) {
+        (Rpc::BlobPart(part), _) => reply(client.take_part(from, part, tail).await),
+        (Rpc::BlobRead { hash, offset, bytes_max }, _) => {
+            reply(client.part_of(estafette_storage::BlobHash(hash), offset, bytes_max).await)
         }
-        (Ask::BodiesRead { hashes }, _) => told(hub.small_ones(hashes).await),
-        (Ask::Whole, _) => told(hub.is_whole().map_err(|_| Refused::Storage)),
-        (ask, None) => closed(&ask),
-        (ask, Some(group)) => of_group(hub, &group, from, ask, tail).await,
+        (Rpc::BlobsRead { hashes }, _) => reply(client.small_blobs(hashes).await),
+        (Rpc::HasAllBlobs, _) => reply(client.has_all_blobs().map_err(|_| Refused::Storage)),
+        (call, None) => closed(&call),
+        (call, Some(group)) => of_group(client, &group, from, call, tail).await,
     }
 }
 
 fn of_group<'a>(
-    hub: &'a Arc<Hub>,
+    client: &'a Arc<PeerClient>,
     group: &'a Group,
     from: NodeId,
-    ask: Ask,
+    call: Rpc,
     tail: Bytes,
 ) -> BoxFuture<'a, Bytes> {
     Box::pin(async move {
         let inner = &group.0;
-        match ask {
-            Ask::Append(append) => wire::answer(&appended(hub, inner, append, tail).await),
-            Ask::Vote { pre, vote, last, transfer } => {
-                wire::answer(&voted(inner, pre, vote, last, transfer).await)
+        match call {
+            Rpc::Append(append) => wire::response(&appended(client, inner, append, tail).await),
+            Rpc::Vote { pre, vote, last, transfer } => {
+                wire::response(&voted(inner, pre, vote, last, transfer).await)
             }
-            Ask::Lead { .. } if inner.shared.lacks_what_it_had().unwrap_or(true) => {
-                told::<()>(Err(Refused::Closed))
+            Rpc::TimeoutNow { .. } if inner.shared.is_behind_erased_log().unwrap_or(true) => {
+                reply::<()>(Err(Refused::Closed))
             }
-            Ask::Lead { from, to, last } => {
+            Rpc::TimeoutNow { from, to, last } => {
                 let request = TransferLeaderRequest::new(from.into(), to, last.map(LogId::from));
-                told(match inner.raft.handle_transfer_leader(request).await {
+                reply(match inner.raft.handle_transfer_leader(request).await {
                     Ok(Ok(())) => Ok(()),
-                    Ok(Err(error)) => Err(Refused::Because(error.to_string())),
+                    Ok(Err(error)) => Err(Refused::Other(error.to_string())),
                     Err(_) => Err(Refused::Stopped),
                 })
             }
-            Ask::Propose { command_bytes, bodies, reads } => {
-                let proposed = proposed(hub, (group, from), command_bytes, &bodies, tail).await;
+            Rpc::Propose { command_bytes, blobs, reads } => {
+                let proposed = proposed(client, (group, from), command_bytes, &blobs, tail).await;
                 if let Proposed::Applied { index, .. } = proposed
                     && reads
                 {
                     inner.shared.awaits(index);
                 }
-                wire::answer(&proposed)
+                wire::response(&proposed)
             }
-            Ask::Index => {
-                let index = group.index_here().await;
+            Rpc::ReadIndex => {
+                let index = group.read_index_as_leader().await;
                 if let Ok(index) = index {
                     inner.shared.awaits(index);
                 }
-                told(index.map_err(|error| refused(&error)))
+                reply(index.map_err(|error| refused(&error)))
             }
-            Ask::Status => told(Ok(group.status())),
-            Ask::Checksum => told(group.checksum().await.map_err(|error| refused(&error))),
-            Ask::Members(order) => told(carry_out(group, order).await),
-            Ask::SnapshotPart(part) => told(snapshot_part(hub, inner, from, part, tail).await),
-            Ask::BodyPart(_) | Ask::BodyRead { .. } | Ask::BodiesRead { .. } | Ask::Whole => {
-                told::<()>(Err(Refused::Unknown))
+            Rpc::Status => reply(Ok(group.status())),
+            Rpc::Checksum => reply(group.checksum().await.map_err(|error| refused(&error))),
+            Rpc::Members(change) => reply(reconfigure_as_leader(group, change).await),
+            Rpc::SnapshotPart(part) => reply(snapshot_part(client, inner, from, part, tail).await),
+            Rpc::BlobPart(_) | Rpc::BlobRead { .. } | Rpc::BlobsRead { .. } | Rpc::HasAllBlobs => {
+                reply::<()>(Err(Refused::Unknown))
             }
         }
     })
 }
 
-/// The answer of a node where the group is not open, in the form that the question wants.
-fn closed(ask: &Ask) -> Bytes {
-    match ask {
-        Ask::Append(_) => wire::answer(&Appended::Refused(Refused::Closed)),
-        Ask::Vote { .. } => wire::answer(&Voted::Refused(Refused::Closed)),
-        Ask::Propose { .. } => wire::answer(&Proposed::Refused(Refused::Closed)),
-        _ => told::<()>(Err(Refused::Closed)),
+/// Encodes the rejection for a group that is not open, in the response type of the request.
+fn closed(call: &Rpc) -> Bytes {
+    match call {
+        Rpc::Append(_) => wire::response(&Appended::Refused(Refused::Closed)),
+        Rpc::Vote { .. } => wire::response(&Voted::Refused(Refused::Closed)),
+        Rpc::Propose { .. } => wire::response(&Proposed::Refused(Refused::Closed)),
+        _ => reply::<()>(Err(Refused::Closed)),
     }
 }
 
-fn told<T: Serialize>(result: Result<T, Refused>) -> Bytes {
-    wire::answer(&match result {
-        Ok(value) => Told::Value(value),
-        Err(refused) => Told::Refused(refused),
+fn reply<T: Serialize>(result: Result<T, Refused>) -> Bytes {
+    wire::response(&match result {
+        Ok(value) => Reply::Value(value),
+        Err(refused) => Reply::Refused(refused),
     })
 }
 
-/// What a peer is told of an error here before anything was done.
+/// Converts an error that occurred before the request had any effect.
 fn refused(error: &Error) -> Refused {
     match error {
         Error::NotLeader { leader, .. } => Refused::NotLeader(leader.map(|leader| leader.0)),
         Error::Unavailable { .. } => Refused::Closed,
         error if error.is_fatal() => Refused::Stopped,
-        error => Refused::Because(error.to_string()),
+        error => Refused::Other(error.to_string()),
     }
 }
 
-async fn appended(hub: &Hub, inner: &Inner, append: Append, mut tail: Bytes) -> Appended {
-    let read = (|| -> Result<_, Trouble> {
+async fn appended(client: &PeerClient, inner: &Inner, append: Append, mut tail: Bytes) -> Appended {
+    let read = (|| -> Result<_, ReceiveError> {
         let mut rows = Vec::with_capacity(append.entries.len());
         for (index, bytes) in &append.entries {
             rows.push((*index, wire::take(&mut tail, u64::from(*bytes))?));
         }
-        let bodies = hub.received(&append.bodies, &mut tail)?;
+        let blobs = client.received(&append.blobs, &mut tail)?;
         let entries: Result<Vec<_>, _> =
-            rows.iter().map(|(index, row)| network::entry(*index, row, &bodies)).collect();
+            rows.iter().map(|(index, row)| network::entry(*index, row, &blobs)).collect();
         Ok(entries?)
     })();
     let entries = match read {
         Ok(entries) => entries,
-        Err(Trouble::Missing(hashes)) => return Appended::Missing(hashes),
-        Err(Trouble::Damaged(hashes)) => return Appended::Damaged(hashes),
-        Err(Trouble::Undecodable) => return Appended::Refused(Refused::Unknown),
-        Err(Trouble::Storage) => return Appended::Refused(Refused::Storage),
+        Err(ReceiveError::Missing(hashes)) => return Appended::Missing(hashes),
+        Err(ReceiveError::Damaged(hashes)) => return Appended::Damaged(hashes),
+        Err(ReceiveError::Undecodable) => return Appended::Refused(Refused::Unknown),
+        Err(ReceiveError::Storage) => return Appended::Refused(Refused::Storage),
     };
     // openraft trusts the sender here, and the log store would stop the group over such a request.
     if let Err(violation) = invariants::all_consecutive(append.prev.map(LogId::from), &entries) {
-        return Appended::Refused(Refused::Because(violation));
+        return Appended::Refused(Refused::Other(violation));
     }
     if let Some(prev) = append.prev.as_ref().filter(|_| append.follows) {
-        // Without it, the leader sends this once more.
+        // On timeout the append reports a conflict, and the leader resends the batch.
         let _ = tokio::time::timeout(FOLLOWS_WAIT, inner.shared.appended_to(LogId::from(*prev).index)).await;
     }
     let request = AppendEntriesRequest {
@@ -163,7 +164,7 @@ async fn appended(hub: &Hub, inner: &Inner, append: Append, mut tail: Bytes) -> 
     };
     match inner.raft.append_entries(request).await {
         Ok(AppendEntriesResponse::Success | AppendEntriesResponse::PartialSuccess(_)) => {
-            hub.arrivals.used(&append.bodies);
+            client.blob_cache.used(&append.blobs);
             Appended::Success
         }
         Ok(AppendEntriesResponse::Conflict) => Appended::Conflict,
@@ -173,109 +174,111 @@ async fn appended(hub: &Hub, inner: &Inner, append: Append, mut tail: Bytes) -> 
 }
 
 async fn voted(inner: &Inner, pre: bool, vote: VoteRow, last: Option<LogIdRow>, transfer: bool) -> Voted {
-    // Who has less than was acknowledged here once must not lead by this vote.
-    match inner.shared.lacks_what_it_had() {
+    // An erased replica must not vote yet. It could elect a candidate that lacks entries which this
+    // node once acknowledged.
+    match inner.shared.is_behind_erased_log() {
         Ok(false) => {}
         Ok(true) => return Voted::Refused(Refused::Closed),
         Err(_) => return Voted::Refused(Refused::Storage),
     }
     let mut request = VoteRequest::new(Vote::from(vote), last.map(LogId::from));
     request.leadership_transfer = transfer;
-    let answer = if pre { inner.raft.pre_vote(request).await } else { inner.raft.vote(request).await };
-    match answer {
-        Ok(answer) => Voted::Answer {
-            vote: VoteRow::from(&answer.vote),
-            granted: answer.vote_granted,
-            last: answer.last_log_id.as_ref().map(LogIdRow::from),
+    let response = if pre { inner.raft.pre_vote(request).await } else { inner.raft.vote(request).await };
+    match response {
+        Ok(response) => Voted::Response {
+            vote: VoteRow::from(&response.vote),
+            granted: response.vote_granted,
+            last: response.last_log_id.as_ref().map(LogIdRow::from),
         },
         Err(_) => Voted::Refused(Refused::Stopped),
     }
 }
 
 async fn proposed(
-    hub: &Hub,
+    client: &PeerClient,
     (group, from): (&Group, NodeId),
     command_bytes: u32,
-    heads: &[BodyHead],
+    heads: &[BlobHead],
     mut tail: Bytes,
 ) -> Proposed {
-    // Before bodies are asked for that are for somebody else.
-    if let Some(elsewhere) = group.leader_elsewhere() {
+    // Redirect first, so that blobs are not pushed to a node that is not the leader.
+    if let Some(elsewhere) = group.remote_leader() {
         return Proposed::Refused(Refused::NotLeader(Some(elsewhere.0)));
     }
-    let read = (|| -> Result<Proposal, Trouble> {
+    let read = (|| -> Result<Proposal, ReceiveError> {
         let command = wire::take(&mut tail, u64::from(command_bytes))?;
-        let mut bodies = hub.received(heads, &mut tail)?;
-        let in_order = heads.iter().filter_map(|head| bodies.remove(&estafette_storage::BodyHash(head.hash)));
-        Ok(Proposal { command, bodies: in_order.collect() })
+        let mut blobs = client.received(heads, &mut tail)?;
+        let in_order = heads.iter().filter_map(|head| blobs.remove(&estafette_storage::BlobHash(head.hash)));
+        Ok(Proposal { command, blobs: in_order.collect() })
     })();
     let proposal = match read {
         Ok(proposal) => proposal,
-        Err(Trouble::Missing(hashes)) => return Proposed::Missing(hashes),
-        Err(Trouble::Damaged(hashes)) => return Proposed::Damaged(hashes),
-        Err(Trouble::Undecodable) => return Proposed::Refused(Refused::Unknown),
-        Err(Trouble::Storage) => return Proposed::Refused(Refused::Storage),
+        Err(ReceiveError::Missing(hashes)) => return Proposed::Missing(hashes),
+        Err(ReceiveError::Damaged(hashes)) => return Proposed::Damaged(hashes),
+        Err(ReceiveError::Undecodable) => return Proposed::Refused(Refused::Unknown),
+        Err(ReceiveError::Storage) => return Proposed::Refused(Refused::Storage),
     };
-    let _using = hub.arrivals.using(heads);
-    match group.propose_here(proposal, Some(from)).await {
-        Ok((index, answer)) => Proposed::Applied { index, answer: answer.to_vec() },
+    let _using = client.blob_cache.using(heads);
+    match group.propose_as_leader(proposal, Some(from)).await {
+        Ok((index, response)) => Proposed::Applied { index, response: response.to_vec() },
         Err(Error::Full) => Proposed::Full,
         Err(Error::Interrupted { .. }) => Proposed::Interrupted,
-        // It may have been under way when the group stopped.
+        // The proposal may have been in flight when the group stopped.
         Err(error) if error.is_fatal() => Proposed::Interrupted,
         Err(error) => Proposed::Refused(refused(&error)),
     }
 }
 
-pub(crate) fn carry_out(group: &Group, order: Order) -> Sealed<'_, (), Refused> {
+pub(crate) fn reconfigure_as_leader(group: &Group, change: Reconfiguration) -> BoxedResult<'_, (), Refused> {
     Box::pin(async move {
         let raft = &group.0.raft;
-        let changed = match order {
-            Order::AddLearner(node) => raft.add_learner(node.0, (), false).await.map(|_| ()),
-            Order::Voters(voters) => {
+        let changed = match change {
+            Reconfiguration::AddLearner(node) => raft.add_learner(node.0, (), false).await.map(|_| ()),
+            Reconfiguration::SetVoters(voters) => {
                 let voters: BTreeSet<u64> = voters.into_iter().map(|voter| voter.0).collect();
                 raft.change_membership(voters, false).await.map(|_| ())
             }
-            Order::RemoveLearner(node) => {
+            Reconfiguration::RemoveLearner(node) => {
                 raft.change_membership(ChangeMembers::RemoveNodes([node.0].into()), false).await.map(|_| ())
             }
-            Order::LeadBy(node) => {
+            Reconfiguration::TransferLeadership(node) => {
                 return raft.trigger().transfer_leader(node.0).await.map_err(|_| Refused::Stopped);
             }
         };
         changed.map_err(|error| match error.forward_to_leader() {
             Some(to) => Refused::NotLeader(to.leader_id),
-            None => Refused::Because(error.to_string()),
+            None => Refused::Other(error.to_string()),
         })
     })
 }
 
 async fn snapshot_part(
-    hub: &Arc<Hub>,
+    client: &Arc<PeerClient>,
     inner: &Inner,
     from: NodeId,
     part: SnapshotPart,
     bytes: Bytes,
 ) -> Result<Option<VoteRow>, Refused> {
-    let (keep, group) = (Arc::clone(hub), inner.shared.group);
+    let (keep, group) = (Arc::clone(client), inner.shared.group);
     let add = move || {
         let received = keep.files.add(from, group, &part, &bytes)?;
         let Some(file) = received else { return Ok(None) };
-        let reader = Reader::open(file.path(), group).map_err(|error| Refused::Because(error.to_string()))?;
+        let reader = Reader::open(file.path(), group).map_err(|error| Refused::Other(error.to_string()))?;
         Ok(Some((file, reader.applied)))
     };
-    let Some((file, applied)) = blocking(&hub.store, add).await.map_err(|_| Refused::Storage)?? else {
+    let Some((file, applied)) = blocking(&client.store, add).await.map_err(|_| Refused::Storage)?? else {
         return Ok(None);
     };
     let meta = SnapshotMeta { last_log_id: applied.log_id, last_membership: applied.membership };
     let snapshot = Snapshot { meta, snapshot: Source::File(file.path().to_owned()) };
     let raft = inner.raft.clone();
-    // Goes on when nobody waits for it any more: openraft has the path by then, and the file may not go.
+    // A separate task keeps the file alive if the request is cancelled while openraft is using its
+    // path.
     let installing = tokio::spawn(async move {
-        let answer = raft.install_full_snapshot(Vote::from(part.vote), snapshot).await;
+        let response = raft.install_full_snapshot(Vote::from(part.vote), snapshot).await;
         drop(file);
-        answer
+        response
     });
-    let answer = installing.await.map_err(|_| Refused::Stopped)?;
-    answer.map(|answer| Some(VoteRow::from(&answer.vote))).map_err(|_| Refused::Stopped)
+    let response = installing.await.map_err(|_| Refused::Stopped)?;
+    response.map(|response| Some(VoteRow::from(&response.vote))).map_err(|_| Refused::Stopped)
 }

@@ -1,6 +1,8 @@
-//! The bytes of a group's rows and of a snapshot file, as version 1 wrote them. What fails here would not be able to
-//! read the data of those who have it: a change of the encoding needs a new version byte, a fixture of its own, and
-//! this one stays. (Entries with commands have one more in `codec`.)
+//! Golden tests for version 1 of the log rows and the snapshot file.
+//!
+//! A failure here means that existing data would become unreadable. A new encoding needs a new
+//! version byte and its own fixture, and these fixtures must stay. `codec` has another fixture for
+//! entries with commands.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
@@ -13,7 +15,7 @@ use super::{Folder, GROUP, append, entry, open, purge};
 use crate::codec::{self, Applied, log_id};
 use crate::counter::{self, Counter};
 use crate::keys::{self, Meta};
-use crate::log::{Alive, Found, Shared};
+use crate::log::{Alive, LogBounds, Shared};
 use crate::snapshot;
 use crate::state::StateMachine;
 use crate::types::{Entry, LogId, Membership, Payload, StoredMembership, Vote};
@@ -36,14 +38,14 @@ fn applied() -> Applied {
     Applied { log_id: Some(id(2, 301)), membership, time_ms: 1_800_000_000_123 }
 }
 
-/// One of every kind of entry, behind a purged one.
+/// Returns one entry of each kind, to follow a purged entry.
 fn entries() -> [Entry; 4] {
     let blank = Entry { log_id: id(1, 299), payload: Payload::Blank };
     let change = Entry { log_id: id(2, 300), payload: Payload::Membership(membership()) };
     [blank, change, entry(2, 301), entry(1 << 35, 302)]
 }
 
-/// One of every kind of row.
+/// Writes one row of each kind.
 async fn write(store: &Store) {
     Node::start(store.clone(), NodeId(77), counter::settings(store.dir())).unwrap();
     let mut log = open(store);
@@ -56,7 +58,8 @@ async fn write(store: &Store) {
     store.apply_batch(batch).unwrap();
 }
 
-/// All rows of the log and about it, as lines of family, key and value; then the holds on bodies.
+/// Dumps all log and metadata rows as lines of column family, key and value, followed by the blob
+/// holds.
 fn dump(store: &Store) -> String {
     let mut lines = String::new();
     for family in [Family::RaftLog, Family::RaftMeta] {
@@ -76,7 +79,7 @@ fn dump(store: &Store) -> String {
 }
 
 #[tokio::test]
-async fn rows_are_written_as_ever() {
+async fn written_rows_match_the_fixture() {
     let dir = Folder::new();
     let store = counter::store(dir.path());
     write(&store).await;
@@ -85,7 +88,7 @@ async fn rows_are_written_as_ever() {
 }
 
 #[tokio::test]
-async fn rows_are_read_as_ever() {
+async fn fixture_rows_are_readable() {
     let dir = tempfile::tempdir().unwrap();
     let store = counter::store(dir.path());
     let mut batch = Batch::new();
@@ -101,7 +104,7 @@ async fn rows_are_read_as_ever() {
         "it is node 77's"
     );
     Node::start(store.clone(), NodeId(77), counter::settings(dir.path())).unwrap();
-    let found = Found::read(&store, GROUP).unwrap();
+    let found = LogBounds::read(&store, GROUP).unwrap();
     assert_eq!(found.vote, Some(Vote::new_committed(1 << 35, 1)));
     assert_eq!((found.purged, found.last), (Some(id(1, 298)), Some(id(1 << 35, 302))));
     let read = open(&store).get_log_reader().await.try_get_log_entries(..).await.unwrap();
@@ -118,7 +121,7 @@ async fn rows_are_read_as_ever() {
     let row = |what| store.read(Family::RaftMeta, &keys::meta(GROUP, what)).unwrap().unwrap();
     assert_eq!(codec::decode_applied(&row(Meta::Applied)).unwrap(), applied());
     assert_eq!(codec::decode_log_id(&row(Meta::Durable)).unwrap(), id(2, 300));
-    // A row is of version 1 or it is not read.
+    // A row with an unknown version is rejected.
     for line in ROWS.lines().filter(|line| line.starts_with("raft_log")) {
         let mut newer = hex::decode(line.rsplit(' ').next().unwrap()).unwrap();
         newer[0] = 2;
@@ -126,14 +129,14 @@ async fn rows_are_read_as_ever() {
     }
 }
 
-/// The state machine of a store with two rows, and what it has applied.
+/// Opens the state machine of a store.
 fn state(store: &Store) -> StateMachine {
     let settings = counter::settings(store.dir());
     let (shared, _log) = Shared::open(store, GROUP, &settings, Alive::new().0).unwrap();
     StateMachine::open(shared, Box::new(Counter::new(7)), settings.snapshots, Alive::new().0).unwrap()
 }
 
-/// Two peers may need one at the same time: the second one that is written takes the first one out of the folder.
+/// Two peers may need a snapshot at the same time, and writing the second file unlinks the first.
 #[tokio::test]
 async fn a_snapshot_stays_readable_when_a_newer_one_is_written() {
     let folder = tempfile::tempdir().unwrap();
@@ -145,7 +148,7 @@ async fn a_snapshot_stays_readable_when_a_newer_one_is_written() {
         let mut batch = Batch::new();
         batch.put(Family::RaftMeta, keys::meta(GROUP, Meta::Applied), codec::encode_applied(&applied));
         store.apply_batch(batch).unwrap();
-        snapshot::write_in_turn(&shared, &settings.snapshots, &state(&store).rows()).unwrap()
+        snapshot::write_exclusive(&shared, &settings.snapshots, &state(&store).rows()).unwrap()
     };
     let (first, mut file) = write(7);
     let whole = std::fs::read(&first).unwrap();
@@ -157,7 +160,7 @@ async fn a_snapshot_stays_readable_when_a_newer_one_is_written() {
 }
 
 #[tokio::test]
-async fn a_snapshot_is_written_and_read_as_ever() {
+async fn a_snapshot_matches_the_fixture() {
     let (from, to) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let store = counter::store(from.path());
     let mut batch = Batch::new();

@@ -10,7 +10,7 @@ use super::{Folder, GROUP, all, append, entry, open, purge};
 use crate::codec::{self, VoteRow, log_id};
 use crate::counter::{self, Counter};
 use crate::log::{Alive, LogStore};
-use crate::peers::wire::{self, Append, Appended, Ask, Refused, Request};
+use crate::peers::wire::{self, Append, Appended, Refused, Request, Rpc};
 use crate::state::{Source, StateMachine};
 use crate::types::{Entry, Payload, SnapshotMeta, Vote};
 use crate::{Error, Node, NodeId};
@@ -107,13 +107,13 @@ async fn a_peer_that_sends_a_gap_is_refused_and_the_group_continues() {
             follows: false,
             commit: None,
             entries: indexes.into_iter().zip(rows.iter().map(|row| row.len().try_into().unwrap())).collect(),
-            bodies: Vec::new(),
+            blobs: Vec::new(),
         };
-        let request = wire::request(&Request { group: GROUP.0, ask: Ask::Append(append) }, rows);
-        wire::read_answer::<Appended>(&node.serve(NodeId(2), request.concat().into()).await).unwrap()
+        let request = wire::request(&Request { group: GROUP.0, call: Rpc::Append(append) }, rows);
+        wire::read_response::<Appended>(&node.serve(NodeId(2), request.concat().into()).await).unwrap()
     };
     for gap in [[0, 2], [1, 2]] {
-        assert!(matches!(send(gap).await, Appended::Refused(Refused::Because(_))), "{gap:?}");
+        assert!(matches!(send(gap).await, Appended::Refused(Refused::Other(_))), "{gap:?}");
     }
     assert_eq!(send([0, 1]).await, Appended::Success);
     node.shutdown().await;

@@ -1,4 +1,4 @@
-//! A log whose end is cut off and written anew, and whose front goes, over starts of the node.
+//! Tests of log truncation and purging across restarts.
 
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use estafette_storage::{Direction, Error, Family, Mark, Read, Store};
 use openraft::storage::RaftLogStorage;
 
-use super::{Folder, GROUP, all, append, body, entry, open, purge};
+use super::{Folder, GROUP, all, append, blob, entry, open, purge};
 use crate::codec::log_id;
 use crate::counter;
 use crate::types::{LogId, Vote};
@@ -20,17 +20,18 @@ fn terms(term: u64, indexes: std::ops::RangeInclusive<u64>) -> Vec<(u64, u64)> {
     indexes.map(|index| (term, index)).collect()
 }
 
-/// Whether the store keeps the body that an entry brought.
+/// Returns whether the store still has the blob of an entry.
 fn held(store: &Store, term: u64, index: u64) -> bool {
-    store.body(&body(term, index).hash()).unwrap().is_some()
+    store.blob(&blob(term, index).hash()).unwrap().is_some()
 }
 
-/// A store that collects at once what nothing names. The one before may be let go by a callback, a moment later.
+/// Opens a store without a GC grace period. It retries, because a commit callback may still hold
+/// the previous store.
 fn store(dir: &Path) -> Store {
     let settings = estafette_storage::Settings {
         cache_bytes: 8 << 20,
         min_free_bytes: 0,
-        collect_after: Duration::ZERO,
+        gc_grace: Duration::ZERO,
         ..Default::default()
     };
     let end = Instant::now() + counter::LONG;
@@ -46,7 +47,7 @@ fn rows(store: &Store) -> usize {
     store.scan(Family::RaftLog, Vec::new()..Vec::new(), Direction::Forward).unwrap().count()
 }
 
-/// What the node checks before it starts: nothing acknowledged is missing.
+/// Runs the startup check that no acknowledged entry is missing.
 fn starts(store: &Store) {
     Node::start(store.clone(), NodeId(1), counter::settings(store.dir())).unwrap();
 }
@@ -57,7 +58,7 @@ fn mark(term: u64, last_index: u64) -> Mark {
 }
 
 #[tokio::test]
-async fn a_conflicting_end_is_replaced() {
+async fn a_conflicting_suffix_is_replaced() {
     let dir = Folder::new();
     let first = store(dir.path());
     let mut log = open(&first);
@@ -67,7 +68,7 @@ async fn a_conflicting_end_is_replaced() {
     log.save_vote(&Vote::new(2, 1)).await.unwrap();
     log.truncate_after(Some(id(1, 5))).await.unwrap();
     assert_eq!(all(&mut log).await, terms(1, 0..=5));
-    // Acknowledged anew: the log is shorter now, and that is no loss.
+    // Truncation lowers the watermark, so the shorter log does not count as data loss.
     assert_eq!(first.marks(), [mark(2, 5)]);
     append(&mut log, (6..=7).map(|index| entry(2, index))).await;
     let expected = [terms(1, 0..=5), terms(2, 6..=7)].concat();
@@ -79,22 +80,22 @@ async fn a_conflicting_end_is_replaced() {
     let mut log = open(&again);
     assert_eq!(all(&mut log).await, expected);
     assert_eq!((rows(&again), again.marks()), (8, vec![mark(2, 7)]));
-    while again.collect(100).unwrap().more {}
+    while again.collect_garbage(100).unwrap().more {}
     for index in 0..=5 {
         assert!(held(&again, 1, index), "{index}");
     }
     for index in 6..=9 {
-        assert!(!held(&again, 1, index), "the body of {index} went with it");
+        assert!(!held(&again, 1, index), "the blob of entry {index} was collected");
     }
     assert!(held(&again, 2, 6) && held(&again, 2, 7));
-    // And it goes on.
+    // Appending still works.
     append(&mut log, [entry(2, 8)]).await;
     assert_eq!(all(&mut log).await.last(), Some(&(2, 8)));
 }
 
-/// The node ends between the cut and the next append.
+/// The node stops between the truncation and the next append.
 #[tokio::test]
-async fn a_start_after_a_cut_finds_the_cut_log() {
+async fn a_truncation_survives_a_restart() {
     for (kept, left) in [(Some(id(1, 3)), terms(1, 0..=3)), (None, Vec::new())] {
         let dir = Folder::new();
         let first = store(dir.path());
@@ -112,9 +113,9 @@ async fn a_start_after_a_cut_finds_the_cut_log() {
     }
 }
 
-/// Entries that were read back from disk are cut and purged like those in memory.
+/// Entries on disk are truncated and purged like cached ones.
 #[tokio::test]
-async fn a_log_is_cut_and_purged_after_a_start() {
+async fn a_log_is_truncated_and_purged_after_a_restart() {
     let dir = Folder::new();
     let first = store(dir.path());
     append(&mut open(&first), (0..=19).map(|index| entry(1, index))).await;
@@ -144,12 +145,13 @@ async fn a_log_is_cut_and_purged_after_a_start() {
     let fourth = store(dir.path());
     starts(&fourth);
     assert_eq!(all(&mut open(&fourth)).await, terms(1, 10..=12));
-    while fourth.collect(100).unwrap().more {}
+    while fourth.collect_garbage(100).unwrap().more {}
     assert!((13..=20).all(|index| !held(&fourth, 1, index)) && !held(&fourth, 2, 15));
     assert!((10..=12).all(|index| held(&fourth, 1, index)));
 }
 
-/// After a snapshot was installed: all goes, and the log begins behind the last entry of the snapshot.
+/// After a snapshot is installed, the whole log is purged and continues after the snapshot's last
+/// entry.
 #[tokio::test]
 async fn a_log_purged_past_its_end_begins_there() {
     let dir = Folder::new();

@@ -1,6 +1,6 @@
 //! Tests of the log store and the state machine as openraft drives them.
 
-mod arrivals;
+mod blob_cache;
 mod fixtures;
 mod invariants;
 mod log;
@@ -19,13 +19,13 @@ use openraft::storage::{RaftLogStorage, RaftLogStorageExt};
 use crate::codec::log_id;
 use crate::counter::{self, LONG};
 use crate::log::{Alive, LogStore, Shared};
-use crate::types::{Brought, Command, Commands, Entry, Joined, LogId, Payload};
-use crate::{GroupId, NewBody};
+use crate::types::{Command, Commands, Entry, EntryData, LogId, Payload, PendingBlob};
+use crate::{GroupId, NewBlob};
 
 const GROUP: GroupId = GroupId::shard(0);
 
-/// The folder of a store, to be dropped after it: it waits until the store is closed. A callback of a write may be the last
-/// to let go of it, and RocksDB aborts a process that ends while another thread closes it.
+/// A store's directory, which waits on drop until the store has closed. A commit callback may hold
+/// the last handle, and RocksDB aborts if the process exits while another thread is closing it.
 struct Folder(tempfile::TempDir);
 
 impl Folder {
@@ -43,7 +43,7 @@ impl Drop for Folder {
         if std::thread::panicking() {
             return;
         }
-        // The lock goes after the database.
+        // The lock is released after the database has closed.
         let (lock, start) = (File::open(self.path().join("LOCK")).unwrap(), Instant::now());
         while lock.try_lock().is_err() {
             assert!(start.elapsed() < LONG, "the store stays open");
@@ -52,26 +52,27 @@ impl Drop for Folder {
     }
 }
 
-/// The log of a group in a store, as it is after a start.
+/// Opens the group's log as at startup.
 fn open(store: &Store) -> LogStore {
     let settings = counter::settings(store.dir());
     Shared::open(store, GROUP, &settings, Alive::new().0).unwrap().1
 }
 
-/// The body that an entry brings.
-fn body(term: u64, index: u64) -> NewBody {
+/// Returns the blob of an entry.
+fn blob(term: u64, index: u64) -> NewBlob {
     let chunks = vec![Bytes::from(format!("body of {index} in {term}\r\n").repeat(20))];
-    NewBody::of(chunks)
+    NewBlob::of(chunks)
 }
 
-/// An entry with one command and one body.
+/// Returns an entry with one command and one blob.
 fn entry(term: u64, index: u64) -> Entry {
-    let body = body(term, index);
-    let command =
-        Command { payload: Bytes::copy_from_slice(&index.to_be_bytes()), bodies: vec![body.hash()] };
+    let blob = blob(term, index);
+    let command = Command { payload: Bytes::copy_from_slice(&index.to_be_bytes()), blobs: vec![blob.hash()] };
     let commands = Commands { time_ms: 1_000_000 + index, seed: [7; 16], list: vec![command] };
-    let payload =
-        Payload::Normal(Joined { commands: Arc::new(commands), bodies: vec![Brought { body, by: None }] });
+    let payload = Payload::Normal(EntryData {
+        commands: Arc::new(commands),
+        blobs: vec![PendingBlob { blob, by: None }],
+    });
     Entry { log_id: log_id(term, 1, index), payload }
 }
 
@@ -86,7 +87,7 @@ async fn purge(log: &mut LogStore, up_to: LogId) {
     log.purge(up_to).await.unwrap();
 }
 
-/// Term and index of all entries, each with the payload that it has to have.
+/// Returns the term and index of all entries, and checks their payloads.
 async fn all(log: &mut LogStore) -> Vec<(u64, u64)> {
     use openraft::RaftLogReader;
     let state = log.get_log_state().await.unwrap();

@@ -1,4 +1,4 @@
-//! openraft's own tests of a log store and a state machine.
+//! Runs openraft's storage conformance suite against the log store and the state machine.
 
 use std::io;
 use std::path::PathBuf;
@@ -15,7 +15,7 @@ use crate::snapshot;
 use crate::state::{Builder, Source, StateMachine};
 use crate::types::{Leader, LogId, SnapshotMeta, StoredMembership, Types};
 
-/// The state machine of a peer: what another one sends it comes as a file.
+/// A state machine that installs snapshots through a file, as a real follower does.
 struct Peer {
     state: StateMachine,
     folder: PathBuf,
@@ -67,6 +67,6 @@ impl StoreBuilder<Types, LogStore, Peer, Folder> for Builds {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn openraft_is_content() {
+async fn passes_the_openraft_storage_suite() {
     Suite::test_all(Builds).await.unwrap();
 }

@@ -1,4 +1,4 @@
-//! A machine that remembers every identifier that it was given, and how often; and what tests need around it.
+//! A test state machine that counts how often it has seen each ID, and test helpers.
 #![allow(dead_code, unreachable_pub)] // Not every test uses all of it.
 #![allow(clippy::unwrap_used, clippy::panic, clippy::indexing_slicing)]
 
@@ -10,33 +10,33 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use estafette_raft::{
-    Context, Error, Group, GroupId, Machine, MachineError, NewBody, Node, NodeId, Proposal, Settings,
+    Context, Error, Group, GroupId, Machine, MachineError, NewBlob, Node, NodeId, Proposal, Settings,
 };
-use estafette_storage::{BodyHash, Direction, Family, Read, Store, Transaction, prefix_range};
+use estafette_storage::{BlobHash, Direction, Family, Read, Store, Transaction, prefix_range};
 use futures_util::FutureExt;
 use tokio::sync::oneshot;
 
-/// Longest wait for anything.
+/// The timeout of every wait in the tests.
 pub const LONG: Duration = Duration::from_secs(30);
 
-/// Rows: scope (u32 BE) ‖ identifier (u64 BE) → how often (u64) ‖ time ‖ index ‖ ordinal ‖ seed.
+/// Its rows are: scope (u32 BE) ‖ ID (u64 BE) → count (u64) ‖ time ‖ index ‖ ordinal ‖ seed.
 pub struct Counter {
     pub scope: u32,
-    /// How many different identifiers there are, published by `written`.
+    /// The number of distinct IDs, published by `written`.
     pub seen: Arc<AtomicU64>,
     now: u64,
-    /// The other side of a [`Hold`].
+    /// The state machine's end of a [`Hold`].
     held: Option<(oneshot::Sender<()>, mpsc::Receiver<()>)>,
 }
 
-/// Keeps a machine in the command [`HELD`] until it is dropped.
+/// Blocks the state machine in the command [`HELD`] until dropped.
 pub struct Hold {
     begun: oneshot::Receiver<()>,
     _until_dropped: mpsc::Sender<()>,
 }
 
 impl Hold {
-    /// Waits until the machine is in that command.
+    /// Waits until the state machine is blocked.
     pub async fn begun(&mut self) {
         tokio::time::timeout(LONG, &mut self.begun).await.unwrap().unwrap();
     }
@@ -47,7 +47,7 @@ impl Counter {
         Self { scope, seen: Arc::default(), now: 0, held: None }
     }
 
-    /// One that can be held, once. It needs a runtime with several threads.
+    /// Creates a state machine that can be blocked once. It needs a multi-threaded runtime.
     pub fn with_hold(scope: u32) -> (Self, Hold) {
         let ((begins, begun), (hold, let_go)) = (oneshot::channel(), mpsc::channel());
         (Self { held: Some((begins, let_go)), ..Self::new(scope) }, Hold { begun, _until_dropped: hold })
@@ -62,9 +62,9 @@ impl Counter {
 pub const POISON: u64 = u64::MAX;
 /// A command that makes the machine panic.
 pub const PANIC: u64 = u64::MAX - 1;
-/// A command that is refused after it has written something.
+/// A command that writes a row, rolls back and is rejected.
 pub const REFUSED: u64 = u64::MAX - 2;
-/// A command that takes as long as there is a [`Hold`].
+/// A command that blocks while the [`Hold`] exists.
 pub const HELD: u64 = u64::MAX - 3;
 
 impl Machine for Counter {
@@ -72,7 +72,7 @@ impl Machine for Counter {
         &mut self,
         context: &Context,
         command: &[u8],
-        bodies: &[BodyHash],
+        blobs: &[BlobHash],
         tx: &mut Transaction,
     ) -> Result<Bytes, MachineError> {
         let id = command.get(..8).and_then(|id| id.try_into().ok()).map(u64::from_be_bytes);
@@ -90,7 +90,7 @@ impl Machine for Counter {
             POISON => return Err(MachineError::Inconsistent("poison")),
             HELD => {
                 let (begins, let_go) = self.held.take().unwrap();
-                // The other tasks of this thread, and the timers, go on elsewhere.
+                // Let the runtime move this thread's other tasks and timers elsewhere.
                 tokio::task::block_in_place(move || {
                     let _ = begins.send(());
                     let _ = let_go.recv();
@@ -103,8 +103,8 @@ impl Machine for Counter {
             }
             _ => {}
         }
-        for body in bodies {
-            tx.add_body_ref(*body, self.scope, 1);
+        for blob in blobs {
+            tx.add_blob_ref(*blob, self.scope, 1);
         }
         self.now += u64::from(count == 0);
         Ok(Bytes::copy_from_slice(&(count + 1).to_be_bytes()))
@@ -131,12 +131,12 @@ pub fn number(bytes: &[u8]) -> u64 {
 }
 
 pub fn command(id: u64) -> Proposal {
-    Proposal { command: Bytes::copy_from_slice(&id.to_be_bytes()), bodies: Vec::new() }
+    Proposal { command: Bytes::copy_from_slice(&id.to_be_bytes()), blobs: Vec::new() }
 }
 
-pub fn with_body(id: u64, body: &[u8]) -> Proposal {
-    let chunks = vec![Bytes::copy_from_slice(body)];
-    Proposal { bodies: vec![NewBody::of(chunks)], ..command(id) }
+pub fn with_blob(id: u64, blob: &[u8]) -> Proposal {
+    let chunks = vec![Bytes::copy_from_slice(blob)];
+    Proposal { blobs: vec![NewBlob::of(chunks)], ..command(id) }
 }
 
 pub fn store(folder: &Path) -> Store {
@@ -148,12 +148,12 @@ pub fn settings(folder: &Path) -> Settings {
     Settings::new(folder.join("snapshots"))
 }
 
-/// A node with one group that is ready.
+/// Starts a node with one group, and waits until the group is ready.
 pub async fn one(folder: &Path, settings: Settings) -> (Store, Node, Group) {
     one_of(store(folder), settings, Counter::new(7)).await
 }
 
-/// The same of a store and a machine that are given.
+/// Like [`one`], with the given store and state machine.
 pub async fn one_of(store: Store, settings: Settings, machine: Counter) -> (Store, Node, Group) {
     let node = Node::start(store.clone(), NodeId(1), settings).unwrap();
     let group = node.open(GroupId::shard(0), Box::new(machine)).await.unwrap();
@@ -161,12 +161,12 @@ pub async fn one_of(store: Store, settings: Settings, machine: Counter) -> (Stor
     (store, node, group)
 }
 
-/// How often the machine has seen an identifier.
+/// Returns how often the state machine has seen an ID.
 pub fn count(store: &Store, scope: u32, id: u64) -> u64 {
     store.read(Family::Row, &Counter::key(scope, id)).unwrap().map_or(0, |row| number(&row))
 }
 
-/// A proposal that stands in the queue of a sole voter when this returns, and has no answer yet.
+/// Queues a proposal on a sole voter, and returns the future of its response.
 pub fn queued(group: &Group, proposal: Proposal) -> impl Future<Output = Result<Bytes, Error>> + use<> {
     let group = group.clone();
     let mut answer = Box::pin(async move { group.propose(proposal).await });
@@ -175,7 +175,7 @@ pub fn queued(group: &Group, proposal: Proposal) -> impl Future<Output = Result<
     answer
 }
 
-/// Waits until it holds.
+/// Polls until `holds` returns true, and panics after [`LONG`].
 pub async fn until(what: &str, holds: impl Fn() -> bool) {
     let start = Instant::now();
     while !holds() {
@@ -184,7 +184,7 @@ pub async fn until(what: &str, holds: impl Fn() -> bool) {
     }
 }
 
-/// Proposes all identifiers at once and waits for all.
+/// Proposes all IDs concurrently and waits for the responses.
 pub async fn propose_all(group: &Group, ids: Range<u64>) {
     let tasks: Vec<_> = ids
         .map(|id| {

@@ -1,4 +1,4 @@
-//! Nodes in one process, and a network between them that can be cut.
+//! An in-process network with partitions and delays, and helpers that start clusters on it.
 #![allow(dead_code, unreachable_pub)] // Not every test uses all of it.
 #![allow(clippy::unwrap_used, clippy::panic, clippy::indexing_slicing)]
 
@@ -9,54 +9,59 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use estafette_raft::{Call, Group, GroupId, Lane, Node, NodeId, Order, Settings, Transport, Unreached};
+use estafette_raft::{
+    Call, Channel, Group, GroupId, Node, NodeId, Reconfiguration, Settings, Transport, TransportError,
+};
 use estafette_storage::Store;
 
 use crate::counter::{self, Counter, LONG};
 
 pub const GROUP: GroupId = GroupId::shard(0);
-/// Between heartbeats. Voters elect another after 3.4 to 4.4 of them without one, so a pause of the process must be shorter.
+/// The heartbeat interval. An election starts after 3.4 to 4.4 intervals of silence, so stalls of
+/// the process must be shorter.
 pub const HEARTBEAT_MS: u64 = 1_000;
-/// How long proposals and readers wait for a leader: several elections.
+/// How long proposals and reads wait for a leader. It covers several elections.
 pub const WAIT_MS: u64 = 30_000;
 
-/// Who is there, and between whom nothing passes.
+/// The running nodes and the partitions between them.
 #[derive(Default)]
 pub struct Net {
     nodes: Mutex<BTreeMap<NodeId, Arc<Node>>>,
     cut: Mutex<BTreeSet<(NodeId, NodeId)>>,
-    /// Requests with entries come so many milliseconds late, in turns.
+    /// The delays in milliseconds for requests on the entries channel, used in rotation.
     pub late_ms: Mutex<Vec<u64>>,
     turn: AtomicUsize,
-    /// After so many milliseconds the next bulk request is given up while it is served; the last one goes first.
-    pub impatient_ms: Mutex<Vec<u64>>,
-    /// Bytes of requests, by who sent them to whom.
+    /// A stack of timeouts in milliseconds. Each bulk request pops one and is cancelled after it.
+    pub cancel_after_ms: Mutex<Vec<u64>>,
+    /// The request bytes by sender and receiver.
     sent: Mutex<BTreeMap<(NodeId, NodeId), u64>>,
 }
 
-/// A node's end of the net.
+/// The transport of one node.
 struct End(NodeId, Arc<Net>);
 
 impl Transport for End {
-    fn call(&self, to: NodeId, lane: Lane, request: Vec<Bytes>) -> Call {
+    fn call(&self, to: NodeId, channel: Channel, request: Vec<Bytes>) -> Call {
         let (from, net) = (self.0, Arc::clone(&self.1));
         let request = Bytes::from(request.concat());
         *net.sent.lock().unwrap().entry((from, to)).or_default() += request.len() as u64;
         Box::pin(async move {
-            if lane == Lane::Entries {
+            if channel == Channel::Entries {
                 tokio::time::sleep(net.late()).await;
             }
             let node = net.nodes.lock().unwrap().get(&to).cloned();
-            let node = node.filter(|_| net.passes(from, to)).ok_or(Unreached::NotSent)?;
-            let patience = (lane == Lane::Bulk).then(|| net.impatient_ms.lock().unwrap().pop()).flatten();
+            let node = node.filter(|_| net.passes(from, to)).ok_or(TransportError::NotSent)?;
+            let limit =
+                (channel == Channel::Bulk).then(|| net.cancel_after_ms.lock().unwrap().pop()).flatten();
             let served = tokio::spawn(async move {
-                let patience = patience.map_or(LONG, Duration::from_millis);
-                tokio::time::timeout(patience, node.serve(from, request)).await
+                let limit = limit.map_or(LONG, Duration::from_millis);
+                tokio::time::timeout(limit, node.serve(from, request)).await
             });
             let answer = tokio::time::timeout(Duration::from_secs(5), served).await;
-            let answer = answer.map_err(|_| Unreached::NoAnswer)?.map_err(|_| Unreached::NoAnswer)?;
-            let answer = answer.map_err(|_| Unreached::NoAnswer)?;
-            if net.passes(to, from) { Ok(answer) } else { Err(Unreached::NoAnswer) }
+            let answer =
+                answer.map_err(|_| TransportError::NoResponse)?.map_err(|_| TransportError::NoResponse)?;
+            let answer = answer.map_err(|_| TransportError::NoResponse)?;
+            if net.passes(to, from) { Ok(answer) } else { Err(TransportError::NoResponse) }
         })
     }
 }
@@ -72,12 +77,12 @@ impl Net {
         Duration::from_millis(turn.map_or(0, |turn| late_ms[turn]))
     }
 
-    /// Bytes that went from one node to another so far.
+    /// Returns the request bytes sent from one node to another so far.
     pub fn sent(&self, from: u64, to: u64) -> u64 {
         self.sent.lock().unwrap().get(&(NodeId(from), NodeId(to))).copied().unwrap_or(0)
     }
 
-    /// Cuts a node off from these, in both directions.
+    /// Partitions `node` from `others`, in both directions.
     pub fn cut(&self, node: u64, others: &[u64]) {
         let mut cut = self.cut.lock().unwrap();
         for other in others {
@@ -117,14 +122,14 @@ impl Member {
         Member { id, folder, store, node, group: group.unwrap(), net: Arc::clone(net) }
     }
 
-    /// A node of the net without the group.
+    /// Starts a node that has no replica of the group.
     pub fn outside(net: &Arc<Net>, folder: PathBuf, id: u64, propose_wait_ms: u64) -> Arc<Node> {
         let end = Arc::new(End(NodeId(id), Arc::clone(net)));
         let settings = Settings { propose_wait_ms, ..settings(&folder) };
         Arc::new(Node::connected(counter::store(&folder), NodeId(id), end, settings).unwrap())
     }
 
-    /// Ends the node; its folder stays.
+    /// Stops the node and returns its data directory.
     pub async fn stop(self) -> PathBuf {
         self.net.nodes.lock().unwrap().remove(&NodeId(self.id));
         self.node.shutdown().await;
@@ -140,12 +145,12 @@ pub fn settings(folder: &std::path::Path) -> Settings {
     Settings {
         heartbeat_ms: HEARTBEAT_MS,
         propose_wait_ms: WAIT_MS,
-        fresh_wait_ms: WAIT_MS,
+        read_index_timeout_ms: WAIT_MS,
         ..counter::settings(folder)
     }
 }
 
-/// Nodes 1 to `nodes`, all voting, led by one of them.
+/// Starts a group with the voters 1 to `nodes`.
 pub async fn cluster(root: &std::path::Path, nodes: u64) -> (Arc<Net>, Vec<Member>) {
     cluster_with(root, nodes, |settings| settings).await
 }
@@ -164,33 +169,37 @@ pub async fn cluster_with(
     }
     members[0].group.ready().await.unwrap();
     for id in 2..=nodes {
-        members[0].group.order(Order::AddLearner(NodeId(id))).await.unwrap();
+        members[0].group.reconfigure(Reconfiguration::AddLearner(NodeId(id))).await.unwrap();
     }
-    members[0].group.order(Order::Voters((1..=nodes).map(NodeId).collect())).await.unwrap();
+    members[0]
+        .group
+        .reconfigure(Reconfiguration::SetVoters((1..=nodes).map(NodeId).collect()))
+        .await
+        .unwrap();
     for member in &members {
-        member.group.fresh().await.unwrap();
+        member.group.read_barrier().await.unwrap();
     }
     (net, members)
 }
 
-/// The one who leads, according to himself.
+/// Waits for a member that considers itself the leader, and returns its position.
 pub async fn leader(members: &[Member]) -> usize {
     let start = Instant::now();
     loop {
-        let leads = members.iter().position(|member| member.group.status().leads);
-        if let Some(leads) = leads {
-            return leads;
+        let leader_at = members.iter().position(|member| member.group.status().is_leader);
+        if let Some(leader_at) = leader_at {
+            return leader_at;
         }
-        assert!(start.elapsed() < LONG, "nobody leads");
+        assert!(start.elapsed() < LONG, "no leader was elected");
         tokio::time::sleep(Duration::from_millis(5)).await;
     }
 }
 
-/// All replicas are at the same index and have the same rows.
+/// Asserts that all replicas have the same applied index and rows.
 pub async fn equal(members: &[Member]) {
     let mut sums = Vec::new();
     for member in members {
-        member.group.fresh().await.unwrap();
+        member.group.read_barrier().await.unwrap();
         sums.push(member.group.checksum().await.unwrap());
     }
     assert!(sums.windows(2).all(|two| two[0] == two[1]), "{sums:?}");

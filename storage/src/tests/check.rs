@@ -1,48 +1,48 @@
-//! The check finds what is wrong, and nothing else.
+//! Tests that the consistency check reports every problem and no false ones.
 
 use std::path::Path;
 
 use bytes::Bytes;
 
 use super::{commit, open};
-use crate::{Batch, BodyHash, CHUNK_BYTES, Error, Family, Problem, Read, Report, Store};
+use crate::{Batch, BlobHash, CHUNK_BYTES, Error, Family, Problem, Read, Report, Store};
 
 fn pieces(number: u8) -> Vec<Bytes> {
     let len = if number.is_multiple_of(2) { 40 } else { 2 * CHUNK_BYTES + usize::from(number) };
     vec![Bytes::from(vec![number; len])]
 }
 
-fn hash(number: u8) -> BodyHash {
-    BodyHash::of(&pieces(number))
+fn hash(number: u8) -> BlobHash {
+    BlobHash::of(&pieces(number))
 }
 
-/// Five bodies; body n has n references from shard 1, and one from shard 2 if it is odd.
-fn filled(store: &Store) -> Vec<Result<(u32, BodyHash), Error>> {
+/// Stores five blobs. Blob n has n references from shard 1, and one from shard 2 if n is odd.
+fn filled(store: &Store) -> Vec<Result<(u32, BlobHash), Error>> {
     let mut references = Vec::new();
     for number in 1..=5 {
         let mut batch = Batch::new();
-        batch.put_body(hash(number), &pieces(number));
-        batch.hold_body(hash(number), b"log");
+        batch.put_blob(hash(number), &pieces(number));
+        batch.hold_blob(hash(number), b"log");
         commit(store, batch, Vec::new()).unwrap();
         let mut tx = store.transaction();
-        tx.add_body_ref(hash(number), 1, i64::from(number));
+        tx.add_blob_ref(hash(number), 1, i64::from(number));
         references.extend((0..number).map(|_| Ok((1, hash(number)))));
         if number % 2 == 1 {
-            tx.add_body_ref(hash(number), 2, 1);
+            tx.add_blob_ref(hash(number), 2, 1);
             references.push(Ok((2, hash(number))));
         }
         if number != 3 {
-            tx.release_body(hash(number), b"log");
+            tx.release_blob(hash(number), b"log");
         }
         store.apply(tx).unwrap();
     }
     references
 }
 
-fn verify(store: &Store, references: Vec<Result<(u32, BodyHash), Error>>) -> Report {
+fn verify(store: &Store, references: Vec<Result<(u32, BlobHash), Error>>) -> Report {
     let mut last = 0;
-    let report = store.view().verify(references, &mut |progress| last = progress.bodies).unwrap();
-    assert_eq!(last, report.bodies);
+    let report = store.view().verify(references, &mut |progress| last = progress.blobs).unwrap();
+    assert_eq!(last, report.blobs);
     report
 }
 
@@ -53,12 +53,12 @@ fn whole() {
     let references = filled(&store);
     let report = verify(&store, references);
     assert_eq!(report.problems, []);
-    assert_eq!((report.bodies, report.references, report.holds), (5, 18, 1));
+    assert_eq!((report.blobs, report.references, report.holds), (5, 18, 1));
     assert_eq!(report.bytes, (1..=5).map(|n| pieces(n)[0].len() as u64).sum::<u64>());
 }
 
 #[test]
-fn wrong_counts_missing_and_unnamed() {
+fn wrong_counts_and_missing_blobs_are_reported() {
     let dir = tempfile::tempdir().unwrap();
     let store = open(dir.path());
     let mut references = filled(&store);
@@ -79,11 +79,11 @@ fn wrong_counts_missing_and_unnamed() {
 }
 
 #[test]
-fn bodies_that_are_not_whole() {
+fn incomplete_blobs_are_reported() {
     let dir = tempfile::tempdir().unwrap();
     let store = open(dir.path());
     let references = filled(&store);
-    let (database, chunk) = (store.database(), crate::body::chunk_key);
+    let (database, chunk) = (store.database(), crate::blob::chunk_key);
     let blob = database.handle(Family::Blob);
     database.db().delete_cf(blob, chunk(&hash(1).into(), 1)).unwrap();
     database.db().put_cf(blob, chunk(&hash(2).into(), 0), [9; 40]).unwrap();
@@ -91,7 +91,7 @@ fn bodies_that_are_not_whole() {
     database.db().put_cf(blob, chunk(&hash(50).into(), 3), [3; 4]).unwrap();
     database.db().delete_cf(database.handle(Family::BlobRef), hash(4).0).unwrap();
     let report = verify(&store, references);
-    let found = |hash: BodyHash| {
+    let found = |hash: BlobHash| {
         report.problems.iter().filter(|p| format!("{p:?}").contains(&hash.to_string())).count()
     };
     for number in [1, 2, 3] {
@@ -109,19 +109,19 @@ fn bodies_that_are_not_whole() {
     assert_eq!(report.problem_count, report.problems.len() as u64);
 }
 
-/// Two bodies whose blobs are damaged: both are told, and nothing else; no end at the first.
+/// The check reports each corrupt blob, does not stop at the first, and reports nothing else.
 #[test]
-fn bodies_that_cannot_be_read() {
+fn blobs_that_cannot_be_read() {
     let dir = tempfile::tempdir().unwrap();
     let store = open(dir.path());
-    let bodies: Vec<Vec<Bytes>> = (1..=20_u32)
+    let blobs: Vec<Vec<Bytes>> = (1..=20_u32)
         .map(|n| vec![Bytes::from(n.to_le_bytes().repeat(CHUNK_BYTES / 4 + 1000 * usize::from(n % 3 == 0)))])
         .collect();
-    let hashes: Vec<BodyHash> = bodies.iter().map(|pieces| BodyHash::of(pieces)).collect();
-    for (pieces, hash) in bodies.iter().zip(&hashes) {
+    let hashes: Vec<BlobHash> = blobs.iter().map(|pieces| BlobHash::of(pieces)).collect();
+    for (pieces, hash) in blobs.iter().zip(&hashes) {
         let mut batch = Batch::new();
-        batch.put_body(*hash, pieces);
-        batch.add_body_ref(*hash, 1, 1);
+        batch.put_blob(*hash, pieces);
+        batch.add_blob_ref(*hash, 1, 1);
         commit(&store, batch, Vec::new()).unwrap();
     }
     store.flush().unwrap();
@@ -130,9 +130,9 @@ fn bodies_that_cannot_be_read() {
     drop(store);
     let mut sorted = hashes.clone();
     sorted.sort_unstable();
-    // Compressed, a chunk is some hundred bytes that hold its first number but once: its key is looked for.
+    // The chunks are compressed in the blob file, so they are located by their keys.
     for (damaged, chunk) in [(sorted[3], 0), (sorted[4], 0), (sorted[12], 0), (sorted[19], 0)] {
-        flip_after(dir.path(), "blob", &crate::body::chunk_key(&damaged.into(), chunk));
+        flip_after(dir.path(), "blob", &crate::blob::chunk_key(&damaged.into(), chunk));
     }
     let report = verify(&open(dir.path()), references());
     let told: Vec<_> = report
@@ -147,10 +147,10 @@ fn bodies_that_cannot_be_read() {
         })
         .collect();
     assert_eq!(told, [3, 4, 12, 19].map(|place| sorted[place]));
-    assert_eq!(report.bodies, 20);
+    assert_eq!(report.blobs, 20);
 }
 
-/// Flips a bit behind the place where a key stands in the files of this kind.
+/// Flips a bit shortly after `key` in the file with extension `kind` that contains it.
 fn flip_after(dir: &Path, kind: &str, key: &[u8]) {
     for file in std::fs::read_dir(dir.join("db")).unwrap().map(|entry| entry.unwrap().path()) {
         if file.extension().is_none_or(|extension| extension != kind) {
@@ -165,7 +165,8 @@ fn flip_after(dir: &Path, kind: &str, key: &[u8]) {
     panic!("no {kind} has this key");
 }
 
-/// What was removed as a range lies in the tables until it is compacted; a node would meet the damage then.
+/// Rows under a range tombstone stay in the SST files, and a later compaction would fail on their
+/// corruption.
 #[test]
 fn rows_that_were_removed_as_a_range_are_read_too() {
     let dir = tempfile::tempdir().unwrap();
@@ -193,20 +194,20 @@ fn rows_that_were_removed_as_a_range_are_read_too() {
 }
 
 #[test]
-fn unnamed_bodies_are_found_and_can_be_released() {
+fn unreferenced_blobs_are_found_and_can_be_released() {
     let dir = tempfile::tempdir().unwrap();
     let store = open(dir.path());
     let references = filled(&store);
     let database = store.database();
-    let key = crate::body::ref_key(&hash(2), 1);
+    let key = crate::blob::ref_key(&hash(2), 1);
     database.db().delete_cf(database.handle(Family::BlobRef), key).unwrap();
-    database.db().delete_cf(database.handle(Family::BlobRef), crate::body::candidate_key(&hash(2))).unwrap();
+    database.db().delete_cf(database.handle(Family::BlobRef), crate::blob::candidate_key(&hash(2))).unwrap();
     let references: Vec<_> =
         references.into_iter().filter(|r| r.as_ref().is_ok_and(|(_, h)| *h != hash(2))).collect();
     let report = verify(&store, references);
-    assert_eq!(report.problems, [Problem::Unnamed { hash: hash(2), bytes: 40 }]);
-    store.release_unnamed(&[hash(2)]).unwrap();
-    assert_eq!(store.collect(10).unwrap().bodies, 1);
+    assert_eq!(report.problems, [Problem::Unreferenced { hash: hash(2), bytes: 40 }]);
+    store.release_unreferenced(&[hash(2)]).unwrap();
+    assert_eq!(store.collect_garbage(10).unwrap().blobs, 1);
     assert!(store.read(Family::BlobRef, &hash(2).0).unwrap().is_none());
 }
 

@@ -1,4 +1,5 @@
-//! Damage at every kind of place. The outcome is all that was acknowledged, or an error: nothing between.
+//! Tests with corruption in every kind of file. The store must return all acknowledged data or
+//! report an error.
 
 use std::fs::{self, OpenOptions};
 use std::os::unix::fs::FileExt;
@@ -7,9 +8,9 @@ use std::path::{Path, PathBuf};
 use bytes::Bytes;
 
 use super::{commit, copy, mark, open, settings};
-use crate::{Batch, Body, BodyHash, Direction, Error, Family, Key, Problem, Read, Settings, Store};
+use crate::{Batch, Blob, BlobHash, Direction, Error, Family, Key, Problem, Read, Settings, Store};
 
-/// Numbers that look random and are the same in every run (SplitMix64).
+/// A deterministic pseudo-random number generator (SplitMix64).
 struct Numbers(u64);
 
 impl Numbers {
@@ -22,47 +23,48 @@ impl Numbers {
     }
 }
 
-fn body(number: u64) -> Vec<Bytes> {
+fn blob(number: u64) -> Vec<Bytes> {
     let size = if number.is_multiple_of(10) { 70_000 } else { 500 + usize::try_from(number).unwrap() * 13 };
     vec![Bytes::from((0..size).map(|i| (i as u64 * number % 251) as u8).collect::<Vec<_>>())]
 }
 
-/// An operator is not told to empty a folder that a start may still read.
+/// An I/O error must not be reported as corruption, which would tell the operator to discard intact
+/// data.
 #[test]
-fn a_sync_that_the_disk_refuses_is_no_damage() {
+fn a_failed_sync_is_not_reported_as_damage() {
     let dir = tempfile::tempdir().unwrap();
     let store = open(dir.path());
     store.fail(&Error::Database { reason: "IO error: While fdatasync: Input/output error".into() });
     assert_eq!((store.health(), store.damage()), (crate::Health::Failed, None));
 }
 
-/// One commit and one applied transaction.
+/// Writes one commit and applies one transaction.
 fn write(store: &Store, number: u64) {
-    let pieces = body(number);
-    let hash = BodyHash::of(&pieces);
+    let pieces = blob(number);
+    let hash = BlobHash::of(&pieces);
     let mut batch = Batch::new();
-    batch.put_body(hash, &pieces);
-    batch.hold_body(hash, &number.to_be_bytes());
+    batch.put_blob(hash, &pieces);
+    batch.hold_blob(hash, &number.to_be_bytes());
     batch.put(Family::RaftLog, Key::new().u64(number), hash.0);
     commit(store, batch, vec![mark(number)]).unwrap();
     let mut tx = store.transaction();
     tx.put(Family::Row, Key::new().u64(number), format!("row {number}").repeat(20));
-    tx.add_body_ref(hash, 1, 1);
-    tx.release_body(hash, &number.to_be_bytes());
+    tx.add_blob_ref(hash, 1, 1);
+    tx.release_blob(hash, &number.to_be_bytes());
     store.apply(tx).unwrap();
 }
 
-/// Reads everything: `Ok(n)` says that exactly the commits 1..=n are there and to the bit.
+/// Reads all data. `Ok(n)` means that exactly the commits 1 to n are present and intact.
 fn read(store: &Store) -> Result<u64, Error> {
     let mut last = 0_u64;
     for row in store.scan(Family::RaftLog, Vec::new()..Vec::new(), Direction::Forward)? {
         let row = row?;
         last += 1;
         assert_eq!(row.key, last.to_be_bytes().as_slice(), "a hole");
-        let hash = BodyHash::of(&body(last));
+        let hash = BlobHash::of(&blob(last));
         assert_eq!(row.value, hash.0.as_slice());
-        let pieces = store.body(&hash)?.as_ref().map(Body::all).transpose()?;
-        assert_eq!(pieces.expect("the body came with its row").concat(), body(last).concat());
+        let pieces = store.blob(&hash)?.as_ref().map(Blob::all).transpose()?;
+        assert_eq!(pieces.expect("the blob is stored with its row").concat(), blob(last).concat());
     }
     let mut applied = 0_u64;
     for row in store.scan(Family::Row, Vec::new()..Vec::new(), Direction::Forward)? {
@@ -83,13 +85,13 @@ struct Outcomes {
     unreadable: u32,
 }
 
-/// Opens a damaged copy. Panics if it opens with less than `acknowledged`.
-fn judge(dir: &Path, acknowledged: u64, outcomes: &mut Outcomes, what: &str) {
+/// Opens a corrupted copy, and panics if it silently has fewer than `acknowledged` commits.
+fn check_copy(dir: &Path, acknowledged: u64, outcomes: &mut Outcomes, what: &str) {
     match Store::open(dir, settings()) {
         Err(Error::Behind { expected, found, .. }) => {
             assert!(found < expected, "{what}");
             outcomes.behind += 1;
-            // It may be opened in spite of it, and says so.
+            // With `accept_behind`, the store may open, and then reports the loss.
             let store = Store::open(dir, Settings { accept_behind: true, ..settings() });
             if let Ok(store) = store {
                 assert!(store.behind().is_some(), "{what}");
@@ -112,7 +114,7 @@ fn judge(dir: &Path, acknowledged: u64, outcomes: &mut Outcomes, what: &str) {
     }
 }
 
-/// Files of the database, by their extension.
+/// Returns the database files with the given extension.
 fn files(dir: &Path, extension: &str) -> Vec<PathBuf> {
     let all = fs::read_dir(dir.join("db")).unwrap().map(|entry| entry.unwrap().path());
     let mut files: Vec<_> = all.filter(|path| path.extension().is_some_and(|e| e == extension)).collect();
@@ -127,7 +129,7 @@ fn flip(path: &Path, offset: u64, bit: u64) {
     file.write_all_at(&[byte[0] ^ (1 << bit)], offset).unwrap();
 }
 
-/// A folder in memory where there is one: a thousand stores are opened, and a disk would sync for each.
+/// Creates a directory on tmpfs if possible, because the tests open about a thousand stores.
 fn memory_dir() -> tempfile::TempDir {
     tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir()).unwrap()
 }
@@ -138,7 +140,7 @@ fn in_copy(dir: &Path, name: &Path, damage: impl FnOnce(&Path, &Path)) {
     damage(other.path(), &other.path().join("db").join(name));
 }
 
-/// Offsets of the records' headers in a log of 32 KiB blocks with headers of 7 bytes.
+/// Returns the offsets of the 7-byte record headers in a log of 32 KiB blocks.
 fn headers(log: &[u8]) -> Vec<u64> {
     let mut offsets = Vec::new();
     let mut at = 0;
@@ -153,7 +155,7 @@ fn headers(log: &[u8]) -> Vec<u64> {
     offsets
 }
 
-/// A store with `commits` commits whose log is not in files yet, copied while it was open.
+/// Returns a copy of a running store with `commits` commits in its write-ahead log.
 fn open_copy(commits: u64, halfway: impl FnOnce(&Store)) -> tempfile::TempDir {
     let dir = tempfile::tempdir().unwrap();
     let other = tempfile::tempdir().unwrap();
@@ -169,7 +171,8 @@ fn open_copy(commits: u64, halfway: impl FnOnce(&Store)) -> tempfile::TempDir {
     other
 }
 
-/// One family goes into files: a new log begins, the old one is still needed by the others.
+/// Flushes one column family. A new log starts, and the other column families still need the old
+/// one.
 fn flush(store: &Store, family: Family) {
     store.database().db().flush_cf(store.database().handle(family)).unwrap();
 }
@@ -187,13 +190,13 @@ fn log_cut_anywhere() {
     for cut in cuts.into_iter().filter(|cut| *cut <= bytes.len() as u64) {
         in_copy(dir.path(), &name, |dir, log| {
             OpenOptions::new().write(true).open(log).unwrap().set_len(cut).unwrap();
-            judge(dir, 40, &mut outcomes, &format!("cut at {cut} of {}", bytes.len()));
+            check_copy(dir, 40, &mut outcomes, &format!("cut at {cut} of {}", bytes.len()));
         });
     }
     assert!(outcomes.whole > 0 && outcomes.behind > 10, "{outcomes:?}");
 }
 
-/// Flips bits in all fields of the records' headers and here and there between.
+/// Flips bits in all fields of the record headers and at random positions.
 fn flip_log(dir: &Path, log: &Path, commits: u64) -> Outcomes {
     let mut numbers = Numbers(1);
     let name = PathBuf::from(log.file_name().unwrap());
@@ -208,7 +211,7 @@ fn flip_log(dir: &Path, log: &Path, commits: u64) -> Outcomes {
         let bit = numbers.below(8);
         in_copy(dir, &name, |dir, log| {
             flip(log, place, bit);
-            judge(dir, commits, &mut outcomes, &format!("bit {bit} of byte {place} of {}", bytes.len()));
+            check_copy(dir, commits, &mut outcomes, &format!("bit {bit} of byte {place} of {}", bytes.len()));
         });
     }
     outcomes
@@ -247,13 +250,13 @@ fn the_older_of_two_logs_cut() {
     for at in headers(&bytes).into_iter().rev().take(20).flat_map(|at| [at, at + 9]) {
         in_copy(dir.path(), &name, |dir, log| {
             OpenOptions::new().write(true).open(log).unwrap().set_len(at).unwrap();
-            judge(dir, 40, &mut outcomes, &format!("cut at {at}"));
+            check_copy(dir, 40, &mut outcomes, &format!("cut at {at}"));
         });
     }
     assert_eq!(outcomes.whole, 0, "{outcomes:?}");
     in_copy(dir.path(), &name, |dir, log| {
         fs::remove_file(log).unwrap();
-        judge(dir, 40, &mut outcomes, "removed");
+        check_copy(dir, 40, &mut outcomes, "removed");
     });
     assert_eq!(outcomes.whole, 0, "{outcomes:?}");
 }
@@ -277,7 +280,12 @@ fn files_with_a_flipped_bit() {
                 let (place, bit) = (numbers.below(len), numbers.below(8));
                 in_copy(dir.path(), &name, |dir, file| {
                     flip(file, place, bit);
-                    judge(dir, 40, &mut outcomes, &format!("{name:?} bit {bit} of byte {place} of {len}"));
+                    check_copy(
+                        dir,
+                        40,
+                        &mut outcomes,
+                        &format!("{name:?} bit {bit} of byte {place} of {len}"),
+                    );
                 });
             }
         }
@@ -285,7 +293,7 @@ fn files_with_a_flipped_bit() {
     assert!(outcomes.refused + outcomes.unreadable > 50, "{outcomes:?}");
 }
 
-/// The check once read bodies and their counts alone: a damaged row of another family was all well to it.
+/// The check must cover all column families, not only blobs and their reference counts.
 #[test]
 fn the_check_finds_a_flipped_bit_in_rows_of_any_family() {
     let dir = open_copy(40, |_| {});
@@ -298,7 +306,7 @@ fn the_check_finds_a_flipped_bit_in_rows_of_any_family() {
     for file in files {
         let name = PathBuf::from(file.file_name().unwrap());
         in_copy(dir.path(), &name, |dir, file| {
-            // Within the first block, which holds rows.
+            // This offset is in the first data block.
             flip(file, 8, 3);
             let Ok(store) = Store::open(dir, settings()) else { return };
             let found = match store.verify(std::iter::empty(), &mut |_| {}) {
@@ -327,14 +335,14 @@ fn manifest_with_a_flipped_bit() {
         let bit = numbers.below(8);
         in_copy(dir.path(), &name, |dir, file| {
             flip(file, place, bit);
-            judge(dir, 20, &mut outcomes, &format!("bit {bit} of byte {place} of {len}"));
+            check_copy(dir, 20, &mut outcomes, &format!("bit {bit} of byte {place} of {len}"));
         });
     }
     assert!(outcomes.refused + outcomes.behind > 20, "{outcomes:?}");
 }
 
 #[test]
-fn refused_leaves_the_folder_as_it_was() {
+fn a_rejected_directory_is_left_unchanged() {
     let dir = open_copy(20, |_| {});
     let [log] = &files(dir.path(), "log")[..] else { panic!("one log was expected") };
     let half = fs::metadata(log).unwrap().len() / 2;
@@ -346,7 +354,7 @@ fn refused_leaves_the_folder_as_it_was() {
     assert_eq!(read(&open(dir.path())).unwrap(), 20);
 }
 
-/// After a power loss, pages that were never synced can be zeros.
+/// After a power loss, unsynced pages may read as zeros.
 #[test]
 fn zeros_in_the_log() {
     let dir = open_copy(20, |_| {});
@@ -356,19 +364,19 @@ fn zeros_in_the_log() {
     let mut outcomes = Outcomes::default();
     in_copy(dir.path(), &name, |dir, log| {
         OpenOptions::new().write(true).open(log).unwrap().set_len(len + 50_000).unwrap();
-        judge(dir, 20, &mut outcomes, "zeros at the end");
+        check_copy(dir, 20, &mut outcomes, "zeros at the end");
     });
     assert_eq!(outcomes.whole, 1);
     for start in (0..len - 4096).step_by(4096) {
         in_copy(dir.path(), &name, |dir, log| {
             OpenOptions::new().write(true).open(log).unwrap().write_all_at(&[0; 4096], start).unwrap();
-            judge(dir, 20, &mut outcomes, &format!("zeros from {start}"));
+            check_copy(dir, 20, &mut outcomes, &format!("zeros from {start}"));
         });
     }
     assert!(outcomes.whole == 1 && outcomes.behind > 10, "{outcomes:?}");
 }
 
-/// A process that ends between cutting and judging: the next one starts from what was there.
+/// If recovery is interrupted after truncating the log, the next startup restores the log first.
 #[test]
 fn an_interrupted_cut_is_undone() {
     for acknowledged_too in [false, true] {
@@ -403,33 +411,35 @@ fn watermark_gone_or_damaged() {
     assert!(matches!(Store::open(dir.path(), settings()), Err(Error::Damaged { .. })));
 }
 
-/// A store with rows and short bodies in tables, and a long body in a file of its own; all of it in files.
-fn in_tables(dir: &Path) -> (BodyHash, BodyHash) {
+/// Creates a flushed store with a row and a short blob in SST files, and a long blob in a blob
+/// file.
+fn in_tables(dir: &Path) -> (BlobHash, BlobHash) {
     let store = open(dir);
     let (short, long) = (vec![Bytes::from_static(b"short")], vec![Bytes::from(vec![b'l'; 9000])]);
     let mut batch = Batch::new();
-    for body in [&short, &long] {
-        batch.put_body(BodyHash::of(body), body);
-        batch.hold_body(BodyHash::of(body), b"log");
+    for blob in [&short, &long] {
+        batch.put_blob(BlobHash::of(blob), blob);
+        batch.hold_blob(BlobHash::of(blob), b"log");
     }
     batch.put(Family::Row, Key::new().u64(1), "row".repeat(20));
     commit(&store, batch, Vec::new()).unwrap();
     for family in [Family::Row, Family::Blob] {
         flush(&store, family);
     }
-    (BodyHash::of(&short), BodyHash::of(&long))
+    (BlobHash::of(&short), BlobHash::of(&long))
 }
 
-/// Flips a bit in the first block of every file of a kind.
+/// Flips a bit at `offset` in every file with the given extension.
 fn flip_all(dir: &Path, extension: &str, offset: u64) {
     let files = files(dir, extension);
     assert!(!files.is_empty());
     files.iter().for_each(|path| flip(path, offset, 3));
 }
 
-/// A node whose tables were damaged went on, refusing what it met, until RocksDB rewrote one (found by `flip-sst`).
+/// Corruption in an SST file must be reported by the first read that meets it, before any
+/// compaction does.
 #[test]
-fn a_damaged_table_is_told_as_soon_as_it_is_read() {
+fn a_damaged_sst_file_is_reported_on_the_first_read() {
     for row_first in [true, false] {
         let dir = tempfile::tempdir().unwrap();
         let (short, _) = in_tables(dir.path());
@@ -439,8 +449,8 @@ fn a_damaged_table_is_told_as_soon_as_it_is_read() {
         if row_first {
             assert!(store.read(Family::Row, &1_u64.to_be_bytes()).is_err());
         } else {
-            // It can be had from another node, but the table that lists it stays as it is.
-            assert!(store.body(&short).unwrap().unwrap().all().is_err());
+            // The blob could be fetched from a peer, but its SST file would remain corrupt.
+            assert!(store.blob(&short).unwrap().unwrap().all().is_err());
         }
         assert!(store.damage().unwrap().contains(".sst"));
         assert_eq!(store.health(), crate::Health::Good);
@@ -448,18 +458,18 @@ fn a_damaged_table_is_told_as_soon_as_it_is_read() {
 }
 
 #[test]
-fn a_damaged_body_in_a_file_is_no_damage_of_the_database() {
+fn a_damaged_blob_in_a_file_is_no_damage_of_the_database() {
     let dir = tempfile::tempdir().unwrap();
     let (short, long) = in_tables(dir.path());
     flip_all(dir.path(), "blob", 100);
     let store = open(dir.path());
-    assert!(store.body(&long).unwrap().unwrap().all().is_err());
-    assert!(store.body(&short).unwrap().unwrap().all().is_ok());
+    assert!(store.blob(&long).unwrap().unwrap().all().is_err());
+    assert!(store.blob(&short).unwrap().unwrap().all().is_ok());
     assert_eq!((store.damage(), store.damaged(9).len()), (None, 1));
 }
 
 #[test]
-fn damage_that_a_rewrite_meets_is_told() {
+fn damage_found_by_a_compaction_is_reported() {
     let dir = tempfile::tempdir().unwrap();
     in_tables(dir.path());
     flip_all(dir.path(), "sst", 10);

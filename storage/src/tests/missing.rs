@@ -1,78 +1,78 @@
-//! Bodies that are named before they are there.
+//! Tests of blobs that are referenced before they are stored.
 
 use bytes::Bytes;
 
-use super::{bring, commit, open, release};
-use crate::{Batch, BodyHash, CHUNK_BYTES, Error, NewBody, Problem, Read, Store};
+use super::{commit, commit_blobs, open, release};
+use crate::{Batch, BlobHash, CHUNK_BYTES, Error, NewBlob, Problem, Read, Store};
 
 fn text(seed: u8, len: usize) -> Bytes {
     Bytes::from((0..251_u8).cycle().map(|byte| byte.wrapping_mul(seed)).take(len).collect::<Vec<_>>())
 }
 
-/// A commit that only brings a body.
-fn fetch(store: &Store, body: NewBody) {
+/// Commits a blob without a hold or a reference.
+fn fetch(store: &Store, blob: NewBlob) {
     let mut batch = Batch::new();
-    batch.bring_body(body);
+    batch.add_blob(blob);
     commit(store, batch, Vec::new()).unwrap();
 }
 
-fn absent(body: &NewBody) -> NewBody {
-    NewBody::absent(body.hash(), Some(body.len()))
+fn absent(blob: &NewBlob) -> NewBlob {
+    NewBlob::absent(blob.hash(), Some(blob.len()))
 }
 
-fn missing(store: &Store) -> Vec<BodyHash> {
+fn missing(store: &Store) -> Vec<BlobHash> {
     store.missing(None, 100).unwrap().into_iter().map(|(hash, _)| hash).collect()
 }
 
-fn problems(store: &Store, references: &[(u32, BodyHash)]) -> Vec<Problem> {
+fn problems(store: &Store, references: &[(u32, BlobHash)]) -> Vec<Problem> {
     store.verify(references.iter().copied().map(Ok), &mut |_| {}).unwrap().problems
 }
 
 #[test]
-fn named_then_fetched() {
+fn a_referenced_blob_is_fetched_later() {
     let dir = tempfile::tempdir().unwrap();
     let store = open(dir.path());
-    let staged = {
-        let mut staging = store.stage().unwrap();
-        staging.push(&text(5, 2 * CHUNK_BYTES + 9)).unwrap();
-        staging.finish().unwrap().with_structure(Bytes::from_static(b"parsed"))
+    let spooled = {
+        let mut writer = store.spool().unwrap();
+        writer.push(&text(5, 2 * CHUNK_BYTES + 9)).unwrap();
+        writer.finish().unwrap().with_structure(Bytes::from_static(b"parsed"))
     };
-    let bodies = [NewBody::of(vec![text(3, 700)]), NewBody::of(vec![text(4, CHUNK_BYTES + 1)]), staged];
-    for body in bodies {
-        let hash = body.hash();
-        bring(&store, &[absent(&body)], b"log");
-        bring(&store, &[absent(&body)], b"log 2");
-        assert_eq!(store.missing(None, 9).unwrap(), [(hash, Some(body.len()))]);
-        assert!(store.body(&hash).unwrap().is_none());
-        let read = store.body_of(hash, body.len()).all();
+    let blobs = [NewBlob::of(vec![text(3, 700)]), NewBlob::of(vec![text(4, CHUNK_BYTES + 1)]), spooled];
+    for blob in blobs {
+        let hash = blob.hash();
+        commit_blobs(&store, &[absent(&blob)], b"log");
+        commit_blobs(&store, &[absent(&blob)], b"log 2");
+        assert_eq!(store.missing(None, 9).unwrap(), [(hash, Some(blob.len()))]);
+        assert!(store.blob(&hash).unwrap().is_none());
+        let read = store.blob_with_len(hash, blob.len()).all();
         assert!(matches!(read, Err(Error::Missing { hash: told }) if told == hash), "{read:?}");
         assert_eq!(problems(&store, &[]), [Problem::ToFetch { hash }]);
         let mut tx = store.transaction();
-        tx.add_body_ref(hash, 7, 1);
-        tx.release_body(hash, b"log");
+        tx.add_blob_ref(hash, 7, 1);
+        tx.release_blob(hash, b"log");
         store.apply(tx).unwrap();
-        assert_eq!(store.collect(10).unwrap().bodies, 0);
+        assert_eq!(store.collect_garbage(10).unwrap().blobs, 0);
         assert_eq!(
             problems(&store, &[(7, hash)]),
             [Problem::ToFetch { hash }],
             "counted while it is missing"
         );
 
-        fetch(&store, body.clone());
+        fetch(&store, blob.clone());
         assert_eq!(missing(&store), []);
-        store.body(&hash).unwrap().unwrap().verify().unwrap();
+        store.blob(&hash).unwrap().unwrap().verify().unwrap();
         release(&store, hash, b"log 2");
-        assert_eq!(store.collect(10).unwrap().bodies, 0, "its reference is still there");
+        assert_eq!(store.collect_garbage(10).unwrap().blobs, 0, "its reference is still there");
         assert_eq!(problems(&store, &[(7, hash)]), []);
-        bring(&store, &[absent(&body)], b"log 3");
+        commit_blobs(&store, &[absent(&blob)], b"log 3");
         assert_eq!(missing(&store), [], "it is there");
         let mut tx = store.transaction();
-        tx.add_body_ref(hash, 7, -1);
+        tx.add_blob_ref(hash, 7, -1);
         store.apply(tx).unwrap();
         release(&store, hash, b"log 3");
-        // A staged one is kept as long as somebody owns it.
-        drop(body);
-        assert_eq!(store.collect(10).unwrap().bodies, 1);
+        // A spooled blob is not collected while it has an owner.
+        drop(blob);
+        assert_eq!(store.collect_garbage(10).unwrap().blobs, 1);
         assert_eq!(problems(&store, &[]), []);
     }
 }
@@ -81,46 +81,51 @@ fn named_then_fetched() {
 fn in_one_write_in_any_order() {
     let dir = tempfile::tempdir().unwrap();
     let store = open(dir.path());
-    let (first, second) = (NewBody::of(vec![text(1, 99)]), NewBody::of(vec![text(2, 99)]));
-    bring(&store, &[absent(&first), first.clone(), absent(&first), second.clone(), absent(&second)], b"log");
+    let (first, second) = (NewBlob::of(vec![text(1, 99)]), NewBlob::of(vec![text(2, 99)]));
+    commit_blobs(
+        &store,
+        &[absent(&first), first.clone(), absent(&first), second.clone(), absent(&second)],
+        b"log",
+    );
     assert_eq!(missing(&store), []);
-    for body in [first, second] {
-        store.body(&body.hash()).unwrap().unwrap().verify().unwrap();
+    for blob in [first, second] {
+        store.blob(&blob.hash()).unwrap().unwrap().verify().unwrap();
     }
     assert_eq!(problems(&store, &[]), []);
 }
 
 #[test]
-fn collected_without_a_name() {
+fn an_unreferenced_missing_blob_is_collected() {
     let dir = tempfile::tempdir().unwrap();
     let store = open(dir.path());
-    let body = NewBody::of(vec![text(1, 99)]);
-    bring(&store, &[absent(&body)], b"log");
-    assert_eq!(store.collect(10).unwrap().examined, 0);
-    release(&store, body.hash(), b"log");
-    // Nobody has to fetch it from now on: the others may have collected it already.
+    let blob = NewBlob::of(vec![text(1, 99)]);
+    commit_blobs(&store, &[absent(&blob)], b"log");
+    assert_eq!(store.collect_garbage(10).unwrap().examined, 0);
+    release(&store, blob.hash(), b"log");
+    // An unreferenced blob need not be fetched, and the peers may already have collected it.
     assert_eq!((missing(&store), problems(&store, &[])), (vec![], vec![]));
-    let done = store.collect(10).unwrap();
-    assert_eq!((done.examined, done.bodies, done.bytes), (1, 0, 0));
+    let done = store.collect_garbage(10).unwrap();
+    assert_eq!((done.examined, done.blobs, done.bytes), (1, 0, 0));
     assert_eq!(missing(&store), []);
     assert_eq!(problems(&store, &[]), []);
-    // One that nothing names at all, and one that is fetched when nothing names it any more.
-    fetch(&store, absent(&body));
+    // Cover a missing blob that was never referenced, and one that arrives after its last reference
+    // is gone.
+    fetch(&store, absent(&blob));
     assert_eq!(missing(&store), []);
-    store.collect(10).unwrap();
+    store.collect_garbage(10).unwrap();
     assert_eq!(missing(&store), []);
-    fetch(&store, body);
-    assert_eq!(store.collect(10).unwrap().bodies, 1);
+    fetch(&store, blob);
+    assert_eq!(store.collect_garbage(10).unwrap().blobs, 1);
 }
 
 #[test]
 fn listed_in_parts_and_after_a_start() {
     let dir = tempfile::tempdir().unwrap();
     let store = open(dir.path());
-    let mut hashes: Vec<BodyHash> = (1..=5).map(|seed| BodyHash::of(&[text(seed, 10)])).collect();
+    let mut hashes: Vec<BlobHash> = (1..=5).map(|seed| BlobHash::of(&[text(seed, 10)])).collect();
     hashes.sort_unstable();
-    let bodies: Vec<NewBody> = hashes.iter().map(|hash| NewBody::absent(*hash, None)).collect();
-    bring(&store, &bodies, b"log");
+    let blobs: Vec<NewBlob> = hashes.iter().map(|hash| NewBlob::absent(*hash, None)).collect();
+    commit_blobs(&store, &blobs, b"log");
     drop(store);
     let store = open(dir.path());
     let first = store.missing(None, 2).unwrap();
@@ -131,13 +136,13 @@ fn listed_in_parts_and_after_a_start() {
 }
 
 #[test]
-fn the_check_tells_of_one_that_is_not_listed() {
+fn the_check_reports_an_unlisted_missing_blob() {
     let dir = tempfile::tempdir().unwrap();
     let store = open(dir.path());
-    let body = NewBody::of(vec![text(1, 99)]);
-    bring(&store, &[absent(&body)], b"log");
+    let blob = NewBlob::of(vec![text(1, 99)]);
+    commit_blobs(&store, &[absent(&blob)], b"log");
     let database = store.database();
-    database.db().delete_cf(database.own(), [&[5], &body.hash().0[..]].concat()).unwrap();
+    database.db().delete_cf(database.internal(), [&[5], &blob.hash().0[..]].concat()).unwrap();
     assert!(matches!(problems(&store, &[])[..], [Problem::Damaged { .. }]));
-    assert!(store.read(crate::Family::BlobRef, &body.hash().0).unwrap().is_some());
+    assert!(store.read(crate::Family::BlobRef, &blob.hash().0).unwrap().is_some());
 }

@@ -1,6 +1,6 @@
 //! Tests of the whole store, with real files.
 
-mod bodies;
+mod blobs;
 mod check;
 mod damage;
 mod fixtures;
@@ -9,44 +9,44 @@ mod missing;
 mod references;
 mod repair;
 mod rows;
-mod staged;
+mod spooled;
 
 use std::path::Path;
 use std::sync::mpsc;
 use std::time::Duration;
 
-use crate::{Batch, BodyHash, Error, Mark, NewBody, Settings, Store};
+use crate::{Batch, BlobHash, Error, Mark, NewBlob, Settings, Store};
 
-/// Small, and bodies are collected at once.
+/// Returns settings with a small cache and no GC grace period.
 fn settings() -> Settings {
-    Settings { cache_bytes: 8 << 20, min_free_bytes: 0, collect_after: Duration::ZERO, ..Settings::default() }
+    Settings { cache_bytes: 8 << 20, min_free_bytes: 0, gc_grace: Duration::ZERO, ..Settings::default() }
 }
 
 fn open(dir: &Path) -> Store {
     Store::open(dir, settings()).unwrap()
 }
 
-/// Commits and waits.
+/// Commits a batch and waits for the result.
 fn commit(store: &Store, batch: Batch, marks: Vec<Mark>) -> Result<(), Error> {
     let (tell, told) = mpsc::channel();
     store.commit(batch, marks, move |result| tell.send(result).unwrap());
     told.recv().unwrap()
 }
 
-/// A commit that names bodies and brings them, as far as they have bytes.
-fn bring(store: &Store, bodies: &[NewBody], holder: &[u8]) {
+/// Commits blobs, each with a hold for `holder`.
+fn commit_blobs(store: &Store, blobs: &[NewBlob], holder: &[u8]) {
     let mut batch = Batch::new();
-    for body in bodies {
-        batch.bring_body(body.clone());
-        batch.hold_body(body.hash(), holder);
+    for blob in blobs {
+        batch.add_blob(blob.clone());
+        batch.hold_blob(blob.hash(), holder);
     }
     commit(store, batch, Vec::new()).unwrap();
 }
 
-/// Ends a hold, which makes a body a candidate.
-fn release(store: &Store, hash: BodyHash, holder: &[u8]) {
+/// Releases a hold, which makes the blob a GC candidate.
+fn release(store: &Store, hash: BlobHash, holder: &[u8]) {
     let mut batch = Batch::new();
-    batch.release_body(hash, holder);
+    batch.release_blob(hash, holder);
     store.apply_batch(batch).unwrap();
 }
 
@@ -54,7 +54,7 @@ fn mark(last_index: u64) -> Mark {
     Mark { group: 16, term: 1, voted_for: 1, voted_committed: true, last_index }
 }
 
-/// Copies a folder with all that is in it, as it is now.
+/// Copies a directory recursively.
 fn copy(from: &Path, to: &Path) {
     std::fs::create_dir_all(to).unwrap();
     for entry in std::fs::read_dir(from).unwrap() {

@@ -1,54 +1,54 @@
-//! The references of a scope made anew from its rows.
+//! Tests of rebuilding a scope's reference counts from its rows.
 
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
 
 use super::{commit, open, settings};
-use crate::{Batch, BodyHash, Committing, Error, NewBody, Problem, Rebuilt, Settings, Store};
+use crate::{Batch, BlobHash, CommitMode, Error, NewBlob, Problem, Rebuilt, Settings, Store};
 
 const SCOPE: u32 = 20;
 const OTHER: u32 = 21;
 
-fn body(number: u64) -> NewBody {
-    NewBody::of(vec![Bytes::from(format!("message {number}").into_bytes())])
+fn blob(number: u64) -> NewBlob {
+    NewBlob::of(vec![Bytes::from(format!("message {number}").into_bytes())])
 }
 
 fn put(store: &Store, numbers: impl Iterator<Item = u64>) {
     let mut batch = Batch::new();
-    numbers.for_each(|number| batch.bring_body(body(number)));
+    numbers.for_each(|number| batch.add_blob(blob(number)));
     commit(store, batch, Vec::new()).unwrap();
 }
 
 fn refer(store: &Store, number: u64, scope: u32, delta: i64) {
     let mut tx = store.transaction();
-    tx.add_body_ref(body(number).hash(), scope, delta);
+    tx.add_blob_ref(blob(number).hash(), scope, delta);
     store.apply(tx).unwrap();
 }
 
-/// Each number so often, in an order that is not that of hashes.
-fn rows(wanted: &BTreeMap<u64, u64>) -> Vec<Result<(BodyHash, u64), Error>> {
+/// Yields each blob the given number of times, not in hash order.
+fn rows(wanted: &BTreeMap<u64, u64>) -> Vec<Result<(BlobHash, u64), Error>> {
     let most = wanted.values().max().copied().unwrap_or(0);
     (0..most)
         .flat_map(|round| wanted.iter().filter(move |(_, times)| **times > round).map(|(number, _)| *number))
-        .map(|number| Ok((body(number).hash(), body(number).len())))
+        .map(|number| Ok((blob(number).hash(), blob(number).len())))
         .collect()
 }
 
-/// What the check says, with these references and those of the other scope.
+/// Runs the consistency check with these references and those of the other scope.
 fn problems(store: &Store, wanted: &BTreeMap<u64, u64>, others: &[u64]) -> Vec<Problem> {
     let here = rows(wanted).into_iter().map(|row| row.map(|(hash, _)| (SCOPE, hash)));
-    let others = others.iter().map(|number| Ok((OTHER, body(*number).hash())));
+    let others = others.iter().map(|number| Ok((OTHER, blob(*number).hash())));
     store.verify(here.chain(others), &mut |_| {}).unwrap().problems
 }
 
 fn to_fetch(numbers: impl Iterator<Item = u64>) -> Vec<Problem> {
-    let mut hashes: Vec<BodyHash> = numbers.map(|number| body(number).hash()).collect();
+    let mut hashes: Vec<BlobHash> = numbers.map(|number| blob(number).hash()).collect();
     hashes.sort_unstable();
     hashes.into_iter().map(|hash| Problem::ToFetch { hash }).collect()
 }
 
-/// Bodies 0 to 9, of which 0 to 4 are referred to; 3 and 4 by another scope too.
+/// Stores blobs 0 to 9. The scope refers to 0 to 4, and another scope also to 3 and 4.
 fn filled(store: &Store) {
     put(store, 0..10);
     for number in 0..5 {
@@ -63,24 +63,25 @@ fn counters_follow_the_rows() {
     let dir = tempfile::tempdir().unwrap();
     let store = open(dir.path());
     filled(&store);
-    // 0 stays, 1 is counted anew, 2 and 3 go, 5 is new, 100 is not there.
+    // Blob 0 is unchanged, 1 gets a new count, 2 and 3 lose their references, 5 gains some, and 100
+    // is not stored.
     let wanted = BTreeMap::from([(0, 1), (1, 7), (4, 1), (5, 2), (100, 3)]);
     let done = store.replace_references(SCOPE, rows(&wanted)).unwrap();
-    assert_eq!(done, Rebuilt { references: 14, bodies: 5, changed: 5 });
-    assert_eq!(store.missing(None, 9).unwrap(), [(body(100).hash(), Some(body(100).len()))]);
+    assert_eq!(done, Rebuilt { references: 14, blobs: 5, changed: 5 });
+    assert_eq!(store.missing(None, 9).unwrap(), [(blob(100).hash(), Some(blob(100).len()))]);
     assert_eq!(problems(&store, &wanted, &[3, 4]), to_fetch([100].into_iter()));
-    // 2 lost its last name, 6 to 9 never had one.
-    assert_eq!(store.collect(100).unwrap().bodies, 5);
-    assert!(store.body(&body(2).hash()).unwrap().is_none());
-    assert!(store.body(&body(3).hash()).unwrap().is_some(), "another scope refers to it");
+    // Blob 2 lost its last reference, and 6 to 9 never had one.
+    assert_eq!(store.collect_garbage(100).unwrap().blobs, 5);
+    assert!(store.blob(&blob(2).hash()).unwrap().is_none());
+    assert!(store.blob(&blob(3).hash()).unwrap().is_some(), "another scope refers to it");
     let again = store.replace_references(SCOPE, rows(&wanted)).unwrap();
     assert_eq!(again, Rebuilt { changed: 0, ..done });
 
     let dropped = store.drop_scope(SCOPE).unwrap();
-    assert_eq!(dropped, Rebuilt { references: 0, bodies: 0, changed: 5 });
-    // 100 is not there and nothing names it any more: nobody has to fetch it.
+    assert_eq!(dropped, Rebuilt { references: 0, blobs: 0, changed: 5 });
+    // Blob 100 is now unreferenced, so it need not be fetched.
     assert_eq!(problems(&store, &BTreeMap::new(), &[3, 4]), []);
-    assert_eq!(store.collect(100).unwrap().bodies, 3);
+    assert_eq!(store.collect_garbage(100).unwrap().blobs, 3);
     assert_eq!(problems(&store, &BTreeMap::new(), &[3, 4]), []);
     assert_eq!(store.missing(None, 9).unwrap(), []);
 }
@@ -97,18 +98,18 @@ fn an_error_of_the_rows_leaves_the_counters_alone() {
     assert_eq!(problems(&store, &before, &[3, 4]), []);
     let scope = store.replace_references(crate::SCOPE_LIMIT, []);
     assert!(matches!(scope, Err(Error::Invalid { .. })));
-    // What was sorted is not taken for what is wanted the next time, nor after a start.
+    // The sorted rows of the failed rebuild do not affect the next one.
     assert_eq!(store.drop_scope(SCOPE).unwrap().references, 0);
     assert_eq!(problems(&store, &BTreeMap::new(), &[3, 4]), []);
 }
 
-/// Where there is no thread that commits, whoever waits for it does it.
+/// In manual commit mode, the blocking calls drive the commits themselves.
 #[test]
-fn where_commits_are_made_by_hand() {
+fn works_in_manual_commit_mode() {
     let dir = tempfile::tempdir().unwrap();
-    let store = Store::open(dir.path(), Settings { committing: Committing::ByHand, ..settings() }).unwrap();
+    let store = Store::open(dir.path(), Settings { commit_mode: CommitMode::Manual, ..settings() }).unwrap();
     let wanted = BTreeMap::from([(1, 2)]);
     assert_eq!(store.replace_references(SCOPE, rows(&wanted)).unwrap().changed, 1);
-    store.repair(body(1)).unwrap();
+    store.repair(blob(1)).unwrap();
     assert_eq!(problems(&store, &wanted, &[]), []);
 }

@@ -1,4 +1,4 @@
-//! Damaged bodies: found where they are read and by the scrub, never handed out, and repaired.
+//! Tests that reads and the scrub detect corrupt blobs, never return their bytes, and allow repair.
 
 use std::fs;
 use std::path::Path;
@@ -7,13 +7,13 @@ use std::sync::atomic::AtomicBool;
 use bytes::Bytes;
 
 use super::{commit, open};
-use crate::body::{Known, chunk_key};
-use crate::reclaim::Job;
+use crate::blob::{BlobState, chunk_key};
+use crate::compaction::Job;
 use crate::{
-    Batch, Body, BodyHash, CHUNK_BYTES, Direction, Error, Family, NewBody, Problem, Read, Scrubbed, Store,
+    Batch, Blob, BlobHash, CHUNK_BYTES, Direction, Error, Family, NewBlob, Problem, Read, Scrubbed, Store,
 };
 
-/// Bytes that no compression makes shorter.
+/// Returns incompressible bytes.
 fn text(seed: u8, len: usize) -> Bytes {
     let mut bytes = vec![0; len];
     blake3::Hasher::new().update(&[seed]).finalize_xof().fill(&mut bytes);
@@ -22,43 +22,43 @@ fn text(seed: u8, len: usize) -> Bytes {
 
 const LENGTHS: [usize; 4] = [30, 5000, CHUNK_BYTES, 2 * CHUNK_BYTES + 700];
 
-fn body(seed: u8) -> NewBody {
-    NewBody::of(vec![text(seed, LENGTHS[usize::from(seed) % LENGTHS.len()])])
+fn blob(seed: u8) -> NewBlob {
+    NewBlob::of(vec![text(seed, LENGTHS[usize::from(seed) % LENGTHS.len()])])
 }
 
-/// The same, written while it comes.
-fn staged(store: &Store, seed: u8) -> NewBody {
-    let mut staging = store.stage().unwrap();
-    body(seed).read(0..u64::MAX).unwrap().iter().for_each(|piece| staging.push(piece).unwrap());
-    staging.finish().unwrap()
+/// Returns the blob for `seed`, written through the spool.
+fn spooled(store: &Store, seed: u8) -> NewBlob {
+    let mut writer = store.spool().unwrap();
+    blob(seed).read(0..u64::MAX).unwrap().iter().for_each(|piece| writer.push(piece).unwrap());
+    writer.finish().unwrap()
 }
 
-fn bring(store: &Store, body: NewBody) -> BodyHash {
-    let hash = body.hash();
+fn commit_blobs(store: &Store, blob: NewBlob) -> BlobHash {
+    let hash = blob.hash();
     let mut batch = Batch::new();
-    batch.hold_body(hash, b"log");
-    batch.bring_body(body);
+    batch.hold_blob(hash, b"log");
+    batch.add_blob(blob);
     commit(store, batch, Vec::new()).unwrap();
     hash
 }
 
-/// Other bytes under the key of a chunk, as if they had always been there.
-fn spoil(store: &Store, hash: BodyHash, chunk: u32) {
-    let place = Known::find(store.database(), &hash).unwrap().stored().unwrap().place;
-    let key = chunk_key(&place, chunk);
+/// Overwrites a chunk with different bytes that have a valid RocksDB checksum.
+fn corrupt(store: &Store, hash: BlobHash, chunk: u32) {
+    let location = BlobState::find(store.database(), &hash).unwrap().stored().unwrap().location;
+    let key = chunk_key(&location, chunk);
     let mut bytes = store.read(Family::Blob, &key).unwrap().unwrap().to_vec();
     bytes[7] ^= 1;
     let database = store.database();
     database.db().put_cf(database.handle(Family::Blob), key, bytes).unwrap();
 }
 
-fn find(store: &Store, hash: BodyHash) -> Body {
-    store.body(&hash).unwrap().unwrap()
+fn find(store: &Store, hash: BlobHash) -> Blob {
+    store.blob(&hash).unwrap().unwrap()
 }
 
-fn assert_damaged<T: std::fmt::Debug>(store: &Store, hash: BodyHash, result: &Result<T, Error>) {
+fn assert_damaged<T: std::fmt::Debug>(store: &Store, hash: BlobHash, result: &Result<T, Error>) {
     match result {
-        Err(error @ Error::Damaged { place, .. }) if place.contains(&hash.to_string()) => {
+        Err(error @ Error::Damaged { location, .. }) if location.contains(&hash.to_string()) => {
             assert!(error.is_fatal());
         }
         other => panic!("{other:?}"),
@@ -66,7 +66,7 @@ fn assert_damaged<T: std::fmt::Debug>(store: &Store, hash: BodyHash, result: &Re
     assert_eq!(damaged(store), [hash]);
 }
 
-fn damaged(store: &Store) -> Vec<BodyHash> {
+fn damaged(store: &Store) -> Vec<BlobHash> {
     store.damaged(100).into_iter().map(|(hash, _)| hash).collect()
 }
 
@@ -79,43 +79,46 @@ fn problems(store: &Store) -> Vec<Problem> {
 }
 
 #[test]
-fn other_bytes_are_never_handed_out_for_a_body() {
+fn corrupt_bytes_are_never_returned() {
     let dir = tempfile::tempdir().unwrap();
     let store = open(dir.path());
     for seed in 0..4 {
-        let hash = bring(&store, body(seed));
-        spoil(&store, hash, 0);
+        let hash = commit_blobs(&store, blob(seed));
+        corrupt(&store, hash, 0);
         assert_damaged(&store, hash, &find(&store, hash).all());
         assert_damaged(&store, hash, &find(&store, hash).verify());
-        // In part: what has one chunk is read whole in any case.
+        // A range read of a single-chunk blob still reads and verifies all of it.
         let part = find(&store, hash).read(0..10);
-        if body(seed).len() <= CHUNK_BYTES as u64 {
+        if blob(seed).len() <= CHUNK_BYTES as u64 {
             assert_damaged(&store, hash, &part);
-            assert_damaged(&store, hash, &store.body_of(hash, body(seed).len()).read(3..5));
+            assert_damaged(&store, hash, &store.blob_with_len(hash, blob(seed).len()).read(3..5));
         } else {
             assert!(part.is_ok());
         }
-        assert!(matches!(store.repair(NewBody::named(hash, vec![text(99, 30)])), Err(Error::Invalid { .. })));
-        assert!(matches!(store.repair(NewBody::absent(hash, None)), Err(Error::Invalid { .. })));
+        assert!(matches!(
+            store.repair(NewBlob::with_hash(hash, vec![text(99, 30)])),
+            Err(Error::Invalid { .. })
+        ));
+        assert!(matches!(store.repair(NewBlob::absent(hash, None)), Err(Error::Invalid { .. })));
         assert_eq!(damaged(&store), [hash]);
-        store.repair(body(seed)).unwrap();
+        store.repair(blob(seed)).unwrap();
         assert_eq!(damaged(&store), []);
         assert_eq!(
             find(&store, hash).all().unwrap().concat(),
-            body(seed).read(0..u64::MAX).unwrap().concat()
+            blob(seed).read(0..u64::MAX).unwrap().concat()
         );
-        // Its hold is still there: the repair makes it no body without a name.
-        assert_eq!(store.collect(10).unwrap().bodies, 0);
+        // The repair keeps the hold, so the blob is not garbage.
+        assert_eq!(store.collect_garbage(10).unwrap().blobs, 0);
         assert_eq!(problems(&store), []);
     }
 }
 
-/// A file of bodies with a flipped bit, as a disk would do it.
+/// Simulates a bit flip on disk in a blob file.
 #[test]
-fn a_flipped_bit_names_the_body() {
+fn a_flipped_bit_names_the_blob() {
     let dir = tempfile::tempdir().unwrap();
     let store = open(dir.path());
-    let hashes: Vec<BodyHash> = [1, 2, 3, 5].map(|seed| bring(&store, body(seed))).to_vec();
+    let hashes: Vec<BlobHash> = [1, 2, 3, 5].map(|seed| commit_blobs(&store, blob(seed))).to_vec();
     store.flush().unwrap();
     drop(store);
     flip(dir.path(), &text(2, CHUNK_BYTES)[5000..5050]);
@@ -128,34 +131,34 @@ fn a_flipped_bit_names_the_body() {
         find(&store, hash).all().unwrap();
     }
     assert_eq!(damaged(&store), [hashes[1]]);
-    store.repair(body(2)).unwrap();
+    store.repair(blob(2)).unwrap();
     drop(store);
     let store = open(dir.path());
     find(&store, hashes[1]).all().unwrap();
     assert_eq!(problems(&store), []);
 }
 
-/// Why nothing is moved while damage is known; and a repaired body is moved like any other.
+/// Shows why blobs are not relocated while one is corrupt. After the repair, relocation works.
 #[test]
-fn moving_a_damaged_body_stops_all_writes() {
+fn moving_a_damaged_blob_stops_all_writes() {
     let dir = tempfile::tempdir().unwrap();
     let store = open(dir.path());
-    let hash = bring(&store, body(2));
+    let hash = commit_blobs(&store, blob(2));
     store.flush().unwrap();
     drop(store);
     flip(dir.path(), &text(2, CHUNK_BYTES)[5000..5050]);
-    let all = || Job::Move { share: 1.0, parts: vec![Vec::new()..Vec::new()] };
+    let all = || Job::Relocate { share: 1.0, parts: vec![Vec::new()..Vec::new()] };
     let store = open(dir.path());
     all().run(store.database(), &AtomicBool::new(false));
     let mut batch = Batch::new();
-    batch.bring_body(body(1));
+    batch.add_blob(blob(1));
     assert!(matches!(commit(&store, batch, Vec::new()), Err(Error::Failed { .. })));
     drop(store);
     let store = open(dir.path());
     assert_damaged(&store, hash, &find(&store, hash).all());
-    store.repair(body(2)).unwrap();
+    store.repair(blob(2)).unwrap();
     assert!(all().run(store.database(), &AtomicBool::new(false)));
-    bring(&store, body(1));
+    commit_blobs(&store, blob(1));
     find(&store, hash).all().unwrap();
     assert_eq!(problems(&store), []);
 }
@@ -169,55 +172,56 @@ fn flip(dir: &Path, bytes: &[u8]) {
             return fs::write(path, content).unwrap();
         }
     }
-    panic!("not found in any file of bodies");
+    panic!("not found in any blob file");
 }
 
 #[test]
-fn repaired_by_what_is_written_while_it_comes_and_the_other_way_round() {
+fn spooled_and_in_memory_blobs_repair_each_other() {
     let dir = tempfile::tempdir().unwrap();
     let store = open(dir.path());
-    let brought = [bring(&store, staged(&store, 3)), bring(&store, body(7))];
+    let brought = [commit_blobs(&store, spooled(&store, 3)), commit_blobs(&store, blob(7))];
     let before = chunks(&store);
     let readers = brought.map(|hash| find(&store, hash));
-    readers.iter().for_each(|body| drop(body.read(0..1).unwrap()));
-    spoil(&store, brought[0], 2);
-    spoil(&store, brought[1], 1);
-    let missing = chunk_key(&Known::find(store.database(), &brought[0]).unwrap().stored().unwrap().place, 0);
+    readers.iter().for_each(|blob| drop(blob.read(0..1).unwrap()));
+    corrupt(&store, brought[0], 2);
+    corrupt(&store, brought[1], 1);
+    let missing =
+        chunk_key(&BlobState::find(store.database(), &brought[0]).unwrap().stored().unwrap().location, 0);
     store.database().db().delete_cf(store.database().handle(Family::Blob), missing).unwrap();
-    assert!(readers.iter().all(|body| body.all().is_err()));
+    assert!(readers.iter().all(|blob| blob.all().is_err()));
     assert_eq!(damaged(&store).len(), 2);
-    store.repair(body(3)).unwrap();
-    store.repair(staged(&store, 7)).unwrap();
-    // Also for those who found the place before.
-    readers.iter().for_each(|body| drop(body.all().unwrap()));
+    store.repair(blob(3)).unwrap();
+    store.repair(spooled(&store, 7)).unwrap();
+    // Handles that resolved the old location can read too.
+    readers.iter().for_each(|blob| drop(blob.all().unwrap()));
     assert_eq!((damaged(&store), problems(&store)), (vec![], vec![]));
     commit(&store, Batch::new(), Vec::new()).unwrap();
     assert_eq!(chunks(&store), before, "nothing is left of what was there");
     for (hash, seed) in brought.into_iter().zip([3, 7]) {
-        assert_eq!(hash, body(seed).hash());
+        assert_eq!(hash, blob(seed).hash());
         let mut batch = Batch::new();
-        batch.release_body(hash, b"log");
+        batch.release_blob(hash, b"log");
         store.apply_batch(batch).unwrap();
     }
-    store.collect(10).unwrap();
+    store.collect_garbage(10).unwrap();
     assert_eq!((chunks(&store), problems(&store)), (0, vec![]));
-    // What is gone is not brought back, and is not listed either.
-    store.repair(body(3)).unwrap();
+    // A collected blob is neither restored by a repair nor listed as corrupt.
+    store.repair(blob(3)).unwrap();
     assert_eq!((chunks(&store), damaged(&store)), (0, vec![]));
 }
 
 #[test]
-fn what_was_collected_is_not_listed() {
+fn a_collected_blob_is_not_listed_as_damaged() {
     let dir = tempfile::tempdir().unwrap();
     let store = open(dir.path());
-    let hash = bring(&store, body(1));
-    spoil(&store, hash, 0);
+    let hash = commit_blobs(&store, blob(1));
+    corrupt(&store, hash, 0);
     find(&store, hash).all().unwrap_err();
     let mut batch = Batch::new();
-    batch.release_body(hash, b"log");
+    batch.release_blob(hash, b"log");
     store.apply_batch(batch).unwrap();
     let reader = find(&store, hash);
-    store.collect(10).unwrap();
+    store.collect_garbage(10).unwrap();
     assert!(matches!(reader.all(), Err(Error::Missing { .. })));
     assert_eq!(damaged(&store), []);
 }
@@ -225,13 +229,13 @@ fn what_was_collected_is_not_listed() {
 fn scrub(store: &Store, max_bytes: u64) -> (Scrubbed, usize) {
     let (mut sum, mut steps, mut after) = (Scrubbed::default(), 0, None);
     while !sum.ended {
-        // Begun anew wherever no body is read in part: as after a start.
+        // Resume from the saved position after each blob, as after a restart.
         let mut scrub = store.scrub(after);
         loop {
             let step = scrub.step(max_bytes).unwrap();
             assert!(step.bytes < max_bytes + CHUNK_BYTES as u64);
             steps += 1;
-            sum.bodies += step.bodies;
+            sum.blobs += step.blobs;
             sum.bytes += step.bytes;
             sum.damaged += step.damaged;
             sum.missing += step.missing;
@@ -246,35 +250,35 @@ fn scrub(store: &Store, max_bytes: u64) -> (Scrubbed, usize) {
 }
 
 #[test]
-fn the_scrub_finds_what_nobody_reads() {
+fn the_scrub_finds_damage_in_unread_blobs() {
     let dir = tempfile::tempdir().unwrap();
     let store = open(dir.path());
-    let hashes: Vec<BodyHash> = (0..8).map(|seed| bring(&store, body(seed))).collect();
-    bring(&store, NewBody::of(Vec::new()));
-    let staged = bring(&store, staged(&store, 11));
-    let bytes = (0..8).chain([11]).map(|seed| body(seed).len()).sum();
+    let hashes: Vec<BlobHash> = (0..8).map(|seed| commit_blobs(&store, blob(seed))).collect();
+    commit_blobs(&store, NewBlob::of(Vec::new()));
+    let spooled = commit_blobs(&store, spooled(&store, 11));
+    let bytes = (0..8).chain([11]).map(|seed| blob(seed).len()).sum();
     let (found, steps) = scrub(&store, 1 << 40);
-    assert_eq!((found, steps), (Scrubbed { bodies: 10, bytes, damaged: 0, missing: 0, ended: true }, 1));
+    assert_eq!((found, steps), (Scrubbed { blobs: 10, bytes, damaged: 0, missing: 0, ended: true }, 1));
 
-    bring(&store, NewBody::absent(BodyHash([1; 32]), None));
+    commit_blobs(&store, NewBlob::absent(BlobHash([1; 32]), None));
     let mut tx = store.transaction();
-    tx.add_body_ref(BodyHash([2; 32]), 9, 1);
-    tx.add_body_ref(BodyHash([3; 32]), 9, 0);
+    tx.add_blob_ref(BlobHash([2; 32]), 9, 1);
+    tx.add_blob_ref(BlobHash([3; 32]), 9, 0);
     store.apply(tx).unwrap();
-    spoil(&store, hashes[3], 2);
-    spoil(&store, staged, 1);
-    spoil(&store, hashes[4], 0);
-    // Readers have seen these before, and they are in the cache; the scrub looks in any case.
+    corrupt(&store, hashes[3], 2);
+    corrupt(&store, spooled, 1);
+    corrupt(&store, hashes[4], 0);
+    // The scrub checks these blobs although they were verified before and are cached.
     let (found, steps) = scrub(&store, 1);
-    assert_eq!((found.bodies, found.damaged, found.missing), (7, 3, 2));
+    assert_eq!((found.blobs, found.damaged, found.missing), (7, 3, 2));
     assert!(steps > 12, "{steps}");
-    let mut expected = vec![hashes[3], staged, hashes[4]];
+    let mut expected = vec![hashes[3], spooled, hashes[4]];
     expected.sort_unstable();
     assert_eq!(damaged(&store), expected);
-    assert_eq!(store.missing(None, 9).unwrap(), [(BodyHash([1; 32]), None), (BodyHash([2; 32]), None)]);
-    [3, 11, 4].into_iter().for_each(|seed| store.repair(body(seed)).unwrap());
+    assert_eq!(store.missing(None, 9).unwrap(), [(BlobHash([1; 32]), None), (BlobHash([2; 32]), None)]);
+    [3, 11, 4].into_iter().for_each(|seed| store.repair(blob(seed)).unwrap());
     let (found, _) = scrub(&store, CHUNK_BYTES as u64);
-    assert_eq!((found.bodies, found.damaged, found.missing), (10, 0, 2));
-    // One that was read in part when the scrub was begun anew was read again.
+    assert_eq!((found.blobs, found.damaged, found.missing), (10, 0, 2));
+    // A partly read blob is read again when the scrub resumes.
     assert!(found.bytes >= bytes);
 }

@@ -1,4 +1,4 @@
-//! Rows through the store, views, transactions and the committer.
+//! Tests of rows through the store, views, transactions and the committer.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -84,7 +84,7 @@ fn commits_keep_their_order_and_are_joined() {
     for number in 1..=COMMITS {
         let mut batch = Batch::new();
         batch.put(Family::RaftLog, b"last", number.to_be_bytes());
-        batch.merge_add(Family::Traffic, b"sum", 1);
+        batch.merge_add(Family::SharedState, b"sum", 1);
         let (told, finish) = (Arc::clone(&told), finish.clone());
         store.commit(batch, vec![mark(number)], move |result| {
             result.unwrap();
@@ -96,7 +96,7 @@ fn commits_keep_their_order_and_are_joined() {
     }
     finished.recv().unwrap();
     assert_eq!(&*store.read(Family::RaftLog, b"last").unwrap().unwrap(), COMMITS.to_be_bytes());
-    let sum = store.read(Family::Traffic, b"sum").unwrap().unwrap();
+    let sum = store.read(Family::SharedState, b"sum").unwrap().unwrap();
     assert_eq!(count::decode(&sum), Some(500));
     assert_eq!(store.marks(), [mark(COMMITS)]);
     let number = store.read_commit();
@@ -104,7 +104,7 @@ fn commits_keep_their_order_and_are_joined() {
 }
 
 #[test]
-fn closing_waits_for_what_was_handed_over() {
+fn closing_waits_for_submitted_commits() {
     let dir = tempfile::tempdir().unwrap();
     let told = Arc::new(AtomicU64::new(0));
     let store = open(dir.path());
@@ -139,7 +139,8 @@ fn a_callback_may_hold_the_last_handle_or_panic() {
     drop(store);
     let_go.send(()).unwrap();
     told.recv().unwrap();
-    // RocksDB aborts a process that ends while another thread closes it. The lock goes after the database.
+    // RocksDB aborts if the process exits while another thread is closing it. The lock is released
+    // after it has closed.
     let lock = std::fs::File::open(dir.path().join("LOCK")).unwrap();
     let end = Instant::now() + Duration::from_secs(30);
     while lock.try_lock().is_err() {
@@ -178,9 +179,9 @@ fn a_term_that_goes_back_stops_the_store() {
     assert_eq!(open(dir.path()).marks(), [later]);
 }
 
-/// A process that ended while it made the database, before all families were there.
+/// Simulates a crash during the creation of the database, before all column families existed.
 #[test]
-fn a_folder_that_was_half_made_is_made_whole() {
+fn a_partly_created_database_is_completed() {
     let dir = tempfile::tempdir().unwrap();
     drop(open(dir.path()));
     for known in [vec!["default"], vec!["default", "blob", "row"]] {
@@ -214,24 +215,24 @@ fn newer_format_and_second_opener_are_refused() {
     assert!(matches!(Store::open(dir.path(), settings()), Err(Error::Damaged { .. })));
 }
 
-/// The store says so, and leaves it to others what they still bring.
+/// The store reports the full disk, but leaves it to callers to stop writing.
 #[test]
-fn a_nearly_full_disk_is_told_and_takes_what_comes() {
+fn a_nearly_full_disk_is_reported_but_accepts_commits() {
     let dir = tempfile::tempdir().unwrap();
     let store = Store::open(dir.path(), Settings { min_free_bytes: u64::MAX, ..settings() }).unwrap();
     assert_eq!(store.health(), Health::Full);
     let pieces = [bytes::Bytes::from_static(b"mail")];
     let mut batch = Batch::new();
-    batch.put_body(crate::BodyHash::of(&pieces), &pieces);
+    batch.put_blob(crate::BlobHash::of(&pieces), &pieces);
     batch.delete(Family::Row, b"x");
     commit(&store, batch, vec![mark(9)]).unwrap();
     assert_eq!(store.marks(), [mark(9)]);
     store.apply(store.transaction()).unwrap();
-    store.collect(1).unwrap();
+    store.collect_garbage(1).unwrap();
 }
 
 #[test]
-fn what_is_not_a_counter_is_told_at_apply() {
+fn adding_to_a_non_counter_fails_at_apply() {
     let dir = tempfile::tempdir().unwrap();
     let store = open(dir.path());
     let mut tx = store.transaction();
@@ -303,8 +304,7 @@ fn take(model: &mut Model, tx: &mut Transaction, step: &Step) {
     }
 }
 
-/// What reads say, in every way, must be what the model says. A counter that is zero because nothing was
-/// ever there may be missing from the store.
+/// Asserts that all kinds of reads agree with the model.
 fn same(read: &dyn Read, model: &Model) {
     let expected: Rows = model.clone().into_iter().collect();
     assert_eq!(all(read, Family::Row, vec![]..vec![], Direction::Forward), expected);
@@ -358,9 +358,9 @@ proptest! {
     }
 }
 
-/// Rows that were written again and again made every listing pass over all their versions.
+/// Without a flush, every scan would have to skip all old versions of frequently rewritten rows.
 #[test]
-fn versions_of_rows_written_over_leave_memory() {
+fn overwritten_rows_trigger_a_flush() {
     const LOOKS_MAX: u32 = 500;
     let dir = tempfile::tempdir().unwrap();
     let store = open(dir.path());
@@ -375,7 +375,7 @@ fn versions_of_rows_written_over_leave_memory() {
         }
         store.apply(transaction).unwrap();
     };
-    // What is new is left in memory, however much it is.
+    // Writes that are not marked as rewrites trigger no flush.
     (0..128).for_each(|_| write(false));
     commit(&store, Batch::new(), Vec::new()).unwrap();
     assert_eq!(in_memory(), 128 * 64);

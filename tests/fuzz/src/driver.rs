@@ -11,7 +11,7 @@ pub const HANDSHAKE: &[u8] = b"<TLS>";
 
 /// Answers the requests of a session.
 pub trait Backend<M: Machine> {
-    fn answer(&mut self, ask: M::Ask) -> M::Answer;
+    fn answer(&mut self, ask: M::Request) -> M::Response;
 }
 
 /// When the backend answers.
@@ -44,7 +44,7 @@ pub struct Driver<M: Machine, E> {
     pub output: Vec<u8>,
     pub closed: bool,
     input: BytesMut,
-    asked: Option<M::Ask>,
+    asked: Option<M::Request>,
     /// The session has not yet been told that its output was drained.
     sent: bool,
     handshake: bool,
@@ -72,7 +72,7 @@ impl<M: Machine, E: Backend<M>> Driver<M, E> {
     }
 
     /// Performs one step and its actions. Returns whether there were any actions.
-    fn step(&mut self, act: impl FnOnce(&mut M, Now, &mut BytesMut, &mut Actions<M::Ask>)) -> bool {
+    fn step(&mut self, act: impl FnOnce(&mut M, Now, &mut BytesMut, &mut Actions<M::Request>)) -> bool {
         assert!(!self.closed, "a step after the close");
         let mut out = Vec::new();
         let now = Now { monotonic: self.clock, unix_ms: 1_700_000_000_000 };
@@ -91,7 +91,7 @@ impl<M: Machine, E: Backend<M>> Driver<M, E> {
                     self.output.extend_from_slice(b"[TLS]\r\n");
                     self.handshake = true;
                 }
-                Action::Ask(ask) => assert!(self.asked.replace(ask).is_none(), "two questions"),
+                Action::Request(ask) => assert!(self.asked.replace(ask).is_none(), "two questions"),
                 Action::Arm(_) => {}
                 Action::Close => self.closed = true,
             }
@@ -102,7 +102,7 @@ impl<M: Machine, E: Backend<M>> Driver<M, E> {
     fn answer(&mut self) {
         if let Some(ask) = self.asked.take() {
             let answer = self.backend.answer(ask);
-            self.step(|machine, now, _, out| machine.answered(now, answer, out));
+            self.step(|machine, now, _, out| machine.responded(now, answer, out));
         }
     }
 

@@ -9,11 +9,11 @@ pub use estafette_imap::session::*;
 mod testing;
 
 /// An account with an INBOX that holds the given messages, and two more mailboxes.
-pub struct Mailboxes(testing::World);
+pub struct Mailboxes(testing::Backend);
 
 impl Mailboxes {
     pub fn new(messages: &[&[u8]]) -> Mailboxes {
-        let mut world = testing::World::new();
+        let mut world = testing::Backend::new();
         messages.iter().for_each(|message| _ = world.deliver("INBOX", message));
         world.deliver("Drafts", b"Subject: draft\r\n\r\n");
         world.folder("a/b");
@@ -22,7 +22,7 @@ impl Mailboxes {
 }
 
 impl crate::Backend<Session> for Mailboxes {
-    fn answer(&mut self, ask: Ask) -> Answer {
-        self.0.answer(ask)
+    fn answer(&mut self, ask: Request) -> Response {
+        self.0.respond(ask)
     }
 }

@@ -6,8 +6,8 @@ mod mesh;
 pub use mesh::{connect_all, write_identity};
 
 use estafette_directory::{
-    Administrator, Change, DirectoryMachine, NewAccount, NewDomain, Plan, PlanId, QuotaChoice, Reply, Role,
-    Standing,
+    Administrator, Change, DirectoryMachine, NewAccount, NewDomain, Plan, PlanId, PlanSource, QuotaChoice,
+    Reply, Role,
 };
 use estafette_mailstore::MailStore;
 use estafette_peers::{MeshNetwork, Peers};
@@ -32,7 +32,7 @@ pub struct Options {
     pub directory: DirectoryMachine,
     /// Faults between the services and the control group.
     pub control_faults: Option<Arc<Faults>>,
-    /// Its data folder, which may hold an identity; a new one by default.
+    /// Its data directory, which may hold an identity; a new one by default.
     pub folder: Option<TempDir>,
 }
 
@@ -44,7 +44,7 @@ pub struct TestNode {
     pub peers: Arc<Peers>,
     /// Its mesh, which runs if the folder held an identity.
     pub network: Arc<MeshNetwork>,
-    /// Its data folder.
+    /// Its data directory.
     pub folder: TempDir,
 }
 
@@ -59,7 +59,7 @@ impl TestNode {
         let control = raft.open(GroupId::CONTROL, Box::new(options.directory)).await.unwrap();
         control.ready().await.unwrap();
         let control = match &options.control_faults {
-            Some(faults) => past(control, faults),
+            Some(faults) => faulty_client(control, faults),
             None => GroupClient::new(control, Timeouts::default()),
         };
         let network = Arc::new(MeshNetwork::new(folder.path(), Endpoint::loopback(0), usize::MAX).unwrap());
@@ -109,19 +109,19 @@ impl TestNode {
 /// Work that a test runs inside a read barrier.
 pub type BarrierHook = Pin<Box<dyn Future<Output = Result<(), Error>> + Send>>;
 
-/// Nothing is in the way until a test says so.
+/// A fault injector that a test controls. It injects nothing by default.
 #[derive(Default)]
 pub struct Faults {
-    /// What happens to the next proposals.
+    /// The faults of the next proposals, in order.
     pub next: Mutex<VecDeque<Option<Fault>>>,
-    /// What happens to all others.
+    /// The fault of all later proposals.
     pub always: Mutex<Option<Fault>>,
-    /// What others know comes with the next question for it.
-    pub news: Mutex<Option<BarrierHook>>,
-    /// Others do not answer.
-    pub cut_off: Mutex<bool>,
-    /// How often they were asked.
-    pub asked: Mutex<usize>,
+    /// Runs during the next read barrier, as if another node had made a change.
+    pub on_barrier: Mutex<Option<BarrierHook>>,
+    /// Makes read barriers hang.
+    pub partitioned: Mutex<bool>,
+    /// The number of read barriers so far.
+    pub barriers: Mutex<usize>,
 }
 
 impl FaultInjector for Faults {
@@ -130,16 +130,16 @@ impl FaultInjector for Faults {
     }
 
     fn before_read_barrier(&self) -> BarrierHook {
-        *self.asked.lock() += 1;
-        match (*self.cut_off.lock(), self.news.lock().take()) {
+        *self.barriers.lock() += 1;
+        match (*self.partitioned.lock(), self.on_barrier.lock().take()) {
             (true, _) => Box::pin(std::future::pending()),
-            (false, Some(news)) => news,
+            (false, Some(on_barrier)) => on_barrier,
             (false, None) => Box::pin(async { Ok(()) }),
         }
     }
 }
 
-/// So short that tests can wait for its end.
+/// Timeouts that a test can wait for.
 fn short() -> Timeouts {
     Timeouts {
         leader: Duration::from_millis(600),
@@ -153,7 +153,7 @@ fn example_domain(shard: ShardId) -> NewDomain {
     NewDomain {
         name: Domain::parse("example.org").unwrap(),
         prefix: Some("example".to_owned()),
-        standing: Standing::Plan(PlanId(1)),
+        plan_source: PlanSource::Plan(PlanId(1)),
         description: String::new(),
         contact: None,
         default_quota_bytes: None,
@@ -168,17 +168,17 @@ fn example_domain(shard: ShardId) -> NewDomain {
     }
 }
 
-/// The way to a group past a faults.
-pub fn past(group: Group, faults: &Arc<Faults>) -> GroupClient {
+/// A client of `group` with short timeouts and these faults.
+pub fn faulty_client(group: Group, faults: &Arc<Faults>) -> GroupClient {
     GroupClient::new(group, short()).with_faults(Arc::clone(faults) as _)
 }
 
-/// The answer of a proposal that was carried out is lost.
+/// The proposal takes effect, and its response is lost.
 pub fn lost() -> Option<Fault> {
     Some(Fault::ResponseLost(Error::Interrupted { group: GroupId::shard(1) }))
 }
 
-/// There is no leader.
+/// The proposal is rejected because there is no leader.
 pub fn refused() -> Option<Fault> {
     Some(Fault::Rejected(Error::NotLeader { group: GroupId::shard(1), leader: None }))
 }

@@ -3,11 +3,11 @@
 use crate::TestNode;
 use estafette_mesh::{Authority, NodeKey, NodeName};
 use estafette_peers::{Network, NodeIdentity, Service};
-use estafette_raft::{Lane, NodeId};
+use estafette_raft::{Channel, NodeId};
 use std::path::Path;
 use std::time::Duration;
 
-/// Makes the data folder that of `node` in the cluster of `authority`.
+/// Makes the data directory that of `node` in the cluster of `authority`.
 pub fn write_identity(data: &Path, authority: &Authority, node: NodeId) {
     let key = NodeKey::create().unwrap();
     let public = key.public_key().unwrap();
@@ -26,7 +26,7 @@ pub async fn connect_all(nodes: &[&TestNode]) {
             nodes.iter().flat_map(|node| addresses.iter().map(move |other| (node, other)))
         {
             while !node.peers.reaches(*other) {
-                let _ = node.network.call(*other, Service::Shutdown, Lane::Urgent, Vec::new()).await;
+                let _ = node.network.call(*other, Service::Shutdown, Channel::Urgent, Vec::new()).await;
             }
         }
     };

@@ -1,14 +1,15 @@
-//! The wall clock of a node jumps forwards or back, and later to the right time again.
+//! Steps the wall clock of a node forwards or backwards, and later corrects it.
 //!
-//! Contract: nothing depends on it but what is told to people: leases and time-outs go by the monotonic clock, and the
-//! time in entries is made by the leader. UIDVALIDITY, UID and MODSEQ are as ever.
+//! Expected: only displayed times depend on the wall clock. Leases and timeouts use the monotonic
+//! clock, and the leader sets the timestamps of log entries. UIDVALIDITY, UID and MODSEQ are
+//! unaffected.
 
 use super::Scene;
 use crate::error::Stop;
 
-/// By how much, in seconds.
+/// Possible clock offsets, in seconds.
 const JUMPS: [i64; 4] = [20, 300, 3600, 26 * 3600];
-/// One round in so many starts the node anew with the wrong time.
+/// Inverse probability that the node is restarted while its clock is wrong.
 const RESTART_ONE_IN: u64 = 3;
 
 pub(super) async fn jump(mut scene: Scene) -> Result<(), Stop> {

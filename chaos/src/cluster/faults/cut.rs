@@ -1,12 +1,13 @@
-//! Cuts and losses between nodes. Clients reach every node all the time.
+//! Network partitions and packet loss between nodes. Clients can always reach every node.
 //!
-//! Contract: the side with the majority goes on; the other one takes no mail and shows nothing old, and says so quickly
-//! (4xx, NO) instead of letting clients wait. After healing all come together without help.
+//! Expected: the side with a quorum keeps serving. The other side accepts no mail, serves no stale
+//! data, and fails requests promptly (4xx, NO). After the partition heals, the nodes converge
+//! without intervention.
 
 use super::Scene;
 use crate::error::Stop;
 
-/// How often a flapping link changes, and how long it stays each time.
+/// The number of state changes of a flapping link, and the duration of each state.
 const CHANGES: std::ops::Range<u64> = 4..24;
 const CHANGE_MS: std::ops::Range<u64> = 50..900;
 const LOST_PERCENT: std::ops::Range<u64> = 3..35;
@@ -19,7 +20,7 @@ pub(super) async fn whole(mut scene: Scene) -> Result<(), Stop> {
     Ok(())
 }
 
-/// From the victim to all others, the other way round, or between two only.
+/// Drops packets in one direction, between the victim and either one or all other nodes.
 pub(super) async fn one_way(mut scene: Scene) -> Result<(), Stop> {
     let (victim, others) = (scene.victim, scene.others());
     let others = match scene.random.within(0..3) {

@@ -1,16 +1,17 @@
-//! Disks that are full, slow, or fail.
+//! Full, slow and failing disks.
 //!
-//! Contract: the trouble of one node does not stop the others. A node whose disk is full takes mail again by itself
-//! when there is room; one whose syncs failed acknowledges nothing more by itself, and is started anew.
+//! Expected: a disk fault on one node does not stop the others. A node with a full disk accepts
+//! mail again once space is free. A node whose fsync failed acknowledges no further writes on its
+//! own and must be restarted.
 
 use super::Scene;
 use crate::error::Stop;
 
-/// What is left when a disk becomes nearly full.
+/// Free space on a nearly full disk.
 const LEFT_BYTES: u64 = 90 * 1024 * 1024;
 const SYNC_MS: std::ops::Range<u64> = 20..1500;
-/// Words of a node that has to be started anew.
-const NO_MORE: [&str; 1] = ["no more writes"];
+/// Log messages that show that a node needs a restart.
+const NO_MORE: [&str; 1] = ["the store is read-only"];
 
 pub(super) async fn full(mut scene: Scene) -> Result<(), Stop> {
     let left = if scene.random.one_in(2) { 0 } else { LEFT_BYTES };
@@ -20,7 +21,7 @@ pub(super) async fn full(mut scene: Scene) -> Result<(), Stop> {
     let mut member = scene.member().await?;
     member.disk.relieve();
     if member.says(&NO_MORE) {
-        // The last byte went while the log itself was written.
+        // The disk filled up during a write to the log.
         member.end().await?;
         member.launch(&mut random)?;
     }

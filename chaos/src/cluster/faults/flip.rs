@@ -1,7 +1,8 @@
-//! Bits of a node's files are flipped while it does not run: one, or as many as the run says.
+//! Flips bits in the files of a stopped node. `--flips` sets their number.
 //!
-//! Contract: it serves no wrong byte: it either repairs what is damaged from the others, or refuses to start, or ends when
-//! it meets the damage, and says what is wrong; then its operator empties the folder and it joins anew.
+//! Expected: the node never serves corrupt data. It either repairs the corruption from other
+//! replicas, or reports it and refuses to start or exits. In the latter cases the operator wipes
+//! the data directory and rejoins the node.
 
 use super::{Scene, wipe};
 use crate::error::Stop;
@@ -12,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::atomic::Ordering;
 
-/// Bytes of files, and the bit of each that is flipped.
+/// The byte offsets and bit numbers to flip, by file.
 type Places = BTreeMap<PathBuf, BTreeSet<(u64, u8)>>;
 
 pub(super) async fn flip(mut scene: Scene, ending: &str) -> Result<(), Stop> {
@@ -22,7 +23,8 @@ pub(super) async fn flip(mut scene: Scene, ending: &str) -> Result<(), Stop> {
         member.kill();
         member.life += 1;
         if scene.cluster.flips > 1 {
-            // Many are for what lies in files: what the logs held is written to them by a start.
+            // Multiple flips target SST and blob files. A start flushes the write-ahead log to
+            // them.
             member.launch(&mut random)?;
             member.serving("after SIGKILL").await?;
             member.stop().await?;
@@ -54,19 +56,19 @@ pub(super) async fn flip(mut scene: Scene, ending: &str) -> Result<(), Stop> {
     Ok(())
 }
 
-/// As many places as the run says, each bit as likely as any other; fewer where there are fewer.
+/// Picks up to the configured number of distinct bits, uniformly over all files.
 fn draw(scene: &mut Scene, files: &[(PathBuf, u64)]) -> Places {
     let mut places = Places::new();
     for _ in 0..scene.cluster.flips {
         let Some((path, at)) = folder::place(files, &mut scene.random) else { break };
         let bit = u8::try_from(scene.random.within(0..8)).unwrap_or(0);
-        // Twice the same would be no flip.
+        // Flipping a bit twice would restore it.
         places.entry(path.to_owned()).or_default().insert((at, bit));
     }
     places
 }
 
-/// What was done, for a finding: the first place of each file, and how many more.
+/// Describes the flips for a finding: the first one in each file and the number of others.
 fn told(victim: usize, places: &Places) -> String {
     let of_file = |(path, bits): (&PathBuf, &BTreeSet<(u64, u8)>)| {
         let (at, bit) = bits.first().copied().unwrap_or_default();

@@ -1,12 +1,12 @@
-//! SIGKILL, and a start some time later; now and then killed again while it starts.
+//! Kills a node with SIGKILL and restarts it later. Some rounds kill it again during startup.
 //!
-//! Contract: what was acknowledged stays on the others; accounts whose leader it was have service again at the
-//! others within a few seconds; it comes back by itself and catches up.
+//! Expected: acknowledged mail survives on the other nodes, the shards that the node led fail over
+//! within a few seconds, and the restarted node catches up without intervention.
 
 use super::Scene;
 use crate::error::Stop;
 
-/// One round in so many kills the node once more while it starts.
+/// Inverse probability that the node is killed again during startup.
 const AGAIN_ONE_IN: u64 = 3;
 
 pub(super) async fn kill(mut scene: Scene) -> Result<(), Stop> {

@@ -1,7 +1,8 @@
-//! One more node joins by a token, takes its share, and leaves again.
+//! Joins an additional node with a token, waits until it holds replicas, and removes it again.
 //!
-//! Contract: mail flows meanwhile; the new node comes to vote in the group of a shard; leaving ends only when all that the
-//! node held is elsewhere. Commands that other faults prevent are repeated until they succeed.
+//! Expected: mail flows throughout, the new node becomes a voter in a shard's Raft group, and its
+//! removal completes only after all of its replicas have moved. Commands that fail because of other
+//! faults are retried.
 
 use super::{COMMAND_PAUSE, Cluster, Number, Scene, patiently};
 use crate::cluster::control;
@@ -18,7 +19,7 @@ pub(super) async fn joins_and_leaves(mut scene: Scene) -> Result<(), Stop> {
     patiently(async || control::join(&mut member, &token, &mut random).await).await?;
     member.launch(&mut random)?;
     member.serving("after it joined").await?;
-    // Who waits for the cluster looks at every member.
+    // Release the lock, because waiting for the cluster locks every member.
     drop(member);
     gets_share(&cluster, number).await?;
     scene.hold().await;
@@ -30,7 +31,7 @@ pub(super) async fn joins_and_leaves(mut scene: Scene) -> Result<(), Stop> {
     Ok(())
 }
 
-/// Waits until the node votes in the group of a shard, with all bodies; a finding if that takes longer than a move may.
+/// Waits until the node is a voter of a shard and has all blobs. A timeout is a finding.
 async fn gets_share(cluster: &Cluster, number: Number) -> Result<(), Stop> {
     let end = Instant::now() + control::MOVE_WAIT;
     loop {

@@ -1,4 +1,5 @@
-//! What is done to a cluster under load. Each fault is a file with its contract; it undoes what it did.
+//! The faults that are injected into a cluster under load. Each submodule states the expected
+//! behaviour, and each fault reverts its own changes.
 
 mod clock;
 mod cut;
@@ -26,61 +27,61 @@ use std::time::Duration;
 use tokio::sync::MutexGuard;
 use tokio::time::Instant;
 
-/// How long most faults hold, in milliseconds.
+/// The duration of most faults, in milliseconds.
 const HOLD_MS: std::ops::Range<u64> = 500..7000;
-/// For a command of the operator to succeed while other faults come and go.
+/// The time for which an operator command is retried during other faults.
 const COMMAND_WAIT: Duration = Duration::from_secs(120);
 const COMMAND_PAUSE: Duration = Duration::from_millis(500);
 
-/// What is done.
+/// A fault that can be injected into a cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, ValueEnum, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Fault {
-    /// SIGKILL, and a start some time later.
+    /// Kill a node with SIGKILL and restart it later.
     Kill,
-    /// SIGSTOP and SIGCONT.
+    /// Pause a node with SIGSTOP and resume it with SIGCONT.
     Stop,
-    /// A node is cut off from all others.
+    /// Partition a node from all others.
     Cut,
-    /// Packets go one way only.
+    /// Drop packets in one direction only.
     CutOneWay,
-    /// A node is cut off and joined again, over and over.
+    /// Partition and reconnect a node repeatedly.
     Flap,
-    /// Some packets are lost.
+    /// Drop a fraction of the packets.
     Loss,
-    /// Links are slow and narrow.
+    /// Add latency to links and limit their bandwidth.
     SlowLink,
-    /// A disk is filled.
+    /// Fill the disk of a node.
     DiskFull,
-    /// Syncs take long.
+    /// Delay every fsync.
     SlowDisk,
-    /// Syncs fail.
+    /// Make every fsync fail.
     SyncFails,
-    /// Bits in table files are flipped; one, unless the run says more.
+    /// Flip bits in SST files. `--flips` sets their number.
     FlipSst,
-    /// The same in blob files.
+    /// Flip bits in blob files.
     FlipBlob,
-    /// The same in write-ahead logs.
+    /// Flip bits in write-ahead logs.
     FlipWal,
-    /// The clock jumps, and back.
+    /// Step the wall clock of a node, and later correct it.
     Clock,
-    /// A node loses power.
+    /// Simulate power loss on one node.
     PowerLoss,
-    /// All nodes lose power at once.
+    /// Simulate power loss on all nodes at once.
     PowerLossAll,
-    /// One more node joins, and leaves.
+    /// Add a node and remove it again.
     Membership,
-    /// All nodes are restarted, one after another.
+    /// Perform a rolling restart.
     Rolling,
-    /// A node loses its folder and joins anew.
+    /// Wipe the data directory of a node and rejoin the node.
     Wipe,
-    /// A leader is killed while it sends a node all that there is.
+    /// Kill a leader while it sends a snapshot.
     Snapshot,
-    /// Accounts move to other shards.
+    /// Migrate accounts to other shards.
     Moves,
 }
 
-/// Which nodes' processes and disks a fault works on.
+/// The nodes whose process or disk a fault affects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Claim {
     Nothing,
@@ -89,7 +90,7 @@ pub(crate) enum Claim {
 }
 
 impl Fault {
-    /// What it works on; two faults of a round never on the same.
+    /// Returns the affected nodes. The claims of the faults in one round never overlap.
     pub(crate) fn claim(self) -> Claim {
         match self {
             Fault::Cut | Fault::CutOneWay | Fault::Flap | Fault::Loss | Fault::SlowLink => Claim::Nothing,
@@ -99,29 +100,29 @@ impl Fault {
         }
     }
 
-    /// True if it may take a copy of the data away for good, which a cluster survives only once at a time, or
-    /// changes who belongs to the cluster.
+    /// Whether the fault changes the membership or may destroy a replica. A cluster survives only
+    /// one such fault at a time.
     pub(crate) fn alone_of_its_kind(self) -> bool {
         self.flips() || matches!(self, Fault::Wipe | Fault::Snapshot | Fault::Membership | Fault::Rolling)
     }
 
-    /// True if bits of files are flipped, which the node mends by and by.
+    /// Whether the fault flips bits in files.
     pub(crate) fn flips(self) -> bool {
         matches!(self, Fault::FlipSst | Fault::FlipBlob | Fault::FlipWal)
     }
 
-    /// True if it makes sense only with several nodes.
+    /// Whether the fault needs more than one node.
     pub(crate) fn needs_others(self) -> bool {
         let network = self.claim() == Claim::Nothing;
         network || self.flips() || matches!(self, Fault::Wipe | Fault::Snapshot)
     }
 
-    /// True if all messages of the victim are to be read to the bit afterwards.
+    /// Whether all messages on the victim must be verified byte for byte afterwards.
     pub(crate) fn rereads(self) -> bool {
         self.flips() || matches!(self, Fault::PowerLossAll)
     }
 
-    /// Does it and undoes it.
+    /// Injects the fault and reverts it.
     pub(crate) async fn strike(self, scene: Scene) -> Result<(), Stop> {
         match self {
             Fault::Kill => kill::kill(scene).await,
@@ -149,7 +150,7 @@ impl Fault {
     }
 }
 
-/// Where a fault takes place.
+/// The context of one fault.
 pub(crate) struct Scene {
     pub(crate) cluster: Arc<Cluster>,
     pub(crate) victim: Number,
@@ -161,7 +162,7 @@ impl Scene {
         self.cluster.member(self.victim).await
     }
 
-    /// Another node than the victim; the victim when there is none.
+    /// Picks a node other than the victim, or the victim if it is the only node.
     fn other(&mut self) -> Number {
         let others: Vec<Number> = self.others();
         self.random.pick(&others).copied().unwrap_or(self.victim)
@@ -171,7 +172,7 @@ impl Scene {
         (1..=self.cluster.nodes).filter(|other| *other != self.victim).collect()
     }
 
-    /// Lets the fault take effect.
+    /// Keeps the fault in effect for a random time.
     async fn hold(&mut self) {
         let ms = self.random.within(HOLD_MS);
         tokio::time::sleep(Duration::from_millis(ms)).await;
@@ -183,7 +184,7 @@ impl Scene {
     }
 }
 
-/// Does something that other faults may prevent for a while, until it succeeds.
+/// Retries an operation that other faults may block, for up to [`COMMAND_WAIT`].
 async fn patiently<T>(mut what: impl AsyncFnMut() -> Result<T, Stop>) -> Result<T, Stop> {
     let end = Instant::now() + COMMAND_WAIT;
     loop {

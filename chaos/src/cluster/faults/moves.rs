@@ -1,12 +1,13 @@
-//! Accounts move to other shards while mail flows, and whatever else happens to the cluster.
+//! Migrates accounts between shards under load and during other faults.
 //!
-//! Contract: all that was answered is there, once, under its UIDs; each move ends, or is put off until it can.
+//! Expected: every acknowledged message exists exactly once and keeps its UID. Each migration
+//! completes, or is deferred until it can.
 
 use super::{Scene, patiently};
 use crate::cluster::control;
 use crate::error::Stop;
 
-/// Accounts that move at a time.
+/// The number of concurrent migrations.
 const ACCOUNTS: usize = 3;
 
 pub(super) async fn there_and_on(mut scene: Scene) -> Result<(), Stop> {

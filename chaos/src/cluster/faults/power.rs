@@ -1,7 +1,7 @@
-//! Power fails at one node, or at all of them at once: what was not on their disks is gone.
+//! Simulates power loss on one node or on all nodes at once. Unflushed writes are lost.
 //!
-//! Contract: as with SIGKILL; after a loss at all nodes everything acknowledged is on them, and they have service again
-//! without help.
+//! Expected: the behaviour after SIGKILL. Even if all nodes lose power, all acknowledged mail
+//! survives and service resumes without intervention.
 
 use super::Scene;
 use crate::error::Stop;

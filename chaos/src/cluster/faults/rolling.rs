@@ -1,6 +1,7 @@
-//! All nodes are stopped and started, one after another, as for an update.
+//! Performs a rolling restart, as for an upgrade.
 //!
-//! Contract: before each stop the status says that it is safe; each ends well; clients of the others notice little.
+//! Expected: the cluster status reports each node as safe to stop, each node shuts down cleanly,
+//! and clients of the other nodes are barely affected.
 
 use super::Scene;
 use crate::error::Stop;
@@ -8,7 +9,7 @@ use crate::finding::Finding;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// For the status to say that a node may be stopped, while other faults come and go.
+/// Timeout for the status to report a node as safe to stop.
 const SAFE_WAIT: Duration = Duration::from_secs(90);
 const LOOK_PAUSE: Duration = Duration::from_millis(300);
 

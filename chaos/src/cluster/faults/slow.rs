@@ -1,7 +1,7 @@
-//! Links that are slow and narrow.
+//! Adds latency to links and limits their bandwidth.
 //!
-//! Contract: a node behind such a link does not hold the others up; votes and heartbeats are not kept behind long
-//! transfers.
+//! Expected: a node behind a slow link does not delay the others. Votes and heartbeats do not queue
+//! behind bulk transfers.
 
 use super::Scene;
 use crate::error::Stop;

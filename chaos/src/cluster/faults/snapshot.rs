@@ -1,11 +1,13 @@
-//! A leader is killed while it sends a node all that there is: the node came back with an empty folder.
+//! Kills a leader while it sends a snapshot to a node that rejoined with an empty data directory.
 //!
-//! Contract: another leader takes over and sends the rest; the node is never taken for one that has all. What the node was
-//! before may vote until it has left, so there may be no majority until the killed leader is back.
+//! Expected: a new leader completes the transfer, and the node is not considered up to date before
+//! then. The node's old identity may remain a voter until it is removed, so the quorum may be lost
+//! until the killed leader returns.
 //!
-//! That a snapshot is being sent is read in the log of who sends it. It is counted (`snapshots_interrupted`) if it is larger
-//! than what the narrow link can have carried by then, and what was under way is lost. Where logs of entries are long there
-//! may be none to interrupt.
+//! The harness detects the transfer in the sender's log. A snapshot counts towards
+//! `snapshots_interrupted` if it is larger than the throttled link can have carried so far; data in
+//! flight is dropped. If the Raft logs have not been compacted, there may be no snapshot to
+//! interrupt.
 
 use super::{Number, Scene, wipe};
 use crate::error::Stop;
@@ -16,13 +18,13 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
-/// For the new node to be known, and then for a snapshot to be sent to it.
+/// Timeouts for the new node to appear in the status, and for a snapshot transfer to start.
 const KNOWN_WAIT: Duration = Duration::from_secs(20);
 const SNAPSHOT_WAIT: Duration = Duration::from_secs(10);
-/// Between two looks at the logs, and at the status.
+/// Polling intervals for the logs and for the status.
 const LOOK_PAUSE: Duration = Duration::from_millis(10);
 const STATUS_PAUSE: Duration = Duration::from_millis(500);
-/// What a connection to the node carries meanwhile, so that what is sent takes longer than a look.
+/// The rate limit of connections to the node, which makes a transfer outlast the polling interval.
 const NARROW_BYTES_PER_SECOND: u64 = 100_000;
 
 pub(super) async fn leader_killed(mut scene: Scene) -> Result<(), Stop> {
@@ -57,14 +59,14 @@ pub(super) async fn leader_killed(mut scene: Scene) -> Result<(), Stop> {
     wipe::has_left(&scene, old).await
 }
 
-/// Makes links to the victim narrow, or as wide as before by 0.
+/// Limits the bandwidth of the links to the victim. 0 removes the limit.
 fn narrow(scene: &Scene, bytes_per_second: u64) {
     for other in scene.others() {
         scene.cluster.links.narrow(other, scene.victim, bytes_per_second);
     }
 }
 
-/// The identifier that the victim has now.
+/// Waits for the victim's new node ID.
 async fn new_id(scene: &Scene, old: u64) -> Option<u64> {
     let end = Instant::now() + KNOWN_WAIT;
     while Instant::now() < end {
@@ -77,18 +79,18 @@ async fn new_id(scene: &Scene, old: u64) -> Option<u64> {
     None
 }
 
-/// Who leads the group of a shard of which the victim lacks entries.
+/// Returns the leader of a shard in which the victim is catching up.
 async fn leader_of_learner(scene: &Scene, old: u64) -> Option<Number> {
     let status = scene.cluster.status_but(scene.victim).await?;
     let new = status.id(scene.victim).filter(|id| *id != old)?;
     status.leader_of_learner(new).filter(|leader| *leader != scene.victim)
 }
 
-/// How far the logs of the other nodes were read.
+/// The read offsets in the log files of the other nodes.
 struct Logs(BTreeMap<Number, u64>);
 
 impl Logs {
-    /// From now on.
+    /// Starts reading at the current end of each log.
     async fn of(scene: &Scene) -> Result<Logs, Stop> {
         let mut logs = BTreeMap::new();
         for other in scene.others() {
@@ -99,7 +101,8 @@ impl Logs {
         Ok(Logs(logs))
     }
 
-    /// Waits until one of them says that it sends a snapshot of a shard to this node: who, and the file.
+    /// Waits until a node logs that it sends a shard snapshot to node `to`. Returns the sender and
+    /// the snapshot file.
     async fn snapshot_to(&mut self, scene: &Scene, to: u64) -> Result<Option<(Number, PathBuf)>, Stop> {
         let end = Instant::now() + SNAPSHOT_WAIT;
         while Instant::now() < end {
@@ -115,9 +118,9 @@ impl Logs {
     }
 }
 
-/// The file of the snapshot of a shard that a line of a log says is sent to this node.
+/// Extracts the snapshot file from a log line about a transfer to node `to`.
 fn sent(line: &str, to: u64) -> Option<PathBuf> {
-    let (_, fields) = line.split_once("sending a snapshot group=shard-")?;
+    let (_, fields) = line.split_once("sending snapshot group=shard-")?;
     let (_, rest) = fields.split_once(" to=")?;
     let (node, path) = rest.split_once(" path=")?;
     (node.parse() == Ok(to)).then(|| PathBuf::from(path.trim_end()))
@@ -129,7 +132,7 @@ mod tests {
 
     #[test]
     fn who_sends_what_to_whom_is_read() {
-        let line = "2026-11-30T09:01:48Z  INFO sending a snapshot group=shard-3 to=11 path=/n3/shard-3-21719.snapshot\n";
+        let line = "2026-11-30T09:01:48Z  INFO sending snapshot group=shard-3 to=11 path=/n3/shard-3-21719.snapshot\n";
         assert_eq!(sent(line, 11), Some(PathBuf::from("/n3/shard-3-21719.snapshot")));
         assert_eq!(sent(line, 1), None);
         assert_eq!(sent(&line.replace("shard-3 ", "control "), 11), None);

@@ -1,7 +1,7 @@
-//! SIGSTOP and SIGCONT.
+//! Pauses a node with SIGSTOP and resumes it with SIGCONT.
 //!
-//! Contract: others take over what the node led; when it goes on it does not know that time has passed, and must
-//! acknowledge nothing and show nothing older than what was told meanwhile.
+//! Expected: other nodes take over the groups that it led. The resumed node is unaware of the
+//! pause, but must neither acknowledge writes as a stale leader nor serve stale reads.
 
 use super::Scene;
 use crate::error::Stop;

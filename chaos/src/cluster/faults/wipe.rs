@@ -1,7 +1,7 @@
-//! A node loses its whole folder, and joins anew with an empty one.
+//! Wipes the data directory of a node and rejoins the node to the cluster.
 //!
-//! Contract: the old identity is not believed any more; the new node gets all rows and bodies from the others, while mail
-//! flows.
+//! Expected: the old identity is no longer trusted, and the new node receives all rows and blobs
+//! from the others while mail flows.
 
 use super::{COMMAND_PAUSE, Number, Scene, patiently};
 use crate::cluster::control;
@@ -9,7 +9,7 @@ use crate::error::Stop;
 use crate::finding::Finding;
 use tokio::time::{Instant, sleep};
 
-/// When an emptied node did not serve.
+/// Context for the finding that a wiped node did not start.
 pub(super) const EMPTIED: &str = "after it came back with an empty folder";
 
 pub(super) async fn comes_back(mut scene: Scene) -> Result<(), Stop> {
@@ -18,7 +18,7 @@ pub(super) async fn comes_back(mut scene: Scene) -> Result<(), Stop> {
     empty_and_join(&mut scene).await
 }
 
-/// Empties the victim's folder and lets it join; it serves afterwards, and what it was before has left.
+/// Wipes and rejoins the victim, and waits until it serves and its old identity is removed.
 pub(crate) async fn empty_and_join(scene: &mut Scene) -> Result<(), Stop> {
     let via = scene.other();
     let old = join_empty(scene, via).await?;
@@ -27,7 +27,8 @@ pub(crate) async fn empty_and_join(scene: &mut Scene) -> Result<(), Stop> {
     has_left(scene, old).await
 }
 
-/// Empties the victim's folder, lets it join by another node, and starts it; what it was before, which has not left yet.
+/// Wipes the victim, joins it through `via` and starts it. Returns its old node ID, which is still
+/// a member.
 pub(super) async fn join_empty(scene: &mut Scene, via: Number) -> Result<u64, Stop> {
     let (cluster, victim) = (scene.cluster.clone(), scene.victim);
     let mut random = scene.random.fork();
@@ -46,13 +47,13 @@ pub(super) async fn join_empty(scene: &mut Scene, via: Number) -> Result<u64, St
     Ok(old)
 }
 
-/// What the victim was before begins to leave.
+/// Starts the removal of the victim's old identity.
 pub(super) async fn leave_soon(scene: &Scene, via: Number, old: u64) -> Result<(), Stop> {
     let (program, data) = (scene.cluster.program(), scene.cluster.data(via));
     patiently(async || control::leave_soon(program, &data, old).await).await
 }
 
-/// Waits until it has left.
+/// Waits until the old identity has been removed.
 pub(super) async fn has_left(scene: &Scene, old: u64) -> Result<(), Stop> {
     let end = Instant::now() + control::MOVE_WAIT;
     loop {

@@ -3,14 +3,14 @@
 use estafette_imap::codec::command::{Mailbox, StoreAction};
 use estafette_imap::codec::date::DateTime;
 use estafette_imap::codec::flag::{Keyword, SpecialUse};
-use estafette_imap::session::ask::{BodyKey, Changed, Counts, Failure, MailboxInfo, Message, Selected};
+use estafette_imap::session::request::{BlobKey, Changed, Counts, Failure, MailboxInfo, Message, Selected};
 use estafette_imap::session::{Flags, SystemFlags};
 use estafette_mailbox::read::Message as Row;
 use estafette_mailbox::{FlagChange, KEYWORDS_MAX, KeywordTable, MailboxName, Refusal};
 use estafette_mailstore::{FetchedMessage, Folder, Selection};
 use estafette_types::MailboxId;
 
-/// The system flags of the engine and of the session.
+/// Pairs each system flag of the mail store with that of the session.
 const FLAGS: [(estafette_mailbox::SystemFlags, SystemFlags); 5] = [
     (estafette_mailbox::SystemFlags::ANSWERED, SystemFlags::ANSWERED),
     (estafette_mailbox::SystemFlags::FLAGGED, SystemFlags::FLAGGED),
@@ -19,7 +19,7 @@ const FLAGS: [(estafette_mailbox::SystemFlags, SystemFlags); 5] = [
     (estafette_mailbox::SystemFlags::DRAFT, SystemFlags::DRAFT),
 ];
 
-/// The uses that a mailbox can have in the engine.
+/// The special-use attributes that the mail store supports.
 const USES: [(estafette_mailbox::SpecialUse, SpecialUse); 5] = [
     (estafette_mailbox::SpecialUse::Drafts, SpecialUse::Drafts),
     (estafette_mailbox::SpecialUse::Sent, SpecialUse::Sent),
@@ -28,7 +28,7 @@ const USES: [(estafette_mailbox::SpecialUse, SpecialUse); 5] = [
     (estafette_mailbox::SpecialUse::Archive, SpecialUse::Archive),
 ];
 
-/// Stands for a name that only has children. No mailbox has this id.
+/// The ID of a `\Noselect` placeholder. No mailbox has it.
 const PLACEHOLDER: MailboxId = MailboxId(0);
 
 fn keyword(keyword: &estafette_mailbox::Keyword) -> Option<Keyword> {
@@ -59,7 +59,7 @@ pub(super) fn message(table: &KeywordTable, fetched: FetchedMessage) -> Message 
         email_id: message.row.email,
         save_date: Some(seconds(message.row.save_date_ms)),
         structure,
-        body_key: BodyKey(message.row.body.0),
+        blob_key: BlobKey(message.row.blob.0),
         body,
     }
 }
@@ -102,7 +102,7 @@ pub(super) fn selected(name: Mailbox, selection: Selection) -> Selected {
         // Reported only where the counters tell it; the response is optional (RFC 3501 §7.1).
         first_unseen: uids.first().filter(|_| row.unseen == row.exists),
         uids,
-        keywords_grow: keywords.all().len() < KEYWORDS_MAX,
+        allows_new_keywords: keywords.all().len() < KEYWORDS_MAX,
         keywords: keywords.all().iter().filter_map(keyword).collect(),
         read_only: false,
         special_use: used_for.and_then(special_use).into_iter().collect(),
@@ -113,9 +113,11 @@ pub(super) fn selected(name: Mailbox, selection: Selection) -> Selected {
 pub(super) fn refusal(refusal: Refusal) -> Failure {
     match refusal {
         Refusal::OverQuota => Failure::OverQuota,
-        Refusal::NoAccount | Refusal::Moved | Refusal::NotMoving | Refusal::BadRow | Refusal::Answered => {
-            Failure::Unavailable
-        }
+        Refusal::NoAccount
+        | Refusal::Moved
+        | Refusal::NotMigrating
+        | Refusal::BadRow
+        | Refusal::AutoReplyLimit => Failure::Unavailable,
         Refusal::NoMailbox => Failure::NonExistent,
         Refusal::Exists => Failure::AlreadyExists,
         Refusal::HasChildren => Failure::HasChildren,
@@ -138,21 +140,21 @@ pub(super) fn new_name(name: &Mailbox) -> Result<MailboxName, Refusal> {
 }
 
 fn system(flags: estafette_mailbox::SystemFlags) -> SystemFlags {
-    let set = FLAGS.iter().filter(|(engine, _)| flags.has(*engine));
+    let set = FLAGS.iter().filter(|(store, _)| flags.has(*store));
     set.fold(SystemFlags::NONE, |all, (_, session)| all.with(*session))
 }
 
-/// Flags for the engine, and whether it has room for all of these keywords: its own are shorter.
+/// Converts flags for the store. The second value is false if a keyword was dropped because it
+/// exceeds the store's length limit.
 pub(super) fn flags(flags: &Flags) -> (estafette_mailbox::Flags, bool) {
     let set = FLAGS.iter().filter(|(_, session)| flags.system.has(*session));
-    let system = set.fold(estafette_mailbox::SystemFlags::NONE, |all, (engine, _)| all.with(*engine));
+    let system = set.fold(estafette_mailbox::SystemFlags::NONE, |all, (store, _)| all.with(*store));
     let parse = |keyword: &Keyword| estafette_mailbox::Keyword::parse(keyword.as_str()).ok();
     let keywords: Vec<_> = flags.keywords.iter().filter_map(parse).collect();
     let whole = keywords.len() == flags.keywords.len();
     (estafette_mailbox::Flags { system, keywords }, whole)
 }
 
-/// How STORE changes flags.
 pub(super) fn flag_change(how: StoreAction) -> FlagChange {
     match how {
         StoreAction::Add => FlagChange::Add,
@@ -161,27 +163,26 @@ pub(super) fn flag_change(how: StoreAction) -> FlagChange {
     }
 }
 
-/// The use as the session calls it.
 pub(super) fn special_use(of: estafette_mailbox::SpecialUse) -> Option<SpecialUse> {
-    USES.iter().find(|(engine, _)| *engine == of).map(|(_, session)| *session)
+    USES.iter().find(|(store, _)| *store == of).map(|(_, session)| *session)
 }
 
-/// The one use that a client wants for a new mailbox, if any.
-pub(super) fn wanted_use(wanted: &[SpecialUse]) -> Result<Option<estafette_mailbox::SpecialUse>, Refusal> {
+/// Converts the USE list of CREATE. At most one supported attribute is accepted (RFC 6154 §3).
+pub(super) fn requested_use(wanted: &[SpecialUse]) -> Result<Option<estafette_mailbox::SpecialUse>, Refusal> {
     let known = |wanted: &SpecialUse| USES.iter().find(|(_, session)| session == wanted);
     match wanted {
         [] => Ok(None),
-        [one] => known(one).map(|(engine, _)| Some(*engine)).ok_or(Refusal::UseTaken),
+        [one] => known(one).map(|(store, _)| Some(*store)).ok_or(Refusal::UseTaken),
         _ => Err(Refusal::UseTaken),
     }
 }
 
-/// A name as the session calls it; `None` for one that is too long to be told.
+/// Converts a name for the session; `None` if it is too long for IMAP.
 pub(super) fn name(name: &MailboxName) -> Option<Mailbox> {
     Mailbox::new(name.as_str())
 }
 
-/// A date from ms since 1970, told in UTC.
+/// Converts ms since 1970 to a date in UTC.
 pub(super) fn date(unix_ms: i64) -> DateTime {
     DateTime::utc(unix_ms.div_euclid(1000))
 }
@@ -201,22 +202,22 @@ mod tests {
     use super::*;
 
     #[test]
-    fn flags_go_both_ways() {
+    fn flags_round_trip() {
         for bits in 0..32 {
             let session = Flags::system(SystemFlags::from_bits(bits));
-            let (engine, whole) = flags(&session);
+            let (store, whole) = flags(&session);
             assert!(whole);
-            assert_eq!(system(engine.system), session.system);
+            assert_eq!(system(store.system), session.system);
         }
         let mut long = Flags::default();
         long.add_keyword(Keyword::new("$Forwarded").unwrap());
         long.add_keyword(Keyword::new(&"k".repeat(101)).unwrap());
-        let (engine, whole) = flags(&long);
-        assert_eq!((engine.keywords.len(), whole), (1, false));
+        let (store, whole) = flags(&long);
+        assert_eq!((store.keywords.len(), whole), (1, false));
     }
 
     #[test]
-    fn every_keyword_of_the_engine_can_be_told() {
+    fn every_stored_keyword_is_valid_in_imap() {
         for byte in 0..=255u8 {
             let text = format!("a{}", char::from(byte));
             if estafette_mailbox::Keyword::parse(&text).is_ok() {
@@ -233,11 +234,11 @@ mod tests {
     }
 
     #[test]
-    fn uses_that_there_are_none_of_are_refused() {
-        assert_eq!(wanted_use(&[]), Ok(None));
-        assert_eq!(wanted_use(&[SpecialUse::Junk]), Ok(Some(estafette_mailbox::SpecialUse::Junk)));
-        assert_eq!(wanted_use(&[SpecialUse::Flagged]), Err(Refusal::UseTaken));
-        assert_eq!(wanted_use(&[SpecialUse::Junk, SpecialUse::Sent]), Err(Refusal::UseTaken));
+    fn unsupported_special_uses_are_rejected() {
+        assert_eq!(requested_use(&[]), Ok(None));
+        assert_eq!(requested_use(&[SpecialUse::Junk]), Ok(Some(estafette_mailbox::SpecialUse::Junk)));
+        assert_eq!(requested_use(&[SpecialUse::Flagged]), Err(Refusal::UseTaken));
+        assert_eq!(requested_use(&[SpecialUse::Junk, SpecialUse::Sent]), Err(Refusal::UseTaken));
         for one in estafette_mailbox::SpecialUse::ALL {
             assert_eq!(special_use(one).map(SpecialUse::as_str), Some(one.attribute()));
         }

@@ -1,11 +1,12 @@
-//! LOGIN and AUTHENTICATE.
+//! LOGIN and AUTHENTICATE: verifies the credentials, and then opens the account locally or proxies
+//! the session.
 
 use super::ImapService;
 use crate::proxy;
 use estafette_auth::Outcome;
 use estafette_directory::Account;
-use estafette_imap::session::Answer;
-use estafette_imap::session::ask::{Failure, Refusal};
+use estafette_imap::session::Response;
+use estafette_imap::session::request::{Failure, Refusal};
 use estafette_mailbox::AccountRef;
 use estafette_mailstore::{AccountSession, Error, Location};
 use std::sync::Arc;
@@ -16,41 +17,41 @@ impl ImapService {
         authorization: &str,
         user: &str,
         password: &[u8],
-    ) -> Result<Answer, Error> {
+    ) -> Result<Response, Error> {
         if !authorization.is_empty() && authorization != user {
-            return Ok(Answer::Refused(Refusal::Authorization));
+            return Ok(Response::Refused(Refusal::Authorization));
         }
-        // What is no text is no password, and takes as long to find wrong.
+        // Invalid UTF-8 is verified like any wrong password, so that it takes equally long.
         let password = String::from_utf8_lossy(password);
         let refusal = match self.access.auth.login(self.name, user, &password, self.peer.remote.ip()).await {
-            Outcome::Accepted(account) => return self.welcome(&account).await,
-            Outcome::Wrong => Refusal::Credentials,
+            Outcome::Accepted(account) => return self.open_session(&account).await,
+            Outcome::InvalidCredentials => Refusal::Credentials,
             Outcome::Disabled => Refusal::Disabled,
-            Outcome::TooMany => Refusal::TooMany,
-            Outcome::Unavailable => return Ok(Answer::Failed(Failure::Unavailable)),
+            Outcome::RateLimited => Refusal::TooMany,
+            Outcome::Unavailable => return Ok(Response::Failed(Failure::Unavailable)),
         };
-        Ok(Answer::Refused(refusal))
+        Ok(Response::Refused(refusal))
     }
 
-    async fn welcome(&mut self, account: &Account) -> Result<Answer, Error> {
-        let Some(shard) = account.shard else { return Ok(Answer::Refused(Refusal::Disabled)) };
+    async fn open_session(&mut self, account: &Account) -> Result<Response, Error> {
+        let Some(shard) = account.shard else { return Ok(Response::Refused(Refusal::Disabled)) };
         let at = AccountRef { shard, account: account.id };
         let mail = &self.access.mail;
         Ok(match mail.open_account(at).await? {
             Location::Local(at) => {
                 self.session = Some(AccountSession::new(Arc::clone(mail), at));
-                Answer::LoggedIn { append_limit: self.access.imap.append_max_bytes }
+                Response::LoggedIn { append_limit: self.access.imap.max_append_size.bytes() }
             }
             Location::Remote(at) => {
                 match proxy::connect(mail, proxy::Protocol::Imap, self.name, self.peer, at).await {
-                    Some(proxy::Backend { append_max_bytes, elsewhere }) => {
-                        self.elsewhere = Some(elsewhere);
-                        Answer::LoggedIn { append_limit: append_max_bytes }
+                    Some(proxy::Backend { append_max_bytes, proxy_target }) => {
+                        self.proxy_target = Some(proxy_target);
+                        Response::LoggedIn { append_limit: append_max_bytes }
                     }
-                    None => Answer::Failed(Failure::Unavailable),
+                    None => Response::Failed(Failure::Unavailable),
                 }
             }
-            Location::Deleted => Answer::Refused(Refusal::Disabled),
+            Location::Deleted => Response::Refused(Refusal::Disabled),
         })
     }
 }

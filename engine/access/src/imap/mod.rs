@@ -12,18 +12,18 @@ mod tests;
 
 use crate::Access;
 use bytes::Bytes;
-use estafette_imap::session::ask::Failure;
-use estafette_imap::session::{Answer, Ask, Config, Session};
+use estafette_imap::session::request::Failure;
+use estafette_imap::session::{Config, Request, Response, Session};
 use estafette_mailbox::AccountRef;
 use estafette_mailstore::{AccountSession, Error};
-use estafette_reactor::{Elsewhere, Peer, Protocol, Refusal, Service};
+use estafette_reactor::{Peer, Protocol, ProxyTarget, Refusal, Service};
 use estafette_types::ModSeq;
 use std::sync::Arc;
 
-/// How often a question is put again that could not be answered for a passing reason: a body that had to be brought, a move.
+/// The maximum number of retries of a read after a migration or after fetching a missing blob.
 const TRIES_MAX: usize = 8;
 
-/// The sessions of one listener.
+/// Creates the IMAP sessions of one listener.
 pub(crate) struct ImapProtocol {
     pub(crate) name: &'static str,
     pub(crate) access: Arc<Access>,
@@ -44,41 +44,41 @@ impl Protocol for ImapProtocol {
 
     fn refusal(&self, why: Refusal) -> Bytes {
         Bytes::from_static(match why {
-            Refusal::Full => b"* BYE [UNAVAILABLE] too many connections, please try again later\r\n",
-            Refusal::Address => b"* BYE [LIMIT] too many connections from your address\r\n",
+            Refusal::Full => b"* BYE [UNAVAILABLE] Too many connections, try again later\r\n",
+            Refusal::Address => b"* BYE [LIMIT] Too many connections from your IP address\r\n",
         })
     }
 }
 
 impl ImapProtocol {
-    /// A session that has logged in at another node.
-    pub(crate) fn admitted(&self, peer: Peer, at: AccountRef) -> (Session, ImapService) {
-        let append_limit = self.access.imap.append_max_bytes;
-        let session = Session::admitted(Arc::clone(&self.config), append_limit);
+    /// Creates a proxied session, which was authenticated by another node.
+    pub(crate) fn proxied(&self, peer: Peer, at: AccountRef) -> (Session, ImapService) {
+        let append_limit = self.access.imap.max_append_size.bytes();
+        let session = Session::proxied(Arc::clone(&self.config), append_limit);
         (session, self.service(peer, Some(AccountSession::new(Arc::clone(&self.access.mail), at))))
     }
 
     fn service(&self, peer: Peer, session: Option<AccountSession>) -> ImapService {
         let access = Arc::clone(&self.access);
-        ImapService { name: self.name, access, peer, session, elsewhere: None }
+        ImapService { name: self.name, access, peer, session, proxy_target: None }
     }
 }
 
-/// Answers one session.
+/// The backend of one IMAP session.
 pub(crate) struct ImapService {
     name: &'static str,
     access: Arc<Access>,
     peer: Peer,
     /// Present after the login.
     session: Option<AccountSession>,
-    /// Where the session goes on, if its login has found that.
-    elsewhere: Option<Box<Elsewhere>>,
+    /// The connection to the backend node, if the login decided to proxy the session.
+    proxy_target: Option<Box<ProxyTarget>>,
 }
 
 impl Service<Session> for ImapService {
-    const QUESTIONS: &'static [&'static str] = &[
+    const REQUEST_KINDS: &'static [&'static str] = &[
         "authenticate",
-        "mailboxes",
+        "list",
         "create",
         "delete",
         "rename",
@@ -97,46 +97,46 @@ impl Service<Session> for ImapService {
         "part",
     ];
 
-    fn question(ask: &Ask) -> usize {
-        match ask {
-            Ask::Authenticate { .. } => 0,
-            Ask::Mailboxes { .. } => 1,
-            Ask::Create { .. } => 2,
-            Ask::Delete { .. } => 3,
-            Ask::Rename { .. } => 4,
-            Ask::Subscribe { .. } => 5,
-            Ask::Status { .. } => 6,
-            Ask::Select { .. } => 7,
-            Ask::Append { .. } => 8,
-            Ask::Fetch { .. } => 9,
-            Ask::Read { .. } => 10,
-            Ask::Store { .. } => 11,
-            Ask::Copy { .. } => 12,
-            Ask::Expunge { .. } => 13,
-            Ask::Search { .. } => 14,
-            Ask::Changes { .. } => 15,
-            Ask::Quota { .. } => 16,
-            Ask::Part { .. } => 17,
+    fn request_kind(request: &Request) -> usize {
+        match request {
+            Request::Authenticate { .. } => 0,
+            Request::Mailboxes { .. } => 1,
+            Request::Create { .. } => 2,
+            Request::Delete { .. } => 3,
+            Request::Rename { .. } => 4,
+            Request::Subscribe { .. } => 5,
+            Request::Status { .. } => 6,
+            Request::Select { .. } => 7,
+            Request::Append { .. } => 8,
+            Request::Fetch { .. } => 9,
+            Request::Read { .. } => 10,
+            Request::Store { .. } => 11,
+            Request::Copy { .. } => 12,
+            Request::Expunge { .. } => 13,
+            Request::Search { .. } => 14,
+            Request::Changes { .. } => 15,
+            Request::Quota { .. } => 16,
+            Request::Spool { .. } => 17,
         }
     }
 
-    async fn answer(&mut self, ask: Ask) -> Answer {
-        let outcome = match (ask, &mut self.session) {
-            (Ask::Authenticate { authorization, user, password, .. }, _) => {
+    async fn handle(&mut self, request: Request) -> Response {
+        let outcome = match (request, &mut self.session) {
+            (Request::Authenticate { authorization, user, password, .. }, _) => {
                 Box::pin(self.login(&authorization, &user, &password.0)).await
             }
-            (ask, Some(session)) => Box::pin(execute_with_retries(session, ask)).await,
+            (request, Some(session)) => Box::pin(execute_with_retries(session, request)).await,
             (_, None) => Err(Error::Unexpected),
         };
-        let answer = outcome.unwrap_or_else(|error| Answer::Failed(self.failure(error)));
-        if let (Some(session), Some(modseq)) = (&mut self.session, reported_modseq(&answer)) {
+        let response = outcome.unwrap_or_else(|error| Response::Failed(self.failure(error)));
+        if let (Some(session), Some(modseq)) = (&mut self.session, reported_modseq(&response)) {
             session.acknowledge(modseq);
         }
-        answer
+        response
     }
 
-    fn handed_over(&mut self) -> Option<Box<Elsewhere>> {
-        self.elsewhere.take()
+    fn take_proxy_target(&mut self) -> Option<Box<ProxyTarget>> {
+        self.proxy_target.take()
     }
 
     async fn changed(&mut self) {
@@ -147,36 +147,37 @@ impl Service<Session> for ImapService {
     }
 }
 
-/// What is asked once more when the account has moved under it, or when bodies came from another node, of what costs nothing
-/// to keep. That is rare: the rows of an account stay where it was for a while, and the directory is looked at before.
-fn repeatable(ask: &Ask) -> Option<Ask> {
-    match ask {
-        Ask::Fetch { mailbox, uids, want, budget_bytes } => Some(Ask::Fetch {
+/// Copies a read request that is cheap to keep, so that it can be retried after a migration or a
+/// blob fetch. Retries are rare, because the directory is checked first and a migrated account's
+/// rows remain for a while.
+fn repeatable(request: &Request) -> Option<Request> {
+    match request {
+        Request::Fetch { mailbox, uids, items, budget_bytes } => Some(Request::Fetch {
             mailbox: *mailbox,
             uids: uids.clone(),
-            want: *want,
+            items: *items,
             budget_bytes: *budget_bytes,
         }),
-        Ask::Read { ranges } => Some(Ask::Read { ranges: ranges.clone() }),
-        Ask::Changes { mailbox, since, known, limit, fresh } => Some(Ask::Changes {
+        Request::Read { ranges } => Some(Request::Read { ranges: ranges.clone() }),
+        Request::Changes { mailbox, since, known, limit, linearizable } => Some(Request::Changes {
             mailbox: *mailbox,
             since: *since,
             known: Arc::clone(known),
             limit: *limit,
-            fresh: *fresh,
+            linearizable: *linearizable,
         }),
         _ => None,
     }
 }
 
-async fn execute_with_retries(session: &mut AccountSession, mut ask: Ask) -> Result<Answer, Error> {
+async fn execute_with_retries(session: &mut AccountSession, mut request: Request) -> Result<Response, Error> {
     let mut retries = 0;
     loop {
-        let retry = repeatable(&ask).filter(|_| retries < TRIES_MAX);
-        match (commands::execute(session, ask).await, retry) {
+        let retry = repeatable(&request).filter(|_| retries < TRIES_MAX);
+        match (commands::execute(session, request).await, retry) {
             (Err(error), Some(retry)) => {
                 Box::pin(session.recover(error)).await?;
-                (ask, retries) = (retry, retries + 1);
+                (request, retries) = (retry, retries + 1);
             }
             (outcome, _) => return outcome,
         }
@@ -184,14 +185,14 @@ async fn execute_with_retries(session: &mut AccountSession, mut ask: Ask) -> Res
 }
 
 /// The mod-sequence up to which a response tells the client about the selected mailbox.
-fn reported_modseq(answer: &Answer) -> Option<ModSeq> {
-    match answer {
-        Answer::Changed(changes) => Some(changes.through),
-        Answer::Fetched { modseq, .. }
-        | Answer::Stored { modseq, .. }
-        | Answer::Copied { modseq, .. }
-        | Answer::Expunged { modseq, .. }
-        | Answer::Found { modseq, .. } => Some(*modseq),
+fn reported_modseq(response: &Response) -> Option<ModSeq> {
+    match response {
+        Response::Changed(changes) => Some(changes.through),
+        Response::Fetched { modseq, .. }
+        | Response::Stored { modseq, .. }
+        | Response::Copied { modseq, .. }
+        | Response::Expunged { modseq, .. }
+        | Response::Found { modseq, .. } => Some(*modseq),
         _ => None,
     }
 }
@@ -200,22 +201,22 @@ impl ImapService {
     /// Logs an error where the operator needs to know, and returns what the client is told.
     fn failure(&self, error: Error) -> Failure {
         match error {
-            _ if self.session.as_ref().is_some_and(AccountSession::is_remote) => Failure::Elsewhere,
-            Error::Remote => Failure::Elsewhere,
+            _ if self.session.as_ref().is_some_and(AccountSession::is_remote) => Failure::Remote,
+            Error::Remote => Failure::Remote,
             Error::Refused(refusal) => convert::refusal(refusal),
             Error::MailboxGone => Failure::MailboxGone,
             Error::Relocated | Error::DiskFull => Failure::Unavailable,
             // On a standalone node a missing blob is lost.
             error if error.missing_blob().is_some() && self.access.mail.peers().is_joined() => {
-                tracing::warn!(%error, "a body has not come from another node yet");
+                tracing::warn!(%error, "blob not yet fetched from another node");
                 Failure::Unavailable
             }
             error if error.is_transient() => {
-                tracing::warn!(%error, "a command could not be carried out now");
+                tracing::warn!(%error, "IMAP command failed temporarily");
                 Failure::Unavailable
             }
             error => {
-                tracing::error!(%error, "a command could not be carried out");
+                tracing::error!(%error, "IMAP command failed");
                 Failure::Internal
             }
         }

@@ -1,9 +1,10 @@
 //! The session proxy: a client logs in at any node, and a node with its shard serves the session.
 //!
-//! The first node relays bytes over a mesh stream ([`connect`]); `acceptor` is the backend's side. The
-//! relay only tracks where IMAP responses end, so that it can send BYE when the backend is lost.
+//! The first node relays bytes over a mesh stream ([`connect`]); `acceptor` is the backend's side.
+//! The relay only tracks where IMAP responses end, so that it can send BYE when the backend is
+//! lost.
 //!
-//! Invariant: a proxied session is never proxied again (`docs/decisions/017-sessions-handed-over.md`).
+//! Invariant: a proxied session is never proxied again (decision 017).
 
 mod acceptor;
 mod relay;
@@ -15,39 +16,39 @@ use estafette_imap::codec::boundary::Boundary;
 use estafette_mailbox::AccountRef;
 use estafette_mailstore::MailStore;
 use estafette_peers::StreamService;
-use estafette_reactor::{Elsewhere, Parted, Parting, Peer};
+use estafette_reactor::{Peer, ProxyEnd, ProxyObserver, ProxyTarget};
 use serde::{Deserialize, Serialize};
 use std::net::SocketAddr;
 
-/// The form of head and answer.
+/// The version of the handshake encoding.
 const VERSION: u8 = 1;
 
 /// Which protocol a session speaks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Protocol {
-    /// Its login is answered where the client is connected.
+    /// The proxy sends the login reply.
     Imap,
-    /// Its login is answered where the maildrop is.
+    /// The backend sends the login reply, after opening the maildrop.
     Pop3,
 }
 
-/// What a node is told of a session that it is to take over.
+/// The handshake that the proxy sends to the backend.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-struct Head {
+struct Handshake {
     version: u8,
     protocol: Protocol,
     /// The name of the listener.
     listener: String,
-    /// Who has logged in.
+    /// The authenticated account.
     account: u64,
-    /// The ends of the client's connection.
+    /// The client's address; `local` is the address that it connected to.
     remote: SocketAddr,
     local: SocketAddr,
 }
 
-/// What the node says that takes it.
+/// The backend's response to the handshake.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-struct Welcome {
+struct HandshakeReply {
     version: u8,
     append_max_bytes: u64,
 }
@@ -56,16 +57,16 @@ fn encoded(value: &impl Serialize) -> Bytes {
     postcard::to_allocvec(value).map(Bytes::from).unwrap_or_default()
 }
 
-impl Head {
-    fn decode(bytes: &[u8]) -> Option<Head> {
-        // What is of another version may be of another form behind its first byte.
+impl Handshake {
+    fn decode(bytes: &[u8]) -> Option<Handshake> {
+        // Check the version first, because other versions may have another layout.
         let version = bytes.first().filter(|version| **version == VERSION)?;
-        postcard::from_bytes(bytes).ok().filter(|head: &Head| head.version == *version)
+        postcard::from_bytes(bytes).ok().filter(|head: &Handshake| head.version == *version)
     }
 }
 
-impl Welcome {
-    fn decode(bytes: &[u8]) -> Option<Welcome> {
+impl HandshakeReply {
+    fn decode(bytes: &[u8]) -> Option<HandshakeReply> {
         bytes.first().filter(|version| **version == VERSION)?;
         postcard::from_bytes(bytes).ok()
     }
@@ -75,7 +76,7 @@ impl Welcome {
 pub(crate) struct Backend {
     /// The largest message that APPEND accepts there.
     pub(crate) append_max_bytes: u64,
-    pub(crate) elsewhere: Box<Elsewhere>,
+    pub(crate) proxy_target: Box<ProxyTarget>,
 }
 
 /// Proxies a session to a node that holds the account's shard; `None` if none accepts it in time.
@@ -87,24 +88,28 @@ pub(crate) async fn connect(
     at: AccountRef,
 ) -> Option<Backend> {
     let (account, remote, local) = (at.account.0, peer.remote, peer.local);
-    let head = Head { version: VERSION, protocol, listener: listener.to_owned(), account, remote, local };
+    let head =
+        Handshake { version: VERSION, protocol, listener: listener.to_owned(), account, remote, local };
     let (response, stream) =
         mail.open_proxy(StreamService::MailSession, listener, at, &encoded(&head)).await?;
-    let Welcome { append_max_bytes, .. } = Welcome::decode(&response)?;
-    let parting = Box::new(ResponseTracker::new(protocol, listener));
-    Some(Backend { append_max_bytes, elsewhere: Box::new(Elsewhere { stream: Box::new(stream), parting }) })
+    let HandshakeReply { append_max_bytes, .. } = HandshakeReply::decode(&response)?;
+    let observer = Box::new(ResponseTracker::new(protocol, listener));
+    Some(Backend {
+        append_max_bytes,
+        proxy_target: Box::new(ProxyTarget { stream: Box::new(stream), observer }),
+    })
 }
 
-/// Looks on at what a client is told by another node.
+/// Tracks the response boundaries in the bytes that are relayed to the client.
 struct ResponseTracker {
-    /// None where a client expects nothing that it has not asked for.
+    /// `None` for POP3, which has no unsolicited responses.
     boundary: Option<Boundary>,
     relayed: metrics::Gauge,
 }
 
 impl ResponseTracker {
     fn new(protocol: Protocol, listener: &'static str) -> ResponseTracker {
-        let relayed = metrics::gauge!("estafette_sessions_relayed", "listener" => listener);
+        let relayed = metrics::gauge!("estafette_proxy_sessions_active", "listener" => listener);
         relayed.increment(1.0);
         let boundary = match protocol {
             Protocol::Imap => Some(Boundary::default()),
@@ -114,22 +119,22 @@ impl ResponseTracker {
     }
 }
 
-impl Parting for ResponseTracker {
-    fn told(&mut self, bytes: &[u8]) {
+impl ProxyObserver for ResponseTracker {
+    fn observe(&mut self, bytes: &[u8]) {
         if let Some(boundary) = &mut self.boundary {
-            boundary.told(bytes);
+            boundary.feed(bytes);
         }
     }
 
-    fn words(&self, why: Parted) -> Option<Bytes> {
-        if !self.boundary.as_ref()?.is_here() {
+    fn final_response(&self, why: ProxyEnd) -> Option<Bytes> {
+        if !self.boundary.as_ref()?.at_boundary() {
             return None;
         }
         Some(Bytes::from_static(match why {
-            Parted::Lost => {
-                b"* BYE [UNAVAILABLE] The server of your mailboxes was lost, please connect again\r\n"
+            ProxyEnd::Lost => {
+                b"* BYE [UNAVAILABLE] Connection to the backend server lost, please reconnect\r\n"
             }
-            Parted::Stopping => b"* BYE [UNAVAILABLE] The server is stopping\r\n",
+            ProxyEnd::Stopping => b"* BYE [UNAVAILABLE] Server shutting down\r\n",
         }))
     }
 }
@@ -145,8 +150,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn heads_come_back_and_those_of_other_versions_are_none() {
-        let head = Head {
+    fn handshakes_round_trip_and_check_their_version() {
+        let head = Handshake {
             version: VERSION,
             protocol: Protocol::Pop3,
             listener: "pop3s".to_owned(),
@@ -155,25 +160,25 @@ mod tests {
             local: "192.0.2.1:995".parse().unwrap(),
         };
         let bytes = encoded(&head);
-        assert_eq!(Head::decode(&bytes), Some(head.clone()));
-        assert_eq!(Head::decode(&encoded(&Head { version: 2, ..head })), None);
-        (0..bytes.len()).for_each(|end| assert_eq!(Head::decode(&bytes[..end]), None));
-        let welcome = Welcome { version: VERSION, append_max_bytes: 7 };
-        assert_eq!(Welcome::decode(&encoded(&welcome)), Some(welcome));
-        assert_eq!(Welcome::decode(&[9]), None);
+        assert_eq!(Handshake::decode(&bytes), Some(head.clone()));
+        assert_eq!(Handshake::decode(&encoded(&Handshake { version: 2, ..head })), None);
+        (0..bytes.len()).for_each(|end| assert_eq!(Handshake::decode(&bytes[..end]), None));
+        let reply = HandshakeReply { version: VERSION, append_max_bytes: 7 };
+        assert_eq!(HandshakeReply::decode(&encoded(&reply)), Some(reply));
+        assert_eq!(HandshakeReply::decode(&[9]), None);
     }
 
     #[test]
-    fn words_are_added_between_responses_alone() {
+    fn bye_is_inserted_only_between_responses() {
         let mut imap = ResponseTracker::new(Protocol::Imap, "imap");
-        let bye = imap.words(Parted::Lost).unwrap();
+        let bye = imap.final_response(ProxyEnd::Lost).unwrap();
         assert!(bye.starts_with(b"* BYE [UNAVAILABLE] ") && bye.ends_with(b"\r\n"));
-        imap.told(b"* 1 FETCH (BODY[] {10}\r\n12345\r\n");
-        assert_eq!(imap.words(Parted::Lost), None);
-        imap.told(b"890)\r\n");
-        assert!(imap.words(Parted::Stopping).is_some());
+        imap.observe(b"* 1 FETCH (BODY[] {10}\r\n12345\r\n");
+        assert_eq!(imap.final_response(ProxyEnd::Lost), None);
+        imap.observe(b"890)\r\n");
+        assert!(imap.final_response(ProxyEnd::Stopping).is_some());
         let mut pop3 = ResponseTracker::new(Protocol::Pop3, "pop3");
-        pop3.told(b"+OK\r\n");
-        assert_eq!(pop3.words(Parted::Lost), None);
+        pop3.observe(b"+OK\r\n");
+        assert_eq!(pop3.final_response(ProxyEnd::Lost), None);
     }
 }

@@ -1,6 +1,7 @@
-//! Carries bytes between another node and a session that was taken over from it.
+//! Relays bytes between a mesh stream and the local session that it proxies.
 //!
-//! Each direction holds one piece at most, and only while there is one: most sessions wait most of the time.
+//! Each direction holds at most one buffer, and none while idle, because most sessions are idle
+//! most of the time.
 
 use bytes::BytesMut;
 use estafette_mesh::Stream;
@@ -10,20 +11,20 @@ use std::pin::pin;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::UnixStream;
 
-/// Bytes of one piece.
+/// The buffer size in bytes.
 const PIECE_BYTES: usize = 16 * 1024;
 
-/// Carries bytes both ways until both directions have ended, or one of the sides is lost.
-pub(super) async fn carry(session: UnixStream, node: Stream) {
+/// Relays in both directions until each has ended or failed.
+pub(super) async fn run(session: UnixStream, node: Stream) {
     let (from_session, to_session) = tokio::io::split(session);
     let (from_node, to_node) = tokio::io::split(node);
-    // One that takes no more ends its own direction alone: what the session has said, or was told, still goes its way.
-    let ended = tokio::join!(pour(from_session, to_node), pour(from_node, to_session));
-    tracing::debug!(?ended, "a session of another node has ended");
+    // A failure ends only its own direction, so that the other one can drain.
+    let ended = tokio::join!(copy(from_session, to_node), copy(from_node, to_session));
+    tracing::debug!(?ended, "proxied session closed");
 }
 
-/// From one side to the other, to the end, which it is told, whichever that is.
-async fn pour(mut from: impl AsyncRead + Unpin, mut to: impl AsyncWrite + Unpin) -> io::Result<()> {
+/// Copies until EOF or a read error, and then shuts down the writer.
+async fn copy(mut from: impl AsyncRead + Unpin, mut to: impl AsyncWrite + Unpin) -> io::Result<()> {
     loop {
         let mut piece = BytesMut::new();
         match fill(&mut from, &mut piece).await {

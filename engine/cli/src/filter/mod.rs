@@ -5,7 +5,7 @@ mod policy;
 mod quarantine;
 
 pub use explain::ExplainArguments;
-pub(crate) use explain::print_stage;
+pub(crate) use explain::{print_advice, print_stage};
 
 use crate::client::escape;
 use crate::{CliError, Context, block_on};
@@ -49,11 +49,9 @@ impl FilterCommand {
 
 async fn reset(context: &Context, account: Option<String>) -> Result<(), CliError> {
     let (owner, what) = match account {
-        Some(account) => {
-            (format!("/accounts/{}", escape(&account)), format!("{account} has taught the filter"))
-        }
-        None => (String::new(), "the statistical judge has learned for everybody".to_owned()),
+        Some(account) => (format!("/accounts/{}", escape(&account)), account),
+        None => (String::new(), "the shared Bayes classifier".to_owned()),
     };
-    let response: wire::Empty = context.client().await?.delete(&format!("{owner}/filter/lessons")).await?;
-    context.output.done(&response, &format!("what {what} is forgotten"))
+    let response: wire::Empty = context.client().await?.delete(&format!("{owner}/filter/training")).await?;
+    context.output.done(&response, &format!("the training data of {what} was deleted"))
 }

@@ -22,7 +22,7 @@ pub struct PolicyArguments {
     threshold: Option<String>,
     /// The Bayes sensitivity from 1 (strict) to 7 (lenient), 4 by default, or inherit
     #[arg(long)]
-    level: Option<String>,
+    bayes_sensitivity: Option<String>,
     /// Enable a stage; can be repeated
     #[arg(long, value_name = "STAGE")]
     on: Vec<String>,
@@ -44,12 +44,12 @@ pub struct PolicyArguments {
 }
 
 const FIELDS: [Column<wire::FilterPolicy>; 6] = [
-    ("spam is", |v| optional(v.mode.map(wire::SpamAction::as_str))),
-    ("points of spam", |v| optional(v.threshold.map(|score| format!("{score:.1}")))),
-    ("level", |v| optional(v.level)),
+    ("mode", |v| optional(v.mode.map(wire::SpamAction::as_str))),
+    ("threshold", |v| optional(v.threshold.map(|score| format!("{score:.1}")))),
+    ("Bayes sensitivity", |v| optional(v.bayes_sensitivity)),
     ("stages", |v| optional(serde_json::to_string(&v.stages).ok())),
-    ("allowed", |v| joined(&v.allow)),
-    ("denied", |v| joined(&v.deny)),
+    ("allowlist", |v| joined(&v.allow)),
+    ("denylist", |v| joined(&v.deny)),
 ];
 
 /// Parses a setting for which `inherit` stands for `null`. `expected` is the error text.
@@ -83,9 +83,13 @@ impl PolicyArguments {
         let stages =
             stages.into_iter().flat_map(|(names, state)| names.into_iter().map(move |name| (name, state)));
         Ok(wire::FilterPolicyUpdate {
-            mode: setting(self.mode.as_deref(), action, "mode is junk, quarantine, tag, delete")?,
-            threshold: setting(self.threshold.as_deref(), number, "threshold is a number")?,
-            level: setting(self.level.as_deref(), number, "level is a number")?,
+            mode: setting(self.mode.as_deref(), action, "--mode must be junk, quarantine, tag, delete")?,
+            threshold: setting(self.threshold.as_deref(), number, "--threshold must be a number")?,
+            bayes_sensitivity: setting(
+                self.bayes_sensitivity.as_deref(),
+                number,
+                "--bayes-sensitivity must be a number",
+            )?,
             stages: stages.collect(),
             allow: self.allow,
             deny: self.deny,

@@ -25,7 +25,7 @@ pub enum QuarantineCommand {
 
 const COLUMNS: [Column<wire::QuarantinedMessage>; 5] = [
     ("ID", |v| v.id.to_string()),
-    ("CAME", |v| timestamp(v.time_ms)),
+    ("RECEIVED (UTC)", |v| timestamp(v.time_ms)),
     ("FROM", |v| optional(v.from.as_ref())),
     ("SUBJECT", |v| optional(v.subject.as_ref())),
     ("SIZE", |v| bytes(v.size)),
@@ -43,7 +43,7 @@ impl QuarantineCommand {
             QuarantineCommand::Release { account, id } => {
                 let path = format!("/accounts/{}/quarantine/{id}/release", escape(&account));
                 let response: wire::Empty = client.call(Method::POST, &path).await?;
-                context.output.done(&response, "the message is in the inbox")
+                context.output.done(&response, "message released to the inbox")
             }
         }
     }

@@ -124,7 +124,7 @@ fn read_mbox(path: &Path, mailbox: &MailboxName, packer: &mut Packer<'_>) -> Res
     packer.emit(Event::Total { amount: length, bytes: true })?;
     let source = BufReader::with_capacity(BUFFER_BYTES, file);
     let opened = Mbox::open(source, packer.limits.message_bytes).map_err(failed(path))?;
-    let no_mbox = || Stop::Failed(CliError::Source { path: path.to_owned(), reason: "this is no mbox file" });
+    let no_mbox = || Stop::Failed(CliError::Source { path: path.to_owned(), reason: "not an mbox file" });
     let mut mbox = opened.ok_or_else(no_mbox)?;
     while let Some(found) = mbox.next_entry().map_err(failed(path))? {
         match found {
@@ -143,7 +143,7 @@ fn read_mbox(path: &Path, mailbox: &MailboxName, packer: &mut Packer<'_>) -> Res
 
 fn read_maildir(root: &Path, base: Option<&MailboxName>, packer: &mut Packer<'_>) -> Result<(), Stop> {
     if !maildir::is_maildir(root) {
-        let reason = "this is no Maildir: it has neither 'cur' nor 'new'";
+        let reason = "not a Maildir: it has neither 'cur' nor 'new'";
         return Err(Stop::Failed(CliError::Source { path: root.to_owned(), reason }));
     }
     let folders = maildir::folders(root, base).map_err(failed(root))?;
@@ -178,7 +178,7 @@ fn read_folder(
                 packer.add(mailbox, message, *position)?;
             }
             Ok(Content::TooLarge) => packer.skip(place, "the message is too large")?,
-            Ok(Content::NotRegularFile) => packer.skip(place, "this is no plain file")?,
+            Ok(Content::NotRegularFile) => packer.skip(place, "not a regular file")?,
             Err(error) => packer.skip(place, error.to_string())?,
         }
     }

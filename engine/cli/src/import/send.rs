@@ -41,14 +41,14 @@ impl Summary {
 
     pub(super) fn print(&self, context: &Context) -> Result<(), CliError> {
         let sentence = format!(
-            "{} messages imported into {} mailboxes; {} were there already",
+            "{} messages imported into {} mailboxes; {} were duplicates",
             self.imported,
             self.mailboxes.len(),
             self.duplicates
         );
         context.output.done(self, &sentence)?;
         for Problem { what, reason } in &self.problems {
-            context.output.line(&format!("left out: {what}: {reason}"))?;
+            context.output.line(&format!("skipped: {what}: {reason}"))?;
         }
         Ok(())
     }

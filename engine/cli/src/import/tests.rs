@@ -7,7 +7,7 @@ use std::fs;
 use tokio::sync::mpsc;
 
 #[test]
-fn identifiers_tell_equal_messages_apart_and_repeat() {
+fn import_ids_are_repeatable_and_distinguish_identical_messages() {
     let run = || {
         let mut ids = Ids::default();
         let (inbox, other) = (MailboxName::inbox(), MailboxName::parse("x").unwrap());
@@ -64,7 +64,7 @@ fn batches_keep_to_the_limits_and_the_order() {
 }
 
 #[test]
-fn a_source_of_another_kind_is_refused() {
+fn a_source_in_the_wrong_format_is_rejected() {
     let root = tempfile::tempdir().unwrap();
     let limits = Limits { message_bytes: 400, batch_messages: 3, batch_bytes: 1000 };
     let refused = |source: Source| {
@@ -73,8 +73,8 @@ fn a_source_of_another_kind_is_refused() {
     };
     let path = root.path().join("text");
     fs::write(&path, "text\n").unwrap();
-    assert!(refused(Source::Mbox { path, mailbox: MailboxName::inbox() }).contains("no mbox"));
-    assert!(refused(Source::Maildir { path: root.path().to_owned(), base: None }).contains("no Maildir"));
+    assert!(refused(Source::Mbox { path, mailbox: MailboxName::inbox() }).contains("not an mbox"));
+    assert!(refused(Source::Maildir { path: root.path().to_owned(), base: None }).contains("not a Maildir"));
     let path = root.path().join("absent");
     assert!(refused(Source::Mbox { path, mailbox: MailboxName::inbox() }).contains("absent"));
 }

@@ -1,27 +1,32 @@
-//! Carries out the move of one account to another shard.
+//! Migrates one account to another shard while it is in use.
 //!
-//! 1. What differs between the rows of the source and of the target is sent, again and again, while the account is used.
-//! 2. When little differs, and soon enough, the source is sealed; what differs now is the last, and with it the target is
-//!    ready. Before that every node that has the target and is up has nearly all of it, as sessions go on there at once.
-//! 3. The directory says that the move is finished. The target adopts the account, and a while later the source is cleared.
+//! 1. Copy passes send the rows that differ between source and target, until few remain.
+//! 2. Cutover: the source is sealed against writes, and a final pass completes the target. Before
+//!    that, every reachable replica of the target must have nearly caught up, because sessions
+//!    continue there.
+//! 3. The directory records the new shard. The target adopts the account, and the source is cleared
+//!    later.
 //!
-//! - The directory decides; what the shards do afterwards anybody may have them do ([`estafette_mailstore::AccountLocator::settle`]).
-//! - Each step follows from what is so, so that a mover which stops is followed by another one. Two at once do no harm: rows
-//!   are taken by the count of those before, and a move that was put off has another name.
-//! - An account is sealed no longer than [`SEALED_MAX`], where the groups answer; then it opens, and the move begins anew.
-//! - Nothing is waited for without an end: a job that cannot go on says why and makes room.
+//! Invariants:
+//! - The directory decides the outcome. Any node may then bring the shards in line with it
+//!   ([`estafette_mailstore::AccountLocator::settle`]).
+//! - Each step follows from the stored state, so another node can continue the job. Two concurrent
+//!   jobs are harmless: batches are numbered, and a postponed migration gets a new id.
+//! - While both groups are available, an account is sealed for at most [`CUTOVER_TIMEOUT`]. Then it
+//!   is unsealed and the migration starts again.
+//! - Every wait is bounded. A job that cannot proceed reports why and frees its slot.
 
-use super::scheduler::MOVES_AT_ONCE;
+use super::scheduler::CONCURRENT_MIGRATIONS;
 use crate::ClusterController;
-use crate::replicas::is_close_and_whole;
+use crate::replicas::is_complete_replica;
 use crate::throttle::pay;
-use estafette_directory::{Change, Move, Refusal as DirectoryRefusal};
+use estafette_directory::{Change, Migration, Refusal as DirectoryRefusal};
 use estafette_mailbox::{
-    AccountRef, AccountState, Action, Batch, MoveId, MovedRow, Refusal, Response, Transfer, read,
+    AccountRef, AccountState, Action, Batch, MigratedRow, MigrationId, Refusal, Response, Transfer, read,
 };
-use estafette_mailstore::{AccountLocator, move_id};
-use estafette_raft::{GroupId, NewBody, NodeId, Status, blocking};
-use estafette_storage::BodyHash;
+use estafette_mailstore::{AccountLocator, migration_id};
+use estafette_raft::{GroupId, NewBlob, NodeId, Status, blocking};
+use estafette_storage::BlobHash;
 use estafette_types::ShardId;
 use futures_util::StreamExt;
 use futures_util::future::ready;
@@ -31,302 +36,319 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// How long an account may be sealed.
-const SEALED_MAX: Duration = Duration::from_secs(10);
-/// A pass that leaves enough of that is shorter: the one under the seal takes about as long, and more follows.
+/// The longest time for which an account is sealed.
+const CUTOVER_TIMEOUT: Duration = Duration::from_secs(10);
+/// The cutover begins only after a pass shorter than this, because the final pass takes about as
+/// long.
 const PASS_SHORT: Duration = Duration::from_millis(2_500);
-/// So few rows may differ when an account is sealed.
+/// The most rows that the last copy pass may have sent.
 const ROWS_FEW: usize = 256;
-/// After so many passes an account that changes all the time is sealed whatever differs, if a pass is short.
+/// From this pass on, a busy account is sealed however many rows differ, if the pass was short.
 const PASSES_MANY: usize = 6;
-/// After so many a move that could not be closed rests.
+/// After this many passes without a cutover, the job fails and is retried later.
 const PASSES_MAX: usize = 30;
-/// Between two passes, and between two looks at whether the bodies are there.
-const PASS_PAUSE: Duration = Duration::from_millis(100);
-/// Between two passes while bodies are fetched.
-const BODIES_PAUSE: Duration = Duration::from_secs(2);
-/// After so many of them the move makes room for others.
-const BODIES_PASSES_MAX: usize = 4;
-/// How long is waited for the shards to be here before others have their turn.
-const HERE_WAIT: Duration = Duration::from_secs(10);
-/// Rows and bytes that are sent together.
+/// The interval between passes, and between checks of the target's blobs.
+const PASS_INTERVAL: Duration = Duration::from_millis(100);
+/// The interval between passes while the target is fetching blobs.
+const BLOB_WAIT_INTERVAL: Duration = Duration::from_secs(2);
+/// After this many such passes, the job frees its slot.
+const BLOB_WAIT_PASSES_MAX: usize = 4;
+/// How long the job waits for local replicas of both shards.
+const REPLICA_TIMEOUT: Duration = Duration::from_secs(10);
+/// The most rows and bytes in one batch.
 const BATCH_ROWS: usize = 1024;
 const BATCH_BYTES: usize = 128 * 1024;
-/// The least that is sent together where the rate is low.
+/// The smallest batch, for low rate limits.
 const BATCH_BYTES_MIN: usize = 4 * 1024;
-/// Between two trials to follow up a move; doubled each time.
-const FOLLOW_PAUSE: Duration = Duration::from_millis(200);
-/// So many trials, together a few minutes; after that it is left to a sweep.
-const FOLLOW_TRIALS: u32 = 10;
+/// The first backoff of the cleanup. It doubles with each attempt.
+const CLEANUP_BACKOFF: Duration = Duration::from_millis(200);
+/// Cleanup attempts, which take a few minutes together. Orphan cleanup handles what remains.
+const CLEANUP_ATTEMPTS: u32 = 10;
 
-/// Why a move does not go on for now.
+/// Why a job stopped.
 #[derive(Debug, thiserror::Error)]
-enum Stop {
-    /// The directory has ended it, or given it another name.
-    #[error("the move is not wanted any more")]
-    Unwanted,
-    /// The state of the account is not that which was seen, or its name is used up.
-    #[error("a shard refuses a step: {0}")]
+enum JobError {
+    /// The migration was aborted, or postponed under a new id.
+    #[error("the migration was aborted")]
+    Cancelled,
+    /// The account's state has changed, or the migration's id was used before.
+    #[error("a shard rejected a migration step: {0}")]
     Refused(Refusal),
-    #[error("it was closed to changes for too long, so it was opened again")]
-    Late,
-    #[error("a comparison has broken")]
-    Broken,
-    /// The mover's node gets both shards for the move.
-    #[error("this node has not yet all of the shards between which the account moves")]
-    NotHere,
+    #[error("the cutover timed out, and the account accepts writes again")]
+    CutoverTimeout,
+    #[error("internal error while comparing the shards")]
+    Panicked,
+    /// This node is added to both groups as a learner for the migration.
+    #[error("this node has not caught up with the source and target shards yet")]
+    NoLocalReplica,
     #[error(transparent)]
-    Unready(#[from] Unready),
+    NotReady(#[from] NotReady),
     #[error(transparent)]
     Mail(#[from] estafette_mailstore::Error),
     #[error(transparent)]
     Directory(#[from] estafette_peers::Error),
 }
 
-/// Why an account cannot be sealed, or its move not be finished.
+/// Why the cutover cannot begin or finish yet.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
-enum Unready {
-    #[error("more changes in the account than is sent in a short time")]
+enum NotReady {
+    #[error(
+        "migration cannot converge: the account changes faster than it is copied; raise `--migration-rate` or retry later"
+    )]
     Busy,
-    #[error("comparing the account takes {} ms, too long to close it to changes meanwhile", .0.as_millis())]
+    #[error("one copy pass takes {} ms, which is too long for the cutover", .0.as_millis())]
     Long(Duration),
-    #[error("nobody leads the shard that it moves to")]
+    #[error("the target shard has no leader")]
     NoLeader,
-    #[error("node {0} has not yet all of the shard that the account moves to")]
+    #[error("node {0} has not caught up with the target shard yet")]
     Behind(NodeId),
-    #[error("most nodes of the shard that the account moves to lack bodies of messages")]
-    NoBodies,
+    #[error("a majority of the target shard's replicas still lack blobs")]
+    MissingBlobs,
 }
 
-impl From<estafette_mailbox::Error> for Stop {
-    fn from(error: estafette_mailbox::Error) -> Stop {
-        Stop::Mail(error.into())
+impl From<estafette_mailbox::Error> for JobError {
+    fn from(error: estafette_mailbox::Error) -> JobError {
+        JobError::Mail(error.into())
     }
 }
 
-/// What a pass has done.
+/// The result of one pass.
 struct Pass {
-    /// Rows that were sent.
+    /// The number of rows that were sent.
     rows: usize,
-    /// How long it took, without its pauses for the rate.
+    /// Its duration without the time spent throttled.
     busy: Duration,
 }
 
 impl Pass {
-    /// Whether the account may be sealed after it, the `number`-th.
-    fn allows_to_seal(&self, number: usize) -> Result<(), Unready> {
+    /// Whether the cutover may follow this pass, which is pass `number`, counted from 1.
+    fn allows_cutover(&self, number: usize) -> Result<(), NotReady> {
         if self.busy >= PASS_SHORT {
-            return Err(Unready::Long(self.busy));
+            return Err(NotReady::Long(self.busy));
         }
-        if self.rows > ROWS_FEW && number < PASSES_MANY { Err(Unready::Busy) } else { Ok(()) }
+        if self.rows > ROWS_FEW && number < PASSES_MANY { Err(NotReady::Busy) } else { Ok(()) }
     }
 }
 
-/// See the head of this module.
+/// The migration of one account.
 pub(crate) struct Job {
     cluster: Arc<ClusterController>,
     locator: AccountLocator,
-    moving: Move,
-    of: MoveId,
+    migration: Migration,
+    of: MigrationId,
     from: AccountRef,
     to: AccountRef,
 }
 
 impl Job {
-    pub(crate) fn new(cluster: Arc<ClusterController>, moving: Move) -> Job {
-        let at = |shard: ShardId| AccountRef { shard, account: moving.account };
+    pub(crate) fn new(cluster: Arc<ClusterController>, migration: Migration) -> Job {
+        let at = |shard: ShardId| AccountRef { shard, account: migration.account };
         let locator = cluster.mail.locator().clone();
-        Job { cluster, locator, moving, of: move_id(&moving), from: at(moving.from), to: at(moving.to) }
+        Job {
+            cluster,
+            locator,
+            migration,
+            of: migration_id(&migration),
+            from: at(migration.from),
+            to: at(migration.to),
+        }
     }
 
-    /// Goes as far as can be; says what stopped it. What follows in the shards is for [`Job::clean_up`].
+    /// Runs the migration up to the directory's decision, and returns the error that stopped it, if
+    /// any. [`Job::clean_up`] updates the shards afterwards.
     pub(crate) async fn run(self) -> Option<String> {
-        let (account, from, to) = (self.moving.account.0, self.from.shard.0, self.to.shard.0);
+        let (account, from, to) = (self.migration.account.0, self.from.shard.0, self.to.shard.0);
         let mut was_closing = false;
-        match self.carry_out(&mut was_closing).await {
+        match self.migrate(&mut was_closing).await {
             Ok(()) => None,
-            Err(Stop::Unwanted) => {
-                tracing::info!(account, from, to, "the move of the account was given up");
+            Err(JobError::Cancelled) => {
+                tracing::info!(account, from, to, "migration aborted");
                 None
             }
             Err(stop) => {
                 let is_sealed =
                     self.state(self.from).is_ok_and(|at| at == Some((AccountState::Sealed, self.of)));
-                // It opens, where it is sealed or may still come to be; and a name that is used up goes. A move that has
-                // come to its end is refused this.
-                if was_closing || is_sealed || matches!(stop, Stop::Refused(Refusal::NotMoving)) {
-                    self.put_off().await;
+                // Postponing unseals a source that is sealed or may still become so, and replaces a
+                // used-up id. The directory rejects it for a migration that has finished.
+                if was_closing || is_sealed || matches!(stop, JobError::Refused(Refusal::NotMigrating)) {
+                    self.postpone().await;
                 }
                 Some(stop.to_string())
             }
         }
     }
 
-    async fn put_off(&self) {
-        match self.cluster.peers.system_change(Change::PostponeMove(self.moving)).await {
+    async fn postpone(&self) {
+        match self.cluster.peers.system_change(Change::RestartMigration(self.migration)).await {
             Ok(_) | Err(estafette_peers::Error::Refused(_)) => {}
             Err(error) => {
-                tracing::warn!(account = self.moving.account.0, %error, "a move cannot be put off now")
+                tracing::warn!(account = self.migration.account.0, %error, "cannot postpone the migration")
             }
         }
     }
 
-    /// Follows what the directory has decided, until both shards are as they are to be.
+    /// Brings both shards in line with the directory's decision, with retries.
     pub(crate) async fn clean_up(self) {
-        let mut pause = FOLLOW_PAUSE;
-        for _ in 0..FOLLOW_TRIALS {
+        let mut pause = CLEANUP_BACKOFF;
+        for _ in 0..CLEANUP_ATTEMPTS {
             match self.follow().await {
                 Ok(()) => return,
                 Err(stop) => {
-                    tracing::debug!(account = self.moving.account.0, %stop, "a move cannot be followed up now")
+                    tracing::debug!(account = self.migration.account.0, %stop, "migration cleanup failed; will retry")
                 }
             }
             tokio::time::sleep(pause).await;
             pause = pause.saturating_mul(2);
         }
-        tracing::warn!(account = self.moving.account.0, "what a move has left stays until the next sweep");
+        tracing::warn!(
+            account = self.migration.account.0,
+            "migration cleanup gave up; orphan cleanup will finish it"
+        );
     }
 
-    /// The side where the account is used comes first, and does not depend on the other.
-    async fn follow(&self) -> Result<(), Stop> {
-        self.both_are_here().await?;
+    /// Settles the shard that serves the account first, independently of the other.
+    async fn follow(&self) -> Result<(), JobError> {
+        self.wait_for_replicas().await?;
         self.cluster.peers.control().read_barrier().await.map_err(estafette_mailstore::Error::from)?;
-        if self.locator.of(self.moving.account) == Some(self.to) {
-            self.locator.settle(self.to).await?;
-            self.bodies_are_there(0).await?;
-            self.locator.settle(self.from).await?;
+        if self.locator.of(self.migration.account) == Some(self.to) {
+            self.locator.reconcile(self.to).await?;
+            self.check_blobs(0).await?;
+            self.locator.reconcile(self.from).await?;
         } else {
-            let stays = self.locator.stays(&self.moving).await;
-            self.locator.settle(self.from).await?;
+            let stays = self.locator.clean_up_aborted(&self.migration).await;
+            self.locator.reconcile(self.from).await?;
             stays?;
-            self.locator.settle(self.to).await?;
+            self.locator.reconcile(self.to).await?;
         }
         Ok(())
     }
 
-    fn is_wanted(&self) -> bool {
-        self.cluster.peers.directory().read().move_of(self.moving.account) == Some(&self.moving)
+    fn is_current(&self) -> bool {
+        self.cluster.peers.directory().read().migration_of(self.migration.account) == Some(&self.migration)
     }
 
-    fn state(&self, at: AccountRef) -> Result<Option<(AccountState, MoveId)>, Stop> {
+    fn state(&self, at: AccountRef) -> Result<Option<(AccountState, MigrationId)>, JobError> {
         Ok(read::state(self.cluster.mail.store(), at)?)
     }
 
-    async fn fresh(&self) -> Result<(), Stop> {
+    async fn fresh(&self) -> Result<(), JobError> {
         self.cluster.mail.shards().read_barrier(self.from.shard).await?;
         self.cluster.mail.shards().read_barrier(self.to.shard).await?;
-        if self.is_wanted() { Ok(()) } else { Err(Stop::Unwanted) }
+        if self.is_current() { Ok(()) } else { Err(JobError::Cancelled) }
     }
 
-    /// Waits a while for the rows of both shards, which may have to come first.
-    async fn both_are_here(&self) -> Result<(), Stop> {
-        let until = Instant::now() + HERE_WAIT;
-        while ![self.from, self.to].iter().all(|at| self.cluster.mail.shards().is_here(at.shard)) {
+    /// Waits until this node has caught up with both shards.
+    async fn wait_for_replicas(&self) -> Result<(), JobError> {
+        let until = Instant::now() + REPLICA_TIMEOUT;
+        while ![self.from, self.to].iter().all(|at| self.cluster.mail.shards().is_local(at.shard)) {
             if Instant::now() >= until {
-                return Err(Stop::NotHere);
+                return Err(JobError::NoLocalReplica);
             }
-            tokio::time::sleep(PASS_PAUSE).await;
+            tokio::time::sleep(PASS_INTERVAL).await;
         }
         Ok(())
     }
 
-    async fn step(&self, at: AccountRef, action: Action) -> Result<(), Stop> {
-        let bodies = bodies_of(&action);
-        match self.cluster.mail.shards().mailbox(at, action, bodies).await? {
-            Response::Refused(Refusal::NoAccount) => Err(Stop::Unwanted),
-            Response::Refused(refusal) => Err(Stop::Refused(refusal)),
+    async fn step(&self, at: AccountRef, action: Action) -> Result<(), JobError> {
+        let blobs = referenced_blobs(&action);
+        match self.cluster.mail.shards().mailbox(at, action, blobs).await? {
+            Response::Refused(Refusal::NoAccount) => Err(JobError::Cancelled),
+            Response::Refused(refusal) => Err(JobError::Refused(refusal)),
             _ => Ok(()),
         }
     }
 
-    /// `is_closing` turns true before the account may come to be sealed.
-    async fn carry_out(&self, is_closing: &mut bool) -> Result<(), Stop> {
-        self.both_are_here().await?;
+    /// `is_closing` is set before the account can become sealed.
+    async fn migrate(&self, is_closing: &mut bool) -> Result<(), JobError> {
+        self.wait_for_replicas().await?;
         self.fresh().await?;
         if self.state(self.from)? != Some((AccountState::Sealed, self.of)) {
-            // What an earlier move has left.
-            self.locator.settle(self.from).await?;
-            self.locator.settle(self.to).await?;
+            // Clean up after an earlier migration.
+            self.locator.reconcile(self.from).await?;
+            self.locator.reconcile(self.to).await?;
             self.step(self.from, Action::Ensure).await?;
-            self.send_while_it_is_used().await?;
+            self.copy_passes().await?;
         }
         *is_closing = true;
-        tokio::time::timeout(SEALED_MAX, self.close()).await.unwrap_or(Err(Stop::Late))
+        tokio::time::timeout(CUTOVER_TIMEOUT, self.cutover()).await.unwrap_or(Err(JobError::CutoverTimeout))
     }
 
-    /// Passes until little is left and all is ready for the seal.
-    async fn send_while_it_is_used(&self) -> Result<(), Stop> {
-        let (mut unready, mut lacking) = (Unready::Busy, 0);
+    /// Runs copy passes until few rows differ and the target is ready for the cutover.
+    async fn copy_passes(&self) -> Result<(), JobError> {
+        let (mut unready, mut lacking) = (NotReady::Busy, 0);
         for number in 1..=PASSES_MAX {
             self.fresh().await?;
             let pass = self.send(None).await?;
-            let found = match pass.allows_to_seal(number) {
-                Ok(()) => self.target_is_there().await,
+            let found = match pass.allows_cutover(number) {
+                Ok(()) => self.check_target().await,
                 unready => unready,
             };
             match found {
                 Ok(()) => return Ok(()),
                 Err(why) => unready = why,
             }
-            let lacks_bodies = unready == Unready::NoBodies;
-            lacking += usize::from(lacks_bodies);
-            if lacking == BODIES_PASSES_MAX {
+            let lacks_blobs = unready == NotReady::MissingBlobs;
+            lacking += usize::from(lacks_blobs);
+            if lacking == BLOB_WAIT_PASSES_MAX {
                 break;
             }
-            tokio::time::sleep(if lacks_bodies { BODIES_PAUSE } else { PASS_PAUSE }).await;
+            tokio::time::sleep(if lacks_blobs { BLOB_WAIT_INTERVAL } else { PASS_INTERVAL }).await;
         }
         Err(unready.into())
     }
 
-    /// From the seal to the decision.
-    async fn close(&self) -> Result<(), Stop> {
+    /// Seals the source, sends the final pass, and commits the decision to the directory.
+    async fn cutover(&self) -> Result<(), JobError> {
         let since = Instant::now();
         self.step(self.from, Action::Seal { of: self.of }).await?;
         self.fresh().await?;
         if self.state(self.to)? != Some((AccountState::Ready, self.of)) {
             let source = read::account_row(self.cluster.mail.store(), self.from)?;
-            let source = source.filter(|row| row.state == AccountState::Sealed && row.last_move == self.of);
-            let source = source.ok_or(Stop::Refused(Refusal::NotMoving))?;
+            let source =
+                source.filter(|row| row.state == AccountState::Sealed && row.last_migration == self.of);
+            let source = source.ok_or(JobError::Refused(Refusal::NotMigrating))?;
             self.send(Some(source.encode())).await?;
         }
-        // Until the account may not be sealed any longer. Who has not all that was sent knows not what it lacks.
+        // The cutover timeout bounds this loop. A replica that lacks entries does not know which
+        // blobs it lacks.
         let sent = self.target().await.ok().and_then(|status| status.last).unwrap_or(u64::MAX);
-        while self.bodies_are_there(sent).await.is_err() {
-            tokio::time::sleep(PASS_PAUSE).await;
+        while self.check_blobs(sent).await.is_err() {
+            tokio::time::sleep(PASS_INTERVAL).await;
         }
-        match self.cluster.peers.system_change(Change::FinishMove(self.moving)).await {
+        match self.cluster.peers.system_change(Change::FinishMigration(self.migration)).await {
             Err(estafette_peers::Error::Refused(
-                DirectoryRefusal::NotMoving | DirectoryRefusal::UnknownAccount,
+                DirectoryRefusal::NotMigrating | DirectoryRefusal::UnknownAccount,
             )) => {
-                return Err(Stop::Unwanted);
+                return Err(JobError::Cancelled);
             }
             finished => drop(finished?),
         }
         let sealed_ms = u64::try_from(since.elapsed().as_millis()).unwrap_or(u64::MAX);
-        let (account, from, to) = (self.moving.account.0, self.from.shard.0, self.to.shard.0);
-        tracing::info!(account, from, to, sealed_ms, "the account has moved");
-        metrics::histogram!("estafette_move_sealed_seconds").record(since.elapsed());
+        let (account, from, to) = (self.migration.account.0, self.from.shard.0, self.to.shard.0);
+        tracing::info!(account, from, to, sealed_ms, "migration finished");
+        metrics::histogram!("estafette_migration_cutover_duration_seconds").record(since.elapsed());
         Ok(())
     }
 
-    /// One pass. `whole`: the account's row where it comes from, when this is the last.
-    async fn send(&self, whole: Option<Vec<u8>>) -> Result<Pass, Stop> {
+    /// Runs one pass. `whole` is the account's encoded source row, given only for the final pass.
+    async fn send(&self, whole: Option<Vec<u8>>) -> Result<Pass, JobError> {
         let mut after = read::account_row(self.cluster.mail.store(), self.to)?.map_or(0, |row| row.installed);
         let mut transfer = Transfer::new(self.from, self.to);
         let mut pass = Pass { rows: 0, busy: Duration::ZERO };
         let is_sealed = whole.is_some();
         loop {
             let since = Instant::now();
-            // A sealed account does not wait for the rate.
+            // The final pass is not throttled.
             let bytes_max = if is_sealed { BATCH_BYTES } else { self.batch_bytes() };
-            // Each batch in a view of its own: a pass may take hours, and a view keeps old rows from being removed.
+            // One view per batch: a pass may take hours, and a view keeps old rows from being
+            // compacted away.
             let view = self.cluster.mail.store().view();
             let compared = blocking(self.cluster.mail.store(), move || {
                 let batch = transfer.next(&view, BATCH_ROWS, bytes_max);
                 (transfer, batch)
             });
             let batch;
-            (transfer, batch) = compared.await.map_err(|_| Stop::Broken)?;
+            (transfer, batch) = compared.await.map_err(|_| JobError::Panicked)?;
             let Batch { rows, bytes, last } = batch?;
             #[cfg(feature = "planted")]
             let rows = if is_sealed && estafette_storage::planted::is("final-pass-skipped") {
@@ -340,14 +362,14 @@ impl Job {
                 let action = Action::Install { of: self.of, after, rows, whole };
                 self.step(self.to, action).await?;
                 after = after.saturating_add(1);
-                metrics::counter!("estafette_moved_bytes_total").increment(bytes as u64);
+                metrics::counter!("estafette_migration_copied_bytes_total").increment(bytes as u64);
             }
             pass.busy = pass.busy.saturating_add(since.elapsed());
             if last {
                 return Ok(pass);
             }
-            if !self.is_wanted() {
-                return Err(Stop::Unwanted);
+            if !self.is_current() {
+                return Err(JobError::Cancelled);
             }
             if !is_sealed {
                 self.pause(bytes).await;
@@ -355,68 +377,71 @@ impl Job {
         }
     }
 
-    /// What the rate that is set lets through in about a second.
+    /// The bytes that the rate limit allows in about one second.
     fn batch_bytes(&self) -> usize {
         let kib =
-            usize::try_from(self.cluster.peers.directory().read().move_rate_kib()).unwrap_or(usize::MAX);
+            usize::try_from(self.cluster.peers.directory().read().migration_rate_kib()).unwrap_or(usize::MAX);
         kib.saturating_mul(1024).clamp(BATCH_BYTES_MIN, BATCH_BYTES)
     }
 
-    /// Keeps to the rate that is set, which may change meanwhile.
+    /// Sleeps as long as the rate limit requires. The limit may change meanwhile.
     async fn pause(&self, bytes: usize) {
-        let mut rest = (bytes as u64).saturating_mul(MOVES_AT_ONCE as u64);
-        while self.is_wanted() {
-            let rate = u64::from(self.cluster.peers.directory().read().move_rate_kib()).saturating_mul(1024);
+        let mut rest = (bytes as u64).saturating_mul(CONCURRENT_MIGRATIONS as u64);
+        while self.is_current() {
+            let rate =
+                u64::from(self.cluster.peers.directory().read().migration_rate_kib()).saturating_mul(1024);
             let Some((pause, paid)) = pay(rest, rate) else { return };
             tokio::time::sleep(pause).await;
             rest = rest.saturating_sub(paid);
         }
     }
 
-    async fn target(&self) -> Result<Status, Unready> {
+    async fn target(&self) -> Result<Status, NotReady> {
         let group = GroupId::shard(self.to.shard.0);
-        self.cluster.peers.leader_status(group).await.ok_or(Unready::NoLeader)
+        self.cluster.peers.leader_status(group).await.ok_or(NotReady::NoLeader)
     }
 
-    /// Whether sessions can go on in the target on all nodes that have it and are up, and its bodies are there.
-    async fn target_is_there(&self) -> Result<(), Unready> {
+    /// Checks that all reachable replicas of the target have nearly caught up, and that it has its
+    /// blobs.
+    async fn check_target(&self) -> Result<(), NotReady> {
         let status = self.target().await?;
-        let behind = |node: &NodeId| self.cluster.peers.reaches(*node) && !status.is_close(*node);
+        let behind = |node: &NodeId| self.cluster.peers.reaches(*node) && !status.is_caught_up(*node);
         match status.members.iter().map(|member| member.node).find(behind) {
-            Some(node) => Err(Unready::Behind(node)),
-            None => self.bodies_are_with(&status, 0).await,
+            Some(node) => Err(NotReady::Behind(node)),
+            None => self.check_blobs_on(&status, 0).await,
         }
     }
 
-    /// Whether a majority of those who vote in the target has the entries up to this one, and all bodies that are named there.
-    async fn bodies_are_there(&self, sent: u64) -> Result<(), Unready> {
-        self.bodies_are_with(&self.target().await?, sent).await
+    /// Checks that a quorum of the target has the log up to index `sent`, and every blob that it
+    /// refers to.
+    async fn check_blobs(&self, sent: u64) -> Result<(), NotReady> {
+        self.check_blobs_on(&self.target().await?, sent).await
     }
 
-    async fn bodies_are_with(&self, status: &Status, sent: u64) -> Result<(), Unready> {
-        let voting = status.voting();
+    async fn check_blobs_on(&self, status: &Status, sent: u64) -> Result<(), NotReady> {
+        let voting = status.voter_ids();
         let has = |node: &NodeId| {
             let mut members = status.members.iter().filter(|member| member.node == *node);
-            members.any(|member| member.has.is_some_and(|has| has >= sent))
+            members.any(|member| member.match_index.is_some_and(|index| index >= sent))
         };
-        // Who does not answer is not waited for, once enough others have.
+        // Slow nodes are not waited for once a quorum has confirmed.
         let asked = voting
             .iter()
             .filter(|node| has(node))
-            .map(|node| is_close_and_whole(&self.cluster.peers, status, *node));
+            .map(|node| is_complete_replica(&self.cluster.peers, status, *node));
         let answers = asked.collect::<FuturesUnordered<_>>();
         let enough = voting.len() / 2 + 1;
         let whole = answers.filter(|whole| ready(*whole)).take(enough).count().await;
-        if whole == enough { Ok(()) } else { Err(Unready::NoBodies) }
+        if whole == enough { Ok(()) } else { Err(NotReady::MissingBlobs) }
     }
 }
 
-/// The bodies to which rows refer, by their names alone: a replica that does not have one notes that with the entry, so that it
-/// is fetched, and nobody takes the replica for whole before.
-fn bodies_of(action: &Action) -> Vec<NewBody> {
+/// The blobs that the rows refer to, without content. A replica records with the entry which ones
+/// it lacks, so that they are fetched and the replica does not count as complete before.
+fn referenced_blobs(action: &Action) -> Vec<NewBlob> {
     let Action::Install { rows, .. } = action else { return Vec::new() };
-    let bodies: BTreeMap<BodyHash, u64> = rows.iter().filter_map(MovedRow::body).collect();
-    bodies.into_iter().map(|(hash, size)| NewBody::absent(hash, Some(size))).collect()
+    let blobs: BTreeMap<BlobHash, u64> = rows.iter().filter_map(MigratedRow::blob).collect();
+    blobs.into_iter().map(|(hash, size)| NewBlob::absent(hash, Some(size))).collect()
 }
 
 #[cfg(test)]
@@ -426,10 +451,10 @@ mod tests {
     #[test]
     fn an_account_is_not_sealed_for_a_pass_that_takes_long() {
         let pass = |rows, ms| Pass { rows, busy: Duration::from_millis(ms) };
-        assert_eq!(pass(0, 100).allows_to_seal(1), Ok(()));
-        assert_eq!(pass(0, 9_000).allows_to_seal(1), Err(Unready::Long(Duration::from_secs(9))));
-        assert_eq!(pass(5_000, 100).allows_to_seal(1), Err(Unready::Busy));
-        assert_eq!(pass(5_000, 100).allows_to_seal(PASSES_MANY), Ok(()));
-        assert!(pass(5_000, 9_000).allows_to_seal(PASSES_MANY).is_err());
+        assert_eq!(pass(0, 100).allows_cutover(1), Ok(()));
+        assert_eq!(pass(0, 9_000).allows_cutover(1), Err(NotReady::Long(Duration::from_secs(9))));
+        assert_eq!(pass(5_000, 100).allows_cutover(1), Err(NotReady::Busy));
+        assert_eq!(pass(5_000, 100).allows_cutover(PASSES_MANY), Ok(()));
+        assert!(pass(5_000, 9_000).allows_cutover(PASSES_MANY).is_err());
     }
 }

@@ -1,4 +1,4 @@
-//! Live migration of accounts between shards (`docs/decisions/016-account-moves.md`).
+//! Live migration of accounts between shards (decision 016).
 //!
 //! `rebalance` plans migrations, `scheduler` runs those that the directory lists, and `job` carries
 //! out one.

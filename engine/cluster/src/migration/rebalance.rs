@@ -1,9 +1,8 @@
-//! Which accounts would have to move so that all shards hold about the same.
+//! Plans the migrations that even out the load of the shards. It does not start them.
 //!
-//! An account weighs its bytes and the mean of all accounts: so both numbers and bytes even out. From the fullest shard to
-//! the emptiest goes the heaviest account that does not turn the two around, until they are close or nothing helps.
-//!
-//! Must not: begin moves.
+//! An account's weight is its size plus the mean size of all accounts, so that both counts and
+//! bytes even out. Each step moves the heaviest account from the fullest shard to the emptiest that
+//! does not reverse their order. Planning ends when the two are close or no account helps.
 
 use estafette_mailbox::AccountRef;
 use estafette_mailstore::MailStore;
@@ -11,12 +10,12 @@ use estafette_types::{AccountId, ShardId};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// Shards are close enough when the fullest has no more above the emptiest than this part of the mean, in percent.
+/// The accepted difference between the fullest and the emptiest shard, in percent of the mean load.
 const CLOSE_PERCENT: u64 = 5;
-/// Moves of one plan: half of what the directory takes at once, so that there is room for others.
-const MOVES_MAX: usize = 500;
+/// The most migrations in one plan: half of the directory's limit, which leaves room for others.
+const MIGRATIONS_MAX: usize = 500;
 
-/// An account that is to move.
+/// A planned migration.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Planned {
     /// The account.
@@ -27,12 +26,12 @@ pub struct Planned {
     pub from: ShardId,
     /// Its new shard.
     pub to: ShardId,
-    /// Of its messages.
+    /// The size of its messages.
     pub bytes: u64,
 }
 
-/// Plans for the accounts as they are; those on their way count where they go, and those of which nobody tells what they
-/// hold stay. `without`: shards that are to be empty.
+/// Plans migrations from the current usage. A migrating account counts for its target, and an
+/// account whose usage is unknown stays. The shards in `without` are emptied.
 pub async fn plan(mail: &Arc<MailStore>, without: Vec<ShardId>) -> Vec<Planned> {
     let (accounts, shards) = {
         let directory = mail.peers().directory().read();
@@ -40,7 +39,7 @@ pub async fn plan(mail: &Arc<MailStore>, without: Vec<ShardId>) -> Vec<Planned> 
             .all_accounts()
             .filter_map(|account| {
                 let at = AccountRef { shard: account.shard?, account: account.id };
-                let moving = directory.move_of(account.id).map(|moving| moving.to);
+                let moving = directory.migration_of(account.id).map(|moving| moving.to);
                 Some((at, account.username.to_string(), moving))
             })
             .collect();
@@ -67,14 +66,14 @@ pub async fn plan(mail: &Arc<MailStore>, without: Vec<ShardId>) -> Vec<Planned> 
         });
         planned.collect()
     };
-    // It only fails to come back when it panicked, which has been logged.
+    // The task fails only by a panic, which has been logged.
     tokio::task::spawn_blocking(work).await.unwrap_or_default()
 }
 
-/// The shards that may hold accounts, with what each holds.
+/// The load of each shard that may receive accounts.
 struct Loads {
     loads: BTreeMap<ShardId, u64>,
-    /// By weight.
+    /// The movable accounts of each shard, ordered by weight.
     accounts: BTreeMap<ShardId, BTreeSet<(u64, AccountId)>>,
 }
 
@@ -95,7 +94,7 @@ impl Loads {
     }
 }
 
-/// Each account moves once at most.
+/// Returns each migration as an account and its target. An account moves at most once.
 fn even_out(
     targets: &[ShardId],
     sizes: &BTreeMap<AccountId, (ShardId, u64)>,
@@ -124,7 +123,7 @@ fn even_out(
     }
     let mut moves = Vec::new();
     homeless.sort_unstable_by(|one, other| other.cmp(one));
-    for (weight, account, _) in homeless.into_iter().take(MOVES_MAX) {
+    for (weight, account, _) in homeless.into_iter().take(MIGRATIONS_MAX) {
         let Some((to, _)) = loads.emptiest() else { return moves };
         if let Some(load) = loads.loads.get_mut(&to) {
             *load = load.saturating_add(weight);
@@ -135,7 +134,7 @@ fn even_out(
         / (targets.len().max(1) as u64)
         * CLOSE_PERCENT
         / 100;
-    while moves.len() < MOVES_MAX {
+    while moves.len() < MIGRATIONS_MAX {
         let (Some((from, most)), Some((to, least))) = (loads.fullest(), loads.emptiest()) else { break };
         let gap = most.saturating_sub(least);
         let Some(there) = loads.accounts.get_mut(&from).filter(|_| gap > close) else { break };
@@ -175,7 +174,7 @@ mod tests {
         let moves = even_out(&shards, &accounts, &[]);
         assert_eq!(moves.len(), 8);
         assert_eq!(counts(&accounts, &moves).into_values().collect::<Vec<_>>(), [4, 4, 4]);
-        // What is even stays.
+        // A balanced cluster needs no further migration.
         let moved: BTreeMap<_, _> = moves.into_iter().collect();
         let even =
             accounts.iter().map(|(id, (shard, bytes))| (*id, (*moved.get(id).unwrap_or(shard), *bytes)));

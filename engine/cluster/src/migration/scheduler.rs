@@ -1,16 +1,15 @@
-//! Sees to the moves of accounts to other shards. Runs on the leader of the control group, who alone acts.
+//! Runs the migrations that the directory lists. It is active only on the leader of the control
+//! group.
 //!
-//! - Each move is a job of its own ([`super::moving`]), some at the same time. One that fails gives its place to others and
-//!   is tried again later, and later still each time; why is told in the log and in the report of the cluster.
-//! - A move that has ended, was put off or given up, whether or not there was a job, is followed up on both sides.
-//! - What nobody followed up, as the mover before has stopped, is found by a sweep ([`crate::sweep`]).
-//! - As long as it has to do with a move, this node has the shards of both sides ([`Cluster::shards_of_moves`]).
-//!
-//! Must not: decide which accounts move.
+//! - Each migration is one [`Job`], and a few run concurrently. A failed job frees its slot and is
+//!   retried with exponential backoff. Its error appears in the log and in the cluster status.
+//! - Both shards are cleaned up after a migration has finished, was postponed or was aborted.
+//! - If the leader changes before that, [`crate::orphans`] does the cleanup.
+//! - This node holds replicas of both shards for as long as it works on a migration.
 
 use super::job::Job;
 use crate::ClusterController;
-use estafette_directory::Move;
+use estafette_directory::Migration;
 use estafette_types::AccountId;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -18,114 +17,114 @@ use std::time::Duration;
 use tokio::task::{AbortHandle, Id, JoinError, JoinSet};
 use tokio::time::Instant;
 
-/// Between two looks at the moves of the directory.
-const LOOK_PAUSE: Duration = Duration::from_millis(200);
-/// Accounts that move at the same time.
-pub(crate) const MOVES_AT_ONCE: usize = 2;
-/// Before a move that has failed is tried again; doubled each time.
-const AGAIN_AFTER: Duration = Duration::from_secs(3);
-/// The longest such pause.
-const AGAIN_AFTER_MAX: Duration = Duration::from_secs(300);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
+/// The most accounts that migrate concurrently.
+pub(crate) const CONCURRENT_MIGRATIONS: usize = 2;
+/// The first backoff of a failed migration. It doubles with each failure.
+const BACKOFF: Duration = Duration::from_secs(3);
+const BACKOFF_MAX: Duration = Duration::from_secs(300);
 
-/// Moves as long as the node runs.
+/// Schedules migrations whenever this node leads the control group.
 pub(crate) async fn run(cluster: Arc<ClusterController>) {
     loop {
-        tokio::time::sleep(LOOK_PAUSE).await;
-        if cluster.peers.control().group().leads() {
-            // All that it does ends with it.
-            Mover::new(&cluster).lead().await;
+        tokio::time::sleep(POLL_INTERVAL).await;
+        if cluster.peers.control().group().is_leader() {
+            // Dropping the scheduler aborts its jobs.
+            Scheduler::new(&cluster).lead().await;
             cluster.migration_errors.lock().clear();
             cluster.migration_shards.lock().clear();
         }
     }
 }
 
-/// How a job has ended: what stopped it, in words; `None` if the move has come to its end, whichever.
-type Ended = Option<String>;
+/// The error of a job; `None` if the migration finished or was aborted.
+type JobResult = Option<String>;
 
-/// A move that is tried.
-struct Work {
-    /// The job, while it runs.
+/// The retry state of one migration.
+struct Attempts {
+    /// The running job, if any.
     job: Option<AbortHandle>,
     failures: u32,
-    /// Not before then.
-    again: Instant,
+    /// The earliest time of the next attempt.
+    retry_at: Instant,
 }
 
-impl Work {
+impl Attempts {
     fn is_running(&self) -> bool {
         self.job.is_some()
     }
 }
 
-/// The mover, while this node leads.
-struct Mover {
+/// The state of the scheduler during one leadership.
+struct Scheduler {
     cluster: Arc<ClusterController>,
-    work: BTreeMap<AccountId, Work>,
-    jobs: JoinSet<Ended>,
-    /// Moves that were in the directory and have not been followed up.
-    seen: BTreeMap<AccountId, Move>,
-    /// What follows moves up.
-    rest: JoinSet<()>,
-    followed: Vec<(Move, AbortHandle)>,
+    work: BTreeMap<AccountId, Attempts>,
+    jobs: JoinSet<JobResult>,
+    /// Migrations that the directory has listed and whose cleanup has not started.
+    seen: BTreeMap<AccountId, Migration>,
+    /// The cleanup tasks.
+    cleanups: JoinSet<()>,
+    cleaning: Vec<(Migration, AbortHandle)>,
 }
 
-impl Mover {
-    fn new(cluster: &Arc<ClusterController>) -> Mover {
-        Mover {
+impl Scheduler {
+    fn new(cluster: &Arc<ClusterController>) -> Scheduler {
+        Scheduler {
             cluster: Arc::clone(cluster),
             work: BTreeMap::new(),
             jobs: JoinSet::new(),
             seen: BTreeMap::new(),
-            rest: JoinSet::new(),
-            followed: Vec::new(),
+            cleanups: JoinSet::new(),
+            cleaning: Vec::new(),
         }
     }
 
     async fn lead(mut self) {
-        while self.cluster.peers.control().group().leads() {
-            let moves = self.moves();
-            self.follow_up(&moves);
-            self.tell_shards(&moves);
-            self.begin(&moves);
-            while self.rest.try_join_next().is_some() {}
+        while self.cluster.peers.control().group().is_leader() {
+            let migrations = self.migrations();
+            self.start_cleanups(&migrations);
+            self.publish_shards(&migrations);
+            self.begin(&migrations);
+            while self.cleanups.try_join_next().is_some() {}
             tokio::select! {
-                () = tokio::time::sleep(LOOK_PAUSE) => {}
+                () = tokio::time::sleep(POLL_INTERVAL) => {}
                 Some(ended) = self.jobs.join_next_with_id() => self.ended(ended),
             }
         }
     }
 
-    /// Those of the directory, in the order in which they began.
-    fn moves(&self) -> Vec<Move> {
-        let mut moves: Vec<Move> = self.cluster.peers.directory().read().moves().copied().collect();
-        moves.sort_by_key(|moving| moving.begun_ms);
-        moves
+    /// The directory's migrations, oldest first.
+    fn migrations(&self) -> Vec<Migration> {
+        let mut migrations: Vec<Migration> =
+            self.cluster.peers.directory().read().migrations().copied().collect();
+        migrations.sort_by_key(|migration| migration.started_ms);
+        migrations
     }
 
-    /// The shards that are needed here.
-    fn tell_shards(&mut self, moves: &[Move]) {
-        self.followed.retain(|(_, job)| !job.is_finished());
-        let followed = self.followed.iter().map(|(moving, _)| moving);
-        let all = moves.iter().chain(self.seen.values()).chain(followed);
-        *self.cluster.migration_shards.lock() = all.flat_map(|moving| [moving.from, moving.to]).collect();
+    /// Publishes the shards of which this node needs replicas.
+    fn publish_shards(&mut self, migrations: &[Migration]) {
+        self.cleaning.retain(|(_, job)| !job.is_finished());
+        let cleaning = self.cleaning.iter().map(|(migration, _)| migration);
+        let all = migrations.iter().chain(self.seen.values()).chain(cleaning);
+        *self.cluster.migration_shards.lock() =
+            all.flat_map(|migration| [migration.from, migration.to]).collect();
     }
 
-    /// What is not in the directory any more, or under another name, is to be ended in the shards.
-    fn follow_up(&mut self, moves: &[Move]) {
-        let (work, cluster, rest) = (&self.work, &self.cluster, &mut self.rest);
-        let followed = &mut self.followed;
-        self.seen.retain(|account, moving| {
-            let is_running = work.get(account).is_some_and(Work::is_running);
-            let stays = is_running || moves.contains(moving);
+    /// Starts the cleanup of migrations that the directory has removed or given a new id.
+    fn start_cleanups(&mut self, migrations: &[Migration]) {
+        let (work, cluster, cleanups) = (&self.work, &self.cluster, &mut self.cleanups);
+        let cleaning = &mut self.cleaning;
+        self.seen.retain(|account, migration| {
+            let is_running = work.get(account).is_some_and(Attempts::is_running);
+            let stays = is_running || migrations.contains(migration);
             if !stays {
-                let job = rest.spawn(Job::new(Arc::clone(cluster), *moving).clean_up());
-                followed.push((*moving, job));
+                let job = cleanups.spawn(Job::new(Arc::clone(cluster), *migration).clean_up());
+                cleaning.push((*migration, job));
             }
             stays
         });
         self.work.retain(|account, work| {
-            let stays = work.is_running() || moves.iter().any(|moving| moving.account == *account);
+            let stays = work.is_running() || migrations.iter().any(|migration| migration.account == *account);
             if !stays {
                 cluster.migration_errors.lock().remove(account);
             }
@@ -133,25 +132,29 @@ impl Mover {
         });
     }
 
-    fn begin(&mut self, moves: &[Move]) {
-        for moving in moves {
-            self.seen.entry(moving.account).or_insert(*moving);
+    fn begin(&mut self, migrations: &[Migration]) {
+        for migration in migrations {
+            self.seen.entry(migration.account).or_insert(*migration);
             let running = self.work.values().filter(|work| work.is_running()).count();
             let now = Instant::now();
-            let work = self.work.entry(moving.account).or_insert(Work { job: None, failures: 0, again: now });
-            if running < MOVES_AT_ONCE && !work.is_running() && work.again <= now {
-                let job = Job::new(Arc::clone(&self.cluster), *moving);
+            let work = self.work.entry(migration.account).or_insert(Attempts {
+                job: None,
+                failures: 0,
+                retry_at: now,
+            });
+            if running < CONCURRENT_MIGRATIONS && !work.is_running() && work.retry_at <= now {
+                let job = Job::new(Arc::clone(&self.cluster), *migration);
                 work.job = Some(self.jobs.spawn(job.run()));
             }
         }
     }
 
-    fn ended(&mut self, ended: Result<(Id, Ended), JoinError>) {
-        let (id, trouble) = match ended {
+    fn ended(&mut self, ended: Result<(Id, JobResult), JoinError>) {
+        let (id, error) = match ended {
             Ok(ended) => ended,
-            Err(error) => (error.id(), Some("the job has broken".to_owned())),
+            Err(error) => (error.id(), Some("internal error in the migration job".to_owned())),
         };
-        let of_job = |work: &&mut Work| work.job.as_ref().is_some_and(|job| job.id() == id);
+        let of_job = |work: &&mut Attempts| work.job.as_ref().is_some_and(|job| job.id() == id);
         let Some((account, work)) = self
             .work
             .iter_mut()
@@ -160,27 +163,27 @@ impl Mover {
             return;
         };
         work.job = None;
-        let mut troubles = self.cluster.migration_errors.lock();
-        let Some(trouble) = trouble else {
+        let mut errors = self.cluster.migration_errors.lock();
+        let Some(error) = error else {
             work.failures = 0;
-            // The directory here may not know yet.
-            work.again = Instant::now() + LOOK_PAUSE;
-            troubles.remove(&account);
+            // The local directory may not show the result yet.
+            work.retry_at = Instant::now() + POLL_INTERVAL;
+            errors.remove(&account);
             return;
         };
         work.failures = work.failures.saturating_add(1);
-        let pause = pause_after(work.failures);
-        work.again = Instant::now() + pause;
+        let pause = backoff_after(work.failures);
+        work.retry_at = Instant::now() + pause;
         let (failures, seconds) = (work.failures, pause.as_secs());
-        tracing::warn!(account = account.0, failures, seconds, trouble, "the account cannot be moved now");
-        troubles.insert(account, format!("{trouble} (failed {failures} times, then waits {seconds} s)"));
+        tracing::warn!(account = account.0, failures, seconds, error, "migration failed; will retry");
+        errors.insert(account, format!("{error} (failed {failures} times; retry in {seconds} s)"));
     }
 }
 
-/// How long a move rests that has failed so many times in a row.
-fn pause_after(failures: u32) -> Duration {
+/// The backoff after this many consecutive failures.
+fn backoff_after(failures: u32) -> Duration {
     let doubled = 1_u32.checked_shl(failures.saturating_sub(1)).unwrap_or(u32::MAX);
-    AGAIN_AFTER.saturating_mul(doubled).min(AGAIN_AFTER_MAX)
+    BACKOFF.saturating_mul(doubled).min(BACKOFF_MAX)
 }
 
 #[cfg(test)]
@@ -188,9 +191,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_move_that_fails_again_and_again_rests_longer_each_time() {
-        let pauses: Vec<u64> = (1..=9).map(|failures| pause_after(failures).as_secs()).collect();
+    fn the_backoff_doubles_up_to_its_limit() {
+        let pauses: Vec<u64> = (1..=9).map(|failures| backoff_after(failures).as_secs()).collect();
         assert_eq!(pauses, [3, 6, 12, 24, 48, 96, 192, 300, 300]);
-        assert_eq!(pause_after(u32::MAX), AGAIN_AFTER_MAX);
+        assert_eq!(backoff_after(u32::MAX), BACKOFF_MAX);
     }
 }

@@ -1,9 +1,8 @@
-//! The fields that are added to a message on its way in.
+//! Builds the headers that the server adds to an incoming message.
 //!
-//! What is added is the same for all recipients, and everything that a client said is cleaned before it
-//! stands in a field: no client can write lines of its own.
+//! Text from the client is sanitized before it is written, so a client cannot inject header lines.
 
-mod marks;
+mod tags;
 mod text;
 
 pub use text::{HEADER_MAX_BYTES, Text};
@@ -16,12 +15,12 @@ use std::net::IpAddr;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc2822;
 
-/// Characters of a line of a field (RFC 5322 §2.1.1 has 998 with its name).
+/// The maximum length of a header line, without the name. RFC 5322 §2.1.1 allows 998 in total.
 const FIELD_LINE_MAX: usize = 900;
-/// The most characters of a word from a client in a field.
+/// The maximum number of characters of a client-supplied word in a header.
 const WORD_MAX: usize = 255;
 
-/// Where a message came from and how, for its Received field (RFC 5321 §4.4).
+/// The contents of a Received header (RFC 5321 §4.4).
 #[derive(Clone, Copy, Debug)]
 pub struct Trace<'a> {
     /// The argument of HELO, EHLO or LHLO.
@@ -32,23 +31,23 @@ pub struct Trace<'a> {
     pub hostname: &'a str,
     /// The protocol (RFC 3848): `ESMTPS`.
     pub protocol: &'a str,
-    /// TLS, when it was up.
+    /// The TLS parameters, if the connection was encrypted.
     pub tls: Option<&'a Tls>,
-    /// The name that the message has in the log.
+    /// The queue ID.
     pub id: &'a str,
-    /// The envelope; a sole recipient is named.
+    /// The envelope. The recipient is named in a `for` clause if there is only one.
     pub envelope: &'a Envelope,
-    /// The time, ms since 1970.
+    /// The time of receipt, in ms since 1970.
     pub time_ms: u64,
 }
 
-/// `Return-Path: <sender>`, for the top of what is stored (RFC 5321 §4.4). It is taken off again from
-/// what is sent to other servers.
+/// Builds `Return-Path: <sender>`, the first header of a stored message (RFC 5321 §4.4). It is
+/// removed again when the message is relayed.
 pub fn return_path(path: &ReversePath) -> Bytes {
     Bytes::from(format!("Return-Path: <{path}>\r\n"))
 }
 
-/// The Received field of a message, folded.
+/// Builds the folded Received header, including its final CRLF.
 pub fn received(trace: &Trace<'_>) -> Bytes {
     let mut field = format!("Received: from {} ({})\r\n", hello(trace.hello), literal(trace.remote));
     // Writing to a String cannot fail.
@@ -62,7 +61,7 @@ pub fn received(trace: &Trace<'_>) -> Bytes {
             ForwardPath::Postmaster => "postmaster".to_owned(),
             ForwardPath::Address(address) => address.to_string(),
         };
-        // The address of a message that was not declared to have such is said in ASCII or not at all.
+        // A non-ASCII address may only appear in a message that was sent with SMTPUTF8.
         if named.is_ascii() || trace.envelope.smtputf8 {
             let _ = write!(field, "\r\n\tfor <{named}>");
         }
@@ -71,7 +70,8 @@ pub fn received(trace: &Trace<'_>) -> Bytes {
     Bytes::from(field)
 }
 
-/// Adds a field of this server's own. Its text may be chosen by others: nothing in it ends the line but a fold (CRLF and a tab).
+/// Appends a header to `fields`. `text` may be untrusted: folds (CRLF and a tab) are kept, other
+/// characters outside printable ASCII become `_`, and long lines are truncated.
 pub fn add_field(fields: &mut Vec<u8>, name: &str, text: &str) {
     fields.extend_from_slice(name.as_bytes());
     fields.extend_from_slice(b": ");
@@ -90,7 +90,7 @@ pub fn add_field(fields: &mut Vec<u8>, name: &str, text: &str) {
     fields.extend_from_slice(b"\r\n");
 }
 
-/// A time as fields have it (RFC 5322 §3.3): `Sat, 02 Jan 2027 03:04:05 +0000`.
+/// Formats a time in ms since 1970 as in RFC 5322 §3.3: `Sat, 02 Jan 2027 03:04:05 +0000`.
 pub fn date(time_ms: u64) -> String {
     let seconds = i64::try_from(time_ms / 1000).unwrap_or(0);
     let time = OffsetDateTime::from_unix_timestamp(seconds).unwrap_or(OffsetDateTime::UNIX_EPOCH);
@@ -102,13 +102,13 @@ fn hello(name: &str) -> String {
     if name.is_empty() { "unknown".to_owned() } else { name }
 }
 
-/// What may stand as a word of a field: anything that could end it or begin a comment becomes `_`.
+/// Replaces with `_` every character that could end a word or open a comment.
 fn word(text: &str) -> String {
     let keep = |c: char| if c.is_ascii_alphanumeric() || ".-_:[]+=/@".contains(c) { c } else { '_' };
     text.chars().take(WORD_MAX).map(keep).collect()
 }
 
-/// The same for a comment.
+/// Sanitizes text for use inside a comment.
 fn comment(text: &str) -> String {
     word(text)
 }
@@ -162,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn several_recipients_are_not_told_of_each_other() {
+    fn for_clause_needs_a_single_representable_recipient() {
         assert!(!trace("x", &envelope(&["b@example.net", "c@example.net"]), None).contains("for <"));
         let utf8 = envelope(&["δ@example.net"]);
         assert!(!trace("x", &utf8, None).contains("for <"));
@@ -183,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn a_client_cannot_write_lines_of_its_own() {
+    fn client_cannot_inject_header_lines() {
         let envelope = envelope(&["b@example.net"]);
         for hello in ["", "x\r\nBcc: y", "a (b) <c>; \u{0}", &"y".repeat(100_000), "é"] {
             let text = trace(hello, &envelope, None);

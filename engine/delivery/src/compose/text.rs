@@ -1,25 +1,26 @@
-//! A message taken apart at the end of its header, so that fields can be counted, added and removed.
-//! The rest of the message is never copied.
+//! Splits a message into header and body, so that headers can be counted, added and removed without
+//! copying the body.
 
 use super::date;
 use bytes::{Bytes, BytesMut};
 use estafette_mime::{Field, field_values, fields};
 
-/// Bytes in which the header has to end. Of a message with a longer one, no field is added or removed below
-/// the trace fields, and only what lies before is counted.
+/// The number of bytes that are searched for the end of the header. If the header is longer, only
+/// trace headers are added, nothing is removed, and only this prefix is inspected.
 pub const HEADER_MAX_BYTES: usize = 1024 * 1024;
 
-/// A message in two parts.
+/// A message, split into its header and the rest.
 #[derive(Clone, Debug)]
 pub struct Text {
     pub(super) header: Bytes,
-    /// The header ends where it should: with an empty line, or with the message.
+    /// Whether the header ends within the limit, with an empty line or with the message.
     pub(super) whole: bool,
     pub(super) rest: Vec<Bytes>,
 }
 
 impl Text {
-    /// Takes a message apart: the header with its last line end, and the rest from the empty line on.
+    /// Splits a message. The header includes its last line ending, and the rest starts with the
+    /// empty line.
     pub fn split(pieces: Vec<Bytes>) -> Text {
         let mut gathered = BytesMut::new();
         let mut pieces = pieces.into_iter();
@@ -45,29 +46,29 @@ impl Text {
         Text { header: gathered.freeze(), whole: true, rest: Vec::new() }
     }
 
-    /// True if the header may go on in pieces that are still to come.
+    /// Returns whether the end of the header has not been seen, so that more pieces may extend it.
     pub fn is_open(&self) -> bool {
         self.whole && self.rest.is_empty()
     }
 
-    /// The pieces again.
+    /// Returns the non-empty pieces of the message, in order.
     pub fn into_pieces(self) -> Vec<Bytes> {
         std::iter::once(self.header).chain(self.rest).filter(|piece| !piece.is_empty()).collect()
     }
 
-    /// The first field of a name, without the spaces around it.
+    /// Returns the trimmed value of the first header called `name`.
     pub fn field(&self, name: &str) -> Option<String> {
         let value = field_values(&self.header, name).next()?;
         Some(String::from_utf8_lossy(value.trim_ascii()).into_owned())
     }
 
-    /// Received fields: the servers that the message has come through (RFC 5321 §6.3).
+    /// Counts the Received headers, for loop detection (RFC 5321 §6.3).
     pub fn hops(&self) -> usize {
         field_values(&self.header, "Received").count()
     }
 
-    /// Makes a submitted message whole (RFC 6409 §8): adds Date and Message-ID where they are missing,
-    /// removes Bcc. `name`: the left half of a new Message-ID, not used before.
+    /// Completes a submitted message (RFC 6409 §8): adds Date and Message-ID if they are missing,
+    /// and removes Bcc. `name` is the left part of a new Message-ID, and must be unique.
     pub fn complete_submission(&mut self, time_ms: u64, name: &str, hostname: &str) {
         if !self.whole {
             return;
@@ -92,13 +93,13 @@ impl Text {
         }
         header.extend_from_slice(added.as_bytes());
         self.header = header.freeze();
-        // Without a header there was no empty line either.
+        // The message had no empty line after its header.
         if self.rest.is_empty() {
             self.rest.push(Bytes::from_static(b"\r\n"));
         }
     }
 
-    /// Takes out fields that only this server may add.
+    /// Removes the headers that match a predicate.
     pub fn remove_fields(&mut self, is_meant: impl Fn(&Field<'_>) -> bool) {
         let mut meant = fields(&self.header).filter(|field| self.whole && is_meant(field)).peekable();
         if meant.peek().is_none() {
@@ -113,14 +114,14 @@ impl Text {
         self.header = header.freeze();
     }
 
-    /// The pieces, without taking the message apart.
+    /// Iterates over the pieces. The first one is the header.
     pub fn pieces(&self) -> impl Iterator<Item = &Bytes> {
         std::iter::once(&self.header).chain(&self.rest)
     }
 
-    /// The message with these fields on top; each ends with a line end.
+    /// Returns the message with `trace` prepended. Each of these headers must end with CRLF.
     pub fn under(self, trace: impl IntoIterator<Item = Bytes>) -> Vec<Bytes> {
-        // A message that begins with its body gets an empty line below the new fields.
+        // A message without a header needs an empty line after the new headers.
         let bare = self.header.is_empty() && !starts_with_line_end(&self.rest);
         let separator = bare.then(|| Bytes::from_static(b"\r\n"));
         let pieces = trace.into_iter().chain([self.header]).chain(separator).chain(self.rest);
@@ -133,14 +134,14 @@ fn starts_with_line_end(pieces: &[Bytes]) -> bool {
     is_empty_line(&first)
 }
 
-/// Where the header ends: after the line end before the empty line, or at once when the message begins
-/// with it. Looks from `from` on.
+/// Returns the offset of the empty line that ends the header. The search starts at `from`.
 fn header_end(text: &[u8], from: usize) -> Option<usize> {
     let after_line_ends = memchr::memchr_iter(b'\n', text.get(from..)?).map(|at| from + at + 1);
     std::iter::once(0).chain(after_line_ends).find(|start| text.get(*start..).is_some_and(is_empty_line))
 }
 
-/// A binary message (RFC 3030 §3) may have bare line feeds. This must agree with [`fields`]: a header is made anew of them alone.
+/// Accepts a bare LF, which a binary message may contain (RFC 3030 §3). This must agree with
+/// [`fields`], because a header is rebuilt from the fields alone.
 fn is_empty_line(from_its_start: &[u8]) -> bool {
     matches!(from_its_start, [b'\n', ..] | [b'\r', b'\n', ..])
 }
@@ -162,7 +163,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn a_submission_is_made_whole() {
+    fn submission_is_completed() {
         for size in [1, 2, 3, 7, 50, 1000] {
             let mut split = Text::split(pieces(WHOLE, size));
             assert_eq!(split.hops(), 2);
@@ -178,14 +179,14 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn fields_are_taken_out() {
+    fn headers_are_removed() {
         let mut split = Text::split(pieces("X-Spam-Flag: YES\r\nSubject: a\r\n b\r\n\r\nbody", 5));
         split.remove_fields(|field| field.is("X-Spam-Flag"));
         assert_eq!(text(split.under([])), "Subject: a\r\n b\r\n\r\nbody");
     }
 
     #[test]
-    fn what_is_whole_stays_as_it_is() {
+    fn complete_submission_is_unchanged() {
         let given = "Date: x\r\nMessage-Id: <y>\r\n\r\nbody";
         let mut split = Text::split(pieces(given, 5));
         split.complete_submission(0, "n", "h");
@@ -203,7 +204,7 @@ pub(super) mod tests {
         assert_eq!(complete(""), format!("A: b\r\n{added}\r\n"));
         assert_eq!(complete("\r\nbody"), format!("A: b\r\n{added}\r\nbody"));
         assert_eq!(complete("Subject: x"), format!("A: b\r\nSubject: x\r\n{added}\r\n"));
-        // No empty line at all: all of it is header.
+        // Without an empty line, the whole message is header.
         assert_eq!(complete("Subject: x\r\n"), format!("A: b\r\nSubject: x\r\n{added}\r\n"));
         assert_eq!(text(Text::split(pieces("", 1)).under([Bytes::from_static(b"A: b\r\n")])), "A: b\r\n\r\n");
     }
@@ -217,9 +218,9 @@ pub(super) mod tests {
     }
 
     proptest! {
-        /// All between a bare line feed and the first CR LF CR LF went with it.
+        /// The text between a bare LF and the first CRLF CRLF must survive.
         #[test]
-        fn only_the_field_is_taken_out(rest in "[a\n][a:\r\n ]{0,40}", size in 1..9usize) {
+        fn removal_keeps_the_rest_of_the_message(rest in "[a\n][a:\r\n ]{0,40}", size in 1..9usize) {
             let mut split = Text::split(pieces(&format!("X: y\n{rest}"), size));
             split.remove_fields(|field| field.is("X"));
             prop_assert_eq!(text(split.under([])), rest);

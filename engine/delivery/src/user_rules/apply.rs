@@ -1,38 +1,39 @@
-//! Wishes of recipients, heeded while a message is planned.
+//! Applies the auto-replies and Sieve scripts of the recipients to a delivery plan.
 //!
-//! What wishes cost is counted for each message: past [`WORK_MAX`] it goes into the inboxes of those who are left. The
-//! directory is looked at between, never while rules run.
+//! All recipients of a message share a budget of [`WORK_MAX`]. Once it is spent, the remaining
+//! recipients get the message in their inboxes. The directory lock is never held while a script
+//! runs.
 
 use super::responders::{self, Addressed};
 use super::{MessagePrefix, sieve};
 use crate::Acceptor;
 use crate::accept::{Incoming, Place};
 use crate::plan::Plan;
-use estafette_directory::{Destination, Resolution, Services, Targets, Wishes};
+use estafette_directory::{Destination, Resolution, Services, Targets, UserRules};
 use estafette_filter::Message;
 use estafette_mailbox::Target;
-use estafette_queue::{AutoReply, Filing};
+use estafette_queue::{AutoReply, FileTarget};
 use estafette_types::{AccountId, Address, ForwardPath, Recipient};
 use std::collections::HashMap;
 use std::sync::Arc;
 
-/// Steps that the rules and words of all its recipients may take for one message, about a byte each: a tenth of a second.
+/// The work budget of one message, in steps of about one byte. It amounts to about 0.1 seconds.
 const WORK_MAX: usize = 50_000_000;
-/// What it costs to send a message on to one more mailbox or address.
+/// The cost of redirecting a message to one more mailbox or address.
 const TARGET_WORK: usize = 1000;
 
-/// An answer that may be due, with the recipient whose message it answers.
+/// A candidate auto-reply, with the index of the recipient that triggered it.
 #[derive(Clone, Debug)]
-pub(crate) struct Due {
+pub(crate) struct PendingReply {
     pub(crate) owner: usize,
     pub(crate) account: AccountId,
-    /// The address that was written to.
+    /// The recipient address.
     pub(crate) address: Address,
-    pub(crate) answer: AutoReply,
+    pub(crate) auto_reply: AutoReply,
 }
 
 impl Acceptor {
-    /// Adds to a plan what its recipients want. What the filters have put aside is left there.
+    /// Applies the recipients' rules to `plan`. Messages for Junk or the quarantine are left alone.
     pub(crate) fn apply_user_rules(&self, incoming: &Incoming, plan: &mut Plan) {
         if incoming.place.target() != Target::Inbox || !self.has_user_rules(plan) {
             return;
@@ -40,7 +41,7 @@ impl Acceptor {
         let reading = match MessagePrefix::of(&incoming.body) {
             Ok(reading) => reading,
             Err(error) => {
-                tracing::warn!(%error, "rules and answers are passed over, as the message cannot be read");
+                tracing::warn!(%error, "cannot read message; skipping Sieve and auto-replies");
                 return;
             }
         };
@@ -52,29 +53,29 @@ impl Acceptor {
             texts: None,
             addressed: None,
             addressees: std::mem::take(&mut plan.addressees),
-            passed_on: HashMap::new(),
+            redirects: HashMap::new(),
             now_ms: estafette_storage::now_ms(),
             work: WORK_MAX,
         };
         for (owner, account) in evaluation.addressees.clone() {
-            evaluation.answer(owner, account, plan);
+            evaluation.evaluate_auto_replies(owner, account, plan);
         }
         loop {
-            if let Some(account) = plan.unsorted.pop() {
-                evaluation.sort(account, plan);
+            if let Some(account) = plan.sieve_pending.pop() {
+                evaluation.run_sieve(account, plan);
             } else if let Some((account, owner)) = plan.late.pop() {
                 evaluation.join(account, owner, plan);
             } else {
                 break;
             }
         }
-        plan.spread();
+        plan.expand_copies();
     }
 
     fn has_user_rules(&self, plan: &Plan) -> bool {
         let directory = self.directory().read();
-        let accounts = plan.addressees.iter().map(|(_, account)| account).chain(&plan.unsorted);
-        accounts.into_iter().any(|account| directory.wishes(*account).is_some())
+        let accounts = plan.addressees.iter().map(|(_, account)| account).chain(&plan.sieve_pending);
+        accounts.into_iter().any(|account| directory.user_rules(*account).is_some())
     }
 }
 
@@ -82,30 +83,30 @@ struct Evaluation<'a> {
     acceptor: &'a Acceptor,
     incoming: &'a Incoming,
     message: &'a Message<'a>,
-    /// Subject and texts in lower case, once somebody looks for words.
+    /// The subject and the body texts in lower case, computed on first use.
     texts: Option<Vec<String>>,
-    /// Who is written to in its header, once somebody may answer.
+    /// The addressees in the header, computed on first use.
     addressed: Option<Addressed>,
-    /// Recipients and the accounts whose addresses they are.
+    /// Recipients with the accounts that own their addresses.
     addressees: Vec<(usize, AccountId)>,
-    /// Where the rules of accounts send the message.
-    passed_on: HashMap<AccountId, Vec<(Address, Targets)>>,
+    /// The redirects of each account's script.
+    redirects: HashMap<AccountId, Vec<(Address, Targets)>>,
     now_ms: u64,
-    /// What is left of it.
+    /// The remaining work budget.
     work: usize,
 }
 
 impl Evaluation<'_> {
-    /// Only mail that nobody holds for spam is sent on or answered.
+    /// Returns whether the message is ham. Spam is neither redirected nor auto-replied to.
     fn is_clean(&self) -> bool {
-        self.incoming.place == Place::Inbox && self.incoming.may_spread
+        self.incoming.place == Place::Inbox && self.incoming.may_forward
     }
 
     fn recipient(&self, owner: usize) -> Option<&Recipient> {
         self.incoming.envelope.recipients.get(owner)
     }
 
-    /// The address by which a message came to an account.
+    /// Returns the envelope address through which the message reached an account.
     fn written_to(&self, owner: usize, account: AccountId) -> Option<Address> {
         match &self.recipient(owner)?.path {
             ForwardPath::Address(address) => Some(address.clone()),
@@ -116,33 +117,35 @@ impl Evaluation<'_> {
         }
     }
 
-    /// What an account wants, and which of its services are on.
-    fn wishes(&self, account: AccountId) -> Option<(Arc<Wishes>, Services)> {
+    /// Returns the rules of an account and its enabled services.
+    fn user_rules(&self, account: AccountId) -> Option<(Arc<UserRules>, Services)> {
         let directory = self.acceptor.directory().read();
-        Some((directory.shared_wishes(account)?, directory.account(account)?.services))
+        Some((directory.shared_user_rules(account)?, directory.account(account)?.services))
     }
 
-    /// The autoresponders of who was written to.
-    fn answer(&mut self, owner: usize, account: AccountId, plan: &mut Plan) {
-        let Some((wishes, services)) = self.wishes(account).filter(|_| self.is_clean()) else { return };
+    /// Evaluates the auto-replies of an addressee.
+    fn evaluate_auto_replies(&mut self, owner: usize, account: AccountId, plan: &mut Plan) {
+        let Some((user_rules, services)) = self.user_rules(account).filter(|_| self.is_clean()) else {
+            return;
+        };
         if !services.autoresponders {
             return;
         }
-        for (name, responder) in &wishes.responders {
+        for (name, responder) in &user_rules.responders {
             if !responder.is_due(self.now_ms) || !self.has_word(&responder.words) {
                 continue;
             }
             if let Some(to) = responder.forward_to.as_ref().filter(|_| services.redirect) {
                 let targets = self.resolved(to);
-                self.pass_on(&[owner], targets, plan);
+                self.redirect(&[owner], targets, plan);
             }
-            if self.may_answer(account, &[]) {
-                self.note(owner, account, responders::answer_of(name, responder), plan);
+            if self.may_auto_reply(account, &[]) {
+                self.add_auto_reply(owner, account, responders::auto_reply_of(name, responder), plan);
             }
         }
     }
 
-    /// One of the words stands in the subject or in what people see of the text, or none is asked for.
+    /// Returns whether `words` is empty, or one of them occurs in the subject or the visible text.
     fn has_word(&mut self, words: &[String]) -> bool {
         if words.is_empty() {
             return true;
@@ -161,29 +164,30 @@ impl Evaluation<'_> {
         })
     }
 
-    fn may_answer(&mut self, account: AccountId, more: &[String]) -> bool {
-        if !self.incoming.may_answer || !self.is_clean() {
+    fn may_auto_reply(&mut self, account: AccountId, more: &[String]) -> bool {
+        if !self.incoming.may_auto_reply || !self.is_clean() {
             return false;
         }
         let (acceptor, message) = (self.acceptor, self.message);
         let sender = &self.incoming.envelope.reverse_path;
         let addressed =
             self.addressed.get_or_insert_with(|| Addressed::of(acceptor.directory(), sender, message));
-        addressed.may_answer(account, more)
+        addressed.may_auto_reply(account, more)
     }
 
-    /// Each answers a message once, to however many of its addresses that came.
-    fn note(&self, owner: usize, account: AccountId, answer: AutoReply, plan: &mut Plan) {
-        let is_there = |due: &Due| (due.account, due.answer.by) == (account, answer.by);
-        if plan.answers.iter().any(is_there) {
+    /// Adds an auto-reply, once per rule even if several addresses of the account were recipients.
+    fn add_auto_reply(&self, owner: usize, account: AccountId, auto_reply: AutoReply, plan: &mut Plan) {
+        let is_there = |due: &PendingReply| (due.account, due.auto_reply.by) == (account, auto_reply.by);
+        if plan.auto_replies.iter().any(is_there) {
             return;
         }
         if let Some(address) = self.written_to(owner, account) {
-            plan.answers.push(Due { owner, account, address, answer });
+            plan.auto_replies.push(PendingReply { owner, account, address, auto_reply });
         }
     }
 
-    /// Where a destination leads, if anywhere. One that is elsewhere has no targets.
+    /// Resolves a destination. A remote address has empty targets, and an invalid one yields
+    /// `None`.
     fn resolved(&self, to: &Destination) -> Option<(Address, Targets)> {
         let directory = self.acceptor.directory().read();
         let address = match to {
@@ -197,8 +201,9 @@ impl Evaluation<'_> {
         }
     }
 
-    /// Sends the message to an address too; false if that leads nowhere, or only to where the message is not kept.
-    fn pass_on(&mut self, owners: &[usize], to: Option<(Address, Targets)>, plan: &mut Plan) -> bool {
+    /// Adds a redirect. Returns false if the address is undeliverable, the budget is spent, or no
+    /// target keeps the message.
+    fn redirect(&mut self, owners: &[usize], to: Option<(Address, Targets)>, plan: &mut Plan) -> bool {
         let Some((address, targets)) = to else { return false };
         let count = (targets.mailboxes.len() + targets.outside.len() + 1).saturating_mul(owners.len().max(1));
         let left = self.work.checked_sub(count.saturating_mul(TARGET_WORK));
@@ -218,66 +223,69 @@ impl Evaluation<'_> {
                 plan.place(*owner, recipient, &targets, &self.acceptor.directory().read(), false);
             }
         }
-        plan.also.extend(targets.mailboxes.iter().map(|mailbox| mailbox.account));
+        plan.indirect.extend(targets.mailboxes.iter().map(|mailbox| mailbox.account));
         is_kept
     }
 
-    /// What an account sends on belongs to one more recipient: it goes out even if all others are refused.
+    /// Attaches an account's redirects to one more recipient, so that they are sent even if all
+    /// other recipients fail.
     fn join(&mut self, account: AccountId, owner: usize, plan: &mut Plan) {
-        for targets in self.passed_on.get(&account).cloned().unwrap_or_default() {
-            let is_kept = self.pass_on(&[owner], Some(targets), plan);
+        for targets in self.redirects.get(&account).cloned().unwrap_or_default() {
+            let is_kept = self.redirect(&[owner], Some(targets), plan);
             if !is_kept && self.work == 0 {
-                // It may be this owner's alone by the end, and then it has to be somewhere.
-                let filings = plan.sorted.entry(account).or_default();
+                // This recipient may be the only one that succeeds, and the message must not be
+                // lost.
+                let filings = plan.sieve_copies.entry(account).or_default();
                 if filings.is_empty() {
-                    filings.push(Filing::default());
+                    filings.push(FileTarget::default());
                 }
             }
         }
     }
 
-    /// The rules of an account that takes the message.
-    fn sort(&mut self, account: AccountId, plan: &mut Plan) {
-        let Some((wishes, services)) = self.wishes(account) else { return };
-        let Some(script) = wishes.rules.as_ref().and_then(|rules| rules.script()) else { return };
+    /// Runs the Sieve script of a target account.
+    fn run_sieve(&mut self, account: AccountId, plan: &mut Plan) {
+        let Some((user_rules, services)) = self.user_rules(account) else { return };
+        let Some(script) = user_rules.rules.as_ref().and_then(|rules| rules.script()) else { return };
         let owners = plan.owners_of(account);
         let first = owners.first().copied().unwrap_or_default();
         let recipient =
             self.written_to(first, account).map(|address| address.to_string()).unwrap_or_default();
-        let circumstances = sieve::Circumstances {
+        let environment = sieve::Environment {
             sender: &self.incoming.envelope.reverse_path,
             recipient: &recipient,
             size: self.incoming.body.len(),
             now_ms: self.now_ms,
-            may_leave: self.is_clean() && services.redirect,
+            may_redirect: self.is_clean() && services.redirect,
         };
-        let mut wanted = sieve::run(script, self.message, &circumstances, &mut self.work);
-        // Until it is known where it goes, it counts as not kept here: two that send all to each other lose nothing.
-        plan.sorted.insert(account, wanted.filings.clone());
+        let mut wanted = sieve::run(script, self.message, &environment, &mut self.work);
+        // Record the result before following redirects, so that two accounts that redirect
+        // everything to each other do not lose the message.
+        plan.sieve_copies.insert(account, wanted.filings.clone());
         for address in std::mem::take(&mut wanted.redirects) {
             let targets = self.resolved(&Destination::Address(address.clone()));
-            if self.pass_on(&owners, targets.clone(), plan) {
-                self.passed_on.entry(account).or_default().extend(targets);
+            if self.redirect(&owners, targets.clone(), plan) {
+                self.redirects.entry(account).or_default().extend(targets);
                 wanted.redirects.push(address);
             } else {
                 wanted.is_lost = true;
             }
         }
         if wanted.filings.is_empty() && wanted.is_lost {
-            wanted.filings.push(Filing::default());
-            plan.sorted.insert(account, wanted.filings.clone());
+            wanted.filings.push(FileTarget::default());
+            plan.sieve_copies.insert(account, wanted.filings.clone());
         }
-        // Nobody is told what the rules of others do.
+        // The actions are reported only for the account's own addresses.
         let own =
             self.addressees.iter().filter(|(_, addressee)| *addressee == account).map(|(owner, _)| *owner);
-        plan.tell(&own.collect::<Vec<_>>(), &wanted.said());
-        if let Some((mut answer, more)) = wanted.answer.filter(|_| services.autoresponders)
-            && self.may_answer(account, &more)
+        plan.describe(&own.collect::<Vec<_>>(), &wanted.description());
+        if let Some((mut auto_reply, more)) = wanted.auto_reply.filter(|_| services.autoresponders)
+            && self.may_auto_reply(account, &more)
         {
             let directory = self.acceptor.directory().read();
-            answer.from = answer.from.filter(|from| directory.owns(account, from));
+            auto_reply.from = auto_reply.from.filter(|from| directory.owns(account, from));
             drop(directory);
-            self.note(first, account, answer, plan);
+            self.add_auto_reply(first, account, auto_reply, plan);
         }
     }
 }

@@ -1,8 +1,9 @@
-//! An automatic answer as a message (RFC 3834 §3, RFC 5230 §5).
+//! Composes an auto-reply message (RFC 3834 §3, RFC 5230 §5).
 //!
-//! It has a null sender, so that nothing answers it, and what the other side wrote is cleaned before it stands in a field.
+//! The reply has a null sender, which prevents mail loops. Text from the original message is
+//! sanitized before it goes into a header.
 
-use super::files::PoolFile;
+use super::files::AttachmentFile;
 use crate::compose;
 use bytes::Bytes;
 use estafette_filter::Message;
@@ -15,49 +16,49 @@ use mail_builder::headers::message_id::MessageId;
 use mail_builder::headers::raw::Raw;
 use mail_builder::mime::MimePart;
 
-/// Characters of a subject.
+/// The maximum number of characters in the subject.
 const SUBJECT_MAX_CHARS: usize = 250;
-/// Identifiers of a conversation that are repeated: the first and the last of them.
+/// The maximum number of message IDs in References. The first and the most recent ones are kept.
 const REFERENCES_MAX: usize = 20;
-/// Characters of one.
+/// The maximum length of one message ID.
 const REFERENCE_MAX: usize = 250;
 
-/// What an answer is made from.
-pub struct Facts<'a> {
-    /// Its text and options.
-    pub answer: &'a AutoReply,
-    /// Whose message it answers.
+/// The inputs for composing an auto-reply.
+pub struct Inputs<'a> {
+    /// The text and options of the reply.
+    pub auto_reply: &'a AutoReply,
+    /// The sender of the original message, who receives the reply.
     pub sender: &'a Address,
-    /// The address that was written to.
+    /// The recipient address of the original message.
     pub written_to: &'a Address,
-    /// Of the account.
+    /// The display name of the replying account.
     pub real_name: &'a str,
-    /// The beginning of the message.
+    /// The beginning of the original message.
     pub message: &'a Message<'a>,
-    /// With what they hold.
-    pub files: Vec<(PoolFile, Vec<u8>)>,
-    /// Its name.
+    /// The attachments and their contents.
+    pub files: Vec<(AttachmentFile, Vec<u8>)>,
+    /// The left part of the reply's Message-ID.
     pub name: &'a str,
-    /// This server's.
+    /// The host name of this server.
     pub hostname: &'a str,
     /// The time for its Date header, in ms since 1970.
     pub now_ms: u64,
 }
 
-/// The answer, ready to be taken in.
-pub fn compose(facts: Facts<'_>) -> (Envelope, Vec<Bytes>) {
-    let Facts { answer, sender, written_to, real_name, message, .. } = &facts;
-    let from = answer.from.as_ref().unwrap_or(written_to).to_string();
+/// Returns the envelope and the content of an auto-reply.
+pub fn compose(inputs: Inputs<'_>) -> (Envelope, Vec<Bytes>) {
+    let Inputs { auto_reply, sender, written_to, real_name, message, .. } = &inputs;
+    let from = auto_reply.from.as_ref().unwrap_or(written_to).to_string();
     let name = Some(real_name.trim()).filter(|name| !name.is_empty());
-    let seconds = i64::try_from(facts.now_ms / 1000).unwrap_or(0);
+    let seconds = i64::try_from(inputs.now_ms / 1000).unwrap_or(0);
     let mut builder = MessageBuilder::new()
         .date(Date::new(seconds))
         .from(Mailbox::new_address(name, from))
         .to(Mailbox::new_address(None::<&str>, sender.to_string()))
-        .subject(subject(answer.subject.as_deref(), message))
-        .message_id(MessageId::new(format!("{}@{}", facts.name, facts.hostname)))
+        .subject(subject(auto_reply.subject.as_deref(), message))
+        .message_id(MessageId::new(format!("{}@{}", inputs.name, inputs.hostname)))
         .header("Auto-Submitted", Raw::new("auto-replied"));
-    if let Some(reply_to) = &answer.reply_to {
+    if let Some(reply_to) = &auto_reply.reply_to {
         builder = builder.reply_to(Mailbox::new_address(None::<&str>, reply_to.to_string()));
     }
     let (answered, references) = conversation(message);
@@ -66,16 +67,16 @@ pub fn compose(facts: Facts<'_>) -> (Envelope, Vec<Bytes>) {
             .in_reply_to(MessageId::new(answered))
             .references(MessageId::new_list(references.into_iter()));
     }
-    let text = answer.text.replace("\r\n", "\n");
-    builder = match answer.kind {
+    let text = auto_reply.text.replace("\r\n", "\n");
+    builder = match auto_reply.kind {
         TextKind::Plain => builder.text_body(text),
         TextKind::Html => builder.text_body(visible(&text)).html_body(text),
-        TextKind::Mime => match entity(&answer.text) {
+        TextKind::Mime => match entity(&auto_reply.text) {
             Some(entity) => builder.body(MimePart::raw(entity)),
             None => builder.text_body(text),
         },
     };
-    for (file, content) in &facts.files {
+    for (file, content) in &inputs.files {
         builder = builder.attachment(file.media_type.as_str(), file.name.as_str(), content.as_slice());
     }
     let mut text = Vec::new();
@@ -89,7 +90,8 @@ pub fn compose(facts: Facts<'_>) -> (Envelope, Vec<Bytes>) {
     (envelope, vec![compose::return_path(&ReversePath::Null), text.into()])
 }
 
-/// A MIME entity with the fields that are its own (RFC 2045 §3): who writes it writes no others. `None`: it has none.
+/// Strips all headers except Content-* (RFC 2045 §3) from a user-supplied MIME entity. Returns
+/// `None` if no header remains.
 fn entity(text: &str) -> Option<String> {
     let (header, body) = text.split_once("\r\n\r\n")?;
     let header = format!("{header}\r\n");
@@ -100,7 +102,7 @@ fn entity(text: &str) -> Option<String> {
     (!own.is_empty()).then(|| format!("{own}\r\n{body}"))
 }
 
-/// `Auto: …` unless there is one of its own (RFC 3834 §3.1.5).
+/// Returns the configured subject, or `Auto: ` and the original subject (RFC 3834 §3.1.5).
 fn subject(own: Option<&str>, message: &Message<'_>) -> String {
     let subject = match own.filter(|own| !own.trim().is_empty()) {
         Some(own) => own.to_owned(),
@@ -109,7 +111,7 @@ fn subject(own: Option<&str>, message: &Message<'_>) -> String {
     subject.chars().filter(|c| !c.is_control()).take(SUBJECT_MAX_CHARS).collect::<String>().trim().to_owned()
 }
 
-/// The message's identifier, and those of its conversation (RFC 5322 §3.6.4), without their brackets.
+/// Returns the values for In-Reply-To and References (RFC 5322 §3.6.4), without angle brackets.
 fn conversation(message: &Message<'_>) -> (Option<String>, Vec<String>) {
     let ids = |name: &str| {
         let field = message.field(name).unwrap_or_default();
@@ -127,7 +129,7 @@ fn conversation(message: &Message<'_>) -> (Option<String>, Vec<String>) {
     (Some(answered), references)
 }
 
-/// What people see of a page, for programs that show none.
+/// Converts HTML to the text of the plain alternative.
 fn visible(page: &str) -> String {
     let bytes = format!("Content-Type: text/html; charset=utf-8\r\n\r\n{page}");
     let message = Message::read(bytes.as_bytes(), true);
@@ -138,20 +140,20 @@ fn visible(page: &str) -> String {
 mod tests {
     use super::*;
     use crate::user_rules::name_of;
-    use estafette_mailbox::AnswerLimits;
+    use estafette_mailbox::AutoReplyLimits;
     use mail_parser::MimeHeaders as _;
 
-    fn answer(kind: TextKind, text: &str) -> AutoReply {
-        let limits = AnswerLimits { per_day: 1, pause_ms: 0, remembered: 1 };
+    fn auto_reply(kind: TextKind, text: &str) -> AutoReply {
+        let limits = AutoReplyLimits { per_day: 1, interval_ms: 0, remembered: 1 };
         let (by, text) = (name_of(&["a"]), text.to_owned());
         AutoReply { by, limits, from: None, reply_to: None, subject: None, text, kind, files: Vec::new() }
     }
 
-    fn made(answer: &AutoReply, header: &str, files: Vec<(PoolFile, Vec<u8>)>) -> String {
+    fn made(auto_reply: &AutoReply, header: &str, files: Vec<(AttachmentFile, Vec<u8>)>) -> String {
         let message = format!("{header}\r\ntext\r\n");
         let address = |text: &str| Address::parse(text).unwrap();
-        let (envelope, pieces) = compose(Facts {
-            answer,
+        let (envelope, pieces) = compose(Inputs {
+            auto_reply,
             sender: &address("ann@y.example"),
             written_to: &address("sales@x.example"),
             real_name: "Bob \"B\" Ö",
@@ -166,9 +168,9 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_says_that_it_is_one_and_to_what() {
+    fn auto_reply_has_rfc_3834_headers() {
         let header = "Subject: =?utf-8?q?Gr=C3=BC=C3=9Fe=0D=0ABcc:_x?=\r\nMessage-ID: <m@y.example>\r\nReferences: <a> <b\r\n";
-        let text = made(&answer(TextKind::Plain, "Fort jusqu'à lundi.\r\nBob"), header, Vec::new());
+        let text = made(&auto_reply(TextKind::Plain, "Fort jusqu'à lundi.\r\nBob"), header, Vec::new());
         assert!(
             text.starts_with("Return-Path: <>\r\n") && text.contains("Auto-Submitted: auto-replied\r\n"),
             "{text}"
@@ -183,9 +185,9 @@ mod tests {
     }
 
     #[test]
-    fn pages_have_a_plain_text_and_files_go_with_it() {
-        let file = PoolFile::new("prix é.pdf", "application/pdf");
-        let page = answer(TextKind::Html, "<p>Back on <b>Monday</b></p>");
+    fn html_reply_has_plain_alternative_and_attachments() {
+        let file = AttachmentFile::new("prix é.pdf", "application/pdf");
+        let page = auto_reply(TextKind::Html, "<p>Back on <b>Monday</b></p>");
         let text = made(&page, "Subject: a\r\n", vec![(file, b"%PDF".to_vec())]);
         let parsed = mail_parser::MessageParser::default().parse(text.as_bytes()).unwrap();
         assert_eq!(parsed.body_text(0).unwrap().trim(), "Back on Monday");
@@ -195,14 +197,14 @@ mod tests {
     }
 
     #[test]
-    fn a_mime_entity_is_taken_as_it_is() {
+    fn mime_entity_keeps_only_content_headers() {
         let entity =
             "From: x@x.example\r\nContent-Type: text/plain; charset=utf-8\r\nBcc: y\r\n\r\nHello\r\n";
-        let entity = answer(TextKind::Mime, entity);
+        let entity = auto_reply(TextKind::Mime, entity);
         let text = made(&entity, "", Vec::new());
         assert!(text.ends_with("Content-Type: text/plain; charset=utf-8\r\n\r\nHello\r\n"), "{text}");
         assert!(text.contains("Subject: Auto:\r\n") && !text.contains("Bcc"), "{text}");
-        let text = made(&answer(TextKind::Mime, "Hello\r\n"), "", Vec::new());
+        let text = made(&auto_reply(TextKind::Mime, "Hello\r\n"), "", Vec::new());
         assert!(text.contains("Content-Type: text/plain") && text.contains("\r\n\r\nHello"), "{text}");
     }
 }

@@ -1,11 +1,12 @@
-//! What people want done with their own mail when it comes (SPEC M-3): automatic answers, then their rules.
+//! Per-account delivery rules: auto-replies, and then the Sieve script.
 //!
-//! - `heed` asks for both when a message is accepted, and adds to its plan what follows from them.
-//! - `rules` runs an account's rules. Whatever they do, a message that nobody threw away is in a mailbox or on its way.
-//! - `responders` says what an autoresponder answers, and whom.
-//! - `answer` writes the answer, when the queue comes to it (`outbound/answers.rs`), with `files` of the account's pool.
+//! - `apply` evaluates both when a message is accepted, and extends the delivery plan.
+//! - `sieve` runs a script. A message that is not discarded always ends up in a mailbox or queue.
+//! - `responders` decides who may get an auto-reply.
+//! - [`auto_reply`] composes the reply when its queue entry is processed, with attachments from
+//!   [`files`].
 //!
-//! A message is read only if somebody has such wishes.
+//! The message is parsed only if a recipient has rules.
 
 mod apply;
 pub mod auto_reply;
@@ -13,13 +14,13 @@ pub mod files;
 mod responders;
 mod sieve;
 
-pub(crate) use apply::Due;
+pub(crate) use apply::PendingReply;
 
 use estafette_filter::{Message, READ_MAX_BYTES};
-use estafette_raft::NewBody;
+use estafette_raft::NewBlob;
 use estafette_storage::Error as StorageError;
 
-/// A message as wishes read it: its beginning, if it is large.
+/// The bytes of a message that rules examine: all of it, or the beginning of a large one.
 pub struct MessagePrefix {
     bytes: Vec<u8>,
     len: u64,
@@ -29,18 +30,18 @@ impl MessagePrefix {
     /// Reads the first [`READ_MAX_BYTES`] of a blob.
     ///
     /// # Errors
-    /// Those of the store.
-    pub fn of(body: &NewBody) -> Result<MessagePrefix, StorageError> {
+    /// Fails if the store cannot be read.
+    pub fn of(body: &NewBlob) -> Result<MessagePrefix, StorageError> {
         Ok(MessagePrefix { bytes: body.read(0..READ_MAX_BYTES as u64)?.concat(), len: body.len() })
     }
 
-    /// The decoded view of it.
+    /// Parses the bytes into a decoded view.
     pub fn message(&self) -> Message<'_> {
         Message::read(&self.bytes, self.bytes.len() as u64 == self.len)
     }
 }
 
-/// A hash by which something is known again.
+/// Hashes strings into a stable ID for an auto-reply rule or a sender. The IDs are stored.
 pub fn name_of(parts: &[&str]) -> [u8; 16] {
     let mut hasher = blake3::Hasher::new_derive_key("estafette: names of automatic answers");
     for part in parts {

@@ -1,26 +1,25 @@
-//! What an autoresponder answers (SPEC D-11), and who may be answered at all.
+//! Converts an account's auto-reply settings, and decides who may get an auto-reply (RFC 3834 §2).
 
 use super::name_of;
 use estafette_directory::{Responder, View};
-use estafette_filter::{Message, courtesy};
-use estafette_mailbox::AnswerLimits;
+use estafette_filter::{Message, backscatter};
+use estafette_mailbox::AutoReplyLimits;
 use estafette_queue::{AutoReply, TextKind};
 use estafette_types::{AccountId, Address, ReversePath};
 use std::collections::HashSet;
 
-/// Fields in which somebody is written to (RFC 3834 §2).
+/// The headers that name addressees (RFC 3834 §2).
 const TO_FIELDS: [&str; 6] = ["To", "Cc", "Bcc", "Resent-To", "Resent-Cc", "Resent-Bcc"];
-/// Addresses of them that are looked at.
+/// The maximum number of addressees that are examined.
 const ADDRESSES_MAX: usize = 100;
 
-/// What a responder answers.
-pub(super) fn answer_of(name: &str, responder: &Responder) -> AutoReply {
+pub(super) fn auto_reply_of(name: &str, responder: &Responder) -> AutoReply {
     AutoReply {
         by: name_of(&["responder", name]),
-        limits: AnswerLimits {
+        limits: AutoReplyLimits {
             per_day: responder.per_day,
-            pause_ms: responder.pause_ms,
-            remembered: responder.remembered,
+            interval_ms: responder.interval_ms,
+            remembered: responder.max_tracked,
         },
         from: None,
         reply_to: responder.reply_to.clone(),
@@ -31,11 +30,11 @@ pub(super) fn answer_of(name: &str, responder: &Responder) -> AutoReply {
     }
 }
 
-/// Who is written to in the header of a message. Looked up once, however many accounts want to know.
+/// The addressees in the header of a message, resolved once for all recipients.
 pub(super) struct Addressed {
-    /// A person wrote it: otherwise nobody answers.
-    is_from_a_person: bool,
-    /// Whose the sender's address is, if it is one here.
+    /// False for automatic and list mail, which never gets an auto-reply.
+    may_auto_reply: bool,
+    /// The local accounts that own the sender address.
     senders: Vec<AccountId>,
     accounts: HashSet<AccountId>,
     addresses: Vec<String>,
@@ -44,13 +43,13 @@ pub(super) struct Addressed {
 impl Addressed {
     pub(super) fn of(directory: &View, sender: &ReversePath, message: &Message<'_>) -> Addressed {
         let nobody = Addressed {
-            is_from_a_person: false,
+            may_auto_reply: false,
             senders: Vec::new(),
             accounts: HashSet::new(),
             addresses: Vec::new(),
         };
         let ReversePath::Address(sender) = sender else { return nobody };
-        if !courtesy::is_from_a_person(&sender.to_string(), message) {
+        if !backscatter::may_auto_reply(&sender.to_string(), message) {
             return nobody;
         }
         let owners = |address: &Address| directory.read().owners(address);
@@ -59,14 +58,15 @@ impl Addressed {
         let addresses: Vec<String> = written.take(ADDRESSES_MAX).collect();
         let parsed = addresses.iter().filter_map(|address| Address::parse(address).ok());
         let accounts = parsed.flat_map(|address| owners(&address)).collect();
-        Addressed { is_from_a_person: true, senders: owners(sender), accounts, addresses }
+        Addressed { may_auto_reply: true, senders: owners(sender), accounts, addresses }
     }
 
-    /// Whether an account may answer by itself (RFC 3834 §2, RFC 5230 §4.5): a person wrote to it by name. `more`: further
-    /// addresses by which it is known.
-    pub(super) fn may_answer(&self, account: AccountId, more: &[String]) -> bool {
+    /// Returns whether an account may auto-reply: the message comes from another person and names
+    /// the account in its header (RFC 3834 §2, RFC 5230 §4.5). `more` lists further addresses of
+    /// the account.
+    pub(super) fn may_auto_reply(&self, account: AccountId, more: &[String]) -> bool {
         let is_known = |address: &String| more.iter().any(|known| known.eq_ignore_ascii_case(address));
-        self.is_from_a_person
+        self.may_auto_reply
             && !self.senders.contains(&account)
             && (self.accounts.contains(&account) || self.addresses.iter().any(is_known))
     }

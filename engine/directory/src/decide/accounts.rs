@@ -1,4 +1,4 @@
-//! Accounts: made, changed, their addresses, passwords and services.
+//! Decides commands on accounts: creation, updates, addresses, passwords and services.
 
 use super::limits::quota_bytes;
 use super::{Draft, at, check_text};
@@ -6,12 +6,12 @@ use crate::command::{AccountChange, NewAccount, Reply};
 use crate::model::{Account, AccountAddress, HostedDomain, Prefix, Role, Services, is_default_name};
 use crate::password::PasswordHash;
 use crate::refusal::Refusal;
-use crate::resolve::{Lens, Node};
+use crate::resolve::{Node, Overlay};
 use crate::rows::Record;
 use crate::tables::{DomainEntry, Usage};
 use estafette_types::{AccountId, DomainId, LocalPart, Username};
 
-/// Addresses of one account at most.
+/// The most addresses of one account.
 const ADDRESSES_MAX: usize = 1_000;
 
 impl Draft<'_> {
@@ -23,17 +23,18 @@ impl Draft<'_> {
         let account = self.new_account(&entry.record, new, &mut prefix)?;
         self.check_growth(domain, Usage::default(), Usage::of_account(&account))?;
         let (id, username) = (account.id, account.username.clone());
-        self.notes.object = username.to_string();
-        self.notes.set("address", at(&new.local, &entry.record));
-        self.notes.set("real-name", &account.real_name);
-        self.notes.changed("quota-bytes", None, account.quota_bytes);
-        self.notes.set("role", format!("{:?}", account.role));
+        self.audit.object = username.to_string();
+        self.audit.set("address", at(&new.local, &entry.record));
+        self.audit.set("real-name", &account.real_name);
+        self.audit.changed("quota-bytes", None, account.quota_bytes);
+        self.audit.set("role", format!("{:?}", account.role));
         self.put(Record::Prefix(prefix));
         self.put(Record::Account(account));
         Ok(Reply::Account { id, username })
     }
 
-    /// An account with the next number of its prefix. Name and limits are checked by the caller.
+    /// Builds an account with the prefix's next username. The caller checks its address and the
+    /// plan's limits.
     pub(super) fn new_account(
         &mut self,
         domain: &HostedDomain,
@@ -59,7 +60,7 @@ impl Draft<'_> {
             disabled: false,
             locked: false,
             shard: Some(new.shard),
-            redirection: None,
+            forwarding: None,
             group: None,
             created_ms: self.time_ms,
             password_ms: if new.password_hash.is_some() { self.time_ms } else { 0 },
@@ -81,7 +82,7 @@ impl Draft<'_> {
             return Err(Refusal::NameTaken { name: username.to_string() });
         }
         let id = self.next_account()?;
-        self.notes.object = username.to_string();
+        self.audit.object = username.to_string();
         self.put(Record::Account(Account {
             id,
             username: username.clone(),
@@ -95,7 +96,7 @@ impl Draft<'_> {
             disabled: false,
             locked: false,
             shard: None,
-            redirection: None,
+            forwarding: None,
             group: None,
             created_ms: self.time_ms,
             password_ms: if password_hash.is_some() { self.time_ms } else { 0 },
@@ -103,10 +104,10 @@ impl Draft<'_> {
         Ok(Reply::Account { id, username: username.clone() })
     }
 
-    /// A copy to be changed, its name noted.
+    /// Returns a copy of an account for updating, and names it in the audit entry.
     pub(super) fn edit(&mut self, id: AccountId) -> Result<Account, Refusal> {
         let account = Account::clone(self.directory.need_account(id)?);
-        self.notes.object = account.username.to_string();
+        self.audit.object = account.username.to_string();
         Ok(account)
     }
 
@@ -115,13 +116,13 @@ impl Draft<'_> {
         let before = Usage::of_account(&account);
         if let Some(name) = &change.real_name {
             check_text("real-name", name, true)?;
-            self.notes.changed("real-name", Some(&*account.real_name), Some(name.as_str()));
+            self.audit.changed("real-name", Some(&*account.real_name), Some(name.as_str()));
             account.real_name = name.as_str().into();
         }
         if let Some(quota) = change.quota {
             let (_, entry) = self.directory.need_mailbox(id)?;
             let bytes = quota_bytes(quota, entry.record.default_quota_bytes)?;
-            self.notes.changed("quota-bytes", account.quota_bytes, bytes);
+            self.audit.changed("quota-bytes", account.quota_bytes, bytes);
             account.quota_bytes = bytes;
             self.check_growth(entry.record.id, before, Usage::of_account(&account))?;
         }
@@ -129,21 +130,21 @@ impl Draft<'_> {
             if account.domain.is_none() && role != Role::Operator {
                 return Err(Refusal::NoMailbox);
             }
-            self.notes.changed("role", Some(format!("{:?}", account.role)), Some(format!("{role:?}")));
+            self.audit.changed("role", Some(format!("{:?}", account.role)), Some(format!("{role:?}")));
             account.role = role;
         }
         if let Some(disabled) = change.disabled {
-            self.notes.changed("disabled", Some(account.disabled), Some(disabled));
+            self.audit.changed("disabled", Some(account.disabled), Some(disabled));
             account.disabled = disabled;
         }
         if let Some(locked) = change.locked {
-            self.notes.changed("locked", Some(account.locked), Some(locked));
+            self.audit.changed("locked", Some(account.locked), Some(locked));
             account.locked = locked;
         }
         if let Some(primary) = &change.primary {
             let place = position(&account, primary)?;
             let chosen = account.addresses.remove(place);
-            self.notes.changed("primary", account.addresses.first().map(|a| &a.local), Some(&chosen.local));
+            self.audit.changed("primary", account.addresses.first().map(|a| &a.local), Some(&chosen.local));
             account.addresses.insert(0, chosen);
         }
         let works = account.role == Role::Operator && !account.disabled;
@@ -152,7 +153,7 @@ impl Draft<'_> {
         Ok(Reply::Done)
     }
 
-    /// Refuses a name that an account has, or an alias that does not deliver locally beside.
+    /// Refuses an address that belongs to an account, or to an alias without local delivery.
     fn check_free(&self, entry: &DomainEntry, local: &LocalPart) -> Result<(), Refusal> {
         let holder = entry.holder(local);
         let alias = holder.alias.and_then(|id| self.directory.alias(id));
@@ -171,7 +172,7 @@ impl Draft<'_> {
         }
         account.addresses.push(AccountAddress { local: local.clone(), enabled: true });
         self.check_account_loop(&account)?;
-        self.notes.set("address", at(local, &entry.record));
+        self.audit.set("address", at(local, &entry.record));
         self.put(Record::Account(account));
         Ok(Reply::Done)
     }
@@ -185,7 +186,7 @@ impl Draft<'_> {
         let mut account = self.edit(id)?;
         let place = position(&account, local)?;
         if let Some(address) = account.addresses.get_mut(place) {
-            self.notes.changed(address.local.as_str(), Some(address.enabled), Some(enabled));
+            self.audit.changed(address.local.as_str(), Some(address.enabled), Some(enabled));
             address.enabled = enabled;
         }
         self.put(Record::Account(account));
@@ -200,11 +201,11 @@ impl Draft<'_> {
             return Err(Refusal::PrimaryAddress);
         }
         account.addresses.remove(place);
-        self.notes.changed("address", Some(at(local, &entry.record)), None);
+        self.audit.changed("address", Some(at(local, &entry.record)), None);
         self.put(Record::Account(account));
-        let mut wishes = self.wishes(id);
-        if wishes.copies.remove(&local.folded()).is_some() {
-            self.put_wishes(id, wishes)?;
+        let mut user_rules = self.user_rules(id);
+        if user_rules.bcc.remove(&local.folded()).is_some() {
+            self.put_user_rules(id, user_rules)?;
         }
         if is_default_name(local) && entry.holder(local).alias.is_none() {
             self.put_default_alias(entry.record.id, local.clone(), entry.record.administrator)?;
@@ -232,20 +233,20 @@ impl Draft<'_> {
         account.services = services;
         self.check_growth(entry.record.id, usage, Usage::of_account(&account))?;
         self.check_account_loop(&account)?;
-        self.notes.changed("mailbox", Some(before.mailbox), Some(services.mailbox));
-        self.notes.changed("redirect", Some(before.redirect), Some(services.redirect));
-        self.notes.changed("group", Some(before.group), Some(services.group));
-        self.notes.changed("autoresponders", Some(before.autoresponders), Some(services.autoresponders));
-        self.notes.changed("filter", Some(before.filter), Some(services.filter));
-        self.notes.changed("antivirus", Some(before.antivirus), Some(services.antivirus));
+        self.audit.changed("mailbox", Some(before.mailbox), Some(services.mailbox));
+        self.audit.changed("forward", Some(before.redirect), Some(services.redirect));
+        self.audit.changed("group", Some(before.group), Some(services.group));
+        self.audit.changed("auto-reply", Some(before.autoresponders), Some(services.autoresponders));
+        self.audit.changed("filter", Some(before.filter), Some(services.filter));
+        self.audit.changed("antivirus", Some(before.antivirus), Some(services.antivirus));
         self.put(Record::Account(account));
         Ok(Reply::Done)
     }
 
-    /// Refuses when mail to the account, as it is going to be, comes back to it.
+    /// Refuses the updated account if mail to it would loop.
     pub(super) fn check_account_loop(&self, account: &Account) -> Result<(), Refusal> {
-        let lens = Lens { account: Some(account), ..Lens::saving(self.directory) };
-        lens.check_loop(Node::Account(account.id))
+        let overlay = Overlay { account: Some(account), ..Overlay::saving(self.directory) };
+        overlay.check_loop(Node::Account(account.id))
     }
 }
 

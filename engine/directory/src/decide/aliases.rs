@@ -1,11 +1,13 @@
-//! Aliases. An alias may share its name with an account's address only while it delivers locally too,
-//! so that no alias takes an account's mail away unseen.
+//! Decides commands on aliases.
+//!
+//! An alias may share its address with an account only if it also delivers locally, so that it
+//! cannot silently divert the account's mail.
 
 use super::{Draft, at};
 use crate::command::{NewAlias, Reply};
 use crate::model::{Alias, AliasId, AliasOptions, Destination};
 use crate::refusal::Refusal;
-use crate::resolve::{Lens, Node};
+use crate::resolve::{Node, Overlay};
 use crate::rows::Record;
 use crate::tables::Usage;
 
@@ -53,7 +55,7 @@ impl Draft<'_> {
         if bounce && alias.is_default() {
             return Err(Refusal::DefaultAddress { name: alias.local.to_string() });
         }
-        // A default address must lead somewhere also when the account beside it has gone.
+        // A default address must stay deliverable even if the account of the same name is deleted.
         let acts = everyone || (!alias.is_default() && (deliver_locally || bounce));
         if alias.destinations.is_empty() && !acts {
             return Err(Refusal::NoDestinations);
@@ -61,20 +63,20 @@ impl Draft<'_> {
         if entry.holder(&alias.local).account.is_some() && (!deliver_locally || bounce) {
             return Err(Refusal::NameTaken { name: at(&alias.local, &entry.record) });
         }
-        let lens = Lens { alias: Some(alias), ..Lens::saving(self.directory) };
-        lens.check_loop(Node::Alias(alias.id))
+        let overlay = Overlay { alias: Some(alias), ..Overlay::saving(self.directory) };
+        overlay.check_loop(Node::Alias(alias.id))
     }
 
     fn note_alias(&mut self, before: Option<&Alias>, after: &Alias) {
         if let Some(domain) = self.directory.domain(after.domain) {
-            self.notes.object = at(&after.local, domain);
+            self.audit.object = at(&after.local, domain);
         }
         let was = before.map(|alias| self.words(&alias.destinations));
         let is = self.words(&after.destinations);
-        self.notes.changed("destinations", was, Some(is));
+        self.audit.changed("destinations", was, Some(is));
         let (old, new) = (before.map_or_else(AliasOptions::default, |alias| alias.options), after.options);
-        self.notes.changed("deliver-locally", Some(old.deliver_locally), Some(new.deliver_locally));
-        self.notes.changed("bounce", Some(old.bounce), Some(new.bounce));
-        self.notes.changed("everyone", Some(old.everyone), Some(new.everyone));
+        self.audit.changed("deliver-locally", Some(old.deliver_locally), Some(new.deliver_locally));
+        self.audit.changed("bounce", Some(old.bounce), Some(new.bounce));
+        self.audit.changed("everyone", Some(old.everyone), Some(new.everyone));
     }
 }

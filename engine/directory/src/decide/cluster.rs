@@ -1,7 +1,7 @@
-//! The cluster, its nodes and who may join.
+//! Decides commands on the cluster, its nodes and its join tokens.
 //!
-//! Whatever a command of several steps proposes here may be proposed again after a restart: it then gives
-//! the same answer and changes nothing.
+//! These commands are idempotent, because a procedure of several steps may repeat them after a
+//! restart.
 
 use super::{DAY_MS, Draft, check_range, check_text};
 use crate::cluster::{Cluster, ClusterNode, FormerNode, JoinToken, NodeState, token_name};
@@ -12,27 +12,25 @@ use crate::tables::Directory;
 use estafette_raft::NodeId;
 use std::net::Ipv6Addr;
 
-/// Nodes of a cluster at most.
+/// The most nodes in a cluster.
 const NODES_MAX: usize = 1_000;
-/// Join tokens at most, those that were used or ran out with them.
+/// The most join tokens, including used and expired ones.
 const TOKENS_MAX: usize = 1_000;
-/// How long a token is kept after it ran out, so that its node may ask again and others are told why not.
+/// How long an expired token is kept, so that its node can retry and others get a precise error.
 const TOKEN_KEPT_MS: u64 = 7 * DAY_MS;
-/// Longest life of a token.
+/// The longest lifetime of a token.
 const TOKEN_VALID_MAX_MS: u64 = 30 * DAY_MS;
-/// Replicas of a shard unless something else was said.
+/// The default replication factor.
 const REPLICAS: u8 = 3;
-/// How long a dead node is waited for unless something else was said.
+/// The default time after which a node that is down is replaced.
 const REPLACE_AFTER_MS: u64 = 10 * 60 * 1_000;
-/// Replicas of a shard at most.
+/// The highest replication factor.
 pub(super) const REPLICAS_MAX: u8 = 9;
-/// Shortest time that a dead node is waited for.
 const REPLACE_AFTER_MIN_MS: u64 = 1_000;
-/// Longest time that a dead node is waited for.
 const REPLACE_AFTER_MAX_MS: u64 = 30 * DAY_MS;
-/// Longest address, in bytes: a name, a colon, a port.
+/// The longest `host:port`, in bytes.
 const ADDRESS_MAX: usize = 260;
-/// Longest certificate or key of an authority, in bytes.
+/// The largest CA certificate or key, in bytes.
 const AUTHORITY_MAX: usize = 16 * 1_024;
 
 impl Directory {
@@ -48,7 +46,6 @@ impl Directory {
         self.cluster().ok_or(Refusal::NoCluster)
     }
 
-    /// The number that comes next.
     fn next_node(&self) -> Result<NodeId, Refusal> {
         if self.cluster.nodes.len() >= NODES_MAX {
             return Err(Refusal::TooMany { field: "nodes".to_owned(), max: NODES_MAX as u64 });
@@ -57,7 +54,7 @@ impl Directory {
         last.map_or(0, |id| id.0).checked_add(1).map(NodeId).ok_or(Refusal::Exhausted)
     }
 
-    /// Refuses when no node could be given a shard without this one.
+    /// Refuses if this is the only active node.
     fn need_active_beside(&self, id: NodeId) -> Result<(), Refusal> {
         let stays = |node: &ClusterNode| node.id != id && node.state == NodeState::Active;
         if self.nodes().any(stays) { Ok(()) } else { Err(Refusal::LastNode) }
@@ -65,7 +62,7 @@ impl Directory {
 }
 
 impl Draft<'_> {
-    pub(super) fn found_cluster(&mut self, new: &NewCluster) -> Result<Reply, Refusal> {
+    pub(super) fn init_cluster(&mut self, new: &NewCluster) -> Result<Reply, Refusal> {
         if let Some(cluster) = self.directory.cluster() {
             return if cluster.id == new.id { Ok(Reply::Node(new.node)) } else { Err(Refusal::IsCluster) };
         }
@@ -80,26 +77,25 @@ impl Draft<'_> {
             replicas: REPLICAS,
             replace_after_ms: REPLACE_AFTER_MS,
         }));
-        self.put_new_node(new.node, &new.key_hash, &new.address, &new.label)
+        self.put_new_node(new.node, &new.key_hash, &new.address, &new.zone)
     }
 
-    /// A node that was not there before; its key and number are the caller's to check.
     fn put_new_node(
         &mut self,
         id: NodeId,
         key_hash: &[u8; 32],
         address: &str,
-        label: &str,
+        zone: &str,
     ) -> Result<Reply, Refusal> {
         check_address(address)?;
-        check_text("label", label, true)?;
-        self.notes.object = node_name(id);
-        self.notes.set("address", address);
-        self.notes.set("label", label);
+        check_text("zone", zone, true)?;
+        self.audit.object = node_name(id);
+        self.audit.set("address", address);
+        self.audit.set("zone", zone);
         self.put(Record::Node(ClusterNode {
             id,
             address: address.to_owned(),
-            label: label.to_owned(),
+            zone: zone.to_owned(),
             key_hash: *key_hash,
             admitted_ms: self.time_ms,
             state: NodeState::Active,
@@ -116,8 +112,8 @@ impl Draft<'_> {
         check_range("replicas", replicas.into(), 1, REPLICAS_MAX.into())?;
         let (min, max) = (REPLACE_AFTER_MIN_MS, REPLACE_AFTER_MAX_MS);
         check_range("replace-after-ms", replace_after_ms, min, max)?;
-        self.notes.changed("replicas", Some(before.replicas), Some(replicas));
-        self.notes.changed("replace-after-ms", Some(before.replace_after_ms), Some(replace_after_ms));
+        self.audit.changed("replicas", Some(before.replicas), Some(replicas));
+        self.audit.changed("replace-after-ms", Some(before.replace_after_ms), Some(replace_after_ms));
         self.put(Record::Cluster(Cluster { replicas, replace_after_ms, ..before.clone() }));
         Ok(Reply::Done)
     }
@@ -126,31 +122,31 @@ impl Draft<'_> {
         &mut self,
         secret_hash: &[u8; 32],
         valid_ms: u64,
-        label: Option<&str>,
+        zone: Option<&str>,
     ) -> Result<Reply, Refusal> {
         self.directory.need_cluster()?;
         check_range("valid-ms", valid_ms, 1, TOKEN_VALID_MAX_MS)?;
-        check_text("label", label.unwrap_or_default(), true)?;
-        self.notes.object = token_name(secret_hash);
+        check_text("zone", zone.unwrap_or_default(), true)?;
+        self.audit.object = token_name(secret_hash);
         if self.directory.token(secret_hash).is_some() {
             return Ok(Reply::Done);
         }
         if self.drop_old_tokens() >= TOKENS_MAX {
             return Err(Refusal::TooMany { field: "join tokens".to_owned(), max: TOKENS_MAX as u64 });
         }
-        self.notes.set("valid-ms", valid_ms);
-        self.notes.changed("label", None, label);
+        self.audit.set("valid-ms", valid_ms);
+        self.audit.changed("zone", None, zone);
         self.put(Record::JoinToken(JoinToken {
             secret_hash: *secret_hash,
             expires_ms: self.time_ms.saturating_add(valid_ms),
-            label: label.map(str::to_owned),
-            made_ms: self.time_ms,
+            zone: zone.map(str::to_owned),
+            created_ms: self.time_ms,
             used_by: None,
         }));
         Ok(Reply::Done)
     }
 
-    /// Removes what ran out long ago; how many stay.
+    /// Removes long-expired tokens, and returns the number of tokens left.
     fn drop_old_tokens(&mut self) -> usize {
         let is_old = |token: &&JoinToken| token.expires_ms.saturating_add(TOKEN_KEPT_MS) <= self.time_ms;
         let old: Vec<[u8; 32]> = self.directory.tokens().filter(is_old).map(|t| t.secret_hash).collect();
@@ -160,7 +156,7 @@ impl Draft<'_> {
     }
 
     pub(super) fn revoke_token(&mut self, secret_hash: &[u8; 32]) -> Result<Reply, Refusal> {
-        self.notes.object = token_name(secret_hash);
+        self.audit.object = token_name(secret_hash);
         match self.directory.token(secret_hash) {
             Some(JoinToken { used_by: Some(node), .. }) => Err(Refusal::TokenUsed { node: node.0 }),
             Some(_) => {
@@ -176,7 +172,7 @@ impl Draft<'_> {
         secret_hash: &[u8; 32],
         key_hash: &[u8; 32],
         address: &str,
-        label: &str,
+        zone: &str,
     ) -> Result<Reply, Refusal> {
         self.directory.need_cluster()?;
         let token = self.directory.token(secret_hash).ok_or(Refusal::UnknownToken)?;
@@ -192,18 +188,18 @@ impl Draft<'_> {
             _ => {}
         }
         let id = known.map_or_else(|| self.directory.next_node(), |known| Ok(known.id))?;
-        self.notes.set("token", token.name());
+        self.audit.set("token", token.name());
         self.put(Record::JoinToken(JoinToken { used_by: Some(id), ..token.clone() }));
         if known.is_some() {
             self.change_node(id, &NodeChange::Address(address.to_owned()))?;
             return Ok(Reply::Node(id));
         }
-        self.put_new_node(id, key_hash, address, token.label.as_deref().unwrap_or(label))
+        self.put_new_node(id, key_hash, address, token.zone.as_deref().unwrap_or(zone))
     }
 
     pub(super) fn change_node(&mut self, id: NodeId, change: &NodeChange) -> Result<Reply, Refusal> {
-        self.notes.object = node_name(id);
-        // Who was cut off while the node left may ask again.
+        self.audit.object = node_name(id);
+        // A client that lost its connection while the node was leaving may retry.
         if matches!(change, NodeChange::State(NodeState::Leaving)) && self.directory.former_node(id).is_some()
         {
             return Ok(Reply::Done);
@@ -212,19 +208,19 @@ impl Draft<'_> {
         match change {
             NodeChange::Address(address) => {
                 check_address(address)?;
-                self.notes.changed("address", Some(&node.address), Some(address));
+                self.audit.changed("address", Some(&node.address), Some(address));
                 node.address.clone_from(address);
             }
-            NodeChange::Label(label) => {
-                check_text("label", label, true)?;
-                self.notes.changed("label", Some(&node.label), Some(label));
-                node.label.clone_from(label);
+            NodeChange::Zone(zone) => {
+                check_text("zone", zone, true)?;
+                self.audit.changed("zone", Some(&node.zone), Some(zone));
+                node.zone.clone_from(zone);
             }
             NodeChange::State(state) => {
                 if node.state == NodeState::Active && *state != NodeState::Active {
                     self.directory.need_active_beside(id)?;
                 }
-                self.notes.changed("state", Some(node.state), Some(*state));
+                self.audit.changed("state", Some(node.state), Some(*state));
                 node.state = *state;
             }
         }
@@ -233,7 +229,7 @@ impl Draft<'_> {
     }
 
     pub(super) fn remove_node(&mut self, id: NodeId) -> Result<Reply, Refusal> {
-        self.notes.object = node_name(id);
+        self.audit.object = node_name(id);
         if self.directory.former_node(id).is_some() {
             return Ok(Reply::Done);
         }
@@ -243,7 +239,7 @@ impl Draft<'_> {
             return Err(Refusal::NodeInUse { node: id.0, shards: shards as u64 });
         }
         self.directory.need_active_beside(id)?;
-        self.notes.changed("address", Some(&node.address), None);
+        self.audit.changed("address", Some(&node.address), None);
         self.remove(RecordName::Node(id));
         let removed_ms = self.time_ms;
         self.put(Record::FormerNode(FormerNode { id, key_hash: node.key_hash, removed_ms }));
@@ -255,7 +251,7 @@ fn node_name(id: NodeId) -> String {
     format!("node {id}")
 }
 
-/// `host:port`, where a host is a name, an IPv4 address, or an IPv6 address in brackets.
+/// Accepts `host:port`, where the host is a name, an IPv4 address or a bracketed IPv6 address.
 fn check_address(address: &str) -> Result<(), Refusal> {
     let bad_char = |c: char| c.is_whitespace() || c.is_control();
     let is_host = |host: &str| match host.strip_prefix('[') {

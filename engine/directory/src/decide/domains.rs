@@ -1,18 +1,18 @@
-//! Domains: made with their default addresses and administrator, changed, given other names.
+//! Decides commands on domains: creation, updates, domain aliases and the catch-all.
 
 use super::limits::{check_subdomains, check_usage};
 use super::{Draft, check_text};
 use crate::command::{Administrator, DomainChange, NewDomain, Reply};
 use crate::model::{
-    Account, Alias, CatchAll, DEFAULT_ADDRESSES, Destination, HostedDomain, Plan, PlanId, Prefix, Standing,
+    Account, Alias, CatchAll, DEFAULT_ADDRESSES, Destination, HostedDomain, Plan, PlanId, PlanSource, Prefix,
 };
 use crate::refusal::Refusal;
-use crate::resolve::{Lens, Node};
+use crate::resolve::{Node, Overlay};
 use crate::rows::{DomainAlias, Record, RecordName};
 use crate::tables::{Directory, Usage, destinations_of};
 use estafette_types::{AccountId, Domain, DomainId, LocalPart};
 
-/// Longest prefix that is asked for, and longest that is derived before letters are added.
+/// The longest explicit prefix, and the longest derived one before its suffix is added.
 const PREFIX_MAX: usize = 32;
 const DERIVED_PREFIX_MAX: usize = 16;
 
@@ -20,7 +20,7 @@ impl Draft<'_> {
     pub(super) fn create_domain(&mut self, new: &NewDomain) -> Result<Reply, Refusal> {
         self.check_new_name(&new.name)?;
         check_text("description", &new.description, true)?;
-        let plan = self.standing_plan(&new.name, new.standing)?.clone();
+        let plan = self.plan_for(&new.name, new.plan_source)?.clone();
         let default_quota_bytes = new.default_quota_bytes.unwrap_or_else(|| plan.share_bytes());
         if default_quota_bytes == 0 {
             return Err(Refusal::InvalidText { field: "default-quota".to_owned() });
@@ -32,7 +32,7 @@ impl Draft<'_> {
             id,
             name: new.name.clone(),
             prefix: prefix.name.clone(),
-            standing: new.standing,
+            plan_source: new.plan_source,
             description: new.description.clone(),
             contact: new.contact.clone(),
             default_quota_bytes,
@@ -46,9 +46,9 @@ impl Draft<'_> {
             Administrator::New(account) => {
                 let mut made = self.new_account(&domain, account, &mut prefix)?;
                 made.role = made.role.max(crate::Role::DomainAdministrator);
-                let total = match new.standing {
-                    Standing::Plan(_) => Usage::default(),
-                    Standing::Subdomain { of } => self.directory.family_usage(of),
+                let total = match new.plan_source {
+                    PlanSource::Plan(_) => Usage::default(),
+                    PlanSource::Subdomain { of } => self.directory.family_usage(of),
                 };
                 check_usage(&plan.fields, total, Usage::default(), Usage::of_account(&made))?;
                 (made.clone(), Some(made))
@@ -56,11 +56,11 @@ impl Draft<'_> {
             Administrator::Existing(account) => (self.existing_administrator(new, *account)?.clone(), None),
         };
         domain.administrator = administrator.id;
-        self.notes.object = domain.name.to_string();
-        self.notes.domain = Some(id);
-        self.notes.set("plan", &plan.fields.name);
-        self.notes.set("prefix", &domain.prefix);
-        self.notes.set("administrator", &administrator.username);
+        self.audit.object = domain.name.to_string();
+        self.audit.domain = Some(id);
+        self.audit.set("plan", &plan.fields.name);
+        self.audit.set("prefix", &domain.prefix);
+        self.audit.set("administrator", &administrator.username);
         self.put(Record::Prefix(prefix));
         self.put(Record::Domain(domain));
         let taken = made.as_ref().and_then(|account| account.addresses.first()).map(|a| a.local.folded());
@@ -85,11 +85,11 @@ impl Draft<'_> {
         Ok(())
     }
 
-    /// The plan that will bind a new domain.
-    fn standing_plan(&self, name: &Domain, standing: Standing) -> Result<&Plan, Refusal> {
-        let of = match standing {
-            Standing::Plan(plan) => return self.directory.plan(plan).ok_or(Refusal::UnknownPlan),
-            Standing::Subdomain { of } => of,
+    /// The plan that will apply to a new domain.
+    fn plan_for(&self, name: &Domain, plan_source: PlanSource) -> Result<&Plan, Refusal> {
+        let of = match plan_source {
+            PlanSource::Plan(plan) => return self.directory.plan(plan).ok_or(Refusal::UnknownPlan),
+            PlanSource::Subdomain { of } => of,
         };
         let above = self.directory.need_domain(of)?;
         let parent = above.record.name.as_str();
@@ -102,15 +102,15 @@ impl Draft<'_> {
         Ok(plan)
     }
 
-    /// An account of the domain above, which gets the default addresses of a sub-domain.
+    /// Checks that an account of the parent domain can receive a subdomain's default addresses.
     fn existing_administrator(&self, new: &NewDomain, id: AccountId) -> Result<&Account, Refusal> {
         let (account, home) = self.directory.need_mailbox(id)?;
-        match new.standing {
-            Standing::Subdomain { of } if self.directory.root_of(&home.record) == of => {}
+        match new.plan_source {
+            PlanSource::Subdomain { of } if self.directory.root_of(&home.record) == of => {}
             _ => return Err(Refusal::OtherDomain),
         }
-        // What was sent to the new domain from here was outside until now.
-        for target in Lens::saving(self.directory).outside(Node::Account(id))? {
+        // The account's forwards to the new domain become local, and may now form a loop.
+        for target in Overlay::saving(self.directory).outside(Node::Account(id))? {
             if target.domain == new.name && crate::model::is_default_name(&target.local) {
                 let name = account.username.to_string();
                 return Err(Refusal::AliasLoop { path: vec![name.clone(), target.to_string(), name] });
@@ -146,31 +146,31 @@ impl Draft<'_> {
 
     pub(super) fn change_domain(&mut self, id: DomainId, change: &DomainChange) -> Result<Reply, Refusal> {
         let mut domain = HostedDomain::clone(&self.directory.need_domain(id)?.record);
-        self.notes.object = domain.name.to_string();
+        self.audit.object = domain.name.to_string();
         if let Some(description) = &change.description {
             check_text("description", description, true)?;
-            self.notes.changed("description", Some(&domain.description), Some(description));
+            self.audit.changed("description", Some(&domain.description), Some(description));
             domain.description.clone_from(description);
         }
         if let Some(contact) = &change.contact {
-            self.notes.changed("contact", domain.contact.as_ref(), contact.as_ref());
+            self.audit.changed("contact", domain.contact.as_ref(), contact.as_ref());
             domain.contact.clone_from(contact);
         }
         if let Some(bytes) = change.default_quota_bytes {
             if bytes == 0 {
                 return Err(Refusal::InvalidText { field: "default-quota".to_owned() });
             }
-            self.notes.changed("default-quota-bytes", Some(domain.default_quota_bytes), Some(bytes));
+            self.audit.changed("default-quota-bytes", Some(domain.default_quota_bytes), Some(bytes));
             domain.default_quota_bytes = bytes;
         }
         if let Some(plan) = change.plan {
-            self.change_standing(&mut domain, plan)?;
+            self.change_domain_plan(&mut domain, plan)?;
         }
         if let Some(suspended) = change.suspended {
             if suspended {
                 self.directory.need_operator(|account| account.domain != Some(id))?;
             }
-            self.notes.changed("suspended", Some(domain.suspended), Some(suspended));
+            self.audit.changed("suspended", Some(domain.suspended), Some(suspended));
             domain.suspended = suspended;
         }
         if let Some(administrator) = change.administrator {
@@ -180,8 +180,8 @@ impl Draft<'_> {
         Ok(Reply::Done)
     }
 
-    fn change_standing(&mut self, domain: &mut HostedDomain, plan: PlanId) -> Result<(), Refusal> {
-        if matches!(domain.standing, Standing::Subdomain { .. }) {
+    fn change_domain_plan(&mut self, domain: &mut HostedDomain, plan: PlanId) -> Result<(), Refusal> {
+        if matches!(domain.plan_source, PlanSource::Subdomain { .. }) {
             return Err(Refusal::SubdomainPlan);
         }
         let after = self.directory.plan(plan).ok_or(Refusal::UnknownPlan)?;
@@ -190,12 +190,12 @@ impl Draft<'_> {
         check_usage(&after.fields, nothing, nothing, self.directory.family_usage(domain.id))?;
         let subdomains = self.directory.need_domain(domain.id)?.subdomains.len();
         check_subdomains(&after.fields, 0, subdomains as u64)?;
-        self.notes.changed("plan", Some(&before), Some(&after.fields.name));
-        domain.standing = Standing::Plan(plan);
+        self.audit.changed("plan", Some(&before), Some(&after.fields.name));
+        domain.plan_source = PlanSource::Plan(plan);
         Ok(())
     }
 
-    /// Default addresses that lead to the old administrator alone follow.
+    /// Also updates the default addresses that point only to the old administrator.
     fn change_administrator(&mut self, domain: &mut HostedDomain, to: AccountId) -> Result<(), Refusal> {
         let (account, home) = self.directory.need_mailbox(to)?;
         if self.directory.root_of(&home.record) != self.directory.root_of(domain) {
@@ -211,13 +211,13 @@ impl Draft<'_> {
             .filter(|alias| alias.is_default() && alias.destinations == old)
             .collect();
         let goals: Vec<Node> = following.iter().map(|alias| Node::Alias(alias.id)).collect();
-        let lens = Lens::saving(self.directory);
-        if let Some(path) = lens.path(Node::Account(to), &goals)? {
-            let names = path.into_iter().chain([Node::Account(to)]).map(|node| lens.name(node));
+        let overlay = Overlay::saving(self.directory);
+        if let Some(path) = overlay.path(Node::Account(to), &goals)? {
+            let names = path.into_iter().chain([Node::Account(to)]).map(|node| overlay.name(node));
             return Err(Refusal::AliasLoop { path: names.collect() });
         }
         let before = self.directory.account(domain.administrator).map(|old| &old.username);
-        self.notes.changed("administrator", before, Some(&account.username));
+        self.audit.changed("administrator", before, Some(&account.username));
         domain.administrator = to;
         for alias in following {
             let destinations = vec![Destination::Account(to)];
@@ -229,13 +229,13 @@ impl Draft<'_> {
     pub(super) fn add_domain_alias(&mut self, id: DomainId, name: &Domain) -> Result<Reply, Refusal> {
         let record = &self.directory.need_domain(id)?.record;
         self.check_new_name(name)?;
-        // What was sent to this name was outside until now.
-        let lens = Lens { other_name: Some((name, id)), ..Lens::saving(self.directory) };
+        // Destinations in this domain become local, and may now form a loop.
+        let overlay = Overlay { domain_alias: Some((name, id)), ..Overlay::saving(self.directory) };
         for node in self.directory.nodes_naming(name) {
-            lens.check_loop(node)?;
+            overlay.check_loop(node)?;
         }
-        self.notes.object = record.name.to_string();
-        self.notes.set("alias", name);
+        self.audit.object = record.name.to_string();
+        self.audit.set("alias", name);
         self.put(Record::DomainAlias(DomainAlias { name: name.clone(), domain: id }));
         Ok(Reply::Done)
     }
@@ -245,8 +245,8 @@ impl Draft<'_> {
         if domain.name == *name {
             return Err(Refusal::UnknownDomain);
         }
-        self.notes.object = domain.name.to_string();
-        self.notes.changed("alias", Some(name), None);
+        self.audit.object = domain.name.to_string();
+        self.audit.changed("alias", Some(name), None);
         self.remove(RecordName::DomainAlias(name.clone()));
         Ok(Reply::Done)
     }
@@ -271,36 +271,37 @@ impl Draft<'_> {
         };
         let before = domain.catch_all;
         domain.catch_all = to;
-        let lens = Lens { domain: Some(&domain), ..Lens::saving(self.directory) };
+        let overlay = Overlay { domain: Some(&domain), ..Overlay::saving(self.directory) };
         if let Some(node) = node {
-            lens.check_loop(node)?;
+            overlay.check_loop(node)?;
         }
         let name = |to: CatchAll| match to {
-            CatchAll::Account(id) => lens.name(Node::Account(id)),
-            CatchAll::Alias(id) => lens.name(Node::Alias(id)),
+            CatchAll::Account(id) => overlay.name(Node::Account(id)),
+            CatchAll::Alias(id) => overlay.name(Node::Alias(id)),
         };
-        self.notes.object = domain.name.to_string();
-        self.notes.changed("catch-all", before.map(name), to.map(name));
+        self.audit.object = domain.name.to_string();
+        self.audit.changed("catch-all", before.map(name), to.map(name));
         self.put(Record::Domain(domain));
         Ok(Reply::Done)
     }
 }
 
 impl Directory {
-    /// What sends mail to addresses of a domain by this name.
+    /// The accounts and aliases that have a destination in the domain `name`.
     fn nodes_naming(&self, name: &Domain) -> Vec<Node> {
         let names = |to: &Destination| matches!(to, Destination::Address(a) if a.domain == *name);
         let accounts = self.accounts.values().filter(|account| destinations_of(account).any(names));
         let aliases = self.aliases.values().filter(|alias| alias.destinations.iter().any(names));
         let mut nodes: Vec<Node> = accounts.map(|account| Node::Account(account.id)).collect();
         nodes.extend(aliases.map(|alias| Node::Alias(alias.id)));
-        // The tables have no order of their own, and the first loop is told.
+        // Hash maps have no stable order, and every replica must report the same loop.
         nodes.sort_unstable();
         nodes
     }
 }
 
-/// A letter first; no digit last, so that prefix and number can be told apart.
+/// A prefix starts with a letter. It may not end with a digit, so that the number after it is
+/// unambiguous.
 fn is_prefix(text: &str) -> bool {
     (1..=PREFIX_MAX).contains(&text.len())
         && text.bytes().all(|b| b.is_ascii_lowercase() || b.is_ascii_digit())
@@ -308,7 +309,7 @@ fn is_prefix(text: &str) -> bool {
         && !text.ends_with(|c: char| c.is_ascii_digit())
 }
 
-/// From the first label of a name: `example.org` gives `example`.
+/// Derives a prefix from the first label of a name: `example.org` gives `example`.
 fn derive_prefix(name: &Domain) -> String {
     let ascii = name.to_ascii();
     let label = ascii.split('.').next().unwrap_or_default();
@@ -320,7 +321,7 @@ fn derive_prefix(name: &Domain) -> String {
     if cut.is_empty() { "mail".to_owned() } else { cut.to_owned() }
 }
 
-/// Nothing for 0, then `b`, `c`, … `z`, `ba`, …
+/// The suffix that makes a prefix unique: empty for 0, then `b` to `z`, `ba` and so on.
 fn letters(mut number: u64) -> String {
     let mut reversed = String::new();
     while number > 0 {

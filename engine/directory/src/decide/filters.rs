@@ -1,4 +1,4 @@
-//! What people want of the mail filter.
+//! Decides changes to spam filter policies.
 
 use super::{Draft, check_range, check_text};
 use crate::command::Reply;
@@ -29,14 +29,14 @@ impl Draft<'_> {
             policy.mode = mode;
         }
         if let Some(tenths) = change.threshold_tenths {
-            // Told in points, as people give it.
+            // The error reports whole score units, as the user gave them.
             let given = u64::from(tenths.unwrap_or(10));
             check_range("threshold", given / 10, 1, 100)?;
             check_range("threshold", given.div_ceil(10), 1, 100)?;
             policy.threshold_tenths = tenths;
         }
         if let Some(level) = change.level {
-            check_range("level", u64::from(level.unwrap_or(1)), 1, 7)?;
+            check_range("bayes-sensitivity", u64::from(level.unwrap_or(1)), 1, 7)?;
             policy.level = level;
         }
         for (stage, on) in &change.stages {
@@ -61,9 +61,9 @@ impl Draft<'_> {
 
     fn note_policy(&mut self, before: &FilterPolicy, after: &FilterPolicy) {
         let word = |mode: Option<SpamMode>| mode.map(|mode| format!("{mode:?}").to_lowercase());
-        self.notes.changed("mode", word(before.mode), word(after.mode));
-        self.notes.changed("threshold-tenths", before.threshold_tenths, after.threshold_tenths);
-        self.notes.changed("level", before.level, after.level);
+        self.audit.changed("mode", word(before.mode), word(after.mode));
+        self.audit.changed("threshold-tenths", before.threshold_tenths, after.threshold_tenths);
+        self.audit.changed("bayes-sensitivity", before.level, after.level);
         let stages = |policy: &FilterPolicy| {
             let words: Vec<String> = policy
                 .stages
@@ -72,7 +72,7 @@ impl Draft<'_> {
                 .collect();
             Some(words.join(" ")).filter(|words| !words.is_empty())
         };
-        self.notes.changed("stages", stages(before), stages(after));
+        self.audit.changed("stages", stages(before), stages(after));
         for (name, before, after) in
             [("allow", &before.allow, &after.allow), ("deny", &before.deny, &after.deny)]
         {
@@ -80,7 +80,7 @@ impl Draft<'_> {
                 let words: Vec<&str> = list.into_iter().map(String::as_str).collect();
                 Some(words.join(" ")).filter(|words| !words.is_empty())
             };
-            self.notes.changed(
+            self.audit.changed(
                 name,
                 words(before.difference(after).collect()),
                 words(after.difference(before).collect()),
@@ -89,7 +89,7 @@ impl Draft<'_> {
     }
 }
 
-/// An entry for attachments has a whole hash and is for everybody.
+/// An attachment entry needs a complete SHA-256 hash, and is allowed only in the cluster's policy.
 fn may_be_denied(entry: &str, scope: FilterScope) -> bool {
     let Some(hash) = entry.trim().to_lowercase().strip_prefix(FILE_ENTRY).map(str::to_owned) else {
         return true;

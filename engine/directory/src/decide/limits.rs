@@ -1,4 +1,4 @@
-//! The limits of plans. A plan counts over a domain and its sub-domains together.
+//! Enforces the limits of plans. A limit applies to a domain and its subdomains together.
 
 use super::Draft;
 use crate::command::QuotaChoice;
@@ -7,7 +7,7 @@ use crate::refusal::{LimitKind, Refusal};
 use crate::tables::Usage;
 use estafette_types::DomainId;
 
-/// Refuses when something grows past its limit. What is past it already may stay and may shrink.
+/// Refuses growth beyond a limit. Usage that already exceeds the limit may stay or shrink.
 fn check(limit: LimitKind, allowed: Option<u64>, total: u64, before: u64, after: u64) -> Result<(), Refusal> {
     let asked = after.saturating_sub(before);
     match allowed {
@@ -18,7 +18,7 @@ fn check(limit: LimitKind, allowed: Option<u64>, total: u64, before: u64, after:
     }
 }
 
-/// Whether a family that uses `total` may replace `before` by `after`.
+/// Checks that domains that together use `total` may replace `before` with `after`.
 pub(super) fn check_usage(
     plan: &PlanFields,
     total: Usage,
@@ -40,7 +40,7 @@ pub(super) fn check_usage(
     }
 }
 
-/// Whether a family may have this many sub-domains more.
+/// Checks that `more` subdomains may be added to `total`.
 pub(super) fn check_subdomains(plan: &PlanFields, total: u64, more: u64) -> Result<(), Refusal> {
     check(LimitKind::Subdomains, plan.subdomains.map(u64::from), total, 0, more)
 }
@@ -50,7 +50,7 @@ impl Draft<'_> {
         self.directory.plan_of(domain).ok_or(Refusal::UnknownPlan)
     }
 
-    /// Whether a domain may replace `before` by `after` within its plan.
+    /// Checks that a domain's plan allows it to replace `before` with `after`.
     pub(super) fn check_growth(&self, domain: DomainId, before: Usage, after: Usage) -> Result<(), Refusal> {
         let record = &self.directory.need_domain(domain)?.record;
         let total = self.directory.family_usage(self.directory.root_of(record));
@@ -58,7 +58,7 @@ impl Draft<'_> {
     }
 }
 
-/// A quota in bytes; `None` is unlimited.
+/// Resolves a quota choice to bytes; `None` is unlimited.
 pub(super) fn quota_bytes(choice: QuotaChoice, default_bytes: u64) -> Result<Option<u64>, Refusal> {
     match choice {
         QuotaChoice::Default => Ok(Some(default_bytes)),

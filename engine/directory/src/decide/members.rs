@@ -1,19 +1,19 @@
-//! Redirections and the members of groups.
+//! Decides commands on forwards and group members.
 
 use super::Draft;
 use crate::command::Reply;
-use crate::model::{Destination, Redirection};
+use crate::model::{Destination, Forwarding};
 use crate::refusal::Refusal;
 use crate::rows::Record;
 use estafette_types::AccountId;
 
-/// Destinations of one alias or redirection at most.
+/// The most destinations of one alias or forward.
 const DESTINATIONS_MAX: usize = 1_000;
-/// Members of one group at most.
+/// The most members of one group.
 const MEMBERS_MAX: usize = 5_000;
 
 impl Draft<'_> {
-    /// Each once, in the order given; all must be able to take mail.
+    /// Removes duplicates, keeping the order. Refuses an account that has no mailbox.
     pub(super) fn destinations(
         &self,
         given: &[Destination],
@@ -36,7 +36,7 @@ impl Draft<'_> {
         Ok(kept)
     }
 
-    /// Those of an alias or a redirection.
+    /// Checks the destinations of an alias or forward.
     pub(super) fn few_destinations(&self, given: &[Destination]) -> Result<Vec<Destination>, Refusal> {
         self.destinations(given, "destinations", DESTINATIONS_MAX)
     }
@@ -46,27 +46,27 @@ impl Draft<'_> {
         names.join(" ")
     }
 
-    pub(super) fn set_redirection(
+    pub(super) fn set_forwarding(
         &mut self,
         id: AccountId,
-        redirection: Option<&Redirection>,
+        forwarding: Option<&Forwarding>,
     ) -> Result<Reply, Refusal> {
         self.directory.need_mailbox(id)?;
         let mut account = self.edit(id)?;
-        let after = match redirection {
+        let after = match forwarding {
             None => None,
             Some(given) if given.to.is_empty() => return Err(Refusal::NoDestinations),
             Some(given) => {
                 let to = self.few_destinations(&given.to)?;
-                Some(Box::new(Redirection { to, keep_copy: given.keep_copy }))
+                Some(Box::new(Forwarding { to, keep_copy: given.keep_copy }))
             }
         };
-        let before = std::mem::replace(&mut account.redirection, after);
+        let before = std::mem::replace(&mut account.forwarding, after);
         self.check_account_loop(&account)?;
-        let (old, new) = (before.as_deref(), account.redirection.as_deref());
+        let (old, new) = (before.as_deref(), account.forwarding.as_deref());
         let (old_words, new_words) = (old.map(|r| self.words(&r.to)), new.map(|r| self.words(&r.to)));
-        self.notes.changed("to", old_words, new_words);
-        self.notes.changed("keep-copy", old.map(|r| r.keep_copy), new.map(|r| r.keep_copy));
+        self.audit.changed("to", old_words, new_words);
+        self.audit.changed("keep-copy", old.map(|r| r.keep_copy), new.map(|r| r.keep_copy));
         self.put(Record::Account(account));
         Ok(Reply::Done)
     }
@@ -93,7 +93,7 @@ impl Draft<'_> {
             return Err(Refusal::TooMany { field: "members".to_owned(), max: MEMBERS_MAX as u64 });
         }
         if let Some(keep_copy) = keep_copy {
-            self.notes.changed("keep-copy", Some(group.keep_copy), Some(keep_copy));
+            self.audit.changed("keep-copy", Some(group.keep_copy), Some(keep_copy));
             group.keep_copy = keep_copy;
         }
         if group.members.is_empty() && !group.keep_copy {
@@ -101,8 +101,8 @@ impl Draft<'_> {
         }
         self.check_account_loop(&account)?;
         let (added, removed) = (self.words(&add), self.words(remove));
-        self.notes.changed("removed", Some(removed).filter(|words| !words.is_empty()), None);
-        self.notes.changed("added", None, Some(added).filter(|words| !words.is_empty()));
+        self.audit.changed("removed", Some(removed).filter(|words| !words.is_empty()), None);
+        self.audit.changed("added", None, Some(added).filter(|words| !words.is_empty()));
         self.put(Record::Account(account));
         Ok(Reply::Done)
     }

@@ -1,7 +1,8 @@
-//! From a command to what is written: one decision, used before the proposal and when applying.
+//! Turns a command into writes. The same code validates before a proposal and applies after the
+//! commit.
 //!
-//! Deciding reads the directory and writes into a [`Draft`] only, so a refused command leaves nothing
-//! behind. Nothing here may look at a clock, at chance or at anything but directory, time and command.
+//! Deciding only reads the directory and writes to a [`Draft`], so a refused command has no effect.
+//! The result may depend only on the directory, the log time and the command.
 
 mod accounts;
 mod aliases;
@@ -13,9 +14,9 @@ mod members;
 mod plans;
 mod removal;
 mod shards;
-mod wishes;
+mod user_rules;
 
-use crate::audit::{AuditEntry, Notes};
+use crate::audit::{AuditDraft, AuditEntry};
 use crate::command::{Actor, Applied, At, Change, Command, Reply};
 use crate::error::Error;
 use crate::model::{Account, Alias, AliasId, Counters, Destination, HostedDomain, PlanId};
@@ -25,7 +26,7 @@ use crate::tables::{Directory, DomainEntry, Holder};
 use estafette_types::{AccountId, DomainId, LocalPart, ShardId};
 use std::sync::Arc;
 
-/// Longest text that people write (names, descriptions), in bytes.
+/// The longest name or description, in bytes.
 const TEXT_MAX: usize = 1_000;
 const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 
@@ -34,33 +35,37 @@ enum Write {
     Remove(RecordName),
 }
 
-/// What a command is going to write.
+/// The pending writes of a command.
 struct Draft<'a> {
     directory: &'a Directory,
     time_ms: u64,
     actor: String,
     counters: Counters,
     writes: Vec<Write>,
-    notes: Notes,
+    audit: AuditDraft,
 }
 
 impl Directory {
-    /// Whether a command would be carried out now. Asked before it is proposed; asked again by
-    /// [`Directory::apply`], since another may come before it in the log, and since only the log has the
-    /// time by which a token runs out.
+    /// Checks a command before it is proposed. [`Directory::apply`] checks it again, because
+    /// another command may be committed first, and because token expiry depends on log time.
+    ///
+    /// # Errors
+    /// The [`Refusal`] that the command would get now.
     pub fn validate(&self, command: &Command) -> Result<(), Refusal> {
         self.decide(0, command).map(drop)
     }
 
-    /// Carries out a command from the log, or refuses it and changes nothing. Deterministic.
+    /// Applies a committed command, or refuses it and changes nothing. The result is deterministic.
     ///
-    /// An error is fatal: memory and rows may differ then, and the directory must be loaded again.
+    /// # Errors
+    /// If a row cannot be encoded or written. Memory and rows may then differ, so the directory
+    /// must be loaded again.
     pub fn apply(&mut self, at: &At, command: &Command, rows: &mut impl Rows) -> Result<Applied, Error> {
         let (draft, reply) = match self.decide(at.time_ms, command) {
             Ok(decided) => decided,
             Err(refusal) => return Ok(Err(refusal)),
         };
-        let Draft { mut counters, writes, notes, actor, .. } = draft;
+        let Draft { mut counters, writes, audit, actor, .. } = draft;
         let entry = AuditEntry {
             time_ms: at.time_ms,
             sequence: counters.audit,
@@ -71,9 +76,9 @@ impl Directory {
             },
             origin: command.origin,
             action: command.change.code().to_owned(),
-            object: notes.object,
-            domain: notes.domain,
-            fields: notes.fields,
+            object: audit.object,
+            domain: audit.domain,
+            fields: audit.fields,
         };
         counters.audit = counters.audit.saturating_add(1);
         for write in writes {
@@ -89,7 +94,7 @@ impl Directory {
         Ok(Ok(reply))
     }
 
-    /// Once per day of the log.
+    /// Deletes old audit entries, at most once per day of log time.
     fn expire_audit(&self, now_ms: u64, counters: &mut Counters, rows: &mut impl Rows) -> Result<(), Error> {
         let kept_ms = u64::from(self.settings.audit_days).saturating_mul(DAY_MS);
         let from_ms = now_ms.saturating_sub(kept_ms);
@@ -109,9 +114,9 @@ impl Directory {
                 self.need_account(id)?.username.to_string()
             }
         };
-        let notes = Notes { domain: self.domain_of(&command.change), ..Notes::default() };
+        let audit = AuditDraft { domain: self.domain_of(&command.change), ..AuditDraft::default() };
         let mut draft =
-            Draft { directory: self, time_ms, actor, counters: self.counters, writes: Vec::new(), notes };
+            Draft { directory: self, time_ms, actor, counters: self.counters, writes: Vec::new(), audit };
         let reply = draft.change(&command.change)?;
         Ok((draft, reply))
     }
@@ -124,7 +129,7 @@ impl Directory {
         self.domains.get(&id).ok_or(Refusal::UnknownDomain)
     }
 
-    /// An account with addresses, and its domain.
+    /// Looks up an account that has a mailbox, and its domain.
     fn need_mailbox(&self, id: AccountId) -> Result<(&Arc<Account>, &DomainEntry), Refusal> {
         let account = self.need_account(id)?;
         let domain = account.domain.ok_or(Refusal::NoMailbox)?;
@@ -139,10 +144,11 @@ impl Directory {
         if self.shards.contains(&shard) { Ok(()) } else { Err(Refusal::UnknownShard { shard: shard.0 }) }
     }
 
-    /// Refuses when nobody could log in as an operator any more; `stays` is asked for those who can now.
+    /// Refuses a change after which no operator could log in. `stays` says which operators still
+    /// could.
     fn need_operator(&self, stays: impl Fn(&Account) -> bool) -> Result<(), Refusal> {
         let working =
-            self.operators.iter().filter_map(|id| self.account(*id)).filter(|a| self.bar(a).is_none());
+            self.operators.iter().filter_map(|id| self.account(*id)).filter(|a| self.block(a).is_none());
         let (mut before, mut after) = (false, false);
         for account in working {
             before = true;
@@ -178,8 +184,8 @@ impl Draft<'_> {
                 self.set_password(*account, password_hash.as_ref())
             }
             Change::SetServices { account, services } => self.set_services(*account, *services),
-            Change::SetRedirection { account, redirection } => {
-                self.set_redirection(*account, redirection.as_ref())
+            Change::SetForwarding { account, forwarding } => {
+                self.set_forwarding(*account, forwarding.as_ref())
             }
             Change::ChangeMembers { group, add, remove, keep_copy } => {
                 self.change_members(*group, add, remove, *keep_copy)
@@ -193,13 +199,13 @@ impl Draft<'_> {
             Change::SetShards { shards } => self.set_shards(shards),
             Change::AssignShard { account, shard } => self.assign_shard(*account, *shard),
             Change::SetSettings(settings) => self.set_settings(settings),
-            Change::FoundCluster(new) => self.found_cluster(new),
-            Change::CreateJoinToken { secret_hash, valid_ms, label } => {
-                self.create_token(secret_hash, *valid_ms, label.as_deref())
+            Change::InitCluster(new) => self.init_cluster(new),
+            Change::CreateJoinToken { secret_hash, valid_ms, zone } => {
+                self.create_token(secret_hash, *valid_ms, zone.as_deref())
             }
             Change::RevokeJoinToken { secret_hash } => self.revoke_token(secret_hash),
-            Change::AdmitNode { secret_hash, key_hash, address, label } => {
-                self.admit_node(secret_hash, key_hash, address, label)
+            Change::AdmitNode { secret_hash, key_hash, address, zone } => {
+                self.admit_node(secret_hash, key_hash, address, zone)
             }
             Change::ChangeNode { node, change } => self.change_node(*node, change),
             Change::RemoveNode { node } => self.remove_node(*node),
@@ -208,17 +214,17 @@ impl Draft<'_> {
             }
             Change::PlaceShard { shard, replicas } => self.place_shard(*shard, replicas),
             Change::AddShards { total } => self.add_shards(*total),
-            Change::BeginMove { account, to } => self.begin_move(*account, *to),
-            Change::FinishMove(moving) => self.finish_move(*moving),
-            Change::AbandonMove(moving) => self.abandon_move(*moving),
-            Change::PostponeMove(moving) => self.postpone_move(*moving),
-            Change::SetMoveRate { kib_per_second } => self.set_move_rate(*kib_per_second),
+            Change::StartMigration { account, to } => self.start_migration(*account, *to),
+            Change::FinishMigration(migration) => self.finish_migration(*migration),
+            Change::AbortMigration(migration) => self.abort_migration(*migration),
+            Change::RestartMigration(migration) => self.restart_migration(*migration),
+            Change::SetMigrationRate { kib_per_second } => self.set_migration_rate(*kib_per_second),
             Change::ChangeFilter { scope, change } => self.change_filter(*scope, change),
-            Change::SetCopies { account, local, to } => self.set_copies(*account, local, to),
+            Change::SetBcc { account, local, to } => self.set_bcc(*account, local, to),
             Change::SetResponder { account, name, responder } => {
                 self.set_responder(*account, name, responder.as_deref())
             }
-            Change::SetRules { account, rules } => self.set_rules(*account, rules.as_deref()),
+            Change::SetSieve { account, rules } => self.set_sieve(*account, rules.as_deref()),
         }
     }
 
@@ -254,7 +260,7 @@ impl Draft<'_> {
         Ok(id)
     }
 
-    /// An alias from a default address to an account.
+    /// Creates an alias from a default address to an account.
     fn put_default_alias(
         &mut self,
         domain: DomainId,
@@ -274,7 +280,6 @@ impl Draft<'_> {
     }
 }
 
-/// Checks a number.
 fn check_range(field: &str, number: u64, min: u64, max: u64) -> Result<(), Refusal> {
     if (min..=max).contains(&number) {
         return Ok(());
@@ -282,7 +287,7 @@ fn check_range(field: &str, number: u64, min: u64, max: u64) -> Result<(), Refus
     Err(Refusal::OutOfRange { field: field.to_owned(), min, max })
 }
 
-/// Checks a text that a person wrote.
+/// Checks the length and characters of a name or description.
 fn check_text(field: &str, text: &str, may_be_empty: bool) -> Result<(), Refusal> {
     let bad_char = |c: char| c.is_control() && c != '\n';
     let empty = text.trim().is_empty() && !may_be_empty;
@@ -292,7 +297,6 @@ fn check_text(field: &str, text: &str, may_be_empty: bool) -> Result<(), Refusal
     Ok(())
 }
 
-/// An address within a domain, for people.
 fn at(local: &LocalPart, domain: &HostedDomain) -> String {
     format!("{local}@{}", domain.name)
 }

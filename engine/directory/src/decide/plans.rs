@@ -1,8 +1,8 @@
-//! Plans and settings: what only operators change.
+//! Decides commands on plans and directory settings, which only operators may change.
 
 use super::{Draft, check_text};
 use crate::command::Reply;
-use crate::model::{Plan, PlanFields, PlanId, Settings, Standing};
+use crate::model::{Plan, PlanFields, PlanId, PlanSource, Settings};
 use crate::refusal::Refusal;
 use crate::rows::{Record, RecordName};
 
@@ -10,7 +10,7 @@ impl Draft<'_> {
     pub(super) fn create_plan(&mut self, fields: &PlanFields) -> Result<Reply, Refusal> {
         self.check_plan_fields(fields, None)?;
         let id = self.next_plan()?;
-        self.notes.object.clone_from(&fields.name);
+        self.audit.object.clone_from(&fields.name);
         self.note_plan(None, fields);
         self.put(Record::Plan(Plan { id, fields: fields.clone() }));
         Ok(Reply::Plan(id))
@@ -19,7 +19,7 @@ impl Draft<'_> {
     pub(super) fn change_plan(&mut self, id: PlanId, fields: &PlanFields) -> Result<Reply, Refusal> {
         let plan = self.directory.plan(id).ok_or(Refusal::UnknownPlan)?;
         self.check_plan_fields(fields, Some(id))?;
-        self.notes.object.clone_from(&plan.fields.name);
+        self.audit.object.clone_from(&plan.fields.name);
         self.note_plan(Some(&plan.fields), fields);
         self.put(Record::Plan(Plan { id, fields: fields.clone() }));
         Ok(Reply::Done)
@@ -27,12 +27,12 @@ impl Draft<'_> {
 
     pub(super) fn delete_plan(&mut self, id: PlanId) -> Result<Reply, Refusal> {
         let plan = self.directory.plan(id).ok_or(Refusal::UnknownPlan)?;
-        let has = |standing| standing == Standing::Plan(id);
-        let domains = self.directory.domains.values().filter(|entry| has(entry.record.standing)).count();
+        let has = |plan_source| plan_source == PlanSource::Plan(id);
+        let domains = self.directory.domains.values().filter(|entry| has(entry.record.plan_source)).count();
         if domains > 0 {
             return Err(Refusal::PlanInUse { domains: u32::try_from(domains).unwrap_or(u32::MAX) });
         }
-        self.notes.object.clone_from(&plan.fields.name);
+        self.audit.object.clone_from(&plan.fields.name);
         self.remove(RecordName::Plan(id));
         Ok(Reply::Done)
     }
@@ -46,12 +46,12 @@ impl Draft<'_> {
     }
 
     fn note_plan(&mut self, before: Option<&PlanFields>, after: &PlanFields) {
-        let notes = &mut self.notes;
-        notes.changed("name", before.map(|b| &b.name), Some(&after.name));
-        notes.changed("storage-bytes", before.and_then(|b| b.storage_bytes), after.storage_bytes);
-        notes.changed("mailboxes", before.and_then(|b| b.mailboxes), after.mailboxes);
-        notes.changed("subdomains", before.and_then(|b| b.subdomains), after.subdomains);
-        notes.changed("aliases", before.and_then(|b| b.aliases), after.aliases);
+        let audit = &mut self.audit;
+        audit.changed("name", before.map(|b| &b.name), Some(&after.name));
+        audit.changed("storage-bytes", before.and_then(|b| b.storage_bytes), after.storage_bytes);
+        audit.changed("mailboxes", before.and_then(|b| b.mailboxes), after.mailboxes);
+        audit.changed("subdomains", before.and_then(|b| b.subdomains), after.subdomains);
+        audit.changed("aliases", before.and_then(|b| b.aliases), after.aliases);
     }
 
     pub(super) fn set_settings(&mut self, settings: &Settings) -> Result<Reply, Refusal> {
@@ -66,9 +66,9 @@ impl Draft<'_> {
             return Err(Refusal::InvalidText { field: "audit-days".to_owned() });
         }
         let before = self.directory.settings();
-        self.notes.changed("audit-days", Some(before.audit_days), Some(settings.audit_days));
-        self.notes.changed("detail-separator", before.detail_separator, settings.detail_separator);
-        self.notes.changed("postmaster-domain", before.postmaster_domain, settings.postmaster_domain);
+        self.audit.changed("audit-days", Some(before.audit_days), Some(settings.audit_days));
+        self.audit.changed("detail-separator", before.detail_separator, settings.detail_separator);
+        self.audit.changed("postmaster-domain", before.postmaster_domain, settings.postmaster_domain);
         self.put(Record::Settings(settings.clone()));
         Ok(Reply::Done)
     }

@@ -1,7 +1,8 @@
-//! Removing accounts, aliases and domains, and with them all that leads to them.
+//! Deletes accounts, aliases and domains, and all references to them.
 //!
-//! Destinations by username go with the account. An alias that is left with nothing to do goes too; a
-//! default address falls back to the domain's administrator. Addresses as destinations stay as they are.
+//! A destination that names a deleted account by username is removed; one that names an address
+//! stays. An alias without any remaining effect is deleted too. A default address falls back to the
+//! domain's administrator.
 
 use super::{Draft, at};
 use crate::command::{Removed, Reply};
@@ -15,9 +16,9 @@ use crate::tables::Mention;
 use estafette_types::{AccountId, DomainId};
 use std::collections::BTreeSet;
 
-/// What goes.
+/// The objects that are being deleted.
 #[derive(Default)]
-struct Going {
+struct Deletion {
     accounts: BTreeSet<AccountId>,
     aliases: BTreeSet<AliasId>,
     domain: Option<DomainId>,
@@ -27,22 +28,22 @@ impl Draft<'_> {
     pub(super) fn delete_account(&mut self, id: AccountId) -> Result<Reply, Refusal> {
         let account = self.directory.need_account(id)?;
         self.directory.need_operator(|other| other.id != id)?;
-        self.notes.object = account.username.to_string();
-        let mut going = Going { accounts: BTreeSet::from([id]), ..Going::default() };
+        self.audit.object = account.username.to_string();
+        let mut deletion = Deletion { accounts: BTreeSet::from([id]), ..Deletion::default() };
         let Some(domain) = account.domain else {
-            self.carry_out(&mut going)?;
+            self.delete_all(&mut deletion)?;
             return Ok(Reply::Removed(self.removed(account)));
         };
         let entry = self.directory.need_domain(domain)?;
-        self.check_administrators(&going, self.directory.root_of(&entry.record))?;
+        self.check_administrators(&deletion, self.directory.root_of(&entry.record))?;
         for address in &account.addresses {
-            self.notes.changed("address", Some(at(&address.local, &entry.record)), None);
+            self.audit.changed("address", Some(at(&address.local, &entry.record)), None);
         }
-        self.carry_out(&mut going)?;
+        self.delete_all(&mut deletion)?;
         for address in &account.addresses {
             let alias = entry.holder(&address.local).alias;
             if crate::model::is_default_name(&address.local)
-                && alias.is_none_or(|a| going.aliases.contains(&a))
+                && alias.is_none_or(|a| deletion.aliases.contains(&a))
             {
                 self.put_default_alias(domain, address.local.clone(), entry.record.administrator)?;
             }
@@ -56,10 +57,10 @@ impl Draft<'_> {
         if alias.is_default() && entry.holder(&alias.local).account.is_none() {
             return Err(Refusal::DefaultAddress { name: alias.local.to_string() });
         }
-        self.notes.object = at(&alias.local, &entry.record);
+        self.audit.object = at(&alias.local, &entry.record);
         let words = self.words(&alias.destinations);
-        self.notes.changed("destinations", Some(words), None);
-        self.carry_out(&mut Going { aliases: BTreeSet::from([id]), ..Going::default() })?;
+        self.audit.changed("destinations", Some(words), None);
+        self.delete_all(&mut Deletion { aliases: BTreeSet::from([id]), ..Deletion::default() })?;
         Ok(Reply::Done)
     }
 
@@ -69,15 +70,15 @@ impl Draft<'_> {
             return Err(Refusal::HasSubdomains);
         }
         self.directory.need_operator(|account| account.domain != Some(id))?;
-        let mut going =
-            Going { accounts: entry.accounts.clone(), aliases: entry.aliases.clone(), domain: Some(id) };
-        self.check_administrators(&going, self.directory.root_of(&entry.record))?;
-        self.notes.object = entry.record.name.to_string();
-        self.notes.changed("accounts", Some(entry.accounts.len()), None);
-        self.notes.changed("aliases", Some(entry.aliases.len()), None);
-        self.carry_out(&mut going)?;
-        for name in &entry.other_names {
-            self.notes.changed("alias", Some(name), None);
+        let mut deletion =
+            Deletion { accounts: entry.accounts.clone(), aliases: entry.aliases.clone(), domain: Some(id) };
+        self.check_administrators(&deletion, self.directory.root_of(&entry.record))?;
+        self.audit.object = entry.record.name.to_string();
+        self.audit.changed("accounts", Some(entry.accounts.len()), None);
+        self.audit.changed("aliases", Some(entry.aliases.len()), None);
+        self.delete_all(&mut deletion)?;
+        for name in &entry.domain_aliases {
+            self.audit.changed("alias", Some(name), None);
             self.remove(RecordName::DomainAlias(name.clone()));
         }
         if let Some(prefix) = self.directory.prefixes.get(&entry.record.prefix) {
@@ -95,26 +96,27 @@ impl Draft<'_> {
         Ok(Reply::Removed(removed.flat_map(|account| self.removed(account)).collect()))
     }
 
-    /// Where an account has mailboxes: in its shard, and in the one that it is moving to.
+    /// The shards that hold an account's mail: its own, and the target of its migration.
     fn removed(&self, account: &Account) -> Vec<Removed> {
-        let moving = self.directory.move_of(account.id).map(|moving| Some(moving.to));
-        let shards = [account.shard].into_iter().chain(moving);
+        let migration = self.directory.migration_of(account.id).map(|migration| Some(migration.to));
+        let shards = [account.shard].into_iter().chain(migration);
         shards.map(|shard| Removed { account: account.id, shard }).collect()
     }
 
-    /// Refuses when a domain that stays would lose its administrator.
-    fn check_administrators(&self, going: &Going, root: DomainId) -> Result<(), Refusal> {
-        let staying = self.directory.family(root).filter(|entry| Some(entry.record.id) != going.domain);
-        let mut losing = staying.filter(|entry| going.accounts.contains(&entry.record.administrator));
+    /// Refuses if a remaining domain would lose its administrator.
+    fn check_administrators(&self, deletion: &Deletion, root: DomainId) -> Result<(), Refusal> {
+        let staying = self.directory.family(root).filter(|entry| Some(entry.record.id) != deletion.domain);
+        let mut losing = staying.filter(|entry| deletion.accounts.contains(&entry.record.administrator));
         match losing.next() {
             Some(entry) => Err(Refusal::AdministratorNeeded { domain: entry.record.name.to_string() }),
             None => Ok(()),
         }
     }
 
-    /// Removes what goes, after taking it out of all that stays. Aliases left empty join what goes.
-    fn carry_out(&mut self, going: &mut Going) -> Result<(), Refusal> {
-        let mentions: BTreeSet<Mention> = going
+    /// Removes references to the deleted objects, then the objects. Emptied aliases are deleted
+    /// too.
+    fn delete_all(&mut self, deletion: &mut Deletion) -> Result<(), Refusal> {
+        let mentions: BTreeSet<Mention> = deletion
             .accounts
             .iter()
             .filter_map(|id| self.directory.mentions.get(id))
@@ -122,98 +124,104 @@ impl Draft<'_> {
             .collect();
         for mention in mentions {
             match mention {
-                Mention::Account(id) if !going.accounts.contains(&id) => self.forget_in_account(id, going)?,
-                Mention::Alias(id) if !going.aliases.contains(&id) => self.forget_in_alias(id, going)?,
-                Mention::Wishes(id) if !going.accounts.contains(&id) => self.forget_in_wishes(id, going)?,
-                Mention::Account(_) | Mention::Alias(_) | Mention::Wishes(_) => {}
+                Mention::Account(id) if !deletion.accounts.contains(&id) => {
+                    self.forget_in_account(id, deletion)?
+                }
+                Mention::Alias(id) if !deletion.aliases.contains(&id) => {
+                    self.forget_in_alias(id, deletion)?
+                }
+                Mention::UserRules(id) if !deletion.accounts.contains(&id) => {
+                    self.forget_in_user_rules(id, deletion)?
+                }
+                Mention::Account(_) | Mention::Alias(_) | Mention::UserRules(_) => {}
             }
         }
-        self.forget_catch_alls(going);
-        for id in &going.aliases {
+        self.forget_catch_alls(deletion);
+        for id in &deletion.aliases {
             self.remove(RecordName::Alias(*id));
         }
-        for id in &going.accounts {
+        for id in &deletion.accounts {
             self.remove(RecordName::Account(*id));
-            if self.directory.move_of(*id).is_some() {
-                self.remove(RecordName::Move(*id));
+            if self.directory.migration_of(*id).is_some() {
+                self.remove(RecordName::Migration(*id));
             }
             if self.directory.filter_policy(FilterScope::Account(*id)).is_some() {
                 self.remove(RecordName::Filter(FilterScope::Account(*id)));
             }
-            if self.directory.wishes(*id).is_some() {
-                self.remove(RecordName::Wishes(*id));
+            if self.directory.user_rules(*id).is_some() {
+                self.remove(RecordName::UserRules(*id));
             }
         }
         Ok(())
     }
 
-    fn forget_in_account(&mut self, id: AccountId, going: &Going) -> Result<(), Refusal> {
+    fn forget_in_account(&mut self, id: AccountId, deletion: &Deletion) -> Result<(), Refusal> {
         let mut account = Account::clone(self.directory.need_account(id)?);
         if let Some(group) = &mut account.group {
-            group.members.retain(|member| stays(member, going));
+            group.members.retain(|member| stays(member, deletion));
         }
-        if let Some(redirection) = &mut account.redirection {
-            redirection.to.retain(|to| stays(to, going));
+        if let Some(forwarding) = &mut account.forwarding {
+            forwarding.to.retain(|to| stays(to, deletion));
         }
-        account.redirection = account.redirection.filter(|redirection| !redirection.to.is_empty());
+        account.forwarding = account.forwarding.filter(|forwarding| !forwarding.to.is_empty());
         account.group = account.group.filter(|group| !group.members.is_empty() || group.keep_copy);
-        self.notes.changed("removed from", Some(account.username.to_string()), None);
+        self.audit.changed("removed from", Some(account.username.to_string()), None);
         self.put(Record::Account(account));
         Ok(())
     }
 
-    fn forget_in_wishes(&mut self, id: AccountId, going: &Going) -> Result<(), Refusal> {
-        let mut wishes = self.wishes(id);
-        for copies in wishes.copies.values_mut() {
-            copies.retain(|to| stays(to, going));
+    fn forget_in_user_rules(&mut self, id: AccountId, deletion: &Deletion) -> Result<(), Refusal> {
+        let mut user_rules = self.user_rules(id);
+        for bcc in user_rules.bcc.values_mut() {
+            bcc.retain(|to| stays(to, deletion));
         }
-        wishes.copies.retain(|_, copies| !copies.is_empty());
-        for responder in wishes.responders.values_mut() {
-            responder.forward_to = responder.forward_to.take().filter(|to| stays(to, going));
+        user_rules.bcc.retain(|_, bcc| !bcc.is_empty());
+        for responder in user_rules.responders.values_mut() {
+            responder.forward_to = responder.forward_to.take().filter(|to| stays(to, deletion));
         }
         let username = self.directory.need_account(id)?.username.to_string();
-        self.notes.changed("removed from", Some(username), None);
-        self.put_wishes(id, wishes).map(drop)
+        self.audit.changed("removed from", Some(username), None);
+        self.put_user_rules(id, user_rules).map(drop)
     }
 
-    fn forget_in_alias(&mut self, id: AliasId, going: &mut Going) -> Result<(), Refusal> {
+    fn forget_in_alias(&mut self, id: AliasId, deletion: &mut Deletion) -> Result<(), Refusal> {
         let mut alias = Alias::clone(self.directory.need_alias(id)?);
         let domain = &self.directory.need_domain(alias.domain)?.record;
-        self.notes.changed("removed from", Some(at(&alias.local, domain)), None);
-        alias.destinations.retain(|to| stays(to, going));
+        self.audit.changed("removed from", Some(at(&alias.local, domain)), None);
+        alias.destinations.retain(|to| stays(to, deletion));
         if alias.destinations.is_empty() && alias.is_default() && !alias.options.everyone {
             alias.destinations.push(Destination::Account(domain.administrator));
         }
         if alias.destinations.is_empty() && alias.options == AliasOptions::default() {
-            going.aliases.insert(id);
+            deletion.aliases.insert(id);
             return Ok(());
         }
         self.put(Record::Alias(alias));
         Ok(())
     }
 
-    /// A catch-all leads to accounts of the family or to aliases of the domain.
-    fn forget_catch_alls(&mut self, going: &Going) {
+    /// Clears the catch-alls that point to a deleted object. Only related domains can have one.
+    fn forget_catch_alls(&mut self, deletion: &Deletion) {
         let directory = self.directory;
-        let homes = going.accounts.iter().filter_map(|id| directory.account(*id)?.domain);
-        let homes = homes.chain(going.aliases.iter().filter_map(|id| Some(directory.alias(*id)?.domain)));
+        let homes = deletion.accounts.iter().filter_map(|id| directory.account(*id)?.domain);
+        let homes = homes.chain(deletion.aliases.iter().filter_map(|id| Some(directory.alias(*id)?.domain)));
         let homes: BTreeSet<DomainId> = homes.collect();
         let roots: BTreeSet<DomainId> =
             homes.iter().filter_map(|id| Some(directory.root_of(directory.domain(*id)?))).collect();
         let goes = |to: CatchAll| match to {
-            CatchAll::Account(id) => going.accounts.contains(&id),
-            CatchAll::Alias(id) => going.aliases.contains(&id),
+            CatchAll::Account(id) => deletion.accounts.contains(&id),
+            CatchAll::Alias(id) => deletion.aliases.contains(&id),
         };
         for entry in roots.into_iter().flat_map(|root| directory.family(root)) {
-            if entry.record.catch_all.is_some_and(goes) && Some(entry.record.id) != going.domain {
+            if entry.record.catch_all.is_some_and(goes) && Some(entry.record.id) != deletion.domain {
                 let domain = HostedDomain { catch_all: None, ..HostedDomain::clone(&entry.record) };
-                self.notes.changed("catch-all of", Some(domain.name.to_string()), None);
+                self.audit.changed("catch-all of", Some(domain.name.to_string()), None);
                 self.put(Record::Domain(domain));
             }
         }
     }
 }
 
-fn stays(destination: &Destination, going: &Going) -> bool {
-    !matches!(destination, Destination::Account(id) if going.accounts.contains(id))
+fn stays(destination: &Destination, deletion: &Deletion) -> bool {
+    !matches!(destination, Destination::Account(id) if deletion.accounts.contains(id))
 }

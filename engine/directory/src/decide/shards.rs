@@ -1,11 +1,11 @@
-//! Shards: which there are, where they are to be, and accounts on their way from one to another.
+//! Decides commands on shards, their placement and account migrations.
 //!
-//! The number of a shard is never given out twice: something of an old one may still lie on a node.
+//! Shard IDs are never reused, because a node may still hold data of a removed shard.
 
 use super::cluster::REPLICAS_MAX;
 use super::{Draft, check_range};
 use crate::Account;
-use crate::cluster::{Move, NodeState, Placement};
+use crate::cluster::{Migration, NodeState, Placement};
 use crate::command::Reply;
 use crate::placement::SHARDS_MAX;
 use crate::refusal::Refusal;
@@ -15,10 +15,10 @@ use estafette_raft::NodeId;
 use estafette_types::{AccountId, ShardId};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The highest rate of moves: past any disk.
-const MOVE_RATE_MAX_KIB: u32 = 16 * 1024 * 1024;
-/// Accounts on their way at most.
-const MOVES_MAX: usize = 1_000;
+/// The highest migration rate in KiB/s, which is faster than any disk.
+const MIGRATION_RATE_MAX_KIB: u32 = 16 * 1024 * 1024;
+/// The most concurrent migrations.
+const MIGRATIONS_MAX: usize = 1_000;
 
 impl Draft<'_> {
     pub(super) fn set_shards(&mut self, shards: &[ShardId]) -> Result<Reply, Refusal> {
@@ -41,7 +41,7 @@ impl Draft<'_> {
         Ok(Reply::Done)
     }
 
-    /// Each new shard begins on one active node, those with the fewest replicas first.
+    /// Each new shard starts on the active node with the fewest replicas.
     pub(super) fn add_shards(&mut self, total: u32) -> Result<Reply, Refusal> {
         let total = total as usize;
         check_count(total)?;
@@ -54,7 +54,7 @@ impl Draft<'_> {
             added.push(last);
             if let Some((node, load)) = loads.iter_mut().min_by_key(|(node, load)| (**load, **node)) {
                 *load += 1;
-                let placement = Placement { shard: last, replicas: vec![*node], begun: false };
+                let placement = Placement { shard: last, replicas: vec![*node], bootstrapped: false };
                 self.put(Record::Placement(placement));
             }
         }
@@ -64,9 +64,9 @@ impl Draft<'_> {
         Ok(Reply::Shards(added))
     }
 
-    /// The shards from now on, in order.
+    /// Writes the new list of shards, which must be sorted.
     fn put_shards(&mut self, shards: Vec<ShardId>) {
-        self.notes.changed("shards", Some(words(self.directory.shards())), Some(words(&shards)));
+        self.audit.changed("shards", Some(words(self.directory.shards())), Some(words(&shards)));
         let last = shards.last().copied().max(Some(self.directory.last_shard()));
         if let Some(last) = last.filter(|last| self.directory.cluster.last_shard != Some(*last)) {
             self.put(Record::LastShard(last));
@@ -79,7 +79,7 @@ impl Draft<'_> {
         if replicas.is_empty() {
             return Err(Refusal::NoReplicas);
         }
-        // One more while another is about to go.
+        // One extra replica is allowed while another is being replaced.
         if replicas.len() > usize::from(REPLICAS_MAX) + 1 {
             return Err(Refusal::TooMany { field: "replicas".to_owned(), max: REPLICAS_MAX.into() });
         }
@@ -94,113 +94,116 @@ impl Draft<'_> {
                 return Err(Refusal::NodeDead { node: id.0 });
             }
         }
-        self.notes.object = format!("shard {shard}");
-        self.notes.changed("replicas", Some(words(&before)), Some(words(replicas)));
-        self.put(Record::Placement(Placement { shard, replicas: replicas.to_vec(), begun: true }));
+        self.audit.object = format!("shard {shard}");
+        self.audit.changed("replicas", Some(words(&before)), Some(words(replicas)));
+        self.put(Record::Placement(Placement { shard, replicas: replicas.to_vec(), bootstrapped: true }));
         Ok(Reply::Done)
     }
 
     pub(super) fn assign_shard(&mut self, id: AccountId, shard: ShardId) -> Result<Reply, Refusal> {
         self.directory.need_mailbox(id)?;
         self.directory.need_shard(shard)?;
-        if let Some(moving) = self.directory.move_of(id) {
-            return Err(Refusal::AccountMoving { shard: moving.to.0 });
+        if let Some(migration) = self.directory.migration_of(id) {
+            return Err(Refusal::AccountMigrating { shard: migration.to.0 });
         }
         self.put_in_shard(id, shard)
     }
 
     fn put_in_shard(&mut self, id: AccountId, shard: ShardId) -> Result<Reply, Refusal> {
         let account = self.edit(id)?;
-        self.notes.changed("shard", account.shard, Some(shard));
+        self.audit.changed("shard", account.shard, Some(shard));
         self.put(Record::Account(Account { shard: Some(shard), ..account }));
         Ok(Reply::Done)
     }
 
-    pub(super) fn begin_move(&mut self, id: AccountId, to: ShardId) -> Result<Reply, Refusal> {
+    pub(super) fn start_migration(&mut self, id: AccountId, to: ShardId) -> Result<Reply, Refusal> {
         let (account, _) = self.directory.need_mailbox(id)?;
         let from = account.shard.ok_or(Refusal::NoMailbox)?;
         self.directory.need_shard(to)?;
-        self.notes.object = account.username.to_string();
-        match self.directory.move_of(id) {
-            Some(moving) if moving.to != to => Err(Refusal::AccountMoving { shard: moving.to.0 }),
+        self.audit.object = account.username.to_string();
+        match self.directory.migration_of(id) {
+            Some(migration) if migration.to != to => Err(Refusal::AccountMigrating { shard: migration.to.0 }),
             None if from != to => {
-                if self.directory.cluster.moves.len() >= MOVES_MAX {
-                    return Err(Refusal::TooMany { field: "moves".to_owned(), max: MOVES_MAX as u64 });
+                if self.directory.cluster.migrations.len() >= MIGRATIONS_MAX {
+                    return Err(Refusal::TooMany {
+                        field: "migrations".to_owned(),
+                        max: MIGRATIONS_MAX as u64,
+                    });
                 }
-                self.notes.changed("moving-to", None, Some(to));
-                self.put_move(Move { account: id, from, to, begun_ms: 0 });
+                self.audit.changed("migrating-to", None, Some(to));
+                self.put_migration(Migration { account: id, from, to, started_ms: 0 });
                 Ok(Reply::Done)
             }
             _ => Ok(Reply::Done),
         }
     }
 
-    /// Under a name that no move ever had: a late command of another one is told apart by it.
-    fn put_move(&mut self, moving: Move) {
-        let begun_ms = self.directory.next_move(self.time_ms);
-        self.put(Record::LastMove(begun_ms));
-        self.put(Record::Move(Move { begun_ms, ..moving }));
+    /// Assigns a new `started_ms`, which fences late commands of earlier migrations.
+    fn put_migration(&mut self, migration: Migration) {
+        let started_ms = self.directory.next_migration(self.time_ms);
+        self.put(Record::LastMigration(started_ms));
+        self.put(Record::Migration(Migration { started_ms, ..migration }));
     }
 
-    pub(super) fn finish_move(&mut self, moving: Move) -> Result<Reply, Refusal> {
-        if self.is_under_way(moving, moving.to)? {
-            self.remove(RecordName::Move(moving.account));
-            self.put_in_shard(moving.account, moving.to)?;
+    pub(super) fn finish_migration(&mut self, migration: Migration) -> Result<Reply, Refusal> {
+        if self.is_in_progress(migration, migration.to)? {
+            self.remove(RecordName::Migration(migration.account));
+            self.put_in_shard(migration.account, migration.to)?;
         }
         Ok(Reply::Done)
     }
 
-    pub(super) fn abandon_move(&mut self, moving: Move) -> Result<Reply, Refusal> {
-        if self.is_under_way(moving, moving.from)? {
-            self.remove(RecordName::Move(moving.account));
-            self.notes.changed("moving-to", Some(moving.to), None);
+    pub(super) fn abort_migration(&mut self, migration: Migration) -> Result<Reply, Refusal> {
+        if self.is_in_progress(migration, migration.from)? {
+            self.remove(RecordName::Migration(migration.account));
+            self.audit.changed("migrating-to", Some(migration.to), None);
         }
         Ok(Reply::Done)
     }
 
-    pub(super) fn postpone_move(&mut self, moving: Move) -> Result<Reply, Refusal> {
-        let account = self.directory.need_account(moving.account)?;
-        self.notes.object = account.username.to_string();
-        match self.directory.move_of(moving.account) {
-            Some(current) if *current == moving => {
-                self.put_move(moving);
+    pub(super) fn restart_migration(&mut self, migration: Migration) -> Result<Reply, Refusal> {
+        let account = self.directory.need_account(migration.account)?;
+        self.audit.object = account.username.to_string();
+        match self.directory.migration_of(migration.account) {
+            Some(current) if *current == migration => {
+                self.put_migration(migration);
                 Ok(Reply::Done)
             }
-            _ => Err(Refusal::NotMoving),
+            _ => Err(Refusal::NotMigrating),
         }
     }
 
-    pub(super) fn set_move_rate(&mut self, kib_per_second: u32) -> Result<Reply, Refusal> {
-        check_range("move-rate", kib_per_second.into(), 1, MOVE_RATE_MAX_KIB.into())?;
-        self.notes.changed("move-rate", Some(self.directory.move_rate_kib()), Some(kib_per_second));
-        self.put(Record::MoveRate(kib_per_second));
+    pub(super) fn set_migration_rate(&mut self, kib_per_second: u32) -> Result<Reply, Refusal> {
+        check_range("migration-rate", kib_per_second.into(), 1, MIGRATION_RATE_MAX_KIB.into())?;
+        self.audit.changed("migration-rate", Some(self.directory.migration_rate_kib()), Some(kib_per_second));
+        self.put(Record::MigrationRate(kib_per_second));
         Ok(Reply::Done)
     }
 
-    /// Whether there is something to do; `false` when the move has ended as is wanted: the account is in
-    /// the shard `end` and not on its way. Refuses what ended otherwise, and another move than this one.
-    fn is_under_way(&mut self, moving: Move, end: ShardId) -> Result<bool, Refusal> {
-        let account = self.directory.need_account(moving.account)?;
-        self.notes.object = account.username.to_string();
-        match self.directory.move_of(moving.account) {
-            Some(current) if *current == moving => Ok(true),
+    /// Returns true if this migration is in progress, and false if it has already ended with the
+    /// account in the shard `end`. Refuses in any other case.
+    fn is_in_progress(&mut self, migration: Migration, end: ShardId) -> Result<bool, Refusal> {
+        let account = self.directory.need_account(migration.account)?;
+        self.audit.object = account.username.to_string();
+        match self.directory.migration_of(migration.account) {
+            Some(current) if *current == migration => Ok(true),
             None if account.shard == Some(end) => Ok(false),
-            _ => Err(Refusal::NotMoving),
+            _ => Err(Refusal::NotMigrating),
         }
     }
 }
 
 impl Directory {
-    /// Shards that accounts are in or on their way to, and how many.
+    /// The number of accounts in each shard, including those migrating to it.
     fn shards_in_use(&self) -> BTreeMap<ShardId, u64> {
         let mut used = self.shard_load.clone();
-        for moving in self.moves() {
-            *used.entry(moving.to).or_default() += 1;
+        for migration in self.migrations() {
+            *used.entry(migration.to).or_default() += 1;
         }
         used
     }
 
-    /// How many replicas each active node is to have.
+    /// The number of replicas placed on each active node.
     fn active_loads(&self) -> BTreeMap<NodeId, usize> {
         let active = self.nodes().filter(|node| node.state == NodeState::Active);
         let mut loads: BTreeMap<NodeId, usize> = active.map(|node| (node.id, 0)).collect();

@@ -1,7 +1,7 @@
 //! Accounts: addresses, logins, quotas, operators, shards, lists.
 
 use super::*;
-use crate::LoginBar;
+use crate::LoginBlock;
 use crate::command::{AccountChange, DomainChange};
 use crate::password::{Hasher, Parameters, PasswordHash};
 use estafette_types::Username;
@@ -33,11 +33,11 @@ fn logins_by_username_and_by_every_address() {
         assert!(bench.directory.login(name).is_none(), "{name}");
     }
     bench.done(disable(account));
-    assert_eq!(bench.directory.login("example0002").unwrap().bar, Some(LoginBar::Disabled));
+    assert_eq!(bench.directory.login("example0002").unwrap().block, Some(LoginBlock::Disabled));
     assert_eq!(bench.targets("jd@example.org"), ["example0002"]);
     let change = DomainChange { suspended: Some(true), ..DomainChange::default() };
     bench.done(Change::ChangeDomain { domain, change });
-    assert_eq!(bench.directory.login("example0001").unwrap().bar, Some(LoginBar::Suspended));
+    assert_eq!(bench.directory.login("example0001").unwrap().block, Some(LoginBlock::Suspended));
     assert_eq!(bench.resolve("jd@example.org"), Resolution::Suspended);
     assert!(bench.directory.is_local_domain(&name("example.org")));
 }
@@ -103,7 +103,7 @@ fn operators() {
     assert_eq!(bench.ask(Change::DeleteAccount { account: root }), Err(Refusal::LastOperator));
     assert_eq!(bench.ask(Change::AddAddress { account: root, local: local("x") }), Err(Refusal::NoMailbox));
 
-    // Another one, with a mailbox.
+    // A second operator, who has a mailbox.
     let (domain, _) = bench.domain("example.org");
     let second = bench.account(domain, "second");
     let role = |role| AccountChange { role: Some(role), ..AccountChange::default() };
@@ -175,7 +175,7 @@ fn texts_are_checked() {
     }
 }
 
-/// Told by hand: `cargo test -p estafette-directory --release -- --ignored --nocapture large`.
+/// Measures a directory of 200,000 accounts. Part of `deploy/test long`.
 #[test]
 #[ignore = "a measurement"]
 fn large() {
@@ -188,14 +188,14 @@ fn large() {
     let mut bench = Bench::new();
     let mut seen = Vec::new();
     let started = std::time::Instant::now();
-    // Not by `run`, which copies all rows each time.
+    // `run` would copy all rows each time.
     let apply = |bench: &mut Bench, change| {
         let command = Command { actor: Actor::System, origin: Origin::Internal, change };
         bench.directory.apply(&At::default(), &command, &mut bench.rows).unwrap().unwrap()
     };
     for number in 0..ACCOUNTS {
         if number % 100 == 0 {
-            let new = new_domain(&format!("d{number}.test"), Standing::Plan(PlanId(1)));
+            let new = new_domain(&format!("d{number}.test"), PlanSource::Plan(PlanId(1)));
             match apply(&mut bench, Change::CreateDomain(new)) {
                 Reply::Domain { id, .. } => seen.push(id),
                 other => panic!("{other:?}"),
@@ -209,7 +209,7 @@ fn large() {
         apply(&mut bench, Change::CreateAccount { domain: *seen.last().unwrap(), account: new });
     }
     println!("applied in {:?}", started.elapsed());
-    // The first one stays, so that its memory is not taken again and the difference is the second's own.
+    // The first directory stays alive, so that the second cannot reuse its memory.
     let Bench { rows, directory: first, .. } = bench;
     let before = resident_kib();
     let started = std::time::Instant::now();

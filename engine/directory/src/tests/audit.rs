@@ -1,4 +1,4 @@
-//! The audit.
+//! The audit log.
 
 use super::*;
 use crate::audit::{AuditEntry, AuditField, AuditQuery, audit};
@@ -10,7 +10,7 @@ fn page(bench: &Bench, query: AuditQuery) -> Vec<AuditEntry> {
 }
 
 #[test]
-fn who_what_when_from_where() {
+fn entries_record_actor_action_time_and_origin() {
     let mut bench = Bench::new();
     let (domain, admin) = bench.domain("example.org");
     bench.domain("example.net");
@@ -23,7 +23,7 @@ fn who_what_when_from_where() {
     let at = At { time_ms: 5_000, ..At::default() };
     bench.directory.apply(&at, &command, &mut bench.rows).unwrap().unwrap();
     bench.now_ms = 6_000;
-    // What is refused is no change.
+    // A refused command leaves no entry.
     bench.ask(Change::DeleteAccount { account: admin }).unwrap_err();
 
     let all = page(&bench, AuditQuery { limit: 100, ..Default::default() });

@@ -1,4 +1,4 @@
-//! The cluster, its nodes, its shards, and who may join.
+//! Cluster initialization, join tokens, nodes and shard placement.
 
 use super::*;
 use crate::cluster::{AuthorityKey, NodeState};
@@ -7,7 +7,7 @@ use estafette_raft::NodeId;
 
 const DAY_MS: u64 = 86_400_000;
 
-/// What a secret or a key is hashed to.
+/// A stand-in for the hash of a secret or key.
 pub(super) fn hash(number: u8) -> [u8; 32] {
     [number; 32]
 }
@@ -19,18 +19,18 @@ pub(super) fn founding() -> NewCluster {
         authority_key: AuthorityKey::new(b"secret".to_vec()),
         node: NodeId(1),
         address: "one.example:7400".into(),
-        label: "east".into(),
+        zone: "east".into(),
         key_hash: hash(1),
     }
 }
 
 pub(super) fn token(secret: u8, valid_ms: u64) -> Change {
-    Change::CreateJoinToken { secret_hash: hash(secret), valid_ms, label: None }
+    Change::CreateJoinToken { secret_hash: hash(secret), valid_ms, zone: None }
 }
 
 pub(super) fn admit(secret: u8, key: u8) -> Change {
     let address = format!("node-{key}.example:7400");
-    Change::AdmitNode { secret_hash: hash(secret), key_hash: hash(key), address, label: "west".into() }
+    Change::AdmitNode { secret_hash: hash(secret), key_hash: hash(key), address, zone: "west".into() }
 }
 
 pub(super) fn state(node: u64, state: NodeState) -> Change {
@@ -53,10 +53,10 @@ fn node(id: u64) -> Result<Reply, Refusal> {
     Ok(Reply::Node(NodeId(id)))
 }
 
-/// A cluster of so many nodes, whose keys are their numbers.
+/// A cluster in which each node's key hash is made from its ID.
 pub(super) fn cluster(nodes: u8) -> Bench {
     let mut bench = Bench::new();
-    bench.done(Change::FoundCluster(founding()));
+    bench.done(Change::InitCluster(founding()));
     for key in 2..=nodes {
         bench.done(token(key, 1_000));
         assert_eq!(bench.ask(admit(key, key)), node(u64::from(key)));
@@ -65,7 +65,7 @@ pub(super) fn cluster(nodes: u8) -> Bench {
 }
 
 #[test]
-fn a_cluster_is_founded_once() {
+fn init_is_idempotent() {
     let mut bench = Bench::new();
     let needs_one =
         [token(1, 1_000), admit(1, 1), Change::SetClusterSettings { replicas: 3, replace_after_ms: 60_000 }];
@@ -75,18 +75,18 @@ fn a_cluster_is_founded_once() {
     assert_eq!(bench.directory.cluster(), None);
     assert_eq!(bench.directory.placement(ShardId(1)), ids(&[1]), "all is on the node that is alone");
     let nowhere = NewCluster { address: "nowhere".into(), ..founding() };
-    let refused = bench.ask(Change::FoundCluster(nowhere));
+    let refused = bench.ask(Change::InitCluster(nowhere));
     assert_eq!(refused, Err(Refusal::InvalidNodeAddress { address: "nowhere".into() }));
-    assert_eq!(bench.ask(Change::FoundCluster(founding())), node(1));
-    assert_eq!(bench.ask(Change::FoundCluster(founding())), node(1), "again: the same answer");
+    assert_eq!(bench.ask(Change::InitCluster(founding())), node(1));
+    assert_eq!(bench.ask(Change::InitCluster(founding())), node(1), "again: the same answer");
     let other = NewCluster { id: [2; 16], ..founding() };
-    assert_eq!(bench.ask(Change::FoundCluster(other)), Err(Refusal::IsCluster));
+    assert_eq!(bench.ask(Change::InitCluster(other)), Err(Refusal::IsCluster));
 
     let cluster = bench.directory.cluster().unwrap();
     assert_eq!((cluster.id, cluster.replicas, cluster.replace_after_ms), ([1; 16], 3, 600_000));
     assert_eq!(cluster.authority_key.as_bytes(), b"secret");
     let founder = bench.directory.node(NodeId(1)).unwrap();
-    assert_eq!((founder.label.as_str(), founder.state), ("east", NodeState::Active));
+    assert_eq!((founder.zone.as_str(), founder.state), ("east", NodeState::Active));
     bench.done(Change::SetClusterSettings { replicas: 5, replace_after_ms: 60_000 });
     let cluster = bench.directory.cluster().unwrap();
     assert_eq!((cluster.replicas, cluster.replace_after_ms), (5, 60_000));
@@ -100,7 +100,7 @@ fn a_cluster_is_founded_once() {
 #[test]
 fn secrets_are_shown_nowhere() {
     let mut bench = cluster(2);
-    let command = Change::FoundCluster(founding());
+    let command = Change::InitCluster(founding());
     let shown = format!("{command:?} {:?}", bench.directory);
     assert!(!shown.contains("115, 101, 99, 114, 101, 116"), "the key of the authority");
     bench.done(Change::RevokeJoinToken { secret_hash: hash(7) });
@@ -128,24 +128,24 @@ fn a_token_works_once() {
     assert_eq!(bench.ask(admit(7, 2)), node(2), "its own node may ask later too");
     assert_eq!(bench.ask(admit(7, 3)), Err(Refusal::TokenUsed { node: 2 }));
 
-    // A node with a second token is still the same node, and tells its new address.
+    // A node that joins with a second token keeps its ID and updates its address.
     bench.done(token(8, 1_000));
     let moved = Change::AdmitNode {
         secret_hash: hash(8),
         key_hash: hash(2),
         address: "[2001:db8::2]:7400".into(),
-        label: "elsewhere".into(),
+        zone: "elsewhere".into(),
     };
     assert_eq!(bench.ask(moved), node(2));
     let two = bench.directory.node(NodeId(2)).unwrap();
-    assert_eq!((two.address.as_str(), two.label.as_str()), ("[2001:db8::2]:7400", "west"));
+    assert_eq!((two.address.as_str(), two.zone.as_str()), ("[2001:db8::2]:7400", "west"));
     assert_eq!(bench.ask(admit(8, 3)), Err(Refusal::TokenUsed { node: 2 }));
     assert_eq!(bench.directory.nodes().map(|node| node.id).collect::<Vec<_>>(), ids(&[1, 2]));
     assert_eq!(bench.reloaded(), bench.directory);
 }
 
 #[test]
-fn a_token_runs_out_by_the_time_of_the_log() {
+fn tokens_expire_by_log_time() {
     let mut bench = cluster(1);
     bench.done(token(7, 1_000));
     let token_of = |bench: &Bench, secret| bench.directory.token(&hash(secret)).cloned();
@@ -159,7 +159,7 @@ fn a_token_runs_out_by_the_time_of_the_log() {
     bench.done(Change::RevokeJoinToken { secret_hash: hash(8) });
     bench.done(Change::RevokeJoinToken { secret_hash: hash(8) });
     assert_eq!(bench.ask(admit(8, 3)), Err(Refusal::UnknownToken));
-    // What ran out long ago goes when another is made.
+    // Creating a token deletes those that expired long ago.
     bench.now_ms = expires_ms + 7 * DAY_MS - 2;
     bench.done(token(9, 1_000));
     assert!(token_of(&bench, 7).is_some());
@@ -172,12 +172,12 @@ fn a_token_runs_out_by_the_time_of_the_log() {
 }
 
 #[test]
-fn the_label_of_a_token_binds_its_node() {
+fn a_token_sets_the_zone() {
     let mut bench = cluster(1);
-    let label = Some("north".to_owned());
-    bench.done(Change::CreateJoinToken { secret_hash: hash(7), valid_ms: 1_000, label });
+    let zone = Some("north".to_owned());
+    bench.done(Change::CreateJoinToken { secret_hash: hash(7), valid_ms: 1_000, zone });
     bench.done(admit(7, 2));
-    assert_eq!(bench.directory.node(NodeId(2)).unwrap().label, "north");
+    assert_eq!(bench.directory.node(NodeId(2)).unwrap().zone, "north");
 }
 
 #[test]
@@ -195,13 +195,13 @@ fn addresses_are_host_and_port() {
     {
         assert!(matches!(change(bad), Err(Refusal::InvalidNodeAddress { .. })), "{bad}");
     }
-    let label = |label: &str| Change::ChangeNode { node: NodeId(1), change: NodeChange::Label(label.into()) };
-    assert_eq!(bench.ask(label("")), Ok(Reply::Done));
-    assert!(matches!(bench.ask(label("a\tb")), Err(Refusal::InvalidText { .. })));
+    let zone = |zone: &str| Change::ChangeNode { node: NodeId(1), change: NodeChange::Zone(zone.into()) };
+    assert_eq!(bench.ask(zone("")), Ok(Reply::Done));
+    assert!(matches!(bench.ask(zone("a\tb")), Err(Refusal::InvalidText { .. })));
 }
 
 #[test]
-fn a_number_is_never_used_again() {
+fn node_ids_are_never_reused() {
     let mut bench = cluster(3);
     assert_eq!(bench.ask(remove(1)), Err(Refusal::NodeInUse { node: 1, shards: 2 }), "the founder has all");
     bench.done(place(1, &[2, 3]));
@@ -219,7 +219,7 @@ fn a_number_is_never_used_again() {
     bench.done(token(4, 1_000));
     assert_eq!(bench.ask(admit(4, 3)), Err(Refusal::NodeRemoved { node: 3 }), "nor with another token");
     assert_eq!(bench.ask(admit(4, 4)), node(4));
-    // The founder goes as any other once nothing is on it; then the next is the oldest.
+    // The first node can be removed once it holds no shard. The next node is then the oldest.
     bench.done(place(1, &[2]));
     bench.done(place(2, &[2]));
     bench.done(remove(1));
@@ -243,7 +243,7 @@ fn one_node_stays_active() {
 }
 
 #[test]
-fn where_shards_are_to_be() {
+fn placements_are_validated() {
     let mut bench = cluster(4);
     bench.done(state(3, NodeState::Dead));
     bench.done(state(4, NodeState::Leaving));
@@ -252,7 +252,7 @@ fn where_shards_are_to_be() {
     assert_eq!(bench.ask(place(1, &[1, 2, 1])), Err(Refusal::NodeTwice { node: 1 }));
     assert_eq!(bench.ask(place(1, &[1, 7])), Err(Refusal::UnknownNode { node: 7 }));
     assert_eq!(bench.ask(place(1, &[1, 3])), Err(Refusal::NodeDead { node: 3 }));
-    // One more than a cluster may have, while one comes for another.
+    // One replica above the maximum is allowed during a replacement.
     assert!(matches!(bench.ask(place(1, &[1; 10])), Err(Refusal::NodeTwice { .. })));
     assert!(matches!(bench.ask(place(1, &[1; 11])), Err(Refusal::TooMany { .. })));
     bench.done(state(3, NodeState::Active));
@@ -262,7 +262,7 @@ fn where_shards_are_to_be() {
     assert_eq!(bench.directory.placement(ShardId(1)), ids(&[2, 3]), "what was there may stay");
     let all = BTreeMap::from([(ShardId(1), ids(&[2, 3])), (ShardId(2), ids(&[1]))]);
     assert_eq!(bench.directory.placements(), all);
-    // A shard that goes takes its placement along.
+    // Removing a shard removes its placement.
     bench.done(Change::SetShards { shards: vec![ShardId(2)] });
     bench.done(Change::SetShards { shards: vec![ShardId(1), ShardId(2)] });
     assert_eq!(bench.directory.placement(ShardId(1)), ids(&[1]));
@@ -277,26 +277,27 @@ fn shards_are_added_with_new_numbers() {
     let added = |numbers: &[u32]| Ok(Reply::Shards(numbers.iter().copied().map(ShardId).collect()));
     assert_eq!(add(&mut bench, 3), added(&[3]));
     assert_eq!(add(&mut bench, 3), added(&[]), "asked again: there are as many");
-    assert_eq!(bench.directory.beginner(ShardId(3)), Some(NodeId(1)));
+    assert_eq!(bench.directory.bootstrap_node(ShardId(3)), Some(NodeId(1)));
     bench.done(Change::SetShards { shards: vec![ShardId(1)] });
     assert_eq!(add(&mut bench, 3), added(&[4, 5]), "2 and 3 were used");
     assert_eq!(bench.reloaded(), bench.directory);
     assert!(matches!(add(&mut bench, 5_000), Err(Refusal::TooMany { .. })));
 
-    // In a cluster they begin where there is least, and not on who leaves.
-    bench.done(Change::FoundCluster(founding()));
+    // New shards start on the least loaded nodes, and never on a leaving one.
+    bench.done(Change::InitCluster(founding()));
     for key in 2..=4 {
         bench.done(token(key, 1_000));
         bench.done(admit(key, key));
     }
     bench.done(state(4, NodeState::Leaving));
     assert_eq!(add(&mut bench, 8), added(&[6, 7, 8, 9, 10]));
-    let homes: Vec<Option<NodeId>> = (4..=10).map(|shard| bench.directory.beginner(ShardId(shard))).collect();
+    let homes: Vec<Option<NodeId>> =
+        (4..=10).map(|shard| bench.directory.bootstrap_node(ShardId(shard))).collect();
     assert_eq!(homes, [1, 1, 2, 3, 2, 3, 2].map(|id| Some(NodeId(id))));
     bench.done(place(6, &[2, 3]));
-    assert_eq!(bench.directory.beginner(ShardId(6)), None, "once placed, nobody begins it again");
+    assert_eq!(bench.directory.bootstrap_node(ShardId(6)), None, "once placed, nobody begins it again");
 
-    // New accounts go to what is new.
+    // New accounts go to the new shards.
     let mut chosen = Vec::new();
     for name in ["a", "b", "c"] {
         let shard = bench.directory.emptiest_shard().unwrap();

@@ -1,4 +1,4 @@
-//! Random commands about nodes, shards and moves, each of them repeated as after a restart.
+//! Random commands on nodes, shards and migrations, each repeated as after a restart.
 
 use super::cluster::{admit, founding, hash, state, token};
 use super::*;
@@ -6,14 +6,14 @@ use crate::cluster::NodeState;
 use estafette_raft::NodeId;
 use proptest::prelude::*;
 
-/// Numbers, made into a command by what is in the directory at that time.
+/// Random numbers that select a command, given the directory's current state.
 type Step = (u8, [u8; 4]);
 
 fn change(bench: &Bench, (kind, [a, b, c, d]): Step) -> Option<Change> {
     let directory = &bench.directory;
     let (account, shard) = (AccountId(u64::from(a % 3) + 1), ShardId(u32::from(b % 6) + 1));
     let node = u64::from(a % 6) + 1;
-    let moving = directory.moves().nth(usize::from(a % 2)).copied();
+    let migration = directory.migrations().nth(usize::from(a % 2)).copied();
     Some(match kind {
         0 | 1 => token(a % 8, if b < 64 { 2 } else { 60_000 }),
         2..=5 => admit(a % 8, b % 8),
@@ -29,12 +29,12 @@ fn change(bench: &Bench, (kind, [a, b, c, d]): Step) -> Option<Change> {
             let kept = directory.shards().iter().copied().filter(|shard| shard.0 % 3 != u32::from(b % 5));
             Change::SetShards { shards: kept.collect() }
         }
-        14 | 15 => Change::BeginMove { account, to: shard },
-        16 => Change::FinishMove(moving?),
-        17 => Change::AbandonMove(moving?),
+        14 | 15 => Change::StartMigration { account, to: shard },
+        16 => Change::FinishMigration(migration?),
+        17 => Change::AbortMigration(migration?),
         18 => Change::AssignShard { account, shard },
         19 => Change::DeleteAccount { account: AccountId(3) },
-        _ => Change::FoundCluster(founding()),
+        _ => Change::InitCluster(founding()),
     })
 }
 
@@ -45,7 +45,7 @@ fn records(bench: &Bench) -> BTreeMap<Vec<u8>, Vec<u8>> {
     rows.map(|(key, value)| (key.clone(), value.clone())).collect()
 }
 
-/// What holds at any time.
+/// Checks the invariants of the cluster records.
 fn check(directory: &Directory) {
     let nodes: Vec<&crate::ClusterNode> = directory.nodes().collect();
     if directory.cluster().is_some() {
@@ -59,11 +59,11 @@ fn check(directory: &Directory) {
             );
         }
     }
-    for moving in directory.moves() {
-        let account = directory.account(moving.account).unwrap();
-        assert_eq!(account.shard, Some(moving.from));
-        assert_ne!(moving.from, moving.to);
-        assert!(directory.shards().contains(&moving.to));
+    for migration in directory.migrations() {
+        let account = directory.account(migration.account).unwrap();
+        assert_eq!(account.shard, Some(migration.from));
+        assert_ne!(migration.from, migration.to);
+        assert!(directory.shards().contains(&migration.to));
     }
     assert!(directory.cluster.placements.keys().all(|shard| directory.shards().contains(shard)));
 }
@@ -71,8 +71,8 @@ fn check(directory: &Directory) {
 proptest! {
     #![proptest_config(ProptestConfig { cases: 300, ..ProptestConfig::default() })]
 
-    /// A command that was carried out and is repeated answers the same and changes nothing; numbers of
-    /// nodes and of added shards never come again; what is loaded equals what was in memory.
+    /// Commands are idempotent, node and shard IDs are never reused, and reloading gives the same
+    /// directory.
     #[test]
     fn commands_can_be_repeated(
         founded in any::<bool>(), steps in proptest::collection::vec((0..21u8, any::<[u8; 4]>()), 0..80)
@@ -82,7 +82,7 @@ proptest! {
         bench.account(domain, "a");
         bench.account(domain, "b");
         if founded {
-            bench.done(Change::FoundCluster(founding()));
+            bench.done(Change::InitCluster(founding()));
         }
         let (mut keys, mut last_shard) = (BTreeMap::new(), 2);
         for step in steps {

@@ -1,4 +1,4 @@
-//! Plans, domains, their limits, defaults and other names.
+//! Plans, domains, limits, default addresses and domain aliases.
 
 use super::*;
 use crate::command::DomainChange;
@@ -21,7 +21,7 @@ fn a_domain_has_its_default_addresses() {
     let bounce = AliasOptions { bounce: true, ..AliasOptions::default() };
     let change = Change::ChangeAlias { alias, destinations: vec![], options: bounce };
     assert!(matches!(bench.ask(change), Err(Refusal::DefaultAddress { .. })));
-    // It may lead elsewhere.
+    // A default address may have another destination.
     let change = Change::ChangeAlias {
         alias,
         destinations: vec![to("desk@example.net")],
@@ -43,7 +43,7 @@ fn default_addresses_follow_the_administrator() {
     bench.done(Change::ChangeDomain { domain: id, change });
     bench.done(Change::DeleteAccount { account: old });
     assert_eq!(bench.targets("postmaster@example.org"), ["example0002"]);
-    // An administrator whose mail goes to a default address would get it back.
+    // An administrator who forwards to a default address would create a loop.
     bench.redirect(new, &[to("a@example.net")], true).unwrap();
     let third = bench.account(id, "third");
     bench.redirect(third, &[to("webmaster@example.org")], false).unwrap();
@@ -54,12 +54,12 @@ fn default_addresses_follow_the_administrator() {
 #[test]
 fn an_account_may_have_a_default_address() {
     let mut bench = Bench::new();
-    let mut new = new_domain("example.org", Standing::Plan(PlanId(1)));
+    let mut new = new_domain("example.org", PlanSource::Plan(PlanId(1)));
     new.administrator = Administrator::New(new_account("Postmaster"));
     let Ok(Reply::Domain { id, administrator, .. }) = bench.ask(Change::CreateDomain(new)) else { panic!() };
     assert!(bench.directory.alias_at(&address("postmaster@example.org")).is_none());
     assert_eq!(bench.targets("postmaster@example.org"), ["example0001"]);
-    // When the account goes, the default address is there again.
+    // Deleting the account restores the default alias.
     let other = bench.account(id, "other");
     let change = DomainChange { administrator: Some(other), ..DomainChange::default() };
     bench.done(Change::ChangeDomain { domain: id, change });
@@ -82,14 +82,14 @@ fn prefixes_are_unique_and_numbers_never_come_twice() {
     assert!(next > gone);
 
     bench.done(Change::DeleteDomain { domain: first });
-    let mut again = new_domain("example.com", Standing::Plan(PlanId(1)));
+    let mut again = new_domain("example.com", PlanSource::Plan(PlanId(1)));
     again.prefix = Some("exampleb".into());
     let taken = bench.ask(Change::CreateDomain(again.clone()));
     assert_eq!(taken, Err(Refusal::PrefixTaken { prefix: "exampleb".into() }));
     again.prefix = Some("example".into());
     let Ok(Reply::Domain { username, .. }) = bench.ask(Change::CreateDomain(again)) else { panic!() };
     assert_eq!(username.as_str(), "example0004");
-    let mut digits = new_domain("example.test", Standing::Plan(PlanId(1)));
+    let mut digits = new_domain("example.test", PlanSource::Plan(PlanId(1)));
     digits.prefix = Some("shop24".into());
     assert_eq!(bench.ask(Change::CreateDomain(digits)), Err(Refusal::InvalidPrefix));
     assert_eq!(bench.reloaded(), bench.directory);
@@ -113,7 +113,7 @@ fn the_ten_thousandth_username() {
 fn plans_limit() {
     let mut bench = Bench::new();
     let plan = bench.plan("small", Some(100), Some(2), Some(1), Some(1));
-    let mut new = new_domain("example.org", Standing::Plan(plan));
+    let mut new = new_domain("example.org", PlanSource::Plan(plan));
     new.default_quota_bytes = Some(40);
     let Ok(Reply::Domain { id, administrator, .. }) = bench.ask(Change::CreateDomain(new)) else { panic!() };
     let limit = |limit, allowed, used, asked| Err(Refusal::PlanLimit { limit, allowed, used, asked });
@@ -128,7 +128,7 @@ fn plans_limit() {
     let second = bench.account(id, "a");
     let third = bench.ask(Change::CreateAccount { domain: id, account: new_account("b") });
     assert_eq!(third, limit(LimitKind::Mailboxes, 2, 2, 1));
-    // A pure forwarding account is no mailbox, and cannot become one while there is no room.
+    // A forwarding-only account does not count as a mailbox, and cannot become one above the limit.
     bench.redirect(second, &[to("a@example.net")], false).unwrap();
     bench.services(second, |s| s.mailbox = false).unwrap();
     bench.account(id, "b");
@@ -142,7 +142,7 @@ fn plans_limit() {
 
     let sub = |administrator| NewDomain {
         administrator,
-        ..new_domain("a.example.org", Standing::Subdomain { of: id })
+        ..new_domain("a.example.org", PlanSource::Subdomain { of: id })
     };
     let refused = bench.ask(Change::CreateDomain(sub(Administrator::New(new_account("admin")))));
     assert_eq!(refused, limit(LimitKind::Mailboxes, 2, 2, 1));
@@ -171,13 +171,13 @@ fn subdomains_lie_below() {
     let mut bench = Bench::new();
     let (id, _) = bench.domain("example.org");
     for bad in ["example.net", "badexample.org"] {
-        let refused = bench.ask(Change::CreateDomain(new_domain(bad, Standing::Subdomain { of: id })));
+        let refused = bench.ask(Change::CreateDomain(new_domain(bad, PlanSource::Subdomain { of: id })));
         assert!(matches!(refused, Err(Refusal::NotSubdomain { .. })), "{bad}");
     }
-    let new = new_domain("a.example.org", Standing::Subdomain { of: id });
+    let new = new_domain("a.example.org", PlanSource::Subdomain { of: id });
     let Ok(Reply::Domain { id: below, .. }) = bench.ask(Change::CreateDomain(new)) else { panic!() };
     let refused =
-        bench.ask(Change::CreateDomain(new_domain("b.a.example.org", Standing::Subdomain { of: below })));
+        bench.ask(Change::CreateDomain(new_domain("b.a.example.org", PlanSource::Subdomain { of: below })));
     assert!(matches!(refused, Err(Refusal::NotSubdomain { .. })));
     let change = DomainChange { plan: Some(PlanId(1)), ..DomainChange::default() };
     assert_eq!(bench.ask(Change::ChangeDomain { domain: below, change }), Err(Refusal::SubdomainPlan));
@@ -189,7 +189,7 @@ fn subdomains_lie_below() {
 }
 
 #[test]
-fn other_names_of_a_domain() {
+fn domain_aliases_share_addresses() {
     let mut bench = Bench::new();
     let (id, _) = bench.domain("example.org");
     bench.done(Change::AddDomainAlias { domain: id, name: name("example.com") });
@@ -197,13 +197,17 @@ fn other_names_of_a_domain() {
     assert!(bench.directory.login("ADMIN@example.com").is_some());
     let taken = Err(Refusal::NameTaken { name: "example.com".into() });
     assert_eq!(bench.ask(Change::AddDomainAlias { domain: id, name: name("example.com") }), taken);
-    assert_eq!(bench.ask(Change::CreateDomain(new_domain("example.com", Standing::Plan(PlanId(1))))), taken);
+    assert_eq!(
+        bench.ask(Change::CreateDomain(new_domain("example.com", PlanSource::Plan(PlanId(1))))),
+        taken
+    );
     let own = bench.ask(Change::RemoveDomainAlias { name: name("example.org") });
     assert_eq!(own, Err(Refusal::UnknownDomain));
     assert_eq!(bench.reloaded(), bench.directory);
     bench.done(Change::RemoveDomainAlias { name: name("example.com") });
     assert_eq!(bench.resolve("admin@example.com"), Resolution::NotLocal);
-    let literal = NewDomain { name: name("[192.0.2.1]"), ..new_domain("x.test", Standing::Plan(PlanId(1))) };
+    let literal =
+        NewDomain { name: name("[192.0.2.1]"), ..new_domain("x.test", PlanSource::Plan(PlanId(1))) };
     assert!(matches!(bench.ask(Change::CreateDomain(literal)), Err(Refusal::InvalidDomain { .. })));
 }
 
@@ -226,7 +230,7 @@ fn a_deleted_domain_leaves_nothing_that_leads_to_it() {
     assert_eq!(bench.targets("both@example.net"), ["x@example.com"]);
     assert_eq!(bench.targets("group@example.net"), ["exampleb0002"]);
     let account = bench.directory.account(group).unwrap();
-    assert!(account.redirection.is_none() && account.group.is_none());
+    assert!(account.forwarding.is_none() && account.group.is_none());
     assert_eq!(bench.directory.domain(stays).unwrap().catch_all, None);
     assert!(!bench.directory.mentions.contains_key(&admin));
     assert_eq!(bench.reloaded(), bench.directory);
@@ -241,7 +245,7 @@ fn shipped_plans_and_names() {
     let [simple, ..] = Plan::shipped();
     assert_eq!(bench.ask(Change::CreatePlan(simple)), Err(Refusal::NameTaken { name: "simple".into() }));
     let plan = bench.directory.plan_named("Recommended").unwrap().id;
-    let new = new_domain("example.org", Standing::Plan(plan));
+    let new = new_domain("example.org", PlanSource::Plan(plan));
     let Ok(Reply::Domain { id, .. }) = bench.ask(Change::CreateDomain(new)) else { panic!() };
     assert_eq!(bench.directory.domain(id).unwrap().default_quota_bytes, 3 << 30);
     assert_eq!(bench.directory.plan_list().len(), 4);

@@ -1,4 +1,4 @@
-//! Bytes on disk and in the log: versions and damage. What version 1 wrote: `fixtures.rs`.
+//! Unknown versions and damaged bytes. The format fixtures are in `fixtures.rs`.
 
 use super::*;
 use crate::Applied;
@@ -8,7 +8,7 @@ fn commands_and_responses_round_trip() {
     let command = Command {
         actor: Actor::Account(AccountId(7)),
         origin: Origin::Client([192, 0, 2, 7].into()),
-        change: Change::CreateDomain(new_domain("example.org", Standing::Plan(PlanId(1)))),
+        change: Change::CreateDomain(new_domain("example.org", PlanSource::Plan(PlanId(1)))),
     };
     let bytes = command.encode().unwrap();
     assert_eq!(Command::decode(&bytes).unwrap(), command);

@@ -1,20 +1,22 @@
-//! The bytes of rows, of commands and of responses, as version 1 writes them: they lie on disks and in
-//! logs, so what is in the files here stays readable for ever.
+//! Format fixtures: rows, commands and responses as version 1 encodes them. They must stay
+//! readable.
 //!
-//! When a test here fails, an encoding has changed: give it a new version byte, keep reading the old one,
-//! and add a file; the lines that are there never change. A line for something new may be added.
+//! A failure here means that an encoding changed. Give the new encoding a new version byte and a
+//! new file, and keep reading the old one. Lines may be added to a file, but never changed.
 
 use super::*;
 use crate::audit::{AuditEntry, AuditField};
-use crate::cluster::{AuthorityKey, Cluster, ClusterNode, FormerNode, JoinToken, Move, NodeState, Placement};
+use crate::cluster::{
+    AuthorityKey, Cluster, ClusterNode, FormerNode, JoinToken, Migration, NodeState, Placement,
+};
 use crate::command::{AccountChange, DomainChange, NewCluster, NodeChange, Removed};
 use crate::filter::{FilterChange, FilterPolicy, FilterRecord, FilterScope, SpamMode};
 use crate::model::{Account, AccountAddress, Alias, CatchAll, Counters, Group, HostedDomain, Plan, Prefix};
 use crate::password::PasswordHash;
 use crate::refusal::LimitKind;
 use crate::rows::{DomainAlias, Record, RecordName, audit_row, read_audit};
-use crate::wishes::WishesRecord;
-use crate::{Applied, Responder, Rules, Settings, Wishes};
+use crate::user_rules::UserRulesRecord;
+use crate::{Applied, Responder, Settings, SieveScript, UserRules};
 use estafette_raft::NodeId;
 use estafette_types::Username;
 use serde::de::DeserializeOwned;
@@ -35,7 +37,7 @@ fn same(made: &[String], file: &str) {
     assert!(made == file, "an encoding has changed; this is how it is now:\n{made}");
 }
 
-/// How many variants an enum has, by the words of serde about an unknown one.
+/// Counts an enum's variants from serde's error about an unknown one.
 fn variants<T: DeserializeOwned>() -> usize {
     let error = serde_json::from_str::<T>("\"?\"").err().unwrap().to_string();
     error.split('`').count() / 2 - 1
@@ -62,7 +64,7 @@ fn account() -> Account {
         disabled: false,
         locked: true,
         shard: Some(ShardId(2)),
-        redirection: Some(Box::new(Redirection { to: vec![to("x@example.net")], keep_copy: true })),
+        forwarding: Some(Box::new(Forwarding { to: vec![to("x@example.net")], keep_copy: true })),
         group: Some(Box::new(Group { members: vec![Destination::Account(AccountId(9))], keep_copy: false })),
         created_ms: 5,
         password_ms: 1_700_000_000_000,
@@ -83,7 +85,7 @@ fn operator() -> Account {
         disabled: true,
         locked: false,
         shard: None,
-        redirection: None,
+        forwarding: None,
         group: None,
         created_ms: 0,
         password_ms: 0,
@@ -95,7 +97,7 @@ fn domain() -> HostedDomain {
         id: DomainId(3),
         name: name("example.org"),
         prefix: "example".into(),
-        standing: Standing::Plan(PlanId(300)),
+        plan_source: PlanSource::Plan(PlanId(300)),
         description: "words".into(),
         contact: Some(address("c@example.com")),
         default_quota_bytes: 1 << 30,
@@ -136,7 +138,7 @@ fn records() -> Vec<Record> {
     let sub = HostedDomain {
         id: DomainId(4),
         name: name("müller.example"),
-        standing: Standing::Subdomain { of: DomainId(3) },
+        plan_source: PlanSource::Subdomain { of: DomainId(3) },
         contact: None,
         suspended: false,
         catch_all: Some(CatchAll::Alias(AliasId(300))),
@@ -165,7 +167,7 @@ fn records_of_cluster() -> Vec<Record> {
     let node = |state| ClusterNode {
         id: NodeId(300),
         address: "n.example:7400".into(),
-        label: "east".into(),
+        zone: "east".into(),
         key_hash,
         admitted_ms: 70_000,
         state,
@@ -173,8 +175,8 @@ fn records_of_cluster() -> Vec<Record> {
     let token = JoinToken {
         secret_hash,
         expires_ms: 90_000,
-        label: Some("east".into()),
-        made_ms: 80_000,
+        zone: Some("east".into()),
+        created_ms: 80_000,
         used_by: Some(NodeId(300)),
     };
     vec![
@@ -189,28 +191,28 @@ fn records_of_cluster() -> Vec<Record> {
         Record::Node(node(NodeState::Leaving)),
         Record::Node(node(NodeState::Dead)),
         Record::FormerNode(FormerNode { id: NodeId(2), key_hash, removed_ms: 70_000 }),
-        Record::JoinToken(JoinToken { label: None, used_by: None, ..token.clone() }),
+        Record::JoinToken(JoinToken { zone: None, used_by: None, ..token.clone() }),
         Record::JoinToken(token),
         Record::Placement(Placement {
             shard: ShardId(300),
             replicas: vec![NodeId(1), NodeId(300)],
-            begun: true,
+            bootstrapped: true,
         }),
-        Record::Placement(Placement { shard: ShardId(2), replicas: vec![NodeId(1)], begun: false }),
-        Record::Move(moving()),
+        Record::Placement(Placement { shard: ShardId(2), replicas: vec![NodeId(1)], bootstrapped: false }),
+        Record::Migration(migration()),
         Record::LastShard(ShardId(300)),
-        Record::MoveRate(300),
-        Record::LastMove(70_000),
+        Record::MigrationRate(300),
+        Record::LastMigration(70_000),
         Record::Filter(FilterRecord { scope: FilterScope::Account(AccountId(258)), policy: filter_policy() }),
-        Record::Wishes(WishesRecord { account: AccountId(258), wishes: wishes() }),
+        Record::UserRules(UserRulesRecord { account: AccountId(258), user_rules: user_rules() }),
     ]
 }
 
-fn wishes() -> Wishes {
-    Wishes {
-        copies: [("j".to_owned(), vec![to("x@example.net")])].into(),
+fn user_rules() -> UserRules {
+    UserRules {
+        bcc: [("j".to_owned(), vec![to("x@example.net")])].into(),
         responders: [("away".to_owned(), responder())].into(),
-        rules: Some(Rules::new("keep;".to_owned())),
+        rules: Some(SieveScript::new("keep;".to_owned())),
     }
 }
 
@@ -225,8 +227,8 @@ fn filter_policy() -> FilterPolicy {
     }
 }
 
-fn moving() -> Move {
-    Move { account: AccountId(258), from: ShardId(1), to: ShardId(300), begun_ms: 70_000 }
+fn migration() -> Migration {
+    Migration { account: AccountId(258), from: ShardId(1), to: ShardId(300), started_ms: 70_000 }
 }
 
 #[test]
@@ -279,7 +281,7 @@ fn changes_of_domains() -> Vec<Change> {
         contact: Some(address("c@example.com")),
         default_quota_bytes: Some(300),
         administrator: Administrator::Existing(AccountId(9)),
-        ..new_domain("sub.example.org", Standing::Subdomain { of: DomainId(3) })
+        ..new_domain("sub.example.org", PlanSource::Subdomain { of: DomainId(3) })
     };
     let change = DomainChange {
         description: Some("other".into()),
@@ -293,7 +295,7 @@ fn changes_of_domains() -> Vec<Change> {
         Change::CreatePlan(plan_fields()),
         Change::ChangePlan { plan: PlanId(300), fields: plan_fields() },
         Change::DeletePlan { plan: PlanId(300) },
-        Change::CreateDomain(new_domain("example.org", Standing::Plan(PlanId(1)))),
+        Change::CreateDomain(new_domain("example.org", PlanSource::Plan(PlanId(1)))),
         Change::CreateDomain(new),
         Change::ChangeDomain { domain: DomainId(300), change },
         Change::ChangeDomain { domain: DomainId(3), change: DomainChange::default() },
@@ -331,7 +333,7 @@ fn changes_of_accounts() -> Vec<Change> {
         Change::RemoveAddress { account: id, local: local("j") },
         Change::SetPassword { account: id, password_hash: hash() },
         Change::SetServices { account: id, services: account().services },
-        Change::SetRedirection { account: id, redirection: account().redirection.map(|box_| *box_) },
+        Change::SetForwarding { account: id, forwarding: account().forwarding.map(|box_| *box_) },
         Change::ChangeMembers {
             group: id,
             add: vec![to("x@example.net")],
@@ -352,25 +354,25 @@ fn changes_of_accounts() -> Vec<Change> {
 
 fn changes_of_cluster() -> Vec<Change> {
     let (key_hash, secret_hash, node) = ([7; 32], [9; 32], NodeId(300));
-    let (address, label) = (|| "n.example:7400".to_owned(), || "east".to_owned());
+    let (address, zone) = (|| "n.example:7400".to_owned(), || "east".to_owned());
     let new = NewCluster {
         id: [5; 16],
         authority_certificate: vec![1, 2],
         authority_key: AuthorityKey::new(vec![3]),
         node: NodeId(1),
         address: address(),
-        label: label(),
+        zone: zone(),
         key_hash,
     };
     let change = |change| Change::ChangeNode { node, change };
     vec![
-        Change::FoundCluster(new),
-        Change::CreateJoinToken { secret_hash, valid_ms: 300, label: Some(label()) },
-        Change::CreateJoinToken { secret_hash, valid_ms: 300, label: None },
+        Change::InitCluster(new),
+        Change::CreateJoinToken { secret_hash, valid_ms: 300, zone: Some(zone()) },
+        Change::CreateJoinToken { secret_hash, valid_ms: 300, zone: None },
         Change::RevokeJoinToken { secret_hash },
-        Change::AdmitNode { secret_hash, key_hash, address: address(), label: label() },
+        Change::AdmitNode { secret_hash, key_hash, address: address(), zone: zone() },
         change(NodeChange::Address(address())),
-        change(NodeChange::Label(label())),
+        change(NodeChange::Zone(zone())),
         change(NodeChange::State(NodeState::Active)),
         change(NodeChange::State(NodeState::Leaving)),
         change(NodeChange::State(NodeState::Dead)),
@@ -378,19 +380,19 @@ fn changes_of_cluster() -> Vec<Change> {
         Change::PlaceShard { shard: ShardId(300), replicas: vec![NodeId(1), node] },
         Change::AddShards { total: 300 },
         Change::SetClusterSettings { replicas: 5, replace_after_ms: 300 },
-        Change::BeginMove { account: AccountId(258), to: ShardId(300) },
-        Change::FinishMove(moving()),
-        Change::AbandonMove(moving()),
-        Change::PostponeMove(moving()),
-        Change::SetMoveRate { kib_per_second: 300 },
+        Change::StartMigration { account: AccountId(258), to: ShardId(300) },
+        Change::FinishMigration(migration()),
+        Change::AbortMigration(migration()),
+        Change::RestartMigration(migration()),
+        Change::SetMigrationRate { kib_per_second: 300 },
         Change::ChangeFilter { scope: FilterScope::Domain(DomainId(300)), change: filter_change() },
-        Change::SetCopies { account: AccountId(258), local: local("j"), to: vec![to("x@example.net")] },
+        Change::SetBcc { account: AccountId(258), local: local("j"), to: vec![to("x@example.net")] },
         Change::SetResponder {
             account: AccountId(258),
             name: "away".to_owned(),
             responder: Some(Box::new(responder())),
         },
-        Change::SetRules { account: AccountId(258), rules: Some("keep;".to_owned()) },
+        Change::SetSieve { account: AccountId(258), rules: Some("keep;".to_owned()) },
     ]
 }
 
@@ -406,8 +408,8 @@ fn responder() -> Responder {
         is_html: true,
         files: vec!["d".to_owned()],
         per_day: 300,
-        pause_ms: 600_000,
-        remembered: 1000,
+        interval_ms: 600_000,
+        max_tracked: 1000,
         forward_to: Some(Destination::Account(AccountId(9))),
     }
 }
@@ -515,8 +517,8 @@ fn refusals() -> Vec<Refusal> {
         NoReplicas,
         NodeTwice { node: 300 },
         OutOfRange { field: a(), min: 1, max: 300 },
-        AccountMoving { shard: 300 },
-        NotMoving,
+        AccountMigrating { shard: 300 },
+        NotMigrating,
         UnknownResponder { name: a() },
     ]
 }
@@ -531,7 +533,16 @@ fn responses() {
     assert_eq!(kinds.len(), variants::<Refusal>(), "a refusal has no line");
     let all: Vec<Applied> = replies.into_iter().map(Ok).chain(refusals.into_iter().map(Err)).collect();
     let line = |applied: &Applied| {
-        let word = applied.as_ref().map_or_else(Refusal::code, |_| "done");
+        // The first column is only a label. It keeps the codes that were in use when the file was made.
+        let word = match applied {
+            Ok(_) => "done",
+            Err(Refusal::IsCluster) => "is-cluster",
+            Err(Refusal::NoCluster) => "no-cluster",
+            Err(Refusal::AccountMigrating { .. }) => "account-moving",
+            Err(Refusal::NotMigrating) => "not-moving",
+            Err(Refusal::UnknownResponder { .. }) => "unknown-responder",
+            Err(refusal) => refusal.code(),
+        };
         format!("{word} {}", hex::encode(Reply::encode_applied(applied).unwrap()))
     };
     same(&all.iter().map(line).collect::<Vec<_>>(), RESPONSES);

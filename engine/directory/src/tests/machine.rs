@@ -1,7 +1,7 @@
 //! The directory run by a real group over a real store.
 
 use super::*;
-use crate::{AuditQuery, DirectoryMachine, StoreRows, View, Witness};
+use crate::{AuditQuery, DirectoryMachine, Observer, StoreRows, View};
 use estafette_raft::{Group, GroupId, Node, NodeId, Proposal};
 use estafette_storage::Store;
 use std::path::Path;
@@ -21,7 +21,7 @@ async fn open(folder: &Path) -> (Store, Node, Group, View) {
 
 async fn propose(group: &Group, change: Change) -> Result<Reply, Refusal> {
     let command = Command { actor: Actor::System, origin: Origin::Internal, change };
-    let proposal = Proposal { command: command.encode().unwrap().into(), bodies: Vec::new() };
+    let proposal = Proposal { command: command.encode().unwrap().into(), blobs: Vec::new() };
     Reply::decode_applied(&group.propose(proposal).await.unwrap()).unwrap()
 }
 
@@ -32,7 +32,7 @@ async fn a_group_runs_it_and_a_restart_loads_it() {
     propose(&group, Change::SetShards { shards: vec![ShardId(1)] }).await.unwrap();
     let [plan, ..] = crate::Plan::shipped();
     propose(&group, Change::CreatePlan(plan)).await.unwrap();
-    let new = new_domain("example.org", Standing::Plan(PlanId(1)));
+    let new = new_domain("example.org", PlanSource::Plan(PlanId(1)));
     let Ok(Reply::Domain { id, administrator, .. }) = propose(&group, Change::CreateDomain(new)).await else {
         panic!()
     };
@@ -56,11 +56,11 @@ async fn a_group_runs_it_and_a_restart_loads_it() {
     node.shutdown().await;
 }
 
-/// What was heard, in words.
+/// Records the notifications as text.
 #[derive(Debug, Default)]
 struct Heard(Mutex<Vec<String>>);
 
-impl Witness for Heard {
+impl Observer for Heard {
     fn applied(&self, change: &Change) {
         self.0.lock().unwrap().push(change.code().to_owned());
     }
@@ -70,14 +70,14 @@ impl Witness for Heard {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_witness_hears_of_what_was_carried_out_before_the_proposer_does() {
+async fn the_observer_is_notified_before_the_proposer() {
     let folder = tempfile::tempdir().unwrap();
     let settings = estafette_storage::Settings { min_free_bytes: 0, ..Default::default() };
     let store = Store::open(&folder.path().join("store"), settings).unwrap();
     let settings = estafette_raft::Settings::new(folder.path().join("snapshots"));
     let node = Node::start(store.clone(), NodeId(1), settings).unwrap();
     let heard = Arc::new(Heard::default());
-    let machine = DirectoryMachine::new().witnessed_by(Arc::clone(&heard) as _);
+    let machine = DirectoryMachine::new().observed_by(Arc::clone(&heard) as _);
     let group = node.open(GroupId::CONTROL, Box::new(machine)).await.unwrap();
     group.ready().await.unwrap();
     let heard = || std::mem::take(&mut *heard.0.lock().unwrap());

@@ -8,18 +8,18 @@ mod domains;
 mod encoding;
 mod fixtures;
 mod machine;
-mod moves;
+mod migrations;
 mod placement;
 mod properties;
 mod resolution;
 mod rights;
-mod wishes;
+mod user_rules;
 
 use crate::command::{
     Actor, Administrator, At, Change, Command, NewAccount, NewAlias, NewDomain, Origin, Reply,
 };
 use crate::error::Error;
-use crate::model::{AliasId, AliasOptions, Destination, PlanFields, PlanId, Redirection, Role, Standing};
+use crate::model::{AliasId, AliasOptions, Destination, Forwarding, PlanFields, PlanId, PlanSource, Role};
 use crate::refusal::Refusal;
 use crate::rows::{RowSource, Rows, Visit};
 use crate::tables::Directory;
@@ -88,7 +88,7 @@ impl Bench {
         self.now_ms += 1;
         let at = At { time_ms: self.now_ms, ..At::default() };
         let applied = self.directory.apply(&at, &command, &mut self.rows).unwrap();
-        // By what time a token runs out, only the log knows.
+        // Token expiry depends on log time, which validation does not have.
         let foreseen = applied != Err(Refusal::TokenExpired);
         assert_eq!(said.is_ok(), applied.is_ok() || !foreseen, "validate and apply disagree on {command:?}");
         if applied.is_err() {
@@ -123,7 +123,7 @@ impl Bench {
 
     /// A domain with the administrator `admin@name`.
     pub(crate) fn domain(&mut self, name: &str) -> (DomainId, AccountId) {
-        match self.ask(Change::CreateDomain(new_domain(name, Standing::Plan(PlanId(1))))) {
+        match self.ask(Change::CreateDomain(new_domain(name, PlanSource::Plan(PlanId(1))))) {
             Ok(Reply::Domain { id, administrator, .. }) => (id, administrator),
             other => panic!("{other:?}"),
         }
@@ -165,8 +165,8 @@ impl Bench {
         to: &[Destination],
         keep_copy: bool,
     ) -> Result<Reply, Refusal> {
-        let redirection = Some(Redirection { to: to.to_vec(), keep_copy });
-        self.ask(Change::SetRedirection { account, redirection })
+        let forwarding = Some(Forwarding { to: to.to_vec(), keep_copy });
+        self.ask(Change::SetForwarding { account, forwarding })
     }
 
     pub(crate) fn services(
@@ -183,7 +183,7 @@ impl Bench {
         self.directory.resolve(&address(text))
     }
 
-    /// Where mail goes, in words: usernames' account numbers and outside addresses, sorted.
+    /// The sorted recipients of an address, as usernames and external addresses.
     pub(crate) fn targets(&self, text: &str) -> Vec<String> {
         let Resolution::Deliver(targets) = self.resolve(text) else {
             return vec![format!("{:?}", self.resolve(text))];
@@ -234,11 +234,11 @@ pub(crate) fn new_account(local_part: &str) -> NewAccount {
     }
 }
 
-pub(crate) fn new_domain(domain: &str, standing: Standing) -> NewDomain {
+pub(crate) fn new_domain(domain: &str, plan_source: PlanSource) -> NewDomain {
     NewDomain {
         name: name(domain),
         prefix: None,
-        standing,
+        plan_source,
         description: String::new(),
         contact: None,
         default_quota_bytes: None,

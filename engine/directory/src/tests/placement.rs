@@ -1,4 +1,4 @@
-//! Plans of where shards go.
+//! Shard placement plans.
 
 use crate::cluster::{ClusterNode, NodeState};
 use crate::placement::{Step, next_step, plan_placement, shards_wanted};
@@ -9,11 +9,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 type Plan = BTreeMap<ShardId, Vec<NodeId>>;
 
-fn node(id: u64, label: &str, state: NodeState) -> ClusterNode {
+fn node(id: u64, zone: &str, state: NodeState) -> ClusterNode {
     ClusterNode {
         id: NodeId(id),
         address: String::new(),
-        label: label.into(),
+        zone: zone.into(),
         key_hash: [0; 32],
         admitted_ms: 0,
         state,
@@ -28,10 +28,10 @@ fn shards(count: u32) -> Vec<ShardId> {
     (1..=count).map(ShardId).collect()
 }
 
-/// The domain of a node: its label or itself.
+/// A node's failure domain: its zone, or the node itself.
 fn domain(nodes: &[ClusterNode], id: NodeId) -> String {
-    let label = &nodes.iter().find(|node| node.id == id).unwrap().label;
-    if label.is_empty() { format!("#{id}") } else { label.clone() }
+    let zone = &nodes.iter().find(|node| node.id == id).unwrap().zone;
+    if zone.is_empty() { format!("#{id}") } else { zone.clone() }
 }
 
 fn loads(nodes: &[ClusterNode], plan: &Plan) -> BTreeMap<NodeId, usize> {
@@ -54,7 +54,7 @@ fn moved(present: &Plan, plan: &Plan) -> usize {
     plan.iter().map(|(shard, nodes)| nodes.iter().filter(|id| !had(shard, id)).count()).sum()
 }
 
-/// What a plan costs: pairs of replicas in the same domain, squares of loads, replicas moved.
+/// The cost of a plan: replica pairs that share a zone, squared loads, and moved replicas.
 fn cost(nodes: &[ClusterNode], present: &Plan, plan: &Plan) -> (usize, usize, usize) {
     let shared = plan.values().map(|replicas| shared(nodes, replicas)).sum();
     let squares = loads(nodes, plan).values().map(|load| load * load).sum();
@@ -66,7 +66,7 @@ fn shared(nodes: &[ClusterNode], replicas: &[NodeId]) -> usize {
     replicas.iter().map(|a| replicas.iter().filter(|b| same(a, b)).count()).sum()
 }
 
-/// The least cost of all plans there are, shard by shard with all that can be chosen.
+/// The minimum cost over all plans, by exhaustive search.
 fn least_cost(nodes: &[ClusterNode], count: u32, present: &Plan, replicas: usize) -> (usize, usize, usize) {
     let active: Vec<NodeId> =
         nodes.iter().filter(|node| node.state == NodeState::Active).map(|node| node.id).collect();
@@ -75,14 +75,14 @@ fn least_cost(nodes: &[ClusterNode], count: u32, present: &Plan, replicas: usize
     let mut best = BTreeMap::from([(vec![0usize; active.len()], (0, 0))]);
     for shard in shards(count) {
         let mut next = BTreeMap::new();
-        for (loads, (pairs, moves)) in &best {
+        for (loads, (pairs, migrations)) in &best {
             for set in &choices {
                 let mut loads = loads.clone();
                 let chosen: Vec<usize> = (0..active.len()).filter(|n| set & (1 << n) != 0).collect();
                 chosen.iter().for_each(|n| loads[*n] += 1);
                 let ids: Vec<NodeId> = chosen.iter().map(|n| active[*n]).collect();
                 let one = Plan::from([(shard, ids.clone())]);
-                let cost = (pairs + shared(nodes, &ids), moves + moved(present, &one));
+                let cost = (pairs + shared(nodes, &ids), migrations + moved(present, &one));
                 let known = next.entry(loads).or_insert(cost);
                 *known = cost.min(*known);
             }
@@ -90,7 +90,7 @@ fn least_cost(nodes: &[ClusterNode], count: u32, present: &Plan, replicas: usize
         best = next;
     }
     let squares = |loads: &[usize]| loads.iter().map(|load| load * load).sum();
-    best.iter().map(|(loads, (pairs, moves))| (*pairs, squares(loads), *moves)).min().unwrap()
+    best.iter().map(|(loads, (pairs, migrations))| (*pairs, squares(loads), *migrations)).min().unwrap()
 }
 
 #[test]
@@ -122,9 +122,9 @@ fn a_dead_node_is_replaced_and_nothing_else_moves() {
 }
 
 #[test]
-fn replicas_are_apart_where_labels_are() {
+fn replicas_are_spread_over_zones() {
     let labels = ["east", "east", "east", "west", "", ""];
-    let nodes: Vec<_> = (1..).zip(labels).map(|(id, label)| node(id, label, NodeState::Active)).collect();
+    let nodes: Vec<_> = (1..).zip(labels).map(|(id, zone)| node(id, zone, NodeState::Active)).collect();
     let plan = plan_placement(&nodes, &shards(12), &Plan::new(), 3);
     for replicas in plan.values() {
         let domains: BTreeSet<_> = replicas.iter().map(|id| domain(&nodes, *id)).collect();
@@ -139,8 +139,8 @@ fn replicas_are_apart_where_labels_are() {
 #[test]
 fn the_first_shards_of_a_large_cluster() {
     let labels = ["a", "b", "c", "d"];
-    let label = |id: u64| labels[usize::try_from(id).unwrap() % 4];
-    let mut nodes: Vec<_> = (1..=24).map(|id| node(id, label(id), NodeState::Active)).collect();
+    let zone = |id: u64| labels[usize::try_from(id).unwrap() % 4];
+    let mut nodes: Vec<_> = (1..=24).map(|id| node(id, zone(id), NodeState::Active)).collect();
     let founder = shards(96).into_iter().map(|shard| (shard, vec![NodeId(1)])).collect();
     let plan = plan_placement(&nodes, &shards(96), &founder, 3);
     assert_eq!(spread(&nodes, &plan), 0);
@@ -161,7 +161,7 @@ fn how_many_shards() {
 }
 
 #[test]
-fn one_comes_before_one_goes() {
+fn a_node_is_added_before_another_is_removed() {
     let ids = |numbers: &[u64]| numbers.iter().copied().map(NodeId).collect::<Vec<_>>();
     let steps = |present: &[u64], wanted: &[u64]| {
         let (mut present, wanted) = (ids(present), ids(wanted));
@@ -192,14 +192,14 @@ fn any_nodes(max: u64) -> impl Strategy<Value = Vec<ClusterNode>> {
         1 => Just(NodeState::Leaving),
         1 => Just(NodeState::Dead)
     ];
-    let one = (1..=max, labels, states).prop_map(|(id, label, state)| node(id, label, state));
+    let one = (1..=max, labels, states).prop_map(|(id, zone, state)| node(id, zone, state));
     proptest::collection::vec(one, 1..=usize::try_from(max).unwrap()).prop_map(|nodes| {
         let by_id: BTreeMap<NodeId, ClusterNode> = nodes.into_iter().map(|node| (node.id, node)).collect();
         by_id.into_values().collect()
     })
 }
 
-/// Where shards are, on nodes that may be gone or dead, too many or too few.
+/// A random current placement, with missing or dead nodes and too many or too few replicas.
 fn any_present(max: u64, shards: u32) -> impl Strategy<Value = Plan> {
     let replicas = proptest::collection::btree_set((1..=max + 1).prop_map(NodeId), 0..=4);
     let replicas = replicas.prop_map(|set| set.into_iter().rev().collect::<Vec<_>>());
@@ -209,7 +209,7 @@ fn any_present(max: u64, shards: u32) -> impl Strategy<Value = Plan> {
 proptest! {
     #![proptest_config(ProptestConfig { cases: 300, ..ProptestConfig::default() })]
 
-    /// No plan has replicas more apart; of those as much apart, none is more even; of those, none moves less.
+    /// The plan has the minimum cost.
     #[test]
     fn no_plan_is_better(
         nodes in any_nodes(5), present in any_present(5, 4), count in 1..=4u32, replicas in 1..=4usize
@@ -223,8 +223,7 @@ proptest! {
         }
     }
 
-    /// Each shard has its replicas, each on another active node; planning again changes nothing, whatever
-    /// the order of the nodes; what stays keeps its place.
+    /// Replicas are on distinct active nodes and keep their order. Planning again changes nothing.
     #[test]
     fn plans_are_whole_and_stable(
         nodes in any_nodes(9), present in any_present(9, 30), count in 1..=30u32, replicas in 1..=4usize
@@ -243,14 +242,14 @@ proptest! {
         prop_assert_eq!(&plan_placement(&nodes, &shards(count), &plan, replicas), &plan);
     }
 
-    /// Where every label has as many nodes, all are even and all replicas apart.
+    /// With zones of equal size, the load is even and no two replicas share a zone.
     #[test]
     fn equal_labels_are_even(
         per_label in 1..=3u64, labels in 3..=4u64, present in any_present(12, 24), count in 1..=24u32
     ) {
-        let label = |id: u64| (id % labels).to_string();
+        let zone = |id: u64| (id % labels).to_string();
         let nodes: Vec<_> =
-            (1..=per_label * labels).map(|id| node(id, &label(id), NodeState::Active)).collect();
+            (1..=per_label * labels).map(|id| node(id, &zone(id), NodeState::Active)).collect();
         let plan = plan_placement(&nodes, &shards(count), &present, 3);
         prop_assert!(spread(&nodes, &plan) <= 1);
         prop_assert_eq!(cost(&nodes, &present, &plan).0, 0);

@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 const NAMES: [&str; 6] = ["a", "b", "A+x", "c", "postmaster", "abuse"];
 const DOMAINS: [&str; 5] = ["x.test", "y.test", "s.x.test", "z.test", "out.test"];
 
-/// Numbers, made into a command by what is in the directory at that time.
+/// Random numbers that select a command, given the directory's current state.
 type Step = (u8, [u8; 5]);
 
 fn pick<T: Copy>(list: &[T], number: u8) -> Option<T> {
@@ -48,9 +48,9 @@ fn change(directory: &Directory, (kind, n): Step) -> Option<Change> {
     let switch = n[3] & 1 != 0;
     Some(match kind {
         0 => {
-            let mut new = new_domain(DOMAINS[usize::from(n[2]) % 4], Standing::Plan(PlanId(1)));
+            let mut new = new_domain(DOMAINS[usize::from(n[2]) % 4], PlanSource::Plan(PlanId(1)));
             if let Some(of) = domain.filter(|_| switch) {
-                new.standing = Standing::Subdomain { of };
+                new.plan_source = PlanSource::Subdomain { of };
                 new.administrator = Administrator::Existing(account?);
             }
             Change::CreateDomain(new)
@@ -59,9 +59,9 @@ fn change(directory: &Directory, (kind, n): Step) -> Option<Change> {
         3 => Change::AddAddress { account: account?, local },
         4 | 5 => Change::CreateAlias(NewAlias { domain: domain?, local, destinations: to, options }),
         6 | 7 => Change::ChangeAlias { alias: alias?, destinations: to, options },
-        8 | 9 => Change::SetRedirection {
+        8 | 9 => Change::SetForwarding {
             account: account?,
-            redirection: Some(Redirection { to, keep_copy: switch }),
+            forwarding: Some(Forwarding { to, keep_copy: switch }),
         },
         10 => Change::ChangeMembers { group: account?, add: to, remove: vec![], keep_copy: Some(switch) },
         11 | 12 => {
@@ -89,8 +89,8 @@ fn change(directory: &Directory, (kind, n): Step) -> Option<Change> {
         21 => Change::DeleteDomain { domain: domain? },
         22 => Change::RemoveAddress { account: account?, local },
         23 => Change::RemoveDomainAlias { name: name(DOMAINS[usize::from(n[2]) % 5]) },
-        24 => Change::SetCopies { account: account?, local, to },
-        _ => Change::SetRedirection { account: account?, redirection: None },
+        24 => Change::SetBcc { account: account?, local, to },
+        _ => Change::SetForwarding { account: account?, forwarding: None },
     })
 }
 
@@ -112,7 +112,7 @@ fn run(steps: &[Step]) -> Bench {
     bench
 }
 
-/// Where mail goes next, told again in the plainest way; switches of domains and addresses not minded.
+/// A naive model of one expansion step, which ignores suspended domains and disabled addresses.
 fn next(directory: &Directory, node: Mention) -> Vec<Mention> {
     let find = |address: &Address| -> Option<Mention> {
         let exact = |address: &Address| {
@@ -153,7 +153,7 @@ fn next(directory: &Directory, node: Mention) -> Vec<Mention> {
             nodes.extend(directory.all_accounts().filter(here).map(|account| Mention::Account(account.id)));
             nodes
         }
-        Mention::Wishes(_) => Vec::new(),
+        Mention::UserRules(_) => Vec::new(),
     }
 }
 
@@ -188,7 +188,7 @@ proptest! {
         prop_assert_eq!(run(&steps).rows, bench.rows);
     }
 
-    /// Nothing that is saved makes a loop.
+    /// No accepted change creates a loop.
     #[test]
     fn loops_are_never_saved(steps in steps(FIRST_REMOVAL)) {
         let bench = run(&steps);
@@ -224,7 +224,7 @@ proptest! {
                 directory.owns(id, &address);
             }
         }
-        // The default addresses of every domain are held by something.
+        // Every default address of every domain exists.
         for entry in directory.domains.values() {
             for name in crate::DEFAULT_ADDRESSES {
                 prop_assert!(entry.locals.contains_key(name));

@@ -1,4 +1,4 @@
-//! From addresses to targets, and who owns an address.
+//! Address expansion and sender ownership.
 
 use super::*;
 use crate::model::{CatchAll, Settings};
@@ -24,14 +24,14 @@ fn chains_of_aliases_end_in_each_target_once() {
 }
 
 #[test]
-fn redirections() {
+fn forwards() {
     let mut bench = Bench::new();
     let (domain, _) = bench.domain("example.org");
     let a = bench.account(domain, "a");
     bench.redirect(a, &[to("x@example.net"), to("admin@example.org")], true).unwrap();
     assert_eq!(bench.targets("a@example.org"), ["example0001", "example0002", "x@example.net"]);
     let Resolution::Deliver(targets) = bench.resolve("a@example.org") else { panic!() };
-    assert_eq!(targets.outside[0].via, Via::Redirection(a));
+    assert_eq!(targets.outside[0].via, Via::Forwarding(a));
     bench.redirect(a, &[to("x@example.net")], false).unwrap();
     assert_eq!(bench.targets("a@example.org"), ["x@example.net"]);
     bench.services(a, |s| s.redirect = false).unwrap();
@@ -134,7 +134,7 @@ fn catch_all() {
     assert_eq!(bench.targets("admin+x@example.org"), ["example0001/x"]);
     assert!(!bench.directory.owns(a, &address("any.thing@example.org")));
     assert_eq!(bench.ask(set(Some(CatchAll::Account(other)))), Err(Refusal::OtherDomain));
-    // A catch-all that sends on to a name that only it catches.
+    // A catch-all that forwards to an address that only it catches.
     let refused = bench.redirect(a, &[to("nobody@example.org")], true);
     assert!(matches!(refused, Err(Refusal::AliasLoop { .. })));
     bench.done(set(Some(CatchAll::Account(admin))));
@@ -155,7 +155,7 @@ fn loops_are_found_when_saved() {
     assert!(is_loop(bench.redirect(a, &[to("a@example.org")], true)));
     assert!(is_loop(bench.redirect(a, &[account(a)], true)));
     assert!(bench.alias(domain, "self", &[to("self@example.org")]).is_err());
-    // One leads to a name that is not there yet, then the name comes.
+    // An alias points to an address that is created later.
     bench.alias(domain, "one", &[to("two@example.org")]).unwrap();
     assert_eq!(bench.resolve("one@example.org"), Resolution::Unknown);
     let refused = bench.alias(domain, "two", &[to("one@example.org")]);
@@ -167,22 +167,22 @@ fn loops_are_found_when_saved() {
     );
     bench.redirect(a, &[to("b@example.org")], true).unwrap();
     assert!(is_loop(bench.ask(Change::AddAddress { account: a, local: local("b") })));
-    // Round by another name that is outside until now.
+    // A new domain alias closes the loop.
     bench.redirect(a, &[to("a@example.com")], true).unwrap();
     assert!(is_loop(bench.ask(Change::AddDomainAlias { domain, name: name("example.com") })));
-    // While the redirection is off nothing goes round; it cannot be switched on then.
+    // A disabled forward does not loop, but then cannot be enabled.
     bench.services(a, |s| s.redirect = false).unwrap();
     bench.done(Change::AddDomainAlias { domain, name: name("example.com") });
     assert!(is_loop(bench.services(a, |s| s.redirect = true)));
-    // A new sub-domain whose default addresses lead back.
+    // A new subdomain whose default addresses close the loop.
     let b = bench.account(domain, "b");
     bench.redirect(b, &[to("abuse@sub.example.org")], true).unwrap();
-    let mut sub = new_domain("sub.example.org", Standing::Subdomain { of: domain });
+    let mut sub = new_domain("sub.example.org", PlanSource::Subdomain { of: domain });
     sub.administrator = Administrator::Existing(b);
     assert!(is_loop(bench.ask(Change::CreateDomain(sub))));
 }
 
-/// A loop that a removal made costs nobody a message.
+/// A loop that results from a deletion loses no mail.
 #[test]
 fn loops_are_found_at_delivery_too() {
     let mut bench = Bench::new();
@@ -243,7 +243,7 @@ fn ownership() {
     bench.alias(domain, "copied", &[account(a), to("x@example.net")]).unwrap();
     let local_too = AliasOptions { deliver_locally: true, ..AliasOptions::default() };
     bench.alias_with(domain, "b", &[to("x@example.net")], local_too).unwrap();
-    // A redirection is the owner's own affair.
+    // A forward does not affect who may send as the address.
     bench.redirect(a, &[to("elsewhere@example.net")], false).unwrap();
     let owns = |id, text: &str| bench.directory.owns(id, &address(text));
     for text in ["A@example.org", "a@example.com", "a+x@example.org", "mine@example.org", "hop@example.com"] {

@@ -1,62 +1,66 @@
-//! Logistic regression over the sequences of bytes that a message has.
+//! Logistic regression over the byte 4-grams of a message.
 //!
-//! Weights are whole numbers, so that steps can be added in any order and taken back. Messages are judged by the same rounded to
-//! a byte each: thousands are looked up by chance, and a table of four times the size would not stay in a processor's cache.
+//! Weights are integers, so updates commute and can be undone. Classification uses a copy quantized
+//! to one byte per weight: it makes thousands of random accesses, and the full table would not fit
+//! in the CPU cache.
 
 use crate::runs::CACHE_LINE_BYTES;
 use std::hint::select_unpredictable;
 use std::sync::LazyLock;
 
-/// Bytes of a sequence.
+/// The length of an n-gram.
 const GRAM_BYTES: usize = 4;
-/// Sequences are known by this many bits; those that share them share a weight. More caught no more spam, and were slower to fetch.
+/// The width of an n-gram's hash. Colliding n-grams share a weight. More bits were slower without
+/// catching more spam.
 pub(super) const BITS: u32 = 18;
 const WEIGHTS: usize = 1 << BITS;
-/// Sequences of a message from which on all weights are fetched: they need a fifth of the table then.
+/// The n-gram count at which the whole table is prefetched. Such a message touches a fifth of it.
 const FETCHED_FROM: usize = 1000;
-/// A weight of one.
+/// The fixed-point representation of 1.
 const ONE: f32 = 1_048_576.0;
-/// How far one message moves the weights.
+/// The learning rate.
 const RATE: f32 = 0.02;
-/// The score of a message grows with the root of its length: a long one is not surer only because it is long.
+/// The numerator of the length normalization. Sums are divided by the square root of the n-gram
+/// count, so that length alone does not add confidence.
 const LENGTH: f32 = 30.0;
-/// Steps that one message is worth at most, until the model agrees with it.
+/// The most gradient steps that are taken for one message.
 const REPEATS_MAX: usize = 2;
-/// Errors below this are none.
+/// The prediction error below which no step is taken.
 const ERROR_MIN: f32 = 0.005;
 
-/// The sequences of a header or of a text: one ends with each of its bytes.
+/// The n-grams of a header section or a text. One n-gram ends at each byte.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Sequences {
-    /// Makes those of a text others than the same ones of a header.
+    /// Hashed in, so that text and headers have separate features.
     is_text: bool,
-    /// After as many zeros as the first needs.
+    /// The input, preceded by zeros that complete the first n-gram.
     bytes: Vec<u8>,
-    /// Bytes that may still come.
+    /// The remaining capacity in bytes.
     room: usize,
 }
 
 impl Sequences {
-    /// Of so many bytes at most.
+    /// Creates an empty input with a capacity of `room` bytes.
     pub(super) fn new(is_text: bool, room: usize) -> Sequences {
         let mut bytes = Vec::with_capacity(GRAM_BYTES - 1 + room);
         bytes.resize(GRAM_BYTES - 1, 0);
         Sequences { is_text, bytes, room }
     }
 
-    /// Goes on with these bytes, as far as there is room.
+    /// Appends bytes, up to the capacity.
     pub(super) fn add(&mut self, bytes: &[u8]) {
         let bytes = bytes.get(..self.room).unwrap_or(bytes);
         self.bytes.extend_from_slice(bytes);
         self.room -= bytes.len();
     }
 
-    /// How many there are, the same ones counted each time.
+    /// Returns the number of n-grams, including duplicates.
     pub(super) fn count(&self) -> usize {
         self.bytes.len().saturating_sub(GRAM_BYTES - 1)
     }
 
-    /// Folds the places of their weights, each with whether it comes for the first time: which nobody can foretell.
+    /// Folds over the weight indexes. Each comes with a flag for its first occurrence, on which the
+    /// callback should not branch, because it is unpredictable.
     #[inline(always)]
     fn fold<T>(&self, first: T, mut next: impl FnMut(T, usize, bool) -> T) -> T {
         let (mut seen, beside) = ([0u64; WEIGHTS / 64], u64::from(self.is_text) << (8 * GRAM_BYTES));
@@ -69,7 +73,7 @@ impl Sequences {
         })
     }
 
-    /// The places of their weights, each once.
+    /// Returns the distinct weight indexes.
     pub(super) fn places(&self) -> Vec<usize> {
         let mut places = vec![0; self.bytes.len()];
         let count = self.fold(0, |count: usize, place, is_new| {
@@ -81,16 +85,16 @@ impl Sequences {
     }
 }
 
-/// Bits of a weight that are lost in any case.
+/// The number of low bits that quantization always drops.
 const UNIT_BITS: u32 = 4;
-/// Bits after the highest one that are kept, and the codes that there are for each place of the highest.
+/// The number of mantissa bits, and the resulting number of codes per exponent.
 const KEPT_BITS: u32 = 3;
 const CODES_OF_PLACE: u32 = 1 << KEPT_BITS;
-/// The bit of a code that makes it less than nothing.
+/// The sign bit of a code.
 const SIGN: u8 = 1 << 7;
 
-/// A weight with its sign, the place of its highest bit and [`KEPT_BITS`]: wrong by a sixteenth at most, unless it is
-/// next to nothing or more than [`ROUNDED`] has.
+/// Quantizes a weight to a sign, an exponent and a mantissa. The error is at most 1/16, except near
+/// zero and beyond the range of [`ROUNDED`].
 fn rounded(weight: i32) -> u8 {
     let units = weight.unsigned_abs() >> UNIT_BITS;
     let shift = (units | CODES_OF_PLACE).ilog2() - KEPT_BITS;
@@ -99,7 +103,7 @@ fn rounded(weight: i32) -> u8 {
     if weight < 0 { SIGN | size } else { size }
 }
 
-/// The weights that [`rounded`] stands for: up to nearly four times [`ONE`].
+/// The weight for each code of [`rounded`]. The largest is almost four times [`ONE`].
 static ROUNDED: LazyLock<[i32; 256]> = LazyLock::new(|| {
     std::array::from_fn(|code| {
         let code = u8::try_from(code).unwrap_or_default();
@@ -133,8 +137,8 @@ fn score(sum: i64, count: usize) -> f32 {
 }
 
 impl Grams {
-    /// Reads the weights in order, before so many sequences are looked up. What a busy server does between two messages leaves none
-    /// of them in the caches, and memory gives all in order sooner than thousands by chance.
+    /// Prefetches the table for a message with many n-grams. On a busy server the table is cold,
+    /// and one sequential read is faster than thousands of random ones.
     pub(super) fn fetch_for(&self, sequences: usize) {
         if sequences >= FETCHED_FROM {
             let (lines, _) = self.rounded.as_chunks::<CACHE_LINE_BYTES>();
@@ -142,7 +146,7 @@ impl Grams {
         }
     }
 
-    /// The logarithm of the odds that it is spam.
+    /// Returns the log-odds of spam.
     pub(super) fn score(&self, sequences: &Sequences) -> f32 {
         let (Some(rounded), weights) = (self.rounded.first_chunk::<WEIGHTS>(), &*ROUNDED) else { return 0.0 };
         let (sum, count) = sequences.fold((0i64, 0usize), |(sum, count), place, is_new| {
@@ -159,7 +163,7 @@ impl Grams {
         score(sum, count)
     }
 
-    /// By how much to move the weights of a message.
+    /// Returns the amount to add to each weight of a training message.
     #[expect(
         clippy::cast_possible_truncation,
         clippy::cast_precision_loss,
@@ -187,7 +191,7 @@ impl Grams {
         }
     }
 
-    /// `None`: there is no such place.
+    /// Returns `None` if the index is out of range.
     pub(super) fn add_at(&mut self, place: usize, step: i32) -> Option<()> {
         let weight = self.weights.get_mut(place)?;
         *weight = weight.saturating_add(step);

@@ -1,4 +1,6 @@
-//! What the judge looks at of a message.
+//! Feature extraction for the classifier: words, word pairs and byte n-grams.
+//!
+//! Invariant: a message and its stored [`Excerpt`] yield the same features.
 
 use super::grams::{self, Sequences};
 use crate::runs::{WIDTH, alphanumeric, among, numbers, runs, sixteen};
@@ -9,21 +11,22 @@ use serde::{Deserialize, Serialize};
 use std::hint::select_unpredictable;
 use std::ops::Range;
 
-/// Bytes of the header and of the texts that are learned: what comes later says little.
+/// The prefix of the headers and of the text that is used. Later bytes add little.
 const HEADER_MAX_BYTES: usize = 6000;
 const TEXT_MAX_BYTES: usize = 8000;
-/// Of those, bytes whose sequences count.
+/// The shorter prefix from which n-grams are taken, in bytes.
 const GRAMS_OF_HEADER: usize = 2000;
 const GRAMS_OF_TEXT: usize = 2500;
-/// Bytes of a word.
+/// The length range of a word.
 const WORD_MIN_BYTES: usize = 2;
 const WORD_MAX_BYTES: usize = 30;
-/// Words of a header or a text.
+/// The most word features of one part, and the initial capacity for them.
 const WORDS_MAX: usize = 4000;
 const WORDS_USUAL: usize = 1536;
 
-/// Fields that say where and when a message was, or what another filter made of it: nothing that the next message shares.
-const PASSED_FIELDS: [&str; 20] = [
+/// Name prefixes of the headers that are ignored. They describe one delivery or a filter's verdict,
+/// and would not generalize.
+const IGNORED_HEADERS: [&str; 22] = [
     "x-spam",
     "date",
     "status",
@@ -42,21 +45,24 @@ const PASSED_FIELDS: [&str; 20] = [
     "authentication-results",
     "x-envelope",
     "x-client",
-    "x-allowed",
+    "x-allowlist",
+    "x-authenticated-domain",
+    "x-queue-id",
     "x-trace",
 ];
 
-/// The part of a message that is learned: small enough to keep and to send to other nodes.
+/// The part of a message that is used for training. It is small enough to store and replicate.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Excerpt {
-    /// The fields that count, as they stand.
+    /// The relevant headers, undecoded.
     pub header: Vec<u8>,
-    /// The texts, decoded, and whether they are pages; of attached pages what they say.
+    /// The decoded text parts, each with a flag for HTML. HTML attachments contribute their visible
+    /// text.
     pub texts: Vec<(bool, String)>,
 }
 
 impl Excerpt {
-    /// That of a message.
+    /// Extracts the excerpt of a message.
     pub fn of(message: &Message<'_>) -> Excerpt {
         let mut room = TEXT_MAX_BYTES;
         let mut texts = Vec::new();
@@ -70,24 +76,24 @@ impl Excerpt {
             }
         }
         let mut header = Vec::new();
-        within_limit(telling_fields(message))
+        within_limit(relevant_headers(message))
             .for_each(|(field, length)| header.extend_from_slice(start(field.raw(), length)));
         Excerpt { header, texts }
     }
 }
 
-fn telling_fields<'a>(message: &'a Message<'_>) -> impl Iterator<Item = &'a Field<'a>> {
+fn relevant_headers<'a>(message: &'a Message<'_>) -> impl Iterator<Item = &'a Field<'a>> {
     message.all_fields().iter().filter(|field| {
         let name = field.name();
         let first = name.first().map(u8::to_ascii_lowercase);
-        !PASSED_FIELDS.iter().any(|passed| {
+        !IGNORED_HEADERS.iter().any(|passed| {
             passed.bytes().next() == first
                 && start(name, passed.len()).eq_ignore_ascii_case(passed.as_bytes())
         })
     })
 }
 
-/// Fields up to [`HEADER_MAX_BYTES`], each with how many of its bytes are within them.
+/// Yields headers up to [`HEADER_MAX_BYTES`], each with the number of its bytes within the limit.
 fn within_limit<'a>(
     fields: impl Iterator<Item = &'a Field<'a>>,
 ) -> impl Iterator<Item = (&'a Field<'a>, usize)> {
@@ -102,35 +108,35 @@ fn start(bytes: &[u8], limit: usize) -> &[u8] {
     bytes.get(..limit).unwrap_or(bytes)
 }
 
-/// What a message has. Its header and its text are judged apart.
+/// The features of a message, separately for headers and text.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Sample {
     pub(super) header: Part,
     pub(super) text: Part,
 }
 
-/// What one of them has.
+/// The features of the headers or of the text.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Part {
     pub(super) grams: Sequences,
-    /// Each once.
+    /// The distinct hashes of words and word pairs.
     pub(super) words: Vec<u64>,
 }
 
 impl Sample {
-    /// Of a message.
+    /// Extracts the features of a message.
     pub fn of(message: &Message<'_>) -> Sample {
         let hosts = message.links().iter().map(Link::host);
-        // Of an attached page only what it says.
+        // HTML attachments contribute only their visible text.
         let pages = message.pages().map(|page| (page.visible.as_str(), page.visible.as_str()));
         let texts = message.texts().iter().map(written_and_seen).chain(pages);
         Sample {
-            header: Part::of_header(message.header(), telling_fields(message)),
+            header: Part::of_header(message.header(), relevant_headers(message)),
             text: Part::of_texts(texts, hosts),
         }
     }
 
-    /// Of what was kept of a message.
+    /// Extracts the features of a stored excerpt.
     pub fn of_excerpt(excerpt: &Excerpt) -> Sample {
         let read = excerpt.texts.iter().map(|(is_page, source)| TextPart::read(source.clone(), *is_page));
         let (texts, links): (Vec<TextPart>, Vec<Vec<Link>>) = read.unzip();
@@ -139,7 +145,7 @@ impl Sample {
             header: Part::of_header(&excerpt.header, fields.iter()),
             text: Part::of_texts(texts.iter().map(written_and_seen), links.iter().flatten().map(Link::host)),
         };
-        // It is kept for long, and a copy has no room to spare.
+        // The sample is long-lived, and cloning drops its spare capacity.
         sample.clone()
     }
 
@@ -155,7 +161,7 @@ impl Part {
         Part { grams, words }
     }
 
-    /// Of some fields of a header block.
+    /// Extracts the features of `fields`, which lie in the header section `block`.
     fn of_header<'a>(block: &[u8], fields: impl Iterator<Item = &'a Field<'a>>) -> Part {
         let (mut grams, mut words) = (Sequences::new(false, GRAMS_OF_HEADER), WordReader::default());
         for (field, length) in within_limit(fields) {
@@ -184,19 +190,19 @@ impl Part {
     }
 }
 
-/// A text as it was written, and as people see it.
+/// Returns the source and the visible text of a part.
 fn written_and_seen(text: &TextPart) -> (&str, &str) {
     (&text.source, text.visible())
 }
 
-/// Bits by which a feature is known from the others. Two that share them are taken for one, which loses one in a
-/// hundred at most and left the share of spam that is caught as it was; a table for more of them would not fit into the nearest cache of a processor.
+/// The number of hash bits used for deduplication. Collisions lose at most 1% of the features and
+/// do not affect accuracy. A larger bitmap would not fit in the L1 cache.
 const KNOWN_BITS: u32 = grams::BITS;
 
-/// Features that are looked up before any is moved: else each look waits until the place of the one before is known.
+/// The number of features that are tested before any is moved, which shortens dependency chains.
 const GROUP: usize = 8;
 
-/// Keeps the first of features that are known by the same [`KNOWN_BITS`].
+/// Removes duplicates by their top [`KNOWN_BITS`], keeping the first occurrence.
 fn keep_once(features: &mut Vec<u64>) {
     let mut seen = [0u64; 1 << (KNOWN_BITS - 6)];
     let Some(first) = features.first().copied() else { return };
@@ -225,7 +231,7 @@ fn keep_once(features: &mut Vec<u64>) {
     features.truncate(kept);
 }
 
-/// Where a word stood, so that it is told from the same word elsewhere; 0: in the text.
+/// A hash seed that distinguishes where a word occurs. Body text uses 0.
 type Place = u64;
 const LINK: Place = 1;
 const HEADER: Place = 2;
@@ -245,7 +251,7 @@ const fn mix(hash: u64, value: u64) -> u64 {
     mixed ^ mixed >> 32
 }
 
-/// Of a word in a text, whatever its letters' case: eight bytes after another, the last as if zeros followed.
+/// Hashes a word case-insensitively in groups of eight bytes, padding the last with zeros.
 #[inline(always)]
 fn hash(place: Place, text: &[u8], mut word: Range<usize>) -> u64 {
     let mut hash = place;
@@ -260,12 +266,12 @@ fn hash(place: Place, text: &[u8], mut word: Range<usize>) -> u64 {
     }
 }
 
-/// Eight ASCII letters at once in lower case; other bytes may change too, but always to the same.
+/// Lowercases eight ASCII letters at once. Other bytes may change too, but deterministically.
 const fn lower_case(eight: u64) -> u64 {
     eight | (eight & 0x4040_4040_4040_4040) >> 1
 }
 
-/// A word without signs that count only within one.
+/// Strips punctuation that counts only inside a word.
 #[inline]
 fn trimmed(text: &[u8], mut word: Range<usize>) -> Range<usize> {
     let is_edge = |at: usize| {
@@ -281,7 +287,7 @@ fn trimmed(text: &[u8], mut word: Range<usize>) -> Range<usize> {
 }
 
 impl WordReader {
-    /// Of the first `length` bytes of a text.
+    /// Adds the words in the first `length` bytes of `text`.
     fn read(&mut self, place: Place, text: &[u8], length: usize, with_pairs: bool) {
         let mut before = 0u64;
         for word in runs(text, length, |bytes| bytes | alphanumeric(bytes) | among(bytes, b"-$!'._%")) {
@@ -298,11 +304,11 @@ impl WordReader {
         }
     }
 
-    /// Of a field of a block, as far as it lies before `end`.
+    /// Adds the words of a header, up to offset `end` of `block`.
     fn field(&mut self, block: &[u8], field: &Field<'_>, end: usize) {
         let name = hash(HEADER, block, field.name.start..field.name.end.min(end));
         let decoded;
-        // What is folded need not be joined to find its words, and most has nothing to decode.
+        // Tokenizing needs no unfolding, and most values need no decoding.
         let (text, length) = match start(field.value(), end.saturating_sub(field.value.start)) {
             plain if plain.is_ascii() && memchr(b'?', plain).is_none() => {
                 (block.get(field.value.start..).unwrap_or_default(), plain.len())
@@ -330,7 +336,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_kept_of_a_message_says_the_same() {
+    fn an_excerpt_yields_the_same_features() {
         let letter = b"Subject: s\r\nContent-Type: multipart/mixed; boundary=b\r\n\r\n--b\r\nContent-Type: text/html\r\n\r\n<p>Look</p>\r\n\
             --b\r\nContent-Type: text/html\r\nContent-Disposition: attachment\r\n\r\n<p>cheap <i>pills</i></p>\r\n--b--\r\n";
         let message = Message::read(letter, true);
@@ -343,7 +349,7 @@ mod tests {
     }
 
     #[test]
-    fn a_long_header_is_cut_alike_for_both() {
+    fn message_and_excerpt_truncate_headers_identically() {
         for length in HEADER_MAX_BYTES - 40..HEADER_MAX_BYTES {
             let letter =
                 format!("Date: now\r\nTo: {}\r\nSubject: some more words\r\n\r\n", "a".repeat(length));

@@ -1,32 +1,33 @@
-//! The model as bytes: a head, the weights that are not 0, the words that are known. Numbers have their lowest byte first.
+//! The file format of a model: a magic number, the message counts, the non-zero weights, and the
+//! word entries. Integers are little-endian.
 
 use super::Model;
 use super::words::Entry;
 use thiserror::Error;
 
-/// The first bytes; the last of them is the version.
+/// The magic number. Its last byte is the format version.
 const HEAD: [u8; 8] = *b"estbay\0\x03";
-/// Version 2 knew sequences by more bits of the same hash: the weights of those that are one now are added up.
+/// Version 2 used more bits of the same n-gram hash. Weights that now collide are summed on load.
 const HEAD_2: [u8; 8] = *b"estbay\0\x02";
 const BITS_2: u32 = 20;
 
-/// Bytes that are no model.
+/// The reason why a model cannot be decoded.
 #[derive(Debug, Error)]
-pub enum StateError {
-    /// They begin otherwise.
-    #[error("this is no state of the filter, or one of another version")]
+pub enum ModelError {
+    /// The magic number or the version is unknown.
+    #[error("not a Bayes model, or an unsupported version; train a new model in an empty directory")]
     Unknown,
-    /// They end too early or go on too long.
-    #[error("the state of the filter is damaged")]
+    /// The data is truncated, has trailing bytes, or contains an invalid index.
+    #[error("the Bayes model is corrupt; train a new model in an empty directory")]
     Damaged,
 }
 
 impl Model {
-    /// As bytes.
+    /// Serializes the model.
     pub fn encode(&self) -> Vec<u8> {
         let mut out = HEAD.to_vec();
         out.extend_from_slice(&self.words.spam.to_le_bytes());
-        out.extend_from_slice(&self.words.good.to_le_bytes());
+        out.extend_from_slice(&self.words.ham.to_le_bytes());
         let weights = || (0u32..).zip(self.grams.weights()).filter(|(_, weight)| **weight != 0);
         out.extend_from_slice(&u32::try_from(weights().count()).unwrap_or(u32::MAX).to_le_bytes());
         for (at, weight) in weights() {
@@ -35,45 +36,45 @@ impl Model {
         }
         for (at, entry) in self.words.entries() {
             out.extend_from_slice(&at.to_le_bytes());
-            [entry.tag, entry.spam, entry.good]
+            [entry.tag, entry.spam, entry.ham]
                 .iter()
                 .for_each(|part| out.extend_from_slice(&part.to_le_bytes()));
         }
         out
     }
 
-    /// From bytes.
+    /// Deserializes a model.
     ///
     /// # Errors
-    /// When they are no model.
-    pub fn decode(bytes: &[u8]) -> Result<Model, StateError> {
+    /// [`ModelError::Unknown`] for another format, and [`ModelError::Damaged`] for corrupt data.
+    pub fn decode(bytes: &[u8]) -> Result<Model, ModelError> {
         let (mut rest, more_bits) = match bytes.split_first_chunk() {
             Some((&HEAD, rest)) => (rest, 0),
             Some((&HEAD_2, rest)) => (rest, BITS_2 - super::grams::BITS),
-            _ => return Err(StateError::Unknown),
+            _ => return Err(ModelError::Unknown),
         };
         let mut model = Model::default();
         model.words.spam = u32::from_le_bytes(take(&mut rest)?);
-        model.words.good = u32::from_le_bytes(take(&mut rest)?);
+        model.words.ham = u32::from_le_bytes(take(&mut rest)?);
         for _ in 0..u32::from_le_bytes(take(&mut rest)?) {
             let at =
-                usize::try_from(u32::from_le_bytes(take(&mut rest)?)).map_err(|_| StateError::Damaged)?;
+                usize::try_from(u32::from_le_bytes(take(&mut rest)?)).map_err(|_| ModelError::Damaged)?;
             let weight = i32::from_le_bytes(take(&mut rest)?);
-            model.grams.add_at(at >> more_bits, weight).ok_or(StateError::Damaged)?;
+            model.grams.add_at(at >> more_bits, weight).ok_or(ModelError::Damaged)?;
         }
         while !rest.is_empty() {
             let at =
-                usize::try_from(u32::from_le_bytes(take(&mut rest)?)).map_err(|_| StateError::Damaged)?;
-            let mut part = || Ok::<_, StateError>(u16::from_le_bytes(take(&mut rest)?));
-            let entry = Entry { tag: part()?, spam: part()?, good: part()? };
-            model.words.restore(at, entry).ok_or(StateError::Damaged)?;
+                usize::try_from(u32::from_le_bytes(take(&mut rest)?)).map_err(|_| ModelError::Damaged)?;
+            let mut part = || Ok::<_, ModelError>(u16::from_le_bytes(take(&mut rest)?));
+            let entry = Entry { tag: part()?, spam: part()?, ham: part()? };
+            model.words.restore(at, entry).ok_or(ModelError::Damaged)?;
         }
         Ok(model)
     }
 }
 
-fn take<const N: usize>(bytes: &mut &[u8]) -> Result<[u8; N], StateError> {
-    let (part, rest) = bytes.split_first_chunk().ok_or(StateError::Damaged)?;
+fn take<const N: usize>(bytes: &mut &[u8]) -> Result<[u8; N], ModelError> {
+    let (part, rest) = bytes.split_first_chunk().ok_or(ModelError::Damaged)?;
     *bytes = rest;
     Ok(*part)
 }
@@ -91,16 +92,18 @@ mod tests {
     }
 
     #[test]
-    fn what_is_learned_is_kept_and_can_be_forgotten() {
+    fn training_round_trips_and_can_be_undone() {
         let mut model = Model::default();
         let empty = model.encode();
-        let (spam, good) = (sample("buy cheap pills now"), sample("see you at lunch tomorrow"));
-        let lessons = [model.learn(&spam, true), model.learn(&good, false)];
-        assert!(model.judge(&spam).probability > model.judge(&good).probability);
+        let (spam, ham) = (sample("buy cheap pills now"), sample("see you at lunch tomorrow"));
+        let trainings = [model.learn(&spam, true), model.learn(&ham, false)];
+        assert!(model.classify(&spam).probability > model.classify(&ham).probability);
         let read = Model::decode(&model.encode());
-        assert!(read.is_ok_and(|read| read.judge(&spam) == model.judge(&spam) && read.learned() == (1, 1)));
-        model.forget(&spam, lessons[0]);
-        model.forget(&good, lessons[1]);
+        assert!(
+            read.is_ok_and(|read| read.classify(&spam) == model.classify(&spam) && read.learned() == (1, 1))
+        );
+        model.forget(&spam, trainings[0]);
+        model.forget(&ham, trainings[1]);
         assert_eq!(model.encode(), empty);
     }
 
@@ -112,11 +115,11 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_model_is_refused() {
+    fn invalid_models_are_rejected() {
         let mut bytes = Model::default().encode();
-        assert!(matches!(Model::decode(b"estbay\0\x01"), Err(StateError::Unknown)));
+        assert!(matches!(Model::decode(b"estbay\0\x01"), Err(ModelError::Unknown)));
         bytes.push(1);
-        assert!(matches!(Model::decode(&bytes), Err(StateError::Damaged)));
-        assert!(matches!(Model::decode(&bytes[..10]), Err(StateError::Damaged)));
+        assert!(matches!(Model::decode(&bytes), Err(ModelError::Damaged)));
+        assert!(matches!(Model::decode(&bytes[..10]), Err(ModelError::Damaged)));
     }
 }

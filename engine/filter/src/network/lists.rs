@@ -1,20 +1,20 @@
-//! Lists of addresses that send spam (F-4) and of domains that it links to (F-5), which are asked as names (RFC 5782).
+//! DNS blocklist queries (RFC 5782) for client addresses (DNSBL) and linked domains (URIBL).
 
-use super::recent::Recent;
+use super::cache::ResultCache;
 use super::{Answer, Listing, Network};
 use futures_util::future::join_all;
 use hickory_resolver::proto::rr::{RData, RecordType};
 use std::net::{IpAddr, Ipv4Addr};
 
-/// Domains of links that lists are asked about.
+/// The most linked domains that are looked up per message.
 pub const LINKS_MAX: usize = 10;
 
-/// How many lists there are, and which of them have a name. An error: too few answer.
-pub(super) type Said = Result<(usize, Vec<String>), String>;
+/// The number of blocklists, and those that list a name. An error means that too few responded.
+pub(super) type Listings = Result<(usize, Vec<String>), String>;
 
 impl Network {
-    pub(super) async fn address_lists(&self, client: IpAddr) -> Answer<(usize, Vec<String>)> {
-        let lists = &self.settings.address_lists;
+    pub(super) async fn dnsbl(&self, client: IpAddr) -> Answer<(usize, Vec<String>)> {
+        let lists = &self.settings.dnsbl;
         if lists.is_empty() || !is_public(client) {
             return Answer::NotAsked;
         }
@@ -22,8 +22,8 @@ impl Network {
         said.map_or_else(Answer::Failed, Answer::Got)
     }
 
-    pub(super) async fn link_lists(&self, links: &[String]) -> Answer<(usize, Vec<Listing>)> {
-        let lists = &self.settings.link_lists;
+    pub(super) async fn uribl(&self, links: &[String]) -> Answer<(usize, Vec<Listing>)> {
+        let lists = &self.settings.uribl;
         if lists.is_empty() || links.is_empty() {
             return Answer::NotAsked;
         }
@@ -38,13 +38,13 @@ impl Network {
         failed.filter(|_| !is_decided).map_or(Answer::Got((lists.len(), got)), Answer::Failed)
     }
 
-    /// Asks all lists for a name, unless what they said of it is known.
-    async fn ask(&self, lists: &[String], name: &str, known: &Recent<Said>) -> Said {
+    /// Queries all blocklists for a name, unless the result is cached.
+    async fn ask(&self, lists: &[String], name: &str, known: &ResultCache<Listings>) -> Listings {
         if let Some(said) = known.find(name) {
             return said;
         }
         let answers = join_all(lists.iter().map(|list| self.is_listed(name, list))).await;
-        // One that does not answer now is passed over for as long as the others are believed.
+        // If any list responded, cache the result, so that a dead list is not awaited every time.
         let is_lasting = answers.iter().any(Result::is_ok);
         let said = listing(lists, answers);
         if is_lasting {
@@ -53,7 +53,7 @@ impl Network {
         said
     }
 
-    /// `None`: the list refuses to answer. An error: it does not.
+    /// Returns `Ok(None)` if the blocklist refuses the query.
     async fn is_listed(&self, name: &str, list: &str) -> Result<Option<bool>, String> {
         match self.resolver().lookup(format!("{name}.{list}."), RecordType::A).await {
             Ok(lookup) => Ok(is_listing(lookup.answers().iter().filter_map(|record| match &record.data {
@@ -66,7 +66,7 @@ impl Network {
     }
 }
 
-/// What a list means by its addresses. Those that do not want to answer us say so by one that means nothing else: `None`.
+/// Interprets a blocklist's A records. Returns `None` for the codes that mean "query refused".
 fn is_listing(addresses: impl Iterator<Item = Ipv4Addr>) -> Option<bool> {
     let mut is_listed = false;
     for address in addresses {
@@ -79,29 +79,33 @@ fn is_listing(addresses: impl Iterator<Item = Ipv4Addr>) -> Option<bool> {
     Some(is_listed)
 }
 
-/// Those that list it. It is a failure when none answers, or when those that do not would decide whether half agree.
-fn listing(lists: &[String], answers: Vec<Result<Option<bool>, String>>) -> Said {
+/// Collects the listings. Fails if no list responded, or if there is a listing and the missing
+/// responses could decide whether half of the lists agree.
+fn listing(lists: &[String], answers: Vec<Result<Option<bool>, String>>) -> Listings {
     let answered = answers.iter().filter(|answer| matches!(answer, Ok(Some(_)))).count();
     if answered == 0 {
         let why = answers.into_iter().find_map(Result::err);
-        return Err(why.unwrap_or_else(|| "the list refuses to answer".to_owned()));
+        return Err(why.unwrap_or_else(|| "the blocklist refused the query".to_owned()));
     }
     let has_it = |answer: &Result<Option<bool>, String>| *answer == Ok(Some(true));
     let listing = lists.iter().zip(&answers).filter(|(_, answer)| has_it(answer));
     let listing: Vec<String> = listing.map(|(list, _)| list.clone()).collect();
     let (all, silent) = (lists.len(), lists.len().saturating_sub(answered));
     if !listing.is_empty() && listing.len() * 2 < all && (listing.len() + silent) * 2 >= all {
-        return Err(format!("it is on {}, but {silent} of {all} lists do not answer", listing.join(", ")));
+        return Err(format!(
+            "listed in {}, but {silent} of {all} blocklists did not respond",
+            listing.join(", ")
+        ));
     }
     Ok((all, listing))
 }
 
-/// Lists can be asked about it: it may be a name.
+/// Returns whether a name has valid label lengths and is short enough for a blocklist query.
 pub fn is_domain(name: &str) -> bool {
     name.len() < 200 && name.split('.').all(|label| (1..=63).contains(&label.chars().count()))
 }
 
-/// Not of this machine or a private network: such addresses have no name and are on no list.
+/// Returns whether an address is globally routable. Other addresses are not looked up.
 fn is_public(address: IpAddr) -> bool {
     match address.to_canonical() {
         IpAddr::V4(four) => {
@@ -122,7 +126,7 @@ fn is_public(address: IpAddr) -> bool {
     }
 }
 
-/// `4.3.2.1`, as lists have addresses (RFC 5782 §2.1).
+/// Reverses an address for a blocklist query, as in `4.3.2.1` (RFC 5782 §2.1, §2.4).
 fn reversed(address: IpAddr) -> String {
     match address.to_canonical() {
         IpAddr::V4(four) => {
@@ -141,24 +145,27 @@ mod tests {
     use super::*;
 
     #[test]
-    fn addresses_as_lists_have_them() {
+    fn addresses_are_reversed() {
         assert_eq!(reversed(IpAddr::from([192, 0, 2, 7])), "7.2.0.192");
         let six: IpAddr = std::net::Ipv6Addr::new(0x2001, 0xdb8, 0, 0, 0, 0, 0, 1).into();
         assert_eq!(reversed(six), "1.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.8.b.d.0.1.0.0.2");
     }
 
     #[test]
-    fn a_list_that_refuses_lists_nothing() {
-        let says = |address: [u8; 4]| is_listing([Ipv4Addr::from(address)].into_iter());
+    fn a_refusal_is_not_a_listing() {
+        let description = |address: [u8; 4]| is_listing([Ipv4Addr::from(address)].into_iter());
         assert_eq!(
-            [says([127, 0, 0, 2]), says([127, 0, 1, 4]), says([192, 0, 2, 1])],
+            [description([127, 0, 0, 2]), description([127, 0, 1, 4]), description([192, 0, 2, 1])],
             [Some(true), Some(true), Some(false)]
         );
-        assert_eq!([says([127, 0, 0, 1]), says([127, 255, 255, 254]), says([127, 0, 1, 255])], [None; 3]);
+        assert_eq!(
+            [description([127, 0, 0, 1]), description([127, 255, 255, 254]), description([127, 0, 1, 255])],
+            [None; 3]
+        );
     }
 
     #[test]
-    fn links_that_lead_nowhere() {
+    fn invalid_domains_are_not_queried() {
         assert!(is_domain("a.example") && is_domain("192.0.2.1") && is_domain("münchen.example"));
         assert!(!is_domain("") && !is_domain(".b") && !is_domain("a..b") && !is_domain(&"a".repeat(64)));
     }
@@ -172,10 +179,10 @@ mod tests {
         assert_eq!(listing(&lists, vec![Err("x".to_owned()), Err("y".to_owned())]), Err("x".to_owned()));
     }
 
-    /// It was half of those that answered.
+    /// The majority refers to all configured lists, not only to those that responded.
     #[test]
     fn one_list_of_three_never_decides() {
         let said = listing(&["a", "b", "c"].map(str::to_owned), vec![Ok(Some(true)), Ok(None), Ok(None)]);
-        assert_eq!(said, Err("it is on a, but 2 of 3 lists do not answer".to_owned()));
+        assert_eq!(said, Err("listed in a, but 2 of 3 blocklists did not respond".to_owned()));
     }
 }

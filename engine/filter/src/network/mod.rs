@@ -1,27 +1,29 @@
-//! What DNS says of a message's sender and links: SPF, DKIM, DMARC, ARC (F-6), names (F-7, F-8), lists (F-4, F-5), MX (F-9).
+//! The DNS lookups for a message: SPF, DKIM, DMARC, ARC, reverse DNS, blocklists and the sender's
+//! MX.
 //!
-//! All look-ups of a message run together under one deadline; what has not come by then has failed, and nothing else waits
-//! for it. Answers are cached by the resolver for as long as they hold, and what was made of them for half a minute (`recent`).
-//! Futures that ask the resolver are large, and seldom needed: they stand in boxes, so that the others are not moved with them.
+//! All lookups run concurrently under one deadline, and those that miss it count as failed. The
+//! resolver caches records for their TTL, and `cache` keeps derived results for 30 seconds. The
+//! resolver's futures are large and rarely needed, so they are boxed to keep the enclosing futures
+//! small.
 
+mod auth_results;
+mod authentication;
+mod cache;
 mod lists;
-mod recent;
-mod sealed;
-mod sender;
 
+pub use auth_results::has_authserv_id;
 pub use lists::{LINKS_MAX, is_domain};
-pub use sealed::is_said_by;
 
-use crate::evidence::{Answer, Listing, Looked};
+use crate::evidence::{Answer, Listing, Lookups};
 use crate::signed::BodyHashes;
+use cache::ResultCache;
 use futures_util::future::join5;
 use hickory_resolver::TokioResolver;
 use hickory_resolver::config::{ConnectionConfig, NameServerConfig, ResolverConfig, ResolverOpts};
 use hickory_resolver::net::NetError;
 use hickory_resolver::proto::rr::{RData, RecordType};
-use lists::Said;
+use lists::Listings;
 use mail_auth::{DmarcOutput, IprevResult, MessageAuthenticator, SpfOutput};
-use recent::Recent;
 use std::fmt;
 use std::future::Future;
 use std::net::{IpAddr, SocketAddr};
@@ -29,78 +31,78 @@ use std::time::Duration;
 use thiserror::Error;
 use tokio::time::Instant;
 
-/// Answers that are kept.
+/// The capacity of the resolver's cache.
 const CACHED_ANSWERS: u64 = 100_000;
-/// Names of an address that are looked at.
+/// The most PTR names that are kept for an address.
 const NAMES_MAX: usize = 10;
-/// That there is nothing is believed for so long at least: some name servers do not say how long it holds, and would be asked with
-/// each message.
-const NO_HOLDS_MIN: Duration = Duration::from_secs(60);
+/// The minimum TTL of negative answers. Some servers give none, and would be queried for every
+/// message.
+const NEGATIVE_TTL_MIN: Duration = Duration::from_secs(60);
 
-const LATE: &str = "the name servers did not answer in time";
+const LATE: &str = "DNS timeout";
 
-/// How DNS is asked.
+/// The settings of the resolver and the blocklists.
 #[derive(Clone, Debug)]
 pub struct Settings {
-    /// The name servers; those of the system when there are none.
+    /// The name servers. If empty, those of the system are used.
     pub servers: Vec<SocketAddr>,
-    /// This server's name, for the results.
+    /// This server's name in `Authentication-Results`.
     pub hostname: String,
-    /// Lists of addresses: `zen.example.org`.
-    pub address_lists: Vec<String>,
-    /// Lists of domains.
-    pub link_lists: Vec<String>,
-    /// For all answers together.
+    /// The zones of the DNSBLs, such as `zen.example.org`.
+    pub dnsbl: Vec<String>,
+    /// The zones of the URIBLs.
+    pub uribl: Vec<String>,
+    /// The timeout for all lookups of one message.
     pub within: Duration,
-    /// Is told how long each stage waited.
+    /// Receives the name of each stage and the time it waited.
     pub waited: fn(&'static str, Duration),
 }
 
-/// Why DNS cannot be asked at all.
+/// The resolver could not be started.
 #[derive(Debug, Error)]
-#[error("the resolver cannot start: {0}")]
+#[error("cannot start the DNS resolver: {0}")]
 pub struct NetworkError(#[from] NetError);
 
-/// What is asked about a message.
+/// The input of the lookups for one message.
 #[derive(Clone, Copy, Debug)]
-pub struct Question<'a> {
-    /// The client's address.
+pub struct Query<'a> {
+    /// The client's IP address.
     pub client: IpAddr,
-    /// What it called itself.
+    /// The argument of HELO or EHLO.
     pub hello: &'a str,
-    /// The envelope's sender; empty for notices.
+    /// The envelope sender, or an empty string for the null sender.
     pub sender: &'a str,
-    /// What is there of the message.
-    pub message: Seen<'a>,
-    /// Domains that it links to.
+    /// The message, as far as authentication needs it.
+    pub message: SignedInput<'a>,
+    /// The registrable domains of the message's links.
     pub links: &'a [String],
 }
 
-/// What there is of a message to see who signed it.
+/// The form in which a message is passed to DKIM, ARC and DMARC verification.
 #[derive(Clone, Copy, Debug)]
-pub enum Seen<'a> {
-    /// All of it.
+pub enum SignedInput<'a> {
+    /// The whole message.
     Whole(&'a [u8]),
-    /// The author of one that has no signature and no seal: nothing else of it matters.
+    /// The From address of a message without signatures or seals. Nothing else is needed.
     Unsigned(&'a str),
-    /// The header block of a large one, and what its signatures need to know of the rest.
+    /// The header section of a large message, and the hashes of its body.
     Header(&'a [u8], &'a BodyHashes),
 }
 
-/// Asks DNS.
+/// The DNS resolver with its caches.
 pub struct Network {
     authenticator: MessageAuthenticator,
     settings: Settings,
-    /// Of domains that do not say who may send for them.
-    without_spf: Recent<SpfOutput>,
-    without_dmarc: Recent<DmarcOutput>,
-    /// Names of addresses that lead back to them.
-    names: Recent<Vec<String>>,
-    /// What lists said of addresses and of domains.
-    listed_addresses: Recent<Said>,
-    listed_links: Recent<Said>,
-    /// Domains that take mail or do not.
-    taking: Recent<bool>,
+    /// The results for domains that publish no SPF or DMARC record.
+    without_spf: ResultCache<SpfOutput>,
+    without_dmarc: ResultCache<DmarcOutput>,
+    /// The forward-confirmed names of client addresses.
+    names: ResultCache<Vec<String>>,
+    /// The blocklist results for addresses and for domains.
+    listed_addresses: ResultCache<Listings>,
+    listed_links: ResultCache<Listings>,
+    /// Whether a domain can receive mail.
+    mail_domains: ResultCache<bool>,
 }
 
 impl fmt::Debug for Network {
@@ -110,10 +112,10 @@ impl fmt::Debug for Network {
 }
 
 impl Network {
-    /// Starts the resolver; needs a runtime.
+    /// Starts the resolver. Needs a tokio runtime.
     ///
     /// # Errors
-    /// When the system's settings cannot be read.
+    /// If the system's resolver configuration cannot be read, or the resolver cannot be built.
     pub fn new(settings: Settings) -> Result<Network, NetworkError> {
         let (config, mut options) = if settings.servers.is_empty() {
             hickory_resolver::system_conf::read_system_conf()?
@@ -122,18 +124,18 @@ impl Network {
             (ResolverConfig::from_parts(None, Vec::new(), servers), ResolverOpts::default())
         };
         options.cache_size = CACHED_ANSWERS;
-        options.negative_min_ttl = Some(NO_HOLDS_MIN);
+        options.negative_min_ttl = Some(NEGATIVE_TTL_MIN);
         options.timeout = (settings.within / 2).max(Duration::from_millis(50));
         options.attempts = 1;
         Ok(Network {
             authenticator: MessageAuthenticator::new(config, options)?,
             settings,
-            without_spf: Recent::default(),
-            without_dmarc: Recent::default(),
-            names: Recent::default(),
-            listed_addresses: Recent::default(),
-            listed_links: Recent::default(),
-            taking: Recent::default(),
+            without_spf: ResultCache::default(),
+            without_dmarc: ResultCache::default(),
+            names: ResultCache::default(),
+            listed_addresses: ResultCache::default(),
+            listed_links: ResultCache::default(),
+            mail_domains: ResultCache::default(),
         })
     }
 
@@ -141,21 +143,21 @@ impl Network {
         self.authenticator.resolver()
     }
 
-    /// Asks all that concerns a message.
-    pub async fn look(&self, question: Question<'_>) -> Looked {
+    /// Performs all DNS lookups for a message.
+    pub async fn look(&self, query: Query<'_>) -> Lookups {
         let until = Instant::now() + self.settings.within;
-        let (authentication, names, address_lists, link_lists, takes_mail) = join5(
-            self.who_sent(question),
-            self.within(until, "client_name", self.names(question.client)),
-            self.within(until, "address_lists", self.address_lists(question.client)),
-            self.within(until, "link_lists", self.link_lists(question.links)),
-            self.within(until, "no_mail", self.takes_mail(question.sender)),
+        let (authentication, names, dnsbl, uribl, accepts_mail) = join5(
+            self.authenticate(query),
+            self.within(until, "rdns", self.names(query.client)),
+            self.within(until, "dnsbl", self.dnsbl(query.client)),
+            self.within(until, "uribl", self.uribl(query.links)),
+            self.within(until, "sender_mx", self.accepts_mail(query.sender)),
         )
         .await;
-        Looked { authentication, names, address_lists, link_lists, takes_mail, ..Looked::default() }
+        Lookups { authentication, names, dnsbl, uribl, accepts_mail, ..Lookups::default() }
     }
 
-    /// What one stage asks; it has failed if it takes too long.
+    /// Runs the lookup of one stage under the deadline, and reports its duration.
     async fn within<T: PartialEq>(
         &self,
         until: Instant,
@@ -171,7 +173,7 @@ impl Network {
         answer
     }
 
-    /// Names of an address that lead back to it.
+    /// Returns the PTR names of an address if reverse DNS is forward-confirmed (RFC 8601 §3).
     async fn names(&self, client: IpAddr) -> Answer<Vec<String>> {
         let address = client.to_string();
         if let Some(names) = self.names.find(&address) {
@@ -190,17 +192,17 @@ impl Network {
         Answer::Got(names)
     }
 
-    async fn takes_mail(&self, sender: &str) -> Answer<bool> {
+    async fn accepts_mail(&self, sender: &str) -> Answer<bool> {
         let Some((_, domain)) = sender.rsplit_once('@').filter(|(_, domain)| !domain.starts_with('[')) else {
             return Answer::NotAsked;
         };
-        if let Some(takes_mail) = self.taking.find(domain) {
-            return Answer::Got(takes_mail);
+        if let Some(accepts_mail) = self.mail_domains.find(domain) {
+            return Answer::Got(accepts_mail);
         }
         match Box::pin(self.has_exchange(domain)).await {
-            Ok(takes_mail) => {
-                self.taking.keep(domain, takes_mail);
-                Answer::Got(takes_mail)
+            Ok(accepts_mail) => {
+                self.mail_domains.keep(domain, accepts_mail);
+                Answer::Got(accepts_mail)
             }
             Err(error) => Answer::Failed(error.to_string()),
         }
@@ -209,7 +211,7 @@ impl Network {
     async fn has_exchange(&self, domain: &str) -> Result<bool, NetError> {
         let name = format!("{domain}.");
         match self.resolver().lookup(name.as_str(), RecordType::MX).await {
-            // RFC 7505: a sole MX without a name.
+            // A null MX has the root as its exchange (RFC 7505).
             Ok(lookup) => Ok(lookup.answers().iter().any(|record| match &record.data {
                 RData::MX(mx) => !mx.exchange.is_root(),
                 _ => false,

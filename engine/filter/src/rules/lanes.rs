@@ -1,29 +1,32 @@
-//! An automaton that reads several parts of a text side by side.
+//! Runs a DFA over several parts of a text in an interleaved loop.
 //!
-//! Each step waits for memory, and for the step before: so one reader leaves the processor idle, and several take little longer
-//! than one. What reaches from one part into the next is found afterwards, by reading on from the end of a part until the state
-//! is the one that the next part's reader had there. Invariant: no byte is read more than three times.
+//! Each transition is a memory load that depends on the previous one, so independent lanes cost
+//! little more than one. Matches that cross a boundary are found afterwards, by continuing from the
+//! end of a part until the state converges with that of the next lane.
+//!
+//! Invariant: no byte is read more than three times.
 
-use super::steps::{State, Steps};
+use super::transitions::{State, Transitions};
 use regex_automata::PatternSet;
 use regex_automata::hybrid::dfa::DFA;
 
-/// Parts of a text.
+/// The number of parts.
 const LANES: usize = 4;
-/// Shorter parts are not worth it.
+/// The shortest part for which lanes pay off.
 const PART_MIN_BYTES: usize = 64;
-/// A shorter text needs too few of the frequent steps to have all of them fetched.
+/// The shortest text for which prefetching the frequent transitions pays off.
 const FETCHED_FROM_BYTES: usize = 800;
 
-/// One search.
+/// The state of one search.
 pub(super) struct Search<'a> {
     pub(super) automaton: &'a DFA,
-    pub(super) steps: &'a mut Steps,
+    pub(super) steps: &'a mut Transitions,
     pub(super) found: &'a mut PatternSet,
 }
 
 impl Search<'_> {
-    /// Notes all patterns that a text has. `None`: it has met too many states, and only some are noted.
+    /// Records all patterns that match. Returns `None`, with incomplete results, if the DFA has too
+    /// many states.
     pub(super) fn read(&mut self, text: &[u8]) -> Option<()> {
         let (mut state, mut rest) = (self.steps.start(self.automaton, text, 0)?, text);
         let length = text.len() / LANES;
@@ -56,7 +59,8 @@ impl Search<'_> {
         Some([a, b, c, d])
     }
 
-    /// The state after a part for who comes with `state`, given where its own reader began and ended.
+    /// Returns the state after `part` when it is entered in `state`. The part's lane started in
+    /// `own` and finished in `end`.
     fn read_on(&mut self, mut state: State, part: &[u8], mut own: State, end: State) -> Option<State> {
         for byte in part {
             if state == own {

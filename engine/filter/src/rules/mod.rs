@@ -1,65 +1,69 @@
-//! Words and patterns (F-10) and scoring rules (F-11), from a file.
+//! Scoring rules from a TOML file, whose format is described at the top of `rules.toml`.
 //!
-//! All patterns of one place are one automaton, so that a message is read once for each place however many rules there are,
-//! in time linear in its length whatever it holds. Text is compared as people see it: without accents, look-alikes, what
-//! is invisible, and in lower case. The format is described at the top of `rules.toml`, the set that the program brings.
+//! All patterns for one part of the message are compiled into one automaton, so matching takes
+//! linear time for any input and any number of rules. Text is folded before matching: case,
+//! accents, homoglyphs and invisible characters are ignored.
 
 mod lanes;
 mod patterns;
-mod steps;
+mod transitions;
 
-use crate::facts::FACTS;
+use crate::builtin_rules::{BUILTIN_RULES, link_name};
+use crate::explain::printable;
 use crate::fold::push_folded;
-use estafette_message::{Message, TEXT_MAX_BYTES};
+use estafette_message::{Link, Message, TEXT_MAX_BYTES};
 use patterns::{Found, Patterns};
 use serde::Deserialize;
 use std::collections::{HashMap, HashSet};
 use thiserror::Error;
 
-/// The rules that the program brings.
+/// The default rules file.
 pub const SHIPPED: &str = include_str!("rules.toml");
-/// Rules of a file.
+/// The most rules in one file.
 pub const RULES_MAX: usize = 10_000;
 
-/// Why a file of rules cannot be used. The operator's fault.
+/// An error in a rules file.
 #[derive(Debug, Error)]
 pub enum RuleError {
-    /// No TOML, or keys that no rule has.
-    #[error("the rules cannot be read: {0}")]
+    /// The file is not valid TOML, or has an unknown key.
+    #[error("invalid rules file: {0}")]
     Format(#[from] toml::de::Error),
-    /// Two of one name, or a name that a fact has.
-    #[error("there are two rules with the name {0}")]
-    TwoOfOneName(String),
-    /// A rule that needs one that is not there, or that comes after it.
-    #[error("the rule {rule} needs {needs}, which is no fact and no rule before it")]
+    /// The name is used by another rule, possibly a built-in one.
+    #[error("duplicate rule name {0}; rename one of the two rules")]
+    DuplicateName(String),
+    /// A rule refers to a rule that is undefined, or defined later.
+    #[error(
+        "rule {rule} refers to {needs}, which is neither a built-in rule nor defined earlier in the file"
+    )]
     Unknown {
-        /// The rule.
+        /// The referring rule.
         rule: String,
-        /// What it needs.
+        /// The undefined name.
         needs: String,
     },
-    /// A pattern that is none.
-    #[error("a pattern of the rules cannot be used: {}", patterns::explained(.0))]
+    /// A regular expression is invalid, or the automaton is too large.
+    #[error("invalid pattern in the rules file: {}", patterns::explained(.0))]
     Pattern(#[from] Box<regex_automata::meta::BuildError>),
-    /// More than [`RULES_MAX`].
-    #[error("there are more than {RULES_MAX} rules")]
+    /// The file has more than [`RULES_MAX`] rules.
+    #[error("the rules file has more than {RULES_MAX} rules; remove some")]
     TooMany,
 }
 
-/// Where a rule looks.
+/// The part of a message that a rule's patterns are matched against.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Deserialize)]
 #[serde(rename_all = "lowercase")]
 enum Place {
-    /// The text that people see, and the subject; attached pages too.
+    /// The subject and the visible text, including that of HTML attachments.
     #[default]
     Text,
     /// The subject.
     Subject,
-    /// The raw header, each field on a line.
+    /// The raw header section, one header per line.
     Header,
-    /// Where links lead, those of attached pages too, each on a line.
+    /// The URLs of links, including those in HTML attachments, one per line.
     Links,
-    /// Names and types of attachments, each on a line.
+    /// The file name and the media type of each part, one per line.
+    #[serde(rename = "attachments")]
     Files,
 }
 
@@ -74,9 +78,9 @@ struct RuleFile {
 #[serde(deny_unknown_fields)]
 struct RuleText {
     name: String,
-    says: String,
+    description: String,
     #[serde(default)]
-    points: f64,
+    score: f64,
     #[serde(default)]
     r#in: Place,
     #[serde(default)]
@@ -87,31 +91,31 @@ struct RuleText {
     none: Vec<String>,
 }
 
-/// A rule, ready for use.
+/// A compiled rule.
 #[derive(Debug)]
 struct Rule {
     name: String,
-    says: String,
-    points: f64,
-    /// Its place and the patterns there of which one is enough.
+    description: String,
+    score: f64,
+    /// The target and the indexes of the patterns, at least one of which must match.
     patterns: Option<(Place, std::ops::Range<usize>)>,
-    /// Facts and rules that have to be true, and those that must not.
+    /// The names of the rules that must match, and of those that must not.
     all: Vec<String>,
     none: Vec<String>,
 }
 
-/// What a rule found.
+/// A rule that matched a message.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Hit {
-    /// The name of the rule or fact.
+    /// The name of the rule.
     pub name: String,
-    /// What it means, as people would say it.
-    pub says: String,
-    /// Points that it adds.
-    pub points: f64,
+    /// The rule's description, followed by the link or attachment that matched, if any.
+    pub description: String,
+    /// The score of the rule.
+    pub score: f64,
 }
 
-/// A set of rules.
+/// A compiled rules file.
 #[derive(Debug, Default)]
 pub struct Rules {
     rules: Vec<Rule>,
@@ -119,24 +123,24 @@ pub struct Rules {
 }
 
 impl Rules {
-    /// The set that the program brings.
+    /// Compiles the default rules.
     ///
     /// # Errors
-    /// Never: a test holds that it can be read.
+    /// None in practice: a test ensures that the default rules are valid.
     pub fn shipped() -> Result<Rules, RuleError> {
         Rules::parse(SHIPPED)
     }
 
-    /// Reads rules.
+    /// Parses and compiles a rules file.
     ///
     /// # Errors
-    /// Says what is wrong with them.
+    /// A [`RuleError`] that describes the first problem.
     pub fn parse(text: &str) -> Result<Rules, RuleError> {
         let file: RuleFile = toml::from_str(text)?;
         if file.rule.len() > RULES_MAX {
             return Err(RuleError::TooMany);
         }
-        let mut known: HashSet<String> = FACTS.iter().map(|fact| fact.name.to_owned()).collect();
+        let mut known: HashSet<String> = BUILTIN_RULES.iter().map(|rule| rule.name.to_owned()).collect();
         let mut patterns: HashMap<Place, Vec<String>> = HashMap::new();
         let mut rules = Vec::with_capacity(file.rule.len());
         for text in file.rule {
@@ -144,7 +148,7 @@ impl Rules {
                 return Err(RuleError::Unknown { rule: text.name, needs: needs.clone() });
             }
             if !known.insert(text.name.clone()) {
-                return Err(RuleError::TwoOfOneName(text.name));
+                return Err(RuleError::DuplicateName(text.name));
             }
             let of_place = patterns.entry(text.r#in).or_default();
             let start = of_place.len();
@@ -152,8 +156,8 @@ impl Rules {
             let range = start..of_place.len();
             rules.push(Rule {
                 name: text.name,
-                says: text.says,
-                points: text.points,
+                description: text.description,
+                score: text.score,
                 patterns: (!range.is_empty()).then_some((text.r#in, range)),
                 all: text.all,
                 none: text.none,
@@ -166,30 +170,64 @@ impl Rules {
         Ok(Rules { rules, patterns: patterns.into_iter().map(compile).collect::<Result<_, RuleError>>()? })
     }
 
-    /// What is true of a message, by rules and by facts. `facts`: their places in [`FACTS`].
-    pub fn hits(&self, message: &Message<'_>, facts: &[usize]) -> Vec<Hit> {
-        let facts = facts.iter().filter_map(|at| FACTS.get(*at));
-        let hit = |fact: &crate::facts::Fact| Hit {
-            name: fact.name.to_owned(),
-            says: fact.says.to_owned(),
-            points: fact.points,
+    /// Returns all rules that match a message. `builtin` holds the indexes in [`BUILTIN_RULES`] of
+    /// the built-in rules that match.
+    pub fn hits(&self, message: &Message<'_>, builtin: &[usize]) -> Vec<Hit> {
+        let builtin = builtin.iter().filter_map(|at| BUILTIN_RULES.get(*at));
+        let hit = |rule: &crate::builtin_rules::BuiltinRule| Hit {
+            name: rule.name.to_owned(),
+            description: rule.describe(message),
+            score: rule.score,
         };
-        let mut hits: Vec<Hit> = facts.map(hit).collect();
+        let mut hits: Vec<Hit> = builtin.map(hit).collect();
         let found = self.patterns.iter().map(|(place, patterns)| (*place, patterns.find(&place.of(message))));
         let found: Vec<(Place, Found)> = found.collect();
+        let mut unnamed = Vec::new();
         for rule in &self.rules {
             let is_matched = rule.patterns.as_ref().is_none_or(|(place, range)| {
                 found.iter().any(|(of, found)| of == place && found.has_one(range.clone()))
             });
             let is_true = |name: &String| hits.iter().any(|hit| hit.name == *name);
             if is_matched && rule.all.iter().all(is_true) && !rule.none.iter().any(is_true) {
+                if let Some((place @ (Place::Links | Place::Files), range)) = &rule.patterns {
+                    unnamed.push((hits.len(), *place, range.clone()));
+                }
                 hits.push(rule.hit());
             }
         }
+        self.name_objects(message, unnamed, &mut hits);
         hits
     }
 
-    /// What is true of a text that stands elsewhere, in a picture, by the rules for text that need nothing else.
+    /// Appends the first matching link or attachment to the description of each hit in `unnamed`,
+    /// which holds the hit's index and its rule's patterns. Each line is matched at most once.
+    fn name_objects(
+        &self,
+        message: &Message<'_>,
+        mut unnamed: Vec<(usize, Place, std::ops::Range<usize>)>,
+        hits: &mut [Hit],
+    ) {
+        if unnamed.is_empty() {
+            return;
+        }
+        let links = all_links(message).map(|link| (Place::Links, link_name(link), link.target.clone()));
+        let files = attachment_lines(message).map(|(name, line)| (Place::Files, name, line));
+        for (place, name, line) in links.chain(files) {
+            let is_needed = unnamed.iter().any(|(_, of, _)| *of == place);
+            let Some(patterns) = self.patterns.get(&place).filter(|_| is_needed) else { continue };
+            let found = patterns.find(line.as_bytes());
+            let is_match = |(_, of, range): &mut (usize, Place, std::ops::Range<usize>)| {
+                *of == place && found.has_one(range.clone())
+            };
+            for (index, ..) in unnamed.extract_if(.., is_match) {
+                if let Some(hit) = hits.get_mut(index) {
+                    hit.description.extend([": ", &printable(name)]);
+                }
+            }
+        }
+    }
+
+    /// Matches OCR output against the text rules that have no `all` condition.
     pub fn hits_in(&self, text: &str) -> Vec<Hit> {
         let Some(patterns) = self.patterns.get(&Place::Text) else { return Vec::new() };
         let found = patterns.find(&folded(text));
@@ -203,7 +241,7 @@ impl Rules {
 
 impl Rule {
     fn hit(&self) -> Hit {
-        Hit { name: self.name.clone(), says: self.says.clone(), points: self.points }
+        Hit { name: self.name.clone(), description: self.description.clone(), score: self.score }
     }
 }
 
@@ -213,7 +251,8 @@ impl Place {
             Place::Text => {
                 let mut text = folded(message.subject());
                 let pages = message.pages().map(|page| page.visible.as_str());
-                // Programs differ in which alternative they show, but none prefers the plain one that comes first.
+                // Clients differ in which alternative they show, but none prefers a leading plain
+                // one.
                 let texts = message.texts().iter().skip_while(|text| !text.is_shown && !text.is_page());
                 for part in texts.map(|text| text.visible()).chain(pages) {
                     text.push(b'\n');
@@ -226,27 +265,36 @@ impl Place {
             }
             Place::Subject => folded(message.subject()),
             Place::Header => joined_lines(message.header()).into_bytes(),
-            Place::Links => {
-                let links = message.links().iter().chain(message.pages().flat_map(|page| &page.links));
-                links.map(|link| link.target.as_str()).collect::<Vec<_>>().join("\n").into_bytes()
-            }
-            Place::Files => {
-                let mut lines = String::new();
-                let texts = message.texts().iter().map(|text| (&text.names, "text"));
-                let files = message.files().iter().map(|file| (&file.names, file.media_type.as_str()));
-                for (names, media_type) in texts.chain(files) {
-                    let nameless = names.is_empty().then_some("");
-                    for name in names.iter().map(String::as_str).chain(nameless) {
-                        lines.extend([name, " ", &media_type.replace(' ', ""), "\n"]);
-                    }
-                }
-                lines.into_bytes()
-            }
+            Place::Links => all_links(message)
+                .map(|link| link.target.as_str())
+                .collect::<Vec<_>>()
+                .join("\n")
+                .into_bytes(),
+            Place::Files => attachment_lines(message).map(|(_, line)| line).collect::<String>().into_bytes(),
         }
     }
 }
 
-/// A header block with each field on a line.
+/// Yields the links of the body, then those of HTML attachments.
+fn all_links<'m>(message: &'m Message<'_>) -> impl Iterator<Item = &'m Link> {
+    message.links().iter().chain(message.pages().flat_map(|page| &page.links))
+}
+
+/// Yields each name of each part, with the line that patterns are matched against. A part without a
+/// file name is named by its media type.
+fn attachment_lines<'m>(message: &'m Message<'_>) -> impl Iterator<Item = (&'m str, String)> {
+    let texts = message.texts().iter().map(|text| (&text.names, "text"));
+    let files = message.files().iter().map(|file| (&file.names, file.media_type.as_str()));
+    texts.chain(files).flat_map(|(names, media_type)| {
+        let nameless = names.is_empty().then_some("");
+        names.iter().map(String::as_str).chain(nameless).map(move |name| {
+            let line = format!("{name} {}\n", media_type.replace(' ', ""));
+            (if name.is_empty() { media_type } else { name }, line)
+        })
+    })
+}
+
+/// Unfolds a header section.
 fn joined_lines(block: &[u8]) -> String {
     let mut out = Vec::with_capacity(block.len());
     let mut rest = block;
@@ -268,7 +316,7 @@ fn joined_lines(block: &[u8]) -> String {
     String::from_utf8(out).unwrap_or_else(|error| String::from_utf8_lossy(error.as_bytes()).into_owned())
 }
 
-/// As much of a text as is looked at.
+/// Truncates a text to [`TEXT_MAX_BYTES`].
 fn beginning(text: &str) -> &str {
     text.get(..text.floor_char_boundary(TEXT_MAX_BYTES)).unwrap_or(text)
 }
@@ -285,7 +333,11 @@ mod tests {
 
     fn names(rules: &Rules, message: &str) -> Vec<String> {
         let message = Message::read(message.as_bytes(), true);
-        rules.hits(&message, &crate::facts::facts(&message)).into_iter().map(|hit| hit.name).collect()
+        rules
+            .hits(&message, &crate::builtin_rules::matching_builtins(&message))
+            .into_iter()
+            .map(|hit| hit.name)
+            .collect()
     }
 
     #[test]
@@ -294,10 +346,10 @@ mod tests {
     }
 
     #[test]
-    fn rules_look_at_what_people_see() {
+    fn rules_match_the_visible_text() {
         let rules = Rules::parse(
-            "[[rule]]\nname = \"A\"\nsays = \"a\"\nany = [\"cheap pills\"]\n\
-             [[rule]]\nname = \"B\"\nsays = \"b\"\nall = [\"A\", \"PAGE\"]\nnone = [\"LIST\"]\n",
+            "[[rule]]\nname = \"A\"\ndescription = \"a\"\nany = [\"cheap pills\"]\n\
+             [[rule]]\nname = \"B\"\ndescription = \"b\"\nall = [\"A\", \"HTML\"]\nnone = [\"LIST\"]\n",
         );
         let Ok(rules) = rules else { panic!("not read") };
         let found = names(&rules, "Content-Type: text/html\r\n\r\n<p>Che<b></b>ap\n\u{440}ills");
@@ -311,7 +363,7 @@ mod tests {
     #[test]
     fn letters_of_other_scripts_can_be_looked_for() {
         let rule = |name: &str, pattern: &str| {
-            format!("[[rule]]\nname = \"{name}\"\nsays = \"a\"\nany = ['{pattern}']\n")
+            format!("[[rule]]\nname = \"{name}\"\ndescription = \"a\"\nany = ['{pattern}']\n")
         };
         let rules = [
             rule("A", "[日本]{2}"),
@@ -339,29 +391,29 @@ mod tests {
     }
 
     #[test]
-    fn a_program_is_known_by_any_of_its_names() {
+    fn an_executable_matches_by_any_of_its_names() {
         let Ok(rules) = Rules::shipped() else { panic!("not read") };
         for name in
             ["filename=a.exe", "filename*=utf-8''a%2Eexe", "filename=a.txt; filename*0=a.; filename*1=exe"]
         {
             let message = format!("Content-Type: a/b\r\nContent-Disposition: attachment; {name}\r\n\r\nMZ");
-            assert!(names(&rules, &message).contains(&"DANGEROUS_FILE".to_owned()), "{name}");
+            assert!(names(&rules, &message).contains(&"DANGEROUS_ATTACHMENT".to_owned()), "{name}");
         }
         let script = "Content-Type: text/plain; name=a.vbs\r\n\r\nMsgBox";
-        assert!(names(&rules, script).contains(&"DANGEROUS_FILE".to_owned()));
+        assert!(names(&rules, script).contains(&"DANGEROUS_ATTACHMENT".to_owned()));
     }
 
     #[test]
-    fn a_field_is_one_line() {
+    fn headers_are_unfolded() {
         assert_eq!(joined_lines(b"A: 1\r\n\t2\r\n 3\r\nB: \xff\r\n"), "A: 1 2 3\r\nB: \u{fffd}\r\n");
         assert_eq!(joined_lines(b"A: 1\n 2\r\n "), "A: 1\n 2 ");
     }
 
     #[test]
-    fn what_is_wrong_is_said() {
+    fn errors_name_the_problem() {
         let error = |text: &str| Rules::parse(text).err().map(|error| error.to_string()).unwrap_or_default();
-        let rule = "[[rule]]\nname = \"A\"\nsays = \"a\"\n";
-        assert!(error(&format!("{rule}all = [\"Z\"]")).contains("A needs Z"));
+        let rule = "[[rule]]\nname = \"A\"\ndescription = \"a\"\n";
+        assert!(error(&format!("{rule}all = [\"Z\"]")).contains("A refers to Z"));
         assert!(error(&format!("{rule}{rule}")).contains("two rules"));
         assert!(error(&format!("{rule}any = [\"(\"]")).contains("pattern"));
         assert!(error(&format!("{rule}where = 1")).contains("where"));
@@ -369,7 +421,7 @@ mod tests {
 
     #[test]
     fn no_alternative_hides_behind_a_decoy() {
-        let rules = Rules::parse("[[rule]]\nname = \"A\"\nsays = \"a\"\nany = [\"pills\"]\n").unwrap();
+        let rules = Rules::parse("[[rule]]\nname = \"A\"\ndescription = \"a\"\nany = [\"pills\"]\n").unwrap();
         for (first, last) in [("html\n\npills", "plain\n\nhi"), ("plain\n\nhi", "calendar\n\npills")] {
             let parts = format!("--b\nContent-Type: text/{first}\n--b\nContent-Type: text/{last}\n--b--");
             let found = names(&rules, &format!("Content-Type: multipart/alternative; boundary=b\n\n{parts}"));
@@ -377,14 +429,15 @@ mod tests {
         }
     }
 
-    /// The ending was looked for anywhere in the name, but not before the dots that systems take off.
+    /// Only the last extension counts, after removing the trailing dots and spaces that Windows
+    /// ignores.
     #[test]
-    fn a_program_is_known_by_the_end_of_its_name() {
+    fn an_executable_matches_by_its_last_extension() {
         let rules = Rules::shipped().unwrap();
         for (name, is_program) in [("a.exe", true), ("a.pdf.exe. ", true), ("shop.com 3/26.pdf", false)] {
             for kind in ["text/plain", "application/pdf"] {
                 let found = names(&rules, &format!("Content-Type: {kind}; name=\"{name}\"\r\n\r\nx"));
-                assert_eq!(found.iter().any(|rule| rule == "DANGEROUS_FILE"), is_program, "{name}");
+                assert_eq!(found.iter().any(|rule| rule == "DANGEROUS_ATTACHMENT"), is_program, "{name}");
             }
         }
     }

@@ -1,8 +1,7 @@
-//! The patterns that look at one place of a message, as one automaton: however many there are, a text is read once, in time
-//! linear in its length.
+//! A set of regular expressions that is matched in one linear pass over a text.
 
 use super::lanes::Search;
-use super::steps::Steps;
+use super::transitions::Transitions;
 use regex_automata::hybrid::dfa::DFA;
 use regex_automata::meta::{BuildError, Regex};
 use regex_automata::nfa::thompson::{self, WhichCaptures};
@@ -11,25 +10,27 @@ use regex_automata::util::syntax;
 use regex_automata::{Input, MatchKind, PatternID, PatternSet};
 use std::ops::Range;
 
-/// Memory that the automaton of one place may take.
+/// The memory limit of one automaton.
 const AUTOMATON_MAX_BYTES: usize = 64 * 1024 * 1024;
 
-/// Patterns, known by their places in order.
+/// Compiled patterns, identified by their indexes.
 #[derive(Debug)]
 pub(super) struct Patterns {
-    /// The quick way, which nearly all patterns allow, and the states that each thread has met on it.
+    /// The lazy DFA, which supports nearly all patterns, and each thread's transition table for it.
     quick: Option<DFA>,
-    steps: Pool<Option<Steps>>,
-    /// The way that never fails.
+    steps: Pool<Option<Transitions>>,
+    /// The slower fallback, which always works.
     sure: Regex,
 }
 
-/// Those that a text has.
+/// The set of patterns that matched.
 pub(super) struct Found(PatternSet);
 
 impl Patterns {
+    /// Compiles the patterns.
+    ///
     /// # Errors
-    /// When one of them is no pattern, or all together need too much memory.
+    /// If a pattern is invalid, or the automaton exceeds its memory limit.
     pub(super) fn new(patterns: &[String], ignores_case: bool) -> Result<Patterns, Box<BuildError>> {
         Patterns::with_room(patterns, ignores_case, AUTOMATON_MAX_BYTES)
     }
@@ -43,7 +44,7 @@ impl Patterns {
             .match_kind(MatchKind::All)
             .nfa_size_limit(Some(AUTOMATON_MAX_BYTES))
             .hybrid_cache_capacity(AUTOMATON_MAX_BYTES)
-            // Words by which patterns begin are in every text: to look for them first takes longer than the patterns do.
+            // The patterns start with common words, so a prefilter would only slow the search down.
             .auto_prefilter(false);
         let syntax = syntax::Config::new().utf8(false).case_insensitive(ignores_case);
         let patterns: Vec<String> = patterns.iter().map(|pattern| prepared(pattern)).collect();
@@ -63,7 +64,7 @@ impl Patterns {
         let mut found = PatternSet::new(self.sure.pattern_len());
         if let Some(automaton) = &self.quick {
             let mut kept = self.steps.get();
-            let steps = kept.get_or_insert_with(|| Steps::new(automaton));
+            let steps = kept.get_or_insert_with(|| Transitions::new(automaton));
             if (Search { automaton, steps, found: &mut found }).read(text).is_some() {
                 return Found(found);
             }
@@ -75,14 +76,14 @@ impl Patterns {
 }
 
 impl Found {
-    /// One of these patterns was found.
+    /// Returns whether any pattern in the range matched.
     pub(super) fn has_one(&self, mut of: Range<usize>) -> bool {
         !self.0.is_empty() && of.any(|at| PatternID::new(at).is_ok_and(|pattern| self.0.contains(pattern)))
     }
 }
 
-/// Lines count, and classes are those of ASCII unless a pattern names other signs: automata that know all of Unicode are three
-/// times as large, and take half as long again.
+/// Enables multi-line mode, and disables Unicode unless the pattern needs it. Unicode automata are
+/// three times as large and 50% slower.
 fn prepared(pattern: &str) -> String {
     let names_others = [r"\p", r"\P", r"\x", r"\u", r"\U"].iter().any(|escape| pattern.contains(escape));
     if pattern.is_ascii() && !names_others {
@@ -91,7 +92,7 @@ fn prepared(pattern: &str) -> String {
     format!("(?m){}", pattern.replace(r"\b", r"(?-u:\b)"))
 }
 
-/// What is wrong with a pattern, as its author needs to know it.
+/// Formats a build error, preferring the more detailed syntax error.
 pub(super) fn explained(error: &BuildError) -> String {
     error.syntax_error().map_or_else(|| error.to_string(), ToString::to_string)
 }
@@ -100,9 +101,9 @@ pub(super) fn explained(error: &BuildError) -> String {
 mod tests {
     use super::*;
 
-    /// This pattern has a state for each way that the last 18 letters can be.
+    /// This pattern needs one state for each combination of the last 18 letters.
     #[test]
-    fn more_states_than_can_be_numbered_hide_nothing() {
+    fn state_overflow_loses_no_match() {
         let patterns = Patterns::new(&["a[ab]{17}c".to_owned()], false).unwrap();
         let letter = |at: u32| b'a' + (blake3::hash(&at.to_le_bytes()).as_bytes()[0] & 1);
         let text: Vec<u8> = (0..200_000).map(letter).chain(*b"abbbbbbbbbbbbbbbbbc").collect();
@@ -114,7 +115,7 @@ mod tests {
 
     proptest::proptest! {
         #[test]
-        fn parts_that_are_read_side_by_side_hide_nothing(text in "([ab ]{0,90}[x-z\né]){0,12}", is_tight: bool) {
+        fn lanes_find_the_same_matches(text in "([ab ]{0,90}[x-z\né]){0,12}", is_tight: bool) {
             let patterns = [r"\baaaa\b", "x.*y", "(?s)z.*z.*z", "^bb", "x$", r"\Aa", r"y\z", "a.{9}é", "ab ba ", "^[ab ]{70}"];
             let room = if is_tight { 16 * 1024 } else { AUTOMATON_MAX_BYTES };
             let patterns = Patterns::with_room(&patterns.map(str::to_owned), false, room).unwrap();

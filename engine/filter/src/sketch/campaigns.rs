@@ -1,64 +1,64 @@
-//! Mass mails that are known, each by its first copy; finds the one that a message is a copy of.
+//! The similarity index, which maps a message to the campaign whose first copy it resembles.
 //!
-//! A look-up reads one line of memory for each feature of the message and compares a few candidates, however many campaigns
-//! are kept. Hostile features can push one another out of the index, but make nothing slow.
+//! A lookup reads one cache line per feature and compares a few candidates, regardless of the
+//! number of campaigns. Crafted features can evict entries, but cannot slow lookups down.
 
-use super::{ALIKE, Checksum, Checksums, Frequencies, mix};
+use super::{Checksum, Checksums, Frequencies, SIMILARITY_MIN, mix};
 use foldhash::fast::RandomState;
 use std::cmp::Reverse;
 use std::collections::HashMap;
 
-/// Features of a campaign under which it is found.
+/// The number of features under which a campaign is indexed.
 const INDEXED: usize = 16;
-/// They are the rarest of this many of the smallest.
+/// The indexed features are the rarest among this many smallest hashes.
 const INDEXED_FROM: usize = 48;
-/// Candidates that are compared.
+/// The most candidates that a lookup compares.
 const CANDIDATES_MAX: usize = 8;
-/// Entries of a line of the index; a line is 64 bytes.
+/// The number of entries in a 64-byte line.
 const LINE: usize = 8;
-/// Entries that one feature may have in a line while others need the room.
+/// The number of entries that one feature may keep in a full line.
 const OF_ONE_FEATURE: usize = 4;
-/// Lines that the index begins with.
+/// The initial number of lines.
 const LINES_MIN: usize = 1 << 8;
 
-/// How a copy was known.
+/// The way in which a message matched a campaign.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub enum How {
-    /// The same bytes.
+pub enum MatchKind {
+    /// The bodies are identical.
     Exact,
-    /// The same words.
+    /// The normalized content is identical.
     Content,
-    /// This much alike, from 0 to 1.
-    Alike(f32),
+    /// The sketches have this similarity, from 0 to 1.
+    Similar(f32),
 }
 
-impl How {
-    /// How much alike, from 0 to 1.
-    pub fn likeness(self) -> f32 {
+impl MatchKind {
+    /// Returns the similarity, from 0 to 1.
+    pub fn similarity(self) -> f32 {
         match self {
-            How::Exact | How::Content => 1.0,
-            How::Alike(likeness) => likeness,
+            MatchKind::Exact | MatchKind::Content => 1.0,
+            MatchKind::Similar(similarity) => similarity,
         }
     }
 }
 
-/// The campaign that a message belongs to.
+/// The result of a lookup.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Found {
-    /// By the number that it was added with.
+    /// The key under which the campaign was added.
     pub campaign: u32,
-    /// How it was known.
-    pub how: How,
+    /// The kind of match.
+    pub how: MatchKind,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
 struct Entry {
     key: u32,
-    /// 0: free.
+    /// 0 marks a free entry.
     campaign: u32,
 }
 
-/// The campaigns that are kept.
+/// An index of campaigns by the checksums of their first copies.
 #[derive(Clone, Debug, Default)]
 pub struct Campaigns {
     kept: HashMap<u32, Checksums, RandomState>,
@@ -67,49 +67,50 @@ pub struct Campaigns {
 }
 
 impl Campaigns {
-    /// How many are kept.
+    /// Returns the number of campaigns.
     pub fn len(&self) -> usize {
         self.kept.len()
     }
 
-    /// None is kept.
+    /// Returns whether the index is empty.
     pub fn is_empty(&self) -> bool {
         self.kept.is_empty()
     }
 
-    /// The checksums of the first copy of a campaign.
+    /// Returns the checksums of a campaign's first copy.
     pub fn checksums(&self, campaign: u32) -> Option<&Checksums> {
         self.kept.get(&campaign)
     }
 
-    /// The campaign that a message is a copy of.
+    /// Returns the most similar campaign, if its similarity reaches [`SIMILARITY_MIN`].
     pub fn find(&self, checksums: &Checksums) -> Option<Found> {
-        self.nearest(checksums).filter(|found| found.how.likeness() >= ALIKE)
+        self.nearest(checksums).filter(|found| found.how.similarity() >= SIMILARITY_MIN)
     }
 
-    /// The campaign that is most like a message, however little.
+    /// Returns the most similar candidate, however low its similarity is.
     pub fn nearest(&self, checksums: &Checksums) -> Option<Found> {
         if let Some(campaign) =
             self.with_key(key_of(&checksums.exact)).find(|(_, kept)| kept.exact == checksums.exact)
         {
-            return Some(Found { campaign: campaign.0, how: How::Exact });
+            return Some(Found { campaign: campaign.0, how: MatchKind::Exact });
         }
         if let Some(content) = &checksums.content
             && let Some(campaign) =
                 self.with_key(key_of(content)).find(|(_, kept)| kept.content.as_ref() == Some(content))
         {
-            return Some(Found { campaign: campaign.0, how: How::Content });
+            return Some(Found { campaign: campaign.0, how: MatchKind::Content });
         }
         let kept = |campaign| Some((campaign, &self.kept.get(&campaign)?.sketch));
         let candidates = self.candidates(checksums).filter_map(kept).take(CANDIDATES_MAX);
         let alike = candidates.map(|(campaign, sketch)| Found {
             campaign,
-            how: How::Alike(checksums.sketch.likeness(sketch, &self.frequencies)),
+            how: MatchKind::Similar(checksums.sketch.similarity(sketch, &self.frequencies)),
         });
-        alike.max_by(|a, b| a.how.likeness().total_cmp(&b.how.likeness()))
+        alike.max_by(|a, b| a.how.similarity().total_cmp(&b.how.similarity()))
     }
 
-    /// Campaigns that are entered under features of a message, those under most of them first. Some may be gone.
+    /// Yields the campaigns indexed under the message's features, those with the most hits first.
+    /// Some may have been removed.
     fn candidates(&self, checksums: &Checksums) -> impl Iterator<Item = u32> {
         let keys = || checksums.sketch.features.iter().copied().chain(picture_keys(checksums));
         self.fetch(keys());
@@ -124,13 +125,13 @@ impl Campaigns {
         counted.into_iter().map(|(_, campaign)| campaign)
     }
 
-    /// Touches the lines of some keys, so that the processor waits for all of them at once.
+    /// Prefetches the lines of several keys, so that their cache misses overlap.
     fn fetch(&self, keys: impl Iterator<Item = u32>) {
         let lines = keys.filter_map(|key| self.lines.get(self.line(key)));
         std::hint::black_box(lines.fold(0, |all, [first, ..]| all ^ first.key));
     }
 
-    /// Keeps a campaign under a number that none has had; not 0.
+    /// Adds a campaign. Its key must be non-zero and must never have been used.
     pub fn add(&mut self, campaign: u32, checksums: Checksums) {
         if self.kept.len() * (INDEXED + 2) * 2 >= self.lines.len() * LINE {
             self.grow();
@@ -142,7 +143,7 @@ impl Campaigns {
         keys.into_iter().for_each(|key| self.enter(Entry { key, campaign }));
     }
 
-    /// Forgets a campaign.
+    /// Removes a campaign. Its index entries are reclaimed lazily.
     pub fn remove(&mut self, campaign: u32) {
         if let Some(checksums) = self.kept.remove(&campaign) {
             self.frequencies.remove(&checksums.sketch.features);
@@ -172,7 +173,7 @@ impl Campaigns {
         }
     }
 
-    /// Under what a campaign is found.
+    /// Returns the keys under which a campaign is indexed.
     fn keys(&self, checksums: &Checksums) -> Vec<u32> {
         let counted = |feature: &u32| u64::from(self.frequencies.count(*feature)) << 32 | u64::from(*feature);
         let mut features: Vec<u64> =
@@ -186,7 +187,8 @@ impl Campaigns {
         features.chain(picture_keys(checksums)).chain(sums.iter().flatten().map(key_of)).collect()
     }
 
-    /// Takes a free place, that of a campaign that is gone, that of the oldest of the same feature, or that of the oldest.
+    /// Uses a free or stale entry. Otherwise evicts the oldest entry of this feature if it has
+    /// reached its share, or else the oldest of the line.
     fn enter(&mut self, entry: Entry) {
         let at = self.line(entry.key);
         let Some(line) = self.lines.get_mut(at) else { return };
@@ -212,5 +214,5 @@ fn key_of(checksum: &Checksum) -> u32 {
 }
 
 fn picture_keys(checksums: &Checksums) -> impl Iterator<Item = u32> {
-    checksums.sketch.picture.into_iter().flat_map(super::Picture::keys)
+    checksums.sketch.picture.into_iter().flat_map(super::ImageHash::keys)
 }

@@ -1,9 +1,9 @@
-//! In how many campaigns a feature was seen: what many have says little about one.
+//! Counts the campaigns that contain each feature, so that common features can weigh less.
 
-/// Counters; features share them by chance, which makes some count a little less.
+/// The number of counters. Collisions slightly lower the weight of some features.
 const COUNTERS: usize = 1 << 20;
 
-/// Counts features in memory of a fixed size (4 MiB, of which only what is used is taken).
+/// A fixed table of 4 MiB of counters. Unused pages take no physical memory.
 #[derive(Clone, Debug)]
 pub struct Frequencies {
     counters: Vec<u32>,
@@ -20,7 +20,7 @@ impl Frequencies {
         usize::try_from(feature.wrapping_mul(0x9e37_79b1) >> 12).unwrap_or_default()
     }
 
-    /// Counts features of a campaign that begins.
+    /// Counts the features of a new campaign.
     pub fn add(&mut self, features: &[u32]) {
         for feature in features {
             if let Some(counter) = self.counters.get_mut(Frequencies::place(*feature)) {
@@ -29,7 +29,7 @@ impl Frequencies {
         }
     }
 
-    /// Takes back those of a campaign that is forgotten.
+    /// Subtracts the features of a removed campaign.
     pub fn remove(&mut self, features: &[u32]) {
         for feature in features {
             if let Some(counter) = self.counters.get_mut(Frequencies::place(*feature)) {
@@ -38,13 +38,14 @@ impl Frequencies {
         }
     }
 
-    /// How much a feature says: 1 for one that no more than one campaign has, less for what is frequent.
+    /// Returns a feature's weight: 1 if at most one campaign has it, and less the more common it
+    /// is.
     #[expect(clippy::cast_precision_loss, reason = "a weight needs no more than the first digits")]
     pub fn weight(&self, feature: u32) -> f32 {
         1.0 / (self.count(feature) as f32).sqrt()
     }
 
-    /// Campaigns that have a feature, one at least.
+    /// Returns the number of campaigns with a feature, at least 1.
     pub(super) fn count(&self, feature: u32) -> u32 {
         self.counters.get(Frequencies::place(feature)).copied().unwrap_or_default().max(1)
     }

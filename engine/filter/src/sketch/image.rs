@@ -1,45 +1,46 @@
-//! Pictures as people see them (F-12): which of a message count, decoded in bounded time, and how alike two are. What one looks like is
-//! worked out by [`super::form`].
+//! Selects the significant images of a message, decodes them within limits, and compares them by
+//! the perceptual hash of [`super::perceptual_hash`].
 
-use super::form::form_of;
+use super::perceptual_hash::perceptual_hash_of;
 use estafette_message::{Attachment, Message};
 use image::{ImageFormat, ImageReader, Limits};
 use serde::{Deserialize, Serialize};
 use std::io::Cursor;
 
-/// Encoded bytes from which on a picture says something, and up to which it is looked at.
+/// The range of encoded sizes of the images that are considered.
 const BYTES_MIN: usize = 1024;
 const BYTES_MAX: usize = 1024 * 1024;
-/// Pixels of a side.
+/// The range of side lengths in pixels.
 const SIDE_MIN: u32 = 60;
 const SIDE_MAX: u32 = 6000;
-/// Memory that decoding may take.
+/// The memory limit of the decoder.
 const DECODING_MAX_BYTES: u64 = 64 * 1024 * 1024;
-/// As many have room in that memory once more, with four bytes for each.
+/// The pixel limit, chosen so that the RGBA copy needs no more memory than the decoder.
 const PIXELS_MAX: u64 = DECODING_MAX_BYTES / 4;
-/// Pixels times the passes over them: a progressive JPEG may ask for a hundred passes in a few bytes each.
+/// The limit on pixels times passes. A small progressive JPEG can demand a hundred passes.
 const WORK_MAX: u64 = 128_000_000;
-/// Beside a text, a picture with a shorter side is a logo or a banner.
-const TELLING_SIDE_MIN: u32 = 200;
-/// Beside a text, one that takes more work is known by its bytes alone: much good mail has photographs.
-const TELLING_WORK_MAX: u64 = 500_000;
-/// Bits that are turned in the look of such a picture. It may be a logo: letters that have it make no mass mail of a short note that does.
+/// In a message with text, an image with a shorter side is taken for a logo or a banner.
+const SIGNIFICANT_SIDE_MIN: u32 = 200;
+/// In a message with text, costlier images are only matched exactly. Much ham has photographs.
+const SIGNIFICANT_WORK_MAX: u64 = 500_000;
+/// XORed into the hash of an image that accompanies text. It may be a logo, and such messages must
+/// not count towards the campaign of a short message with the same logo.
 const BESIDE_TEXT: u64 = 0x9e37_79b9_7f4a_7c15;
-/// Pictures of a message that are tried.
+/// The most images that are tried per message.
 const TRIED_MAX: usize = 2;
 
-/// Bits that differ at which two pictures are no longer alike.
+/// The Hamming distance at which similarity reaches 0.
 const DIFFERENT_BITS: f32 = 20.0;
 
-/// Keys of a picture under which it is found again; each is made of this many of its bits.
+/// The number of index keys per image, and the number of hash bits sampled for each.
 const KEYS: u64 = 16;
 const KEY_BITS: u64 = 12;
-/// Mixed into the number of a key, so that small numbers choose bits that have nothing to do with each other.
+/// Mixed into a key's number, so that consecutive keys sample unrelated bits.
 const KEY_SALT: u64 = 16;
 
-/// What a picture looks like.
+/// The 64-bit perceptual hash of an image.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Picture(pub u64);
+pub struct ImageHash(pub u64);
 
 fn reader_of(encoded: &[u8]) -> Option<ImageReader<Cursor<&[u8]>>> {
     let mut reader = ImageReader::new(Cursor::new(encoded)).with_guessed_format().ok()?;
@@ -50,7 +51,8 @@ fn reader_of(encoded: &[u8]) -> Option<ImageReader<Cursor<&[u8]>>> {
     Some(reader)
 }
 
-/// What decoding would take, as [`WORK_MAX`] counts it. `None`: it is of no known kind, or too large.
+/// Estimates the decoding cost for [`WORK_MAX`]. Returns `None` for an unknown format or too many
+/// pixels.
 fn work_of(encoded: &[u8]) -> Option<u64> {
     const START_OF_SCAN: [u8; 2] = [0xff, 0xda];
     let reader = reader_of(encoded)?;
@@ -63,33 +65,38 @@ fn work_of(encoded: &[u8]) -> Option<u64> {
     (pixels <= PIXELS_MAX).then(|| pixels.saturating_mul(passes as u64))
 }
 
-/// It has pictures and hardly any text.
-fn speaks_by_pictures(message: &Message<'_>) -> bool {
+/// Returns whether a message has images and very little text.
+fn is_mostly_image(message: &Message<'_>) -> bool {
     let mut words = message.shown().flat_map(str::split_whitespace);
-    message.files().iter().any(Attachment::is_image) && words.nth(Picture::WORDS_MAX - 1).is_none()
+    message.files().iter().any(Attachment::is_image) && words.nth(ImageHash::WORDS_MAX - 1).is_none()
 }
 
-/// The largest picture of a message that has hardly any text, as it was sent.
-pub fn instead_of_text(message: &Message<'_>) -> Option<Vec<u8>> {
-    speaks_by_pictures(message)
-        .then(|| Picture::candidates(message).find(|picture| Picture::of(picture).is_some()))?
+/// Returns the largest decodable image of a message with very little text, in its file format.
+pub fn main_image(message: &Message<'_>) -> Option<Vec<u8>> {
+    is_mostly_image(message)
+        .then(|| ImageHash::candidates(message).find(|picture| ImageHash::of(picture).is_some()))?
 }
 
-/// Such a message has a picture that is of no known kind, too large or too costly to be looked at.
-pub(crate) fn is_passed_over(message: &Message<'_>) -> bool {
-    speaks_by_pictures(message)
-        && Picture::candidates(message).any(|picture| work_of(&picture).is_none_or(|work| work > WORK_MAX))
+/// Returns whether a message with very little text has an image that is unsupported or too costly.
+pub(crate) fn has_unscanned_image(message: &Message<'_>) -> bool {
+    is_mostly_image(message)
+        && ImageHash::candidates(message).any(|picture| work_of(&picture).is_none_or(|work| work > WORK_MAX))
 }
 
-/// The largest picture that may be what a message is about, whatever is written around it, and what it looks like.
-pub(super) fn telling<'m, 'a>(message: &'m Message<'a>) -> Option<(&'m Attachment<'a>, Option<Picture>)> {
+/// Returns the largest significant image regardless of the text, with its hash if that is cheap.
+pub(super) fn significant<'m, 'a>(
+    message: &'m Message<'a>,
+) -> Option<(&'m Attachment<'a>, Option<ImageHash>)> {
     largest_files(message).find_map(|file| {
         let encoded = file.data(BYTES_MAX);
         let (width, height) = reader_of(&encoded)?.into_dimensions().ok()?;
-        let look =
-            || work_of(&encoded).filter(|work| *work <= TELLING_WORK_MAX).and_then(|_| Picture::of(&encoded));
-        (width.min(height) >= TELLING_SIDE_MIN)
-            .then(|| (file, look().map(|look| Picture(look.0 ^ BESIDE_TEXT))))
+        let look = || {
+            work_of(&encoded)
+                .filter(|work| *work <= SIGNIFICANT_WORK_MAX)
+                .and_then(|_| ImageHash::of(&encoded))
+        };
+        (width.min(height) >= SIGNIFICANT_SIDE_MIN)
+            .then(|| (file, look().map(|look| ImageHash(look.0 ^ BESIDE_TEXT))))
     })
 }
 
@@ -100,21 +107,23 @@ fn largest_files<'m, 'a>(message: &'m Message<'a>) -> impl Iterator<Item = &'m A
     files.into_iter().take(TRIED_MAX)
 }
 
-impl Picture {
-    /// A message with more words is not known by its picture: that is counted by itself.
+impl ImageHash {
+    /// A message with at least this many words is identified by its text. Its image is counted
+    /// apart.
     pub(super) const WORDS_MAX: usize = 20;
 
-    /// The largest picture of a message that can be read.
-    pub(super) fn largest(message: &Message<'_>) -> Option<Picture> {
-        Picture::candidates(message).find_map(|picture| Picture::of(&picture))
+    /// Hashes the largest decodable image of a message.
+    pub(super) fn largest(message: &Message<'_>) -> Option<ImageHash> {
+        ImageHash::candidates(message).find_map(|picture| ImageHash::of(&picture))
     }
 
     fn candidates(message: &Message<'_>) -> impl Iterator<Item = Vec<u8>> {
         largest_files(message).map(|file| file.data(BYTES_MAX))
     }
 
-    /// Of an encoded picture (PNG, JPEG or GIF). `None`: it cannot be read, or it is too small, too costly or of one colour.
-    pub fn of(encoded: &[u8]) -> Option<Picture> {
+    /// Hashes a PNG, JPEG or GIF image. Returns `None` if it is invalid, too small, too costly or
+    /// blank.
+    pub fn of(encoded: &[u8]) -> Option<ImageHash> {
         if work_of(encoded)? > WORK_MAX {
             return None;
         }
@@ -122,16 +131,16 @@ impl Picture {
         if image.width() < SIDE_MIN || image.height() < SIDE_MIN {
             return None;
         }
-        form_of(&image.into_rgba8()).map(Picture)
+        perceptual_hash_of(&image.into_rgba8()).map(ImageHash)
     }
 
-    /// From 0 to 1; half is where two stop to be alike.
+    /// Returns a similarity from 0 to 1. Images match from 0.5.
     #[expect(clippy::cast_precision_loss, reason = "at most 64")]
-    pub(super) fn likeness(self, other: &Picture) -> f32 {
+    pub(super) fn similarity(self, other: &ImageHash) -> f32 {
         (1.0 - (self.0 ^ other.0).count_ones() as f32 / DIFFERENT_BITS).max(0.0)
     }
 
-    /// Keys of which alike pictures share one, nearly always.
+    /// Yields locality-sensitive keys. Similar images almost always share one.
     pub(super) fn keys(self) -> impl Iterator<Item = u32> {
         (0..KEYS).map(move |key| {
             let bits =
@@ -165,16 +174,19 @@ mod tests {
 
     #[test]
     fn noise_size_and_format_change_little() {
-        let first = Picture::of(&encoded(&drawing(5, 300, 200, 0), ImageFormat::Png));
-        let copy = Picture::of(&encoded(&drawing(5, 360, 240, 40), ImageFormat::Jpeg));
-        let other = Picture::of(&encoded(&drawing(77, 300, 200, 0), ImageFormat::Png));
+        let first = ImageHash::of(&encoded(&drawing(5, 300, 200, 0), ImageFormat::Png));
+        let copy = ImageHash::of(&encoded(&drawing(5, 360, 240, 40), ImageFormat::Jpeg));
+        let other = ImageHash::of(&encoded(&drawing(77, 300, 200, 0), ImageFormat::Png));
         let (Some(first), Some(copy), Some(other)) = (first, copy, other) else { panic!("not read") };
-        assert!(first.likeness(&copy) > 0.6 && first.likeness(&other) < 0.4, "{first:?} {copy:?} {other:?}");
+        assert!(
+            first.similarity(&copy) > 0.6 && first.similarity(&other) < 0.4,
+            "{first:?} {copy:?} {other:?}"
+        );
         assert!(first.keys().any(|key| copy.keys().any(|other| other == key)));
     }
 
-    /// Lines of signs on white, `margin` points from the left and the top.
-    fn writing(seed: u32, margin: u32) -> Option<Picture> {
+    /// Draws lines of glyphs on white, offset by `margin` pixels from the left and the top.
+    fn writing(seed: u32, margin: u32) -> Option<ImageHash> {
         let image = RgbImage::from_fn(400 + margin, 240 + margin, |x, y| {
             let (column, row) = (x.wrapping_sub(margin) / 8, y.wrapping_sub(margin) / 10);
             let sign = super::super::mix(u64::from(seed), u64::from(column) << 32 | u64::from(row));
@@ -184,54 +196,57 @@ mod tests {
                 && !super::super::mix(sign, 0).is_multiple_of(3);
             Rgb([if is_written { 0 } else { 255 }; 3])
         });
-        Picture::of(&encoded(&image, ImageFormat::Png))
+        ImageHash::of(&encoded(&image, ImageFormat::Png))
     }
 
-    /// One of ten pairs of such pictures was taken for the same: margins and lines were most of their look.
+    /// Margins and line spacing must not dominate the hash of an image of text.
     #[test]
-    fn pictures_of_text_differ_by_what_they_say_not_by_their_margins() {
-        let all: Vec<Picture> = (0..40).map(|seed| writing(seed, 5).unwrap()).collect();
+    fn images_of_text_differ_by_content_not_margins() {
+        let all: Vec<ImageHash> = (0..40).map(|seed| writing(seed, 5).unwrap()).collect();
         for (seed, one) in (0..).zip(&all) {
-            assert_eq!(all.iter().filter(|other| one.likeness(other) >= super::super::ALIKE).count(), 1);
-            assert!(one.likeness(&writing(seed, 45).unwrap()) >= super::super::ALIKE, "{seed}");
+            assert_eq!(
+                all.iter().filter(|other| one.similarity(other) >= super::super::SIMILARITY_MIN).count(),
+                1
+            );
+            assert!(one.similarity(&writing(seed, 45).unwrap()) >= super::super::SIMILARITY_MIN, "{seed}");
         }
     }
 
-    /// All keys were made of much the same bits: a fifth of noisy copies were not found.
+    /// The keys must sample different bits, or noisy copies are missed.
     #[test]
-    fn alike_pictures_share_a_key() {
+    fn similar_images_share_a_key() {
         let shares_one = |seed: &u64| {
             let turned = (1..=6).fold(0, |bits, turn| bits | 1 << (super::super::mix(*seed << 8, turn) % 64));
-            Picture(0).keys().zip(Picture(turned).keys()).any(|(one, other)| one == other)
+            ImageHash(0).keys().zip(ImageHash(turned).keys()).any(|(one, other)| one == other)
         };
         let found = (0..1000).filter(shares_one).count();
         assert!(found >= 980, "{found}");
     }
 
-    /// Two blank pictures of 95 passes each took three seconds.
+    /// Decoding time grows with the number of passes, not with the file size.
     #[test]
     fn a_picture_of_very_many_passes_is_not_decoded() {
         let mut picture = encoded(&drawing(5, 1000, 1000, 0), ImageFormat::Jpeg);
-        assert!(Picture::of(&picture).is_some());
+        assert!(ImageHash::of(&picture).is_some());
         picture.extend([0xff, 0xda].repeat(200));
-        assert_eq!((work_of(&picture), Picture::of(&picture)), (Some(201_000_000), None));
+        assert_eq!((work_of(&picture), ImageHash::of(&picture)), (Some(201_000_000), None));
     }
 
-    /// A grey one took four times the memory of its decoding once more.
+    /// Converting a grayscale image to RGBA takes four times the decoder's memory.
     #[test]
     fn a_picture_of_very_many_pixels_is_not_decoded() {
         let mut bytes = Cursor::new(Vec::new());
         let grey = image::GrayImage::from_fn(4200, 4200, |x, y| image::Luma([u8::from(x > y / 2) * 255]));
         grey.write_to(&mut bytes, ImageFormat::Png).unwrap();
-        assert_eq!(Picture::of(bytes.get_ref()), None);
+        assert_eq!(ImageHash::of(bytes.get_ref()), None);
     }
 
     #[test]
-    fn no_picture() {
+    fn invalid_small_and_blank_images_have_no_hash() {
         let [small, blank] = [drawing(5, 20, 20, 0), drawing(0, 99, 99, 0)];
         let [small, blank] = [small, blank].map(|image| encoded(&image, ImageFormat::Png));
         for bytes in [&b""[..], b"GIF89a", &small, &blank] {
-            assert_eq!(Picture::of(bytes), None);
+            assert_eq!(ImageHash::of(bytes), None);
         }
     }
 }

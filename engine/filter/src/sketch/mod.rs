@@ -1,63 +1,66 @@
-//! Checksums of a message (F-2): one of its bytes, one of what it says, and a sketch that survives what senders vary.
+//! Near-duplicate detection. Each message gets an exact checksum, a checksum of its normalized
+//! content, and a sketch that tolerates the variations of bulk mail.
 //!
-//! The sketch is a sample of what the text is made of: its words, pairs of words that follow one another, runs of the frequent words
-//! between them, and where its links lead. Of two texts, those with the smallest hashes are the same choice from both, so a
-//! share of what two messages have in common can be told from the samples alone, also when one is much longer ([`Sketch::likeness`]).
+//! The sketch is a bottom-k MinHash over words, word pairs, runs of stop words and linked domains.
+//! The smallest hashes are a consistent sample of any text, so two sketches suffice to estimate how
+//! much of one message the other contains, even if their lengths differ ([`Sketch::similarity`]).
 
 mod campaigns;
-mod form;
 mod frequencies;
+mod hash_busters;
 mod image;
-mod own;
-mod padding;
+mod perceptual_hash;
+mod quotes;
 mod token;
 mod words;
 
-pub use campaigns::{Campaigns, Found, How};
+pub use campaigns::{Campaigns, Found, MatchKind};
 pub use frequencies::Frequencies;
-pub(crate) use image::is_passed_over;
-pub use image::{Picture, instead_of_text};
+pub(crate) use image::has_unscanned_image;
+pub use image::{ImageHash, main_image};
 
 use crate::runs::chosen;
 use estafette_message::{Attachment, HtmlAttachment, Link, Message};
-use own::Lines;
+use quotes::Lines;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use token::{Word, mix};
 use words::{Wording, Words};
 
-/// Features of a sketch at most.
+/// The most features in a sketch.
 pub const FEATURES_MAX: usize = 96;
-/// Words of a message that are read for its sketch.
+/// The most words that are read from a message.
 const WORDS_MAX: usize = 20_000;
-/// Fewer words say too little by themselves: then every sign counts for [`Checksums::content`].
+/// Below this word count, [`Checksums::content`] covers every letter and digit instead of words.
 const WORDS_MIN: usize = 16;
-/// Features that two texts must have in common to be alike, whatever their share.
+/// The fewest common features that similar texts must have.
 const COMMON_MIN: usize = 6;
-/// With fewer features, all of both texts has to be alike, not only the smaller one.
+/// With fewer features, texts must match as a whole, not just by containment.
 const SMALL: usize = 12;
-/// Text of this likeness is the same mass mail.
-pub const ALIKE: f32 = 0.5;
-/// Messages of one conversation say largely the same, and so do short ones; only copies are this much alike as a whole.
-const ALIKE_AS_A_WHOLE: f32 = 0.9;
-/// How much less alike two texts are when they have next to nothing in common as a whole, by the root of the number of features that
-/// they share, as chance may give few. Padding hides no copy for that, but letters that share only their frame, or a quote, are none.
-const CHANCE_COST: f32 = 1.3;
-/// More where both answer something: people quote the same letters, and sign as they did before.
-const ANSWERS_COST: f32 = 0.25;
-/// One pair of words in so many counts: each word that is replaced breaks two.
+/// The similarity at which two messages belong to the same campaign.
+pub const SIMILARITY_MIN: f32 = 0.5;
+/// The overall similarity required of short messages and of messages in one thread, which naturally
+/// have much in common.
+const OVERALL_SIMILARITY_MIN: f32 = 0.9;
+/// The penalty for low overall similarity, divided by the square root of the number of shared
+/// features. Hash busters then cannot hide a copy, but a shared template or quote does not make
+/// one.
+const CHANCE_PENALTY: f32 = 1.3;
+/// The additional penalty if both messages are replies, which share quotes and signatures.
+const REPLY_PENALTY: f32 = 0.25;
+/// One in this many word pairs is a feature, because each replaced word changes two pairs.
 const PAIRS_SHARE: u64 = 2;
-/// Bonds that follow one another, to be a feature: fewer are in every text.
-const BONDS_OF_RUN: usize = 3;
-/// Of what stands below a text one feature in so many counts: footers make no two letters the same, and a greeting
-/// above it hides no offer.
+/// The number of consecutive stop words in one feature. Shorter runs occur in every text.
+const STOP_WORD_RUN: usize = 3;
+/// One in this many features of a footer counts. A shared footer then does not make messages
+/// similar, but content disguised as a footer still does.
 const BELOW_SHARE: u32 = 2;
-/// `Fwd[99]:` and the like; the colon is not looked for further, whatever a subject holds.
-const ANSWER_SIGN_MAX_BYTES: usize = 12;
-/// Messages that one refers to, of which the last are kept.
+/// The longest reply prefix, such as `Fwd[99]:`. It bounds the search for the colon.
+const REPLY_PREFIX_MAX_BYTES: usize = 12;
+/// The number of trailing message IDs that are kept from a header.
 const REFERENCES_MAX: usize = 4;
 
-/// 160 bits.
+/// A BLAKE3 hash, truncated to 160 bits.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Checksum(pub [u8; 20]);
 
@@ -74,7 +77,7 @@ impl fmt::Debug for Checksum {
 }
 
 impl Checksum {
-    /// Of some bytes.
+    /// Hashes the given bytes.
     pub fn of(bytes: &[u8]) -> Checksum {
         Checksum::cut(&blake3::hash(bytes))
     }
@@ -89,14 +92,16 @@ impl Checksum {
     }
 }
 
-/// Attachments of a message that are counted.
+/// The most attachments of a message, apart from its image, that are counted.
 const COUNTED_MAX: usize = 4;
-/// Smaller ones say too little.
+/// Smaller attachments are too generic to count.
 const COUNTED_MIN_BYTES: usize = 512;
 
-/// The attachments of which it is counted how many people get them, whatever is written around them; not what programs add to each
-/// message. Of pictures it is the largest unless it is small, or the message's `own` checksums have one.
-/// Pages and pictures are known however they are varied, others by their bytes.
+/// Returns the attachments that bulk detection counts separately, with their checksums.
+///
+/// Parts that mail software adds routinely, such as signatures and vCards, are omitted. The largest
+/// significant image is included unless the message's `own` sketch has one. HTML and images are
+/// matched by similarity, other files exactly.
 pub fn counted_files<'m, 'a>(
     message: &'m Message<'a>,
     own: &Checksums,
@@ -118,41 +123,42 @@ pub fn counted_files<'m, 'a>(
     };
     let files = message.files().iter().filter(is_own).take(COUNTED_MAX);
     let files = files.map(|file| (file, file.page.as_ref().map(Sketch::of_page).unwrap_or_default()));
-    let picture = own.sketch.picture.is_none().then(|| image::telling(message)).flatten();
+    let picture = own.sketch.picture.is_none().then(|| image::significant(message)).flatten();
     let all = files.chain(picture.map(|(file, picture)| (file, Sketch { picture, ..Sketch::default() })));
     all.map(|(file, sketch)| {
         (file, Checksums { exact: Checksum::of_attachment(file), content: None, sketch })
     })
 }
 
-/// All checksums of a message.
+/// The fingerprints of a message or an attachment.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Checksums {
-    /// Of the body as it was sent.
+    /// The checksum of the raw body.
     pub exact: Checksum,
-    /// Of what it says: words in order and files, without what varies. `None`: it says nothing.
+    /// The checksum of the normalized words and the attachments. `None` if there is no content.
     pub content: Option<Checksum>,
-    /// Of what it is made of.
+    /// The sketch for similarity matching.
     pub sketch: Sketch,
 }
 
-/// A sample of what a message is made of.
+/// A sample of a message's features.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Sketch {
-    /// The smallest hashes of its features, ascending.
+    /// The smallest feature hashes, in ascending order.
     pub features: Vec<u32>,
-    /// It has more than those.
+    /// Whether the message has more features than were kept.
     pub is_sample: bool,
-    /// Its largest picture, when its text says little.
-    pub picture: Option<Picture>,
-    /// Its identifier; copies may have the same.
+    /// The hash of the largest image, if the message has little text.
+    pub picture: Option<ImageHash>,
+    /// The hash of the Message-ID. Copies may share it.
     pub id: Option<u32>,
-    /// Those of messages that it answers; its subject, where that alone says so.
+    /// The hashes of the referenced message IDs, or of the subject if only its prefix marks a
+    /// reply.
     pub answers: Vec<u32>,
 }
 
 impl Checksums {
-    /// What is marked when somebody marks a message: its content together with its author's address (F-21).
+    /// Returns the checksum under which reports are recorded: the content plus the From address.
     pub fn of_author(&self, author: &str) -> Checksum {
         let mut bytes = author.trim().to_lowercase().into_bytes();
         bytes.extend_from_slice(&self.content.unwrap_or(self.exact).0);
@@ -168,22 +174,22 @@ impl fmt::Display for Sketch {
 }
 
 impl Checksums {
-    /// Those of a message.
+    /// Computes the fingerprints of a message.
     pub fn of(message: &Message<'_>) -> Checksums {
         let (mut words, mut below) = (Words::new(WORDS_MAX), Words::new(WORDS_MAX));
         let (subject, says_so) = plain_subject(message.subject());
-        let is_answer = says_so || message.has("in-reply-to") || message.has("references");
+        let is_reply = says_so || message.has("in-reply-to") || message.has("references");
         words.read(subject);
         let of_subject = words.len();
         for text in message.shown() {
-            own::own_lines(text, is_answer, |kind, lines| match kind {
+            quotes::own_lines(text, is_reply, |kind, lines| match kind {
                 Lines::Own => words.read(lines),
                 Lines::Quoted => words.read_quoted(lines),
                 Lines::Below => below.read(lines),
             });
         }
-        let says_little = words.len() + below.len() < Picture::WORDS_MAX;
-        let picture = says_little.then(|| Picture::largest(message)).flatten();
+        let says_little = words.len() + below.len() < ImageHash::WORDS_MAX;
+        let picture = says_little.then(|| ImageHash::largest(message)).flatten();
         let (own, below) = (words.finish(), below.finish().words);
         let sketch = Sketch { picture, ..Sketch::new(message, says_so.then_some(subject), &own, &below) };
         let mut words = own.words;
@@ -221,13 +227,13 @@ fn content(message: &Message<'_>, words: &[Word], subject: &str) -> Option<Check
     (!is_empty).then(|| Checksum::cut(&hash))
 }
 
-/// The smallest of many hashes, each once, and whether there are more.
+/// Returns the [`FEATURES_MAX`] smallest distinct hashes, and whether there are more.
 fn smallest(all: &[u32]) -> (Vec<u32>, bool) {
-    /// Hashes that the first look is to find: some are the same.
+    /// The number of hashes that the first pass aims to select, allowing for duplicates.
     const EXPECTED: u32 = 144;
-    /// Hashes that are remembered, so that what a text repeats is not sorted.
+    /// The size of the table that filters out repeated hashes before sorting.
     const MET: usize = 512;
-    // They are spread evenly, so it is known about how small those are: the others need not be sorted.
+    // Hashes are uniform, so the cutoff can be estimated, and larger ones need not be sorted.
     let count = u32::try_from(all.len()).unwrap_or(u32::MAX).max(1);
     let (mut least, mut most) = (0, (u32::MAX / count).saturating_mul(EXPECTED));
     let (mut kept, mut met) = (Vec::with_capacity(2 * FEATURES_MAX), [None; MET]);
@@ -238,7 +244,7 @@ fn smallest(all: &[u32]) -> (Vec<u32>, bool) {
             let bits = hashes.iter().rev().fold(0, |bits, hash| bits << 1 | is_in(hash));
             for hash in chosen(hashes, u64::from(bits)).copied() {
                 let before = met.get_mut(hash as usize % MET).and_then(|place| place.replace(hash));
-                // Whether it is kept is no branch.
+                // Push and truncate to avoid a branch.
                 kept.push(hash);
                 kept.truncate(kept.len() - usize::from(before == Some(hash)));
             }
@@ -257,7 +263,7 @@ fn share(part: usize, of: usize) -> f32 {
     part as f32 / of.max(1) as f32
 }
 
-/// The upper half of a mixed hash: its bits are the better ones.
+/// Reduces a hash to its better-mixed upper 32 bits.
 fn short(hash: u64) -> u32 {
     u32::try_from(mix(hash, 0) >> 32).unwrap_or_default()
 }
@@ -266,24 +272,25 @@ fn short_of(text: &str) -> u32 {
     short(text.bytes().fold(1, |hash, byte| mix(hash, u64::from(byte))))
 }
 
-/// Features of a text, of what stands below it and of the sites that it leads to.
+/// Samples the features of a text, its footer and its linked domains.
 fn sampled(own: &Wording, below: &[Word], links: &[Link]) -> (Vec<u32>, bool) {
-    let mut all = Vec::with_capacity(2 * own.words.len() + own.bonds.len() + below.len() + links.len());
+    let mut all = Vec::with_capacity(2 * own.words.len() + own.stop_words.len() + below.len() + links.len());
     all.extend(features_of(&own.words));
-    let of_run = |run: &[Word; BONDS_OF_RUN]| short(run.iter().copied().fold(0, mix));
-    all.extend(own.bonds.array_windows().map(of_run));
+    let of_run = |run: &[Word; STOP_WORD_RUN]| short(run.iter().copied().fold(0, mix));
+    all.extend(own.stop_words.array_windows().map(of_run));
     all.extend(features_of(below).filter(|feature| feature % BELOW_SHARE == 0));
     all.extend(links.iter().map(Link::site).filter(|site| !site.is_empty()).map(short_of));
     smallest(&all)
 }
 
-/// Words, and some pairs of them.
+/// Yields the words and a sample of the word pairs.
 fn features_of(words: &[Word]) -> impl Iterator<Item = u32> {
     let pairs = words.array_windows().map(|[word, next]| mix(*word, *next));
     words.iter().copied().chain(pairs.filter(|pair| pair % PAIRS_SHARE == 0)).map(short)
 }
 
-/// A bit for each of some features that the others have too. Both ascend; which is ahead is no branch.
+/// Returns the mask of the features in `own` that `others` has too, by a branchless merge of the
+/// sorted inputs.
 fn shared(own: &[u32], others: &[u32]) -> u128 {
     const _: () = assert!(FEATURES_MAX < u128::BITS as usize);
     let (mut bits, mut here, mut there) = (0, 0, 0);
@@ -295,7 +302,7 @@ fn shared(own: &[u32], others: &[u32]) -> u128 {
 }
 
 impl Sketch {
-    /// `answered`: the subject that it says it answers.
+    /// `answered` is the subject, if it had a reply prefix.
     fn new(message: &Message<'_>, answered: Option<&str>, own: &Wording, below: &[Word]) -> Sketch {
         let (features, is_sample) = sampled(own, below, message.links());
         let id = ids(message, "message-id").first().copied();
@@ -309,35 +316,38 @@ impl Sketch {
 
     fn of_page(page: &HtmlAttachment) -> Sketch {
         let mut words = Words::new(WORDS_MAX);
-        words.read(own::beginning(&page.visible));
+        words.read(quotes::beginning(&page.visible));
         let (features, is_sample) = sampled(&words.finish(), &[], &page.links);
         Sketch { features, is_sample, ..Sketch::default() }
     }
 
-    /// The largest hash up to which the sample is whole.
+    /// Returns the hash up to which the sample is complete.
     fn limit(&self) -> u32 {
         self.features.last().copied().filter(|_| self.is_sample).unwrap_or(u32::MAX)
     }
 
-    /// Its features up to a hash.
+    /// Returns the features up to `limit`.
     fn up_to(&self, limit: u32) -> &[u32] {
         let end = self.features.partition_point(|feature| *feature <= limit);
         self.features.get(..end).unwrap_or_default()
     }
 
-    /// One answers the other. That both answer a third says nothing: a sender can write the same in all copies.
+    /// Returns whether one message replies to the other. A common parent is ignored, because a
+    /// spammer can put the same reference in every copy.
     fn is_conversation_with(&self, other: &Sketch) -> bool {
         let answers = |one: &Sketch, id: Option<u32>| id.is_some_and(|id| one.answers.contains(&id));
         self.id != other.id && (answers(self, other.id) || answers(other, self.id))
     }
 
-    /// How much of the smaller one is in the other, from 0 to 1: what many messages have counts less, and all does a little
-    /// where much is in one alone. Two that belong to one conversation are alike only as a whole.
-    pub fn likeness(&self, other: &Sketch, frequencies: &Frequencies) -> f32 {
-        self.likeness_by(other, |feature| frequencies.weight(*feature))
+    /// Returns the fraction of the smaller message that the other contains, from 0 to 1. Common
+    /// features weigh less, and low overall similarity is penalized. Messages in one thread must
+    /// match as a whole.
+    pub fn similarity(&self, other: &Sketch, frequencies: &Frequencies) -> f32 {
+        self.similarity_by(other, |feature| frequencies.weight(*feature))
     }
 
-    /// Whether two can be [`ALIKE`] that have at most so many features in common, if all weigh the same.
+    /// Returns whether sketches with at most `common_max` shared features can reach
+    /// [`SIMILARITY_MIN`], if all weights are equal.
     pub(crate) fn may_be_like(&self, other: &Sketch, common_max: usize) -> bool {
         let has_few = |sketch: &Sketch| {
             sketch
@@ -345,11 +355,12 @@ impl Sketch {
                 .get(2 * common_max)
                 .is_none_or(|feature| *feature > self.limit().min(other.limit()))
         };
-        (common_max >= COMMON_MIN && (has_few(self) || has_few(other))) || self.pictures_alike(other) >= ALIKE
+        (common_max >= COMMON_MIN && (has_few(self) || has_few(other)))
+            || self.pictures_alike(other) >= SIMILARITY_MIN
     }
 
-    /// [`Sketch::likeness`] with these weights of features.
-    pub(crate) fn likeness_by(&self, other: &Sketch, weight: impl Fn(&u32) -> f32 + Copy) -> f32 {
+    /// Computes [`Sketch::similarity`] with the given feature weights.
+    pub(crate) fn similarity_by(&self, other: &Sketch, weight: impl Fn(&u32) -> f32 + Copy) -> f32 {
         self.texts_alike(other, weight).max(self.pictures_alike(other))
     }
 
@@ -364,7 +375,7 @@ impl Sketch {
         let whole = share(2 * count, own.len() + others.len());
         let is_small = self.features.len().min(other.features.len()) < SMALL;
         if is_small || self.is_conversation_with(other) {
-            return if whole >= ALIKE_AS_A_WHOLE { whole } else { whole * ALIKE };
+            return if whole >= OVERALL_SIMILARITY_MIN { whole } else { whole * SIMILARITY_MIN };
         }
         let mut common = 0.0;
         while let Some(feature) = own.get(shared.trailing_zeros() as usize).filter(|_| shared != 0) {
@@ -372,45 +383,46 @@ impl Sketch {
         }
         let total = |features: &[u32]| features.iter().map(weight).sum::<f32>();
         let of_smaller = common / total(own).min(total(others)).max(f32::EPSILON);
-        let of_answers = if self.answers.is_empty() || other.answers.is_empty() { 0.0 } else { ANSWERS_COST };
-        let cost = CHANCE_COST * share(1, count).sqrt() + of_answers;
+        let of_answers =
+            if self.answers.is_empty() || other.answers.is_empty() { 0.0 } else { REPLY_PENALTY };
+        let cost = CHANCE_PENALTY * share(1, count).sqrt() + of_answers;
         (of_smaller - cost * (1.0 - whole)).clamp(0.0, 1.0)
     }
 
     fn pictures_alike(&self, other: &Sketch) -> f32 {
         match (&self.picture, &other.picture) {
-            (Some(one), Some(another)) => one.likeness(another),
+            (Some(one), Some(another)) => one.similarity(another),
             _ => 0.0,
         }
     }
 }
 
-/// What a subject is about, without names of lists and signs of an answer, and whether it had one of these.
+/// Strips list tags and reply prefixes from a subject. Also returns whether it had a reply prefix.
 fn plain_subject(subject: &str) -> (&str, bool) {
-    let (mut rest, mut is_answer) = (subject.trim(), false);
+    let (mut rest, mut is_reply) = (subject.trim(), false);
     loop {
         let list = rest.strip_prefix('[').and_then(|rest| rest.split_once(']'));
-        rest = match (after_answer_sign(rest), list) {
+        rest = match (strip_reply_prefix(rest), list) {
             (Some(after), _) => {
-                is_answer = true;
+                is_reply = true;
                 after
             }
             (None, Some((_, after))) => after.trim_start(),
-            (None, None) => return (rest, is_answer),
+            (None, None) => return (rest, is_reply),
         };
     }
 }
 
-/// What stands after `Re:`, which may have a number (`Re[2]:`).
-fn after_answer_sign(subject: &str) -> Option<&str> {
-    let colon = subject.bytes().take(ANSWER_SIGN_MAX_BYTES).position(|byte| byte == b':')?;
+/// Strips one prefix such as `Re:` or `Re[2]:`.
+fn strip_reply_prefix(subject: &str) -> Option<&str> {
+    let colon = subject.bytes().take(REPLY_PREFIX_MAX_BYTES).position(|byte| byte == b':')?;
     let (sign, after) = (subject.get(..colon)?, subject.get(colon + 1..)?);
     let sign = sign.trim_end_matches(|c: char| c.is_ascii_digit() || matches!(c, '[' | ']' | ' '));
     let is_sign = ["re", "fw", "fwd", "aw", "wg"].iter().any(|known| sign.eq_ignore_ascii_case(known));
     is_sign.then(|| after.trim_start())
 }
 
-/// The last identifiers of a field.
+/// Returns the hashes of the last message IDs in a header.
 fn ids(message: &Message<'_>, name: &str) -> Vec<u32> {
     let value = message.field(name).unwrap_or_default();
     let ids = value.rsplit(|c: char| c.is_whitespace() || matches!(c, '<' | '>' | ','));

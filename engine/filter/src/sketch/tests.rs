@@ -1,4 +1,4 @@
-//! What is the same mass mail and what is not.
+//! Tests of which messages count as copies of each other.
 
 use super::*;
 
@@ -14,7 +14,7 @@ fn sums(head: &str, text: &str) -> Checksums {
     Checksums::of(&Message::read(bytes.as_bytes(), true))
 }
 
-/// With a word of its own after each `every` words.
+/// Inserts a unique word after every `every` words.
 fn varied(text: &str, every: usize, seed: usize) -> String {
     let words = text.split_whitespace().enumerate();
     let words = words.map(|(at, word)| {
@@ -29,7 +29,7 @@ fn is_copy(of: &Checksums, one: &Checksums) -> bool {
     campaigns.find(one).is_some()
 }
 
-/// They were taken for mail of one conversation, which is alike only as a whole.
+/// Copies with the same Message-ID must not be treated as one thread.
 #[test]
 fn copies_may_have_the_same_identifier() {
     let head = "Message-ID: <1@example.org>\r\nReferences: <0@example.org>\r\n";
@@ -38,16 +38,15 @@ fn copies_may_have_the_same_identifier() {
     assert!(is_copy(&first, &sums("Message-ID: <2@example.org>\r\n", &varied(TEXT, 4, 2))));
 }
 
-/// All copies may name the same message that they pretend to answer, and add `Re:` as they like.
+/// A spammer can give every copy the same `References` header.
 #[test]
-fn a_forged_answer_hides_no_copy() {
+fn forged_references_hide_no_copy() {
     let head = |id: usize| format!("Message-ID: <{id}@example.org>\r\nReferences: <0@example.org>\r\n");
     let first = sums(&head(1), TEXT);
     let copy = sums(&head(2), &varied(TEXT, 4, 1));
     assert!(is_copy(&first, &copy));
 }
 
-/// Copies were only tried against a first one without padding; of those that all had some, a third were known.
 #[test]
 fn the_first_copy_may_be_padded_too() {
     let padded = |by: &str| {
@@ -58,7 +57,6 @@ fn the_first_copy_may_be_padded_too() {
     assert!(is_copy(&padded("ra"), &padded("mu")));
 }
 
-/// Of copies in which other words were replaced than in the first, a fifth were not known.
 #[test]
 fn the_first_copy_may_have_synonyms_too() {
     let spun = |first: usize, by: &str| {
@@ -72,32 +70,32 @@ fn the_first_copy_may_have_synonyms_too() {
     assert!(is_copy(&spun(0, "ra"), &spun(2, "mu")));
 }
 
-/// With so many features that both have, and so many of its own.
+/// Builds a sketch with `common` shared features and the features in `own`.
 fn sharing(common: u32, own: std::ops::Range<u32>) -> Sketch {
     Sketch { features: (0..common).chain(own).collect(), ..Sketch::default() }
 }
 
 #[test]
-fn two_answers_need_more_in_common() {
+fn two_replies_need_more_in_common() {
     let (one, other) = (sharing(30, 100..110), sharing(30, 200..266));
-    let likeness = |answers: [&[u32]; 2]| {
+    let similarity = |answers: [&[u32]; 2]| {
         let [one, other] = [(&one, answers[0]), (&other, answers[1])]
             .map(|(sketch, answers)| Sketch { answers: answers.to_vec(), ..sketch.clone() });
-        one.likeness_by(&other, |_| 1.0)
+        one.similarity_by(&other, |_| 1.0)
     };
-    assert!(likeness([&[], &[]]) >= ALIKE && likeness([&[7], &[]]) >= ALIKE);
-    assert!(likeness([&[7], &[8]]) < ALIKE);
+    assert!(similarity([&[], &[]]) >= SIMILARITY_MIN && similarity([&[7], &[]]) >= SIMILARITY_MIN);
+    assert!(similarity([&[7], &[8]]) < SIMILARITY_MIN);
 }
 
 #[test]
 fn text_or_picture_is_enough() {
-    let with = |sketch: Sketch, look: u64| Sketch { picture: Some(Picture(look)), ..sketch };
-    let is_like = |other: Sketch| with(sharing(15, 0..0), 0).likeness_by(&other, |_| 1.0) >= ALIKE;
+    let with = |sketch: Sketch, look: u64| Sketch { picture: Some(ImageHash(look)), ..sketch };
+    let is_like = |other: Sketch| with(sharing(15, 0..0), 0).similarity_by(&other, |_| 1.0) >= SIMILARITY_MIN;
     assert!(is_like(with(sharing(15, 0..0), u64::MAX)) && is_like(with(sharing(0, 100..115), 1)));
     assert!(!is_like(with(sharing(0, 100..115), u64::MAX)));
 }
 
-/// Names have no short words between them, as padding has none.
+/// A list of names has no stop words, but is not a hash buster.
 #[test]
 fn other_names_under_one_introduction_are_no_copy() {
     let list = |by: &str| {
@@ -115,7 +113,7 @@ fn other_names_under_one_introduction_are_no_copy() {
 }
 
 #[test]
-fn an_answer_that_carries_what_it_answers_is_no_copy() {
+fn a_reply_is_no_copy_of_its_original() {
     let first = sums("Message-ID: <1@example.org>\r\n", TEXT);
     let answer = format!("{ANSWER}\r\n\r\n{TEXT}");
     assert!(!is_copy(
@@ -126,7 +124,7 @@ fn an_answer_that_carries_what_it_answers_is_no_copy() {
 }
 
 #[test]
-fn a_campaign_that_is_forgotten_is_not_found() {
+fn a_removed_campaign_is_not_found() {
     let mut campaigns = Campaigns::default();
     (1..200).for_each(|number| {
         campaigns.add(number, sums("", &varied(ANSWER, 1, usize::try_from(number).unwrap())));
@@ -138,25 +136,23 @@ fn a_campaign_that_is_forgotten_is_not_found() {
     assert_eq!(campaigns.find(&copy), None);
 }
 
-/// An answer of few words was taken for a copy of what it quotes.
 #[test]
-fn a_short_answer_is_no_copy_of_what_it_quotes() {
+fn a_short_reply_is_no_copy_of_its_quote() {
     let quoted: String = varied(TEXT, 1000, 0).replace(". ", ".\r\n> ");
     let head = "Message-ID: <2@example.net>\r\nIn-Reply-To: <0@example.org>\r\n";
     let answer = sums(head, &format!("No thanks.\r\n> {quoted}"));
     assert!(!is_copy(&sums("Message-ID: <1@example.org>\r\n", TEXT), &answer));
-    // Who quotes all without an answer hides no copy, nor do copies that all pretend to be one.
+    // Quoting does not hide copies, whether or not they claim to be replies.
     assert!(is_copy(&sums("", TEXT), &sums("", &format!("No thanks.\r\n> {quoted}"))));
     assert!(is_copy(&answer, &sums(head, &format!("Look here:\r\n> {quoted}"))));
 }
 
-/// What they carry made short answers to one message the same.
 #[test]
-fn short_answers_to_one_message_are_no_copies() {
+fn short_replies_to_one_message_are_no_copies() {
     let quoted: String = varied(TEXT, 1000, 0).replace(". ", ".\r\n> ");
     let answer = |own: &str| sums("In-Reply-To: <0@example.org>\r\n", &format!("{own}\r\n> {quoted}"));
     assert!(!is_copy(&answer("That never worked for us."), &answer("Which colours do they have?")));
-    // An offer that is to be read has no signs of a quote.
+    // Content that is meant to be read has no quote markers.
     let forged = |own: &str| {
         let text = format!("{own}\r\n-----Original Message-----\r\n{TEXT}");
         sums("In-Reply-To: <0@example.org>\r\n", &text)
@@ -164,9 +160,9 @@ fn short_answers_to_one_message_are_no_copies() {
     assert!(is_copy(&forged("Have a look at this."), &forged("What do you think?")));
 }
 
-/// A word or two under a long subject were taken for a copy of each other answer.
+/// A long shared subject must not outweigh a very short reply.
 #[test]
-fn the_subject_makes_no_two_answers_the_same() {
+fn a_shared_subject_does_not_make_replies_similar() {
     let answer = |own: &str| {
         let subject = "Re: Plans for moving the annual garden party to another weekend during early autumn";
         let bytes = format!("Subject: {subject}\r\n\r\n{own}\r\n");
@@ -175,9 +171,9 @@ fn the_subject_makes_no_two_answers_the_same() {
     assert!(!is_copy(&answer("Agreed."), &answer(ANSWER)));
 }
 
-/// Random letters counted as the short words of a sentence do, and small answers had to be alike as a whole.
+/// Random two-letter tokens are not stop words, and `Re:` alone does not make a thread.
 #[test]
-fn short_tokens_and_the_sign_of_an_answer_hide_no_copy() {
+fn short_tokens_and_reply_prefixes_hide_no_copy() {
     let with_tokens = |by: char| {
         let tokens = ('a'..='z').flat_map(|letter| [format!("{by}{letter} "), format!("{letter}{by} ")]);
         sums("", &format!("{TEXT} {}", tokens.collect::<String>()))
@@ -191,34 +187,33 @@ fn short_tokens_and_the_sign_of_an_answer_hide_no_copy() {
     assert!(is_copy(&parcel("Walrus Orchard"), &parcel("Cinema Harbour")));
 }
 
-/// Issues of a list that say little within a large frame were taken for one another.
+/// Newsletter issues can have little content in a large shared template.
 #[test]
-fn issues_in_one_frame_are_no_copies() {
+fn newsletters_with_one_template_are_no_copies() {
     let issue = |news: &str| sums("", &format!("{news}\r\n{}\r\n{TEXT}", "=".repeat(72)));
     let monday = "Rain floods harbour towns while ministers argue about dykes; museum reopens after repairs";
     let tuesday = "Striking pilots ground flights across Europe; farmers celebrate record harvest of apples";
     assert!(!is_copy(&issue(monday), &issue(tuesday)));
-    // A signature hides no offer.
-    assert!(is_copy(&sums("", TEXT), &issue("Best wishes from somebody else")));
+    // Content disguised as a footer still matches.
+    assert!(is_copy(&sums("", TEXT), &issue("Best regards from somebody else")));
 }
 
 #[test]
-fn signs_of_an_answer_and_names_of_lists_are_no_subject() {
+fn reply_prefixes_and_list_tags_are_stripped() {
     assert_eq!(plain_subject("[list] Re: RE[2]: Fwd: [x] An offer: now"), ("An offer: now", true));
     assert_eq!(plain_subject("[list] Are you: there"), ("Are you: there", false));
     assert_eq!(plain_subject(""), ("", false));
 }
 
-/// A colon was looked for up to the end, again after each name of a list.
+/// The search for a colon must not rescan the subject after each list tag.
 #[test]
 fn hostile_subjects_take_linear_time() {
     let hostile = format!("{}:", "[]".repeat(1_000_000));
     assert_eq!(plain_subject(&hostile), (":", false));
 }
 
-/// Only the bytes of attachments were compared.
 #[test]
-fn an_attached_page_is_known_however_it_is_varied() {
+fn a_varied_html_attachment_matches() {
     let message = |cover: &str, page: &str| {
         let bytes = format!(
             "Content-Type: multipart/mixed; boundary=m\r\n\r\n--m\r\n\r\n{cover}\r\n--m\r\n\
@@ -232,7 +227,7 @@ fn an_attached_page_is_known_however_it_is_varied() {
     let (one, files) = message(ANSWER, &format!("{TEXT}{TEXT}"));
     let (another, varied) = message("See the file.", &format!("<p>{}{TEXT}", varied(TEXT, 4, 1)));
     assert!(is_copy(&files[0], &varied[0]) && !is_copy(&one, &another));
-    // What is attached hides no copy of the text.
+    // An attachment does not prevent the text from matching.
     assert!(is_copy(&one, &sums("", ANSWER)));
 }
 

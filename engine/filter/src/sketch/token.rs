@@ -1,20 +1,20 @@
-//! One word as it is read: its hash, by which letters and the signs that stand for them (`v1agra`, `ca$h`) are one, and what kind of
-//! word it is. It knows nothing of the text around it.
+//! Hashes and classifies a single word, without regard to its context. Digits and symbols that
+//! stand for letters (`v1agra`, `ca$h`) hash like those letters.
 
-use super::own::TEXT_MAX_BYTES;
+use super::quotes::TEXT_MAX_BYTES;
 use crate::runs::{WIDTH, among, between, numbers};
 use std::hint::select_unpredictable;
 use std::sync::LazyLock;
 use wide::u8x16;
 
-/// A word, by its hash.
+/// The hash of a word.
 pub(crate) type Word = u64;
 
-/// Letters of a word at least.
+/// The shortest word.
 const LETTERS_MIN: u64 = 3;
-/// Longer ones are no words.
+/// The longest word.
 const LETTERS_MAX: u64 = 24;
-/// Digits that may stand for letters within a word.
+/// The most digits that may stand for letters in a word.
 const DIGITS_MAX: u64 = 2;
 
 const MULTIPLIER: u64 = 0x9e37_79b9_7f4a_7c15;
@@ -25,7 +25,7 @@ pub(crate) const fn mix(hash: u64, value: u64) -> u64 {
     mixed ^ mixed >> 32
 }
 
-/// Words that every text has.
+/// The stop words of several European languages and of mail boilerplate.
 const FREQUENT: &str = "the and you your for are with that this from have not will can our all but was they has its any been \
     their more who when what which out about would there them one get his her she him were than then also into only some here \
     how just may use other these those please click email mail message list send unsubscribe http www html com net org \
@@ -33,7 +33,7 @@ const FREQUENT: &str = "the and you your for are with that this from have not wi
     los las una por con para del che non per sono con een het van niet \
     of to in is it be as at so we he by or on do if me my up an go no us am de la le en et un du el se es lo al im zu er di da te op";
 
-/// The hashes of [`FREQUENT`], in lines that have room for all of theirs.
+/// A set-associative table of the hashes of [`FREQUENT`]. No line overflows.
 pub(super) struct Frequent([[Word; FREQUENT_OF_LINE]; FREQUENT_LINES]);
 const FREQUENT_LINES: usize = 1 << u8::BITS;
 const FREQUENT_OF_LINE: usize = 3;
@@ -64,24 +64,24 @@ impl Frequent {
     }
 }
 
-/// What an ASCII character is within a word: the letter that it stands for in the lowest byte, above it what it adds to
-/// [`Token::counts`], and one of the marks below. 0: it ends a word.
+/// The encoded class of an ASCII character: the letter it stands for in the low byte, its increment
+/// of [`Token::counts`] above that, and flags in the top bits. 0 ends a word.
 pub(super) type Sign = u64;
-/// Where the counts of vowels and of digits stand; that of all letters is before them.
+/// The bit offsets of the vowel and digit counts. The letter count is at offset 0.
 const VOWELS: u32 = COUNT_BITS;
 const DIGITS: u32 = 2 * COUNT_BITS;
 const LETTER: Sign = 1 << 8;
 const VOWEL: Sign = LETTER | LETTER << VOWELS;
 const DIGIT: Sign = LETTER | LETTER << DIGITS;
 const CONSONANT: Sign = LETTER | 1 << 62;
-/// It does not count (`don't`).
+/// The character is skipped, like the apostrophe in `don't`.
 const PASSED: Sign = 1 << 63;
 
-/// Of each count of a token: no text that is read has as many letters.
+/// The width of each count. No input is long enough to overflow it.
 const COUNT_BITS: u32 = 18;
 const _: () = assert!(TEXT_MAX_BYTES < 1 << COUNT_BITS);
 
-/// Signs that stand for letters are those letters; `i` and `l` are one.
+/// Classifies a byte. Substitutes map to their letters, and `i` maps to `l`.
 const fn sign(byte: u8) -> Sign {
     let (kind, letter) = match byte.to_ascii_lowercase() {
         b'\'' | b'`' => (PASSED, 0),
@@ -116,30 +116,30 @@ static SIGNS: [Sign; 256] = {
     signs
 };
 
-/// That of a byte.
+/// Looks up the class of a byte.
 #[inline]
 pub(super) fn sign_of(byte: u8) -> Sign {
     SIGNS.get(usize::from(byte)).copied().unwrap_or_default()
 }
 
-/// A word that is being read.
+/// The state of hashing one word.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Token {
     hash: u64,
-    /// Letters that are not in the hash yet.
+    /// The letters that have not been mixed into the hash yet.
     pending: u64,
-    /// Letters of all kinds, vowels and digits, [`COUNT_BITS`] for each.
+    /// The counts of characters, vowels and digits, each [`COUNT_BITS`] wide.
     counts: u64,
-    /// A bit for each letter that is no digit, the last lowest: whether it is a consonant.
+    /// One bit per non-digit, the latest lowest. It is set for a consonant.
     consonants: u64,
-    /// It has letters of another alphabet, for which these rules do not hold.
+    /// Whether the word has non-Latin letters, to which the vowel tests do not apply.
     is_foreign: bool,
-    /// They are syllables, or have lost their vowels as marks: two are a word.
+    /// Whether the script is syllabic or has lost its vowel marks, so that two letters are a word.
     is_syllabic: bool,
 }
 
 impl Token {
-    /// What [`Token::push`] makes of the first of these bytes, if they are letters alone, as most words are.
+    /// The fast equivalent of [`Token::push`] for the first `length` bytes, if all are letters.
     #[inline]
     pub(super) fn of_letters(bytes: u8x16, length: usize) -> Option<Token> {
         let (small, all) = (bytes | u8x16::splat(0x20), (1 << length.min(WIDTH + 1)) - 1);
@@ -152,7 +152,8 @@ impl Token {
         Some(Token {
             hash: select_unpredictable(length > 8, mix(0, first), 0),
             pending: select_unpredictable(length > 8, second, first) >> (8 * (length.wrapping_neg() % 8)),
-            // Nobody asks how many vowels there are, or from which end consonants are counted.
+            // Only the presence of vowels matters, and consonant runs are the same in either
+            // direction.
             counts: length as u64 | u64::from(vowels != 0) << VOWELS,
             consonants: u64::from(all & !vowels),
             is_foreign: false,
@@ -160,7 +161,7 @@ impl Token {
         })
     }
 
-    /// Adds a letter or digit.
+    /// Appends a letter or a digit.
     #[inline]
     pub(super) fn push(&mut self, sign: Sign) {
         if sign & PASSED != 0 {
@@ -173,14 +174,14 @@ impl Token {
         self.pending = self.pending << 8 | sign & 0xff;
         let is_digit = sign >> (8 + DIGITS) & 1;
         self.consonants = self.consonants << (1 - is_digit) | sign >> 62;
-        // No count reaches the next: COUNT_BITS.
+        // The counts cannot overflow into each other; see `COUNT_BITS`.
         self.counts = self.counts.wrapping_add(sign << 2 >> 10);
     }
 
     pub(super) fn push_foreign(&mut self, letter: char) {
         self.hash = mix(self.hash, u64::from(u32::from(letter)));
         (self.counts, self.is_foreign) = (self.counts.wrapping_add(1), true);
-        // The scripts of India and Sri Lanka, and Hangul.
+        // Indic scripts, Sinhala and Hangul.
         self.is_syllabic |= matches!(letter, '\u{900}'..='\u{dff}' | '\u{ac00}'..='\u{d7a3}');
     }
 
@@ -201,7 +202,7 @@ impl Token {
         self.count(VOWELS) > 0
     }
 
-    /// No branch: nobody could foretell it.
+    /// Returns whether the token looks like a natural word. It is branchless, being unpredictable.
     #[inline]
     pub(super) fn is_word(&self) -> bool {
         let (length, digits) = (self.length(), self.count(DIGITS));
@@ -212,13 +213,13 @@ impl Token {
             & is_spoken
     }
 
-    /// Sentences have such between their words; tables and logs have numbers.
+    /// Returns whether the token is a short word or a number, which interrupts a hash buster.
     #[inline]
     pub(super) fn binds(&self) -> bool {
         (self.length() < LETTERS_MIN) | (self.length() == self.count(DIGITS))
     }
 
-    /// It has six consonants that follow one another.
+    /// Returns whether the token has six consecutive consonants.
     fn is_jumble(&self) -> bool {
         let two = self.consonants & self.consonants >> 1;
         two & two >> 2 & two >> 4 != 0

@@ -1,58 +1,59 @@
-//! The words of a text that say what it is about, and those that bind them: what varies between copies of one mass mail is left out.
+//! Splits a text into content words and stop words, omitting what varies between copies of bulk
+//! mail.
 //!
-//! Left out are numbers, addresses, links, and tokens that look drawn by chance. Words that are spelled out (`v i a g r a`,
-//! `v.i.a.g.r.a`) are joined. Padding is left out too, as [`super::padding`] knows it.
+//! Numbers, addresses, URLs, random-looking tokens and [`super::hash_busters`] are omitted.
+//! Spaced-out words (`v i a g r a`, `v.i.a.g.r.a`) are joined.
 
-use super::padding::Rows;
+use super::hash_busters::Rows;
 use super::token::{FREQUENT_WORDS, Frequent, Sign, Token, Word, mix, sign_of};
 use crate::fold::{Folded, fold};
 use crate::runs::{alphanumeric, among, runs, sixteen};
 use std::ops::Range;
 
-/// Letters that stand alone and follow one another, to be a word that is spelled out.
+/// The fewest consecutive single letters that form a spaced-out word.
 const SPELLED_MIN: u64 = 4;
 
-/// With fewer words beside its padding, that is what a text says.
+/// If fewer words remain, the suspected hash busters are kept as the content.
 const BESIDE_PADDING_MIN: usize = 8;
 
-/// Words of a usual message: room for them is made at once.
+/// The initial capacity of the word lists.
 const USUAL: usize = 512;
 
-/// Mixed into words that are quoted.
+/// Mixed into the hashes of quoted words.
 const QUOTED: u64 = b'>' as u64;
 
-/// What texts are made of, in order.
+/// The words of a text, in order.
 #[derive(Debug, Default, PartialEq)]
 pub(crate) struct Wording {
-    /// Those that say something.
+    /// The content words.
     pub(crate) words: Vec<Word>,
-    /// The frequent ones between them. They stay when the others are replaced by synonyms.
-    pub(crate) bonds: Vec<Word>,
+    /// The stop words. They survive when content words are replaced by synonyms.
+    pub(crate) stop_words: Vec<Word>,
 }
 
-/// Gathers the words of texts.
+/// Collects the words of one or more texts.
 pub(crate) struct Words {
     found: Vec<Word>,
-    bonds: Vec<Word>,
+    stop_words: Vec<Word>,
     padding: Vec<Word>,
     rows: Rows,
     token: Token,
-    /// Letters that stand alone and follow one another.
+    /// The current run of single letters.
     spelled: Token,
-    /// The first sign of the word that is being read.
+    /// The first character of the current token.
     first: Sign,
-    /// The sign before, of a script that does not part words.
+    /// The previous character, in a script without spaces between words.
     before: Option<char>,
     max: usize,
     frequent: &'static Frequent,
 }
 
 impl Words {
-    /// At most `max` words of each kind are gathered.
+    /// Creates a collector for at most `max` words of each kind.
     pub(crate) fn new(max: usize) -> Words {
         Words {
             found: Vec::with_capacity(max.min(USUAL)),
-            bonds: Vec::with_capacity(max.min(USUAL)),
+            stop_words: Vec::with_capacity(max.min(USUAL)),
             padding: Vec::new(),
             rows: Rows::default(),
             token: Token::default(),
@@ -64,7 +65,7 @@ impl Words {
         }
     }
 
-    /// Adds those of a text.
+    /// Adds the words of a text.
     pub(crate) fn read(&mut self, text: &str) {
         self.rows = Rows::after(self.found.len());
         self.gather(text);
@@ -76,7 +77,7 @@ impl Words {
     fn gather(&mut self, text: &str) {
         let bytes = text.as_bytes();
         let mut done = 0;
-        // What stands between white space is looked at by itself only where it may be an address, or is not ASCII.
+        // The slow path is only for pieces that may be addresses or contain non-ASCII characters.
         for signs in runs(bytes, bytes.len(), |bytes| bytes | among(bytes, b"@:.")) {
             let Some(before) = bytes.get(done..signs.start) else { continue };
             let is_www = before.last_chunk::<3>().is_some_and(|www| www.eq_ignore_ascii_case(b"www"));
@@ -100,7 +101,7 @@ impl Words {
         self.end_spelled();
     }
 
-    /// A part of a text that is ASCII, and neither begins nor ends within a word.
+    /// Tokenizes an ASCII range that starts and ends at word boundaries.
     fn whole_words(&mut self, text: &[u8], part: Range<usize>) {
         let text = text.get(part.start..).unwrap_or_default();
         for run in runs(text, part.len(), |bytes| alphanumeric(bytes) | among(bytes, b"'`@$|")) {
@@ -115,15 +116,15 @@ impl Words {
         }
     }
 
-    /// Adds those of a text that somebody else wrote: they are other words than the same ones of its author.
+    /// Adds the words of a quoted text. They hash differently from the author's own words.
     pub(crate) fn read_quoted(&mut self, text: &str) {
-        let (words, bonds) = (self.found.len(), self.bonds.len());
+        let (words, stop_words) = (self.found.len(), self.stop_words.len());
         self.read(text);
-        let quoted = self.found.iter_mut().skip(words).chain(self.bonds.iter_mut().skip(bonds));
+        let quoted = self.found.iter_mut().skip(words).chain(self.stop_words.iter_mut().skip(stop_words));
         quoted.for_each(|word| *word = mix(*word, QUOTED));
     }
 
-    /// ASCII, sign by sign.
+    /// Tokenizes ASCII one character at a time.
     fn plain(&mut self, piece: &[u8]) {
         let mut token = self.token;
         for byte in piece {
@@ -142,18 +143,18 @@ impl Words {
         self.token = token;
     }
 
-    /// How many were found, without padding.
+    /// Returns the number of content words, without hash busters.
     pub(crate) fn len(&self) -> usize {
         self.found.len()
     }
 
-    /// All that was found.
+    /// Returns the collected words.
     pub(crate) fn finish(mut self) -> Wording {
         if self.found.len() < BESIDE_PADDING_MIN {
             self.found.append(&mut self.padding);
             self.found.truncate(self.max);
         }
-        Wording { words: self.found, bonds: self.bonds }
+        Wording { words: self.found, stop_words: self.stop_words }
     }
 
     fn piece(&mut self, piece: &str) {
@@ -199,7 +200,7 @@ impl Words {
         self.take(token);
     }
 
-    /// One of more than a letter. Whether it is kept is no branch.
+    /// Adds a token of at least two letters, without branching on whether it is kept.
     #[inline(always)]
     fn take(&mut self, token: Token) {
         self.before = None;
@@ -209,9 +210,9 @@ impl Words {
         let is_kept = token.is_word() & !is_frequent & (count < self.max);
         self.found.push(word);
         self.found.truncate(count + usize::from(is_kept));
-        let bonds = self.bonds.len();
-        self.bonds.push(word);
-        self.bonds.truncate(bonds + usize::from(is_frequent & (bonds < self.max)));
+        let stop_words = self.stop_words.len();
+        self.stop_words.push(word);
+        self.stop_words.truncate(stop_words + usize::from(is_frequent & (stop_words < self.max)));
         self.rows.end_if(is_frequent | token.binds(), self.found.len());
     }
 
@@ -226,7 +227,7 @@ impl Words {
     }
 }
 
-/// An address of mail or of the web: its parts vary.
+/// Returns whether a piece of text is a mail address or a URL.
 fn is_address(piece: &str) -> bool {
     let bytes = piece.as_bytes();
     let Some(at) = bytes.iter().position(|byte| matches!(byte, b'@' | b':')) else {
@@ -245,7 +246,7 @@ fn is_address(piece: &str) -> bool {
         || rest.get(1..).is_some_and(|rest| rest.contains(&b'@'))
 }
 
-/// Scripts without spaces between words: each two signs that follow one another are taken for a word.
+/// Matches scripts without spaces between words, in which each character pair counts as a word.
 fn parts_no_words(character: char) -> bool {
     matches!(character, '\u{e00}'..='\u{eff}' | '\u{1000}'..='\u{109f}' | '\u{1780}'..='\u{17ff}' | '\u{3040}'..='\u{30ff}'
         | '\u{3400}'..='\u{9fff}' | '\u{f900}'..='\u{faff}' | '\u{20000}'..='\u{3ffff}')
@@ -266,15 +267,15 @@ mod tests {
     }
 
     #[test]
-    fn bonds_stay_when_words_are_replaced() {
-        let bonds = wording("Order 12 of the bottles to get one free").bonds;
-        assert_eq!(bonds.len(), 5);
-        assert_eq!(wording("Buy 30 OF THE large flasks x7 qz to get one gratis").bonds, bonds);
+    fn stop_words_survive_synonyms() {
+        let stop_words = wording("Order 12 of the bottles to get one free").stop_words;
+        assert_eq!(stop_words.len(), 5);
+        assert_eq!(wording("Buy 30 OF THE large flasks x7 qz to get one gratis").stop_words, stop_words);
     }
 
     proptest::proptest! {
         #[test]
-        fn words_are_the_same_as_when_read_sign_by_sign(text in "([a-zA-Z]{0,18}(www)?[ -@`|é日]{0,2} ?){0,30}") {
+        fn fast_and_slow_tokenizers_agree(text in "([a-zA-Z]{0,18}(www)?[ -@`|é日]{0,2} ?){0,30}") {
             let mut slow = Words::new(1000);
             for piece in text.split_ascii_whitespace().filter(|piece| !is_address(piece)) {
                 slow.piece(piece);
@@ -305,7 +306,7 @@ mod tests {
     }
 
     #[test]
-    fn padding_is_left_out_but_no_list_is() {
+    fn hash_busters_are_dropped_but_lists_are_kept() {
         let sentence =
             "Wooden benches, folding chairs and sturdy tables leave the factory at half of what they were";
         let padding = "walrus cinema orchard ".repeat(10);
@@ -317,7 +318,7 @@ mod tests {
         }
     }
 
-    /// Most of what such mail says was left out, and its signature decided.
+    /// Korean, Hindi and Finnish text must not be dropped as too short or as hash busters.
     #[test]
     fn short_words_of_syllables_and_long_sentences_without_short_words_count() {
         assert_eq!((words("내일 회의 자료").len(), words("कल बैठक होगी").len()), (3, 3));
@@ -330,7 +331,7 @@ mod tests {
     }
 
     #[test]
-    fn what_varies_is_left_out() {
+    fn variable_tokens_are_dropped() {
         let varying = "2002-08-10 a@b.example http://x.example/?id=7 x7k2q9z4 bcdfghkl $100 www.a.example";
         assert!(words(varying).is_empty());
         assert_eq!(words("日本語 です").len(), 4);

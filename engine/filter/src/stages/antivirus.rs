@@ -1,33 +1,32 @@
-//! F-23: what the scanner says, and attachments that the provider knows itself (F-13).
+//! The `antivirus` and `attachment_hash` stages. A match in either is treated as a virus.
 
 use super::{Needs, Stage, failed};
 use crate::evidence::Answer;
+use crate::explain::attachments;
 use crate::verdict::Effect;
 
-/// See the module.
 pub(super) static STAGE: Stage = Stage {
     name: "antivirus",
-    does: "has messages scanned for viruses",
+    description: "scans the message with ClamAV",
     needs: Needs::Program,
-    is_on: true,
-    judge: |evidence| match &evidence.looked.virus {
-        Answer::Got(Some(name)) => Some((Effect::Virus, format!("the scanner found {name}"))),
-        Answer::Failed(why) => failed("whether it has a virus", why),
+    is_default_on: true,
+    run: |evidence| match &evidence.lookups.virus {
+        Answer::Got(Some(name)) => Some((Effect::Virus, format!("the virus scanner detected {name}"))),
+        Answer::Failed(why) => failed("the virus scan", why),
         _ => None,
     },
 };
 
-/// Attachments that the provider knows by their SHA-256.
-pub(super) static FINGERPRINTS: Stage = Stage {
-    name: "fingerprints",
-    does: "keeps attachments back that the provider knows by their SHA-256",
+pub(super) static ATTACHMENT_HASH: Stage = Stage {
+    name: "attachment_hash",
+    description: "quarantines attachments whose SHA-256 hash is on the denylist",
     needs: Needs::Message,
-    is_on: true,
-    judge: |evidence| match &evidence.remembered.denied_files {
+    is_default_on: true,
+    run: |evidence| match &evidence.history.denied_files {
         Answer::Got(denied) if !denied.is_empty() => {
-            Some((Effect::Virus, format!("its attachment {} is on the provider's list", denied.join(", "))))
+            Some((Effect::Virus, format!("the SHA-256 hash of {} is on the denylist", attachments(denied))))
         }
-        Answer::Failed(why) => failed("whether its attachments are on the provider's list", why),
+        Answer::Failed(why) => failed("the attachment hash lookup", why),
         _ => None,
     },
 };

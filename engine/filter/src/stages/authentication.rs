@@ -1,64 +1,69 @@
-//! F-6: whether the sender is who it says (SPF, DKIM, ARC), and what its domain wants if not (DMARC).
+//! The `spf_dkim` and `dmarc` stages. A DMARC pass reported by a trusted ARC sealer cancels the
+//! score of a DMARC failure.
 
-use super::{Needs, Stage, failed, points};
-use crate::evidence::{Answer, Authentication, Check, Wish};
+use super::{Needs, Stage, failed, score};
+use crate::evidence::{Answer, AuthResult, Authentication, DmarcPolicy};
+use crate::explain::{SPF_FAILED, printable};
 
-/// SPF and DKIM.
+const DNS_ERROR: &str = "temporary DNS error";
+
 pub(super) static STAGE: Stage = Stage {
-    name: "authentication",
-    does: "checks whether the sending server may send for the domain it names, by SPF and DKIM",
+    name: "spf_dkim",
+    description: "authenticates the sending domain with SPF and DKIM",
     needs: Needs::Dns,
-    is_on: true,
-    judge: |evidence| match &evidence.looked.authentication {
+    is_default_on: true,
+    run: |evidence| match &evidence.lookups.authentication {
         Answer::NotAsked => None,
-        Answer::Failed(why) => failed("who sent it", why),
+        Answer::Failed(why) => failed("SPF or DKIM verification", why),
         Answer::Got(found) => of_sender(found),
     },
 };
 
 fn of_sender(found: &Authentication) -> Option<(crate::verdict::Effect, String)> {
     let domain = &found.spf_domain;
-    let is_by_stranger = found.spf == Check::Fail && found.dmarc != Check::Pass && !found.is_of_sender();
-    if let Some(proved) = found.domain().filter(|_| !is_by_stranger) {
-        return points(-0.5, format!("it is proved that {proved} sent it"));
+    let is_foreign_signature =
+        found.spf == AuthResult::Fail && found.dmarc != AuthResult::Pass && !found.is_of_sender();
+    if let Some(authenticated) = found.domain().filter(|_| !is_foreign_signature) {
+        let method = if found.dkim == AuthResult::Pass { "DKIM" } else { "SPF" };
+        return score(-0.5, format!("{method} passed for {authenticated}"));
     }
     match (found.spf, found.dkim) {
-        (Check::Fail, _) => points(3.0, format!("{domain} says that this server may not send for it (SPF)")),
-        (Check::SoftFail, _) => {
-            points(1.0, format!("{domain} says that this server probably may not send for it (SPF)"))
+        (AuthResult::Fail, _) => score(3.0, format!("{SPF_FAILED}: {domain} does not authorize this client")),
+        (AuthResult::SoftFail, _) => {
+            score(1.0, format!("SPF softfail: {domain} probably does not authorize this client"))
         }
-        (_, Check::Fail) => points(0.8, "its signature does not fit: it was changed, or is false (DKIM)"),
-        (Check::Unknown, _) | (_, Check::Unknown) => {
-            failed("who sent it", "the domain's name servers do not answer")
-        }
-        _ => points(0.3, "nothing proves who sent it: no SPF, no DKIM"),
+        (_, AuthResult::Fail) => score(0.8, "DKIM failed: no signature could be verified"),
+        (AuthResult::Unknown, _) | (_, AuthResult::Unknown) => failed("SPF or DKIM verification", DNS_ERROR),
+        _ => score(0.3, "the message has neither an SPF pass nor a DKIM signature"),
     }
 }
 
-/// DMARC.
 pub(super) static DMARC: Stage = Stage {
     name: "dmarc",
-    does: "does what the author's domain wants with mail that it has not sent",
+    description: "scores a DMARC failure by the policy of the From domain",
     needs: Needs::Dns,
-    is_on: true,
-    judge: |evidence| {
-        let found = evidence.looked.authentication.got()?;
-        if found.dmarc == Check::Unknown {
-            return failed("what the author's domain wants (DMARC)", "name servers do not answer");
+    is_default_on: true,
+    run: |evidence| {
+        let found = evidence.lookups.authentication.got()?;
+        if found.dmarc == AuthResult::Unknown {
+            return failed("DMARC evaluation", DNS_ERROR);
         }
-        if found.dmarc != Check::Fail {
+        if found.dmarc != AuthResult::Fail {
             return None;
         }
+        let author = evidence.message.authors().first().and_then(|author| author.rsplit('@').next());
+        let domain = printable(author.unwrap_or("the From domain"));
         let sealer = found.sealer.as_ref().filter(|sealer| evidence.sealers.contains(sealer));
-        if let Some(sealer) = sealer.filter(|_| found.arc == Check::Pass) {
-            return points(0.0, format!("the author is not proved, but {sealer} vouches for it (ARC)"));
+        if let Some(sealer) = sealer.filter(|_| found.arc == AuthResult::Pass) {
+            return score(
+                0.0,
+                format!("DMARC failed for {domain}, but the trusted ARC sealer {sealer} saw it pass"),
+            );
         }
-        match found.wish {
-            Wish::None => points(0.5, "the author's domain has not sent it, and does not mind (DMARC)"),
-            Wish::Quarantine => {
-                points(5.0, "the author's domain has not sent it, and wants it put aside (DMARC)")
-            }
-            Wish::Reject => points(8.0, "the author's domain has not sent it, and wants it refused (DMARC)"),
+        match found.dmarc_policy {
+            DmarcPolicy::None => score(0.5, format!("DMARC failed for {domain} (p=none)")),
+            DmarcPolicy::Quarantine => score(5.0, format!("DMARC failed for {domain} (p=quarantine)")),
+            DmarcPolicy::Reject => score(8.0, format!("DMARC failed for {domain} (p=reject)")),
         }
     },
 };

@@ -1,29 +1,24 @@
-//! F-3: what the statistical judge says. Its points are on a scale of its own, from 0 to 10; the recipient's level says how
-//! many are enough.
+//! The `bayes` stage. Its raw score is ten times the spam probability, and is scaled for each
+//! recipient by [`crate::verdict::score_of`].
 
 use super::{Needs, Stage};
-use crate::bayes::Judgement;
+use crate::bayes::Prediction;
 use crate::verdict::{BAYES, Effect, Rounded};
 
-/// See the module.
 pub(super) static STAGE: Stage = Stage {
     name: BAYES,
-    does: "compares it with mail that people marked as spam or as good",
-    needs: Needs::Memory,
-    is_on: true,
-    judge: |evidence| evidence.remembered.bayes.as_ref().map(said),
+    description: "classifies the message by its similarity to reported spam and ham",
+    needs: Needs::State,
+    is_default_on: true,
+    run: |evidence| evidence.history.bayes.as_ref().map(describe),
 };
 
-/// What a judgement means.
-pub(super) fn said(judgement: &Judgement) -> (Effect, String) {
-    let percent = judgement.probability * 100.0;
-    let like = match percent {
-        ..20.0 => "it is like mail that people want",
-        20.0..60.0 => "it is neither like spam nor like wanted mail",
-        _ => "it is like mail that people marked as spam",
-    };
-    let part = if judgement.is_by_text { "text" } else { "header" };
-    let percent = Rounded((percent * 10.0).round() / 10.0).to_string();
-    let says = [like, ", most of all by its ", part, " (", &percent, " % sure of spam)"].concat();
-    (Effect::Points((judgement.points() * 10.0).round() / 10.0), says)
+/// Converts a prediction to a raw score and a description.
+pub(super) fn describe(prediction: &Prediction) -> (Effect, String) {
+    let percent = prediction.probability * 100.0;
+    let part = if prediction.is_by_text { "text" } else { "headers" };
+    let percent = Rounded((percent * 10.0).round() / 10.0);
+    let description =
+        format!("the Bayes classifier estimates a spam probability of {percent}%, mainly from the {part}");
+    (Effect::Score((prediction.score() * 10.0).round() / 10.0), description)
 }

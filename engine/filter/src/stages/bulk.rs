@@ -1,83 +1,89 @@
-//! F-2: the same mail to many recipients, over all nodes. Mass mail is no spam by itself: it is when nobody answers for it.
+//! The `bulk` stage: many recipients in the cluster received near-identical mail.
+//!
+//! Bulk mail is spam only if its sender is unauthenticated or has been reported for spam.
 
-use super::{BULK, Needs, Stage, points};
-use crate::evidence::{Answer, Bulk, Check, Evidence};
+use super::{BULK, Needs, Stage, score};
+use crate::evidence::{Answer, AuthResult, Bulk, Evidence};
+use crate::explain::printable;
 use crate::verdict::Effect;
 
-/// Points of mass mail from a sender that is proved, and from one that is not.
-const OF_PROVED: f64 = 0.5;
-pub(super) const OF_UNPROVED: f64 = 7.5;
-/// At most, of a picture beside a text while nobody complains: it may be a large logo.
-const OF_PICTURE: f64 = 3.0;
+/// The scores of bulk mail from an authenticated sender, and from an unauthenticated one.
+const AUTHENTICATED_SCORE: f64 = 0.5;
+pub(super) const UNAUTHENTICATED_SCORE: f64 = 7.5;
+/// The highest score for an image that accompanies text, without complaints. It may be a logo.
+const IMAGE_SCORE_MAX: f64 = 3.0;
 
-/// See the module.
 pub(super) static STAGE: Stage = Stage {
     name: BULK,
-    does: "counts how many people got the same mail or attachment, on all servers, however it is varied",
-    needs: Needs::Memory,
-    is_on: true,
-    judge: |evidence| {
+    description: "counts the recipients of near-identical messages and attachments across the cluster",
+    needs: Needs::State,
+    is_default_on: true,
+    run: |evidence| {
         let is_many = |bulk: &Bulk| bulk.recipients >= bulk.threshold;
-        let file = evidence.remembered.bulk_file.as_ref().filter(|(_, bulk)| is_many(bulk));
-        let (bulk, what) = match (evidence.remembered.bulk.filter(is_many), file) {
-            (Some(bulk), _) => (bulk, "the same mail".to_owned()),
-            (None, Some((name, bulk))) => (*bulk, format!("its attachment {name}")),
-            (None, None) => return of_picture(evidence),
+        let file = evidence.history.bulk_file.as_ref().filter(|(_, bulk)| is_many(bulk));
+        let (bulk, what) = match (evidence.history.bulk.filter(is_many), file) {
+            (Some(bulk), _) => (bulk, "this or a near-identical message".to_owned()),
+            (None, Some((name, bulk))) => (*bulk, format!("the attachment {}", printable(name))),
+            (None, None) => return image_result(evidence),
         };
-        let mut many = format!("{} people got {what}", bulk.recipients);
+        let mut many = format!("{} recipients received {what}", bulk.recipients);
         match bulk.marks {
             0 => {}
-            1 => many.push_str(", one of them marked it as spam"),
-            marks => many.push_str(&format!(", {marks} of them marked it as spam")),
+            1 => many.push_str(", 1 user reported it as spam"),
+            marks => many.push_str(&format!(", {marks} users reported it as spam")),
         }
-        if bulk.is_wanted {
-            return points(0.0, format!("{many}, and some took it out of Junk"));
+        if bulk.is_reported_ham {
+            return score(0.0, format!("{many}, but users reported it as ham"));
         }
-        let (effect, whose) = answerable(evidence);
-        Some((effect, [&many, ", and ", whose].concat()))
+        let (effect, sender_status) = score_by_sender(evidence);
+        Some((effect, [&many, ", and ", sender_status].concat()))
     },
 };
 
-/// F-12, where nothing else of a message came to many.
-fn of_picture(evidence: &Evidence<'_>) -> Option<(Effect, String)> {
-    let picture = evidence.remembered.bulk_picture.as_ref();
-    let (name, bulk) = picture.filter(|(_, bulk)| bulk.recipients >= bulk.threshold && !bulk.is_wanted)?;
-    let (effect, whose) = answerable(evidence);
-    let says = format!("{} people got its picture {name}, and {whose}", bulk.recipients);
+/// Scores an image that reached the bulk threshold although the rest of the message did not.
+fn image_result(evidence: &Evidence<'_>) -> Option<(Effect, String)> {
+    let picture = evidence.history.bulk_picture.as_ref();
+    let (name, bulk) =
+        picture.filter(|(_, bulk)| bulk.recipients >= bulk.threshold && !bulk.is_reported_ham)?;
+    let (effect, sender_status) = score_by_sender(evidence);
+    let description =
+        format!("{} recipients received the image {}, and {sender_status}", bulk.recipients, printable(name));
     match effect {
-        Effect::Points(added) if !bulk.is_complained_of => points(added.min(OF_PICTURE), says),
-        effect => Some((effect, says)),
+        Effect::Score(added) if !bulk.is_complained_of => score(added.min(IMAGE_SCORE_MAX), description),
+        effect => Some((effect, description)),
     }
 }
 
-/// What it means by who answers for a mass mail. That this cannot be looked up is not held against it.
-fn answerable(evidence: &Evidence<'_>) -> (Effect, &'static str) {
-    let (against, remembered) = (Effect::Points(OF_UNPROVED), evidence.remembered);
-    let (spf, dkim, dmarc) = match &evidence.looked.authentication {
+/// Scores bulk mail by its sender's authentication. A DNS error alone adds no score.
+fn score_by_sender(evidence: &Evidence<'_>) -> (Effect, &'static str) {
+    let (against, history) = (Effect::Score(UNAUTHENTICATED_SCORE), evidence.history);
+    let (spf, dkim, dmarc) = match &evidence.lookups.authentication {
         Answer::Got(found) => (found.spf, found.dkim, found.dmarc),
-        Answer::Failed(_) => (Check::Unknown, Check::Unknown, Check::Unknown),
-        Answer::NotAsked => (Check::None, Check::None, Check::None),
+        Answer::Failed(_) => (AuthResult::Unknown, AuthResult::Unknown, AuthResult::Unknown),
+        Answer::NotAsked => (AuthResult::None, AuthResult::None, AuthResult::None),
     };
-    let may_be_signed = dkim == Check::Unknown && evidence.message.has("dkim-signature");
-    let is_open = spf == Check::Unknown || (may_be_signed && spf != Check::Fail);
-    let campaigns = || remembered.bulk.iter().chain(remembered.bulk_file.iter().map(|(_, bulk)| bulk));
+    let may_be_signed = dkim == AuthResult::Unknown && evidence.message.has("dkim-signature");
+    let is_open = spf == AuthResult::Unknown || (may_be_signed && spf != AuthResult::Fail);
+    let campaigns = || history.bulk.iter().chain(history.bulk_file.iter().map(|(_, bulk)| bulk));
     match () {
-        () if [spf, dkim, dmarc].contains(&Check::Pass) => match remembered.standing {
-            Some(standing) if standing.is_doubtful() => (against, "people complained about its sender"),
-            _ => (Effect::Points(OF_PROVED), "its sender is known"),
+        () if [spf, dkim, dmarc].contains(&AuthResult::Pass) => match history.reputation {
+            Some(reputation) if reputation.is_doubtful() => {
+                (against, "users have reported the sender's domain for spam")
+            }
+            _ => (Effect::Score(AUTHENTICATED_SCORE), "the sender is authenticated"),
         },
-        () if dmarc == Check::Fail => (against, "its author's domain has not sent it"),
-        () if !is_open => (against, "nobody answers for it"),
-        // Anybody can name a domain whose name servers are silent.
+        () if dmarc == AuthResult::Fail => (against, "the From domain is not authenticated"),
+        () if !is_open => (against, "the sender is not authenticated"),
+        // A spammer can deliberately use a domain whose name servers time out.
         () if campaigns().any(|bulk| bulk.is_complained_of) => {
-            (against, "people complain of it; its sender could not be looked up")
+            (against, "the spam reports count because a DNS error prevented authentication")
         }
-        () if spf == Check::Unknown && remembered.was_proved => {
-            (Effect::Failed, "its sender, who was proved before, could not be looked up")
+        () if spf == AuthResult::Unknown && history.was_authenticated => {
+            (Effect::Failed, "a DNS error prevented authentication of a previously authenticated domain")
         }
-        () if campaigns().any(|bulk| bulk.is_condemned) => {
-            (against, "other copies of it were spam; its sender could not be looked up")
+        () if campaigns().any(|bulk| bulk.is_spam_campaign) => {
+            (against, "other copies were spam while a DNS error prevented authentication of this one")
         }
-        () => (Effect::Failed, "its sender could not be looked up"),
+        () => (Effect::Failed, "a DNS error prevented authentication of the sender"),
     }
 }

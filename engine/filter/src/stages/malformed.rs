@@ -1,32 +1,37 @@
-//! F-22: messages that say nothing, and headers that no mail program writes.
+//! The `malformed` stage: empty messages, invalid header names, and From addresses in several
+//! domains.
 
-use super::{Needs, Stage, points};
+use super::{Needs, Stage, score};
 
-/// As much as for a forged author: only the first is checked, and mail programs may show another (RFC 7489 §6.6.1).
-const OF_SEVERAL_AUTHORS: f64 = 8.0;
+/// Equal to a DMARC failure with `p=reject`. Only the first From address is authenticated, and a
+/// mail client may display another (RFC 7489 §6.6.1).
+const MULTIPLE_DOMAINS_SCORE: f64 = 8.0;
 
-/// See the module.
 pub(super) static STAGE: Stage = Stage {
     name: "malformed",
-    does: "looks for empty messages and broken headers",
+    description: "detects empty messages, invalid headers, and From addresses in several domains",
     needs: Needs::Message,
-    is_on: true,
-    judge: |evidence| {
+    is_default_on: true,
+    run: |evidence| {
         let message = evidence.message;
         let mut domains = message.authors().iter().filter_map(|author| Some(author.rsplit_once('@')?.1));
         if domains.next().is_some_and(|first| domains.any(|other| other != first)) {
-            return points(OF_SEVERAL_AUTHORS, "it names authors of several domains, as forgers do");
+            return score(MULTIPLE_DOMAINS_SCORE, "the From addresses belong to different domains");
         }
-        let says_nothing = message.shown().all(|text| text.trim().is_empty())
+        let is_empty = message.shown().all(|text| text.trim().is_empty())
             && message.files().is_empty()
             && message.links().is_empty()
             && message.subject().trim().is_empty();
-        if says_nothing {
-            return points(2.0, "it says nothing: no text, no subject, no attachment");
+        if is_empty {
+            return score(2.0, "the message has no subject, text or attachment");
         }
-        // Messages in files may begin with the line of an mbox.
+        // A message from a file may start with an mbox separator line.
         let fields = message.all_fields().iter().skip(usize::from(message.header().starts_with(b"From ")));
         let broken = fields.filter(|field| field.name().iter().any(|b| *b <= b' ' || *b >= 127));
-        if broken.count() > 0 { points(1.5, "its header has lines that are no fields") } else { None }
+        if broken.count() > 0 {
+            score(1.5, "the header section contains an invalid header name")
+        } else {
+            None
+        }
     },
 };

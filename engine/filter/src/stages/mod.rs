@@ -1,212 +1,223 @@
-//! The stages of the pipeline, in their order: each a file with a name, what it does, what it needs, and its judgement.
+//! The filter's stages, in order of precedence.
 //!
-//! A stage is a function of the [`Evidence`]. It never waits, remembers or fails: what did not come from the network in time
-//! is in the evidence as such, and the stage says so. To add one, write its file and add it to [`STAGES`].
+//! A stage is a pure function of the [`Evidence`]. It never waits, keeps state or fails: a failed
+//! lookup is part of the evidence, and the stage reports it. To add a stage, write its module and
+//! list it in [`STAGES`].
+//!
+//! A description is a clause in lower case that states only what was observed. It names the link,
+//! attachment or domain concerned. `"; "` separates independent observations, the strongest first.
 
-mod address_lists;
 mod antivirus;
 mod authentication;
 mod bayes;
 mod bulk;
-mod client_name;
-mod hello;
-mod honeypot;
-mod link_lists;
+mod dnsbl;
+mod envelope_sender;
+mod helo;
 mod malformed;
-mod marked;
-mod no_mail;
-mod own_sender;
-mod partial;
-mod pictures;
+mod ocr;
+mod rdns;
+mod reported_hash;
+mod reputation;
 mod rules;
 mod scripts;
-mod standing;
+mod sender_mx;
+mod spamtrap;
+mod truncated;
+mod uribl;
 
-use crate::bayes::Judgement;
+use crate::bayes::Prediction;
 use crate::evidence::Evidence;
-use crate::verdict::{DENY_LIST, Effect, Finding};
+use crate::verdict::{DENYLIST, Effect, StageResult};
 use serde::Serialize;
 use std::sync::LazyLock;
 
-/// What a stage needs before it can judge.
+/// The main source of a stage's evidence.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Needs {
-    /// The session: addresses, names, the envelope.
+    /// The SMTP session and the envelope.
     Session,
-    /// The message.
+    /// The message itself.
     Message,
-    /// What the cluster remembers.
-    Memory,
-    /// Answers from DNS.
+    /// The cluster's shared state.
+    State,
+    /// DNS lookups.
     Dns,
-    /// An answer of a program beside: the scanner, or who reads pictures.
+    /// An external program: clamd or the OCR program.
     Program,
 }
 
-/// A stage.
+/// A stage that runs after DATA.
 #[derive(Debug)]
 pub struct Stage {
-    /// The name by which it is switched and explained.
+    /// The name in policies, explanations and `X-Spam-Status`.
     pub name: &'static str,
-    /// What it does, for people.
-    pub does: &'static str,
-    /// What it needs.
+    /// A one-line summary for operators.
+    pub description: &'static str,
+    /// The main source of its evidence.
     pub needs: Needs,
-    /// Whether it counts where nobody has said otherwise.
-    pub is_on: bool,
-    judge: fn(&Evidence<'_>) -> Option<(Effect, String)>,
+    /// Whether the stage is enabled unless a policy says otherwise.
+    pub is_default_on: bool,
+    run: fn(&Evidence<'_>) -> Option<(Effect, String)>,
 }
 
 impl Stage {
-    /// What it has to say of a message, if anything.
-    pub fn finding(&self, evidence: &Evidence<'_>) -> Option<Finding> {
-        let (effect, says) = (self.judge)(evidence)?;
-        Some(Finding { stage: self.name.to_owned(), effect, says })
+    /// Runs the stage. Returns `None` if it has nothing to report.
+    pub fn result(&self, evidence: &Evidence<'_>) -> Option<StageResult> {
+        let (effect, description) = (self.run)(evidence)?;
+        Some(StageResult { stage: self.name.to_owned(), effect, description })
     }
 }
 
-/// All of them, in the order in which they decide.
+/// All stages that run after DATA. If several decide the verdict alone, the first one wins.
 pub static STAGES: [&Stage; 21] = [
     &antivirus::STAGE,
-    &antivirus::FINGERPRINTS,
-    &honeypot::STAGE,
+    &antivirus::ATTACHMENT_HASH,
+    &spamtrap::STAGE,
     &authentication::STAGE,
     &authentication::DMARC,
-    &standing::STAGE,
-    &marked::STAGE,
+    &reputation::STAGE,
+    &reported_hash::STAGE,
     &bulk::STAGE,
     &bayes::STAGE,
-    &address_lists::STAGE,
-    &link_lists::STAGE,
-    &client_name::STAGE,
-    &hello::STAGE,
-    &no_mail::STAGE,
+    &dnsbl::STAGE,
+    &uribl::STAGE,
+    &rdns::STAGE,
+    &helo::STAGE,
+    &sender_mx::STAGE,
     &rules::STAGE,
-    &pictures::STAGE,
+    &ocr::STAGE,
     &scripts::CYRILLIC,
     &scripts::EAST_ASIAN,
-    &own_sender::STAGE,
+    &envelope_sender::STAGE,
     &malformed::STAGE,
-    &partial::STAGE,
+    &truncated::STAGE,
 ];
 
-/// The name of the stage that moves copies when a mail turns out to be sent to many.
+/// The name of the bulk mail stage.
 pub const BULK: &str = "bulk";
 
-/// Stages that act elsewhere, at RCPT or for a recipient, and can be switched like the others.
-pub const ELSEWHERE: [(&str, &str); 5] = [
-    ("greylist", "puts off the first message of unknown senders"),
-    ("allow_list", "lets mail from senders pass that the recipient wants"),
-    (DENY_LIST, "stops mail from senders that the recipient does not want"),
-    ("correspondents", "lets mail pass from those whom the recipient has written to"),
-    (NOTICES, "tells proved senders that a message of theirs is kept back, and where they can release it"),
+/// The names and summaries of the stages that run at RCPT or per recipient. Policies enable and
+/// disable them like the others, except for the denylist.
+pub const POLICY_STAGES: [(&str, &str); 5] = [
+    ("greylist", "defers the first delivery attempt of an unknown sender"),
+    ("allowlist", "accepts mail from allowlisted senders regardless of its score"),
+    (DENYLIST, "rejects mail from denylisted senders, or classifies it as spam"),
+    ("auto_allowlist", "accepts mail from addresses that the recipient has written to"),
+    (CHALLENGE, "invites authenticated senders to release their quarantined message"),
 ];
 
-/// The name by which notices to senders are switched.
-pub const NOTICES: &str = "notices";
+/// The name by which policies disable quarantine challenges.
+pub const CHALLENGE: &str = "challenge";
 
-/// Stages that are off where nobody has said otherwise.
+/// Returns the names of the stages that are disabled by default.
 pub fn off_by_default() -> Vec<String> {
-    STAGES.iter().filter(|stage| !stage.is_on).map(|stage| stage.name.to_owned()).collect()
+    STAGES.iter().filter(|stage| !stage.is_default_on).map(|stage| stage.name.to_owned()).collect()
 }
 
-/// The names of [`STAGES`], then those of [`ELSEWHERE`].
+/// Yields the names of [`STAGES`], then those of [`POLICY_STAGES`].
 pub fn names() -> impl Iterator<Item = &'static str> {
     static NAMES: LazyLock<Vec<&str>> = LazyLock::new(|| {
-        STAGES.iter().map(|stage| stage.name).chain(ELSEWHERE.map(|(name, _)| name)).collect()
+        STAGES.iter().map(|stage| stage.name).chain(POLICY_STAGES.map(|(name, _)| name)).collect()
     });
     NAMES.iter().copied()
 }
 
-/// There is a stage of this name.
+/// Returns whether a stage with this name exists.
 pub fn is_stage(name: &str) -> bool {
     names().any(|stage| stage == name)
 }
 
-/// What all stages have to say of a message.
-pub fn judge(evidence: &Evidence<'_>) -> Vec<Finding> {
-    judge_in_turn(evidence, || ())
+/// Runs all [`STAGES`] and returns their results.
+pub fn evaluate(evidence: &Evidence<'_>) -> Vec<StageResult> {
+    evaluate_timed(evidence, || ())
 }
 
-/// The same for who wants to know when each of [`STAGES`] is done.
-pub fn judge_in_turn(evidence: &Evidence<'_>, mut done: impl FnMut()) -> Vec<Finding> {
-    let mut findings = Vec::with_capacity(STAGES.len() / 2);
-    findings.extend(STAGES.iter().map(|stage| stage.finding(evidence)).inspect(|_| done()).flatten());
-    findings
+/// Like [`evaluate`], but calls `done` after each stage, so that the caller can time it.
+pub fn evaluate_timed(evidence: &Evidence<'_>, mut done: impl FnMut()) -> Vec<StageResult> {
+    let mut results = Vec::with_capacity(STAGES.len() / 2);
+    results.extend(STAGES.iter().map(|stage| stage.result(evidence)).inspect(|_| done()).flatten());
+    results
 }
 
-/// Stages that need all of a message, or who signed it: a large one, whose other stages judge by its beginning, they judge when
-/// it has come.
-const OF_THE_WHOLE: [&Stage; 7] = [
+/// The stages that depend on the whole message or on its signatures. They are repeated after a
+/// prefix scan.
+const WHOLE_MESSAGE_STAGES: [&Stage; 7] = [
     &antivirus::STAGE,
-    &antivirus::FINGERPRINTS,
+    &antivirus::ATTACHMENT_HASH,
     &authentication::STAGE,
     &authentication::DMARC,
-    &standing::STAGE,
+    &reputation::STAGE,
     &bulk::STAGE,
-    &own_sender::STAGE,
+    &envelope_sender::STAGE,
 ];
 
-/// Judges the whole of a message whose beginning was judged before.
-pub fn judge_whole(evidence: &Evidence<'_>, findings: &mut Vec<Finding>) {
-    findings.retain(|finding| OF_THE_WHOLE.iter().all(|stage| stage.name != finding.stage));
-    findings.extend(OF_THE_WHOLE.iter().filter_map(|stage| stage.finding(evidence)));
-    findings.sort_by_key(|finding| STAGES.iter().position(|stage| stage.name == finding.stage));
+/// Replaces the results of a prefix scan that depend on the whole message.
+pub fn reevaluate(evidence: &Evidence<'_>, results: &mut Vec<StageResult>) {
+    results.retain(|result| WHOLE_MESSAGE_STAGES.iter().all(|stage| stage.name != result.stage));
+    results.extend(WHOLE_MESSAGE_STAGES.iter().filter_map(|stage| stage.result(evidence)));
+    results.sort_by_key(|result| STAGES.iter().position(|stage| stage.name == result.stage));
 }
 
-/// What is said of a message by how many people got it: all that changes when it comes to more.
-pub fn of_bulk(evidence: &Evidence<'_>) -> Option<Finding> {
-    bulk::STAGE.finding(evidence)
+/// Runs only the `bulk` stage, the one result that changes with the number of recipients.
+pub fn bulk_result(evidence: &Evidence<'_>) -> Option<StageResult> {
+    bulk::STAGE.result(evidence)
 }
 
-/// What decides, in the place of what its stage says to all, for the recipient in whose name a message comes (F-17).
-pub fn for_sender(evidence: &Evidence<'_>) -> Option<Finding> {
+/// Returns the `envelope_sender` result for the recipient whose own address was spoofed as the
+/// sender, if it decides the verdict. It replaces the shared result for that recipient.
+pub fn self_spoof_result(evidence: &Evidence<'_>) -> Option<StageResult> {
     let own = evidence.recipients.iter().find(|recipient| recipient.eq_ignore_ascii_case(evidence.sender))?;
-    let found = own_sender::STAGE.finding(&Evidence { recipients: std::slice::from_ref(own), ..*evidence });
-    found.filter(|finding| finding.effect == Effect::Deny)
+    let found =
+        envelope_sender::STAGE.result(&Evidence { recipients: std::slice::from_ref(own), ..*evidence });
+    found.filter(|result| result.effect == Effect::Deny)
 }
 
-/// What is said of a mass mail that nobody answers for.
-pub fn unanswered_bulk() -> Finding {
-    Finding { stage: BULK.to_owned(), effect: Effect::Points(bulk::OF_UNPROVED), says: String::new() }
+/// Returns the result of the `bulk` stage for unauthenticated bulk mail, without a description.
+pub fn unauthenticated_bulk() -> StageResult {
+    StageResult {
+        stage: BULK.to_owned(),
+        effect: Effect::Score(bulk::UNAUTHENTICATED_SCORE),
+        description: String::new(),
+    }
 }
 
-/// What the statistical judge says, as its stage has it.
-pub fn of_judgement(judgement: &Judgement) -> (Effect, String) {
-    bayes::said(judgement)
+/// Returns the raw score and the description of the `bayes` stage for a prediction.
+pub fn bayes_result(prediction: &Prediction) -> (Effect, String) {
+    bayes::describe(prediction)
 }
 
-fn points(points: f64, says: impl Into<String>) -> Option<(Effect, String)> {
-    Some((Effect::Points(points), says.into()))
+fn score(score: f64, description: impl Into<String>) -> Option<(Effect, String)> {
+    Some((Effect::Score(score), description.into()))
 }
 
 fn failed(what: &str, why: &str) -> Option<(Effect, String)> {
-    Some((Effect::Failed, format!("{what} could not be found out: {why}")))
+    Some((Effect::Failed, format!("{what} could not be completed: {why}")))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::Message;
-    use crate::evidence::{Answer, Authentication, Bulk, Check, Looked, Remembered, Wish};
-    use crate::memory::Standing;
+    use crate::evidence::{Answer, AuthResult, Authentication, Bulk, DmarcPolicy, History, Lookups};
+    use crate::state::Reputation;
 
-    fn judged_by(dkim: Check, findings: &mut Vec<Finding>) {
+    fn evaluate_with(dkim: AuthResult, results: &mut Vec<StageResult>) {
         let authentication = Authentication {
-            spf: Check::None,
+            spf: AuthResult::None,
             spf_domain: "a.example".to_owned(),
             dkim,
             signers: vec!["a.example".to_owned()],
-            dmarc: Check::None,
-            wish: Wish::None,
-            arc: Check::None,
+            dmarc: AuthResult::None,
+            dmarc_policy: DmarcPolicy::None,
+            arc: AuthResult::None,
             sealer: None,
-            results: String::new(),
+            auth_results: String::new(),
         };
         let bulk = Some(Bulk { recipients: 30, threshold: 30, ..Bulk::default() });
-        let standing = (dkim == Check::Pass).then_some(Standing { good: 1000, complaints: 0 });
-        judge_whole(
+        let reputation = (dkim == AuthResult::Pass).then_some(Reputation { ham: 1000, complaints: 0 });
+        reevaluate(
             &Evidence {
                 client: std::net::IpAddr::from([192, 0, 2, 1]),
                 hello: "a.example",
@@ -214,29 +225,29 @@ mod tests {
                 recipients: &[],
                 message: &Message::read(b"DKIM-Signature: v=1\r\nSubject: news\r\n\r\n", false),
                 hits: &[],
-                looked: &Looked { authentication: Answer::Got(authentication), ..Looked::default() },
-                remembered: &Remembered { bulk, standing, ..Remembered::default() },
+                lookups: &Lookups { authentication: Answer::Got(authentication), ..Lookups::default() },
+                history: &History { bulk, reputation, ..History::default() },
                 sealers: &[],
             },
-            findings,
+            results,
         );
     }
 
     #[test]
-    fn a_signature_that_is_checked_late_answers_for_mass_mail() {
-        let mut findings = Vec::new();
-        let points = |findings: &[Finding], name: &str| {
-            findings.iter().find(|finding| finding.stage == name).map(|finding| finding.effect.clone())
+    fn a_signature_verified_on_rescan_authenticates_bulk_mail() {
+        let mut results = Vec::new();
+        let score = |results: &[StageResult], name: &str| {
+            results.iter().find(|result| result.stage == name).map(|result| result.effect.clone())
         };
-        judged_by(Check::Unknown, &mut findings);
-        assert_eq!(points(&findings, BULK), Some(Effect::Failed));
-        judged_by(Check::Pass, &mut findings);
-        assert_eq!(points(&findings, BULK), Some(Effect::Points(0.5)));
-        assert_eq!(points(&findings, "standing"), Some(Effect::Points(-1.5)));
-        let places = findings.iter().map(|finding| STAGES.iter().position(|s| s.name == finding.stage));
+        evaluate_with(AuthResult::Unknown, &mut results);
+        assert_eq!(score(&results, BULK), Some(Effect::Failed));
+        evaluate_with(AuthResult::Pass, &mut results);
+        assert_eq!(score(&results, BULK), Some(Effect::Score(0.5)));
+        assert_eq!(score(&results, "reputation"), Some(Effect::Score(-1.5)));
+        let places = results.iter().map(|result| STAGES.iter().position(|s| s.name == result.stage));
         assert!(places.is_sorted());
-        let before = findings.clone();
-        judged_by(Check::Pass, &mut findings);
-        assert_eq!(findings, before, "nothing is new");
+        let before = results.clone();
+        evaluate_with(AuthResult::Pass, &mut results);
+        assert_eq!(results, before, "nothing is new");
     }
 }

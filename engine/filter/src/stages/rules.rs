@@ -1,34 +1,35 @@
-//! F-10 and F-11: words, patterns and facts that speak for spam, each with its points.
+//! The `rules` stage: the sum of the scores of the matching rules.
 
-use super::{Needs, Stage, points};
+use super::{Needs, Stage, score};
 use crate::rules::Hit;
 use crate::verdict::{Effect, Rounded, USUAL_BYTES};
 use std::fmt::Write as _;
 
-/// Points of all rules together: they err together too.
-const POINTS_MAX: f64 = 12.0;
+/// The cap on the sum, because the errors of rules are correlated.
+const SCORE_MAX: f64 = 12.0;
 
-/// See the module.
 pub(super) static STAGE: Stage = Stage {
     name: "rules",
-    does: "looks for what spam says and how it says it",
+    description: "applies the scoring rules to headers, text, links and attachments",
     needs: Needs::Message,
-    is_on: true,
-    judge: |evidence| judge(evidence.hits, ""),
+    is_default_on: true,
+    run: |evidence| run(evidence.hits, ""),
 };
 
-/// The points of rules together, and what they say of this place.
-pub(super) fn judge(hits: &[Hit], place: &str) -> Option<(Effect, String)> {
-    let telling: Vec<_> = hits.iter().filter(|hit| hit.points != 0.0).collect();
-    if telling.is_empty() {
+/// Sums the scores and lists the rules, the highest first. `place` prefixes each description.
+pub(super) fn run(hits: &[Hit], place: &str) -> Option<(Effect, String)> {
+    let mut scoring: Vec<_> = hits.iter().filter(|hit| hit.score != 0.0).collect();
+    if scoring.is_empty() {
         return None;
     }
-    let sum: f64 = telling.iter().map(|hit| hit.points).sum();
-    let mut says = String::with_capacity(USUAL_BYTES);
-    for hit in telling {
-        let comma = if says.is_empty() { "" } else { "; " };
+    let sum: f64 = scoring.iter().map(|hit| hit.score).sum();
+    scoring.sort_by(|a, b| b.score.total_cmp(&a.score));
+    let mut description = String::with_capacity(USUAL_BYTES);
+    for hit in scoring {
+        let comma = if description.is_empty() { "" } else { "; " };
         // Writing to a String cannot fail.
-        let _ = write!(says, "{comma}{place}{} ({}: {})", hit.says, hit.name, Rounded(hit.points));
+        let _ =
+            write!(description, "{comma}{place}{} [{}: {}]", hit.description, hit.name, Rounded(hit.score));
     }
-    points((sum.min(POINTS_MAX) * 10.0).round() / 10.0, says)
+    score((sum.min(SCORE_MAX) * 10.0).round() / 10.0, description)
 }

@@ -1,32 +1,31 @@
-//! F-14 and F-15: text in a script that the recipient does not read. Off until somebody wants it.
+//! The `cyrillic` and `east_asian` stages: text in a script that the recipient does not read. Both
+//! are disabled by default.
 
-use super::{Needs, Stage, points};
+use super::{Needs, Stage, score};
 use crate::evidence::Evidence;
 use crate::verdict::Effect;
 
-/// Letters of the script for each ten letters, from which on the text is in it.
-const OF_TEN: usize = 3;
-/// Characters that are looked at.
-const LOOKED_MAX: usize = 4000;
-/// In UTF-8, letters of all these scripts begin with a byte from here on, and Latin ones below.
+/// The share of letters, in tenths, at which a text counts as written in the script.
+const SHARE_MIN_TENTHS: usize = 3;
+/// The most letters that are examined.
+const LETTERS_MAX: usize = 4000;
+/// In UTF-8, the letters of these scripts start with this byte or a higher one.
 const FIRST_BYTE_MIN: u8 = 0xd0;
 
-/// Cyrillic.
 pub(super) static CYRILLIC: Stage = Stage {
     name: "cyrillic",
-    does: "stops mail in Cyrillic script",
+    description: "scores text in Cyrillic script as spam",
     needs: Needs::Message,
-    is_on: false,
-    judge: |evidence| written_in(evidence, "Cyrillic", |c| matches!(c, '\u{400}'..='\u{52f}')),
+    is_default_on: false,
+    run: |evidence| written_in(evidence, "Cyrillic", |c| matches!(c, '\u{400}'..='\u{52f}')),
 };
 
-/// Chinese, Japanese and Korean.
 pub(super) static EAST_ASIAN: Stage = Stage {
     name: "east_asian",
-    does: "stops mail in Chinese, Japanese or Korean script",
+    description: "scores text in Chinese, Japanese or Korean script as spam",
     needs: Needs::Message,
-    is_on: false,
-    judge: |evidence| {
+    is_default_on: false,
+    run: |evidence| {
         written_in(
             evidence,
             "Chinese, Japanese or Korean",
@@ -40,10 +39,10 @@ fn written_in(evidence: &Evidence<'_>, name: &str, is_of: impl Fn(char) -> bool)
     if texts().all(|text| text.is_ascii() || text.bytes().fold(0, u8::max) < FIRST_BYTE_MIN) {
         return None;
     }
-    let letters = texts().flat_map(str::chars).filter(|c| c.is_alphabetic()).take(LOOKED_MAX);
+    let letters = texts().flat_map(str::chars).filter(|c| c.is_alphabetic()).take(LETTERS_MAX);
     let (all, of_script) = letters.fold((0, 0), |(all, of), c| (all + 1, of + usize::from(is_of(c))));
-    if all > 0 && of_script * 10 >= all * OF_TEN {
-        points(7.0, format!("it is written in {name} script"))
+    if all > 0 && of_script * 10 >= all * SHARE_MIN_TENTHS {
+        score(7.0, format!("at least {SHARE_MIN_TENTHS}0% of the text is in {name} script"))
     } else {
         None
     }

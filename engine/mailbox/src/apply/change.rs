@@ -1,6 +1,6 @@
-//! Messages changed and removed: Store, Expunge, and what Move takes away.
+//! Commands that change or remove messages: Store, Expunge, and the removal half of Move.
 
-use super::{Bodies, Open, Stop, Work};
+use super::{Abort, Applier, BlobRefs, Open};
 use crate::block::{self, blocks};
 use crate::command::{FlagChange, Refusal, Response};
 use crate::flags::{Flags, KeywordSet, SystemFlags};
@@ -9,12 +9,12 @@ use crate::read::{self, Message, damaged};
 use crate::rows::MessageRow;
 use estafette_types::{MailboxId, ModSeq, UidSet};
 
-/// The most expunges that a mailbox records; past it the oldest are forgotten.
+/// The maximum number of expunge records per mailbox. The oldest ones are dropped beyond it.
 pub const EXPUNGE_ROWS_MAX: u32 = 4096;
-/// How many are forgotten at once.
+/// The number of expunge records that are dropped at once.
 const EXPUNGE_ROWS_TRIMMED: usize = 64;
 
-impl Work<'_> {
+impl Applier<'_> {
     pub(super) fn store(
         &mut self,
         mailbox: MailboxId,
@@ -22,7 +22,7 @@ impl Work<'_> {
         change: FlagChange,
         flags: &Flags,
         unchanged_since: Option<ModSeq>,
-    ) -> Result<Response, Stop> {
+    ) -> Result<Response, Abort> {
         let mut open = self.open(mailbox)?;
         let messages = self.pick(&open, uids)?;
         let keywords = match change {
@@ -97,7 +97,7 @@ impl Work<'_> {
         mailbox: MailboxId,
         uids: &UidSet,
         only_deleted: bool,
-    ) -> Result<Response, Stop> {
+    ) -> Result<Response, Abort> {
         let mut open = self.open(mailbox)?;
         let mut messages = self.pick(&open, uids)?;
         messages.retain(|message| !only_deleted || message.row.flags.has(SystemFlags::DELETED));
@@ -105,19 +105,19 @@ impl Work<'_> {
         if messages.is_empty() {
             return Ok(Response::Expunged { modseq: open.row.highest_modseq, uids: gone });
         }
-        self.take_out(&mut open, &messages, Bodies::Counted)?;
+        self.remove_messages(&mut open, &messages, BlobRefs::Update)?;
         let modseq = open.row.highest_modseq;
         self.close(open);
         Ok(Response::Expunged { modseq, uids: gone })
     }
 
-    /// Removes messages and records it under a new ModSeq.
-    pub(super) fn take_out(
+    /// Removes messages and records the expunge under a new mod-sequence.
+    pub(super) fn remove_messages(
         &mut self,
         open: &mut Open,
         messages: &[Message],
-        bodies: Bodies,
-    ) -> Result<(), Stop> {
+        blob_refs: BlobRefs,
+    ) -> Result<(), Abort> {
         let modseq = open.next_modseq();
         for Message { uid, row } in messages {
             self.remove_row(open.at.message(*uid));
@@ -128,10 +128,10 @@ impl Work<'_> {
                 self.remove_row(open.at.deleted(*uid));
             }
             #[cfg(feature = "planted")]
-            let bodies =
-                if estafette_storage::planted::is("reference-stays") { Bodies::Kept } else { bodies };
-            if bodies == Bodies::Counted {
-                self.tx.add_body_ref(row.body, self.at.shard.0, -1);
+            let blob_refs =
+                if estafette_storage::planted::is("reference-stays") { BlobRefs::Keep } else { blob_refs };
+            if blob_refs == BlobRefs::Update {
+                self.tx.add_blob_ref(row.blob, self.at.shard.0, -1);
             }
             self.count_out(open, row);
         }
@@ -159,8 +159,8 @@ impl Work<'_> {
         self.account.bytes = self.account.bytes.saturating_sub(row.size);
     }
 
-    /// Forgets the oldest expunges once there are too many, and writes down up to when.
-    fn trim_expunged(&mut self, open: &mut Open) -> Result<(), Stop> {
+    /// Drops the oldest expunge records when there are too many, and raises `expunge_floor`.
+    fn trim_expunged(&mut self, open: &mut Open) -> Result<(), Abort> {
         if open.row.expunge_rows <= EXPUNGE_ROWS_MAX {
             return Ok(());
         }

@@ -1,22 +1,22 @@
-//! What was delivered already: a row for each delivery, kept for [`DELIVERY_REMEMBERED_MS`] to twice
-//! that long by the time of the log, or for ever when it was imported.
+//! Deduplication of deliveries. Each delivery leaves a row, which is kept for one to two times
+//! [`DELIVERY_DEDUP_WINDOW_MS`] of log time. The rows of imports are kept permanently.
 //!
-//! The rows of a period lie together. When a new period begins, all before the last are removed as
-//! one range, so nothing is ever searched for what is too old.
+//! Keys begin with the period. When a new period starts, all periods before the previous one are
+//! removed with one range deletion, so expiry needs no scan.
 
-use super::{Stop, Work};
-use crate::command::{DELIVERY_REMEMBERED_MS, DeliveryId};
+use super::{Abort, Applier};
+use crate::command::{DELIVERY_DEDUP_WINDOW_MS, DeliveryId};
 use crate::key::Kind;
 use crate::read;
 use crate::rows::Delivered;
 use estafette_storage::Family;
 
-/// The period of what is never forgotten.
-pub(crate) const FOR_EVER: u32 = u32::MAX;
+/// The period of rows that never expire.
+pub(crate) const PERMANENT: u32 = u32::MAX;
 
-/// The period that a time lies in.
 pub(super) fn period_of(time_ms: u64) -> u32 {
-    u32::try_from(time_ms / DELIVERY_REMEMBERED_MS).map_or(FOR_EVER - 1, |period| period.min(FOR_EVER - 1))
+    u32::try_from(time_ms / DELIVERY_DEDUP_WINDOW_MS)
+        .map_or(PERMANENT - 1, |period| period.min(PERMANENT - 1))
 }
 
 fn tail(period: u32, id: DeliveryId) -> Vec<u8> {
@@ -27,13 +27,13 @@ fn tail(period: u32, id: DeliveryId) -> Vec<u8> {
     tail
 }
 
-impl Work<'_> {
+impl Applier<'_> {
     fn newest_period(&self) -> u32 {
         period_of(self.context.time_ms).max(self.account.delivery_period)
     }
 
-    /// Where this was delivered, when it was.
-    pub(super) fn delivered(&self, id: DeliveryId) -> Result<Option<Delivered>, Stop> {
+    /// Looks up an earlier delivery with this ID in the current and the previous period.
+    pub(super) fn delivered(&self, id: DeliveryId) -> Result<Option<Delivered>, Abort> {
         let newest = self.newest_period();
         for period in [newest, newest.saturating_sub(1)] {
             if period <= self.account.delivery_period
@@ -45,13 +45,12 @@ impl Work<'_> {
         Ok(None)
     }
 
-    /// Where this was delivered in a period.
-    pub(super) fn delivered_in(&self, period: u32, id: DeliveryId) -> Result<Option<Delivered>, Stop> {
+    pub(super) fn delivered_in(&self, period: u32, id: DeliveryId) -> Result<Option<Delivered>, Abort> {
         let key = self.at.key(Kind::Delivery, &tail(period, id));
         Ok(read::row(&*self.tx, Kind::Delivery, key, Delivered::decode)?)
     }
 
-    /// Remembers a delivery; forgets those of the period before the last.
+    /// Records a delivery, and removes expired periods.
     pub(super) fn remember(&mut self, id: DeliveryId, delivered: Delivered) {
         #[cfg(feature = "planted")]
         if estafette_storage::planted::is("delivery-forgotten") {
@@ -66,7 +65,6 @@ impl Work<'_> {
         self.remember_in(newest, id, delivered);
     }
 
-    /// Remembers a delivery in a period.
     pub(super) fn remember_in(&mut self, period: u32, id: DeliveryId, delivered: Delivered) {
         self.put(self.at.key(Kind::Delivery, &tail(period, id)), delivered.encode());
     }

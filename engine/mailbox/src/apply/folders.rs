@@ -1,25 +1,25 @@
-//! Names of mailboxes: Create, Delete, Rename, Subscribe, uses.
+//! Commands on the mailbox hierarchy: Create, Delete, Rename, Subscribe and SetSpecialUse.
 //!
-//! Invariant: every level above a name exists, as a mailbox or as a placeholder.
+//! Invariant: every ancestor of a name exists, as a mailbox or as a `\Noselect` placeholder.
 
 use super::purge::purge_mailbox;
-use super::{Stop, Work};
-use crate::command::{MAILBOXES_MAX, Refusal, Response, SUBSCRIPTIONS_MAX, WORK_MAX};
+use super::{Abort, Applier};
+use crate::command::{COMMAND_MESSAGES_MAX, MAILBOXES_MAX, Refusal, Response, SUBSCRIPTIONS_MAX};
 use crate::key::{Kind, MailboxRef, after};
 use crate::read;
 use crate::rows::{MailboxRow, NameRow, SpecialUse};
-use crate::watch::News;
+use crate::watch::Notification;
 use estafette_types::{MailboxId, UidValidity};
 use estafette_types::{MailboxName, SEPARATOR};
 use std::num::NonZeroU32;
 
-/// [`WORK_MAX`] as a number of UIDs.
-const WORK_MAX_UIDS: u32 = 2048;
-const _: () = assert!(WORK_MAX_UIDS as usize == WORK_MAX);
+/// [`COMMAND_MESSAGES_MAX`] as a number of UIDs.
+const COMMAND_UIDS_MAX: u32 = 2048;
+const _: () = assert!(COMMAND_UIDS_MAX as usize == COMMAND_MESSAGES_MAX);
 
-impl Work<'_> {
-    /// INBOX, Drafts, Sent, Junk, Trash; all subscribed.
-    pub(super) fn create_usual_mailboxes(&mut self) {
+impl Applier<'_> {
+    /// Creates INBOX, Drafts, Sent, Junk and Trash, and subscribes to them.
+    pub(super) fn create_default_mailboxes(&mut self) {
         self.new_mailbox(&MailboxName::inbox(), None);
         self.set_subscribed(&MailboxName::inbox(), true);
         for special_use in [SpecialUse::Drafts, SpecialUse::Sent, SpecialUse::Junk, SpecialUse::Trash] {
@@ -34,7 +34,7 @@ impl Work<'_> {
         &mut self,
         name: &MailboxName,
         special_use: Option<SpecialUse>,
-    ) -> Result<Response, Stop> {
+    ) -> Result<Response, Abort> {
         if self.name_row(name)?.is_some_and(|row| row.mailbox.is_some()) {
             return Err(Refusal::Exists.into());
         }
@@ -43,7 +43,7 @@ impl Work<'_> {
         Ok(Response::Created { mailbox: at.mailbox, uid_validity: row.uid_validity })
     }
 
-    pub(super) fn delete(&mut self, name: &MailboxName) -> Result<Response, Stop> {
+    pub(super) fn delete(&mut self, name: &MailboxName) -> Result<Response, Abort> {
         if name.is_inbox() {
             return Err(Refusal::Inbox.into());
         }
@@ -65,15 +65,15 @@ impl Work<'_> {
             self.remove_name(name);
         }
         self.remove_row(open.at.key(Kind::Mailbox, &[]));
-        self.tell(News::of_mailbox(open.at, News::GONE));
-        let done = purge_mailbox(self.tx, open.at, WORK_MAX)?.is_some();
+        self.notify(Notification::of_mailbox(open.at, Notification::GONE));
+        let done = purge_mailbox(self.tx, open.at, COMMAND_MESSAGES_MAX)?.is_some();
         if !done {
-            self.put(self.at.key(Kind::Doomed, &id.0.to_be_bytes()), vec![1]);
+            self.put(self.at.key(Kind::Purging, &id.0.to_be_bytes()), vec![1]);
         }
         Ok(Response::Purged { more: !done })
     }
 
-    pub(super) fn rename(&mut self, from: &MailboxName, to: &MailboxName) -> Result<Response, Stop> {
+    pub(super) fn rename(&mut self, from: &MailboxName, to: &MailboxName) -> Result<Response, Abort> {
         let row = self.name_row(from)?.ok_or(Refusal::NoMailbox)?;
         if self.name_row(to)?.is_some() {
             return Err(Refusal::Exists.into());
@@ -102,19 +102,20 @@ impl Work<'_> {
         Ok(Response::Done)
     }
 
-    /// The messages go to a new mailbox; INBOX stays, so who looks at it sees them expunged.
-    fn rename_inbox(&mut self, row: NameRow, to: &MailboxName) -> Result<Response, Stop> {
+    /// Moves the messages to a new mailbox. INBOX remains, so its sessions see them expunged
+    /// (RFC 9051 §6.3.6).
+    fn rename_inbox(&mut self, row: NameRow, to: &MailboxName) -> Result<Response, Abort> {
         let from = row.mailbox.ok_or(Refusal::NoMailbox)?;
         let (new, _) = self.make(to, None)?;
         let mut rest = read::uids(&*self.tx, self.at.mailbox(from))?;
-        self.move_(from, new.mailbox, &rest.split_off_first(WORK_MAX_UIDS))?;
+        self.move_(from, new.mailbox, &rest.split_off_first(COMMAND_UIDS_MAX))?;
         if rest.is_empty() {
             return Ok(Response::Done);
         }
         Ok(Response::Moving { from, to: new.mailbox, rest })
     }
 
-    pub(super) fn subscribe(&mut self, name: &MailboxName, subscribed: bool) -> Result<Response, Stop> {
+    pub(super) fn subscribe(&mut self, name: &MailboxName, subscribed: bool) -> Result<Response, Abort> {
         if subscribed == self.is_subscribed(name)? {
             return Ok(Response::Done);
         }
@@ -132,7 +133,7 @@ impl Work<'_> {
         &mut self,
         name: &MailboxName,
         special_use: Option<SpecialUse>,
-    ) -> Result<Response, Stop> {
+    ) -> Result<Response, Abort> {
         let row = self.name_row(name)?.filter(|row| row.mailbox.is_some()).ok_or(Refusal::NoMailbox)?;
         if row.special_use == special_use {
             return Ok(Response::Done);
@@ -146,17 +147,17 @@ impl Work<'_> {
     }
 
     /// INBOX, which always exists.
-    pub(super) fn inbox(&mut self) -> Result<MailboxId, Stop> {
+    pub(super) fn inbox(&mut self) -> Result<MailboxId, Abort> {
         Ok(self.mailbox_named(&MailboxName::inbox())?.ok_or(Refusal::NoMailbox)?)
     }
 
-    /// The mailbox of a name; `None` also for a placeholder.
-    pub(super) fn mailbox_named(&self, name: &MailboxName) -> Result<Option<MailboxId>, Stop> {
+    /// Looks up a mailbox by name. A placeholder gives `None`.
+    pub(super) fn mailbox_named(&self, name: &MailboxName) -> Result<Option<MailboxId>, Abort> {
         Ok(self.name_row(name)?.and_then(|row| row.mailbox))
     }
 
-    /// The mailbox of a name, created and subscribed when there is none.
-    pub(super) fn mailbox_or_create(&mut self, name: &MailboxName) -> Result<MailboxId, Stop> {
+    /// Looks up a mailbox by name; creates and subscribes to it if it does not exist.
+    pub(super) fn mailbox_or_create(&mut self, name: &MailboxName) -> Result<MailboxId, Abort> {
         if let Some(found) = self.mailbox_named(name)? {
             return Ok(found);
         }
@@ -165,11 +166,12 @@ impl Work<'_> {
         Ok(at.mailbox)
     }
 
-    /// The mailbox for a use; when there is none, that of the use's usual name, which is then for it.
-    pub(super) fn mailbox_for(&mut self, special_use: SpecialUse) -> Result<MailboxId, Stop> {
+    /// Returns the mailbox with a special use. If there is none, the mailbox with the default name
+    /// is created or adopted.
+    pub(super) fn mailbox_for(&mut self, special_use: SpecialUse) -> Result<MailboxId, Abort> {
         let name = MailboxName::parse(special_use.default_name()).map_err(|_| Refusal::BadName)?;
         let is_for = |row: &NameRow| row.special_use == Some(special_use);
-        // Only one is for a use, and seldom another than this: all names are read only then.
+        // The mailbox usually has its default name, which avoids reading all names.
         let mut found = self.name_row(&name)?.filter(is_for);
         if found.is_none() {
             found = read::names(&*self.tx, self.at)?.into_iter().map(|(_, row)| row).find(is_for);
@@ -184,25 +186,25 @@ impl Work<'_> {
         Ok(id)
     }
 
-    /// Creates the mailbox of a name that is free or a placeholder, and the levels above it.
+    /// Creates a mailbox and its missing ancestors. The name must be unused or a placeholder.
     fn make(
         &mut self,
         name: &MailboxName,
         special_use: Option<SpecialUse>,
-    ) -> Result<(MailboxRef, MailboxRow), Stop> {
+    ) -> Result<(MailboxRef, MailboxRow), Abort> {
         self.make_parents(name)?;
-        self.check_room()?;
+        self.check_mailbox_limit()?;
         if self.name_row(name)?.is_some() {
             self.remove_name(name);
         }
         Ok(self.new_mailbox(name, special_use))
     }
 
-    fn make_parents(&mut self, name: &MailboxName) -> Result<(), Stop> {
+    fn make_parents(&mut self, name: &MailboxName) -> Result<(), Abort> {
         let parents = std::iter::successors(name.parent(), MailboxName::parent).collect::<Vec<_>>();
         for parent in parents.into_iter().rev() {
             if self.name_row(&parent)?.is_none() {
-                self.check_room()?;
+                self.check_mailbox_limit()?;
                 self.new_mailbox(&parent, None);
             }
         }
@@ -228,12 +230,12 @@ impl Work<'_> {
         (at, row)
     }
 
-    fn check_room(&self) -> Result<(), Stop> {
+    fn check_mailbox_limit(&self) -> Result<(), Abort> {
         let full = self.account.mailboxes >= MAILBOXES_MAX || self.account.next_mailbox.0 == u32::MAX;
         if full { Err(Refusal::TooManyMailboxes.into()) } else { Ok(()) }
     }
 
-    fn check_use_free(&self, special_use: Option<SpecialUse>) -> Result<(), Stop> {
+    fn check_use_free(&self, special_use: Option<SpecialUse>) -> Result<(), Abort> {
         if special_use.is_none() {
             return Ok(());
         }
@@ -242,27 +244,27 @@ impl Work<'_> {
         if taken { Err(Refusal::UseTaken.into()) } else { Ok(()) }
     }
 
-    fn has_children(&self, name: &MailboxName) -> Result<bool, Stop> {
+    fn has_children(&self, name: &MailboxName) -> Result<bool, Abort> {
         let start = self.at.key(Kind::Name, format!("{name}{SEPARATOR}").as_bytes());
         Ok(read::scan(&*self.tx, start.clone()..after(start))?.next().transpose()?.is_some())
     }
 
-    fn name_row(&self, name: &MailboxName) -> Result<Option<NameRow>, Stop> {
+    fn name_row(&self, name: &MailboxName) -> Result<Option<NameRow>, Abort> {
         Ok(read::name(&*self.tx, self.at, name)?)
     }
 
     fn put_name(&mut self, name: &MailboxName, row: NameRow) {
         self.put(self.at.key(Kind::Name, name.as_str().as_bytes()), row.encode());
-        self.tell(News::of_names(self.at));
+        self.notify(Notification::of_names(self.at));
     }
 
     fn remove_name(&mut self, name: &MailboxName) {
         self.remove_row(self.at.key(Kind::Name, name.as_str().as_bytes()));
         self.account.mailboxes = self.account.mailboxes.saturating_sub(1);
-        self.tell(News::of_names(self.at));
+        self.notify(Notification::of_names(self.at));
     }
 
-    fn is_subscribed(&self, name: &MailboxName) -> Result<bool, Stop> {
+    fn is_subscribed(&self, name: &MailboxName) -> Result<bool, Abort> {
         let key = self.at.key(Kind::Subscription, name.as_str().as_bytes());
         Ok(read::row(&*self.tx, Kind::Subscription, key, |_| Some(()))?.is_some())
     }
@@ -274,6 +276,6 @@ impl Work<'_> {
         } else {
             self.remove_row(key);
         }
-        self.tell(News::of_names(self.at));
+        self.notify(Notification::of_names(self.at));
     }
 }

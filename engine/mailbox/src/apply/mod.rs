@@ -1,57 +1,59 @@
-//! Commands applied to rows: pure, deterministic, bounded.
+//! The state machine: applies commands to rows, deterministically and with bounded work.
 //!
-//! What is written depends on the rows, the context and the command alone. A refused command leaves
-//! nothing behind. Every counter is exact after every command. Files: `arrive` adds messages,
-//! `change` alters and removes them, `folders` is about names, `purge` removes what was deleted,
-//! `delivery`, `request` and `answers` remember what was done, `moving` takes accounts from shard to shard.
+//! The writes depend only on the rows, the context and the command. A rejected command changes
+//! nothing. All counters are exact after every command.
+//!
+//! `add` adds messages, `change` flags and expunges them, `folders` manages the hierarchy, and
+//! `purge` removes deleted data. `delivery` and `request` deduplicate retries, `auto_reply` limits
+//! auto-replies, and `migration` transfers accounts between shards.
 
-pub(crate) mod answers;
-mod arrive;
+mod add;
+pub(crate) mod auto_reply;
 mod change;
 mod delivery;
 mod folders;
-mod moving;
+mod migration;
 mod purge;
 mod request;
 
 use crate::block;
-use crate::command::{Action, Command, Context, Refusal, Response, WORK_MAX};
+use crate::command::{Action, COMMAND_MESSAGES_MAX, Command, Context, Refusal, Response};
 use crate::error::{Error, HexKey};
 use crate::flags::{KeywordSet, KeywordTable};
 use crate::key::{AccountRef, Kind, MailboxRef};
 use crate::read::{self, Message};
 use crate::rows::{AccountRow, AccountState, MailboxRow};
-use crate::watch::News;
+use crate::watch::Notification;
 use delivery::period_of;
 use estafette_types::Keyword;
 
 pub use change::EXPUNGE_ROWS_MAX;
-pub(crate) use delivery::FOR_EVER;
+pub(crate) use delivery::PERMANENT;
 use estafette_storage::{Family, Transaction};
 use estafette_types::{MailboxId, ModSeq, Uid, UidSet};
 
-/// Applies a command within a transaction. `news` gets what it changed, to be told to
-/// [`crate::Watchers`] once the transaction is written.
+/// Applies a command within a transaction, and appends its change notifications to `notifications`.
+/// Pass them to [`crate::Watchers::wake`] after the transaction is written.
 ///
 /// # Errors
-/// Only when rows cannot be read or contradict each other: the group has to stop. What the command's
-/// author did wrong is a [`Response::Refused`].
+/// Fails only if rows are unreadable or inconsistent; the Raft group must then stop. An invalid
+/// command is not an error but a [`Response::Refused`].
 pub fn apply(
     context: &Context,
     command: &Command,
     tx: &mut Transaction,
-    news: &mut Vec<News>,
+    notifications: &mut Vec<Notification>,
 ) -> Result<Response, Error> {
     let savepoint = tx.savepoint();
-    let told = news.len();
-    match run(context, command, tx, news) {
+    let len_before = notifications.len();
+    match run(context, command, tx, notifications) {
         Ok(response) => Ok(response),
-        Err(Stop::Refused(refusal)) => {
+        Err(Abort::Refused(refusal)) => {
             tx.rollback_to(savepoint);
-            news.truncate(told);
+            notifications.truncate(len_before);
             Ok(Response::Refused(refusal))
         }
-        Err(Stop::Failed(error)) => Err(error),
+        Err(Abort::Failed(error)) => Err(error),
     }
 }
 
@@ -59,80 +61,80 @@ fn run(
     context: &Context,
     command: &Command,
     tx: &mut Transaction,
-    news: &mut Vec<News>,
-) -> Result<Response, Stop> {
+    notifications: &mut Vec<Notification>,
+) -> Result<Response, Abort> {
     let at = AccountRef { shard: context.shard, account: command.account };
-    let mut work = match (&command.action, read::account_row(&*tx, at)?) {
-        (Action::DeleteAccount, row) => return purge::delete_account(context, at, row, tx, news),
+    let mut applier = match (&command.action, read::account_row(&*tx, at)?) {
+        (Action::DeleteAccount, row) => return purge::delete_account(context, at, row, tx, notifications),
         (Action::Purge, None) => return Ok(Response::Purged { more: false }),
         (Action::Purge, Some(row)) => match row.state {
-            AccountState::Doomed | AccountState::Leaving => return purge::account(at, row, tx),
+            AccountState::Purging | AccountState::Leaving => return purge::account(at, row, tx),
             AccountState::Live => return purge::mailboxes(at, tx),
             AccountState::Gone | AccountState::Moved => return Ok(Response::Purged { more: false }),
             _ => return Err(Refusal::Moved.into()),
         },
         (Action::Install { of, after, rows, whole }, row) => {
-            let brought = moving::Rows { of: *of, after: *after, rows, whole: whole.as_deref() };
-            return moving::install(context, at, row, &brought, tx);
+            let batch = migration::Rows { of: *of, after: *after, rows, whole: whole.as_deref() };
+            return migration::install(context, at, row, &batch, tx);
         }
-        (Action::Seal { of }, Some(row)) => return moving::seal(at, row, *of, tx),
-        (Action::Unseal { of }, row) => return moving::unseal(at, row, *of, tx),
-        (Action::Adopt { of }, row) => return moving::adopt(at, row, *of, tx, news),
-        (Action::Clear { of }, row) => return moving::clear(at, row, *of, context.time_ms, tx),
-        (_, row) => Work::begin(*context, at, row, tx, news)?,
+        (Action::Seal { of }, Some(row)) => return migration::seal(at, row, *of, tx),
+        (Action::Unseal { of }, row) => return migration::unseal(at, row, *of, tx),
+        (Action::Adopt { of }, row) => return migration::adopt(at, row, *of, tx, notifications),
+        (Action::Clear { of }, row) => return migration::clear(at, row, *of, context.time_ms, tx),
+        (_, row) => Applier::begin(*context, at, row, tx, notifications)?,
     };
     if let Some(id) = command.request {
-        if let Some(before) = work.answered(id)? {
+        if let Some(before) = applier.stored_response(id)? {
             return Ok(before);
         }
-        let response = work.carry_out(&command.action)?;
-        work.remember_request(id, &response);
-        work.finish();
+        let response = applier.execute(&command.action)?;
+        applier.remember_request(id, &response);
+        applier.finish();
         return Ok(response);
     }
-    let response = work.carry_out(&command.action)?;
-    work.finish();
+    let response = applier.execute(&command.action)?;
+    applier.finish();
     Ok(response)
 }
 
-/// Why a command stops.
-pub(crate) enum Stop {
+/// The reason why a command ends early.
+pub(crate) enum Abort {
     Refused(Refusal),
     Failed(Error),
 }
 
-impl From<Refusal> for Stop {
-    fn from(refusal: Refusal) -> Stop {
-        Stop::Refused(refusal)
+impl From<Refusal> for Abort {
+    fn from(refusal: Refusal) -> Abort {
+        Abort::Refused(refusal)
     }
 }
 
-impl From<Error> for Stop {
-    fn from(error: Error) -> Stop {
-        Stop::Failed(error)
+impl From<Error> for Abort {
+    fn from(error: Error) -> Abort {
+        Abort::Failed(error)
     }
 }
 
-impl From<estafette_storage::Error> for Stop {
-    fn from(error: estafette_storage::Error) -> Stop {
-        Stop::Failed(Error::Storage(error))
+impl From<estafette_storage::Error> for Abort {
+    fn from(error: estafette_storage::Error) -> Abort {
+        Abort::Failed(Error::Storage(error))
     }
 }
 
-/// So few messages are looked for by their UIDs alone.
+/// Sets up to this size are looked up directly, without reading the UID blocks.
 const FEW: u32 = 4;
 
-/// A command under way in one account. The account's row is written at the end, when it changed.
-pub(crate) struct Work<'a> {
+/// The state of one command in one account. The account row is written at the end if it changed.
+pub(crate) struct Applier<'a> {
     context: Context,
     at: AccountRef,
     account: AccountRow,
     before: Option<AccountRow>,
     tx: &'a mut Transaction,
-    news: &'a mut Vec<News>,
+    notifications: &'a mut Vec<Notification>,
 }
 
-/// A mailbox that a command changes. Its row is written by [`Work::close`].
+/// A mailbox that the command modifies. [`Applier::close`] writes its row.
 pub(crate) struct Open {
     at: MailboxRef,
     row: MailboxRow,
@@ -140,47 +142,48 @@ pub(crate) struct Open {
     new_keywords: bool,
 }
 
-/// Do messages that come or go count in the references of bodies? Not when they only move.
+/// Whether adding or removing messages changes blob reference counts. A move does not.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Bodies {
-    Counted,
-    Kept,
+pub(crate) enum BlobRefs {
+    Update,
+    Keep,
 }
 
-impl<'a> Work<'a> {
+impl<'a> Applier<'a> {
     fn begin(
         context: Context,
         at: AccountRef,
         row: Option<AccountRow>,
         tx: &'a mut Transaction,
-        news: &'a mut Vec<News>,
-    ) -> Result<Work<'a>, Stop> {
+        notifications: &'a mut Vec<Notification>,
+    ) -> Result<Applier<'a>, Abort> {
         match row.map(|row| row.state) {
             None | Some(AccountState::Live) => {}
-            Some(AccountState::Doomed | AccountState::Gone) => return Err(Refusal::NoAccount.into()),
+            Some(AccountState::Purging | AccountState::Gone) => return Err(Refusal::NoAccount.into()),
             Some(_) => return Err(Refusal::Moved.into()),
         }
         let new = AccountRow {
             delivery_period: period_of(context.time_ms),
             ..AccountRow::empty(AccountState::Live, context.time_ms)
         };
-        let mut work = Work { context, at, account: row.unwrap_or(new), before: row, tx, news };
+        let mut applier =
+            Applier { context, at, account: row.unwrap_or(new), before: row, tx, notifications };
         if row.is_none() {
-            work.create_usual_mailboxes();
+            applier.create_default_mailboxes();
         }
-        Ok(work)
+        Ok(applier)
     }
 
-    fn carry_out(&mut self, action: &Action) -> Result<Response, Stop> {
+    fn execute(&mut self, action: &Action) -> Result<Response, Abort> {
         match action {
             Action::Ensure | Action::DeleteAccount | Action::Purge => Ok(Response::Done),
-            // An account that was never touched moves as one with its usual mailboxes.
+            // An account that has no rows yet migrates with its default mailboxes.
             Action::Seal { of } => {
-                (self.account.state, self.account.last_move) = (AccountState::Sealed, *of);
+                (self.account.state, self.account.last_migration) = (AccountState::Sealed, *of);
                 Ok(Response::Done)
             }
             Action::Install { .. } | Action::Unseal { .. } | Action::Adopt { .. } | Action::Clear { .. } => {
-                Err(Refusal::NotMoving.into())
+                Err(Refusal::NotMigrating.into())
             }
             Action::Deliver { id, target, message, quota } => self.deliver(*id, target, message, *quota),
             Action::Append { mailbox, messages, quota } => self.append(*mailbox, messages, *quota),
@@ -191,7 +194,7 @@ impl<'a> Work<'a> {
                 self.store(*mailbox, uids, *change, flags, *unchanged_since)
             }
             Action::Withdraw { id, target } => self.withdraw(*id, target),
-            Action::Answer { name, limits } => self.answer(name, limits),
+            Action::AutoReply { name, limits } => self.auto_reply(name, limits),
             Action::Expunge { mailbox, uids, only_deleted } => self.expunge(*mailbox, uids, *only_deleted),
             Action::Create { name, special_use } => self.create(name, *special_use),
             Action::Delete { name } => self.delete(name),
@@ -215,13 +218,13 @@ impl<'a> Work<'a> {
         self.tx.delete(Family::Row, key);
     }
 
-    fn tell(&mut self, news: News) {
-        if self.news.last() != Some(&news) {
-            self.news.push(news);
+    fn notify(&mut self, notification: Notification) {
+        if self.notifications.last() != Some(&notification) {
+            self.notifications.push(notification);
         }
     }
 
-    fn open(&mut self, mailbox: MailboxId) -> Result<Open, Stop> {
+    fn open(&mut self, mailbox: MailboxId) -> Result<Open, Abort> {
         let at = self.at.mailbox(mailbox);
         let row = read::mailbox(&*self.tx, at)?.ok_or(Refusal::NoMailbox)?;
         Ok(Open { at, row, keywords: None, new_keywords: false })
@@ -232,10 +235,10 @@ impl<'a> Work<'a> {
             self.put(open.at.key(Kind::Keywords, &[]), table.encode());
         }
         self.put(open.at.key(Kind::Mailbox, &[]), open.row.encode());
-        self.tell(News::of_mailbox(open.at, open.row.highest_modseq));
+        self.notify(Notification::of_mailbox(open.at, open.row.highest_modseq));
     }
 
-    fn keyword_table<'o>(&self, open: &'o mut Open) -> Result<&'o mut KeywordTable, Stop> {
+    fn keyword_table<'o>(&self, open: &'o mut Open) -> Result<&'o mut KeywordTable, Abort> {
         let table = match open.keywords.take() {
             Some(table) => table,
             None => read::keywords(&*self.tx, open.at)?,
@@ -243,9 +246,9 @@ impl<'a> Work<'a> {
         Ok(open.keywords.insert(table))
     }
 
-    /// The numbers of keywords; new ones are added while there is room. Also says whether there was
-    /// room for all.
-    fn number_keywords(&self, open: &mut Open, keywords: &[Keyword]) -> Result<(KeywordSet, bool), Stop> {
+    /// Maps keywords to their numbers, adding new ones up to the limit. The flag is false if some
+    /// did not fit.
+    fn number_keywords(&self, open: &mut Open, keywords: &[Keyword]) -> Result<(KeywordSet, bool), Abort> {
         if keywords.is_empty() {
             return Ok((KeywordSet::default(), true));
         }
@@ -263,19 +266,19 @@ impl<'a> Work<'a> {
         Ok((set, room))
     }
 
-    /// The messages of a set that exist, or a refusal when they are too many for one command.
-    fn pick(&self, open: &Open, uids: &UidSet) -> Result<Vec<Message>, Stop> {
+    /// Loads the existing messages of a set. Rejects a set that is too large for one command.
+    fn pick(&self, open: &Open, uids: &UidSet) -> Result<Vec<Message>, Abort> {
         if uids.len() <= FEW {
-            // Looking for them takes no longer than reading which there are.
+            // Direct lookups cost no more than reading the UID block.
             let wanted: Vec<Uid> = uids.iter().collect();
             let messages = read::messages_of(&*self.tx, open.at, &wanted)?;
-            // Whether one that is not there should be is told by the block.
+            // If one is absent, the UID block decides whether it should exist.
             if messages.len() == wanted.len() {
                 return Ok(messages);
             }
         }
         let found = block::existing(&*self.tx, open.at, &open.row, uids)?;
-        if found.len() as usize > WORK_MAX {
+        if found.len() as usize > COMMAND_MESSAGES_MAX {
             return Err(Refusal::TooMuch.into());
         }
         let wanted: Vec<Uid> = found.iter().collect();
@@ -303,7 +306,7 @@ mod tests {
     use super::*;
     use crate::command::{FlagChange, NewMessage};
     use crate::flags::{Flags, SystemFlags};
-    use estafette_storage::{BodyHash, Settings, Store};
+    use estafette_storage::{BlobHash, Settings, Store};
     use estafette_types::{AccountId, ShardId};
 
     const INBOX: MailboxId = MailboxId(1);
@@ -314,14 +317,14 @@ mod tests {
         apply(&context, &Command::new(AT.account, action), tx, &mut Vec::new())
     }
 
-    /// Commands on a few messages passed over a row that was lost: members of a group would differ without a word.
+    /// Skipping a lost row would let replicas diverge silently.
     #[test]
     fn a_lost_row_is_found_by_a_command_on_few_messages() {
         let dir = tempfile::tempdir().unwrap();
         let store = Store::open(dir.path(), Settings { min_free_bytes: 0, ..Settings::default() }).unwrap();
         let mut tx = store.transaction();
-        let (body, flags) = (BodyHash([9; 32]), Flags::default());
-        let message = NewMessage { flags, internal_date_ms: None, size: 1, body };
+        let (blob, flags) = (BlobHash([9; 32]), Flags::default());
+        let message = NewMessage { flags, internal_date_ms: None, size: 1, blob };
         run(&mut tx, Action::Ensure).unwrap();
         run(&mut tx, Action::Append { mailbox: INBOX, messages: vec![message; 9], quota: None }).unwrap();
         store.apply(tx).unwrap();
@@ -337,7 +340,7 @@ mod tests {
                 expunge(uids),
             ]
         };
-        // One that was expunged, or never came, is left out as ever.
+        // A UID that was expunged or never assigned is skipped.
         let mut tx = store.transaction();
         run(&mut tx, expunge(gone.clone())).unwrap();
         for command in commands(&uids(&[3, 4, 5, 99])).into_iter().take(2) {
@@ -345,7 +348,7 @@ mod tests {
         }
         let left = run(&mut tx, expunge(uids(&[3, 4, 5, 99]))).unwrap();
         assert!(matches!(left, Response::Expunged { uids: left, .. } if left == uids(&[3, 5])));
-        // One that should be there is missed, be they few or many.
+        // A lost row is detected in both small and large sets.
         let mut tx = store.transaction();
         tx.delete(Family::Row, AT.mailbox(INBOX).message(Uid::new(4).unwrap()));
         for few_or_many in [gone, uids(&[3, 4]), uids(&[1, 2, 3, 4, 5, 6])] {

@@ -1,10 +1,10 @@
-//! Named commands that were carried out: a row for each with its answer, kept for [`REQUEST_REMEMBERED_MS`] to twice
-//! that long by the time of the log. Who repeats one is answered from it.
+//! Deduplication of commands that carry a request ID. The response is stored for one to two times
+//! [`REQUEST_DEDUP_WINDOW_MS`] of log time, and is returned again for a retry.
 //!
-//! As of deliveries, the rows of a period lie together, and all before the last are removed as one range.
+//! Rows expire by period, like those in `delivery`.
 
-use super::{Stop, Work};
-use crate::command::{REQUEST_REMEMBERED_MS, RequestId, Response};
+use super::{Abort, Applier};
+use crate::command::{REQUEST_DEDUP_WINDOW_MS, RequestId, Response};
 use crate::key::Kind;
 use crate::read;
 use estafette_storage::Family;
@@ -13,14 +13,14 @@ fn tail(period: u32, id: RequestId) -> Vec<u8> {
     [&period.to_be_bytes()[..], &id.0].concat()
 }
 
-impl Work<'_> {
+impl Applier<'_> {
     fn newest_request_period(&self) -> u32 {
-        let period = u32::try_from(self.context.time_ms / REQUEST_REMEMBERED_MS).unwrap_or(u32::MAX);
+        let period = u32::try_from(self.context.time_ms / REQUEST_DEDUP_WINDOW_MS).unwrap_or(u32::MAX);
         period.max(self.account.request_period)
     }
 
-    /// What the command was answered, when it was carried out.
-    pub(super) fn answered(&self, id: RequestId) -> Result<Option<Response>, Stop> {
+    /// Returns the stored response if this request was already executed.
+    pub(super) fn stored_response(&self, id: RequestId) -> Result<Option<Response>, Abort> {
         let newest = self.newest_request_period();
         for period in [newest, newest.saturating_sub(1)] {
             if period > self.account.request_period {
@@ -35,7 +35,7 @@ impl Work<'_> {
         Ok(None)
     }
 
-    /// Remembers a command that was carried out; forgets those of the period before the last.
+    /// Stores the response to a request, and removes expired periods.
     pub(super) fn remember_request(&mut self, id: RequestId, response: &Response) {
         let newest = self.newest_request_period();
         if newest > self.account.request_period {

@@ -1,13 +1,13 @@
-//! One account: its own rows come first, then its mailboxes.
+//! The consistency check of one account. Its account-level rows are scanned before its mailboxes.
 
 use super::mailbox::MailboxCheck;
 use super::{Report, prefix};
-use crate::apply::FOR_EVER;
+use crate::apply::PERMANENT;
 use crate::command::Response;
 use crate::error::Error;
 use crate::key::{AccountRef, Kind, Parsed};
 use crate::rows::{AccountRow, AccountState, Delivered, NameRow};
-use estafette_storage::{BodyHash, Read};
+use estafette_storage::{BlobHash, Read};
 use estafette_types::MailboxId;
 use estafette_types::MailboxName;
 use std::collections::{BTreeMap, BTreeSet};
@@ -16,9 +16,9 @@ pub(super) struct AccountCheck {
     at: AccountRef,
     row: Option<AccountRow>,
     names: BTreeMap<MailboxName, NameRow>,
-    /// Mailboxes that a name leads to, and whether their rows were seen.
+    /// The mailboxes that have a name, and whether their rows were seen.
     named: BTreeMap<MailboxId, bool>,
-    doomed: BTreeSet<MailboxId>,
+    purging: BTreeSet<MailboxId>,
     validities: BTreeSet<u32>,
     bytes: u64,
     messages: u64,
@@ -32,7 +32,7 @@ impl AccountCheck {
             row: None,
             names: BTreeMap::new(),
             named: BTreeMap::new(),
-            doomed: BTreeSet::new(),
+            purging: BTreeSet::new(),
             validities: BTreeSet::new(),
             bytes: 0,
             messages: 0,
@@ -51,14 +51,14 @@ impl AccountCheck {
         parsed: Parsed<'_>,
         value: &[u8],
         report: &mut Report,
-        reference: &mut dyn FnMut(BodyHash, u64),
+        reference: &mut dyn FnMut(BlobHash, u64),
     ) -> Result<(), Error> {
-        // While they come or go, rows do not fit each other; their references are exact all the same.
+        // A partly migrated account is inconsistent by design, but its blob references are exact.
         let mut passed_over = Report::default();
         let report = if self.is_partial() { &mut passed_over } else { report };
         if parsed.at.mailbox == MailboxId(0) {
             if self.own_row(key, parsed, value, report).is_none() {
-                report.problem(key, format!("the {} row cannot be read", parsed.kind.name()));
+                report.problem(key, format!("the {} row is corrupt", parsed.kind.name()));
             }
             return Ok(());
         }
@@ -84,15 +84,17 @@ impl AccountCheck {
             Kind::Name => {
                 let row = NameRow::decode(value)?;
                 if row.mailbox.is_some_and(|id| self.named.insert(id, false).is_some()) {
-                    report.problem(key, "two names lead to the mailbox");
+                    report.problem(key, "the mailbox has two names");
                 }
                 self.names.insert(name()?, row);
             }
             Kind::Subscription => drop(name()?),
             Kind::Delivery => self.delivery(key, parsed, value, report)?,
             Kind::Request => self.request(key, parsed, value, report)?,
-            Kind::Answered => drop(crate::apply::answers::decode(value).filter(|_| parsed.tail.len() == 16)?),
-            Kind::Doomed => drop(self.doomed.insert(MailboxId(parsed.number()?))),
+            Kind::AutoReply => {
+                drop(crate::apply::auto_reply::decode(value).filter(|_| parsed.tail.len() == 16)?)
+            }
+            Kind::Purging => drop(self.purging.insert(MailboxId(parsed.number()?))),
             _ => return None,
         }
         Some(())
@@ -102,8 +104,8 @@ impl AccountCheck {
         let (period, id) = parsed.tail.split_first_chunk::<4>()?;
         Delivered::decode(value).filter(|_| id.len() == 20)?;
         let (period, newest) = (u32::from_be_bytes(*period), self.row.map_or(0, |row| row.delivery_period));
-        if period != FOR_EVER && (period > newest || period.saturating_add(1) < newest) {
-            report.problem(key, "the delivery lies in a period that should not be there");
+        if period != PERMANENT && (period > newest || period.saturating_add(1) < newest) {
+            report.problem(key, "the delivery record is in an expired or future period");
         }
         Some(())
     }
@@ -113,7 +115,7 @@ impl AccountCheck {
         Response::decode(value).ok().filter(|_| id.len() == 16)?;
         let (period, newest) = (u32::from_be_bytes(*period), self.row.map_or(0, |row| row.request_period));
         if period > newest || period.saturating_add(1) < newest {
-            report.problem(key, "the named command lies in a period that should not be there");
+            report.problem(key, "the request record is in an expired or future period");
         }
         Some(())
     }
@@ -129,21 +131,22 @@ impl AccountCheck {
             self.bytes = self.bytes.saturating_add(check.bytes);
             self.messages = self.messages.saturating_add(check.messages);
             report.mailboxes += 1;
-        } else if !self.doomed.contains(&id) && self.row.is_none_or(|row| row.state != AccountState::Doomed) {
-            report.problem(&key, "rows of a mailbox that does not exist");
+        } else if !self.purging.contains(&id) && self.row.is_none_or(|row| row.state != AccountState::Purging)
+        {
+            report.problem(&key, "orphaned rows of a nonexistent mailbox");
         }
-        // One that was deleted on its way here never gave any out.
-        let Some(account) = self.row.filter(|row| row.state.is_whole()) else { return };
+        // An account that was deleted during its migration has no allocation counters to check.
+        let Some(account) = self.row.filter(|row| row.state.is_complete()) else { return };
         if id >= account.next_mailbox {
-            report.problem(&key, "the mailbox has a number that was not given out");
+            report.problem(&key, "the mailbox ID was never assigned");
         }
         if check.last_email >= account.next_email.0 {
-            report.problem(&key, "a message has an EMAILID that was not given out");
+            report.problem(&key, "a message has an EMAILID that was never assigned");
         }
         if let Some(row) = &check.row {
             let validity = row.uid_validity.0.get();
             if !self.validities.insert(validity) || validity > account.last_uid_validity {
-                report.problem(&key, "the UIDVALIDITY was given out twice, or not at all");
+                report.problem(&key, "the UIDVALIDITY is duplicated or was never assigned");
             }
         }
     }
@@ -155,10 +158,10 @@ impl AccountCheck {
         self.finish_mailbox(report);
         let key = prefix(self.at.mailbox(MailboxId(0)));
         let Some(row) = self.row else {
-            report.problem(&key, "the account has no row of its own");
+            report.problem(&key, "the account row is missing");
             return;
         };
-        if !row.state.is_whole() {
+        if !row.state.is_complete() {
             if !self.names.is_empty() {
                 report.problem(&key, "a deleted account has mailboxes");
             }
@@ -172,21 +175,21 @@ impl AccountCheck {
         report.equal(&key, "mailboxes of the account", u64::from(row.mailboxes), self.names.len() as u64);
         for (id, seen) in &self.named {
             if !seen {
-                report.problem(&prefix(self.at.mailbox(*id)), "a name leads to a mailbox without rows");
+                report.problem(&prefix(self.at.mailbox(*id)), "a name refers to a mailbox without rows");
             }
         }
         if !self.names.contains_key(&MailboxName::inbox()) {
-            report.problem(&key, "there is no INBOX");
+            report.problem(&key, "INBOX is missing");
         }
         let mut uses = Vec::new();
         for (name, name_row) in &self.names {
             let name_key = self.at.key(Kind::Name, name.as_str().as_bytes());
             if name.parent().is_some_and(|parent| !self.names.contains_key(&parent)) {
-                report.problem(&name_key, "the level above the name does not exist");
+                report.problem(&name_key, "the parent mailbox is missing");
             }
             if let Some(special_use) = name_row.special_use {
                 if uses.contains(&special_use) {
-                    report.problem(&name_key, "two mailboxes are for one use");
+                    report.problem(&name_key, "two mailboxes have the same special use");
                 }
                 uses.push(special_use);
             }

@@ -1,4 +1,4 @@
-//! One mailbox: its rows come in the order of their kinds.
+//! The consistency check of one mailbox. Its rows are scanned in the order of their kinds.
 
 use super::{Report, prefix};
 use crate::block;
@@ -7,10 +7,10 @@ use crate::flags::{KeywordTable, SystemFlags};
 use crate::key::{Kind, MailboxRef, Parsed};
 use crate::read::{self, decode_expunged};
 use crate::rows::{MailboxRow, MessageRow};
-use estafette_storage::{BodyHash, Read};
+use estafette_storage::{BlobHash, Read};
 use estafette_types::{ModSeq, Uid, UidSet};
 
-/// What was counted in a mailbox so far.
+/// The totals of a mailbox so far.
 pub(super) struct MailboxCheck {
     pub(super) at: MailboxRef,
     pub(super) row: Option<MailboxRow>,
@@ -57,7 +57,7 @@ impl MailboxCheck {
         parsed: Parsed<'_>,
         value: &[u8],
         report: &mut Report,
-        reference: &mut dyn FnMut(BodyHash, u64),
+        reference: &mut dyn FnMut(BlobHash, u64),
     ) -> Result<(), Error> {
         let read = match parsed.kind {
             Kind::Mailbox => MailboxRow::decode(value).map(|row| self.row = Some(row)),
@@ -70,7 +70,7 @@ impl MailboxCheck {
             _ => None,
         };
         if read.is_none() {
-            report.problem(key, format!("the {} row cannot be read", parsed.kind.name()));
+            report.problem(key, format!("the {} row is corrupt", parsed.kind.name()));
         }
         Ok(())
     }
@@ -90,10 +90,10 @@ impl MailboxCheck {
         parsed: Parsed<'_>,
         value: &[u8],
         report: &mut Report,
-        reference: &mut dyn FnMut(BodyHash, u64),
+        reference: &mut dyn FnMut(BlobHash, u64),
     ) -> Option<()> {
         let (uid, message) = (parsed.uid()?, MessageRow::decode(value)?);
-        reference(message.body, message.size);
+        reference(message.blob, message.size);
         self.messages += 1;
         self.bytes = self.bytes.saturating_add(message.size);
         self.unseen += u64::from(!message.flags.has(SystemFlags::SEEN));
@@ -101,14 +101,14 @@ impl MailboxCheck {
         self.changed += u64::from(message.is_changed());
         self.last_email = self.last_email.max(message.email.0);
         if !self.blocks.contains(uid) {
-            report.problem(key, "the UID is in no block");
+            report.problem(key, "the UID is missing from the UID index");
         }
         if message.arrival < self.last_arrival {
             report.problem(key, "a message with a lower UID arrived later");
         }
         self.last_arrival = message.arrival;
         if message.keywords.ids().any(|id| usize::from(id) >= self.keywords) {
-            report.problem(key, "the mailbox does not know a keyword of the message");
+            report.problem(key, "the message has a keyword that is not in the keyword table");
         }
         if let Some(row) = &self.row {
             if message.modseq > row.highest_modseq {
@@ -132,7 +132,7 @@ impl MailboxCheck {
         self.changes += 1;
         match message(rows, self.at, uid)? {
             Some(message) if message.modseq == modseq && message.is_changed() => {}
-            Some(_) => report.problem(key, "the message has another ModSeq"),
+            Some(_) => report.problem(key, "the change index disagrees with the message's ModSeq"),
             None => report.problem(key, "the changed message does not exist"),
         }
         Ok(Some(()))
@@ -148,7 +148,7 @@ impl MailboxCheck {
         let Some(uid) = parsed.uid() else { return Ok(None) };
         self.deleted += 1;
         if !message(rows, self.at, uid)?.is_some_and(|row| row.flags.has(SystemFlags::DELETED)) {
-            report.problem(key, "there is no such message with \\Deleted");
+            report.problem(key, "the \\Deleted index refers to a message without that flag");
         }
         Ok(Some(()))
     }
@@ -161,22 +161,23 @@ impl MailboxCheck {
             report.problem(key, "an expunged UID exists");
         }
         if self.row.is_some_and(|row| modseq <= row.expunge_floor) {
-            report.problem(key, "the expunge was to be forgotten");
+            report.problem(key, "the expunge record is below the expunge floor");
         }
         Some(())
     }
 
-    /// Compares what was counted. `named`: the mailbox is in use, not being removed.
+    /// Compares the totals with the stored counters. `named` is false for a mailbox that is being
+    /// purged.
     pub(super) fn finish(&self, named: bool, report: &mut Report) {
         let key = prefix(self.at);
         let Some(row) = &self.row else {
             if named {
-                report.problem(&key, "the mailbox has no row of its own");
+                report.problem(&key, "the mailbox row is missing");
             }
             return;
         };
         if !named {
-            report.problem(&key, "no name leads to the mailbox");
+            report.problem(&key, "the mailbox has no name");
         }
         report.equal(&key, "UIDs in blocks", u64::from(self.blocks.len()), self.messages);
         report.equal(&key, "EXISTS", u64::from(row.exists), self.messages);
@@ -193,7 +194,7 @@ impl MailboxCheck {
     }
 }
 
-/// A message, `None` too when it cannot be read: that is told at its own row.
+/// Reads a message. A corrupt row gives `None`, because it is reported when the scan reaches it.
 fn message<R: Read + ?Sized>(rows: &R, at: MailboxRef, uid: Uid) -> Result<Option<MessageRow>, Error> {
     match read::message(rows, at, uid) {
         Err(Error::Damaged { .. }) => Ok(None),

@@ -1,7 +1,7 @@
-//! Holds every row of a shard against the others: counters, blocks, indexes, names, usage.
+//! The consistency check of a shard: counters, UID blocks, indexes, names and usage.
 //!
-//! Reads all rows of the shard once in order and keeps little more than the UIDs of one mailbox.
-//! What is wrong is reported, never mended.
+//! The check scans all rows once, in order, and holds little more than the UIDs of one mailbox in
+//! memory. It reports problems and never repairs them.
 
 mod account;
 mod mailbox;
@@ -10,37 +10,37 @@ use crate::error::{Error, HexKey};
 use crate::key::{AccountRef, MailboxRef, Parsed, shard_range};
 use crate::read;
 use account::AccountCheck;
-use estafette_storage::{BodyHash, Read};
+use estafette_storage::{BlobHash, Read};
 use estafette_types::ShardId;
 
-/// The most problems that a report spells out.
+/// The maximum number of problems that a report lists.
 pub const PROBLEMS_MAX: usize = 1000;
 
-/// Something that is wrong.
+/// One inconsistency.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Problem {
-    /// The row, or the account or mailbox as the beginning of their keys.
+    /// The key of the row, or the key prefix of the account or mailbox.
     pub key: HexKey,
-    /// What is wrong.
+    /// The description.
     pub what: String,
 }
 
-/// What a check has found.
+/// The result of a consistency check.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Report {
-    /// Accounts that are in use.
+    /// The number of live accounts.
     pub accounts: u64,
-    /// Their mailboxes.
+    /// The number of mailboxes in live accounts.
     pub mailboxes: u64,
-    /// Their messages.
+    /// The number of messages in live accounts.
     pub messages: u64,
-    /// Bytes of their messages.
+    /// The total size of the messages in bytes.
     pub bytes: u64,
-    /// Rows read.
+    /// The number of rows scanned.
     pub rows: u64,
     /// The first [`PROBLEMS_MAX`] problems.
     pub problems: Vec<Problem>,
-    /// All problems.
+    /// The total number of problems.
     pub problem_count: u64,
 }
 
@@ -52,23 +52,24 @@ impl Report {
         }
     }
 
-    /// Reports when two numbers that must agree do not.
+    /// Reports a problem if a stored counter differs from the counted value.
     pub(crate) fn equal(&mut self, key: &[u8], what: &str, stored: u64, counted: u64) {
         if stored != counted {
-            self.problem(key, format!("{what}: {stored} is stored, {counted} were counted"));
+            self.problem(key, format!("{what}: stored {stored}, counted {counted}"));
         }
     }
 }
 
-/// Checks all rows of a shard in one view. Each body is named to `reference` once for every row that
-/// refers to it, for the count of references to be held against ([`estafette_storage::Store::verify`]).
+/// Checks all rows of a shard in one snapshot. Calls `reference` with the blob hash and size of
+/// every message row, so that the caller can verify reference counts
+/// ([`estafette_storage::Store::verify`]).
 ///
 /// # Errors
-/// Only when the store cannot be read; what is wrong with the rows is in the report.
+/// [`Error::Storage`] if the store cannot be read. Inconsistencies are listed in the report.
 pub fn check<R: Read + ?Sized>(
     rows: &R,
     shard: ShardId,
-    reference: &mut dyn FnMut(BodyHash, u64),
+    reference: &mut dyn FnMut(BlobHash, u64),
 ) -> Result<Report, Error> {
     let mut report = Report::default();
     let mut current: Option<AccountCheck> = None;
@@ -76,7 +77,7 @@ pub fn check<R: Read + ?Sized>(
         let row = row?;
         report.rows += 1;
         let Some(parsed) = Parsed::of(&row.key) else {
-            report.problem(&row.key, "the key is not known");
+            report.problem(&row.key, "invalid key");
             continue;
         };
         if current.as_ref().is_none_or(|check| check.at() != parsed.at.owner()) {
@@ -95,7 +96,11 @@ pub fn check<R: Read + ?Sized>(
     Ok(report)
 }
 
-/// Bytes and messages of an account, counted anew from its messages, as [`read::usage`] tells them.
+/// Recomputes the bytes and messages of an account from its message rows. The result should equal
+/// [`read::usage`].
+///
+/// # Errors
+/// [`Error`] if the store fails or a row is corrupt.
 pub fn recount<R: Read + ?Sized>(rows: &R, at: AccountRef) -> Result<(u64, u64), Error> {
     let (mut bytes, mut messages) = (0u64, 0u64);
     for (_, name) in read::names(rows, at)? {

@@ -1,4 +1,5 @@
-//! Random commands against plain maps: every answer and everything that can be read must agree.
+//! Model-based test: random commands must give the same responses and readable state as a reference
+//! model.
 #![allow(clippy::unwrap_used, clippy::panic, clippy::indexing_slicing, reason = "a test fails by panicking")]
 
 mod plain;
@@ -8,7 +9,7 @@ use estafette_mailbox::{
     Maildrops, NewMessage, Response, SpecialUse, SystemFlags, Target, UidMaps, apply, check, read, recount,
     shard_range,
 };
-use estafette_storage::{BodyHash, Direction, Family, Read, Settings, Store, View};
+use estafette_storage::{BlobHash, Direction, Family, Read, Settings, Store, View};
 use estafette_types::{AccountId, MailboxId, ModSeq, ShardId, Uid, UidSet};
 use plain::{Account, Mailbox};
 use proptest::prelude::*;
@@ -67,11 +68,11 @@ fn flags() -> impl Strategy<Value = Flags> {
 
 fn message() -> impl Strategy<Value = NewMessage> {
     (flags(), proptest::option::of(-1_000_000..2_000_000_000_000i64), 1..200u64, 0..6u8).prop_map(
-        |(flags, internal_date_ms, size, body)| NewMessage {
+        |(flags, internal_date_ms, size, blob)| NewMessage {
             flags,
             internal_date_ms,
             size,
-            body: BodyHash([body; 32]),
+            blob: BlobHash([blob; 32]),
         },
     )
 }
@@ -180,7 +181,7 @@ fn same_messages(view: &View, at: MailboxRef, plain: &Mailbox) {
             date: row.internal_date_ms,
             saved: row.save_date_ms,
             size: row.size,
-            body: row.body,
+            blob: row.blob,
             email: row.email.0,
         };
         assert_eq!(&seen, expected);
@@ -228,7 +229,7 @@ fn same_mailbox(view: &View, maps: &(UidMaps, Maildrops), at: MailboxRef, plain:
     }
 }
 
-/// Told bit by bit, the changes are all, each once, in order, and no moment is cut.
+/// Paging through changes returns each once, in order, and never splits a mod-sequence.
 fn same_changes(view: &View, at: MailboxRef, limit: usize, expected: &[(ModSeq, Uid)]) {
     let (mut told, mut since) = (Vec::new(), ModSeq(0));
     loop {
@@ -273,22 +274,22 @@ fn same_account(view: &View, maps: &(UidMaps, Maildrops), at: AccountRef, plain:
     assert_eq!(read::account(view, at).unwrap().is_some(), plain.exists && !plain.deleted);
 }
 
-/// No problem is found, and bodies are referred to as often as messages name them.
-fn sound(shard: ShardId, accounts: &BTreeMap<u64, Account>) {
+/// Asserts that the consistency check passes and that blob reference counts match the messages.
+fn assert_consistent(shard: ShardId, accounts: &BTreeMap<u64, Account>) {
     let mut named: BTreeMap<[u8; 32], i64> = BTreeMap::new();
     let report =
         check(&store().view(), shard, &mut |hash, _| *named.entry(hash.0).or_default() += 1).unwrap();
     assert_eq!(report.problems, []);
     let plain: Vec<_> = accounts.values().flat_map(Account::mailboxes).collect();
     assert_eq!(report.mailboxes, plain.len() as u64);
-    for body in 0..6u8 {
+    for blob in 0..6u8 {
         let expected = plain.iter().flat_map(|mailbox| mailbox.messages.values());
-        let expected = expected.filter(|message| message.body == BodyHash([body; 32])).count();
-        let key = [&[body; 32][..], &shard.0.to_be_bytes()].concat();
+        let expected = expected.filter(|message| message.blob == BlobHash([blob; 32])).count();
+        let key = [&[blob; 32][..], &shard.0.to_be_bytes()].concat();
         let stored = store().read(Family::BlobRef, &key).unwrap();
         let stored = stored.map_or(0, |value| i64::from_be_bytes(value[1..].try_into().unwrap()));
         assert_eq!(stored, i64::try_from(expected).unwrap());
-        assert_eq!(named.get(&[body; 32]).copied().unwrap_or_default(), stored);
+        assert_eq!(named.get(&[blob; 32]).copied().unwrap_or_default(), stored);
     }
 }
 
@@ -317,11 +318,11 @@ proptest! {
             prop_assert_eq!(&response, &plain.apply(time_ms, action), "{:?}", action);
             let at = AccountRef { shard, account: AccountId(*account) };
             same_account(&store().view(), &maps, at, plain);
-            // A view from before the command still shows what was, whatever is cached by now.
+            // An older snapshot still shows the old state, whatever is cached.
             same_account(&before, &maps, at, &old);
             history.push(response);
         }
-        sound(shard, &accounts);
+        assert_consistent(shard, &accounts);
 
         // The same log, applied in one transaction elsewhere, makes the same rows and answers.
         let twin = fresh_shard();

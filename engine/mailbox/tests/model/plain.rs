@@ -1,10 +1,10 @@
-//! The mailboxes of an account as plain maps: the simplest thing that answers as the machine must.
+//! The reference model: the mailboxes of an account as in-memory maps.
 
 use estafette_mailbox::{
     Action, Delivered, DeliveryId, FlagChange, Flags, Imported, MailboxName, NewMessage, Refusal, Response,
     SpecialUse, SystemFlags, Target,
 };
-use estafette_storage::BodyHash;
+use estafette_storage::BlobHash;
 use estafette_types::{EmailId, MailboxId, ModSeq, Uid, UidSet, UidValidity};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,7 +17,7 @@ pub(crate) struct Message {
     pub(crate) date: i64,
     pub(crate) saved: u64,
     pub(crate) size: u64,
-    pub(crate) body: BodyHash,
+    pub(crate) blob: BlobHash,
     pub(crate) email: u64,
 }
 
@@ -128,14 +128,14 @@ impl Account {
                 Ok(Response::Done)
             }
             Action::SetSpecialUse { name, special_use } => self.set_use(name.as_str(), *special_use),
-            // Beside the module of the machine.
-            Action::Answer { .. } => Err(Refusal::Answered),
-            // Between shards: tests/moves.rs.
+            // Tested in `src/apply/auto_reply.rs`.
+            Action::AutoReply { .. } => Err(Refusal::AutoReplyLimit),
+            // Tested in `tests/migration.rs`.
             Action::Install { .. }
             | Action::Seal { .. }
             | Action::Unseal { .. }
             | Action::Adopt { .. }
-            | Action::Clear { .. } => Err(Refusal::NotMoving),
+            | Action::Clear { .. } => Err(Refusal::NotMigrating),
         }
     }
 
@@ -172,7 +172,7 @@ impl Account {
             date: message.internal_date_ms.unwrap_or(i64::try_from(now).unwrap()),
             saved: now,
             size: message.size,
-            body: message.body,
+            blob: message.blob,
             email: self.next_email - 1,
         }
     }

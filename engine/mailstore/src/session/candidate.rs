@@ -9,7 +9,7 @@ use bytes::Bytes;
 use estafette_mailbox::KeywordTable;
 use estafette_mailbox::read::Message;
 use estafette_mime::{HeaderBlock, Kind, Part, Structure, decode_text, decode_words, fields};
-use estafette_storage::Body;
+use estafette_storage::Blob;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -28,7 +28,7 @@ pub struct Candidate<'a> {
     message: Message,
     keywords: &'a KeywordTable,
     structure: Option<Arc<Structure>>,
-    body: Option<Body>,
+    body: Option<Blob>,
     bytes_read: u64,
 }
 
@@ -56,9 +56,9 @@ impl<'a> Candidate<'a> {
         self.bytes_read
     }
 
-    /// Is its header in memory?
+    /// Whether its header is in memory.
     pub(super) fn is_header_cached(&mut self) -> bool {
-        self.structure = self.snapshot.mail.structures.at_hand(&self.message.row.body);
+        self.structure = self.snapshot.mail.structures.cached(&self.message.row.blob);
         self.structure.as_ref().is_some_and(|structure| matches!(structure.header(), HeaderBlock::Kept(_)))
     }
 
@@ -70,16 +70,16 @@ impl<'a> Candidate<'a> {
         if let Some(structure) = &self.structure {
             return Ok(Arc::clone(structure));
         }
-        let structure = self.snapshot.mail.structure(&self.message.row.body)?;
+        let structure = self.snapshot.mail.structure(&self.message.row.blob)?;
         self.structure = Some(Arc::clone(&structure));
         Ok(structure)
     }
 
-    fn open(&mut self) -> Result<Body, Error> {
+    fn open(&mut self) -> Result<Blob, Error> {
         if let Some(body) = &self.body {
             return Ok(body.clone());
         }
-        let body = self.snapshot.blob(&self.message.row.body)?;
+        let body = self.snapshot.blob(&self.message.row.blob)?;
         self.body = Some(body.clone());
         Ok(body)
     }

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use estafette_mailbox::read::{self, Message};
 use estafette_mailbox::{KeywordTable, MailboxRef};
 use estafette_mime::{HeaderBlock, Structure};
-use estafette_storage::{Body, BodyHash};
+use estafette_storage::{Blob, BlobHash};
 use estafette_types::{MailboxId, ModSeq, Uid, UidSet};
 use std::ops::Range;
 use std::sync::Arc;
@@ -105,11 +105,11 @@ impl AccountSession {
     ///
     /// # Errors
     /// [`Error::Storage`] if a blob is missing or damaged.
-    pub async fn read_ranges(&self, ranges: Vec<(BodyHash, Range<u64>)>) -> Result<Vec<Vec<Bytes>>, Error> {
+    pub async fn read_ranges(&self, ranges: Vec<(BlobHash, Range<u64>)>) -> Result<Vec<Vec<Bytes>>, Error> {
         let bytes: u64 = ranges.iter().map(|(_, range)| range.end.saturating_sub(range.start)).sum();
         self.read(bytes > INLINE_BYTES_MAX, move |snapshot| {
             let mut parts = Vec::with_capacity(ranges.len());
-            let mut open: Option<(BodyHash, Body)> = None;
+            let mut open: Option<(BlobHash, Blob)> = None;
             for (hash, range) in ranges {
                 let blob = match open.take() {
                     Some((of, blob)) if of == hash => blob,
@@ -134,7 +134,7 @@ impl Request {
             require_present(&mail.store, self.at.owner())?;
         }
         let cached =
-            |of: &Message| self.options.structure.then(|| mail.structures.at_hand(&of.row.body)).flatten();
+            |of: &Message| self.options.structure.then(|| mail.structures.cached(&of.row.blob)).flatten();
         let structures = messages.iter().map(cached).collect();
         Ok(Rows { messages, structures, through })
     }
@@ -183,7 +183,7 @@ impl Request {
     ) -> Result<Option<(FetchedMessage, u64)>, Error> {
         let row = &message.row;
         let structure = match cached {
-            None if self.options.structure => Some(mail.structure(&row.body)?),
+            None if self.options.structure => Some(mail.structure(&row.blob)?),
             cached => cached,
         };
         let with_body = self.options.body && row.size <= self.options.budget_bytes;
@@ -192,7 +192,7 @@ impl Request {
         if bytes > limit {
             return Ok(None);
         }
-        let body = with_body.then(|| mail.store.body_of(row.body, row.size).all()).transpose()?;
+        let body = with_body.then(|| mail.store.blob_with_len(row.blob, row.size).all()).transpose()?;
         Ok(Some((FetchedMessage { message, structure, body }, bytes)))
     }
 }

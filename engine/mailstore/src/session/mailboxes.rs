@@ -100,7 +100,7 @@ impl AccountSession {
             let (locator, at) = (self.mail.locator().clone(), self.at);
             tokio::spawn(async move {
                 if let Err(error) = locator.purge(at).await {
-                    tracing::warn!(%error, "messages of a deleted mailbox are left for the next purge");
+                    tracing::warn!(%error, "purge of deleted mailbox postponed");
                 }
             });
         }

@@ -25,8 +25,10 @@ pub use snapshot::Snapshot;
 pub use write::{Copied, Expunged, Stored};
 
 use crate::{Error, MailStore};
-use estafette_mailbox::{AccountRef, Action, MailboxName, MailboxRef, Refusal, Response, WORK_MAX};
-use estafette_raft::NewBody;
+use estafette_mailbox::{
+    AccountRef, Action, COMMAND_MESSAGES_MAX, MailboxName, MailboxRef, Refusal, Response,
+};
+use estafette_raft::NewBlob;
 use estafette_types::MailboxId;
 use selected::{Position, Selected};
 use std::sync::Arc;
@@ -35,7 +37,7 @@ use std::sync::Arc;
 const INLINE_BYTES_MAX: u64 = 256 * 1024;
 /// Messages per command. Larger sets are split.
 pub const BATCH_MESSAGES: u32 = 2048;
-const _: () = assert!(BATCH_MESSAGES as usize <= WORK_MAX);
+const _: () = assert!(BATCH_MESSAGES as usize <= COMMAND_MESSAGES_MAX);
 
 /// One client's access to an account. It follows the account when that migrates between local shards.
 ///
@@ -60,7 +62,7 @@ impl AccountSession {
     /// [`Error::Remote`] if this node does not hold that shard.
     pub async fn follow(&mut self) -> Result<(), Error> {
         let current = self.mail.account_ref(self.at.account).unwrap_or(self.at);
-        if !self.mail.shards.is_here(current.shard) {
+        if !self.mail.shards.is_local(current.shard) {
             return Err(Error::Remote);
         }
         if current != self.at {
@@ -112,7 +114,7 @@ impl AccountSession {
     }
 
     /// Commits a command in the account. A rejection becomes [`Error::Refused`].
-    async fn execute(&mut self, action: Action, blobs: Vec<NewBody>) -> Result<Response, Error> {
+    async fn execute(&mut self, action: Action, blobs: Vec<NewBlob>) -> Result<Response, Error> {
         let before = self.position();
         let (at, response) = self.mail.execute(self.at, action, blobs).await?;
         if at != self.at {

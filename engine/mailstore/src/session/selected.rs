@@ -7,7 +7,8 @@ use super::{AccountSession, Snapshot};
 use crate::Error;
 use estafette_mailbox::read::{self, Message};
 use estafette_mailbox::{
-    KeywordTable, Listener, MailboxName, MailboxRef, MailboxRow, News, Refusal, SpecialUse, Topic, Watch,
+    KeywordTable, Listener, MailboxName, MailboxRef, MailboxRow, Notification, Refusal, SpecialUse, Topic,
+    Watch,
 };
 use estafette_types::{MailboxId, ModSeq, ShardId, Uid, UidSet};
 use parking_lot::Mutex;
@@ -100,8 +101,8 @@ impl Notifier {
 }
 
 impl Listener for Notifier {
-    fn changed(&self, _: u64, news: News) {
-        self.advance(news.modseq, news.shard);
+    fn changed(&self, _: u64, notification: Notification) {
+        self.advance(notification.modseq, notification.shard);
         self.wake.notify_one();
     }
 
@@ -205,7 +206,7 @@ impl AccountSession {
         let selected = self.selected.as_ref().filter(|selected| selected.mailbox == at.mailbox);
         let position = selected.ok_or(Error::Unexpected)?.position();
         match position.modseq {
-            News::GONE => Err(Error::MailboxGone),
+            Notification::GONE => Err(Error::MailboxGone),
             // The target shard of a migration applies changes before the local directory names it.
             _ if position.shard != at.shard => Err(Error::Relocated),
             modseq => Ok(modseq),

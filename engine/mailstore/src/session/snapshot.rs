@@ -6,7 +6,7 @@ use super::BATCH_MESSAGES;
 use crate::{Error, MailStore};
 use estafette_mailbox::{AccountRef, KeywordTable, MailboxName, MailboxRef, MailboxRow, Refusal, read};
 use estafette_mime::Structure;
-use estafette_storage::{Body, BodyHash, Read, View};
+use estafette_storage::{Blob, BlobHash, Read, View};
 use estafette_types::{ModSeq, Uid, UidSet};
 use std::sync::Arc;
 
@@ -65,8 +65,8 @@ impl<'a> Snapshot<'a> {
         Ok(read::keywords(&self.view, at)?)
     }
 
-    pub(super) fn blob(&self, hash: &BodyHash) -> Result<Body, Error> {
-        self.view.body(hash)?.ok_or_else(|| missing_blob(hash))
+    pub(super) fn blob(&self, hash: &BlobHash) -> Result<Blob, Error> {
+        self.view.blob(hash)?.ok_or_else(|| missing_blob(hash))
     }
 
     /// The total size of messages in bytes. Counting stops once it exceeds `enough`.
@@ -83,18 +83,18 @@ impl<'a> Snapshot<'a> {
 
 impl MailStore {
     /// The MIME structure of a message, from the cache or the store.
-    pub(super) fn structure(&self, hash: &BodyHash) -> Result<Arc<Structure>, Error> {
+    pub(super) fn structure(&self, hash: &BlobHash) -> Result<Arc<Structure>, Error> {
         self.structures.read(&self.store, hash)?.ok_or_else(|| missing_blob(hash))
     }
 }
 
-fn missing_blob(hash: &BodyHash) -> Error {
+fn missing_blob(hash: &BlobHash) -> Error {
     estafette_storage::Error::Missing { hash: *hash }.into()
 }
 
 /// Fails with [`Error::Relocated`] if the account has left the shard, so that missing rows prove nothing.
 pub(super) fn require_present(rows: &impl Read, at: AccountRef) -> Result<(), Error> {
-    let has_left = read::state(rows, at)?.is_some_and(|(state, _)| state.is_elsewhere());
+    let has_left = read::state(rows, at)?.is_some_and(|(state, _)| state.is_relocated());
     if has_left { Err(Error::Relocated) } else { Ok(()) }
 }
 

@@ -8,7 +8,7 @@ use estafette_mailbox::read::{self, Message};
 use estafette_mailbox::{
     Action, FlagChange, Flags, KeywordTable, MailboxName, MailboxRef, NewMessage, Refusal, Response,
 };
-use estafette_raft::NewBody;
+use estafette_raft::NewBlob;
 use estafette_types::{MailboxId, ModSeq, Uid, UidSet, UidValidity};
 use std::sync::Arc;
 
@@ -84,13 +84,13 @@ impl AccountSession {
         let bytes: usize = pieces.iter().map(Bytes::len).sum();
         let blob = match spool {
             Some(mut spool) => blocking(move || spool.push(&pieces).and_then(|()| spool.finish())).await?,
-            None if bytes as u64 > INLINE_BYTES_MAX => blocking(move || Ok(NewBody::of(pieces))).await?,
-            None => NewBody::of(pieces),
+            None if bytes as u64 > INLINE_BYTES_MAX => blocking(move || Ok(NewBlob::of(pieces))).await?,
+            None => NewBlob::of(pieces),
         };
-        if blob.is_staged() {
+        if blob.is_spooled() {
             self.check_quota(blob.len())?;
         }
-        let message = NewMessage { flags, internal_date_ms: date_ms, size: blob.len(), body: blob.hash() };
+        let message = NewMessage { flags, internal_date_ms: date_ms, size: blob.len(), blob: blob.hash() };
         let quota = self.mail.quota(at.account);
         let action = Action::Append { mailbox: at.mailbox, messages: vec![message], quota };
         match self.execute(action, vec![blob]).await? {
@@ -184,7 +184,7 @@ impl AccountSession {
                 }
                 Ok(_) => return Err(Error::Unexpected),
                 Err(error) if remove && !copied.source.is_empty() => {
-                    tracing::warn!(%error, "only some of the messages could be moved");
+                    tracing::warn!(%error, "move failed after some messages");
                     break;
                 }
                 Err(error) => {

@@ -1,10 +1,10 @@
-//! Those who do not keep to the protocol, with a certificate and without.
+//! Tests with clients that violate the protocol, with and without a certificate.
 
 use crate::world::{CLUSTER, HOUR, Node, cluster, lone, patient, soon};
 use bytes::{Bytes, BytesMut};
 use estafette_mesh::frame::{self, Frame, Kind};
 use estafette_mesh::hello::{Hello, Limits, Purpose, VERSIONS, Versions};
-use estafette_mesh::{Authority, ClusterId, Lane, NodeKey, NodeName, Settings};
+use estafette_mesh::{Authority, Channel, ClusterId, NodeKey, NodeName, Settings};
 use rustls::{ClientConfig, RootCertStore};
 use rustls_pki_types::{PrivateKeyDer, PrivatePkcs8KeyDer, ServerName};
 use std::sync::Arc;
@@ -16,14 +16,14 @@ use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
-/// A client that says what it likes.
+/// A client that sends arbitrary frames.
 struct Raw {
     stream: TlsStream<TcpStream>,
     buffer: BytesMut,
 }
 
 impl Raw {
-    /// With a certificate as `node`, or with none.
+    /// Connects with a certificate for `node`, or without a certificate.
     async fn connect(authority: &Authority, node: Option<u64>, to: &Node) -> Raw {
         let mut roots = RootCertStore::empty();
         roots.add(authority.certificate().to_vec().into()).unwrap();
@@ -50,12 +50,12 @@ impl Raw {
 
     async fn say(&mut self, kind: Kind, number: u64, body: &[u8]) {
         let frame = frame::encode(kind, number, body).unwrap();
-        // An error: it was closed already, and the words are to be read.
+        // The write fails if the server has closed. Its reason can still be read.
         _ = self.stream.write_all(&frame).await;
         _ = self.stream.flush().await;
     }
 
-    /// The next frame; none at the end.
+    /// Returns the next frame, or `None` when the connection closes.
     async fn hear(&mut self) -> Option<Frame> {
         let hearing = async {
             loop {
@@ -71,34 +71,34 @@ impl Raw {
         timeout(Duration::from_secs(10), hearing).await.expect("it is neither answered nor closed")
     }
 
-    /// What is said at the end.
-    async fn last_words(&mut self) -> String {
-        let mut words = String::new();
+    /// Reads until the connection closes, and returns the reason that the server sent.
+    async fn close_reason(&mut self) -> String {
+        let mut reason = String::new();
         while let Some(frame) = self.hear().await {
             if frame.kind == Kind::Bye {
-                words = String::from_utf8(frame.body.to_vec()).unwrap();
+                reason = String::from_utf8(frame.body.to_vec()).unwrap();
             }
         }
-        words
+        reason
     }
 }
 
 fn hello(node: u64) -> Hello {
     Hello {
         versions: VERSIONS,
-        purpose: Purpose::Requests(Lane::Urgent),
+        purpose: Purpose::Requests(Channel::Urgent),
         cluster: CLUSTER,
         node: NodeName(node),
-        limits: Limits { frame_max_bytes: 1 << 20, requests_max: 10, under_way_max_bytes: 1 << 20 },
+        limits: Limits { frame_max_bytes: 1 << 20, requests_max: 10, in_flight_max_bytes: 1 << 20 },
     }
 }
 
 #[tokio::test]
-async fn bytes_of_a_stream_may_come_with_its_head() {
+async fn stream_data_may_arrive_with_the_opening_message() {
     let (authority, nodes) = cluster(2, patient()).await;
     let [one, two] = &nodes[..] else { panic!() };
     let mut raw = Raw::connect(&authority, Some(two.name.0), one).await;
-    let limits = Limits { frame_max_bytes: 0, requests_max: 0, under_way_max_bytes: 0 };
+    let limits = Limits { frame_max_bytes: 0, requests_max: 0, in_flight_max_bytes: 0 };
     let hello =
         Hello { versions: VERSIONS, purpose: Purpose::Stream, cluster: CLUSTER, node: two.name, limits };
     let hello = frame::encode(Kind::Hello, 0, &hello.encode()).unwrap();
@@ -114,44 +114,44 @@ async fn bytes_of_a_stream_may_come_with_its_head() {
 }
 
 #[tokio::test]
-async fn a_hello_that_does_not_fit_is_refused_in_words() {
+async fn an_invalid_hello_is_refused_with_a_reason() {
     let (authority, nodes) = cluster(3, patient()).await;
     let (c1, d2) = ("c1".repeat(16), "d2".repeat(16));
     let later = Versions { lowest: 3, highest: 4 };
-    let joining = Purpose::Requests(Lane::Bulk);
+    let joining = Purpose::Requests(Channel::Bulk);
     let cases = [
         (
             Some(3),
             Hello { versions: later, ..hello(3) },
-            "the other side speaks versions 3 to 4 of the protocol, this node 1 to 1".to_owned(),
+            "no common protocol version: the peer supports 3 to 4, this node 2 to 2".to_owned(),
         ),
         (
             Some(3),
             Hello { cluster: ClusterId([0xd2; 16]), ..hello(3) },
-            format!("this node belongs to cluster {c1}, the other side to cluster {d2}"),
+            format!("this node belongs to cluster {c1}, the peer to cluster {d2}"),
         ),
-        (Some(3), hello(2), "the certificate is of node 3, not of node 2".to_owned()),
+        (Some(3), hello(2), "the certificate belongs to node 3, not to node 2".to_owned()),
         (
             Some(9),
             hello(9),
-            "node 9 was removed from the cluster, or this node has not heard of it yet".to_owned(),
+            "node 9 was removed from the cluster, or is not yet known to this node".to_owned(),
         ),
         (
             None,
             Hello { purpose: joining, ..hello(3) },
-            "without a certificate of the cluster a node may only ask to join it".to_owned(),
+            "a client certificate is required, except for join requests".to_owned(),
         ),
     ];
-    for (certificate, hello, words) in cases {
+    for (certificate, hello, expected) in cases {
         let mut raw = Raw::connect(&authority, certificate, &nodes[0]).await;
         raw.say(Kind::Hello, 0, &hello.encode()).await;
-        assert_eq!(raw.last_words().await, words);
+        assert_eq!(raw.close_reason().await, expected);
     }
-    assert!(nodes[0].mesh.peers().iter().all(|peer| peer.connected_here.is_empty()));
+    assert!(nodes[0].mesh.peers().iter().all(|peer| peer.inbound_channels.is_empty()));
 }
 
 #[tokio::test]
-async fn a_member_that_breaks_the_protocol_is_told_and_closed() {
+async fn a_protocol_violation_closes_the_connection_with_a_reason() {
     let (authority, one) = lone(patient()).await;
     let large = frame::header(Kind::Request, 1, (1 << 20) + 1).unwrap();
     let twice = [
@@ -159,27 +159,27 @@ async fn a_member_that_breaks_the_protocol_is_told_and_closed() {
         frame::encode(Kind::Request, 5, b"never").unwrap(),
     ]
     .concat();
-    let answer = frame::encode(Kind::Answer, 1, b"").unwrap();
+    let response = frame::encode(Kind::Response, 1, b"").unwrap();
     let cases: [(&[u8], &str); 5] = [
-        (b"GET / HTTP/1.1\r\nHost: example.org\r\n\r\n", "a frame of the unknown kind 47"),
-        (&[0; 13], "a frame of 0 bytes is too short"),
-        (&large, "a body of 1048577 bytes is larger than the limit of 1048576"),
+        (b"GET / HTTP/1.1\r\nHost: example.org\r\n\r\n", "unknown frame kind 47"),
+        (&[0; 13], "frame length 0 is too short"),
+        (&large, "frame body of 1048577 bytes exceeds the limit of 1048576 bytes"),
         (&twice, "request 5 was sent twice"),
-        (&answer, "Answer is not for the side that was dialled"),
+        (&response, "unexpected Response frame from the client"),
     ];
-    for (bytes, words) in cases {
+    for (bytes, expected) in cases {
         let mut raw = Raw::connect(&authority, Some(2), &one).await;
         raw.say(Kind::Hello, 0, &hello(2).encode()).await;
         assert_eq!(raw.hear().await.unwrap().kind, Kind::Hello);
         raw.stream.write_all(bytes).await.unwrap();
         raw.stream.flush().await.unwrap();
-        assert_eq!(raw.last_words().await, words);
+        assert_eq!(raw.close_reason().await, expected);
     }
-    soon("the end of the work", || one.answering.under_way.load(Ordering::SeqCst) == 0).await;
+    soon("the end of the work", || one.answering.in_flight.load(Ordering::SeqCst) == 0).await;
 }
 
 #[tokio::test]
-async fn a_member_cannot_have_more_served_than_was_promised() {
+async fn the_server_enforces_its_request_limit() {
     let mut settings = patient();
     settings.urgent.requests_max = 8;
     settings.urgent.silent_max_ms = 4000;
@@ -190,17 +190,17 @@ async fn a_member_cannot_have_more_served_than_was_promised() {
     for number in 1..=100 {
         raw.say(Kind::Request, number, b"never").await;
     }
-    let under_way = || one.answering.under_way.load(Ordering::SeqCst);
-    soon("eight requests", || under_way() == 8).await;
+    let in_flight = || one.answering.in_flight.load(Ordering::SeqCst);
+    soon("eight requests", || in_flight() == 8).await;
     tokio::time::sleep(Duration::from_millis(100)).await;
-    assert_eq!(under_way(), 8);
-    // Nothing is read any more, so it counts as dead.
-    soon("the end", || under_way() == 0).await;
+    assert_eq!(in_flight(), 8);
+    // The server has stopped reading, so its keepalive times out.
+    soon("the end", || in_flight() == 0).await;
     assert_eq!(one.answering.served.load(Ordering::SeqCst), 8);
 }
 
 #[tokio::test]
-async fn a_newer_connection_of_a_member_takes_the_place_of_the_older() {
+async fn a_new_connection_replaces_the_old_one() {
     let (authority, one) = lone(patient()).await;
     let mut older = Raw::connect(&authority, Some(2), &one).await;
     older.say(Kind::Hello, 0, &hello(2).encode()).await;
@@ -208,38 +208,38 @@ async fn a_newer_connection_of_a_member_takes_the_place_of_the_older() {
     let mut newer = Raw::connect(&authority, Some(2), &one).await;
     newer.say(Kind::Hello, 0, &hello(2).encode()).await;
     assert_eq!(newer.hear().await.unwrap().kind, Kind::Hello);
-    assert_eq!(older.last_words().await, "the node has connected anew");
+    assert_eq!(older.close_reason().await, "replaced by a newer connection");
     newer.say(Kind::Request, 1, b"echo").await;
     loop {
         let frame = newer.hear().await.unwrap();
-        if frame.kind == Kind::Answer {
+        if frame.kind == Kind::Response {
             assert_eq!((frame.number, &frame.body[..]), (1, &b"echo"[..]));
             break;
         }
     }
     let peers = one.mesh.peers();
-    assert_eq!(peers[0].connected_here, [Lane::Urgent]);
+    assert_eq!(peers[0].inbound_channels, [Channel::Urgent]);
 }
 
 #[tokio::test]
-async fn strangers_are_closed_whatever_they_send_and_members_still_come_in() {
+async fn unauthenticated_clients_cannot_lock_out_members() {
     let settings = Settings { connect_timeout_ms: 4000, handshakes_max: 8, ..patient() };
     let (authority, nodes) = cluster(2, settings).await;
     let one = &nodes[0];
-    // Silent ones, more than there are places.
+    // Open more silent connections than there are handshake slots.
     let mut silent = Vec::new();
     for _ in 0..20 {
         silent.push(TcpStream::connect(one.address()).await.unwrap());
     }
-    // Half a handshake: the first bytes of a TLS record that says it is longer.
+    // Send the start of a TLS record that announces more bytes.
     let mut half = TcpStream::connect(one.address()).await.unwrap();
     half.write_all(&[22, 3, 1, 2, 0, 1, 0, 1, 0xfc, 3, 3]).await.unwrap();
     silent.push(half);
     let mut garbage = TcpStream::connect(one.address()).await.unwrap();
     garbage.write_all(&vec![b'x'; 100_000]).await.ok();
     silent.push(garbage);
-    nodes[1].ask(one, Lane::Urgent, "echo").await.unwrap();
-    // TLS without a hello, a hello without end, and a request in its place.
+    nodes[1].ask(one, Channel::Urgent, "echo").await.unwrap();
+    // Try TLS without a hello, an oversized hello, and a request instead of a hello.
     let quiet = Raw::connect(&authority, None, one).await;
     let mut endless = Raw::connect(&authority, None, one).await;
     _ = endless.stream.write_all(&frame::header(Kind::Hello, 0, 1 << 20).unwrap()).await;
@@ -252,11 +252,11 @@ async fn strangers_are_closed_whatever_they_send_and_members_still_come_in() {
     for mut raw in [quiet, endless, eager] {
         assert_eq!(raw.hear().await, None);
     }
-    assert_eq!(joining.last_words().await, "Request is no request to join");
+    assert_eq!(joining.close_reason().await, "expected a Join frame, got Request");
     for mut stream in silent {
         let mut rest = Vec::new();
         timeout(Duration::from_secs(5), stream.read_to_end(&mut rest)).await.expect("it stays open").ok();
     }
     assert_eq!(one.answering.served.load(Ordering::SeqCst), 1);
-    assert_eq!(nodes[1].ask(one, Lane::Bulk, "echo").await.unwrap(), Bytes::from("echo"));
+    assert_eq!(nodes[1].ask(one, Channel::Bulk, "echo").await.unwrap(), Bytes::from("echo"));
 }

@@ -1,4 +1,4 @@
-//! Nodes on loopback, as the program runs them, and those who should not be let in.
+//! Integration tests of the mesh, with real TLS connections on loopback.
 
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, clippy::indexing_slicing)]
 

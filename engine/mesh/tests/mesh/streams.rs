@@ -1,30 +1,30 @@
-//! Streams: bytes both ways, each direction with its own end, and all ends from outside.
+//! Tests of streams: data transfer, half-close, limits and aborts.
 
 use crate::world::{Flow, GOODBYE_MS, NOT_WAITED, Node, cluster, lone, patient, soon, wired};
-use estafette_mesh::{Error, Lane, NodeName, Settings, Stream};
+use estafette_mesh::{Channel, Error, NodeName, Settings, Stream};
 use std::io::ErrorKind;
 use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::{Instant, timeout};
 
-/// How a stream ends that nobody writes to any more: an error of this kind.
+/// Waits for a read to fail, and returns the kind of the error.
 async fn broken(stream: &mut Stream) -> ErrorKind {
     let read = timeout(Duration::from_secs(10), stream.read(&mut [0; 100])).await;
     read.expect("it is still open").unwrap_err().kind()
 }
 
-/// Not opened, and nothing was sent.
-async fn not_opened(from: &Node, to: &Node, words: &str) {
+/// Asserts that opening a stream fails before anything is sent.
+async fn not_opened(from: &Node, to: &Node, expected: &str) {
     let error = from.stream(to, "echo").await.unwrap_err();
-    assert!(matches!(&error, Error::NotSent { why, .. } if why.contains(words)), "{error}");
+    assert!(matches!(&error, Error::NotSent { reason, .. } if reason.contains(expected)), "{error}");
 }
 
 #[tokio::test]
-async fn bytes_go_both_ways_and_each_direction_ends_by_itself() {
+async fn a_stream_is_bidirectional_and_supports_half_close() {
     let (_, nodes) = cluster(2, patient()).await;
     let [one, two] = &nodes[..] else { panic!() };
-    let (answer, mut stream) = one.stream(two, "talk").await.unwrap();
-    assert_eq!(answer, format!("hello {}", one.name));
+    let (response, mut stream) = one.stream(two, "talk").await.unwrap();
+    assert_eq!(response, format!("hello {}", one.name));
     let mut first = [0; 5];
     stream.read_exact(&mut first).await.unwrap();
     assert_eq!(&first, b"first");
@@ -39,20 +39,20 @@ async fn bytes_go_both_ways_and_each_direction_ends_by_itself() {
     stream.read_to_string(&mut rest).await.unwrap();
     assert_eq!(rest, "two");
     soon("the end", || two.streams() == 0).await;
-    // Requests are another matter, and have their own connections.
-    one.ask(two, Lane::Urgent, "echo").await.unwrap();
+    // Calls use separate connections and still work.
+    one.ask(two, Channel::Urgent, "echo").await.unwrap();
 }
 
 #[tokio::test]
-async fn a_stream_is_refused_with_words() {
-    let settings = Settings { stream_answer_timeout_ms: 6_000, stream_head_max_bytes: 100, ..patient() };
+async fn a_stream_is_refused_with_a_reason() {
+    let settings = Settings { stream_response_timeout_ms: 6_000, stream_head_max_bytes: 100, ..patient() };
     let (_, nodes) = cluster(2, settings).await;
     let [one, two] = &nodes[..] else { panic!() };
     let error = one.stream(two, "whatever").await.unwrap_err();
-    assert!(matches!(&error, Error::Refused { why, .. } if why.contains("not this one")), "{error}");
+    assert!(matches!(&error, Error::Refused { reason, .. } if reason.contains("not this one")), "{error}");
     let began = Instant::now();
     let error = one.stream(two, "slow").await.unwrap_err();
-    assert!(error.to_string().contains("too long"), "{error}");
+    assert!(error.to_string().contains("timed out"), "{error}");
     assert!((6..10).contains(&began.elapsed().as_secs()), "{:?}", began.elapsed());
     let error = one.mesh.stream(two.name, vec![0; 101].into()).await.unwrap_err();
     assert_eq!(error, Error::TooLarge { bytes: 101, limit: 100 });
@@ -60,7 +60,7 @@ async fn a_stream_is_refused_with_words() {
 }
 
 #[tokio::test]
-async fn there_are_no_more_streams_than_either_side_wants() {
+async fn both_sides_enforce_their_stream_limit() {
     let (authority, nodes) = cluster(1, Settings { streams_max: 2, ..patient() }).await;
     let one = &nodes[0];
     let two = Node::start(&authority, 2, Settings { streams_max: 1, ..patient() }).await;
@@ -69,10 +69,10 @@ async fn there_are_no_more_streams_than_either_side_wants() {
     let all: Vec<(&Node, &str)> = all.iter().map(|(node, at)| (*node, at.as_str())).collect();
     [one, &two, &three].iter().for_each(|node| node.knows(&all));
     let (_, first) = one.stream(&two, "echo").await.unwrap();
-    not_opened(one, &two, "the other side says: there are too many streams").await;
+    not_opened(one, &two, "peer reported: too many streams").await;
     let (_, _second) = one.stream(&three, "echo").await.unwrap();
-    not_opened(one, &three, "there are too many streams").await;
-    // Those that it opens itself are counted apart.
+    not_opened(one, &three, "too many streams").await;
+    // Outgoing streams have their own limit.
     let (_, _third) = two.stream(one, "echo").await.unwrap();
     drop(first);
     soon("the end", || two.streams() == 0).await;
@@ -83,11 +83,14 @@ async fn there_are_no_more_streams_than_either_side_wants() {
 }
 
 #[tokio::test]
-async fn who_is_no_peer_has_no_streams_and_who_is_removed_loses_them() {
+async fn only_current_peers_have_streams() {
     let (_, nodes) = cluster(3, patient()).await;
     let [one, two, three] = &nodes[..] else { panic!() };
     let nobody = one.mesh.stream(NodeName(9), "echo".into()).await.unwrap_err();
-    assert!(matches!(&nobody, Error::NotSent { why, .. } if why.contains("not among the peers")), "{nobody}");
+    assert!(
+        matches!(&nobody, Error::NotSent { reason, .. } if reason.contains("not a known peer")),
+        "{nobody}"
+    );
     let (_, mut dialled) = one.stream(three, "echo").await.unwrap();
     let (_, mut accepted) = three.stream(one, "deaf").await.unwrap();
     let (_, mut other) = one.stream(two, "echo").await.unwrap();
@@ -97,13 +100,13 @@ async fn who_is_no_peer_has_no_streams_and_who_is_removed_loses_them() {
     });
     soon("both", || (one.streams(), three.streams()) == (1, 1)).await;
     one.knows(&[(two, &two.address())]);
-    let (kind, words) = waiting.await.unwrap();
+    let (kind, expected) = waiting.await.unwrap();
     assert_eq!(kind, ErrorKind::ConnectionAborted);
-    assert!(words.contains("removed from the cluster"), "{words}");
+    assert!(expected.contains("removed from the cluster"), "{expected}");
     assert_eq!(broken(&mut accepted).await, ErrorKind::UnexpectedEof);
     soon("the end of both", || (one.streams(), three.streams()) == (0, 0)).await;
     not_opened(three, one, "removed from the cluster").await;
-    not_opened(one, three, "not among the peers").await;
+    not_opened(one, three, "not a known peer").await;
     other.write_all(b"still").await.unwrap();
     other.shutdown().await.unwrap();
     let mut echoed = String::new();
@@ -125,11 +128,11 @@ async fn shutting_down_ends_streams_of_both_directions() {
     assert_eq!(own.await.unwrap(), ErrorKind::ConnectionAborted);
     assert_eq!(broken(&mut accepted).await, ErrorKind::UnexpectedEof);
     soon("the end of both", || (one.streams(), two.streams()) == (0, 0)).await;
-    not_opened(one, two, "shuts down").await;
+    not_opened(one, two, "shutting down").await;
 }
 
 #[tokio::test]
-async fn who_does_not_read_makes_the_writer_wait_and_nothing_is_lost() {
+async fn a_slow_reader_applies_backpressure() {
     const BYTES: usize = 40 << 20;
     let (_, nodes) = cluster(2, patient()).await;
     let [one, two] = &nodes[..] else { panic!() };
@@ -150,7 +153,7 @@ async fn who_does_not_read_makes_the_writer_wait_and_nothing_is_lost() {
 }
 
 #[tokio::test]
-async fn a_way_that_breaks_is_told_from_an_end() {
+async fn a_broken_connection_is_not_a_clean_eof() {
     let (nodes, wire) = wired(patient()).await;
     let (_, mut stream) = nodes[0].stream(&nodes[1], "echo").await.unwrap();
     wire.set(Flow::Cut);
@@ -170,7 +173,7 @@ async fn a_peer_that_cannot_be_reached_for_long_loses_its_streams() {
     wire.set(Flow::Held);
     assert_eq!(broken(&mut stream).await, ErrorKind::ConnectionAborted);
     wire.set(Flow::Open);
-    nodes[0].ask_until(&nodes[1], Lane::Urgent, Result::is_ok).await;
+    nodes[0].ask_until(&nodes[1], Channel::Urgent, Result::is_ok).await;
     nodes[0].stream(&nodes[1], "echo").await.unwrap();
 }
 
@@ -191,7 +194,7 @@ async fn many_streams_are_opened_at_once() {
 }
 
 #[tokio::test]
-async fn nobody_is_waited_for_long_who_is_not_there() {
+async fn a_stream_to_a_down_node_fails_quickly() {
     let (_, one) = lone(patient()).await;
     let began = Instant::now();
     let error = one.mesh.stream(NodeName(2), "echo".into()).await.unwrap_err();

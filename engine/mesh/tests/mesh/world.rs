@@ -1,9 +1,9 @@
-//! Nodes for tests: what they answer, who they are, and a wire between two of them that can be cut or held.
+//! Test fixtures: nodes, a request handler, and a TCP proxy that can stall or cut connections.
 
 use bytes::Bytes;
 use estafette_mesh::{
-    Authority, BoxFuture, ClusterId, Error, Identity, Lane, Mesh, NodeKey, NodeName, Serve, Settings, Stream,
-    Taken,
+    AcceptedStream, Authority, BoxFuture, Channel, ClusterId, Error, Identity, Mesh, NodeKey, NodeName,
+    Serve, Settings, Stream,
 };
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -18,19 +18,20 @@ use tokio::time::sleep;
 pub(crate) const CLUSTER: ClusterId = ClusterId([0xc1; 16]);
 pub(crate) const HOUR: Duration = Duration::from_secs(3600);
 
-/// The defaults, but with times that a pause of the process does not use up.
+/// Returns the default settings with timeouts long enough to survive a stall of the process.
 pub(crate) fn patient() -> Settings {
     let mut settings = Settings { connect_timeout_ms: 10_000, ..Settings::default() };
-    for lane in [&mut settings.urgent, &mut settings.entries, &mut settings.bulk] {
-        lane.call_timeout_ms = lane.call_timeout_ms.max(30_000);
-        lane.silent_max_ms = 10_000;
+    for channel in [&mut settings.urgent, &mut settings.entries, &mut settings.bulk] {
+        channel.call_timeout_ms = channel.call_timeout_ms.max(30_000);
+        channel.silent_max_ms = 10_000;
     }
     settings
 }
 
-/// So long a goodbye that a wait for its end, of three of them, is told from a pause of the process.
+/// A close timeout so long that waiting for it three times differs clearly from a stall of the
+/// process.
 pub(crate) const GOODBYE_MS: u64 = 3_000;
-/// A shutdown that took less has not waited to the end.
+/// A shutdown that takes less than this did not run into its timeout.
 pub(crate) const NOT_WAITED: Duration = Duration::from_millis(GOODBYE_MS * 14 / 5);
 
 pub(crate) fn identity(authority: &Authority, node: u64, valid_for: Duration) -> Result<Identity, Error> {
@@ -40,36 +41,37 @@ pub(crate) fn identity(authority: &Authority, node: u64, valid_for: Duration) ->
     Identity::new(authority.cluster(), node, certificate, &key, authority.certificate().to_vec())
 }
 
-/// Answers by the first word of a request: `echo`, `who`, `never`, `panic`, `large`.
+/// Responds according to the first five bytes of a request: `who..`, `never`, `panic` or `large`.
+/// Echoes any other request.
 #[derive(Default)]
 pub(crate) struct Answering {
-    /// Requests that are being answered.
-    pub(crate) under_way: Arc<AtomicUsize>,
+    /// The number of requests being served.
+    pub(crate) in_flight: Arc<AtomicUsize>,
     pub(crate) served: Arc<AtomicUsize>,
-    /// The most that were being answered at once.
+    /// The peak number of concurrent requests.
     pub(crate) most: Arc<AtomicUsize>,
-    /// Streams that are held.
+    /// The number of open streams.
     pub(crate) streams: Arc<AtomicUsize>,
 }
 
-struct UnderWay(Arc<AtomicUsize>);
+struct InFlight(Arc<AtomicUsize>);
 
-impl Drop for UnderWay {
+impl Drop for InFlight {
     fn drop(&mut self) {
         self.0.fetch_sub(1, Ordering::SeqCst);
     }
 }
 
 impl Serve for Answering {
-    fn serve(&self, from: NodeName, lane: Lane, request: Bytes) -> BoxFuture<'static, Vec<Bytes>> {
-        let under_way = self.under_way.fetch_add(1, Ordering::SeqCst) + 1;
-        self.most.fetch_max(under_way, Ordering::SeqCst);
+    fn serve(&self, from: NodeName, channel: Channel, request: Bytes) -> BoxFuture<'static, Vec<Bytes>> {
+        let in_flight = self.in_flight.fetch_add(1, Ordering::SeqCst) + 1;
+        self.most.fetch_max(in_flight, Ordering::SeqCst);
         self.served.fetch_add(1, Ordering::SeqCst);
-        let under_way = UnderWay(Arc::clone(&self.under_way));
+        let in_flight = InFlight(Arc::clone(&self.in_flight));
         Box::pin(async move {
-            let _under_way = under_way;
+            let _in_flight = in_flight;
             match &request[..request.len().min(5)] {
-                b"who.." => vec![format!("{from} on {lane:?}").into()],
+                b"who.." => vec![format!("{from} on {channel:?}").into()],
                 b"never" => std::future::pending().await,
                 b"panic" => panic!("as the test wants"),
                 b"large" => vec![Bytes::from(vec![0; 1 << 20]); 3],
@@ -88,8 +90,9 @@ impl Serve for Answering {
         })
     }
 
-    /// By its head: `echo`, `talk` (speaks first), `deaf` (never reads); `slow` never decides, others are refused.
-    fn stream(&self, from: NodeName, head: Bytes) -> BoxFuture<'static, Result<Taken, String>> {
+    /// Acts on the head: `echo`, `talk` (writes first), `deaf` (never reads) or `slow` (never
+    /// responds). Rejects any other head.
+    fn stream(&self, from: NodeName, head: Bytes) -> BoxFuture<'static, Result<AcceptedStream, String>> {
         let streams = Arc::clone(&self.streams);
         Box::pin(async move {
             let hold: fn(Stream) -> BoxFuture<'static, ()> = match &head[..] {
@@ -106,13 +109,13 @@ impl Serve for Answering {
             };
             let hold = move |stream| -> BoxFuture<'static, ()> {
                 streams.fetch_add(1, Ordering::SeqCst);
-                let held = UnderWay(streams);
+                let held = InFlight(streams);
                 Box::pin(async move {
                     let _held = held;
                     hold(stream).await;
                 })
             };
-            Ok(Taken { answer: format!("hello {from}").into(), hold: Box::new(hold) })
+            Ok(AcceptedStream { response: format!("hello {from}").into(), hold: Box::new(hold) })
         })
     }
 }
@@ -125,7 +128,7 @@ async fn echo(stream: Stream, first: &[u8]) {
         tokio::io::copy(&mut reader, &mut writer).await?;
         writer.shutdown().await
     };
-    // An error: it was ended.
+    // An error means that the stream was aborted.
     _ = echoing.await;
 }
 
@@ -157,8 +160,8 @@ impl Node {
         self.mesh.set_peers(peers.iter().map(|(node, at)| (node.name, (*at).to_owned())).collect());
     }
 
-    pub(crate) async fn ask(&self, to: &Node, lane: Lane, text: &'static str) -> Result<Bytes, Error> {
-        self.mesh.call(to.name, lane, vec![Bytes::from_static(text.as_bytes())]).await
+    pub(crate) async fn ask(&self, to: &Node, channel: Channel, text: &'static str) -> Result<Bytes, Error> {
+        self.mesh.call(to.name, channel, vec![Bytes::from_static(text.as_bytes())]).await
     }
 
     pub(crate) async fn stream(&self, to: &Node, head: &'static str) -> Result<(Bytes, Stream), Error> {
@@ -172,20 +175,20 @@ impl Node {
     pub(crate) async fn ask_until(
         &self,
         to: &Node,
-        lane: Lane,
+        channel: Channel,
         wanted: impl Fn(&Result<Bytes, Error>) -> bool,
     ) {
         for _ in 0..500 {
-            if wanted(&self.ask(to, lane, "echo").await) {
+            if wanted(&self.ask(to, channel, "echo").await) {
                 return;
             }
             sleep(Duration::from_millis(10)).await;
         }
-        panic!("it never came: {:?}", self.ask(to, lane, "echo").await);
+        panic!("timed out waiting: {:?}", self.ask(to, channel, "echo").await);
     }
 }
 
-/// Nodes 1 to `count` of one cluster, that know each other.
+/// Starts nodes 1 to `count` as peers of one cluster.
 pub(crate) async fn cluster(count: u64, settings: Settings) -> (Authority, Vec<Node>) {
     let authority = Authority::create(CLUSTER).unwrap();
     let mut nodes = Vec::new();
@@ -197,7 +200,7 @@ pub(crate) async fn cluster(count: u64, settings: Settings) -> (Authority, Vec<N
     (authority, nodes)
 }
 
-/// Node 1 of a cluster, whose other member, node 2, is not there.
+/// Starts node 1 of a cluster whose only other member, node 2, is down.
 pub(crate) async fn lone(settings: Settings) -> (Authority, Node) {
     let authority = Authority::create(CLUSTER).unwrap();
     let one = Node::start(&authority, 1, settings).await;
@@ -206,7 +209,7 @@ pub(crate) async fn lone(settings: Settings) -> (Authority, Node) {
     (authority, one)
 }
 
-/// Waits for what happens soon.
+/// Polls until `happened` returns true, and panics after about ten seconds.
 pub(crate) async fn soon(what: &str, happened: impl Fn() -> bool) {
     for _ in 0..1000 {
         if happened() {
@@ -214,18 +217,18 @@ pub(crate) async fn soon(what: &str, happened: impl Fn() -> bool) {
         }
         sleep(Duration::from_millis(10)).await;
     }
-    panic!("it never came: {what}");
+    panic!("timed out waiting: {what}");
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Flow {
     Open,
-    /// Bytes are taken no more, and stay.
+    /// The proxy stops reading but keeps the connections open.
     Held,
     Cut,
 }
 
-/// A wire to `to`: connections through it behave as [`Wire::set`] says.
+/// A TCP proxy whose behaviour [`Wire::set`] controls.
 pub(crate) struct Wire {
     pub(crate) address: String,
     flow: watch::Sender<Flow>,
@@ -283,7 +286,7 @@ async fn carry(
     }
 }
 
-/// Two nodes, and a wire from the first to the second.
+/// Starts two nodes. The first reaches the second through a proxy.
 pub(crate) async fn wired(settings: Settings) -> (Vec<Node>, Wire) {
     let (_, nodes) = cluster(2, settings).await;
     let wire = Wire::to(nodes[1].address()).await;

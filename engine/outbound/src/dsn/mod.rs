@@ -1,11 +1,11 @@
-//! What senders are told of their messages: delivery status notifications (RFC 3461, RFC 3464).
+//! Composes delivery status notifications (DSNs, RFC 3461 and RFC 3464).
 //!
-//! - A notice has a null sender, so it never leads to another.
-//! - Its name follows from the item and what it tells, so that it arrives once although it may be made
-//!   again after a crash.
-//! - What other servers said is cleaned before it stands in a notice.
+//! - A DSN has a null sender, so it never causes another DSN.
+//! - Its ID is derived from the queue entry and its contents, so it is delivered once even if it is
+//!   composed again after a crash.
+//! - Replies of remote servers are sanitized before they are quoted.
 //!
-//! Must not: decide who is told (that is done where the queue's commands are applied), send.
+//! The queue's state machine decides which DSNs are due, and the caller sends them.
 
 mod report;
 mod text;
@@ -15,61 +15,61 @@ mod tests;
 
 use bytes::Bytes;
 use estafette_delivery::compose;
-use estafette_queue::{Item, ItemId, ItemKey, NoticeKind};
-use estafette_storage::{Body, Error as StorageError};
+use estafette_queue::{DsnKind, Entry, EntryId, EntryKey};
+use estafette_storage::{Blob, Error as StorageError};
 use estafette_types::{BodyType, DsnReturn, Envelope, ForwardPath, Recipient, ReversePath};
 
-/// A message up to this size is returned whole with a failure when the sender did not say how (RET).
+/// The size up to which a bounce includes the full message if the sender gave no RET parameter.
 const RETURN_WHOLE_MAX_BYTES: u64 = 64 * 1024;
-/// A message up to this size is returned whole when the sender asked for it.
+/// The size up to which a bounce includes the full message with `RET=FULL`.
 const RETURN_ASKED_MAX_BYTES: u64 = 10 * 1024 * 1024;
-/// Of a longer header, the beginning is returned.
+/// The size at which a returned header is truncated.
 const RETURN_HEADER_MAX_BYTES: u64 = 64 * 1024;
 
-/// What a notice is made from.
+/// The inputs for composing a DSN.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Facts<'a> {
-    pub(crate) kind: NoticeKind,
-    pub(crate) key: ItemKey,
-    pub(crate) item: &'a Item,
-    /// Places of the recipients that it tells of.
-    pub(crate) places: &'a [u32],
+pub(crate) struct Inputs<'a> {
+    pub(crate) kind: DsnKind,
+    pub(crate) key: EntryKey,
+    pub(crate) entry: &'a Entry,
+    /// The indexes of the recipients to report on.
+    pub(crate) indexes: &'a [u32],
     /// This server's name.
     pub(crate) hostname: &'a str,
-    /// The time, ms since 1970.
+    /// The current time, in ms since 1970.
     pub(crate) now_ms: u64,
-    /// Until when a late message is tried.
+    /// The time at which a delayed message expires, in ms since 1970.
     pub(crate) retry_until_ms: u64,
 }
 
-impl Facts<'_> {
-    /// The name of the notice. There is one of lateness for an item, whoever waits by then.
-    pub(crate) fn name(&self) -> ItemId {
-        let places = if self.kind == NoticeKind::Delay { &[] } else { self.places };
-        self.key.id.derived(self.kind.word(), places)
+impl Inputs<'_> {
+    /// Returns the ID of the DSN. An entry has only one delay DSN, whichever recipients are
+    /// pending.
+    pub(crate) fn name(&self) -> EntryId {
+        let indexes = if self.kind == DsnKind::Delay { &[] } else { self.indexes };
+        self.key.id.derived(self.kind.word(), indexes)
     }
 }
 
-/// What is returned of the message.
+/// The part of the original message that a DSN includes.
 #[derive(Clone, Debug)]
 pub(crate) enum Returned {
-    /// All of it.
     Whole(Vec<Bytes>),
-    /// Its header.
     Header(Bytes),
 }
 
 impl Returned {
-    /// What RET, the size and the kind of notice ask for (RFC 3461 §4.3): without a failure, the header.
-    pub(crate) fn of(kind: NoticeKind, item: &Item, body: &Body) -> Result<Returned, StorageError> {
-        let limit = match item.dsn_return {
+    /// Selects the content by RET, size and kind. Only a failure DSN includes the body
+    /// (RFC 3461 §4.3).
+    pub(crate) fn of(kind: DsnKind, entry: &Entry, body: &Blob) -> Result<Returned, StorageError> {
+        let limit = match entry.dsn_return {
             Some(DsnReturn::Full) => RETURN_ASKED_MAX_BYTES,
             Some(DsnReturn::Headers) => 0,
             None => RETURN_WHOLE_MAX_BYTES,
         };
-        let whole = kind == NoticeKind::Failure && body.len() <= limit;
-        // BINARYMIME cannot stand in a part of 8-bit lines.
-        if whole && item.body_type != BodyType::BinaryMime {
+        let whole = kind == DsnKind::Failure && body.len() <= limit;
+        // A BINARYMIME message cannot be embedded in an 8bit part.
+        if whole && entry.body_type != BodyType::BinaryMime {
             return Ok(Returned::Whole(without_return_path(body.all()?)));
         }
         let start = without_return_path(body.read(0..RETURN_HEADER_MAX_BYTES)?).concat();
@@ -87,13 +87,13 @@ impl Returned {
         self.pieces().iter().all(|piece| piece.is_ascii())
     }
 
-    /// The beginning, in which the header lies if it is not very long.
+    /// Returns the first piece, which contains the header unless that is very long.
     fn start(&self) -> &[u8] {
         self.pieces().first().map(|piece| &**piece).unwrap_or_default()
     }
 }
 
-/// The header of a message of which this is the beginning; whole lines only.
+/// Extracts the complete header lines from the beginning of a message.
 fn header(start: Vec<u8>) -> Bytes {
     let end = if start.starts_with(b"\r\n") { Some(0) } else { None };
     let end = end.or_else(|| memchr::memmem::find(&start, b"\r\n\r\n").map(|at| at + 2));
@@ -103,24 +103,23 @@ fn header(start: Vec<u8>) -> Bytes {
     header
 }
 
-/// Takes off the Return-Path field that stands on top of what is stored: it is for the last server alone
-/// (RFC 5321 §4.4).
+/// Removes the leading Return-Path header, which belongs to final delivery only (RFC 5321 §4.4).
 pub(crate) fn without_return_path(mut pieces: Vec<Bytes>) -> Vec<Bytes> {
     const NAME: &[u8] = b"return-path:";
     let Some(first) = pieces.first_mut() else { return pieces };
     if first.get(..NAME.len()).is_some_and(|name| name.eq_ignore_ascii_case(NAME)) {
-        // We wrote the field in one line.
+        // This server wrote the header, and never folds it.
         let end = memchr::memmem::find(first, b"\r\n").map_or(0, |at| at + 2);
         *first = first.slice(end..);
     }
     pieces
 }
 
-/// A notice, ready to be taken in. `None` when there is nobody to tell.
-pub(crate) fn compose(facts: &Facts<'_>, returned: &Returned) -> Option<(Envelope, Vec<Bytes>)> {
-    let ReversePath::Address(sender) = &facts.item.reverse_path else { return None };
+/// Returns the envelope and the content of a DSN, or `None` if the original had a null sender.
+pub(crate) fn compose(inputs: &Inputs<'_>, returned: &Returned) -> Option<(Envelope, Vec<Bytes>)> {
+    let ReversePath::Address(sender) = &inputs.entry.reverse_path else { return None };
     let mut body = vec![compose::return_path(&ReversePath::Null)];
-    body.extend(report::message(facts, sender, returned, &facts.name().to_string()));
+    body.extend(report::message(inputs, sender, returned, &inputs.name().to_string()));
     let eight_bit = body.iter().any(|piece| !piece.is_ascii());
     let recipient = Recipient::new(ForwardPath::Address(sender.clone()));
     let envelope = Envelope {

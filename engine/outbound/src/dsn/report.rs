@@ -1,23 +1,23 @@
-//! The parts of a notice: multipart/report with message/delivery-status (RFC 3462, RFC 3464).
+//! The MIME structure of a DSN: multipart/report with message/delivery-status (RFC 3462, RFC 3464).
 
-use super::{Facts, Returned, text};
+use super::{Inputs, Returned, text};
 use bytes::Bytes;
 use estafette_delivery::compose;
 use estafette_mime::{field_values, unfolded};
-use estafette_queue::{LastReply, NoticeKind, Recipient, State};
+use estafette_queue::{DsnKind, LastReply, Recipient, State};
 use estafette_types::Address;
 use std::fmt::Write as _;
 
-/// Characters of a Message-ID of the message that is told of.
+/// The maximum length of a Message-ID that is quoted.
 const MESSAGE_ID_MAX: usize = 250;
 
-/// The whole notice.
-pub(super) fn message(facts: &Facts<'_>, sender: &Address, returned: &Returned, name: &str) -> Vec<Bytes> {
-    let place = |place: &u32| facts.item.recipients.get(usize::try_from(*place).ok()?);
-    let recipients: Vec<&Recipient> = facts.places.iter().filter_map(place).collect();
+/// Builds the complete DSN.
+pub(super) fn message(inputs: &Inputs<'_>, sender: &Address, returned: &Returned, name: &str) -> Vec<Bytes> {
+    let index = |index: &u32| inputs.entry.recipients.get(usize::try_from(*index).ok()?);
+    let recipients: Vec<&Recipient> = inputs.indexes.iter().filter_map(index).collect();
     let boundary = format!("=_report_{name}");
-    let mut top = head(facts, sender, returned, name, &boundary);
-    let text = text::text(facts, &recipients, returned);
+    let mut top = head(inputs, sender, returned, name, &boundary);
+    let text = text::text(inputs, &recipients, returned);
     let encoding = if text.is_ascii() { "7bit" } else { "8bit" };
     // Writing to a String cannot fail.
     let _ = write!(
@@ -27,16 +27,16 @@ pub(super) fn message(facts: &Facts<'_>, sender: &Address, returned: &Returned, 
          --{boundary}\r\nContent-Type: message/delivery-status\r\n\
          Content-Description: Delivery report\r\n\r\n"
     );
-    top.push_str(&per_message(facts));
+    top.push_str(&per_message(inputs));
     for recipient in recipients {
         top.push_str("\r\n");
-        top.push_str(&per_recipient(facts, recipient));
+        top.push_str(&per_recipient(inputs, recipient));
     }
-    let (kind, description) = match (returned, facts.item.smtputf8 && !returned.is_ascii()) {
+    let (kind, description) = match (returned, inputs.entry.smtputf8 && !returned.is_ascii()) {
         (Returned::Whole(_), false) => ("message/rfc822", "Undelivered message"),
         (Returned::Whole(_), true) => ("message/global", "Undelivered message"),
-        (Returned::Header(_), false) => ("text/rfc822-headers", "Header of the message"),
-        (Returned::Header(_), true) => ("message/global-headers", "Header of the message"),
+        (Returned::Header(_), false) => ("text/rfc822-headers", "Message headers"),
+        (Returned::Header(_), true) => ("message/global-headers", "Message headers"),
     };
     let encoding = if returned.is_ascii() { "7bit" } else { "8bit" };
     let _ = write!(
@@ -49,13 +49,13 @@ pub(super) fn message(facts: &Facts<'_>, sender: &Address, returned: &Returned, 
     std::iter::once(Bytes::from(top)).chain(returned).chain([end]).collect()
 }
 
-fn head(facts: &Facts<'_>, sender: &Address, returned: &Returned, name: &str, boundary: &str) -> String {
-    let hostname = facts.hostname;
+fn head(inputs: &Inputs<'_>, sender: &Address, returned: &Returned, name: &str, boundary: &str) -> String {
+    let hostname = inputs.hostname;
     let mut head = format!(
         "Date: {}\r\nFrom: Mail Delivery System <postmaster@{hostname}>\r\nTo: <{sender}>\r\n\
          Subject: {}\r\nMessage-ID: <{name}@{hostname}>\r\n",
-        compose::date(facts.now_ms),
-        text::subject(facts.kind),
+        compose::date(inputs.now_ms),
+        text::subject(inputs.kind),
     );
     if let Some(id) = message_id(returned.start()) {
         let _ = write!(head, "In-Reply-To: {id}\r\nReferences: {id}\r\n");
@@ -69,7 +69,7 @@ fn head(facts: &Facts<'_>, sender: &Address, returned: &Returned, name: &str, bo
     head
 }
 
-/// The Message-ID of the message, when it is one that can be repeated.
+/// Returns the original Message-ID if it is safe to quote.
 fn message_id(header: &[u8]) -> Option<String> {
     let value = field_values(header, "Message-ID").next().map(unfolded)?;
     let id = String::from_utf8(value).ok()?;
@@ -80,23 +80,23 @@ fn message_id(header: &[u8]) -> Option<String> {
     fine.then_some(id)
 }
 
-/// RFC 3464 §2.2.
-fn per_message(facts: &Facts<'_>) -> String {
+/// Builds the per-message fields (RFC 3464 §2.2).
+fn per_message(inputs: &Inputs<'_>) -> String {
     let mut fields = String::new();
-    if let Some(id) = &facts.item.dsn_envelope_id {
+    if let Some(id) = &inputs.entry.dsn_envelope_id {
         let _ = write!(fields, "Original-Envelope-Id: {}\r\n", printable(id));
     }
     let _ = write!(
         fields,
         "Reporting-MTA: dns; {}\r\nArrival-Date: {}\r\n",
-        facts.hostname,
-        compose::date(facts.item.created_ms)
+        inputs.hostname,
+        compose::date(inputs.entry.created_ms)
     );
     fields
 }
 
-/// RFC 3464 §2.3.
-fn per_recipient(facts: &Facts<'_>, recipient: &Recipient) -> String {
+/// Builds the per-recipient fields (RFC 3464 §2.3).
+fn per_recipient(inputs: &Inputs<'_>, recipient: &Recipient) -> String {
     let mut fields = String::new();
     if let Some((kind, address)) = &recipient.original {
         let kind = if address.is_ascii() { printable(kind) } else { "utf-8".to_owned() };
@@ -108,7 +108,7 @@ fn per_recipient(facts: &Facts<'_>, recipient: &Recipient) -> String {
     let _ = write!(
         fields,
         "Action: {}\r\nStatus: {}\r\n",
-        action(facts.kind, recipient.state),
+        action(inputs.kind, recipient.state),
         status(recipient)
     );
     if let Some(reply) = recipient.last.as_ref().filter(|reply| !reply.server.is_empty()) {
@@ -118,22 +118,23 @@ fn per_recipient(facts: &Facts<'_>, recipient: &Recipient) -> String {
     if recipient.last.is_some() {
         let _ = write!(fields, "Last-Attempt-Date: {}\r\n", compose::date(recipient.last_ms));
     }
-    if facts.kind == NoticeKind::Delay {
-        let _ = write!(fields, "Will-Retry-Until: {}\r\n", compose::date(facts.retry_until_ms));
+    if inputs.kind == DsnKind::Delay {
+        let _ = write!(fields, "Will-Retry-Until: {}\r\n", compose::date(inputs.retry_until_ms));
     }
     fields
 }
 
-fn action(kind: NoticeKind, state: State) -> &'static str {
+fn action(kind: DsnKind, state: State) -> &'static str {
     match (kind, state) {
-        (NoticeKind::Delay, _) => "delayed",
-        (NoticeKind::Failure, _) => "failed",
-        (NoticeKind::Success, State::Delivered) => "delivered",
-        (NoticeKind::Success, _) => "relayed",
+        (DsnKind::Delay, _) => "delayed",
+        (DsnKind::Failure, _) => "failed",
+        (DsnKind::Success, State::Delivered) => "delivered",
+        (DsnKind::Success, _) => "relayed",
     }
 }
 
-/// The class says what became of the recipient; the rest is the server's, as far as it fits.
+/// Builds the Status field. The class follows the recipient's state, and the subject and detail
+/// come from the last reply.
 fn status(recipient: &Recipient) -> String {
     let said = recipient.last.as_ref().and_then(|reply| reply.status);
     let tail = said.map_or((0, 0), |status| (status.subject, status.detail));
@@ -147,7 +148,7 @@ fn status(recipient: &Recipient) -> String {
     format!("{class}.{subject}.{detail}")
 }
 
-/// A reply in lines that are not too long (RFC 5322 §2.1.1).
+/// Folds a reply to stay within the line length limit (RFC 5322 §2.1.1).
 fn folded(reply: &LastReply) -> String {
     let mut text = String::new();
     let mut line = "Diagnostic-Code: smtp;".len();
@@ -165,12 +166,12 @@ fn folded(reply: &LastReply) -> String {
     text
 }
 
-/// Printable ASCII in one line.
+/// Replaces all characters outside printable ASCII with `?`.
 fn printable(text: &str) -> String {
     text.chars().map(|c| if matches!(c, ' '..='~') { c } else { '?' }).collect()
 }
 
-/// An address; other characters than ASCII as `\x{HEX}` (RFC 6533 §3).
+/// Escapes the non-ASCII characters of an address as `\x{HEX}` (RFC 6533 §3).
 fn spelled(address: &str) -> String {
     let mut text = String::with_capacity(address.len());
     for c in address.chars() {

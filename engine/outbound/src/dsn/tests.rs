@@ -1,8 +1,8 @@
-//! The texts of notices, read by another parser.
+//! Checks composed DSNs with an independent parser.
 
 use super::*;
-use estafette_queue::samples::{address, item, recipient};
-use estafette_queue::{ItemId, LastReply, Recipient as Queued, State};
+use estafette_queue::samples::{address, entry, recipient};
+use estafette_queue::{EntryId, LastReply, Recipient as Queued, State};
 use estafette_smtp::Reply;
 use estafette_types::{DsnReturn, ShardId};
 use mail_parser::{MessageParser, MimeHeaders, PartType};
@@ -11,8 +11,8 @@ use std::collections::BTreeMap;
 const ORIGINAL: &str = "Return-Path: <sender@example.org>\r\nReceived: from x\r\nMessage-ID: <m1@example.org>\r\n\
                         Subject: hello\r\n\r\nThe text.\r\n";
 
-fn key() -> ItemKey {
-    ItemKey { shard: ShardId(2), id: ItemId([5; 16]) }
+fn key() -> EntryKey {
+    EntryKey { shard: ShardId(2), id: EntryId([5; 16]) }
 }
 
 fn failed(text: &str) -> Queued {
@@ -25,12 +25,12 @@ fn failed(text: &str) -> Queued {
     }
 }
 
-fn facts<'a>(kind: NoticeKind, item: &'a Item, places: &'a [u32]) -> Facts<'a> {
-    Facts {
+fn inputs<'a>(kind: DsnKind, entry: &'a Entry, indexes: &'a [u32]) -> Inputs<'a> {
+    Inputs {
         kind,
         key: key(),
-        item,
-        places,
+        entry,
+        indexes,
         hostname: "mx.example.org",
         now_ms: 1_800_000_100_000,
         retry_until_ms: 1_800_432_000_000,
@@ -45,8 +45,8 @@ fn whole() -> Returned {
     Returned::Whole(without_return_path(pieces(ORIGINAL)))
 }
 
-fn text(facts: &Facts<'_>, returned: &Returned) -> String {
-    let (envelope, body) = compose(facts, returned).unwrap();
+fn text(inputs: &Inputs<'_>, returned: &Returned) -> String {
+    let (envelope, body) = compose(inputs, returned).unwrap();
     assert_eq!(envelope.reverse_path, ReversePath::Null);
     let text = String::from_utf8(body.concat()).unwrap();
     assert_eq!(text.is_ascii(), envelope.body_type == BodyType::SevenBit);
@@ -72,13 +72,13 @@ fn status(text: &str) -> Vec<BTreeMap<String, String>> {
 
 #[test]
 fn a_failure() {
-    let mut item =
-        item(vec![recipient("waiting@example.net"), failed("bob@example.net"), failed("eve@example.com")]);
-    item.dsn_envelope_id = Some("QQ\r\n1".into());
-    item.created_ms = 1_800_000_000_000;
-    item.recipients[1].original = Some(("rfc822".into(), "alias@example.org".into()));
-    let places = [1, 2];
-    let text = text(&facts(NoticeKind::Failure, &item, &places), &whole());
+    let mut entry =
+        entry(vec![recipient("waiting@example.net"), failed("bob@example.net"), failed("eve@example.com")]);
+    entry.dsn_envelope_id = Some("QQ\r\n1".into());
+    entry.created_ms = 1_800_000_000_000;
+    entry.recipients[1].original = Some(("rfc822".into(), "alias@example.org".into()));
+    let indexes = [1, 2];
+    let text = text(&inputs(DsnKind::Failure, &entry, &indexes), &whole());
     assert!(text.starts_with("Return-Path: <>\r\nDate: "));
     let parsed = MessageParser::default().parse(text.as_bytes()).unwrap();
     let content = parsed.content_type().unwrap();
@@ -89,7 +89,7 @@ fn a_failure() {
     assert_eq!(parsed.to().unwrap().first().unwrap().address(), Some("sender@example.org"));
     assert_eq!(parsed.references().as_text(), Some("m1@example.org"));
     assert_eq!(parsed.date().unwrap().to_timestamp(), 1_800_000_100);
-    let id = key().id.derived("failure", &places).to_string();
+    let id = key().id.derived("failure", &indexes).to_string();
     assert_eq!(parsed.message_id(), Some(format!("{id}@mx.example.org").as_str()));
 
     assert_eq!(parsed.parts.len(), 4, "the whole and its three parts");
@@ -121,29 +121,29 @@ fn a_failure() {
 #[test]
 fn other_kinds() {
     let one = |state, kind| {
-        let mut item = item(vec![Queued { state, ..failed("bob@example.net") }]);
-        item.created_ms = 1_800_000_000_000;
+        let mut entry = entry(vec![Queued { state, ..failed("bob@example.net") }]);
+        entry.created_ms = 1_800_000_000_000;
         let text =
-            text(&facts(kind, &item, &[0]), &Returned::Header(Bytes::from_static(b"Subject: hello\r\n")));
+            text(&inputs(kind, &entry, &[0]), &Returned::Header(Bytes::from_static(b"Subject: hello\r\n")));
         assert!(text.contains("Content-Type: text/rfc822-headers\r\n"));
         let group = status(&text).pop().unwrap();
         (group["Action"].clone(), group["Status"].clone(), group.contains_key("Will-Retry-Until"))
     };
     let say = |action: &str, status: &str, retry| (action.to_owned(), status.to_owned(), retry);
-    assert_eq!(one(State::Pending, NoticeKind::Delay), say("delayed", "4.1.1", true));
-    assert_eq!(one(State::Expired, NoticeKind::Failure), say("failed", "5.4.7", false));
-    assert_eq!(one(State::Delivered, NoticeKind::Success), say("delivered", "2.1.1", false));
-    assert_eq!(one(State::Relayed, NoticeKind::Success), say("relayed", "2.1.1", false));
+    assert_eq!(one(State::Pending, DsnKind::Delay), say("delayed", "4.1.1", true));
+    assert_eq!(one(State::Expired, DsnKind::Failure), say("failed", "5.4.7", false));
+    assert_eq!(one(State::Delivered, DsnKind::Success), say("delivered", "2.1.1", false));
+    assert_eq!(one(State::Relayed, DsnKind::Success), say("relayed", "2.1.1", false));
 }
 
 #[test]
-fn other_alphabets() {
-    let mut item = item(vec![failed("δοκιμή@παράδειγμα.δοκιμή")]);
-    item.recipients[0].original = Some(("utf-8".into(), "ü\\@example.org".into()));
-    item.reverse_path = ReversePath::Address(address("jürgen@example.org"));
-    item.smtputf8 = true;
+fn internationalized_addresses() {
+    let mut entry = entry(vec![failed("δοκιμή@παράδειγμα.δοκιμή")]);
+    entry.recipients[0].original = Some(("utf-8".into(), "ü\\@example.org".into()));
+    entry.reverse_path = ReversePath::Address(address("jürgen@example.org"));
+    entry.smtputf8 = true;
     let original = Returned::Whole(pieces("Subject: Grüße\r\n\r\nText\r\n"));
-    let (envelope, body) = compose(&facts(NoticeKind::Failure, &item, &[0]), &original).unwrap();
+    let (envelope, body) = compose(&inputs(DsnKind::Failure, &entry, &[0]), &original).unwrap();
     assert!(envelope.smtputf8 && envelope.body_type == BodyType::EightBitMime);
     let text = String::from_utf8(body.concat()).unwrap();
     assert!(text.contains("Content-Type: message/global\r\nContent-Transfer-Encoding: 8bit\r\n"));
@@ -154,29 +154,29 @@ fn other_alphabets() {
 }
 
 #[test]
-fn nobody_is_told_of_a_notice() {
-    let item = Item { reverse_path: ReversePath::Null, ..item(vec![failed("bob@example.net")]) };
-    assert!(compose(&facts(NoticeKind::Failure, &item, &[0]), &whole()).is_none());
+fn null_sender_gets_no_dsn() {
+    let entry = Entry { reverse_path: ReversePath::Null, ..entry(vec![failed("bob@example.net")]) };
+    assert!(compose(&inputs(DsnKind::Failure, &entry, &[0]), &whole()).is_none());
 }
 
 #[test]
-fn hostile_replies_and_headers_stay_in_their_place() {
+fn hostile_replies_and_headers_are_sanitized() {
     let reply = Reply::new(599, (5, 999, 999), format!("--=_report_\r\n\r\n{}\u{0}é", "x".repeat(5000)));
     let mut hostile = failed("bob@example.net");
     hostile.last = Some(LastReply::new("a\r\nb", &reply));
     hostile.original = Some(("x\r\ny: z".into(), "a\r\n\r\nb".into()));
-    let item = item(vec![hostile]);
+    let entry = entry(vec![hostile]);
     let header = "Message-ID: <a\u{0}b>\r\n";
     let text =
-        text(&facts(NoticeKind::Failure, &item, &[0]), &Returned::Header(header.replace('\0', "").into()));
+        text(&inputs(DsnKind::Failure, &entry, &[0]), &Returned::Header(header.replace('\0', "").into()));
     assert_eq!(status(&text).len(), 2);
     let odd = Returned::Header(Bytes::from_static(b"Message-ID: <a b>\r\n"));
-    let (_, body) = compose(&facts(NoticeKind::Failure, &item, &[0]), &odd).unwrap();
+    let (_, body) = compose(&inputs(DsnKind::Failure, &entry, &[0]), &odd).unwrap();
     assert!(!String::from_utf8(body.concat()).unwrap().contains("In-Reply-To"));
 }
 
 #[test]
-fn what_is_returned() {
+fn returned_content_follows_ret_and_size() {
     assert_eq!(header(b"A: b\r\nC: d\r\n\r\nbody".to_vec()), "A: b\r\nC: d\r\n");
     assert_eq!(header(b"\r\nbody".to_vec()), "");
     assert_eq!(header(b"A: b\r\nC: cut o".to_vec()), "A: b\r\n");
@@ -190,27 +190,25 @@ fn what_is_returned() {
     let store = estafette_storage::Store::open(folder.path(), settings).unwrap();
     let put = |text: String| {
         let text = [Bytes::from(text)];
-        let hash = estafette_storage::BodyHash::of(&text);
+        let hash = estafette_storage::BlobHash::of(&text);
         let mut batch = estafette_storage::Batch::default();
-        batch.put_body(hash, &text);
-        batch.hold_body(hash, b"test");
+        batch.put_blob(hash, &text);
+        batch.hold_blob(hash, b"test");
         let (done, wait) = std::sync::mpsc::channel();
         store.commit(batch, vec![], move |result| done.send(result.is_ok()).unwrap());
         assert!(wait.recv().unwrap());
-        store.body(&hash).unwrap().unwrap()
+        store.blob(&hash).unwrap().unwrap()
     };
     let (small, large) = (put(ORIGINAL.to_owned()), put(format!("{ORIGINAL}{}", "x".repeat(100_000))));
-    let is_whole = |kind, dsn_return, body: &Body| {
-        let item = Item { dsn_return, ..item(vec![]) };
-        matches!(Returned::of(kind, &item, body).unwrap(), Returned::Whole(_))
+    let is_whole = |kind, dsn_return, body: &Blob| {
+        let entry = Entry { dsn_return, ..entry(vec![]) };
+        matches!(Returned::of(kind, &entry, body).unwrap(), Returned::Whole(_))
     };
     let (full, headers) = (Some(DsnReturn::Full), Some(DsnReturn::Headers));
-    assert!(is_whole(NoticeKind::Failure, None, &small) && !is_whole(NoticeKind::Failure, None, &large));
-    assert!(is_whole(NoticeKind::Failure, full, &large) && !is_whole(NoticeKind::Failure, headers, &small));
-    assert!(!is_whole(NoticeKind::Delay, full, &small) && !is_whole(NoticeKind::Success, full, &small));
-    let binary = Item { body_type: BodyType::BinaryMime, ..item(vec![]) };
-    let Returned::Header(header) = Returned::of(NoticeKind::Failure, &binary, &small).unwrap() else {
-        panic!()
-    };
+    assert!(is_whole(DsnKind::Failure, None, &small) && !is_whole(DsnKind::Failure, None, &large));
+    assert!(is_whole(DsnKind::Failure, full, &large) && !is_whole(DsnKind::Failure, headers, &small));
+    assert!(!is_whole(DsnKind::Delay, full, &small) && !is_whole(DsnKind::Success, full, &small));
+    let binary = Entry { body_type: BodyType::BinaryMime, ..entry(vec![]) };
+    let Returned::Header(header) = Returned::of(DsnKind::Failure, &binary, &small).unwrap() else { panic!() };
     assert!(header.starts_with(b"Received: from x\r\n") && header.ends_with(b"Subject: hello\r\n"));
 }

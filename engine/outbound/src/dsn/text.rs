@@ -1,37 +1,38 @@
-//! What a person reads of a notice, in English.
+//! The subject and the human-readable part of a DSN, in English.
 
-use super::{Facts, Returned};
+use super::{Inputs, Returned};
 use estafette_delivery::compose;
-use estafette_queue::{LastReply, NoticeKind, Recipient, State};
+use estafette_queue::{DsnKind, LastReply, Recipient, State};
 use std::fmt::Write as _;
 
-pub(super) fn subject(kind: NoticeKind) -> &'static str {
+pub(super) fn subject(kind: DsnKind) -> &'static str {
     match kind {
-        NoticeKind::Failure => "Undelivered mail returned to sender",
-        NoticeKind::Delay => "Your message is delayed (it is still being tried)",
-        NoticeKind::Success => "Your message was delivered",
+        DsnKind::Failure => "Undelivered Mail Returned to Sender",
+        DsnKind::Delay => "Delayed Mail (still being retried)",
+        DsnKind::Success => "Successful Mail Delivery Report",
     }
 }
 
-/// The first part of the notice.
-pub(super) fn text(facts: &Facts<'_>, recipients: &[&Recipient], returned: &Returned) -> String {
-    let mut text = format!("This is the mail system at {}.\r\n\r\n", facts.hostname);
+/// Builds the first part of the multipart/report.
+pub(super) fn text(inputs: &Inputs<'_>, recipients: &[&Recipient], returned: &Returned) -> String {
+    let mut text = format!("This is the mail system at {}.\r\n\r\n", inputs.hostname);
     // Writing to a String cannot fail.
-    match facts.kind {
-        NoticeKind::Failure => {
+    match inputs.kind {
+        DsnKind::Failure => {
             text.push_str("Your message could not be delivered to one or more recipients.\r\n");
             text.push_str(match returned {
-                Returned::Whole(_) => "It is attached.\r\n",
-                Returned::Header(_) => "Its header is attached.\r\n",
+                Returned::Whole(_) => "The message is attached below.\r\n",
+                Returned::Header(_) => "The headers of the message are attached below.\r\n",
             });
         }
-        NoticeKind::Delay => {
+        DsnKind::Delay => {
             text.push_str("Your message could not yet be delivered to one or more recipients.\r\n");
-            let _ = write!(text, "It will be tried until {}.\r\n", compose::date(facts.retry_until_ms));
-            text.push_str("You need not send it again.\r\n");
+            let _ =
+                write!(text, "Delivery will be retried until {}.\r\n", compose::date(inputs.retry_until_ms));
+            text.push_str("This is a warning only. You do not need to resend your message.\r\n");
         }
-        NoticeKind::Success => {
-            text.push_str("As you asked, this tells you what became of your message.\r\n");
+        DsnKind::Success => {
+            text.push_str("This is the delivery report that you requested for your message.\r\n");
         }
     }
     for recipient in recipients {
@@ -48,11 +49,11 @@ fn became(recipient: &Recipient) -> String {
     };
     let mut text = String::new();
     match recipient.state {
-        State::Delivered => text.push_str("    delivered into its mailbox\r\n"),
+        State::Delivered => text.push_str("    delivered to mailbox\r\n"),
         State::Relayed | State::Passed => {
-            text.push_str("    handed to another server, which sends no such notices\r\n");
+            text.push_str("    relayed to a server that does not send delivery reports\r\n");
         }
-        State::Expired => text.push_str("    given up: it was tried for too long\r\n"),
+        State::Expired => text.push_str("    delivery time expired\r\n"),
         State::Failed | State::Pending => {}
     }
     if let Some(reply) = recipient.last.as_ref().filter(|_| recipient.state != State::Delivered) {

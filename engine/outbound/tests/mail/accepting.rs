@@ -1,9 +1,9 @@
-//! Messages in: to mailboxes of several shards, and to addresses elsewhere.
+//! Delivery to mailboxes on several shards and to remote addresses.
 
 use crate::node::*;
 use estafette_delivery::{Outcome, Problem};
 use estafette_directory::{Change, QuotaChoice};
-use estafette_queue::ItemId;
+use estafette_queue::EntryId;
 use estafette_raft::GroupId;
 use estafette_types::ForwardPath;
 
@@ -24,35 +24,36 @@ async fn recipients_of_all_kinds() {
     let outcomes = node.submit(&to, BODY).await;
     for (place, outcome) in outcomes.iter().enumerate() {
         match outcome {
-            Outcome::Done | Outcome::Sorted(_) => assert_ne!(place, 2),
+            Outcome::Done | Outcome::Sieve(_) => assert_ne!(place, 2),
             Outcome::Failed(problem) => assert!(place == 2 && matches!(problem, Problem::Unknown)),
         }
     }
     assert_eq!((node.inbox("a").len(), node.inbox("b").len(), node.inbox("c").len()), (1, 1, 0));
-    let items = node.items();
-    assert_eq!(items.len(), 1);
+    let entries = node.entries();
+    assert_eq!(entries.len(), 1);
     assert_eq!(
-        (items[0].sender.as_str(), items[0].submitter),
+        (entries[0].sender.as_str(), entries[0].submitter),
         ("a@example.org", Some(node.account("a").0.0))
     );
-    assert!(items[0].id.starts_with("1-"), "its submitter's shard has it");
-    let addresses: Vec<_> = items[0].recipients.iter().map(|recipient| recipient.address.as_str()).collect();
+    assert!(entries[0].id.starts_with("1-"), "its submitter's shard has it");
+    let addresses: Vec<_> =
+        entries[0].recipients.iter().map(|recipient| recipient.address.as_str()).collect();
     assert_eq!(addresses, ["x@example.com", "out@example.net"]);
-    assert!(items[0].recipients.iter().all(|recipient| recipient.state == "waiting"));
-    serde_json::to_string(&items).unwrap();
+    assert!(entries[0].recipients.iter().all(|recipient| recipient.state == "waiting"));
+    serde_json::to_string(&entries).unwrap();
 
-    // From elsewhere, mail for elsewhere is not taken; an alias may lead there.
+    // An unauthenticated client may not relay, but an alias may forward to a remote address.
     let outcomes =
         node.accept(envelope("z@example.com", &["x@example.com", "both@example.org"]), BODY, false).await;
     assert!(matches!(&outcomes[..], [Outcome::Failed(Problem::NotLocal), Outcome::Done]));
-    assert_eq!((node.inbox("a").len(), node.items().len()), (2, 2));
+    assert_eq!((node.inbox("a").len(), node.entries().len()), (2, 2));
     let counters = node.queue.count(&node.store).unwrap();
-    assert_eq!((counters.items, counters.recipients), (2, 3));
+    assert_eq!((counters.entries, counters.recipients), (2, 3));
     node.close().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_known_message_is_taken_once() {
+async fn delivery_is_idempotent() {
     let folder = tempfile::tempdir().unwrap();
     let node = Node::open(folder.path()).await;
     let incoming = || {
@@ -63,21 +64,21 @@ async fn a_known_message_is_taken_once() {
         )
     };
     for _ in 0..3 {
-        assert!(all_done(&node.acceptor.accept_as(ItemId([1; 16]), incoming()).await.outcomes));
+        assert!(all_done(&node.acceptor.accept_as(EntryId([1; 16]), incoming()).await.outcomes));
     }
-    // Another way to the same mailbox makes no second one of it.
+    // A different route to the same mailbox creates no duplicate.
     let mut other = incoming();
     other.envelope.recipients.remove(0);
     other.envelope.recipients.reverse();
-    assert!(all_done(&node.acceptor.accept_as(ItemId([1; 16]), other).await.outcomes));
-    assert_eq!((node.inbox("b").len(), node.inbox("c").len(), node.items().len()), (1, 1, 1));
-    assert!(all_done(&node.acceptor.accept_as(ItemId([2; 16]), incoming()).await.outcomes));
-    assert_eq!((node.inbox("b").len(), node.inbox("c").len(), node.items().len()), (2, 2, 2));
+    assert!(all_done(&node.acceptor.accept_as(EntryId([1; 16]), other).await.outcomes));
+    assert_eq!((node.inbox("b").len(), node.inbox("c").len(), node.entries().len()), (1, 1, 1));
+    assert!(all_done(&node.acceptor.accept_as(EntryId([2; 16]), incoming()).await.outcomes));
+    assert_eq!((node.inbox("b").len(), node.inbox("c").len(), node.entries().len()), (2, 2, 2));
     node.close().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn over_quota_is_told_to_a_sole_recipient() {
+async fn quota_is_enforced_for_a_single_recipient() {
     let folder = tempfile::tempdir().unwrap();
     let node = Node::open(folder.path()).await;
     let account = node.account("b").0;
@@ -87,7 +88,7 @@ async fn over_quota_is_told_to_a_sole_recipient() {
     assert!(all_done(&node.submit(&["b@example.org"], BODY).await));
     let full = node.submit(&["b@example.org"], BODY).await;
     assert!(matches!(&full[..], [Outcome::Failed(Problem::OverQuota)]), "{full:?}");
-    // With others, it is held at RCPT only; over LMTP here too.
+    // With several recipients, SMTP enforces the quota only at RCPT. LMTP also does so here.
     assert!(all_done(&node.submit(&["b@example.org", "c@example.org"], BODY).await));
     let mut incoming = node.incoming(envelope("", &["b@example.org", "c@example.org"]), BODY, false);
     incoming.strict_quota = true;
@@ -96,9 +97,9 @@ async fn over_quota_is_told_to_a_sole_recipient() {
     node.close().await;
 }
 
-/// DESIGN 3.5: what a shard cannot take now goes to the queue of another, and from there once into the mailbox.
+/// Mail for an unavailable shard is queued on another shard, and later delivered exactly once.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_shard_that_fails_gets_its_part_later() {
+async fn unavailable_shard_gets_its_mail_later() {
     let folder = tempfile::tempdir().unwrap();
     let node = Node::open(folder.path()).await;
     let good = node.shards.group(SHARDS[1]).unwrap();
@@ -109,23 +110,25 @@ async fn a_shard_that_fails_gets_its_part_later() {
     other.shutdown().await;
     assert_eq!(bad.id(), GroupId::shard(2));
 
-    // Before it failed, it had taken this one, but nobody could know.
+    // The shard committed this message before it failed, which the retry cannot know.
     let to = ["a@example.org", "b@example.org"];
     let incoming = |to: &[&str]| node.incoming(envelope("z@example.com", to), BODY, false);
-    assert!(all_done(&node.acceptor.accept_as(ItemId([1; 16]), incoming(&["b@example.org"])).await.outcomes));
+    assert!(all_done(
+        &node.acceptor.accept_as(EntryId([1; 16]), incoming(&["b@example.org"])).await.outcomes
+    ));
     node.shards.insert(SHARDS[1], bad);
-    assert!(all_done(&node.acceptor.accept_as(ItemId([1; 16]), incoming(&to)).await.outcomes));
-    assert!(all_done(&node.acceptor.accept_as(ItemId([2; 16]), incoming(&to)).await.outcomes));
-    let items = node.items();
-    assert_eq!((items.len(), node.inbox("a").len(), node.inbox("b").len()), (2, 2, 1));
-    assert!(items.iter().all(|item| item.id.starts_with("1-") && item.recipients.len() == 1));
-    assert!(items.iter().all(|item| item.recipients[0].account == Some(node.account("b").0.0)));
+    assert!(all_done(&node.acceptor.accept_as(EntryId([1; 16]), incoming(&to)).await.outcomes));
+    assert!(all_done(&node.acceptor.accept_as(EntryId([2; 16]), incoming(&to)).await.outcomes));
+    let entries = node.entries();
+    assert_eq!((entries.len(), node.inbox("a").len(), node.inbox("b").len()), (2, 2, 1));
+    assert!(entries.iter().all(|entry| entry.id.starts_with("1-") && entry.recipients.len() == 1));
+    assert!(entries.iter().all(|entry| entry.recipients[0].account == Some(node.account("b").0.0)));
 
     let working = node.work(None);
-    until("it was tried", || node.items().iter().all(|item| item.attempts > 1)).await;
+    until("it was tried", || node.entries().iter().all(|entry| entry.attempts > 1)).await;
     assert_eq!(
-        node.items()[0].recipients[0].last_reply.as_deref(),
-        Some("451 4.3.0 the mailbox cannot be reached now")
+        node.entries()[0].recipients[0].last_reply.as_deref(),
+        Some("451 4.3.0 Mailbox temporarily unavailable")
     );
     node.shards.insert(SHARDS[1], good);
     node.sent().await;
@@ -136,13 +139,13 @@ async fn a_shard_that_fails_gets_its_part_later() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn nothing_is_taken_when_no_shard_can() {
+async fn mail_is_deferred_when_all_shards_are_down() {
     let folder = tempfile::tempdir().unwrap();
     let node = Node::open(folder.path()).await;
     node.raft.shutdown().await;
     let outcomes = node.submit(&["a@example.org", "b@example.org", "x@example.com"], BODY).await;
     assert!(
-        outcomes.iter().all(|outcome| matches!(outcome, Outcome::Failed(problem) if problem.is_passing()))
+        outcomes.iter().all(|outcome| matches!(outcome, Outcome::Failed(problem) if problem.is_transient()))
     );
     node.check();
 }

@@ -1,7 +1,7 @@
-//! Connections that break, and a node that does: every message arrives, and none twice because of us.
+//! Broken connections and crashes: every message arrives, without avoidable duplicates.
 
 use crate::node::*;
-use crate::relay::{Part, Relay, Stage};
+use crate::relay::{Relay, Script, Stage};
 use estafette_outbound::RelayTls;
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ async fn broken_at(stage: Stage, pipelining: bool) {
     let folder = tempfile::tempdir().unwrap();
     let node = Node::open(folder.path()).await;
     let offers = if pipelining { vec!["PIPELINING"] } else { vec![] };
-    let relay = Relay::start(Part { drops: [(stage, 2)].into(), offers, ..Part::default() }).await;
+    let relay = Relay::start(Script { drops: [(stage, 2)].into(), offers, ..Script::default() }).await;
     let working = node.work(Some(target(relay.address, RelayTls::None)));
     let want: Vec<String> = (0..6).map(|number| text(&number.to_string())).collect();
     for body in &want {
@@ -40,7 +40,7 @@ async fn connections_that_break_in_the_message() {
     }
 }
 
-/// The server took a message, said so, and closed: it must not be sent again, nor the next be lost.
+/// The server closes after its 250. The message must not be repeated, nor the next one lost.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn connections_that_end_after_the_message() {
     broken_at(Stage::Taken, true).await;
@@ -50,7 +50,7 @@ async fn connections_that_end_after_the_message() {
 async fn an_idle_connection_that_was_closed_costs_no_attempt() {
     let folder = tempfile::tempdir().unwrap();
     let node = Node::open(folder.path()).await;
-    let relay = Relay::start(Part::default()).await;
+    let relay = Relay::start(Script::default()).await;
     let mut schedule = quick();
     // A failed attempt would not be repeated within this test.
     (schedule.retry_first, schedule.retry_max) = (Duration::from_secs(500), Duration::from_secs(500));
@@ -59,7 +59,7 @@ async fn an_idle_connection_that_was_closed_costs_no_attempt() {
     for (number, drop) in
         [None, Some(Stage::Mail), Some(Stage::Mail), Some(Stage::Taken), None].into_iter().enumerate()
     {
-        relay.part.lock().drops = drop.into_iter().map(|stage| (stage, 1)).collect();
+        relay.script.lock().drops = drop.into_iter().map(|stage| (stage, 1)).collect();
         node.submit(&["x@example.net"], &text(&number.to_string())).await;
         node.sent().await;
     }
@@ -69,10 +69,10 @@ async fn an_idle_connection_that_was_closed_costs_no_attempt() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_sender_that_is_stopped_ends_what_it_sends() {
+async fn shutdown_finishes_running_deliveries() {
     let folder = tempfile::tempdir().unwrap();
     let node = Node::open(folder.path()).await;
-    let relay = Relay::start(Part { slow_ms: 500, ..Part::default() }).await;
+    let relay = Relay::start(Script { slow_ms: 500, ..Script::default() }).await;
     for number in 0..4 {
         node.submit(&["x@example.net"], &text(&number.to_string())).await;
     }
@@ -90,12 +90,12 @@ async fn a_sender_that_is_stopped_ends_what_it_sends() {
     node.close().await;
 }
 
-/// A crash at any moment: each message arrives, and twice at most those whose 250 was under way.
+/// After crashes at any point, only messages whose 250 was in flight may arrive twice.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_that_dies_again_and_again() {
+async fn repeated_crashes_lose_no_message() {
     let folder = tempfile::tempdir().unwrap();
     let mut node = Node::open(folder.path()).await;
-    let relay = Relay::start(Part { slow_ms: 20, ..Part::default() }).await;
+    let relay = Relay::start(Script { slow_ms: 20, ..Script::default() }).await;
     let mut target = target(relay.address, RelayTls::None);
     target.connections_max = 2;
     let want: Vec<String> = (0..30).map(|number| text(&format!("{number:02}"))).collect();
@@ -103,7 +103,7 @@ async fn a_node_that_dies_again_and_again() {
         node.submit(&["x@example.net"], body).await;
     }
     let mut deaths = 0;
-    while !node.items().is_empty() {
+    while !node.entries().is_empty() {
         let working = node.work(Some(target.clone()));
         tokio::time::sleep(Duration::from_millis(90 + deaths * 7)).await;
         working.kill();

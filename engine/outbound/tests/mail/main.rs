@@ -1,12 +1,11 @@
-//! Messages through a real node without protocols: accepted, delivered, queued, sent to a relay that
-//! plays a part, returned to their senders.
+//! Tests delivery, queueing, relaying and bounces on a real node with a scripted relay host.
 #![allow(clippy::unwrap_used, clippy::panic, clippy::indexing_slicing, clippy::expect_used)]
 
 mod accepting;
-mod claims;
+mod dsn;
 mod faults;
+mod leases;
 mod node;
-mod notices;
 mod relay;
 mod repeated;
 mod security;

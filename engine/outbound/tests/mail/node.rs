@@ -1,17 +1,17 @@
-//! A node in a folder: store, groups, directory, and what tests ask of them.
+//! A test node with a store, Raft groups and a directory.
 
 use bytes::Bytes;
 use estafette_delivery::{Acceptor, Incoming, Outcome, Place};
 use estafette_directory::{
     Actor, Administrator, AliasOptions, Change, Command, Destination, DirectoryMachine, NewAccount, NewAlias,
-    NewDomain, Origin, PlanFields, PlanId, QuotaChoice, Reply, Role, Standing, View,
+    NewDomain, Origin, PlanFields, PlanId, PlanSource, QuotaChoice, Reply, Role, View,
 };
 use estafette_mailbox::{AccountRef, MailboxName, Watchers, read};
 use estafette_mailstore::{AccountLocator, QueueClient, ShardMachine, Shards, Spool};
 use estafette_outbound::{LeaseSettings, RelayTarget, RelayTls, Schedule, Sender, Settings};
 use estafette_queue as queue;
-use estafette_queue::{ItemInfo, Wakeup};
-use estafette_raft::{Group, GroupClient, GroupId, NewBody, Node as RaftNode, NodeId, Proposal, Timeouts};
+use estafette_queue::{EntryInfo, Wakeup};
+use estafette_raft::{Group, GroupClient, GroupId, NewBlob, Node as RaftNode, NodeId, Proposal, Timeouts};
 use estafette_storage::Store;
 use estafette_types::{
     AccountId, Address, BodyType, Domain, DomainId, DsnNotify, Envelope, ForwardPath, LocalPart, Recipient,
@@ -38,7 +38,7 @@ pub(crate) struct Node {
     pub(crate) wakeup: Arc<Wakeup>,
 }
 
-/// A sender at work.
+/// A running sender.
 pub(crate) struct Working {
     stop: watch::Sender<bool>,
     task: JoinHandle<()>,
@@ -50,7 +50,7 @@ impl Working {
         self.task.await.unwrap();
     }
 
-    /// As a crash would: nothing is ended in order.
+    /// Aborts the sender, as a crash would.
     pub(crate) fn kill(self) {
         self.task.abort();
     }
@@ -61,7 +61,7 @@ pub(crate) fn raft(store: &Store, folder: &Path, id: u64) -> RaftNode {
         .unwrap()
 }
 
-/// Waits until tasks that were aborted have let go of the store before.
+/// Opens the store, waiting for aborted tasks to release it.
 pub(crate) fn store(folder: &Path) -> Store {
     let settings =
         estafette_storage::Settings { min_free_bytes: 0, cache_bytes: 4 << 20, ..Default::default() };
@@ -84,7 +84,7 @@ pub(crate) async fn open_shard(raft: &RaftNode, shard: ShardId, wakeup: &Arc<Wak
 }
 
 impl Node {
-    /// A new node, or one that was there.
+    /// Creates or reopens a node.
     pub(crate) async fn open(folder: &Path) -> Node {
         let fresh = !folder.join("store").exists();
         let store = store(folder);
@@ -110,7 +110,7 @@ impl Node {
 
     pub(crate) async fn change(&self, change: Change) -> Reply {
         let command = Command { actor: Actor::System, origin: Origin::Internal, change };
-        let proposal = Proposal { command: command.encode().unwrap().into(), bodies: Vec::new() };
+        let proposal = Proposal { command: command.encode().unwrap().into(), blobs: Vec::new() };
         Reply::decode_applied(&self.control.propose(proposal).await.unwrap()).unwrap().unwrap()
     }
 
@@ -122,7 +122,7 @@ impl Node {
         let domain = NewDomain {
             name: Domain::parse("example.org").unwrap(),
             prefix: None,
-            standing: Standing::Plan(PlanId(1)),
+            plan_source: PlanSource::Plan(PlanId(1)),
             description: String::new(),
             contact: None,
             default_quota_bytes: None,
@@ -157,8 +157,8 @@ impl Node {
         let inbox = read::mailbox_by_name(&self.store, at, &MailboxName::inbox()).unwrap();
         let Some((inbox, _)) = inbox else { return Vec::new() };
         let messages = read::messages(&self.store, inbox, Uid::MIN..=Uid::MAX).unwrap();
-        let text = |hash| self.store.body(&hash).unwrap().unwrap().all().unwrap().concat();
-        messages.map(|message| String::from_utf8(text(message.unwrap().row.body)).unwrap()).collect()
+        let text = |hash| self.store.blob(&hash).unwrap().unwrap().all().unwrap().concat();
+        messages.map(|message| String::from_utf8(text(message.unwrap().row.blob)).unwrap()).collect()
     }
 
     /// Submits a message of `a`.
@@ -170,15 +170,15 @@ impl Node {
         self.acceptor.accept(self.incoming(envelope, body, submitted)).await.outcomes
     }
 
-    /// The same for a message that was written into the store while it came.
-    pub(crate) async fn submit_staged(&self, to: &str, body: &str, body_type: BodyType) -> Vec<Outcome> {
+    /// Submits a spooled message of `a`.
+    pub(crate) async fn submit_spooled(&self, to: &str, body: &str, body_type: BodyType) -> Vec<Outcome> {
         let mut incoming = self.incoming(envelope("a@example.org", &[to]), "", true);
         incoming.envelope.body_type = body_type;
-        let mut intake = Spool::new(&self.store).unwrap();
+        let mut spool = Spool::new(&self.store).unwrap();
         let text = format!("Return-Path: <x@example.org>\r\n{body}");
-        text.as_bytes().chunks(70_000).for_each(|p| intake.push(&[Bytes::copy_from_slice(p)]).unwrap());
-        incoming.body = intake.finish().unwrap();
-        assert!(incoming.body.is_staged());
+        text.as_bytes().chunks(70_000).for_each(|p| spool.push(&[Bytes::copy_from_slice(p)]).unwrap());
+        incoming.body = spool.finish().unwrap();
+        assert!(incoming.body.is_spooled());
         self.acceptor.accept(incoming).await.outcomes
     }
 
@@ -187,20 +187,20 @@ impl Node {
             strict_quota: envelope.recipients.len() == 1,
             envelope,
             routes: Vec::new(),
-            body: NewBody::of(vec![
+            body: NewBlob::of(vec![
                 Bytes::from("Return-Path: <x@example.org>\r\n"),
                 Bytes::from(body.to_owned()),
             ]),
             submitter: submitted.then(|| self.account("a").0),
             place: Place::Inbox,
-            may_answer: true,
-            may_spread: true,
+            may_auto_reply: true,
+            may_forward: true,
             part: 0,
         }
     }
 
-    pub(crate) fn items(&self) -> Vec<ItemInfo> {
-        self.queue.list(&self.store, None, 1000).unwrap().items
+    pub(crate) fn entries(&self) -> Vec<EntryInfo> {
+        self.queue.list(&self.store, None, 1000).unwrap().entries
     }
 
     pub(crate) fn work(&self, relay: Option<RelayTarget>) -> Working {
@@ -215,15 +215,15 @@ impl Node {
         &self,
         relay: Option<RelayTarget>,
         schedule: Schedule,
-        claims: LeaseSettings,
+        leases: LeaseSettings,
     ) -> Working {
         self.work_by_way_of(
             &self.shards,
-            Settings { hostname: "mx.example.org".into(), relay, schedule, claims, observer: None },
+            Settings { hostname: "mx.example.org".into(), relay, schedule, leases, observer: None },
         )
     }
 
-    /// A sender that reaches the groups in a way of its own.
+    /// Starts a sender with its own group clients.
     pub(crate) fn work_by_way_of(&self, shards: &Shards, settings: Settings) -> Working {
         let (wakeup, store) = (Arc::clone(&self.wakeup), self.store.clone());
         let control = GroupClient::new(self.control.clone(), Timeouts::default());
@@ -236,10 +236,10 @@ impl Node {
 
     /// Waits until the queue is empty.
     pub(crate) async fn sent(&self) {
-        until("the queue is empty", || self.items().is_empty()).await;
+        until("the queue is empty", || self.entries().is_empty()).await;
     }
 
-    /// Every row fits every other, and every body its references.
+    /// Checks the consistency of all rows and blob references.
     pub(crate) fn check(&self) {
         let view = self.store.view();
         let mut references = Vec::new();
@@ -254,20 +254,20 @@ impl Node {
         assert_eq!(report.problem_count, 0, "{report:?}");
     }
 
-    /// Ends in order; the folder can be opened again.
+    /// Shuts down cleanly, so that the folder can be reopened.
     pub(crate) async fn close(self) {
         self.check();
         self.raft.shutdown().await;
     }
 }
 
-/// Attempts follow each other quickly.
+/// A schedule with short backoffs.
 pub(crate) fn quick() -> Schedule {
     Schedule {
         retry_first: Duration::from_millis(50),
         retry_max: Duration::from_millis(200),
         lifetime: Duration::from_secs(600),
-        delay_notice: None,
+        delay_warning: None,
     }
 }
 
@@ -280,7 +280,7 @@ pub(crate) fn target(address: std::net::SocketAddr, tls: RelayTls) -> RelayTarge
     target
 }
 
-/// Waits until it is so; panics after a while.
+/// Polls until a condition holds. Panics after 30 seconds.
 pub(crate) async fn until(what: &str, mut so: impl FnMut() -> bool) {
     for _ in 0..600 {
         if so() {

@@ -1,4 +1,4 @@
-//! A server that takes mail and plays the part that a test gives it.
+//! A scripted SMTP server that acts as the relay host.
 
 use parking_lot::Mutex;
 use std::collections::HashMap;
@@ -19,15 +19,15 @@ pub(crate) enum Stage {
     Data,
     /// In the middle of the message.
     Body,
-    /// The whole message came, but it was not taken.
+    /// After the whole message arrived, before it is accepted.
     Dot,
-    /// After the message was taken and that was said.
+    /// After the 250 for the message.
     Taken,
 }
 
-/// The part that it plays; may be changed while it runs.
+/// The server's behaviour. It may be changed while the server runs.
 #[derive(Clone, Default)]
-pub(crate) struct Part {
+pub(crate) struct Script {
     /// How often to drop the connection there.
     pub(crate) drops: HashMap<Stage, u32>,
     /// Replies to RCPT by address, each used once; then 250.
@@ -51,7 +51,7 @@ pub(crate) struct Part {
     pub(crate) slow_data_ms: Vec<u64>,
 }
 
-/// A message that was taken.
+/// An accepted message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Mail {
     pub(crate) from: String,
@@ -63,7 +63,7 @@ pub(crate) struct Mail {
 
 pub(crate) struct Relay {
     pub(crate) address: SocketAddr,
-    pub(crate) part: Arc<Mutex<Part>>,
+    pub(crate) script: Arc<Mutex<Script>>,
     pub(crate) mails: Arc<Mutex<Vec<Mail>>>,
     /// Connections so far.
     pub(crate) connections: Arc<Mutex<u32>>,
@@ -77,26 +77,26 @@ impl Drop for Relay {
 }
 
 impl Relay {
-    pub(crate) async fn start(part: Part) -> Relay {
-        Relay::start_at("127.0.0.1:0".parse().unwrap(), part).await
+    pub(crate) async fn start(script: Script) -> Relay {
+        Relay::start_at("127.0.0.1:0".parse().unwrap(), script).await
     }
 
-    pub(crate) async fn start_at(address: SocketAddr, part: Part) -> Relay {
+    pub(crate) async fn start_at(address: SocketAddr, script: Script) -> Relay {
         let listener = TcpListener::bind(address).await.unwrap();
         let address = listener.local_addr().unwrap();
-        let part = Arc::new(Mutex::new(part));
+        let script = Arc::new(Mutex::new(script));
         let mails: Arc<Mutex<Vec<Mail>>> = Arc::default();
         let connections: Arc<Mutex<u32>> = Arc::default();
-        let shared = (Arc::clone(&part), Arc::clone(&mails), Arc::clone(&connections));
+        let shared = (Arc::clone(&script), Arc::clone(&mails), Arc::clone(&connections));
         let task = tokio::spawn(async move {
-            let (part, mails, connections) = shared;
+            let (script, mails, connections) = shared;
             loop {
                 let (socket, _) = listener.accept().await.unwrap();
                 *connections.lock() += 1;
-                tokio::spawn(serve(socket, Arc::clone(&part), Arc::clone(&mails)));
+                tokio::spawn(serve(socket, Arc::clone(&script), Arc::clone(&mails)));
             }
         });
-        Relay { address, part, mails, connections, task }
+        Relay { address, script, mails, connections, task }
     }
 
     /// The bodies of all messages taken, sorted.
@@ -112,13 +112,13 @@ impl<T: AsyncRead + AsyncWrite + Send + Unpin> Stream for T {}
 
 struct Session {
     stream: BufReader<Box<dyn Stream>>,
-    part: Arc<Mutex<Part>>,
+    script: Arc<Mutex<Script>>,
     mails: Arc<Mutex<Vec<Mail>>>,
     mail: Mail,
 }
 
-async fn serve(socket: TcpStream, part: Arc<Mutex<Part>>, mails: Arc<Mutex<Vec<Mail>>>) {
-    let Part { tls, implicit, .. } = part.lock().clone();
+async fn serve(socket: TcpStream, script: Arc<Mutex<Script>>, mails: Arc<Mutex<Vec<Mail>>>) {
+    let Script { tls, implicit, .. } = script.lock().clone();
     let mail = Mail { from: String::new(), to: vec![], body: String::new(), tls: implicit, login: false };
     let stream: Box<dyn Stream> = match tls.filter(|_| implicit) {
         Some(tls) => match tls.accept(socket).await {
@@ -127,8 +127,8 @@ async fn serve(socket: TcpStream, part: Arc<Mutex<Part>>, mails: Arc<Mutex<Vec<M
         },
         None => Box::new(socket),
     };
-    let mut session = Session { stream: BufReader::new(stream), part, mails, mail };
-    // A connection that ends early is what tests are about.
+    let mut session = Session { stream: BufReader::new(stream), script, mails, mail };
+    // The tests drop connections on purpose.
     let _ = session.run().await;
 }
 
@@ -136,7 +136,7 @@ type End<T> = Result<T, std::io::Error>;
 
 impl Session {
     fn dropped(&self, stage: Stage) -> End<()> {
-        match self.part.lock().drops.get_mut(&stage) {
+        match self.script.lock().drops.get_mut(&stage) {
             Some(left) if *left > 0 => {
                 *left -= 1;
                 Err(std::io::ErrorKind::ConnectionAborted.into())
@@ -174,7 +174,7 @@ impl Session {
                     self.dropped(Stage::Mail)?;
                     let (tls, login) = (self.mail.tls, self.mail.login);
                     self.mail = Mail { from: line, to: vec![], body: String::new(), tls, login };
-                    let reply = next(&mut self.part.lock().mail, "250 2.1.0 ok");
+                    let reply = next(&mut self.script.lock().mail, "250 2.1.0 ok");
                     self.say(&reply).await?;
                 }
                 "RCPT" => self.rcpt(line).await?,
@@ -190,12 +190,12 @@ impl Session {
     async fn ehlo(&mut self) -> End<()> {
         self.dropped(Stage::Ehlo)?;
         let mut lines = vec!["relay.example.net"];
-        let offers = self.part.lock().offers.clone();
+        let offers = self.script.lock().offers.clone();
         lines.extend(offers);
-        if self.part.lock().tls.is_some() && !self.mail.tls {
+        if self.script.lock().tls.is_some() && !self.mail.tls {
             lines.push("STARTTLS");
         }
-        if self.part.lock().login.is_some() {
+        if self.script.lock().login.is_some() {
             lines.push("AUTH PLAIN");
         }
         let last = lines.len() - 1;
@@ -208,10 +208,10 @@ impl Session {
 
     async fn starttls(&mut self) -> End<()> {
         self.say("220 2.0.0 go on").await?;
-        if self.part.lock().broken_tls {
+        if self.script.lock().broken_tls {
             return self.say("what is TLS?").await;
         }
-        let tls = self.part.lock().tls.clone().unwrap();
+        let tls = self.script.lock().tls.clone().unwrap();
         let nothing: Box<dyn Stream> = Box::new(tokio::io::duplex(1).0);
         let plain = std::mem::replace(&mut self.stream, BufReader::new(nothing));
         let secure = tls.accept(plain.into_inner()).await?;
@@ -221,7 +221,7 @@ impl Session {
     }
 
     async fn auth(&mut self, line: &str) -> End<()> {
-        let (user, password) = self.part.lock().login.clone().unwrap();
+        let (user, password) = self.script.lock().login.clone().unwrap();
         let want = base64(format!("\0{user}\0{password}").as_bytes());
         self.mail.login = line == format!("AUTH PLAIN {want}");
         let reply = if self.mail.login { "235 2.7.0 welcome" } else { "535 5.7.8 no" };
@@ -231,7 +231,7 @@ impl Session {
     async fn rcpt(&mut self, line: String) -> End<()> {
         self.dropped(Stage::Rcpt)?;
         let address = line.split(['<', '>']).nth(1).unwrap().to_owned();
-        let reply = next(self.part.lock().rcpt.entry(address).or_default(), "250 2.1.5 ok");
+        let reply = next(self.script.lock().rcpt.entry(address).or_default(), "250 2.1.5 ok");
         if reply.starts_with('2') {
             self.mail.to.push(line);
         }
@@ -239,7 +239,7 @@ impl Session {
     }
 
     async fn data(&mut self) -> End<()> {
-        let slow_ms = self.part.lock().slow_data_ms.pop().unwrap_or(0);
+        let slow_ms = self.script.lock().slow_data_ms.pop().unwrap_or(0);
         tokio::time::sleep(std::time::Duration::from_millis(slow_ms)).await;
         self.say("354 go on").await?;
         self.dropped(Stage::Data)?;
@@ -254,9 +254,9 @@ impl Session {
             self.dropped(Stage::Body)?;
         }
         self.dropped(Stage::Dot)?;
-        let slow_ms = self.part.lock().slow_ms;
+        let slow_ms = self.script.lock().slow_ms;
         tokio::time::sleep(std::time::Duration::from_millis(slow_ms)).await;
-        let reply = next(&mut self.part.lock().message, "250 2.0.0 taken");
+        let reply = next(&mut self.script.lock().message, "250 2.0.0 taken");
         if reply.starts_with('2') {
             self.mails.lock().push(Mail { body, ..self.mail.clone() });
         }

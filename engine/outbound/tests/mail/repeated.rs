@@ -1,4 +1,4 @@
-//! Answers that are lost on their way from the leader: a message that is proposed again is there once.
+//! Lost responses from the leader: a retried proposal delivers the message once.
 
 use crate::node::*;
 use estafette_delivery::Outcome;
@@ -9,9 +9,9 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-/// So many of the next proposals are carried out without an answer, or refused.
+/// The numbers of upcoming proposals that lose their response or are rejected.
 #[derive(Default)]
-struct BadWay {
+struct LossyLink {
     lost: Mutex<u32>,
     refused: Mutex<u32>,
 }
@@ -23,7 +23,7 @@ fn one_of(left: &Mutex<u32>) -> bool {
     some
 }
 
-impl FaultInjector for BadWay {
+impl FaultInjector for LossyLink {
     fn fault(&self) -> Option<Fault> {
         let group = GroupId::shard(1);
         if one_of(&self.lost) {
@@ -38,16 +38,16 @@ impl FaultInjector for BadWay {
 }
 
 impl Node {
-    /// From now on, all shards are reached by it.
-    fn badly_reached(&self) -> Arc<BadWay> {
-        let way = Arc::new(BadWay::default());
-        let patience = Timeouts {
+    /// Installs the fault injector for all shards.
+    fn inject_faults(&self) -> Arc<LossyLink> {
+        let way = Arc::new(LossyLink::default());
+        let timeouts = Timeouts {
             leader: Duration::from_secs(2),
             outcome: Duration::from_secs(4),
             ..Timeouts::default()
         };
         for shard in SHARDS {
-            let reach = GroupClient::new(self.shards.group(shard).unwrap(), patience);
+            let reach = GroupClient::new(self.shards.group(shard).unwrap(), timeouts);
             self.shards.put(shard, reach.with_faults(Arc::clone(&way) as _));
         }
         way
@@ -57,29 +57,29 @@ impl Node {
 const BODY: &str = "Subject: x\r\n\r\nonce\r\n";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_is_proposed_again_is_there_once() {
+async fn retried_proposal_delivers_once() {
     let folder = tempfile::tempdir().unwrap();
     let node = Node::open(folder.path()).await;
-    let way = node.badly_reached();
+    let way = node.inject_faults();
     for to in [&["a@example.org"][..], &["x@example.net"], &["b@example.org", "both@example.org"]] {
         (*way.lost.lock(), *way.refused.lock()) = (3, 2);
         assert!(all_done(&node.submit(to, BODY).await));
     }
-    assert_eq!((node.inbox("a").len(), node.inbox("b").len(), node.items().len()), (2, 1, 2));
+    assert_eq!((node.inbox("a").len(), node.inbox("b").len(), node.entries().len()), (2, 1, 2));
     node.close().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn without_a_leader_mail_is_put_off_in_time() {
+async fn mail_is_deferred_promptly_without_a_leader() {
     let folder = tempfile::tempdir().unwrap();
     let node = Node::open(folder.path()).await;
-    *node.badly_reached().refused.lock() = u32::MAX;
+    *node.inject_faults().refused.lock() = u32::MAX;
     let since = Instant::now();
     let outcomes = node.submit(&["a@example.org", "x@example.net"], BODY).await;
     assert!(matches!(&outcomes[..], [Outcome::Failed(one), Outcome::Failed(two)]
-        if one.is_passing() && two.is_passing()));
+        if one.is_transient() && two.is_transient()));
     let took = since.elapsed();
     assert!((4..12).contains(&took.as_secs()), "one wait for all shards: {took:?}");
-    assert!(node.inbox("a").is_empty() && node.items().is_empty());
+    assert!(node.inbox("a").is_empty() && node.entries().is_empty());
     node.close().await;
 }

@@ -1,7 +1,7 @@
 //! TLS and logins at the relay.
 
 use crate::node::*;
-use crate::relay::{Part, Relay};
+use crate::relay::{Relay, Script};
 use estafette_outbound::Error;
 use estafette_outbound::{RelayTls, Sender, Settings};
 use rustls_pki_types::PrivateKeyDer;
@@ -13,7 +13,7 @@ use tokio_rustls::rustls::ServerConfig;
 
 const BODY: &str = "Subject: x\r\n\r\nText\r\n";
 
-/// A server's side for 127.0.0.1, and the file of the authority that it is checked by.
+/// Returns a TLS acceptor for 127.0.0.1 and the path of its CA file.
 fn tls(folder: &Path, name: &str) -> (TlsAcceptor, PathBuf) {
     let certified = rcgen::generate_simple_self_signed(vec!["127.0.0.1".to_owned()]).unwrap();
     let path = folder.join(name);
@@ -30,7 +30,7 @@ fn tls(folder: &Path, name: &str) -> (TlsAcceptor, PathBuf) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn all_ways_of_tls() {
+async fn all_tls_modes() {
     let folder = tempfile::tempdir().unwrap();
     let node = Node::open(folder.path()).await;
     let (acceptor, authority) = tls(folder.path(), "ca.pem");
@@ -41,7 +41,7 @@ async fn all_ways_of_tls() {
         (RelayTls::Implicit, true, true),
         (RelayTls::Implicit, true, false),
     ] {
-        let relay = Relay::start(Part { tls: Some(acceptor.clone()), implicit, ..Part::default() }).await;
+        let relay = Relay::start(Script { tls: Some(acceptor.clone()), implicit, ..Script::default() }).await;
         let mut target = target(relay.address, way);
         target.authorities = checked.then(|| authority.clone());
         let working = node.work(Some(target));
@@ -66,21 +66,22 @@ async fn a_wrong_certificate_or_none() {
         (RelayTls::Required, None, false),
         (RelayTls::Implicit, Some(acceptor.clone()), true),
     ] {
-        let relay = Relay::start(Part { tls, implicit, ..Part::default() }).await;
+        let relay = Relay::start(Script { tls, implicit, ..Script::default() }).await;
         let mut target = target(relay.address, way);
         target.authorities = Some(other.clone());
         let working = node.work(Some(target));
         node.submit(&["x@example.net"], BODY).await;
-        until("it was tried", || node.items()[0].attempts > 1).await;
-        let reply = node.items()[0].recipients[0].last_reply.clone().unwrap();
+        until("it was tried", || node.entries()[0].attempts > 1).await;
+        let reply = node.entries()[0].recipients[0].last_reply.clone().unwrap();
         assert!(reply.starts_with("454 4.7."), "{reply}");
         assert!(relay.mails.lock().is_empty(), "{way:?}");
         working.stop().await;
-        node.queue.cancel(node.items()[0].id.parse().unwrap(), false).await.unwrap();
+        node.queue.cancel(node.entries()[0].id.parse().unwrap(), false).await.unwrap();
     }
-    // Where TLS is only better than nothing, any certificate is taken, and plain when nothing else works.
+    // Opportunistic TLS accepts any certificate, and falls back to plaintext.
     for broken_tls in [false, true] {
-        let relay = Relay::start(Part { tls: Some(acceptor.clone()), broken_tls, ..Part::default() }).await;
+        let relay =
+            Relay::start(Script { tls: Some(acceptor.clone()), broken_tls, ..Script::default() }).await;
         let mut target = target(relay.address, RelayTls::StartTls);
         target.authorities = Some(other.clone());
         let working = node.work(Some(target));
@@ -98,15 +99,15 @@ async fn logins() {
     let node = Node::open(folder.path()).await;
     let (acceptor, _) = tls(folder.path(), "ca.pem");
     let login = Some(("us".to_owned(), "pass word".to_owned()));
-    let relay = Relay::start(Part { tls: Some(acceptor), login, ..Part::default() }).await;
+    let relay = Relay::start(Script { tls: Some(acceptor), login, ..Script::default() }).await;
     let mut target = target(relay.address, RelayTls::Required);
     let as_us = |password: &str| Some(("us".to_owned(), password.to_owned()));
     target.login = as_us("wrong");
     let working = node.work(Some(target.clone()));
     node.submit(&["x@example.net"], BODY).await;
-    until("it was tried", || node.items()[0].attempts > 1).await;
-    // A refused login says nothing about the message: it waits.
-    assert_eq!(node.items()[0].recipients[0].last_reply.as_deref(), Some("535 5.7.8 no"));
+    until("it was tried", || node.entries()[0].attempts > 1).await;
+    // An authentication failure defers the message and does not bounce it.
+    assert_eq!(node.entries()[0].recipients[0].last_reply.as_deref(), Some("535 5.7.8 no"));
     working.stop().await;
     target.login = as_us("pass word");
     let working = node.work(Some(target));
@@ -117,7 +118,7 @@ async fn logins() {
 }
 
 #[tokio::test]
-async fn settings_that_cannot_be_are_told_at_the_start() {
+async fn invalid_settings_fail_at_startup() {
     let folder = tempfile::tempdir().unwrap();
     let node = Node::open(folder.path()).await;
     let start = |change: &dyn Fn(&mut estafette_outbound::RelayTarget)| {
@@ -127,7 +128,7 @@ async fn settings_that_cannot_be_are_told_at_the_start() {
             hostname: "h".into(),
             relay: Some(relay),
             schedule: quick(),
-            claims: Default::default(),
+            leases: Default::default(),
             observer: None,
         };
         let sender =

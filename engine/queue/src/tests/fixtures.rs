@@ -1,9 +1,9 @@
-//! The bytes of commands, answers and rows of the queue, as version 1 writes them. They lie in logs and on
-//! disks, so what is in the files stays readable for ever, and the commands here lead to these rows.
+//! Pins the version 1 encodings of commands, responses and rows, and the rows that the commands
+//! produce. Logs and disks hold these bytes, so they must remain readable.
 //!
-//! When a test here fails, an encoding or what a command does has changed: give it a new version byte, keep reading
-//! the old one, and add a file; from the first release on, the lines that are there never change. A line for something
-//! new may be added.
+//! A failure here means that an encoding or the effect of a command has changed. Use a new version
+//! byte, keep reading the old one, and add a fixture file. After the first release, lines may be
+//! added to a fixture but never changed.
 
 use super::*;
 use serde::de::DeserializeOwned;
@@ -11,7 +11,7 @@ use std::collections::HashSet;
 use std::mem::discriminant;
 
 const COMMANDS: &str = include_str!("../fixtures/commands_1.hex");
-const ANSWERS: &str = include_str!("../fixtures/answers_1.hex");
+const RESPONSES: &str = include_str!("../fixtures/answers_1.hex");
 const ROWS: &str = include_str!("../fixtures/rows_1.hex");
 
 fn hex(bytes: &[u8]) -> String {
@@ -33,24 +33,28 @@ fn same(made: &[String], file: &str) {
     assert!(made == file, "an encoding has changed; this is how it is now:\n{made}");
 }
 
-/// How many variants an enum has, by the words of serde about an unknown one.
+/// Counts the variants of an enum, using serde's error message for an unknown variant.
 fn variants<T: DeserializeOwned>() -> usize {
     let error = serde_json::from_str::<T>("\"?\"").err().unwrap().to_string();
     error.split('`').count() / 2 - 1
 }
 
-/// The first word of what a value looks like: the name of its variant.
+/// Returns the label of a fixture line: the variant's name when the file was made.
 fn word(value: &impl std::fmt::Debug) -> String {
     let text = format!("{value:?}");
-    text.split([' ', '(', '{']).next().unwrap().to_owned()
+    match text.split([' ', '(', '{']).next().unwrap() {
+        "DsnSent" => "Told".to_owned(),
+        "Lease" => "Claim".to_owned(),
+        name => name.to_owned(),
+    }
 }
 
 const STATES: [State; 6] =
     [State::Pending, State::Delivered, State::Relayed, State::Passed, State::Failed, State::Expired];
-const KINDS: [NoticeKind; 3] = [NoticeKind::Failure, NoticeKind::Delay, NoticeKind::Success];
+const KINDS: [DsnKind; 3] = [DsnKind::Failure, DsnKind::Delay, DsnKind::Success];
 
-/// Every field set, a recipient in every state, every kind of notice owed.
-fn full() -> Item {
+/// An entry with every field set, a recipient in every state, and every kind of DSN pending.
+fn full() -> Entry {
     let last = LastReply {
         server: "mx.example.net".into(),
         code: 451,
@@ -69,7 +73,7 @@ fn full() -> Item {
     recipients[4].last = Some(last);
     recipients[4].last_ms = 70_000;
     recipients.iter_mut().skip(3).zip(KINDS).for_each(|(recipient, kind)| recipient.owed = Some(kind));
-    Item {
+    Entry {
         message: *b"0123456789abcdef",
         body_type: BodyType::EightBitMime,
         smtputf8: true,
@@ -80,40 +84,40 @@ fn full() -> Item {
         size: 300,
         attempts: 3,
         next_ms: 4000,
-        delay_told: true,
-        ..item(recipients)
+        delay_dsn_sent: true,
+        ..entry(recipients)
     }
 }
 
 fn script() -> Vec<Command> {
-    let (first, second) = (ItemId([1; 16]), ItemId([2; 16]));
-    let notice = Item {
+    let (first, second) = (EntryId([1; 16]), EntryId([2; 16]));
+    let bounce = Entry {
         reverse_path: ReversePath::Null,
         body_type: BodyType::BinaryMime,
         dsn_return: Some(DsnReturn::Full),
-        ..item(vec![recipient("a@example.net"), recipient("b@example.net")])
+        ..entry(vec![recipient("a@example.net"), recipient("b@example.net")])
     };
     let later = LastReply { status: None, ..LastReply::own(450, (4, 0, 0), "later") };
     let replies = vec![LastReply::own(250, (2, 0, 0), "taken"), later];
     let results = vec![
-        AttemptResult { place: 0, state: State::Relayed, reply: 0 },
-        AttemptResult { place: 1, state: State::Pending, reply: 1 },
+        AttemptResult { index: 0, state: State::Relayed, reply: 0 },
+        AttemptResult { index: 1, state: State::Pending, reply: 1 },
     ];
     vec![
-        Command::Enqueue { id: first, item: Box::new(full()) },
-        Command::Enqueue { id: second, item: Box::new(notice) },
-        Command::Told { id: first, kind: NoticeKind::Failure, places: vec![3, 300] },
-        Command::Told { id: first, kind: NoticeKind::Delay, places: vec![4] },
+        Command::Enqueue { id: first, entry: Box::new(full()) },
+        Command::Enqueue { id: second, entry: Box::new(bounce) },
+        Command::DsnSent { id: first, kind: DsnKind::Failure, indexes: vec![3, 300] },
+        Command::DsnSent { id: first, kind: DsnKind::Delay, indexes: vec![4] },
         Command::Attempted { id: second, attempt: 1, next_ms: 900_000, replies, results },
         enqueue(3, 1),
-        Command::Remove { id: ItemId([3; 16]), notice: false },
+        Command::Remove { id: EntryId([3; 16]), bounce: false },
         enqueue(4, 1),
-        Command::Remove { id: ItemId([4; 16]), notice: true },
+        Command::Remove { id: EntryId([4; 16]), bounce: true },
         Command::RetryNow { id: second },
         attempted(2, 2, 1_000_000, vec![result(300, State::Failed)]),
-        Command::Claim { node: 300, token: 400, items: vec![(second, None), (first, Some(500))] },
+        Command::Lease { node: 300, token: 400, entries: vec![(second, None), (first, Some(500))] },
         attempted(2, 3, 2_000_000, vec![result(1, State::Pending)]).by(401, true),
-        Command::Release { items: vec![(first, 500)] },
+        Command::Release { entries: vec![(first, 500)] },
     ]
 }
 
@@ -122,7 +126,7 @@ fn commands() {
     let script = script();
     let kinds: HashSet<_> = script.iter().map(discriminant).collect();
     assert_eq!(kinds.len(), variants::<Command>(), "a command has no line");
-    assert_eq!((STATES.len(), KINDS.len()), (variants::<State>(), variants::<NoticeKind>()));
+    assert_eq!((STATES.len(), KINDS.len()), (variants::<State>(), variants::<DsnKind>()));
     let line = |command: &Command| format!("{} {}", word(command), hex(&command.encode()));
     same(&script.iter().map(line).collect::<Vec<_>>(), COMMANDS);
     for ((name, bytes), command) in lines(COMMANDS).zip(&script) {
@@ -130,14 +134,14 @@ fn commands() {
     }
 }
 
-/// Every node that plays a log again comes to the same rows, whatever its version.
+/// Replaying a log must produce the same rows in every version.
 #[test]
 fn commands_lead_to_the_same_rows() {
     let folder = tempfile::tempdir().unwrap();
     let store = store(folder.path());
     for (number, (_, bytes)) in (0..).zip(lines(COMMANDS)) {
-        let answer = run(&store, 70_000 + number, &Command::decode(&unhex(bytes)).unwrap());
-        assert!(matches!(answer, Answer::Added | Answer::Changed), "{answer:?} to line {number}");
+        let response = run(&store, 70_000 + number, &Command::decode(&unhex(bytes)).unwrap());
+        assert!(matches!(response, Response::Added | Response::Changed), "{response:?} to line {number}");
     }
     let line = |(key, value): &(Vec<u8>, Vec<u8>)| format!("{} {}", hex(key), hex(value));
     same(&rows(&store).iter().map(line).collect::<Vec<_>>(), ROWS);
@@ -159,20 +163,20 @@ fn rows_of_version_1_are_readable() {
     let mut expected = full();
     expected.created_ms = 70_000;
     expected.recipients[3].owed = None;
-    assert_eq!(read::item(&store, SHARD, ItemId([1; 16])).unwrap(), Some(expected));
+    assert_eq!(read::entry(&store, SHARD, EntryId([1; 16])).unwrap(), Some(expected));
     let counters = read::counters(&store, SHARD).unwrap();
-    assert_eq!((counters.items, counters.recipients, counters.bytes), (3, 2, 320));
+    assert_eq!((counters.entries, counters.recipients, counters.bytes), (3, 2, 320));
     let due = read::due(&store, SHARD, 70_100, 9).unwrap();
-    assert_eq!(due.items, [(0, ItemId([1; 16])), (0, ItemId([4; 16]))]);
+    assert_eq!(due.entries, [(0, EntryId([1; 16])), (0, EntryId([4; 16]))]);
     assert_eq!(due.next_ms, Some(1_000_000));
 }
 
 #[test]
-fn answers() {
-    let all = [Answer::Added, Answer::Known, Answer::Changed, Answer::Gone, Answer::Refused];
-    assert_eq!(all.len(), variants::<Answer>(), "an answer has no line");
-    same(&all.map(|answer| format!("{} {}", word(&answer), hex(&answer.encode()))), ANSWERS);
-    for ((name, bytes), answer) in lines(ANSWERS).zip(all) {
-        assert_eq!(Answer::decode(&unhex(bytes)).unwrap(), answer, "{name}");
+fn responses() {
+    let all = [Response::Added, Response::Known, Response::Changed, Response::Gone, Response::Refused];
+    assert_eq!(all.len(), variants::<Response>(), "an answer has no line");
+    same(&all.map(|response| format!("{} {}", word(&response), hex(&response.encode()))), RESPONSES);
+    for ((name, bytes), response) in lines(RESPONSES).zip(all) {
+        assert_eq!(Response::decode(&unhex(bytes)).unwrap(), response, "{name}");
     }
 }

@@ -1,8 +1,8 @@
-//! Sockets by epoll, for places where io_uring is not to be had.
+//! The epoll driver, for systems without io_uring.
 //!
-//! Each socket is registered once, for edges; whether it can be read or written is remembered here. An idle
-//! socket has no buffer: all sockets of the thread read through one that they share, which leaves with its bytes
-//! when it is at least half full.
+//! Each socket is registered once, edge-triggered, and the driver tracks its readiness. An idle
+//! socket has no buffer. All sockets of a thread read into one shared buffer, which is given to the
+//! session instead of being copied if it is at least half full.
 
 use super::sockets::{BULK_BYTES, SLICES_MAX, advance, gone, remember};
 use bytes::{Bytes, BytesMut};
@@ -17,10 +17,10 @@ use std::os::fd::{BorrowedFd, OwnedFd};
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
-/// Events taken from the kernel at a time.
+/// The maximum number of events per `epoll_wait`.
 const EVENTS_MAX: usize = 256;
-/// The thread's bell, which is no socket: all it does is to end the sleep.
-const BELL: u64 = u64::MAX;
+/// The event key of the thread's eventfd, which only ends the wait.
+const EVENTFD_KEY: u64 = u64::MAX;
 
 pub(super) struct Epoll {
     epoll: OwnedFd,
@@ -33,21 +33,21 @@ struct Socket {
     fd: OwnedFd,
     readable: bool,
     writable: bool,
-    /// The peer sends nothing more, or all is over: it stays readable to its end.
+    /// The peer has closed its side, or the connection has failed. The socket stays readable.
     ended: bool,
     reader: Option<Waker>,
     writer: Option<Waker>,
 }
 
 impl Epoll {
-    pub(super) fn new(bell: BorrowedFd<'_>) -> io::Result<Epoll> {
+    pub(super) fn new(eventfd: BorrowedFd<'_>) -> io::Result<Epoll> {
         let epoll = epoll::create(CreateFlags::CLOEXEC)?;
-        epoll::add(&epoll, bell, EventData::new_u64(BELL), EventFlags::IN | EventFlags::ET)?;
+        epoll::add(&epoll, eventfd, EventData::new_u64(EVENTFD_KEY), EventFlags::IN | EventFlags::ET)?;
         let scratch = BytesMut::with_capacity(BULK_BYTES);
         Ok(Epoll { epoll, sockets: Slab::new(), events: Vec::with_capacity(EVENTS_MAX), scratch })
     }
 
-    /// Takes over a socket that does not block: a connection or one that listens.
+    /// Registers a non-blocking socket, connected or listening.
     pub(super) fn add(&mut self, fd: OwnedFd) -> io::Result<usize> {
         let place = self.sockets.vacant_entry();
         let key = place.key();
@@ -58,24 +58,24 @@ impl Epoll {
         Ok(key)
     }
 
-    /// Takes over a connected socket.
+    /// Registers a connected socket, and makes it non-blocking.
     pub(super) fn adopt(&mut self, fd: OwnedFd) -> io::Result<usize> {
         rustix::io::ioctl_fionbio(&fd, true)?;
         self.add(fd)
     }
 
-    /// Closing takes it out of the epoll too.
+    /// Closes a socket, which also removes it from the epoll instance.
     pub(super) fn remove(&mut self, key: usize) {
         self.sockets.try_remove(key);
     }
 
-    /// Ends our direction of a socket.
+    /// Closes the sending side of a socket.
     pub(super) fn end(&self, key: usize) -> io::Result<()> {
         let socket = self.sockets.get(key).ok_or_else(gone)?;
         Ok(rustix::net::shutdown(&socket.fd, rustix::net::Shutdown::Write)?)
     }
 
-    /// The next connection, as a socket of this driver.
+    /// Accepts and registers the next connection.
     pub(super) fn poll_accept(
         &mut self,
         key: usize,
@@ -96,7 +96,7 @@ impl Epoll {
         }
     }
 
-    /// Appends what is there, up to about `want` bytes; 0 at the end.
+    /// Appends up to about `want` available bytes. Returns 0 at end of file.
     pub(super) fn poll_recv(
         &mut self,
         key: usize,
@@ -116,14 +116,15 @@ impl Epoll {
             let buffer = spare.get_mut(..room).unwrap_or_default();
             match rustix::net::recv(&socket.fd, buffer, RecvFlags::DONTWAIT) {
                 Ok((_, count)) => {
-                    // SAFETY: the kernel has written so many bytes, which are no more than there is room for.
+                    // SAFETY: the kernel has initialized the first `count.min(room)` bytes of the
+                    // empty buffer, and `room` does not exceed its capacity.
                     unsafe { self.scratch.set_len(count.min(room)) };
                     if input.is_empty() && count * 2 >= BULK_BYTES {
                         *input = std::mem::replace(&mut self.scratch, BytesMut::with_capacity(BULK_BYTES));
                     } else {
                         input.extend_from_slice(&self.scratch);
                     }
-                    // Less than there was room for: it was all, and the next bytes make a new edge.
+                    // A short read has drained the socket, and new data will trigger a new edge.
                     socket.readable = count == room || socket.ended || count == 0;
                     return Poll::Ready(Ok(count));
                 }
@@ -138,7 +139,7 @@ impl Epoll {
         }
     }
 
-    /// Sends from the front of `output`, until it is empty or the peer takes no more.
+    /// Sends from the front of `output` until it is empty or the socket would block.
     pub(super) fn poll_send(
         &mut self,
         key: usize,
@@ -153,7 +154,7 @@ impl Epoll {
             }
             let mut slices = [IoSlice::new(&[]); SLICES_MAX];
             let count =
-                slices.iter_mut().zip(&*output).map(|(slice, piece)| *slice = IoSlice::new(piece)).count();
+                slices.iter_mut().zip(&*output).map(|(slice, chunk)| *slice = IoSlice::new(chunk)).count();
             match rustix::io::writev(&socket.fd, slices.get(..count).unwrap_or_default()) {
                 Ok(sent) => advance(output, sent),
                 Err(Errno::INTR) => {}
@@ -164,14 +165,14 @@ impl Epoll {
         Poll::Ready(Ok(()))
     }
 
-    /// Waits for events, no longer than this. The bell rings anew with every call, so it is never read.
-    pub(super) fn wait(&mut self, longest: Option<Duration>) -> io::Result<()> {
-        let longest = longest.map(|longest| rustix::event::Timespec {
-            tv_sec: i64::try_from(longest.as_secs()).unwrap_or(i64::MAX),
-            tv_nsec: longest.subsec_nanos().into(),
+    /// Waits for events, at most for `max_wait`. The eventfd is edge-triggered, so it is never read.
+    pub(super) fn wait(&mut self, max_wait: Option<Duration>) -> io::Result<()> {
+        let max_wait = max_wait.map(|max_wait| rustix::event::Timespec {
+            tv_sec: i64::try_from(max_wait.as_secs()).unwrap_or(i64::MAX),
+            tv_nsec: max_wait.subsec_nanos().into(),
         });
         self.events.clear();
-        match epoll::wait(&self.epoll, rustix::buffer::spare_capacity(&mut self.events), longest.as_ref()) {
+        match epoll::wait(&self.epoll, rustix::buffer::spare_capacity(&mut self.events), max_wait.as_ref()) {
             Ok(_) | Err(Errno::INTR) => {}
             Err(error) => return Err(error.into()),
         }

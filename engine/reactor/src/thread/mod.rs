@@ -1,15 +1,15 @@
-//! Threads of sessions: each with its own sockets, tasks and timers; sessions never move.
+//! The session threads. Each has its own sockets, tasks and timers, and sessions never migrate.
 //!
-//! A thread runs what is ready, then sleeps until a socket, a timer or another thread has something for it.
-//! What sessions wait for beyond their sockets (Raft, hashing, files) runs elsewhere and comes back through
-//! wakers. Every thread is within the context of the tokio runtime that was given to it, so that what it
-//! polls can spawn there.
+//! A thread polls its ready tasks, and then sleeps until a socket, a timer or another thread wakes
+//! it. Other work of a session, such as Raft, hashing and file access, runs on other threads and
+//! completes through wakers. Every session thread enters the given tokio runtime, so its tasks can
+//! spawn there.
 //!
-//! Must not: block, or hold a borrow of its parts while a task is polled.
+//! A session thread must never block, and must hold no `RefCell` borrow while it polls a task.
 
-mod bell;
 #[allow(unsafe_code)]
 mod epoll;
+mod eventfd;
 mod remote;
 mod socket;
 mod sockets;
@@ -43,7 +43,7 @@ thread_local! {
     static CURRENT: RefCell<Option<Rc<Core>>> = const { RefCell::new(None) };
 }
 
-/// All that belongs to one thread.
+/// The state of one session thread.
 pub(crate) struct Core {
     tasks: Tasks,
     timers: RefCell<Timers>,
@@ -52,7 +52,7 @@ pub(crate) struct Core {
     stopping: Cell<bool>,
 }
 
-/// Has a task of this very thread polled; false when it is another's.
+/// Schedules a task if it belongs to the current thread. Returns false otherwise.
 fn wake_here(remote: &Arc<Remote>, key: usize) -> bool {
     let wake = |core: &Rc<Core>| {
         let here = Arc::ptr_eq(&core.remote, remote);
@@ -64,42 +64,46 @@ fn wake_here(remote: &Arc<Remote>, key: usize) -> bool {
     CURRENT.try_with(|current| current.borrow().as_ref().is_some_and(wake)).unwrap_or(false)
 }
 
-/// How long a ring is waited for that others hold still, and the pause between two tries.
-const RINGS_GO_WAIT: Duration = Duration::from_secs(1);
-const RINGS_GO_PAUSE: Duration = Duration::from_millis(50);
+/// How long, and at which interval, the creation of a ring is retried while locked memory is
+/// exhausted.
+const RING_RETRY_TIMEOUT: Duration = Duration::from_secs(1);
+const RING_RETRY_INTERVAL: Duration = Duration::from_millis(50);
 
-/// Tries whether threads with so many connections each could work by io_uring here.
+/// Tests whether io_uring works for a thread with `connections` connections.
 pub(crate) fn probe(connections: u32) -> std::io::Result<()> {
     uring::probe()?;
     open(Io::Uring, &Remote::new()?, connections).map(drop)
 }
 
-/// The sockets of a thread. The kernel counts the rings of a process that was killed for a moment longer, so that the next
-/// one may find no room under the limit of locked memory: this waits that moment. Blocks.
+/// Creates the I/O driver of a thread. The rings of a killed process count towards the
+/// locked-memory limit a moment longer, so this function retries on `ENOMEM`. Blocks.
 fn open(io: Io, remote: &Remote, connections: u32) -> std::io::Result<Sockets> {
-    let end = Instant::now() + RINGS_GO_WAIT;
+    let end = Instant::now() + RING_RETRY_TIMEOUT;
     loop {
-        match Sockets::open(io, remote.bell(), connections) {
+        match Sockets::open(io, remote.eventfd(), connections) {
             Err(error) if error.kind() == ErrorKind::OutOfMemory && Instant::now() < end => {
-                std::thread::sleep(RINGS_GO_PAUSE);
+                std::thread::sleep(RING_RETRY_INTERVAL);
             }
             opened => return opened,
         }
     }
 }
 
-/// The threads.
+/// The pool of session threads. Dropping it stops the threads.
 pub struct Threads {
     remotes: Vec<Arc<Remote>>,
     handles: Mutex<Vec<JoinHandle<()>>>,
 }
 
 impl Threads {
-    /// Starts so many threads that move bytes in this way, with places for so many connections each (of
-    /// io_uring; epoll takes what the limit of open files leaves). What is polled on them may spawn on the runtime.
+    /// Starts `count` threads with the driver `io`. Their tasks may spawn on `runtime`.
+    ///
+    /// Under io_uring, each thread has `connections` slots for connections. Under epoll, only the
+    /// limit on open files applies.
     ///
     /// # Errors
-    /// [`Error::Io`] when the kernel gives no ring or no epoll, [`Error::Thread`].
+    /// [`Error::Io`] if a ring or an epoll instance cannot be created, and [`Error::Thread`] if a
+    /// thread cannot be started.
     pub fn start(
         count: usize,
         io: Io,
@@ -119,8 +123,9 @@ impl Threads {
                         let core = Core::new(Arc::clone(&own), sockets);
                         let ended = catch_unwind(AssertUnwindSafe(|| core.run()));
                         if !matches!(ended, Ok(Ok(()))) {
-                            // What its sessions wait for never comes, and the kernel may hold its memory.
-                            tracing::error!(?ended, "a thread of sessions failed; the program cannot go on");
+                            // The thread's sessions would hang forever, and the kernel may still
+                            // use its memory.
+                            tracing::error!(?ended, "session thread failed; aborting");
                             std::process::abort();
                         }
                     }
@@ -134,7 +139,7 @@ impl Threads {
             let opened = outcome.recv().unwrap_or_else(|_| Err(std::io::ErrorKind::Other.into()));
             opened.map_err(|error| match io {
                 Io::Uring => Error::Io(explain(&error)),
-                Io::Epoll => Error::Io(format!("no epoll ({error})")),
+                Io::Epoll => Error::Io(format!("cannot create an epoll instance: {error}")),
             })?;
             threads.remotes.push(remote);
             threads.handles.lock().push(handle);
@@ -142,12 +147,12 @@ impl Threads {
         Ok(threads)
     }
 
-    /// How many there are.
+    /// Returns the number of threads.
     pub fn count(&self) -> usize {
         self.remotes.len()
     }
 
-    /// Makes a task on one of the threads.
+    /// Creates and spawns a task on the thread with the given index, modulo the number of threads.
     pub(crate) fn spawn<F: Future<Output = ()> + 'static>(
         &self,
         thread: usize,
@@ -161,8 +166,8 @@ impl Threads {
         }
     }
 
-    /// Tells the sessions of all threads that the program stops.
-    pub(crate) fn tell_stopping(&self) {
+    /// Notifies the sessions of all threads that the server is shutting down.
+    pub(crate) fn notify_stopping(&self) {
         for remote in &self.remotes {
             remote.run(Box::new(|| {
                 let core = Core::current();
@@ -174,7 +179,7 @@ impl Threads {
 }
 
 impl Drop for Threads {
-    /// Ends the threads; what still runs on them is dropped.
+    /// Stops and joins the threads. Their remaining tasks are dropped.
     fn drop(&mut self) {
         self.remotes.iter().for_each(|remote| remote.stop());
         for handle in self.handles.lock().drain(..) {
@@ -196,11 +201,11 @@ impl Core {
         core
     }
 
-    /// That of this thread. Panics elsewhere: only what runs on such a thread may call it.
+    /// Returns the state of the current thread. Panics unless that is a session thread.
     pub(crate) fn current() -> Rc<Core> {
         CURRENT
             .with(|current| current.borrow().clone())
-            .unwrap_or_else(|| unreachable!("not a thread of sessions"))
+            .unwrap_or_else(|| unreachable!("not a session thread"))
     }
 
     /// Adds a task to this thread.
@@ -208,15 +213,15 @@ impl Core {
         self.tasks.spawn(Box::pin(work));
     }
 
-    /// The program stops.
+    /// Whether the server is shutting down.
     pub(crate) fn is_stopping(&self) -> bool {
         self.stopping.get()
     }
 
-    /// What a future yields, or `None` when the program stops first.
+    /// Returns the output of `future`, or `None` if shutdown begins first.
     pub(crate) async fn unless_stopping<F: Future>(&self, future: F) -> Option<F::Output> {
         let mut future = std::pin::pin!(future);
-        // Every task of the thread is polled when the program stops.
+        // No waker is needed, because shutdown polls every task of the thread.
         poll_fn(|context| match future.as_mut().poll(context) {
             Poll::Pending if self.is_stopping() => Poll::Ready(None),
             polled => polled.map(Some),
@@ -226,15 +231,15 @@ impl Core {
 
     fn run(&self) -> std::io::Result<()> {
         loop {
-            let words = self.remote.take();
-            if words.stop {
+            let inbox = self.remote.take();
+            if inbox.stop {
                 break;
             }
-            words.jobs.into_iter().for_each(|job| job());
-            words.woken.into_iter().for_each(|key| self.tasks.push(key));
+            inbox.jobs.into_iter().for_each(|job| job());
+            inbox.woken.into_iter().for_each(|key| self.tasks.push(key));
             self.tasks.run();
-            let longest = self.longest_sleep();
-            self.sockets.borrow_mut().wait(longest)?;
+            let max_wait = self.max_sleep();
+            self.sockets.borrow_mut().wait(max_wait)?;
             self.timers.borrow_mut().expire(Instant::now());
         }
         self.tasks.clear();
@@ -242,8 +247,8 @@ impl Core {
         Ok(())
     }
 
-    /// How long the sockets may be waited for.
-    fn longest_sleep(&self) -> Option<Duration> {
+    /// Returns the timeout of the next wait for I/O.
+    fn max_sleep(&self) -> Option<Duration> {
         if self.tasks.is_ready() || !self.remote.may_sleep() {
             return Some(Duration::ZERO);
         }
@@ -252,7 +257,7 @@ impl Core {
     }
 }
 
-/// A moment that can be waited for, and moved.
+/// A deadline that can be awaited and reset.
 pub(crate) struct Timer {
     core: Rc<Core>,
     key: usize,
@@ -265,17 +270,17 @@ impl Timer {
         Timer { core, key }
     }
 
-    /// Sets it to a time from now, or ends it.
+    /// Sets the deadline relative to now, or clears it.
     pub(crate) fn set(&mut self, after: Option<Duration>) {
         let deadline = after.and_then(|after| Instant::now().checked_add(after));
         self.core.timers.borrow_mut().set(self.key, deadline);
     }
 
-    /// Resolves when its time has come; never when it is not set.
-    pub(crate) async fn come(&mut self) {
+    /// Completes at the deadline, and never if none is set.
+    pub(crate) async fn expired(&mut self) {
         poll_fn(|context| {
-            let come = self.core.timers.borrow_mut().poll(self.key, Instant::now(), context.waker());
-            if come { Poll::Ready(()) } else { Poll::Pending }
+            let expired = self.core.timers.borrow_mut().poll(self.key, Instant::now(), context.waker());
+            if expired { Poll::Ready(()) } else { Poll::Pending }
         })
         .await;
     }
@@ -287,8 +292,9 @@ impl Drop for Timer {
     }
 }
 
-/// What a future yields, or `None` when it took too long. A timer is made only when it has to wait.
-pub(crate) async fn within<F: Future>(longest: Duration, future: F) -> Option<F::Output> {
+/// Returns the output of `future`, or `None` on timeout. The timer is created only if the future is
+/// not ready at once.
+pub(crate) async fn within<F: Future>(max_wait: Duration, future: F) -> Option<F::Output> {
     let mut future = std::pin::pin!(future);
     let mut timer: Option<Timer> = None;
     poll_fn(|context| {
@@ -297,11 +303,11 @@ pub(crate) async fn within<F: Future>(longest: Duration, future: F) -> Option<F:
         }
         let timer = timer.get_or_insert_with(|| {
             let mut timer = Timer::new();
-            timer.set(Some(longest));
+            timer.set(Some(max_wait));
             timer
         });
-        let come = timer.core.timers.borrow_mut().poll(timer.key, Instant::now(), context.waker());
-        if come { Poll::Ready(None) } else { Poll::Pending }
+        let expired = timer.core.timers.borrow_mut().poll(timer.key, Instant::now(), context.waker());
+        if expired { Poll::Ready(None) } else { Poll::Pending }
     })
     .await
 }

@@ -1,21 +1,23 @@
-//! How other threads reach a thread of sessions: tasks to be polled, connections to be served, the end.
+//! The inbox through which other threads wake tasks of a session thread, send it jobs, or stop it.
 //!
-//! A thread that sleeps is woken by its bell, once however many call. What makes this right: whether it sleeps
-//! stands beside the words, under their lock. It says so only where there is no word, and the next word ends it.
+//! A sleeping thread is woken by one write to its eventfd, however many senders there are. No
+//! wake-up is lost, because the `sleeping` flag is under the same lock as the inbox. The thread
+//! sets the flag only if the inbox is empty, and the next sender clears it and writes to the
+//! eventfd.
 
-use super::bell::Bell;
+use super::eventfd::EventFd;
 #[cfg(feature = "loom")]
 use loom::sync::{Mutex, MutexGuard};
 use std::os::fd::BorrowedFd;
 #[cfg(not(feature = "loom"))]
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-/// A job for the thread itself.
+/// A closure that runs on the session thread.
 pub(super) type Job = Box<dyn FnOnce() + Send>;
 
-/// What was left for the thread.
+/// The pending requests to a session thread.
 #[derive(Default)]
-pub(super) struct Words {
+pub(super) struct Inbox {
     pub(super) woken: Vec<usize>,
     pub(super) jobs: Vec<Job>,
     pub(super) stop: bool,
@@ -23,90 +25,90 @@ pub(super) struct Words {
 }
 
 pub(crate) struct Remote {
-    words: Mutex<Words>,
-    bell: Bell,
+    inbox: Mutex<Inbox>,
+    eventfd: EventFd,
 }
 
 impl Remote {
     pub(super) fn new() -> std::io::Result<Remote> {
-        Ok(Remote { words: Mutex::new(Words::default()), bell: Bell::new()? })
+        Ok(Remote { inbox: Mutex::new(Inbox::default()), eventfd: EventFd::new()? })
     }
 
-    /// Has a task polled.
+    /// Schedules a task.
     pub(super) fn wake(&self, key: usize) {
-        self.say(|words| words.woken.push(key));
+        self.post(|inbox| inbox.woken.push(key));
     }
 
     /// Runs a job on the thread.
     pub(super) fn run(&self, job: Job) {
-        self.say(|words| words.jobs.push(job));
+        self.post(|inbox| inbox.jobs.push(job));
     }
 
     /// Ends the thread's loop.
     pub(super) fn stop(&self) {
-        self.say(|words| words.stop = true);
+        self.post(|inbox| inbox.stop = true);
     }
 
-    fn say(&self, word: impl FnOnce(&mut Words)) {
-        let mut words = self.words();
-        word(&mut words);
-        let sleeping = std::mem::take(&mut words.sleeping);
-        drop(words);
+    fn post(&self, update: impl FnOnce(&mut Inbox)) {
+        let mut inbox = self.inbox();
+        update(&mut inbox);
+        let sleeping = std::mem::take(&mut inbox.sleeping);
+        drop(inbox);
         if sleeping {
-            self.bell.ring();
+            self.eventfd.notify();
         }
     }
 
-    /// Takes all words; the thread is awake.
-    pub(super) fn take(&self) -> Words {
-        std::mem::take(&mut *self.words())
+    /// Empties the inbox, and marks the thread as awake.
+    pub(super) fn take(&self) -> Inbox {
+        std::mem::take(&mut *self.inbox())
     }
 
-    /// Says that the thread is going to sleep; false when there is something for it to do.
+    /// Marks the thread as sleeping and returns true, unless the inbox has work.
     pub(super) fn may_sleep(&self) -> bool {
-        let mut words = self.words();
-        words.sleeping = words.woken.is_empty() && words.jobs.is_empty() && !words.stop;
-        words.sleeping
+        let mut inbox = self.inbox();
+        inbox.sleeping = inbox.woken.is_empty() && inbox.jobs.is_empty() && !inbox.stop;
+        inbox.sleeping
     }
 
-    /// What becomes readable, or does so again, whenever the thread is called.
-    pub(super) fn bell(&self) -> BorrowedFd<'_> {
-        self.bell.fd()
+    /// Returns the eventfd that signals each wake-up.
+    pub(super) fn eventfd(&self) -> BorrowedFd<'_> {
+        self.eventfd.fd()
     }
 
     #[cfg(not(feature = "loom"))]
-    fn words(&self) -> MutexGuard<'_, Words> {
-        // Each change of the words is whole, so a panic elsewhere leaves nothing half done.
-        self.words.lock().unwrap_or_else(PoisonError::into_inner)
+    fn inbox(&self) -> MutexGuard<'_, Inbox> {
+        // Every update leaves the inbox consistent, so poisoning can be ignored.
+        self.inbox.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     #[cfg(feature = "loom")]
-    fn words(&self) -> MutexGuard<'_, Words> {
-        self.words.lock().unwrap_or_else(|_| unreachable!("no model panics with it"))
+    fn inbox(&self) -> MutexGuard<'_, Inbox> {
+        self.inbox.lock().unwrap_or_else(|_| unreachable!("no model panics with it"))
     }
 }
 
-/// All ways in which callers and the thread can meet.
+/// Loom explores all interleavings of the senders and the session thread.
 #[cfg(all(test, feature = "loom"))]
 mod tests {
     use super::*;
     use loom::sync::Arc;
     use loom::thread;
 
-    /// Sleeps until so many words have come; a word that is left lying is a deadlock, which loom tells.
-    fn hear(remote: &Remote, count: usize) -> Vec<usize> {
-        let mut heard = Vec::new();
-        while heard.len() < count {
-            heard.append(&mut remote.take().woken);
-            if heard.len() < count && remote.may_sleep() {
-                remote.bell.wait();
+    /// Sleeps until `count` wake-ups have arrived. Loom reports a lost wake-up as a deadlock.
+    fn receive(remote: &Remote, count: usize) -> Vec<usize> {
+        let mut received = Vec::new();
+        while received.len() < count {
+            received.append(&mut remote.take().woken);
+            if received.len() < count && remote.may_sleep() {
+                remote.eventfd.wait();
             }
         }
-        heard
+        received
     }
 
     #[test]
-    fn no_word_is_slept_over() {
+    fn no_wake_up_is_lost() {
         loom::model(|| {
             let remote = Arc::new(Remote::new().unwrap());
             let callers: Vec<_> = (1..=2)
@@ -115,22 +117,22 @@ mod tests {
                     thread::spawn(move || remote.wake(key))
                 })
                 .collect();
-            let mut heard = hear(&remote, 2);
-            heard.sort_unstable();
-            assert_eq!(heard, [1, 2]);
+            let mut received = receive(&remote, 2);
+            received.sort_unstable();
+            assert_eq!(received, [1, 2]);
             callers.into_iter().for_each(|caller| caller.join().unwrap());
         });
     }
 
     #[test]
-    fn a_caller_with_several_words_is_heard_to_the_last() {
+    fn repeated_wake_ups_arrive_in_order() {
         loom::model(|| {
             let remote = Arc::new(Remote::new().unwrap());
             let caller = {
                 let remote = Arc::clone(&remote);
                 thread::spawn(move || (1..=3).for_each(|key| remote.wake(key)))
             };
-            assert_eq!(hear(&remote, 3), [1, 2, 3]);
+            assert_eq!(receive(&remote, 3), [1, 2, 3]);
             caller.join().unwrap();
         });
     }

@@ -1,4 +1,4 @@
-//! A connection and a listening socket, as the tasks of a thread see them.
+//! The handles through which tasks use the connections and listening sockets of their thread.
 
 use super::Core;
 use bytes::{Bytes, BytesMut};
@@ -16,13 +16,13 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 pub(crate) struct Socket {
     core: Rc<Core>,
     key: usize,
-    /// What was read and not taken yet: TLS takes it in the size that it wants.
+    /// Input that has been received but not consumed, because TLS reads in sizes of its own.
     read: BytesMut,
-    /// What TLS has written and the kernel has not taken.
+    /// TLS output that has not been passed to the driver yet.
     written: VecDeque<Bytes>,
 }
 
-/// Bytes of TLS that may wait for the kernel.
+/// The amount of buffered TLS output at which a write first flushes the buffer.
 const WRITTEN_MAX: usize = 64 * 1024;
 
 impl Socket {
@@ -30,7 +30,7 @@ impl Socket {
         Socket { core, key, read: BytesMut::new(), written: VecDeque::new() }
     }
 
-    /// Takes over a connected socket of the system for this thread.
+    /// Registers a connected socket with the current thread's driver.
     pub(crate) async fn adopt(fd: OwnedFd) -> io::Result<Socket> {
         let core = Core::current();
         let at = core.sockets.borrow_mut().adopt(fd)?;
@@ -40,7 +40,7 @@ impl Socket {
         Ok(Socket::new(Rc::clone(&adoption.core), key?))
     }
 
-    /// Waits for bytes and appends up to about `want` of them; 0 at the end.
+    /// Waits for data and appends up to about `want` bytes. Returns 0 at end of file.
     pub(crate) async fn recv(&mut self, input: &mut BytesMut, want: usize) -> io::Result<usize> {
         if !self.read.is_empty() {
             let read = std::mem::take(&mut self.read);
@@ -50,7 +50,7 @@ impl Socket {
         poll_fn(|context| self.core.sockets.borrow_mut().poll_recv(self.key, context, input, want)).await
     }
 
-    /// Has these bytes read next.
+    /// Makes `bytes` the next input.
     pub(crate) fn put_back(&mut self, bytes: BytesMut) {
         self.read = bytes;
     }
@@ -60,14 +60,14 @@ impl Socket {
         poll_fn(|context| self.core.sockets.borrow_mut().poll_send(self.key, context, output)).await
     }
 
-    /// Ends our direction, once all has left that was sent.
+    /// Closes the sending side after all output has been sent.
     pub(crate) async fn end(&self) -> io::Result<()> {
         poll_fn(|context| self.poll_end(context)).await
     }
 
-    /// Waits until all has left that was sent.
-    pub(crate) async fn left(&self) -> io::Result<()> {
-        poll_fn(|context| self.core.sockets.borrow_mut().poll_left(self.key, context)).await
+    /// Waits until all output has been sent.
+    pub(crate) async fn flushed(&self) -> io::Result<()> {
+        poll_fn(|context| self.core.sockets.borrow_mut().poll_flushed(self.key, context)).await
     }
 
     fn poll_end(&self, context: &Context<'_>) -> Poll<io::Result<()>> {
@@ -85,7 +85,7 @@ impl Drop for Socket {
     }
 }
 
-/// A socket that is being taken over; given up when this is dropped before it is done.
+/// A registration in progress. Dropping it before completion abandons the socket.
 struct Adoption {
     core: Rc<Core>,
     at: Option<usize>,
@@ -99,7 +99,7 @@ impl Drop for Adoption {
     }
 }
 
-/// For TLS.
+/// The transport under TLS.
 impl AsyncRead for Socket {
     fn poll_read(
         self: Pin<&mut Self>,
@@ -120,7 +120,7 @@ impl AsyncRead for Socket {
     }
 }
 
-/// For TLS.
+/// The transport under TLS.
 impl AsyncWrite for Socket {
     fn poll_write(self: Pin<&mut Self>, context: &mut Context<'_>, from: &[u8]) -> Poll<io::Result<usize>> {
         let this = self.get_mut();
@@ -155,7 +155,7 @@ impl Listening {
         Ok(Listening { core, key })
     }
 
-    /// The next connection and who it is; `None` when the program stops.
+    /// Returns the next connection and its peer address, or `None` at shutdown.
     pub(crate) async fn accept(&mut self) -> Option<io::Result<(Socket, SocketAddr)>> {
         poll_fn(|context| {
             if self.core.is_stopping() {

@@ -1,7 +1,7 @@
-//! The sockets of a thread, by io_uring or by epoll: the same calls, the same promises.
+//! The common interface of the io_uring and epoll drivers of one thread.
 //!
-//! A call that cannot be answered now is answered after the waker was called, of which there is one for each
-//! direction. Who lets a socket go (`remove`) need not wait for anything.
+//! A call that returns `Pending` stores its waker, and each socket has one waker per direction.
+//! `remove` never requires the caller to wait.
 
 use super::epoll::Epoll;
 use super::uring::Uring;
@@ -14,9 +14,9 @@ use std::os::fd::{BorrowedFd, OwnedFd};
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
-/// What is received at a time while a message comes: who wants so much gets it, if it is there.
+/// The size of a read while a message is being received.
 pub(crate) const BULK_BYTES: usize = 64 * 1024;
-/// How many pieces go to the kernel in one call.
+/// The maximum number of chunks in one vectored send.
 pub(super) const SLICES_MAX: usize = 64;
 
 pub(super) enum Sockets {
@@ -25,15 +25,15 @@ pub(super) enum Sockets {
 }
 
 impl Sockets {
-    /// For this thread, which sleeps until the bell rings or one of the sockets has something.
-    pub(super) fn open(io: Io, bell: BorrowedFd<'_>, connections: u32) -> io::Result<Sockets> {
+    /// Creates a driver for the current thread. Its wait also ends when `eventfd` is signalled.
+    pub(super) fn open(io: Io, eventfd: BorrowedFd<'_>, connections: u32) -> io::Result<Sockets> {
         Ok(match io {
-            Io::Uring => Sockets::Uring(Box::new(Uring::new(bell, connections)?)),
-            Io::Epoll => Sockets::Epoll(Epoll::new(bell)?),
+            Io::Uring => Sockets::Uring(Box::new(Uring::new(eventfd, connections)?)),
+            Io::Epoll => Sockets::Epoll(Epoll::new(eventfd)?),
         })
     }
 
-    /// Takes over a listening socket.
+    /// Registers a listening socket.
     pub(super) fn add_listener(&mut self, fd: OwnedFd) -> io::Result<usize> {
         match self {
             Sockets::Uring(uring) => uring.add_listener(fd),
@@ -49,7 +49,7 @@ impl Sockets {
         }
     }
 
-    /// The next connection of a listening socket, and who it is.
+    /// Returns the key and the peer address of a listening socket's next connection.
     pub(super) fn poll_accept(
         &mut self,
         key: usize,
@@ -61,7 +61,8 @@ impl Sockets {
         }
     }
 
-    /// Begins to take over a connected socket. Its place is that of the adoption, until it is a connection.
+    /// Begins to register a connected socket. The returned key identifies the registration, not yet
+    /// the connection.
     pub(super) fn adopt(&mut self, fd: OwnedFd) -> io::Result<usize> {
         match self {
             Sockets::Uring(uring) => uring.adopt(fd),
@@ -69,7 +70,7 @@ impl Sockets {
         }
     }
 
-    /// The connection that an adopted socket has become.
+    /// Returns the key of the connection once its registration is complete.
     pub(super) fn poll_adopted(&mut self, at: usize, context: &Context<'_>) -> Poll<io::Result<usize>> {
         match self {
             Sockets::Uring(uring) => uring.poll_adopted(at, context),
@@ -77,7 +78,7 @@ impl Sockets {
         }
     }
 
-    /// Nobody waits for an adoption any more.
+    /// Abandons a registration, and closes its socket.
     pub(super) fn abandon(&mut self, at: usize) {
         match self {
             Sockets::Uring(uring) => uring.abandon(at),
@@ -93,7 +94,7 @@ impl Sockets {
         }
     }
 
-    /// Appends what has come, about as much as is wanted; 0 at the end.
+    /// Appends up to about `want` available bytes. Returns 0 at end of file.
     pub(super) fn poll_recv(
         &mut self,
         key: usize,
@@ -107,7 +108,7 @@ impl Sockets {
         }
     }
 
-    /// Sends all of `output`. A little may be on its way still when it is ready.
+    /// Sends all of `output`. A small amount may still be in flight when the call is ready.
     pub(super) fn poll_send(
         &mut self,
         key: usize,
@@ -120,15 +121,15 @@ impl Sockets {
         }
     }
 
-    /// Ready once all has left that was sent.
-    pub(super) fn poll_left(&mut self, key: usize, context: &Context<'_>) -> Poll<io::Result<()>> {
+    /// Ready once all output has been sent.
+    pub(super) fn poll_flushed(&mut self, key: usize, context: &Context<'_>) -> Poll<io::Result<()>> {
         match self {
-            Sockets::Uring(uring) => uring.poll_left(key, context),
+            Sockets::Uring(uring) => uring.poll_flushed(key, context),
             Sockets::Epoll(_) => Poll::Ready(Ok(())),
         }
     }
 
-    /// Ends our direction, once all has left that was sent.
+    /// Closes the sending side after all output has been sent.
     pub(super) fn poll_end(&mut self, key: usize, context: &Context<'_>) -> Poll<io::Result<()>> {
         match self {
             Sockets::Uring(uring) => uring.poll_end(key, context),
@@ -136,11 +137,11 @@ impl Sockets {
         }
     }
 
-    /// Sleeps until something has happened, no longer than this, and calls the wakers.
-    pub(super) fn wait(&mut self, longest: Option<Duration>) -> io::Result<()> {
+    /// Waits for events, at most for `max_wait`, and wakes the affected tasks.
+    pub(super) fn wait(&mut self, max_wait: Option<Duration>) -> io::Result<()> {
         match self {
-            Sockets::Uring(uring) => uring.wait(longest),
-            Sockets::Epoll(epoll) => epoll.wait(longest),
+            Sockets::Uring(uring) => uring.wait(max_wait),
+            Sockets::Epoll(epoll) => epoll.wait(max_wait),
         }
     }
 }
@@ -151,7 +152,7 @@ pub(super) fn remember(place: &mut Option<Waker>, context: &Context<'_>) {
     }
 }
 
-/// Takes what was sent from the front.
+/// Removes `sent` bytes from the front of `output`.
 pub(super) fn advance(output: &mut VecDeque<Bytes>, mut sent: usize) {
     while let Some(front) = output.front_mut() {
         if sent < front.len() {

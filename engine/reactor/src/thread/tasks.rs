@@ -1,8 +1,8 @@
-//! The tasks of one thread: a future for each session, and the order in which they are polled.
+//! The executor of one session thread, with one task per session.
 //!
-//! Wakers may be used from any thread; the futures never leave theirs. A task that was woken several times
-//! is polled once. A waker of a task that has ended does nothing but poll who has its place now. A task that
-//! panics ends alone.
+//! Wakers may be used from any thread, but a future never leaves its own. Several wake-ups of a
+//! task cause one poll. The waker of a finished task at most causes a spurious poll of the task
+//! that reuses its slot. A panic ends only the task in which it occurs.
 
 use super::remote::Remote;
 use slab::Slab;
@@ -17,10 +17,9 @@ use std::task::{Context, Poll, Wake, Waker};
 
 pub(super) type Work = Pin<Box<dyn Future<Output = ()>>>;
 
-/// The tasks.
 pub(super) struct Tasks {
     slots: RefCell<Slab<Slot>>,
-    /// Those to be polled; filled by wakers that are used on this thread.
+    /// The run queue, which only this thread fills.
     ready: RefCell<VecDeque<usize>>,
     remote: Arc<Remote>,
 }
@@ -29,18 +28,18 @@ struct Slot {
     /// `None` while it is being polled.
     work: Option<Work>,
     waker: Waker,
-    state: Arc<Ringer>,
+    state: Arc<TaskWaker>,
 }
 
-/// What a waker holds.
-struct Ringer {
+/// The state behind a task's waker.
+struct TaskWaker {
     key: usize,
-    /// It stands in a list already.
+    /// The task is already in the run queue or in the thread's inbox.
     scheduled: AtomicBool,
     remote: Arc<Remote>,
 }
 
-impl Wake for Ringer {
+impl Wake for TaskWaker {
     fn wake(self: Arc<Self>) {
         self.wake_by_ref();
     }
@@ -63,7 +62,7 @@ impl Tasks {
         let place = slots.vacant_entry();
         let key = place.key();
         let state =
-            Arc::new(Ringer { key, scheduled: AtomicBool::new(true), remote: Arc::clone(&self.remote) });
+            Arc::new(TaskWaker { key, scheduled: AtomicBool::new(true), remote: Arc::clone(&self.remote) });
         place.insert(Slot { work: Some(work), waker: Waker::from(Arc::clone(&state)), state });
         self.ready.borrow_mut().push_back(key);
     }
@@ -76,14 +75,13 @@ impl Tasks {
         self.ready.borrow_mut().push_back(key);
     }
 
-    /// Wakes all.
     pub(super) fn wake_all(&self) {
         let wakers: Vec<Waker> = self.slots.borrow().iter().map(|(_, slot)| slot.waker.clone()).collect();
         wakers.iter().for_each(Waker::wake_by_ref);
     }
 
-    /// Polls what is ready now; what becomes ready meanwhile waits for the next round, so that the sockets
-    /// get their turn.
+    /// Polls the tasks that are ready now. Tasks that become ready meanwhile wait for the next
+    /// round, so that I/O is not starved.
     pub(super) fn run(&self) {
         let count = self.ready.borrow().len();
         for _ in 0..count {
@@ -96,7 +94,7 @@ impl Tasks {
         let taken = {
             let mut slots = self.slots.borrow_mut();
             slots.get_mut(key).and_then(|slot| {
-                // From here on a wake counts anew.
+                // A wake-up from now on schedules the task again.
                 slot.state.scheduled.store(false, Ordering::Release);
                 Some((slot.work.take()?, slot.waker.clone()))
             })
@@ -105,7 +103,8 @@ impl Tasks {
         let mut context = Context::from_waker(&waker);
         let polled = catch_unwind(AssertUnwindSafe(|| work.as_mut().poll(&mut context)));
         if !matches!(polled, Ok(Poll::Pending)) {
-            // Dropped before its place is free: what it holds may use the thread.
+            // The future is dropped while its slot is not borrowed, because its destructors may use
+            // the executor.
             let _ = catch_unwind(AssertUnwindSafe(|| drop(work)));
             self.slots.borrow_mut().try_remove(key);
         } else if let Some(slot) = self.slots.borrow_mut().get_mut(key) {
@@ -113,7 +112,7 @@ impl Tasks {
         }
     }
 
-    /// Drops all that is left.
+    /// Drops all remaining tasks.
     pub(super) fn clear(&self) {
         let slots = std::mem::take(&mut *self.slots.borrow_mut());
         drop(slots);

@@ -1,7 +1,8 @@
-//! Deadlines of the tasks of one thread.
+//! The timers of one session thread.
 //!
-//! Most deadlines are moved on and on and never come: moving one to later only writes it down, and the heap
-//! is put right when the old time comes. A timer belongs to its [`Timer`] and goes with it.
+//! Most deadlines are postponed repeatedly and never expire. Postponing therefore only records the
+//! new deadline, and the heap is corrected when the old one is reached. Each entry is owned by a
+//! [`super::Timer`], which removes it when dropped.
 
 use slab::Slab;
 use std::cmp::Reverse;
@@ -9,7 +10,7 @@ use std::collections::BinaryHeap;
 use std::task::Waker;
 use std::time::Instant;
 
-/// The heap may hold so many that have gone before it is looked through.
+/// The number of stale heap entries that is always tolerated before the heap is purged.
 const STALE_MIN: usize = 1024;
 
 #[derive(Default)]
@@ -21,20 +22,20 @@ pub(super) struct Timers {
 
 struct Entry {
     deadline: Option<Instant>,
-    /// When the heap has it, if it does, and under which number.
+    /// The time and the sequence number of this timer's valid heap entry, if it has one.
     queued: Option<(Instant, u64)>,
     waker: Option<Waker>,
 }
 
 impl Timers {
-    /// A timer that is not set.
+    /// Adds a timer without a deadline.
     pub(super) fn add(&mut self) -> usize {
         self.entries.insert(Entry { deadline: None, queued: None, waker: None })
     }
 
     pub(super) fn remove(&mut self, key: usize) {
         self.entries.try_remove(key);
-        // The heap forgets those that have gone when they are most of it.
+        // Stale entries are purged once they are the majority.
         if self.heap.len() > STALE_MIN + 2 * self.entries.len() {
             let entries = &self.entries;
             self.heap.retain(|Reverse((time, key, number))| {
@@ -43,7 +44,7 @@ impl Timers {
         }
     }
 
-    /// Sets or ends it.
+    /// Sets or clears the deadline.
     pub(super) fn set(&mut self, key: usize, deadline: Option<Instant>) {
         let Some(entry) = self.entries.get_mut(key) else { return };
         entry.deadline = deadline;
@@ -55,17 +56,17 @@ impl Timers {
         }
     }
 
-    /// True when the deadline has come; else the waker is called when it does.
+    /// Returns true if the deadline has passed. Otherwise `waker` is woken when it does.
     pub(super) fn poll(&mut self, key: usize, now: Instant, waker: &Waker) -> bool {
         let Some(entry) = self.entries.get_mut(key) else { return false };
-        let come = entry.deadline.is_some_and(|deadline| deadline <= now);
-        if !come && !entry.waker.as_ref().is_some_and(|old| old.will_wake(waker)) {
+        let expired = entry.deadline.is_some_and(|deadline| deadline <= now);
+        if !expired && !entry.waker.as_ref().is_some_and(|old| old.will_wake(waker)) {
             entry.waker = Some(waker.clone());
         }
-        come
+        expired
     }
 
-    /// Calls the wakers of what has come due.
+    /// Wakes the tasks whose deadlines have passed.
     pub(super) fn expire(&mut self, now: Instant) {
         while let Some(Reverse((time, key, number))) = self.heap.peek().copied() {
             if time > now {
@@ -85,7 +86,7 @@ impl Timers {
         }
     }
 
-    /// When the next may come due.
+    /// Returns the earliest time at which a timer may expire.
     pub(super) fn next(&self) -> Option<Instant> {
         self.heap.peek().map(|Reverse((time, _, _))| *time)
     }

@@ -1,13 +1,14 @@
-//! One test on both ways of moving bytes. Who uses it has `Io` and `Wanted` in scope.
+//! A macro that runs tests on both I/O drivers. `Io` and `IoPreference` must be in scope.
 
-/// Each of them runs on both drivers; io_uring is skipped where the kernel forbids it, unless it is asked for.
+/// Runs each test on both drivers. io_uring is skipped where it is unavailable, unless
+/// `ESTAFETTE_TEST_IO` requires it.
 macro_rules! on_both {
     ($($test:ident),* $(,)?) => {
         mod uring {
             $(
                 #[tokio::test]
                 async fn $test() {
-                    match Wanted::Only(Io::Uring).choose(1) {
+                    match IoPreference::Only(Io::Uring).choose(1) {
                         Ok(choice) => super::$test(choice.io).await,
                         Err(error) if std::env::var("ESTAFETTE_TEST_IO").is_ok_and(|io| io == "uring") => {
                             panic!("{error}")
@@ -16,7 +17,7 @@ macro_rules! on_both {
                     }
                 }
             )*
-            use super::{Io, Wanted};
+            use super::{Io, IoPreference};
         }
         mod epoll {
             $(

@@ -24,11 +24,11 @@ struct Report {
     good: bool,
     directory: DirectoryCounts,
     shards: Vec<ShardReport>,
-    bodies: u64,
-    body_bytes: u64,
+    blobs: u64,
+    blob_bytes: u64,
     references: u64,
-    holds: u64,
-    under_way: u64,
+    log_references: u64,
+    spooled: u64,
     problem_count: u64,
     problems: Vec<ProblemReport>,
 }
@@ -43,7 +43,7 @@ struct DirectoryCounts {
 #[derive(Serialize)]
 struct ShardReport {
     shard: u32,
-    queue_items: u64,
+    queue_entries: u64,
     accounts: u64,
     mailboxes: u64,
     messages: u64,
@@ -54,13 +54,13 @@ struct ShardReport {
 #[derive(Serialize)]
 struct ProblemReport {
     part: &'static str,
-    place: String,
-    what: String,
+    location: String,
+    description: String,
 }
 
 impl Report {
-    fn add(&mut self, part: &'static str, place: String, what: String) {
-        self.problems.push(ProblemReport { part, place, what });
+    fn add(&mut self, part: &'static str, location: String, description: String) {
+        self.problems.push(ProblemReport { part, location, description });
     }
 }
 
@@ -75,25 +75,25 @@ pub(super) fn run(context: &Context) -> Result<(), CommandError> {
         check_shard(&view, *shard, &mut report, &mut references)?;
     }
     bar.set_style(style("{bar:40} {pos}/{len} messages  {msg}"));
-    bar.set_message("bodies and references");
+    bar.set_message("blobs and references");
     let blobs = view.verify(references.into_iter().map(Ok), &mut |progress: Progress| {
-        bar.set_length(progress.bodies_estimated);
-        bar.set_position(progress.bodies);
+        bar.set_length(progress.blobs_estimated);
+        bar.set_position(progress.blobs);
     })?;
     bar.finish_and_clear();
-    for (place, what) in blobs.problems.iter().map(body_problem) {
-        report.add("body", place, what);
+    for (location, description) in blobs.problems.iter().map(blob_problem) {
+        report.add("blob", location, description);
     }
     let (domains, accounts, aliases) = directory.counts();
     let count = report.problem_count + blobs.problem_count;
     let report = Report {
         good: count == 0,
         directory: DirectoryCounts { domains, accounts, aliases },
-        bodies: blobs.bodies,
-        body_bytes: blobs.bytes,
+        blobs: blobs.blobs,
+        blob_bytes: blobs.bytes,
         references: blobs.references,
-        holds: blobs.holds,
-        under_way: blobs.under_way,
+        log_references: blobs.holds,
+        spooled: blobs.in_flight,
         problem_count: count,
         ..report
     };
@@ -122,7 +122,7 @@ fn check_shard(
     view: &View,
     shard: ShardId,
     report: &mut Report,
-    references: &mut Vec<(u32, estafette_storage::BodyHash)>,
+    references: &mut Vec<(u32, estafette_storage::BlobHash)>,
 ) -> Result<(), CommandError> {
     let mut note = |hash, _| references.push((shard.0, hash));
     let mail = estafette_mailbox::check(view, shard, &mut note)?;
@@ -137,7 +137,7 @@ fn check_shard(
     }
     report.shards.push(ShardReport {
         shard: shard.0,
-        queue_items: queue.items,
+        queue_entries: queue.entries,
         accounts: mail.accounts,
         mailboxes: mail.mailboxes,
         messages: mail.messages,
@@ -147,31 +147,33 @@ fn check_shard(
     Ok(())
 }
 
-fn body_problem(problem: &Problem) -> (String, String) {
+fn blob_problem(problem: &Problem) -> (String, String) {
     match problem {
         Problem::Damaged { hash, reason } => (hash.to_string(), format!("damaged: {reason}")),
         Problem::ToFetch { hash } => {
-            (hash.to_string(), "it is not here yet, and is to be fetched from another node".to_owned())
+            (hash.to_string(), "missing; waiting for repair from another node".to_owned())
         }
         Problem::Missing { hash, scope: Some(shard) } => {
-            (hash.to_string(), format!("shard {shard} refers to it, but it is not there"))
+            (hash.to_string(), format!("missing, but referenced by shard {shard}"))
         }
         Problem::Missing { hash, scope: None } => {
-            (hash.to_string(), "an entry of the log names it, but it is not there".to_owned())
+            (hash.to_string(), "missing, but referenced by a Raft log entry".to_owned())
         }
         Problem::WrongCount { hash, scope, stored, counted } => {
-            let what = format!("shard {scope} counts {stored} references, {counted} were found");
-            (hash.to_string(), what)
+            let description =
+                format!("shard {scope} has a reference count of {stored}, but {counted} references");
+            (hash.to_string(), description)
         }
-        Problem::Unnamed { hash, bytes } => {
-            (hash.to_string(), format!("nothing refers to it, and its {bytes} bytes are not to be collected"))
-        }
+        Problem::Unreferenced { hash, bytes } => (
+            hash.to_string(),
+            format!("unreferenced, but not scheduled for garbage collection ({bytes} bytes)"),
+        ),
         Problem::StrayChunk { key } => (
             estafette_mailbox::HexKey(key.clone()).to_string(),
-            "a piece of a body that is not there".to_owned(),
+            "chunk of a blob that does not exist".to_owned(),
         ),
         Problem::Unreadable { family, reason } => {
-            (format!("family {family}"), format!("rows cannot be read: {reason}"))
+            (format!("column family {family}"), format!("rows cannot be read: {reason}"))
         }
         other => (String::new(), format!("{other:?}")),
     }
@@ -180,16 +182,16 @@ fn body_problem(problem: &Problem) -> (String, String) {
 fn print(context: &Context, report: &Report) -> Result<(), CommandError> {
     let sum = |count: fn(&ShardReport) -> u64| report.shards.iter().map(count).sum::<u64>();
     let sentence = format!(
-        "{} accounts, {} mailboxes, {} messages, {} bodies: {}",
+        "{} accounts, {} mailboxes, {} messages, {} blobs: {}",
         sum(|shard| shard.accounts),
         sum(|shard| shard.mailboxes),
         sum(|shard| shard.messages),
-        report.bodies,
-        if report.good { "all is well" } else { "damaged" }
+        report.blobs,
+        if report.good { "no problems found" } else { "damaged" }
     );
     context.output.done(report, &sentence)?;
-    for ProblemReport { part, place, what } in report.problems.iter().take(SHOWN_MAX) {
-        context.output.line(&format!("{part} {place}: {what}"))?;
+    for ProblemReport { part, location, description } in report.problems.iter().take(SHOWN_MAX) {
+        context.output.line(&format!("{part} {location}: {description}"))?;
     }
     match report.problem_count.saturating_sub(SHOWN_MAX as u64) {
         0 => Ok(()),

@@ -38,7 +38,7 @@ async fn join(context: &Context, token: &str, config: Option<PathBuf>) -> Result
     };
     let token = JoinToken::parse(token).map_err(|error| CliError::argument("the token", error))?;
     let joined = estafette_cluster::join(&context.data, &config.cluster, &token).await?;
-    let (node, when) = (joined.node, if joined.already { "already" } else { "now" });
-    let sentence = format!("this is node {node} of the cluster {when}; start it with `estafette serve`");
+    let (node, when) = (joined.node, if joined.already { "had already joined" } else { "has joined" });
+    let sentence = format!("this node {when} the cluster as node {node}; start it with `estafette serve`");
     Ok(context.output.done(&NodeRef { node: node.0 }, &sentence)?)
 }

@@ -25,6 +25,6 @@ impl ConfigCommand {
     pub(super) fn run(self, context: &Context) -> Result<(), CommandError> {
         let ConfigCommand::Check { file } = self;
         Config::read(&file)?;
-        Ok(context.output.done(&Validation { good: true }, &format!("{} is good", file.display()))?)
+        Ok(context.output.done(&Validation { good: true }, &format!("{} is valid", file.display()))?)
     }
 }

@@ -5,7 +5,7 @@ use clap::Subcommand;
 use estafette_cli::output::{Column, yes_no};
 use estafette_cli::{CliError, Context, ExplainArguments};
 use estafette_filter::rules::SHIPPED;
-use estafette_filter::stages::{ELSEWHERE, Needs, STAGES, is_stage};
+use estafette_filter::stages::{Needs, POLICY_STAGES, STAGES, is_stage};
 use serde::Serialize;
 use std::io::Write;
 
@@ -35,7 +35,7 @@ impl FilterCommand {
             FilterCommand::Sketch(arguments) => arguments.run(context),
             FilterCommand::Explain(arguments) => {
                 if let Some(unknown) = arguments.without.iter().find(|stage| !is_stage(stage)) {
-                    let reason = format!("there is no stage {unknown} (estafette filter stages)");
+                    let reason = format!("unknown filter stage '{unknown}'; see `estafette filter stages`");
                     return Err(CliError::argument("without", reason));
                 }
                 arguments.run(context, |message| filter_offline::explain(message, &arguments.without))
@@ -50,24 +50,28 @@ impl FilterCommand {
 #[derive(Serialize)]
 struct StageRow {
     name: &'static str,
-    does: &'static str,
-    on: bool,
+    description: &'static str,
+    enabled: bool,
     needs: Needs,
 }
 
 fn list_stages(context: &Context) -> Result<(), CliError> {
     const COLUMNS: [Column<StageRow>; 4] = [
         ("STAGE", |v| v.name.to_owned()),
-        ("ON", |v| yes_no(v.on)),
+        ("ENABLED", |v| yes_no(v.enabled)),
         ("NEEDS", |v| format!("{:?}", v.needs).to_lowercase()),
-        ("WHAT IT DOES", |v| v.does.to_owned()),
+        ("DESCRIPTION", |v| v.description.to_owned()),
     ];
-    let envelope =
-        ELSEWHERE.iter().map(|&(name, does)| StageRow { name, does, on: true, needs: Needs::Session });
+    let envelope = POLICY_STAGES.iter().map(|&(name, description)| StageRow {
+        name,
+        description,
+        enabled: true,
+        needs: Needs::Session,
+    });
     let content = STAGES.iter().map(|stage| StageRow {
         name: stage.name,
-        does: stage.does,
-        on: stage.is_on,
+        description: stage.description,
+        enabled: stage.is_default_on,
         needs: stage.needs,
     });
     context.output.list(&envelope.chain(content).collect::<Vec<_>>(), &COLUMNS)

@@ -6,13 +6,14 @@ use estafette_api_types as wire;
 use estafette_cli::paths::{files, optional_stdin_paths, read};
 use estafette_cli::{CliError, Context};
 use estafette_filter::bayes::{Model, Sample};
-use estafette_filter::evidence::{Looked, Remembered};
-use estafette_filter::facts::facts;
+use estafette_filter::builtin_rules::matching_builtins;
+use estafette_filter::evidence::{History, Lookups};
 use estafette_filter::rules::Rules;
-use estafette_filter::sketch::{Campaigns, Checksums, How, counted_files};
-use estafette_filter::verdict::{Terms, decide};
+use estafette_filter::sketch::{Campaigns, Checksums, MatchKind, counted_files};
+use estafette_filter::verdict::{EffectivePolicy, decide};
 use estafette_filter::{Evidence, Message, stages};
 use serde::Serialize;
+use serde_json::json;
 use std::borrow::Cow;
 use std::io::{BufWriter, Write};
 use std::net::{IpAddr, Ipv4Addr};
@@ -90,7 +91,7 @@ struct Trained {
 impl LearnArguments {
     pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
         if self.spam.is_empty() && self.ham.is_empty() {
-            return Err(CliError::argument("paths", "name messages with --spam and --ham"));
+            return Err(CliError::argument("paths", "specify messages with --spam or --ham"));
         }
         let list = |paths: &[PathBuf]| if paths.is_empty() { Ok(Vec::new()) } else { files(paths) };
         let (spam, ham) = (shuffled(list(&self.spam)?), shuffled(list(&self.ham)?));
@@ -107,7 +108,7 @@ impl LearnArguments {
         let (spam, good) = model.learned();
         context
             .output
-            .done(&Trained { spam, good }, &format!("learned so far: {spam} spam, {good} good messages"))
+            .done(&Trained { spam, good }, &format!("the model now has {spam} spam and {good} ham messages"))
     }
 }
 
@@ -116,13 +117,13 @@ fn scan(
     bytes: &[u8],
     rules: &Rules,
     model: Option<&Model>,
-    terms: &Terms,
+    terms: &EffectivePolicy,
 ) -> (wire::Explanation, Option<f64>) {
     let message = Message::read(bytes, true);
-    let hits = rules.hits(&message, &facts(&message));
-    let bayes = model.filter(|model| model.is_ready()).map(|model| model.judge(&Sample::of(&message)));
+    let hits = rules.hits(&message, &matching_builtins(&message));
+    let bayes = model.filter(|model| model.is_ready()).map(|model| model.classify(&Sample::of(&message)));
     let probability = bayes.as_ref().map(|judged| judged.probability);
-    let remembered = Remembered { bayes, ..Remembered::default() };
+    let history = History { bayes, ..History::default() };
     let sender = message.field("return-path").unwrap_or_default();
     let evidence = Evidence {
         client: IpAddr::V4(Ipv4Addr::UNSPECIFIED),
@@ -131,44 +132,54 @@ fn scan(
         recipients: &[],
         message: &message,
         hits: &hits,
-        looked: &Looked::default(),
-        remembered: &remembered,
+        lookups: &Lookups::default(),
+        history: &history,
         sealers: &[],
     };
-    let mut findings = stages::judge(&evidence);
+    let mut results = stages::evaluate(&evidence);
     if sender.is_empty() {
         // Without a `Return-Path`, the file does not show whether the sender was null.
-        findings.retain(|finding| finding.stage != "own_sender");
+        results.retain(|result| result.stage != "envelope_sender");
     }
-    (estafette_api::explanation(decide(&findings, terms), &findings, terms), probability)
+    (estafette_api::explanation(decide(&results, terms), &results, terms), probability)
 }
 
-fn default_terms(without: &[String]) -> Terms {
-    Terms { off: [&stages::off_by_default(), without].concat(), ..Terms::default() }
+fn default_terms(without: &[String]) -> EffectivePolicy {
+    EffectivePolicy { off: [&stages::off_by_default(), without].concat(), ..EffectivePolicy::default() }
 }
 
 /// Scans a message for `filter explain` when no server is running.
 pub(super) fn explain(message: &[u8], without: &[String]) -> Result<wire::Explanation, CliError> {
     let rules = Rules::shipped().map_err(|error| CliError::argument("rules", error))?;
     let (explanation, _) = scan(message, &rules, None, &default_terms(without));
-    let note = "no server runs here: only what the message itself says was looked at";
+    let note = "no server is running, so only the content of the message was checked";
     Ok(wire::Explanation { note: Some(note.to_owned()), ..explanation })
 }
 
-/// One line of the JSON output of `classify`.
+/// One line of the JSON output of `classify`. External tools depend on this format, so it does not
+/// follow the names of the API.
 #[derive(Serialize)]
 struct ClassifyLine<'a> {
     path: Cow<'a, str>,
     points: f64,
     spam_probability: Option<f64>,
-    verdict: wire::Class,
-    stages: Vec<wire::StageScore>,
+    verdict: &'static str,
+    stages: Vec<serde_json::Value>,
+}
+
+fn classify_stage(stage: wire::StageScore) -> serde_json::Value {
+    let effect = match stage.effect {
+        wire::Effect::Score(points) => json!({ "effect": "points", "points": points }),
+        wire::Effect::Neutral => json!({ "effect": "nothing" }),
+        other => json!(other),
+    };
+    json!({ "name": stage.name, "points": stage.score, "effect": effect, "says": stage.description })
 }
 
 impl ClassifyArguments {
     pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
         let model = load(&self.state)?.ok_or_else(|| {
-            CliError::argument("state", "nothing was learned there yet (estafette filter learn)")
+            CliError::argument("state", "the directory has no model; run `estafette filter learn` first")
         })?;
         let rules = Rules::shipped().map_err(|error| CliError::argument("rules", error))?;
         let terms = default_terms(&[]);
@@ -178,13 +189,15 @@ impl ClassifyArguments {
             let wire::Explanation { verdict, score: points, stages, .. } = explanation;
             let path = path.to_string_lossy();
             if context.output.is_json() {
+                let verdict = if verdict == wire::Class::Ham { "good" } else { verdict.as_str() };
+                let stages = stages.into_iter().map(classify_stage).collect();
                 let line = ClassifyLine { path, points, spam_probability, verdict, stages };
                 serde_json::to_writer(&mut out, &line).map_err(std::io::Error::from)?;
                 writeln!(out)?;
             } else {
                 let percent =
                     spam_probability.map_or_else(|| "-".to_owned(), |p| format!("{:.1} %", p * 100.0));
-                writeln!(out, "{}  {points:>5} points  {percent:>7}  {path}", verdict.as_str())?;
+                writeln!(out, "{}  score {points:>5}  {percent:>7}  {path}", verdict.as_str())?;
             }
         }
         Ok(out.flush()?)
@@ -235,7 +248,7 @@ impl SketchArguments {
             let content = checksums.content.map_or_else(|| "-".to_owned(), |content| content.to_string());
             write!(out, "{}  {content}  {}", checksums.exact, path.display())?;
             if let Some(Nearest { r#match: Some(same), likeness, .. }) = nearest {
-                write!(out, "  copy of {same} ({:.0} %)", likeness * 100.0)?;
+                write!(out, "  near-duplicate of {same} ({:.0} %)", likeness * 100.0)?;
             }
             writeln!(out)?;
         }
@@ -303,13 +316,14 @@ impl<'a> Nearest<'a> {
         };
         let nearest = found.and_then(|found| place(found.campaign)).map(|path| path.to_string_lossy());
         let by = |how| match how {
-            How::Exact => "exact",
-            How::Content => "content",
-            How::Alike(_) => "sketch",
+            MatchKind::Exact => "exact",
+            MatchKind::Content => "content",
+            MatchKind::Similar(_) => "sketch",
         };
         Nearest {
             r#match: nearest.clone().filter(|_| is_same),
-            likeness: found.map_or(0.0, |found| (f64::from(found.how.likeness()) * 1000.0).round() / 1000.0),
+            likeness: found
+                .map_or(0.0, |found| (f64::from(found.how.similarity()) * 1000.0).round() / 1000.0),
             nearest,
             by: found.filter(|_| is_same).map(|found| by(found.how)),
         }

@@ -23,9 +23,15 @@ use std::process::ExitCode;
 /// The exit status that tells a supervisor that restarting will not help.
 const EXIT_DAMAGED: u8 = 3;
 
-/// A clustered mail server for hosted domains.
+const EXIT_STATUS: &str =
+    "Exit status: 0 on success, 1 on failure, 2 for invalid usage, 3 if the server finds its data damaged.";
+
+/// A clustered mail server for hosted domains
+///
+/// `estafette serve` runs a node, which speaks SMTP, LMTP, IMAP and POP3. Most other commands manage
+/// a running node through the control socket in its data directory.
 #[derive(Debug, Parser)]
-#[command(name = "estafette", version, disable_help_subcommand = true)]
+#[command(name = "estafette", version, disable_help_subcommand = true, after_long_help = EXIT_STATUS)]
 struct Cli {
     #[command(flatten)]
     options: GlobalOptions,
@@ -56,6 +62,8 @@ enum Command {
         #[arg(value_enum)]
         shell: clap_complete::Shell,
     },
+    /// Print the manual page in roff format
+    Man,
 }
 
 /// The reason why a command failed.
@@ -69,7 +77,7 @@ enum CommandError {
     Config(#[from] crate::config::ConfigError),
     #[error(transparent)]
     Start(#[from] crate::node::StartError),
-    #[error("a server runs on {}; stop it first, because a store in use cannot be checked", .0.display())]
+    #[error("a server is running on {}; stop it before checking its store", .0.display())]
     Running(PathBuf),
     #[error("{} holds no store", .0.display())]
     NoStore(PathBuf),
@@ -113,6 +121,10 @@ fn run(cli: Cli) -> Result<(), CommandError> {
         Command::Check => check::run(&context),
         Command::Filter(command) => Ok(command.run(&context)?),
         Command::Config(command) => command.run(&context),
+        Command::Man => {
+            Ok(estafette_cli::man::render(&Cli::command(), &mut std::io::stdout())
+                .map_err(CliError::Output)?)
+        }
         Command::Completions { shell } => {
             // The generator panics on a write error, so it writes to memory.
             let mut script = Vec::new();

@@ -7,7 +7,6 @@ use crate::signals::Signals;
 use clap::Args;
 use estafette_cli::CliError;
 use std::path::{Path, PathBuf};
-use tracing_subscriber::EnvFilter;
 
 /// Runs a node. An empty data directory is initialized, and the first operator's password is
 /// printed.
@@ -42,9 +41,9 @@ impl ServeArguments {
         config.node.io = self.io.unwrap_or(config.node.io);
         config.listen.shift_default_ports(self.port_offset)?;
         if self.demo {
-            config.listen.keep_to_loopback();
+            config.listen.restrict_to_loopback();
         }
-        start_log(&config);
+        crate::logging::start(&config);
         if let Some(path) = &self.ready_file {
             // A file from an earlier run must not signal readiness.
             let _ = std::fs::remove_file(path);
@@ -70,7 +69,7 @@ async fn serve(config: Config, options: StartOptions) -> Result<(), StartError> 
     let (node, ready) = tokio::select! {
         started = Node::start(config, &options) => started?,
         () = signals.stop() => {
-            tracing::info!("told to stop before all listeners served");
+            tracing::info!("shutdown requested during startup");
             return Ok(());
         }
     };
@@ -82,20 +81,6 @@ async fn serve(config: Config, options: StartOptions) -> Result<(), StartError> 
     if let Some(path) = &options.ready_file {
         ready.write(path).map_err(failed(path))?;
     }
-    tracing::info!("all listeners serve");
+    tracing::info!("server ready");
     node.run(signals).await
-}
-
-/// Suppresses the `info` messages of libraries, which are not meant for operators.
-const QUIET: &str = "openraft=error,rustls=warn,hyper=warn";
-
-fn start_log(config: &Config) {
-    use std::io::IsTerminal;
-    let filter = EnvFilter::try_new(format!("{QUIET},{}", config.log.filter))
-        .unwrap_or_else(|_| EnvFilter::new(QUIET));
-    let log = tracing_subscriber::fmt()
-        .with_env_filter(filter)
-        .with_ansi(std::io::stderr().is_terminal())
-        .with_writer(std::io::stderr);
-    if config.log.json { log.json().init() } else { log.with_target(false).init() }
 }

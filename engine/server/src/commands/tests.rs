@@ -15,12 +15,12 @@ fn parses(line: &str) -> bool {
 }
 
 #[test]
-fn the_definition_is_sound() {
+fn the_command_definition_is_valid() {
     Cli::command().debug_assert();
 }
 
 #[test]
-fn every_command_is_understood() {
+fn every_command_parses() {
     for line in [
         "estafette serve --data /d --config f --demo --demo-accounts 3 --port-offset 1000 --ready-file r",
         "estafette plan create p --storage 10G --mailboxes unlimited --aliases 5",
@@ -52,9 +52,9 @@ fn every_command_is_understood() {
         "estafette account address add ex0001 b@example.org",
         "estafette account address remove ex0001 b",
         "estafette account address disable ex0001 b",
-        "estafette account redirect ex0001 c@example.net ex0002 --keep-copy",
-        "estafette account redirect ex0001 --none",
-        "estafette account services ex0001 --on group,redirect --off mailbox",
+        "estafette account forward ex0001 c@example.net ex0002 --keep-copy",
+        "estafette account forward ex0001 --none",
+        "estafette account services ex0001 --on group,forward --off mailbox",
         "estafette account quota ex0001 unlimited",
         "estafette account members ex0001 --add a@example.net,ex0002 --keep-copy no",
         "estafette alias create all@example.org ex0001 c@example.net --everyone yes",
@@ -69,19 +69,20 @@ fn every_command_is_understood() {
         "estafette queue list --search a@example.net",
         "estafette queue show 1-00112233445566778899aabbccddeeff",
         "estafette queue retry 1-00112233445566778899aabbccddeeff --json",
-        "estafette queue cancel 1-00112233445566778899aabbccddeeff --notice",
+        "estafette queue cancel 1-00112233445566778899aabbccddeeff --bounce",
         "estafette import mbox f --account ex0001 --mailbox Old/Mail",
         "estafette import maildir d --account a@example.org",
         "estafette check --data /d --json",
         "estafette config check f",
         "estafette completions zsh",
+        "estafette man",
     ] {
         assert!(parses(line), "{line}");
     }
 }
 
 #[test]
-fn wrong_arguments_are_refused() {
+fn invalid_arguments_are_rejected() {
     for line in [
         "estafette",
         "estafette unknown",
@@ -92,9 +93,9 @@ fn wrong_arguments_are_refused() {
         "estafette account create",
         "estafette account create a@example.org --role king",
         "estafette account create a@example.org --no-password --password-stdin",
-        "estafette account redirect ex0001",
-        "estafette account redirect ex0001 --none --keep-copy",
-        "estafette account redirect ex0001 a@example.net --none",
+        "estafette account forward ex0001",
+        "estafette account forward ex0001 --none --keep-copy",
+        "estafette account forward ex0001 a@example.net --none",
         "estafette domain catch-all example.org",
         "estafette account quota ex0001 lots",
         "estafette alias create a@example.org --bounce perhaps",
@@ -108,7 +109,7 @@ fn wrong_arguments_are_refused() {
 }
 
 #[test]
-fn global_options_stand_anywhere() {
+fn global_options_are_accepted_anywhere() {
     let before = Cli::parse_from(["estafette", "--data", "/d", "--json", "status"]);
     let after = Cli::parse_from(["estafette", "status", "--json", "--data", "/d"]);
     for cli in [before, after] {

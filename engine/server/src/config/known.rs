@@ -1,12 +1,12 @@
-//! Finds keys that do not exist, and the nearest that does.
+//! Detects unknown keys, and suggests the most similar existing key.
 
 use super::{CertificateConfig, Config, ConfigError};
 use toml::{Table, Value};
 
-/// How unlike a key may be to still be proposed: this share of its length may differ.
-const LIKENESS_MIN: f64 = 0.6;
+/// The similarity, from 0 to 1, that a key needs to be suggested.
+const SIMILARITY_MIN: f64 = 0.6;
 
-/// Every key that there is, in dotted form, with the sections themselves.
+/// Returns all sections and keys in dotted form.
 pub(super) fn keys() -> Vec<String> {
     let mut config = Config::default();
     config.tls.certificates.push(CertificateConfig::default());
@@ -17,7 +17,7 @@ pub(super) fn keys() -> Vec<String> {
     keys
 }
 
-/// An error for the first key that does not exist.
+/// Fails on the first unknown key in `table`.
 pub(super) fn check(table: &Table) -> Result<(), ConfigError> {
     let known = keys();
     let mut given = Vec::new();
@@ -33,7 +33,7 @@ pub(super) fn check(table: &Table) -> Result<(), ConfigError> {
             let nearest = known
                 .iter()
                 .max_by(|a, b| score(a).total_cmp(&score(b)))
-                .filter(|best| score(best) >= LIKENESS_MIN)
+                .filter(|best| score(best) >= SIMILARITY_MIN)
                 .cloned();
             Err(ConfigError::Unknown { key, nearest })
         }

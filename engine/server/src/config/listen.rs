@@ -1,4 +1,4 @@
-//! Where each service listens.
+//! The `[listen]` section of the settings.
 
 use super::ConfigError;
 use estafette_types::{Endpoint, Networks, OutOfRange};
@@ -7,33 +7,37 @@ use std::net::{IpAddr, Ipv4Addr};
 
 const OFFSET_TOO_LARGE: ConfigError = ConfigError::Range(OutOfRange {
     key: "--port-offset",
-    allowed: "so small that all ports stay below 65536",
+    allowed: "small enough to keep all ports below 65536",
 });
 
-/// Where each service listens; an empty list turns it off. And for whom others may speak.
+/// The addresses of the listeners. `*:25` means all addresses; `127.0.0.1:25` and `[::1]:25` name
+/// one. An empty list disables the listener.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct Listen {
-    /// Mail from other servers, STARTTLS.
+    /// SMTP from other mail servers, with STARTTLS.
     pub(crate) smtp: Vec<Endpoint>,
-    /// Mail from our users, STARTTLS.
+    /// Message submission with STARTTLS (RFC 6409).
     pub(crate) submission: Vec<Endpoint>,
-    /// Mail from our users, TLS.
+    /// Message submission with implicit TLS (RFC 8314).
     pub(crate) submissions: Vec<Endpoint>,
-    /// Mail from a server in front, without a login: keep it to trusted addresses.
+    /// LMTP from an upstream mail server (RFC 2033). It has no authentication, so expose it only to
+    /// trusted hosts.
     pub(crate) lmtp: Vec<Endpoint>,
-    /// IMAP, STARTTLS.
+    /// IMAP with STARTTLS.
     pub(crate) imap: Vec<Endpoint>,
-    /// IMAP, TLS.
+    /// IMAP with implicit TLS.
     pub(crate) imaps: Vec<Endpoint>,
-    /// POP3, STLS.
+    /// POP3 with STLS.
     pub(crate) pop3: Vec<Endpoint>,
-    /// POP3, TLS.
+    /// POP3 with implicit TLS.
     pub(crate) pop3s: Vec<Endpoint>,
-    /// The HTTP API and `/metrics`, without TLS: keep it to trusted addresses.
+    /// The HTTP API and `/metrics`. This listener has no TLS, so expose it only to trusted hosts.
     pub(crate) http: Vec<Endpoint>,
-    /// Balancers in front: a connection from there, but to `http`, has to begin with a header of the PROXY
-    /// protocol, version 2, and is taken for the client's that it names. From elsewhere none is taken.
+    /// The addresses or networks of load balancers, such as "192.0.2.0/24". Their connections to
+    /// any listener except `http` must begin with a PROXY protocol version 2 header, which supplies
+    /// the client address. These hosts can therefore impersonate any client. The header is not
+    /// accepted from other hosts.
     pub(crate) proxy_from: Networks,
 }
 
@@ -69,8 +73,8 @@ impl Listen {
         ]
     }
 
-    /// Moves the ports of the services that stand at their default by `offset`; an error when one of
-    /// them would be no port any more.
+    /// Adds `offset` to the port of every listener that has its default value. Fails if a port
+    /// would exceed 65535.
     pub(crate) fn shift_default_ports(&mut self, offset: u16) -> Result<(), ConfigError> {
         let mut defaults = Listen::default();
         for (endpoints, default) in self.each().into_iter().zip(defaults.each()) {
@@ -83,7 +87,8 @@ impl Listen {
         Ok(())
     }
 
-    /// The single addresses that services listen on: clients may use them as names.
+    /// Returns the non-wildcard addresses of the TLS-capable listeners, for the self-signed
+    /// certificate.
     pub(crate) fn addresses(&self) -> Vec<IpAddr> {
         let all = [
             &self.submission,
@@ -98,8 +103,8 @@ impl Listen {
         named.filter(|address| !address.is_unspecified()).collect()
     }
 
-    /// Keeps to this machine whatever listens on all addresses.
-    pub(crate) fn keep_to_loopback(&mut self) {
+    /// Replaces every `*` address with 127.0.0.1.
+    pub(crate) fn restrict_to_loopback(&mut self) {
         for endpoints in self.each() {
             for endpoint in endpoints {
                 endpoint.address.get_or_insert(IpAddr::V4(Ipv4Addr::LOCALHOST));

@@ -1,7 +1,8 @@
-//! The settings: one TOML file, all of it optional.
+//! The settings file: one TOML document in which every key is optional.
 //!
-//! Every setting has a default here and a comment in `deploy/estafette.example.toml`; a test holds
-//! the two together. A key that does not exist is an error that names the nearest one.
+//! Each service crate defines its own section, and [`Config`] combines them. A test checks that
+//! `deploy/estafette.example.toml` documents every setting with its default. The settings reference
+//! in the manual is generated from that file.
 
 mod error;
 mod known;
@@ -10,108 +11,94 @@ mod listen;
 pub(crate) use error::ConfigError;
 pub(crate) use listen::Listen;
 
-use estafette_raft::{COMMIT_WAIT_MS_MAX, COMPANY_WAIT_MS_MAX};
-use estafette_reactor::{Gate, GateLimits, Io, Limits, Sessions, Threads, Wanted};
-use estafette_types::{OutOfRange, check_range};
+use estafette_raft::{BATCH_DELAY_MS_MAX, COMMIT_NOTIFY_DELAY_MS_MAX};
+use estafette_reactor::{ConnectionLimiter, ConnectionLimits, Io, IoPreference, Limits, Sessions, Threads};
+use estafette_types::{OutOfRange, Size, TimeSpan, check_range};
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::Duration;
 use tokio::sync::watch;
 
-/// All settings.
+/// All settings, with one field for each section.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct Config {
-    /// This node.
     pub(crate) node: NodeConfig,
-    /// Where to listen.
     pub(crate) listen: Listen,
-    /// Certificates.
     pub(crate) tls: TlsConfig,
-    /// Limits of all sessions.
     pub(crate) sessions: SessionsConfig,
-    /// Logins.
     pub(crate) login: estafette_auth::Settings,
-    /// SMTP, submission and LMTP.
     pub(crate) smtp: estafette_inbound::Settings,
-    /// What is done about spam.
     pub(crate) filter: estafette_antispam::Settings,
-    /// IMAP.
     pub(crate) imap: estafette_access::ImapSettings,
-    /// POP3.
     pub(crate) pop3: estafette_access::Pop3Settings,
-    /// Where mail for other servers goes.
     pub(crate) relay: estafette_outbound::RelaySettings,
-    /// The queue of mail for other servers.
     pub(crate) queue: estafette_outbound::QueueSettings,
-    /// The database.
     pub(crate) storage: estafette_mailstore::Settings,
-    /// Raft.
     pub(crate) raft: RaftConfig,
-    /// Several nodes.
     pub(crate) cluster: estafette_peers::Settings,
-    /// Logs.
     pub(crate) log: LogConfig,
 }
 
-/// Processors that one shard keeps busy, about.
-const PROCESSORS_EACH: usize = 4;
-/// Shards that a node makes by itself.
+/// The approximate number of processors that one shard can keep busy.
+const PROCESSORS_PER_SHARD: usize = 4;
+/// The maximum number of shards if `node.shards` is 0.
 const SHARDS_MAX: u32 = 4;
 
-/// This node.
+/// Identity and resources of this node.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct NodeConfig {
-    /// The name by which it greets clients; empty for the host's own name.
+    /// The host name that the node announces to clients. If empty, the name of the system is used.
     pub(crate) hostname: String,
-    /// Shards of mailboxes made at the first start, and for each node that joins while this one leads the control group; 0
-    /// for one for each four processors, at most four.
+    /// The number of mailbox shards that are created at the first start, and for each node that
+    /// joins while this node leads the control group. 0 means one for every four threads, at most
+    /// four. Range: 0 to 256.
     pub(crate) shards: u32,
-    /// Threads that serve sessions, and as many that judge mail; 0 for one for each processor.
+    /// The number of session threads, and also of spam filter threads. 0 means one per processor.
     pub(crate) threads: usize,
-    /// How sessions move their bytes.
+    /// The I/O driver for sessions: "uring" (io_uring, Linux 6.13 or newer), "epoll", or "auto",
+    /// which uses io_uring where it is permitted. With io_uring, sessions do not count against the
+    /// limit on open files.
     pub(crate) io: IoConfig,
 }
 
-/// How sessions move their bytes.
+/// The I/O driver for sessions.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, clap::ValueEnum)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum IoConfig {
-    /// By io_uring where the kernel lets us, else by epoll.
+    /// io_uring if the kernel permits it, otherwise epoll
     #[default]
     Auto,
-    /// By io_uring or not at all.
+    /// io_uring, or fail to start
     Uring,
-    /// By epoll.
+    /// epoll
     Epoll,
 }
 
 impl IoConfig {
-    /// As the front end takes it.
-    pub(crate) fn wanted(self) -> Wanted {
+    pub(crate) fn wanted(self) -> IoPreference {
         match self {
-            IoConfig::Auto => Wanted::Auto,
-            IoConfig::Uring => Wanted::Only(Io::Uring),
-            IoConfig::Epoll => Wanted::Only(Io::Epoll),
+            IoConfig::Auto => IoPreference::Auto,
+            IoConfig::Uring => IoPreference::Only(Io::Uring),
+            IoConfig::Epoll => IoPreference::Only(Io::Epoll),
         }
     }
 }
 
 impl NodeConfig {
-    /// How many shards are made: as set, or few. More of them share the work of more processors, but what
-    /// comes at the same time is then joined into more and smaller log entries.
+    /// Returns the number of shards to create. More shards use more processors, but make group
+    /// commit less effective, so the automatic value is small.
     pub(crate) fn shards(&self) -> u32 {
         match self.shards {
-            0 => {
-                u32::try_from(self.threads().div_ceil(PROCESSORS_EACH)).unwrap_or(SHARDS_MAX).min(SHARDS_MAX)
-            }
+            0 => u32::try_from(self.threads().div_ceil(PROCESSORS_PER_SHARD))
+                .unwrap_or(SHARDS_MAX)
+                .min(SHARDS_MAX),
             count => count,
         }
     }
 
-    /// How many threads serve sessions: as set, or one for each processor.
+    /// Returns the number of session threads.
     pub(crate) fn threads(&self) -> usize {
         match self.threads {
             0 => std::thread::available_parallelism().map_or(1, usize::from),
@@ -120,51 +107,55 @@ impl NodeConfig {
     }
 }
 
-/// Certificates.
+/// TLS certificates.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct TlsConfig {
-    /// Certificates from files, chosen by SNI; the first serves all other names. Empty: a
-    /// self-signed one is made at the first start.
+    /// The interval at which the certificate files are checked for changes. A value below 1s counts
+    /// as 1s.
+    pub(crate) reload_interval: TimeSpan,
+    /// The certificates, which are selected by SNI. The first one is the default. If there are
+    /// none, a self-signed certificate is generated at the first start.
     pub(crate) certificates: Vec<CertificateConfig>,
-    /// Pause between two looks at whether the files have changed.
-    pub(crate) reload_seconds: u64,
 }
 
 impl Default for TlsConfig {
     fn default() -> Self {
-        TlsConfig { certificates: Vec::new(), reload_seconds: 10 }
+        TlsConfig { certificates: Vec::new(), reload_interval: TimeSpan::seconds(10) }
     }
 }
 
-/// A certificate from files.
+/// A certificate with its private key.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct CertificateConfig {
-    /// PEM file with the chain, the server's own certificate first.
+    /// The PEM file with the certificate chain, starting with the server's certificate.
     pub(crate) chain: PathBuf,
-    /// PEM file with the private key.
+    /// The PEM file with the private key.
     pub(crate) key: PathBuf,
-    /// The names that it is for; `*.example.org` stands for one label.
+    /// The host names for which this certificate is used. The wildcard in "*.example.org" matches
+    /// one label.
     pub(crate) names: Vec<String>,
 }
 
-/// Limits of all sessions.
+/// Limits that apply to the sessions of all mail protocols.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct SessionsConfig {
-    /// Of all listeners of this node together.
+    /// The maximum number of concurrent sessions on this node.
     pub(crate) max: usize,
-    /// From one address, to all nodes of the cluster together.
+    /// The maximum number of concurrent sessions from one client address, over the whole cluster.
+    /// An IPv6 /64 network counts as one address.
     pub(crate) max_per_address: usize,
-    /// For a TLS handshake.
-    pub(crate) handshake_timeout_seconds: u64,
-    /// For a client to take what is sent to it.
-    pub(crate) write_timeout_seconds: u64,
-    /// For sessions to end when the server stops.
-    pub(crate) drain_timeout_seconds: u64,
-    /// For a client to stop sending after its session has ended.
-    pub(crate) linger_seconds: u64,
+    /// The timeout for a TLS handshake.
+    pub(crate) handshake_timeout: TimeSpan,
+    /// The timeout for a client to read the data that is sent to it.
+    pub(crate) write_timeout: TimeSpan,
+    /// The time that sessions are given to finish when the server shuts down.
+    pub(crate) drain_timeout: TimeSpan,
+    /// How long input is still read and discarded after a session has ended, so that the client
+    /// receives the last response instead of a connection reset.
+    pub(crate) linger: TimeSpan,
 }
 
 impl Default for SessionsConfig {
@@ -172,65 +163,71 @@ impl Default for SessionsConfig {
         SessionsConfig {
             max: 100_000,
             max_per_address: 10_000,
-            handshake_timeout_seconds: 20,
-            write_timeout_seconds: 300,
-            drain_timeout_seconds: 10,
-            linger_seconds: 2,
+            handshake_timeout: TimeSpan::seconds(20),
+            write_timeout: TimeSpan::minutes(5),
+            drain_timeout: TimeSpan::seconds(10),
+            linger: TimeSpan::seconds(2),
         }
     }
 }
 
 impl SessionsConfig {
-    /// The resources that all listeners share.
+    /// Creates the resources that all listeners share.
     pub(crate) fn share(&self, threads: Threads, stopping: watch::Receiver<bool>) -> Sessions {
-        let seconds = Duration::from_secs;
         Sessions {
             threads: Arc::new(threads),
-            gate: Gate::new(GateLimits { sessions: self.max, sessions_per_address: self.max_per_address }),
+            limiter: ConnectionLimiter::new(ConnectionLimits {
+                sessions: self.max,
+                sessions_per_address: self.max_per_address,
+            }),
             limits: Limits {
-                handshake_timeout: seconds(self.handshake_timeout_seconds),
-                write_timeout: seconds(self.write_timeout_seconds),
-                drain_timeout: seconds(self.drain_timeout_seconds),
-                linger: seconds(self.linger_seconds),
+                handshake_timeout: self.handshake_timeout.get(),
+                write_timeout: self.write_timeout.get(),
+                drain_timeout: self.drain_timeout.get(),
+                linger: self.linger.get(),
             },
             stopping,
         }
     }
 }
 
-/// Raft.
+/// Tuning of the Raft groups.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct RaftConfig {
-    /// Log entries after which the log is shortened.
+    /// The number of log entries after which the log is compacted.
     pub(crate) snapshot_after_entries: u64,
-    /// How long at most a small entry of the log waits for callers who are about to be answered to come again, so that
-    /// they share it; 0 for not at all.
-    pub(crate) company_wait_ms: u64,
-    /// How long at most other nodes are not told of a commit alone, but with the entries that come next; 0 for not at all.
-    pub(crate) commit_wait_ms: u64,
-    /// Bytes that stay in memory for each group, of rows that are read and written over with every message.
-    pub(crate) recent_bytes: usize,
+    /// Group commit: the longest delay for batching writes into one log entry and one fsync. A
+    /// single client is never delayed. 0 disables the delay. Maximum: 1s.
+    pub(crate) batch_delay: TimeSpan,
+    /// The longest time for which the leader withholds a new commit index from followers, in order
+    /// to send it with the next entries. A follower with a pending read is notified immediately. 0
+    /// disables the delay. Maximum: 100ms.
+    pub(crate) commit_notify_delay: TimeSpan,
+    /// The size of each group's cache of frequently updated rows, such as the counters of accounts
+    /// and mailboxes. 0 disables the cache. Maximum: 16MiB.
+    pub(crate) row_cache_size: Size,
 }
 
 impl Default for RaftConfig {
     fn default() -> Self {
         RaftConfig {
             snapshot_after_entries: 50_000,
-            company_wait_ms: 1,
-            commit_wait_ms: 2,
-            recent_bytes: 1 << 20,
+            batch_delay: TimeSpan::from_millis(1),
+            commit_notify_delay: TimeSpan::from_millis(2),
+            row_cache_size: Size::mib(1),
         }
     }
 }
 
-/// Logs.
+/// Logging to standard error.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct LogConfig {
-    /// What is told: `error`, `warn`, `info`, `debug`, `trace`, or a filter such as `info,estafette_raft=debug`.
+    /// The log level: "error", "warn", "info", "debug" or "trace". Levels can also be set per
+    /// module, as in "info,estafette_raft=debug".
     pub(crate) filter: String,
-    /// One JSON object a line in place of text.
+    /// Write one JSON object per line instead of text.
     pub(crate) json: bool,
 }
 
@@ -241,14 +238,14 @@ impl Default for LogConfig {
 }
 
 impl Config {
-    /// Reads a file.
+    /// Reads and validates a settings file.
     pub(crate) fn read(path: &Path) -> Result<Config, ConfigError> {
         let text = std::fs::read_to_string(path)
             .map_err(|source| ConfigError::Read { path: path.to_owned(), source })?;
         Config::parse(&text)
     }
 
-    /// Reads a text.
+    /// Parses and validates the contents of a settings file.
     pub(crate) fn parse(text: &str) -> Result<Config, ConfigError> {
         let table: toml::Table =
             text.parse().map_err(|e: toml::de::Error| ConfigError::Syntax(e.to_string()))?;
@@ -260,22 +257,25 @@ impl Config {
     }
 
     fn validate(&self) -> Result<(), OutOfRange> {
-        check_range("node.shards", self.node.shards <= 256, "0 to 256")?;
+        check_range("node.shards", self.node.shards <= 256, "at most 256")?;
         self.smtp.validate()?;
         self.imap.validate()?;
         self.login.validate()?;
         self.storage.validate()?;
-        let largest = self.smtp.message_max_bytes.max(self.imap.append_max_bytes);
-        let has_room = self.storage.under_way_max_bytes / 2 >= largest;
+        let largest = self.smtp.max_message_size.max(self.imap.max_append_size);
         check_range(
-            "storage.under_way_max_bytes",
-            has_room,
-            "twice the size of the largest message or more",
+            "storage.max_spool_size",
+            self.storage.max_spool_size.bytes() / 2 >= largest.bytes(),
+            "at least twice smtp.max_message_size and imap.max_append_size",
         )?;
-        let raft = &self.raft;
-        check_range("raft.company_wait_ms", raft.company_wait_ms <= COMPANY_WAIT_MS_MAX, "0 to 1000")?;
-        check_range("raft.commit_wait_ms", raft.commit_wait_ms <= COMMIT_WAIT_MS_MAX, "0 to 100")?;
-        check_range("raft.recent_bytes", raft.recent_bytes <= 16 << 20, "0 to 16777216 (16 MiB)")?;
+        let RaftConfig { batch_delay, commit_notify_delay: notify_delay, row_cache_size, .. } = self.raft;
+        check_range("raft.batch_delay", batch_delay.millis() <= BATCH_DELAY_MS_MAX, "at most 1s")?;
+        check_range(
+            "raft.commit_notify_delay",
+            notify_delay.millis() <= COMMIT_NOTIFY_DELAY_MS_MAX,
+            "at most 100ms",
+        )?;
+        check_range("raft.row_cache_size", row_cache_size <= Size::mib(16), "at most 16MiB")?;
         self.filter.validate()?;
         self.cluster.validate()?;
         self.queue.validate()

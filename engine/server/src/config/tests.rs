@@ -3,7 +3,7 @@ use std::collections::BTreeSet;
 
 const EXAMPLE: &str = include_str!("../../../../deploy/estafette.example.toml");
 
-/// The example with every commented setting turned on.
+/// Returns the example file with every setting uncommented.
 fn uncommented() -> String {
     EXAMPLE
         .lines()
@@ -16,7 +16,7 @@ fn uncommented() -> String {
 }
 
 #[test]
-fn the_example_is_all_comments_and_the_defaults() {
+fn the_example_shows_the_defaults() {
     assert_eq!(Config::parse(EXAMPLE).unwrap(), Config::default());
     let all = Config::parse(&uncommented()).unwrap();
     let mut expected = Config::default();
@@ -55,62 +55,80 @@ fn the_example_names_every_setting_with_a_comment_before_it() {
 }
 
 #[test]
-fn unknown_keys_name_the_nearest() {
-    let said = |text: &str| Config::parse(text).unwrap_err().to_string();
+fn invalid_settings_are_explained() {
+    let error = |text: &str| Config::parse(text).unwrap_err().to_string();
     assert_eq!(
-        said("[smtp]\nmessage_max_byte = 1"),
-        "there is no setting 'smtp.message_max_byte'; did you mean 'smtp.message_max_bytes'?"
+        error("[smtp]\nmax_message_siz = 1"),
+        "unknown setting 'smtp.max_message_siz'; did you mean 'smtp.max_message_size'?"
     );
-    assert_eq!(said("[stmp]\n"), "there is no setting 'stmp'; did you mean 'smtp'?");
-    assert_eq!(said("zzzzqqqq = 1"), "there is no setting 'zzzzqqqq'");
-    assert!(said("[node]\nshards = 257").contains("node.shards"));
-    let low = said("[storage]\nmin_free_bytes = 134217727");
-    assert!(low.contains("'storage.min_free_bytes' must be 134217728 (128 MiB) or more"), "{low}");
-    let hasty = said("[storage]\ncollect_after_seconds = 4");
-    assert!(hasty.contains("'storage.collect_after_seconds' must be 5 or more"), "{hasty}");
-    assert!(Config::parse("[storage]\ncollect_after_seconds = 5").is_ok());
-    assert!(said("[listen]\nsmtp = [\"nowhere\"]").contains("is no address to listen on"));
-    assert!(said("[node\n").contains("not valid TOML"));
+    assert_eq!(error("[stmp]\n"), "unknown setting 'stmp'; did you mean 'smtp'?");
+    assert_eq!(error("zzzzqqqq = 1"), "unknown setting 'zzzzqqqq'");
+    assert!(error("[node]\nshards = 257").contains("node.shards"));
+    let low = error("[storage]\nmin_free_space = 134217727");
+    assert!(low.contains("'storage.min_free_space' must be at least 128MiB"), "{low}");
+    let short = error("[storage]\ngc_grace = '4999ms'");
+    assert!(short.contains("'storage.gc_grace' must be at least 5s"), "{short}");
+    assert!(Config::parse("[storage]\ngc_grace = '5s'").is_ok());
+    assert!(error("[listen]\nsmtp = [\"nowhere\"]").contains("is not a listen address"));
+    assert!(error("[node\n").contains("not valid TOML"));
 }
 
 #[test]
-fn networks_of_balancers() {
+fn sizes_and_durations_have_units() {
+    let config =
+        Config::parse("[storage]\ncache_size = '1.5GiB'\nscrub_rate = 7\n[login]\ncache_ttl = 0").unwrap();
+    assert_eq!((config.storage.cache_size, config.storage.scrub_rate.bytes()), (Size::mib(1536), 7));
+    assert_eq!(config.login.cache_ttl, TimeSpan::ZERO);
+    let error = |text: &str| Config::parse(text).unwrap_err().to_string();
+    let bare = error("[queue]\nlifetime = 5");
+    assert!(bare.contains("needs a unit") && bare.contains("queue.lifetime"), "{bare}");
+    assert!(error("[filter]\njunk_retention = '30m'").contains("at least 1d"));
+}
+
+#[test]
+fn proxy_from_accepts_addresses_and_networks() {
     let config = Config::parse("[listen]\nproxy_from = [\"192.0.2.0/24\", \"2001:db8::7\"]").unwrap();
     let trusts = |address: &str| config.listen.proxy_from.contain(address.parse().unwrap());
     assert!(trusts("192.0.2.9") && trusts("2001:db8::7") && !trusts("127.0.0.1"));
-    assert!(Config::default().listen.proxy_from.is_empty(), "nobody unless it is said");
+    assert!(Config::default().listen.proxy_from.is_empty(), "no proxy is trusted by default");
     let bad = Config::parse("[listen]\nproxy_from = [\"192.0.2.1/24\"]").unwrap_err().to_string();
     assert!(bad.contains("the network is '192.0.2.0/24'"), "{bad}");
 }
 
 #[test]
-fn ports_move_together_and_only_defaults() {
+fn the_port_offset_shifts_only_default_ports() {
     let mut config = Config::parse("[listen]\nimap = [\"127.0.0.1:7143\"]").unwrap();
     config.listen.shift_default_ports(10_000).unwrap();
-    config.listen.keep_to_loopback();
+    config.listen.restrict_to_loopback();
     assert_eq!(String::from(config.listen.smtp[0]), "127.0.0.1:10025");
     assert_eq!(String::from(config.listen.imap[0]), "127.0.0.1:7143");
 }
 
 #[test]
-fn ports_do_not_pile_up_at_the_last_one() {
+fn the_port_offset_cannot_overflow() {
     let mut config = Config::default();
     assert!(config.listen.shift_default_ports(64_541).unwrap_err().to_string().contains("--port-offset"));
     assert!(Config::default().listen.shift_default_ports(64_540).is_ok());
 }
 
 #[test]
-fn a_wait_for_company_is_bounded() {
-    let said =
-        |ms: u64| Config::parse(&format!("[raft]\ncompany_wait_ms = {ms}\n")).map(|c| c.raft.company_wait_ms);
-    assert_eq!(said(1_000).unwrap(), 1_000);
-    assert!(said(1_001).unwrap_err().to_string().contains("0 to 1000"));
-    assert!(Config::parse("[raft]\ncommit_wait_ms = 101\n").unwrap_err().to_string().contains("0 to 100"));
+fn raft_delays_are_bounded() {
+    let delay = |ms: u64| {
+        Config::parse(&format!("[raft]\nbatch_delay = '{ms}ms'\n")).map(|c| c.raft.batch_delay.millis())
+    };
+    assert_eq!(delay(1_000).unwrap(), 1_000);
+    assert!(delay(1_001).unwrap_err().to_string().contains("at most 1s"));
+    assert!(
+        Config::parse("[raft]\ncommit_notify_delay = '101ms'\n")
+            .unwrap_err()
+            .to_string()
+            .contains("at most 100ms")
+    );
 }
 
 #[test]
-fn other_nodes_are_told_an_address_of_one_node() {
-    let told = |listen: &str, advertise: &str| {
+fn a_wildcard_address_cannot_be_advertised() {
+    let advertised = |listen: &str, advertise: &str| {
         let listen = estafette_types::Endpoint::try_from(listen.to_owned()).unwrap();
         estafette_peers::Settings {
             listen,
@@ -120,10 +138,10 @@ fn other_nodes_are_told_an_address_of_one_node() {
         .advertised()
     };
     for all in ["*:7400", "0.0.0.0:7400", "[::]:7400"] {
-        assert_eq!(told(all, ""), Err(all.to_owned()));
-        assert_eq!(told("192.0.2.1:7400", all), Err(all.to_owned()));
-        assert_eq!(told(all, "mx1.example.org:7400"), Ok("mx1.example.org:7400".to_owned()));
+        assert_eq!(advertised(all, ""), Err(all.to_owned()));
+        assert_eq!(advertised("192.0.2.1:7400", all), Err(all.to_owned()));
+        assert_eq!(advertised(all, "mx1.example.org:7400"), Ok("mx1.example.org:7400".to_owned()));
     }
-    assert_eq!(told("[2001:db8::1]:7400", ""), Ok("[2001:db8::1]:7400".to_owned()));
+    assert_eq!(advertised("[2001:db8::1]:7400", ""), Ok("[2001:db8::1]:7400".to_owned()));
     assert_eq!(estafette_peers::Settings::default().advertised(), Ok("127.0.0.1:7400".to_owned()));
 }

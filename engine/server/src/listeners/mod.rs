@@ -1,4 +1,4 @@
-//! Binds the listeners of a node, and gives each to the service of its protocol.
+//! Binds the listeners of a node, and passes each one to the service for its protocol.
 
 #[cfg(test)]
 mod tests;
@@ -21,22 +21,22 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::JoinSet;
 
-/// The listeners that serve.
+/// The running listeners.
 #[derive(Default)]
 pub(crate) struct Bound {
     addresses: BTreeMap<String, SocketAddr>,
     tasks: JoinSet<()>,
-    /// The last to go: what still runs on them when the drain limit is over is dropped.
+    /// Dropped last, which ends any session that is still running after the drain timeout.
     threads: Option<Arc<Threads>>,
 }
 
 impl Bound {
-    /// The first address of each listener, by name.
+    /// Returns the first bound address of each listener, by listener name.
     pub(crate) fn addresses(&self) -> BTreeMap<String, String> {
         self.addresses.iter().map(|(name, address)| (name.clone(), address.to_string())).collect()
     }
 
-    /// Resolves when all sessions have ended after the stop was told.
+    /// Waits until all sessions have ended. Shutdown must already have been signalled.
     pub(crate) async fn drained(&mut self) {
         while self.tasks.join_next().await.is_some() {}
         self.threads = None;
@@ -77,11 +77,15 @@ impl Opener<'_> {
     }
 }
 
-/// Binds the first of an endpoint's addresses that can be bound.
-fn bind_first(endpoint: Endpoint, count: usize, patience: Duration) -> Result<Vec<TcpListener>, StartError> {
+/// Binds the first candidate address of `endpoint` that works.
+fn bind_first(
+    endpoint: Endpoint,
+    count: usize,
+    write_timeout: Duration,
+) -> Result<Vec<TcpListener>, StartError> {
     let mut last = None;
     for address in endpoint.candidates() {
-        match bind(address, count, patience) {
+        match bind(address, count, write_timeout) {
             Ok(sockets) => return Ok(sockets),
             Err(error) => last = last.or(Some(error)),
         }
@@ -89,7 +93,7 @@ fn bind_first(endpoint: Endpoint, count: usize, patience: Duration) -> Result<Ve
     Err(last.map_or(StartError::NoAddress, StartError::from))
 }
 
-/// Opens all listeners.
+/// Binds all listeners and the control socket, and starts serving them.
 pub(crate) fn start(
     services: &Arc<Services>,
     config: &Config,
@@ -105,7 +109,7 @@ pub(crate) fn start(
     let inbound = Arc::new(Inbound {
         settings: config.smtp.clone(),
         hostname: Arc::clone(&services.hostname),
-        spool_threshold: config.storage.stage_from_bytes,
+        spool_threshold: config.storage.spool_threshold.as_usize(),
         mail: Arc::clone(&services.mail),
         auth: Arc::clone(&services.auth),
         antispam: Arc::clone(&services.antispam),
@@ -123,7 +127,7 @@ pub(crate) fn start(
         imap: config.imap.clone(),
         pop3: config.pop3.clone(),
         hostname: Arc::clone(&services.hostname),
-        spool_threshold: config.storage.stage_from_bytes,
+        spool_threshold: config.storage.spool_threshold.as_usize(),
         mail: Arc::clone(&services.mail),
         auth: Arc::clone(&services.auth),
     });

@@ -1,4 +1,4 @@
-//! Clients of one node whose mailboxes another one has, over real listeners and a real mesh.
+//! Tests of the session proxy, with two nodes, real listeners and a real mesh.
 
 use super::*;
 use crate::config::Listen;
@@ -23,8 +23,8 @@ const SHARD: ShardId = ShardId(1);
 const NAME: &str = "admin@example.org";
 const PASSWORD: &str = "kilo7 bravo";
 
-/// A node with its own directory, equal to that of the other one.
-struct World {
+/// A node with a private directory whose contents equal those of the other node.
+struct TestServer {
     node: TestNode,
     at: AccountRef,
     bound: Bound,
@@ -37,9 +37,9 @@ fn settings() -> Config {
     let mut config = Config {
         login: estafette_auth::Settings {
             allow_plaintext: true,
-            argon2_memory_kib: 8,
+            argon2_memory: estafette_types::Size::kib(8),
             argon2_passes: 1,
-            failure_delay_ms: 0,
+            failure_delay: estafette_types::TimeSpan::ZERO,
             ..estafette_auth::Settings::default()
         },
         listen: Listen {
@@ -57,13 +57,13 @@ fn settings() -> Config {
         ..Config::default()
     };
     config.node.threads = 2;
-    config.sessions.drain_timeout_seconds = 5;
+    config.sessions.drain_timeout = estafette_types::TimeSpan::seconds(5);
     config
 }
 
-impl World {
-    /// Node `id` of a cluster; with the shard or without it.
-    async fn new(authority: &Authority, id: u64, has_shard: bool, config: Config) -> World {
+impl TestServer {
+    /// Starts node `id`, which hosts the shard if `has_shard` is true.
+    async fn new(authority: &Authority, id: u64, has_shard: bool, config: Config) -> TestServer {
         let folder = tempfile::tempdir().unwrap();
         write_identity(folder.path(), authority, NodeId(id));
         let node = TestNode::start(Options { folder: Some(folder), ..Options::default() }).await;
@@ -81,19 +81,19 @@ impl World {
         let threads = Threads::start(2, io, 1000, &tokio::runtime::Handle::current()).unwrap();
         let sessions = config.sessions.share(threads, stopping);
         let bound = start(&services, &config, &certificates, sessions, data, &mut tasks).unwrap();
-        World { node, at: AccountRef { shard: SHARD, account }, bound, stop, tasks }
+        TestServer { node, at: AccountRef { shard: SHARD, account }, bound, stop, tasks }
     }
 
-    /// The first has no shard, the second has.
-    async fn pair() -> [World; 2] {
-        World::pair_with(settings()).await
+    /// Starts a proxy node and a backend node. Only the backend hosts the shard.
+    async fn pair() -> [TestServer; 2] {
+        TestServer::pair_with(settings()).await
     }
 
-    /// With these settings of the second.
-    async fn pair_with(config: Config) -> [World; 2] {
+    /// Starts a proxy node, and a backend node with the settings `config`.
+    async fn pair_with(config: Config) -> [TestServer; 2] {
         let authority = Authority::create(ClusterId([7; 16])).unwrap();
-        let one = World::new(&authority, 2, false, settings()).await;
-        let two = World::new(&authority, 1, true, config).await;
+        let one = TestServer::new(&authority, 2, false, settings()).await;
+        let two = TestServer::new(&authority, 1, true, config).await;
         assert_eq!(one.at, two.at);
         connect_all(&[&one.node, &two.node]).await;
         [one, two]
@@ -104,40 +104,40 @@ impl World {
         Client(BufReader::new(TcpStream::connect(address).await.unwrap()))
     }
 
-    /// A client that has logged in.
+    /// Returns an authenticated IMAP client.
     async fn imap(&self) -> Client {
         let mut client = self.client("imap").await;
         client.line("* OK ").await;
-        client.say(&format!("in LOGIN {NAME} \"{PASSWORD}\"")).await;
+        client.send(&format!("in LOGIN {NAME} \"{PASSWORD}\"")).await;
         client.line("in OK [CAPABILITY ").await;
         client
     }
 
-    /// Asks the API about the account: the status and the answer.
+    /// Sends an API request below the account's path, and returns the status and the body.
     async fn request(&self, method: &str, path: &str, body: &str) -> (u16, serde_json::Value) {
         let mut client = self.client("http").await;
         let login = BASE64_STANDARD.encode(format!("{NAME}:{PASSWORD}"));
         let path = format!("/api/v1/accounts/{}{path}", NAME.replace('@', "%40"));
         let head = format!("{method} {path} HTTP/1.1\r\nHost: localhost\r\nAuthorization: Basic {login}\r\n");
         let length = body.len();
-        client.say(&format!("{head}Connection: close\r\nContent-Length: {length}\r\n\r\n{body}")).await;
+        client.send(&format!("{head}Connection: close\r\nContent-Length: {length}\r\n\r\n{body}")).await;
         let mut answer = String::new();
-        timeout(SOON, client.0.read_to_string(&mut answer)).await.expect("no answer").unwrap();
+        timeout(TIMEOUT, client.0.read_to_string(&mut answer)).await.expect("no answer").unwrap();
         let (head, body) = answer.split_once("\r\n\r\n").unwrap();
         let status = head.split(' ').nth(1).unwrap().parse().unwrap();
         (status, serde_json::from_str(body).unwrap())
     }
 
-    /// Messages in the INBOX here.
+    /// Counts the messages in this node's replica of the inbox.
     fn messages(&self) -> u32 {
         let inbox = read::mailbox_by_name(self.node.mail.store(), self.at, &MailboxName::inbox()).unwrap();
         inbox.map_or(0, |(_, row)| row.exists)
     }
 
-    /// Sessions are told, drained and gone.
+    /// Signals shutdown and waits until the sessions have drained.
     async fn stops(&mut self) {
         self.stop.send(true).unwrap();
-        timeout(SOON, self.bound.drained()).await.expect("sessions stay");
+        timeout(TIMEOUT, self.bound.drained()).await.expect("sessions stay");
     }
 
     async fn end(mut self) {
@@ -147,13 +147,13 @@ impl World {
     }
 }
 
-const SOON: Duration = Duration::from_secs(10);
+const TIMEOUT: Duration = Duration::from_secs(10);
 
 async fn services(node: &TestNode, config: &Config) -> Services {
     let (peers, mail, machine) =
         (Arc::clone(&node.peers), Arc::clone(&node.mail), SharedStateMachine::default());
     let (failures, state) = (machine.auth.view(), machine.antispam.view());
-    let group = node.open(GroupId::TRAFFIC, machine).await;
+    let group = node.open(GroupId::SHARED_STATE, machine).await;
     let cache = Arc::new(CredentialCache::new(&config.login).unwrap());
     let cluster = estafette_cluster::Settings {
         shards_per_node: 1,
@@ -177,27 +177,27 @@ async fn services(node: &TestNode, config: &Config) -> Services {
         mail,
         shared_state: group,
         hostname: "mail.example.org".into(),
-        message_max_bytes: config.smtp.message_max_bytes,
-        min_free_bytes: config.storage.min_free_bytes,
+        message_max_bytes: config.smtp.max_message_size.bytes(),
+        min_free_bytes: config.storage.min_free_space.bytes(),
     }
 }
 
 struct Client(BufReader<TcpStream>);
 
 impl Client {
-    async fn say(&mut self, line: &str) {
+    async fn send(&mut self, line: &str) {
         self.0.write_all(format!("{line}\r\n").as_bytes()).await.unwrap();
     }
 
-    /// The next line, which begins so.
+    /// Reads one line and asserts its prefix.
     async fn line(&mut self, beginning: &str) -> String {
         let mut line = String::new();
-        timeout(SOON, self.0.read_line(&mut line)).await.expect("nothing comes").unwrap();
+        timeout(TIMEOUT, self.0.read_line(&mut line)).await.expect("nothing comes").unwrap();
         assert!(line.starts_with(beginning), "{line:?} is not {beginning:?}");
         line
     }
 
-    /// Lines up to one that begins so.
+    /// Reads lines up to and including the first one with the given prefix.
     async fn until(&mut self, beginning: &str) -> Vec<String> {
         let mut lines = Vec::new();
         loop {
@@ -210,50 +210,53 @@ impl Client {
         }
     }
 
-    async fn hears_no_more(&mut self) {
+    async fn expect_eof(&mut self) {
         let mut rest = String::new();
-        let ended = timeout(SOON, self.0.read_to_string(&mut rest)).await;
+        let ended = timeout(TIMEOUT, self.0.read_to_string(&mut rest)).await;
         ended.expect("it is still open").unwrap();
         assert_eq!(rest, "");
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_imap_session_goes_on_where_its_mailboxes_are() {
-    let [one, two] = World::pair().await;
+async fn imap_sessions_are_proxied_to_the_shard() {
+    let [one, two] = TestServer::pair().await;
     let mut client = one.client("imap").await;
     client.line("* OK ").await;
-    // All at once, and not whole at the end.
-    client.say(&format!("a LOGIN {NAME} \"{PASSWORD}\"\r\nb APPEND INBOX {{5+}}\r\n1\r\n23\r\nc SEL")).await;
-    let told = client.line("a OK [CAPABILITY ").await;
-    let limit = settings().imap.append_max_bytes;
-    assert!(told.contains(&format!(" APPENDLIMIT={limit}")) && told.ends_with("Logged in\r\n"), "{told}");
+    // The commands are pipelined, and the last one is invalid.
+    client.send(&format!("a LOGIN {NAME} \"{PASSWORD}\"\r\nb APPEND INBOX {{5+}}\r\n1\r\n23\r\nc SEL")).await;
+    let response = client.line("a OK [CAPABILITY ").await;
+    let limit = settings().imap.max_append_size.bytes();
+    assert!(
+        response.contains(&format!(" APPENDLIMIT={limit}")) && response.ends_with("Logged in\r\n"),
+        "{response}"
+    );
     client.line("b OK [APPENDUID ").await;
     client.line("c BAD ").await;
-    client.say("d SELECT INBOX").await;
+    client.send("d SELECT INBOX").await;
     assert!(client.until("d OK [READ-WRITE]").await.contains(&"* 1 EXISTS\r\n".to_owned()));
     assert_eq!((one.messages(), two.messages()), (0, 1));
-    client.say("e IDLE").await;
+    client.send("e IDLE").await;
     client.line("+ ").await;
     let mut other = two.imap().await;
-    other.say("a APPEND INBOX {3+}\r\nnew").await;
+    other.send("a APPEND INBOX {3+}\r\nnew").await;
     other.line("a OK").await;
     client.line("* 2 EXISTS").await;
-    client.say("DONE\r\nf FETCH 1 BODY[]\r\ng LOGOUT").await;
+    client.send("DONE\r\nf FETCH 1 BODY[]\r\ng LOGOUT").await;
     client.line("e OK").await;
     client.line("* 1 FETCH (").await;
     client.until("f OK").await;
     client.line("* BYE ").await;
     client.line("g OK").await;
-    client.hears_no_more().await;
+    client.expect_eof().await;
     one.end().await;
     two.end().await;
 }
 
-/// They were answered 503 by each node that does not have the account's shard.
+/// A node that does not host the account's shard must proxy the request instead of returning 503.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn requests_about_mailboxes_are_answered_where_they_are() {
-    let [one, two] = World::pair().await;
+async fn api_requests_are_proxied_to_the_shard() {
+    let [one, two] = TestServer::pair().await;
     let large = "x".repeat(2_000_000);
     let (status, files) = one.request("PUT", "/files/map.txt", &large).await;
     assert_eq!((status, &files["items"][0]["name"]), (200, &"map.txt".into()), "{files}");
@@ -261,61 +264,62 @@ async fn requests_about_mailboxes_are_answered_where_they_are() {
         assert_eq!(world.request("GET", "/files", "").await, (200, files.clone()));
     }
     for world in [&one, &two] {
-        let (status, told) = world.request("PUT", "/files/large", &"x".repeat(10 * 1024 * 1024 + 1)).await;
-        assert_eq!((status, &told["code"]), (413, &"too-large".into()));
+        let (status, response) =
+            world.request("PUT", "/files/large", &"x".repeat(10 * 1024 * 1024 + 1)).await;
+        assert_eq!((status, &response["code"]), (413, &"too-large".into()));
     }
-    // What is wrong is told as ever.
-    let (status, told) = one.request("DELETE", "/files/plan.txt", "").await;
-    assert_eq!((status, &told["code"]), (404, &"unknown-file".into()));
+    // The backend's errors are passed through.
+    let (status, response) = one.request("DELETE", "/files/plan.txt", "").await;
+    assert_eq!((status, &response["code"]), (404, &"unknown-file".into()));
     assert_eq!(one.request("GET", "/quarantine", "").await.0, 200);
     assert_eq!(one.request("POST", "/quarantine/7/release", "").await.0, 404);
     two.end().await;
-    let (status, told) = one.request("GET", "/files", "").await;
-    assert_eq!((status, &told["code"]), (503, &"unavailable".into()));
+    let (status, response) = one.request("GET", "/files", "").await;
+    assert_eq!((status, &response["code"]), (503, &"unavailable".into()));
     one.end().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_pop3_session_is_answered_where_its_maildrop_is() {
-    let [one, two] = World::pair().await;
+async fn pop3_sessions_are_proxied_to_the_shard() {
+    let [one, two] = TestServer::pair().await;
     let mut imap = one.imap().await;
-    imap.say("a APPEND INBOX {5+}\r\nhello").await;
+    imap.send("a APPEND INBOX {5+}\r\nhello").await;
     imap.line("a OK").await;
     let mut client = one.client("pop3").await;
     client.line("+OK ").await;
-    client.say(&format!("USER {NAME}\r\nPASS {PASSWORD}\r\nSTAT\r\nRETR 1")).await;
-    client.line("+OK now the password").await;
+    client.send(&format!("USER {NAME}\r\nPASS {PASSWORD}\r\nSTAT\r\nRETR 1")).await;
+    client.line("+OK").await;
     client.line("+OK 1 messages (").await;
     client.line("+OK 1 ").await;
     client.line("+OK ").await;
     client.line("hello").await;
     client.line(".").await;
-    client.say("DELE 1\r\nQUIT").await;
+    client.send("DELE 1\r\nQUIT").await;
     client.line("+OK").await;
-    client.line("+OK bye, deleted: 1").await;
-    client.hears_no_more().await;
+    client.line("+OK Logging out, messages deleted: 1").await;
+    client.expect_eof().await;
     assert_eq!(two.messages(), 0);
-    // A wrong password is found wrong where it was said.
+    // The proxy node rejects a wrong password itself.
     let mut client = one.client("pop3").await;
     client.line("+OK ").await;
-    client.say(&format!("USER {NAME}\r\nPASS wrong")).await;
+    client.send(&format!("USER {NAME}\r\nPASS wrong")).await;
     client.until("-ERR [AUTH]").await;
     one.end().await;
     two.end().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn much_comes_through_while_the_client_says_more() {
+async fn a_large_response_and_pipelined_commands_do_not_deadlock() {
     const BYTES: usize = 8 << 20;
-    let [one, two] = World::pair().await;
+    let [one, two] = TestServer::pair().await;
     let mut client = one.imap().await;
-    client.say(&format!("a APPEND INBOX {{{BYTES}+}}")).await;
+    client.send(&format!("a APPEND INBOX {{{BYTES}+}}")).await;
     client.0.write_all(&vec![b'x'; BYTES]).await.unwrap();
-    client.say("\r\nb SELECT INBOX").await;
+    client.send("\r\nb SELECT INBOX").await;
     client.line("a OK").await;
     client.until("b OK").await;
     let (mut reader, mut writer) = client.0.into_inner().into_split();
-    let saying = tokio::spawn(async move {
+    let sending = tokio::spawn(async move {
         writer.write_all(b"f FETCH 1 BODY[]\r\n").await.unwrap();
         for number in 0..20_000 {
             writer.write_all(format!("n{number} NOOP\r\n").as_bytes()).await.unwrap();
@@ -323,27 +327,30 @@ async fn much_comes_through_while_the_client_says_more() {
         writer.write_all(b"z LOGOUT\r\n").await.unwrap();
         writer
     });
-    let mut heard = Vec::new();
-    timeout(Duration::from_secs(60), reader.read_to_end(&mut heard)).await.expect("it stands still").unwrap();
-    let text = String::from_utf8(heard).unwrap();
+    let mut received = Vec::new();
+    timeout(Duration::from_secs(60), reader.read_to_end(&mut received))
+        .await
+        .expect("it stands still")
+        .unwrap();
+    let text = String::from_utf8(received).unwrap();
     assert!(text.len() > BYTES && text.ends_with("z OK LOGOUT completed\r\n"));
     assert!(text.contains("\r\nn19999 OK"));
-    drop(saying.await.unwrap());
+    drop(sending.await.unwrap());
     one.end().await;
     two.end().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn who_finds_nobody_is_told_soon_to_come_later() {
+async fn login_fails_quickly_without_a_backend() {
     let mut config = settings();
     config.sessions.max = 1;
-    let [one, mut two] = World::pair_with(config).await;
+    let [one, mut two] = TestServer::pair_with(config).await;
     let _only = one.imap().await;
     let refused = async |login: &str, words: &str, listener: &str| {
         let mut client = one.client(listener).await;
         client.line("").await;
         let began = Instant::now();
-        client.say(login).await;
+        client.send(login).await;
         client.until(words).await;
         assert!(began.elapsed() < estafette_mailstore::PROXY_TIMEOUT, "{:?}", began.elapsed());
     };
@@ -351,13 +358,13 @@ async fn who_finds_nobody_is_told_soon_to_come_later() {
     let pop3 = format!("USER {NAME}\r\nPASS {PASSWORD}");
     refused(&imap, "a NO [UNAVAILABLE]", "imap").await;
     refused(&pop3, "-ERR [SYS/TEMP]", "pop3").await;
-    // It has not the shard any more.
+    // The backend no longer hosts the shard.
     two.node.mail.shards().remove(SHARD);
     refused(&imap, "a NO [UNAVAILABLE]", "imap").await;
-    // It stops.
+    // The backend is shutting down.
     two.stops().await;
     refused(&imap, "a NO [UNAVAILABLE]", "imap").await;
-    // It has gone.
+    // The backend is unreachable.
     two.node.network.shutdown().await;
     refused(&imap, "a NO [UNAVAILABLE]", "imap").await;
     one.end().await;
@@ -366,39 +373,39 @@ async fn who_finds_nobody_is_told_soon_to_come_later() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_end_of_either_node_is_told() {
-    let [mut one, mut two] = World::pair().await;
+async fn shutdown_of_either_node_sends_bye() {
+    let [mut one, mut two] = TestServer::pair().await;
     let mut client = one.imap().await;
-    client.say("a SELECT INBOX").await;
+    client.send("a SELECT INBOX").await;
     client.until("a OK").await;
     let mut silent = one.imap().await;
     let mut idle = one.imap().await;
-    idle.say("a SELECT INBOX\r\nb IDLE").await;
+    idle.send("a SELECT INBOX\r\nb IDLE").await;
     idle.until("+ ").await;
     two.stops().await;
     for client in [&mut client, &mut silent, &mut idle] {
-        client.line("* BYE [UNAVAILABLE] The server is stopping").await;
-        client.hears_no_more().await;
+        client.line("* BYE [UNAVAILABLE] Server shutting down").await;
+        client.expect_eof().await;
     }
     one.stops().await;
     one.end_after_stop().await;
     two.end_after_stop().await;
 
-    let [mut one, two] = World::pair().await;
+    let [mut one, two] = TestServer::pair().await;
     let mut idle = one.imap().await;
-    idle.say("a SELECT INBOX\r\nb IDLE").await;
+    idle.send("a SELECT INBOX\r\nb IDLE").await;
     idle.until("+ ").await;
     let mut silent = one.imap().await;
     one.stops().await;
     for client in [&mut idle, &mut silent] {
-        client.line("* BYE [UNAVAILABLE] The server is stopping").await;
-        client.hears_no_more().await;
+        client.line("* BYE [UNAVAILABLE] Server shutting down").await;
+        client.expect_eof().await;
     }
     one.end_after_stop().await;
     two.end().await;
 }
 
-impl World {
+impl TestServer {
     async fn end_after_stop(mut self) {
         self.tasks.shutdown().await;
         self.node.stop().await;
@@ -406,42 +413,42 @@ impl World {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_that_is_lost_is_told_of() {
-    let [one, two] = World::pair().await;
+async fn loss_of_the_backend_sends_bye() {
+    let [one, two] = TestServer::pair().await;
     let mut client = one.imap().await;
-    client.say("a SELECT INBOX").await;
+    client.send("a SELECT INBOX").await;
     client.until("a OK").await;
-    // As if it were killed: nobody closes in order.
+    // Simulate a crash, in which no stream is closed cleanly.
     two.node.network.shutdown().await;
-    client.line("* BYE [UNAVAILABLE] The server of your mailboxes was lost").await;
-    client.hears_no_more().await;
+    client.line("* BYE [UNAVAILABLE] Connection to the backend server lost").await;
+    client.expect_eof().await;
     one.end().await;
     two.end().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_session_ends_when_the_shard_leaves_its_node() {
-    let [one, two] = World::pair().await;
-    let (mut own, mut relayed) = (two.imap().await, one.imap().await);
-    for client in [&mut own, &mut relayed] {
-        client.say("a SELECT INBOX").await;
+    let [one, two] = TestServer::pair().await;
+    let (mut own, mut proxied) = (two.imap().await, one.imap().await);
+    for client in [&mut own, &mut proxied] {
+        client.send("a SELECT INBOX").await;
         client.until("a OK").await;
     }
     let mut idle = one.imap().await;
-    idle.say("a SELECT INBOX\r\nb IDLE").await;
+    idle.send("a SELECT INBOX\r\nb IDLE").await;
     idle.until("+ ").await;
     let mut pop3 = two.client("pop3").await;
-    pop3.say(&format!("USER {NAME}\r\nPASS {PASSWORD}")).await;
+    pop3.send(&format!("USER {NAME}\r\nPASS {PASSWORD}")).await;
     pop3.until("+OK 0 messages").await;
     two.node.mail.release_shard(SHARD);
-    own.say("b NOOP").await;
-    relayed.say("b NOOP").await;
-    pop3.say("RETR 1").await;
+    own.send("b NOOP").await;
+    proxied.send("b NOOP").await;
+    pop3.send("RETR 1").await;
     pop3.until("-ERR").await;
-    // Who waits hears of it too.
-    for client in [&mut own, &mut relayed, &mut idle] {
-        client.line("* BYE [UNAVAILABLE] Your mailboxes have moved").await;
-        client.hears_no_more().await;
+    // The idling client is notified too.
+    for client in [&mut own, &mut proxied, &mut idle] {
+        client.line("* BYE [UNAVAILABLE] Account moved to another server").await;
+        client.expect_eof().await;
     }
     one.end().await;
     two.end().await;

@@ -1,32 +1,32 @@
-//! Where one response has ended and another may begin, in bytes that some other server has printed.
+//! Finds the boundaries between responses in another server's output.
 //!
-//! Who carries bytes of a server to a client, and wants to add a last response of its own, must know that it does not fall
-//! into the middle of a line or a literal. Bodies are literals, so most bytes are passed over without a look.
+//! A proxy that wants to send its own BYE must not insert it into a line or a literal. Message
+//! bodies are literals, so most bytes are skipped without being examined.
 
 use memchr::memchr;
 
-/// Bytes of the end of a line that are kept: more than `{`, the digits of any number, `}` and CR LF.
+/// The number of bytes kept from the end of a line. It covers `{`, any number, `}` and CRLF.
 const TAIL_MAX: usize = 32;
 
-/// Follows what a client is told, from between two responses on.
+/// Tracks a response stream, starting at a response boundary.
 #[derive(Debug, Default)]
 pub struct Boundary {
     /// Bytes of a literal that are still to come.
     literal_left: u64,
-    /// A response has begun.
+    /// Whether a response is incomplete.
     within: bool,
     /// The end of the line so far.
     tail: Vec<u8>,
 }
 
 impl Boundary {
-    /// True between two responses.
-    pub fn is_here(&self) -> bool {
+    /// Whether the stream is between two responses.
+    pub fn at_boundary(&self) -> bool {
         !self.within
     }
 
-    /// The client is told this.
-    pub fn told(&mut self, bytes: &[u8]) {
+    /// Consumes the next bytes sent to the client.
+    pub fn feed(&mut self, bytes: &[u8]) {
         let mut rest = bytes;
         while !rest.is_empty() {
             self.within = true;
@@ -71,8 +71,8 @@ mod tests {
 
     fn after(pieces: &[&[u8]]) -> bool {
         let mut boundary = Boundary::default();
-        pieces.iter().for_each(|piece| boundary.told(piece));
-        boundary.is_here()
+        pieces.iter().for_each(|piece| boundary.feed(piece));
+        boundary.at_boundary()
     }
 
     #[test]
@@ -99,7 +99,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn it_does_not_matter_how_it_is_cut(
+        fn fragmentation_does_not_matter(
             lines in prop::collection::vec((prop::collection::vec(any::<u8>(), 0..80), "[ -z]{0,60}"), 0..6),
             step in 1usize..40,
         ) {
@@ -110,17 +110,17 @@ mod tests {
                 bytes.extend_from_slice(b")\r\n");
             }
             let (mut whole, mut cut) = (Boundary::default(), Boundary::default());
-            whole.told(&bytes);
+            whole.feed(&bytes);
             for piece in bytes.chunks(step) {
-                cut.told(piece);
+                cut.feed(piece);
                 prop_assert!(cut.tail.len() <= TAIL_MAX);
             }
-            prop_assert!(whole.is_here() && cut.is_here());
-            // A byte less is less than a response.
+            prop_assert!(whole.at_boundary() && cut.at_boundary());
+            // Without its last byte, a response is incomplete.
             if let Some((_, less)) = bytes.split_last() {
                 let mut boundary = Boundary::default();
-                boundary.told(less);
-                prop_assert!(!boundary.is_here());
+                boundary.feed(less);
+                prop_assert!(!boundary.at_boundary());
             }
         }
     }

@@ -1,7 +1,7 @@
-//! Commands: what a client asks, as values. The grammar stands above each type (RFC 9051 §9 and
-//! the extensions named); the parser is in [`super::parse`].
+//! Parsed client commands. Each type documents its grammar (RFC 9051 §9 and extensions); the parser
+//! is in [`super::parse`].
 //!
-//! Texts are decoded: no quotes, no literals, no base64, no modified UTF-7.
+//! Strings are already decoded from quoting, literals, base64 and modified UTF-7.
 
 use super::date::DateTime;
 use super::fetch::FetchAttribute;
@@ -26,7 +26,7 @@ pub const MAILBOX_MAX: usize = 1000;
 pub struct Tag(String);
 
 impl Tag {
-    /// `None` when the text is no tag.
+    /// Validates a tag; `None` if it is invalid.
     pub fn new(text: &str) -> Option<Tag> {
         let valid = (1..=TAG_MAX).contains(&text.len()) && text.bytes().all(super::chars::is_tag);
         valid.then(|| Tag(text.to_owned()))
@@ -44,13 +44,13 @@ impl fmt::Display for Tag {
     }
 }
 
-/// `mailbox = "INBOX" / astring`: in UTF-8, without control characters, at most [`MAILBOX_MAX`]
-/// bytes, possibly empty. `INBOX` is written so, however the client wrote it.
+/// `mailbox = "INBOX" / astring`: UTF-8 without control characters, at most [`MAILBOX_MAX`] bytes,
+/// possibly empty. `INBOX` is normalized to upper case.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Mailbox(String);
 
 impl Mailbox {
-    /// `None` when the name is too long or has characters that no name may have (RFC 9051 §5.1).
+    /// Validates a name; `None` if it is too long or contains forbidden characters (RFC 9051 §5.1).
     pub fn new(name: &str) -> Option<Mailbox> {
         if name.eq_ignore_ascii_case("INBOX") {
             return Some(Mailbox::inbox());
@@ -74,7 +74,7 @@ impl Mailbox {
         &self.0
     }
 
-    /// The name as a mailbox has it (RFC 9051 §5.1): in NFC, and `INBOX` as the first level in capitals.
+    /// Returns the canonical name (RFC 9051 §5.1): in NFC, with a leading `INBOX` in upper case.
     #[must_use]
     pub fn normalized(&self) -> Mailbox {
         let mut name: String = self.0.nfc().collect();
@@ -93,7 +93,7 @@ impl fmt::Display for Mailbox {
     }
 }
 
-/// What must not be printed: a password, or an answer to a challenge.
+/// A password or SASL response. `Debug` does not print it.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Secret(pub Bytes);
 
@@ -106,14 +106,13 @@ impl fmt::Debug for Secret {
 /// `command = tag SP (command-any / command-auth / command-nonauth / command-select) CRLF`
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Command {
-    /// Given back in the answer.
+    /// The tag, which the completion response repeats.
     pub tag: Tag,
-    /// What is asked.
+    /// The command and its arguments.
     pub body: CommandBody,
 }
 
-/// What is asked. Where a command has a form with `UID`, `uid` tells that it was used: then sets
-/// are of UIDs.
+/// A command with its arguments. `uid` marks the `UID` form, in which sets contain UIDs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum CommandBody {
     // In any state.
@@ -174,9 +173,9 @@ pub enum CommandBody {
     Namespace,
     /// `STATUS mailbox (items)`: items is never empty.
     Status {
-        /// Which mailbox.
+        /// The mailbox.
         mailbox: Mailbox,
-        /// What of it, in the client's order.
+        /// The requested items, in the client's order.
         items: Vec<StatusItem>,
     },
     /// `APPEND`
@@ -206,7 +205,7 @@ pub enum CommandBody {
     Expunge(Option<SequenceSet>),
     /// `SEARCH`
     Search {
-        /// `UID SEARCH`: the answer has UIDs.
+        /// `UID SEARCH`: the result contains UIDs.
         uid: bool,
         /// The criteria.
         search: Search,
@@ -219,18 +218,18 @@ pub enum CommandBody {
     Copy {
         /// `UID COPY`
         uid: bool,
-        /// Which messages.
+        /// The messages.
         set: SequenceSet,
-        /// Where to.
+        /// The destination mailbox.
         mailbox: Mailbox,
     },
     /// `MOVE set mailbox` (RFC 6851)
     Move {
         /// `UID MOVE`
         uid: bool,
-        /// Which messages.
+        /// The messages.
         set: SequenceSet,
-        /// Where to.
+        /// The destination mailbox.
         mailbox: Mailbox,
     },
 }
@@ -287,7 +286,7 @@ impl CommandBody {
 pub struct Authenticate {
     /// The SASL mechanism, in upper case.
     pub mechanism: String,
-    /// The initial response (SASL-IR), its base64 taken off; `=` gives an empty one.
+    /// The decoded initial response (RFC 4959); `=` gives an empty one.
     pub initial_response: Option<Secret>,
 }
 
@@ -302,14 +301,14 @@ pub enum Enable {
     QResync,
     /// `UTF8=ACCEPT`
     Utf8Accept,
-    /// Not known here, which is no error (RFC 5161 §3.1). In upper case.
+    /// An unknown capability, in upper case. It is ignored (RFC 5161 §3.1).
     Other(String),
 }
 
 /// `select = "SELECT" SP mailbox [select-params]`
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Select {
-    /// Which mailbox.
+    /// The mailbox.
     pub mailbox: Mailbox,
     /// `(CONDSTORE)` (RFC 7162 §3.1.8)
     pub condstore: bool,
@@ -323,9 +322,9 @@ pub struct Select {
 pub struct QResync {
     /// The UIDVALIDITY that the client knows.
     pub uid_validity: UidValidity,
-    /// The HIGHESTMODSEQ that it knows.
+    /// The client's last known HIGHESTMODSEQ.
     pub mod_seq: ModSeq,
-    /// The UIDs that it knows; never with `*` or `$`.
+    /// The UIDs that the client knows, without `*` or `$`.
     pub known_uids: Option<SequenceSet>,
     /// Sequence numbers and the UIDs that they had; never with `*` or `$`.
     pub seq_match: Option<(SequenceSet, SequenceSet)>,
@@ -334,7 +333,7 @@ pub struct QResync {
 /// `append = "APPEND" SP mailbox 1*append-message` (RFC 3502)
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Append {
-    /// Where to.
+    /// The destination mailbox.
     pub mailbox: Mailbox,
     /// One message, or several with MULTIAPPEND.
     pub messages: Vec<AppendMessage>,
@@ -343,13 +342,13 @@ pub struct Append {
 /// `append-message = [SP flag-list] [SP date-time] SP append-data`
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AppendMessage {
-    /// The flags that it shall have, each once.
+    /// The initial flags, without duplicates.
     pub flags: Vec<Flag>,
-    /// Its internal date; now when it is not given.
+    /// INTERNALDATE; the default is the current time.
     pub date: Option<DateTime>,
-    /// The message; what follows its parts, of a large one.
+    /// The message, or the remainder that was not spooled.
     pub message: Rope,
-    /// What was handed over of it while it came.
+    /// A summary of the parts that were spooled while the literal arrived.
     pub parts: Option<Parts>,
     /// Sent as `UTF8 (~{n}…)` (RFC 6855 §4): its header may be UTF-8.
     pub utf8: bool,
@@ -360,13 +359,13 @@ pub struct AppendMessage {
 /// `fetch = "FETCH" SP sequence-set SP (macro / attributes) [fetch-modifiers]`
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Fetch {
-    /// `UID FETCH`: `UID` is part of the answer even when it is not among `attributes`.
+    /// `UID FETCH`: the response includes `UID` even if `attributes` does not.
     pub uid: bool,
-    /// Which messages.
+    /// The messages.
     pub set: SequenceSet,
-    /// What of them, each once, in the client's order.
+    /// The requested items, without duplicates, in the client's order.
     pub attributes: Vec<FetchAttribute>,
-    /// `CHANGEDSINCE n` (RFC 7162 §3.1.4.1): `MODSEQ` is part of the answer then.
+    /// `CHANGEDSINCE n` (RFC 7162 §3.1.4.1), which implies `MODSEQ` in the response.
     pub changed_since: Option<ModSeq>,
     /// `VANISHED` (RFC 7162 §3.2.6); only with `UID` and `CHANGEDSINCE`.
     pub vanished: bool,
@@ -377,13 +376,13 @@ pub struct Fetch {
 pub struct Store {
     /// `UID STORE`
     pub uid: bool,
-    /// Which messages.
+    /// The messages.
     pub set: SequenceSet,
     /// `UNCHANGEDSINCE n` (RFC 7162 §3.1.3); may be 0.
     pub unchanged_since: Option<ModSeq>,
-    /// What is done with the flags.
+    /// Whether to replace, add or remove the flags.
     pub action: StoreAction,
-    /// `.SILENT`: no FETCH responses about it.
+    /// `.SILENT`: suppresses the FETCH responses.
     pub silent: bool,
     /// The flags, each once.
     pub flags: Vec<Flag>,
@@ -392,7 +391,7 @@ pub struct Store {
 /// The sign before `FLAGS`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum StoreAction {
-    /// `FLAGS`: these and no others.
+    /// `FLAGS`: replaces all flags.
     Replace,
     /// `+FLAGS`
     Add,

@@ -1,5 +1,5 @@
-//! Dates and times of IMAP (RFC 9051 §9 `date`, `date-time`). No clock and no zone data: a zone is
-//! the offset that was written.
+//! IMAP dates and times (RFC 9051 §9 `date`, `date-time`). No clock or time zone database is used;
+//! a zone is the literal offset.
 
 use std::fmt;
 
@@ -40,7 +40,7 @@ impl Date {
         i64::from(self.0.to_julian_day()) - EPOCH_JULIAN_DAY
     }
 
-    /// The day that is so many days after 1970-01-01, held within the years 0 to 9999.
+    /// Converts days since 1970-01-01 to a date, clamped to the years 0 to 9999.
     pub fn from_days(days: i64) -> Date {
         let julian_day = i32::try_from(days.clamp(DAYS_MIN, DAYS_MAX) + EPOCH_JULIAN_DAY);
         let date = julian_day.ok().and_then(|day| time::Date::from_julian_day(day).ok());
@@ -73,8 +73,8 @@ impl DateTime {
         DateTime { unix_seconds, zone_minutes: 0 }
     }
 
-    /// Reads the text between the quotes: `17-Jul-1996 02:44:25 -0700`, the day with a space or a
-    /// zero before it when it has one digit. A leap second is the second before it.
+    /// Parses the text between the quotes, such as `17-Jul-1996 02:44:25 -0700`. A one-digit day
+    /// may be padded with a space or a zero. A leap second maps to the preceding second.
     pub fn parse(text: &str) -> Option<DateTime> {
         let mut words = text.trim_start_matches(' ').split(' ');
         let (date, clock, zone) = (words.next()?, words.next()?, words.next()?);
@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn dates_that_are_none_are_refused() {
+    fn invalid_dates_are_rejected() {
         assert_eq!(Date::parse("1-fEb-1994").unwrap().to_string(), "1-Feb-1994");
         for text in
             ["", "1-Feb", "1-Feb-94", "29-Feb-1994", "001-Feb-1994", "1-Fev-1994", "1-2-1994", "+1-Feb-1994"]

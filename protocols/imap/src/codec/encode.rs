@@ -1,8 +1,8 @@
-//! Prints responses (RFC 9051 §7) into a [`Rope`]: the pieces of it go out as they are, so that the
-//! body of a message is sent from where it lies.
+//! Encodes responses (RFC 9051 §7) into a [`Rope`], so that message bodies are sent without
+//! copying.
 //!
-//! Total: whatever text is given, what comes out is well-formed. A text of the server's own is cut
-//! down to printable characters; a string takes the form that it needs.
+//! Invariant: the output is well-formed for any input. Non-printable characters in response text
+//! are replaced, and each string is encoded as an atom, quoted string or literal as required.
 
 use super::Dialect;
 use super::chars;
@@ -26,14 +26,13 @@ const QUOTED_MAX: usize = 1024;
 /// Digits of the largest number.
 const DIGITS_MAX: usize = 20;
 
-/// Prints responses one after the other.
+/// A buffer of encoded responses.
 #[derive(Debug, Default)]
 pub struct Encoder {
     pub(super) out: Rope,
     pub(super) dialect: Dialect,
 }
 
-/// Takes what `write!` prints.
 impl Write for Rope {
     fn write_str(&mut self, text: &str) -> std::fmt::Result {
         self.copy(text.as_bytes());
@@ -42,27 +41,27 @@ impl Write for Rope {
 }
 
 impl Encoder {
-    /// An encoder that has printed nothing.
+    /// Creates an empty encoder.
     pub fn new(dialect: Dialect) -> Encoder {
         Encoder { out: Rope::new(), dialect }
     }
 
-    /// How many bytes were printed.
+    /// The number of buffered bytes.
     pub fn len(&self) -> usize {
         self.out.len()
     }
 
-    /// True when nothing was printed.
+    /// Whether the buffer is empty.
     pub fn is_empty(&self) -> bool {
         self.out.is_empty()
     }
 
-    /// What was printed, in pieces.
+    /// Returns the buffered output.
     pub fn into_pieces(self) -> Vec<Bytes> {
         self.out.into_pieces()
     }
 
-    /// What was printed; the encoder is empty after.
+    /// Returns the buffered output and empties the encoder.
     pub fn take(&mut self) -> Vec<Bytes> {
         std::mem::take(&mut self.out).into_pieces()
     }
@@ -76,7 +75,7 @@ impl Encoder {
         self.out.copy(text.as_bytes());
     }
 
-    /// A number; what prints most of them need not go through the machinery of formatting.
+    /// Writes a decimal number without `fmt`, because this is a hot path.
     pub(super) fn number(&mut self, number: u64) {
         let mut digits = [b'0'; DIGITS_MAX];
         let (mut rest, mut used) = (number, 0);
@@ -239,7 +238,7 @@ impl Encoder {
         self.mailbox(&entry.mailbox);
     }
 
-    /// `* LIST (\Noselect) "/" ""`: the answer to `LIST "" ""` (RFC 9051 §6.3.9).
+    /// `* LIST (\Noselect) "/" ""`: the response to `LIST "" ""` (RFC 9051 §6.3.9).
     pub fn list_delimiter(&mut self, verb: &str, delimiter: char) {
         self.print(format_args!("* {verb} (\\Noselect) "));
         self.delimiter(delimiter);
@@ -371,7 +370,7 @@ impl Encoder {
 
     /// `string`: quoted where it can be, else a literal.
     pub(super) fn string(&mut self, text: &[u8]) {
-        // Without branches, so that many bytes are looked at together.
+        // The loop has no branches, so that it can be vectorized.
         let odd = |b: u8| !(b' '..=b'~').contains(&b) || b == b'"' || b == b'\\';
         let odd = text.iter().fold(false, |found, b| found | odd(*b));
         if !odd && text.len() <= QUOTED_MAX {

@@ -1,16 +1,16 @@
-//! What can be wrong with what a client sends: always its own fault, never that of the engine.
+//! Protocol errors in client input, with their response conditions and codes.
 
 use super::command::Tag;
 use super::response::{Code, Condition};
 
-/// Why a command is refused, or a connection closed.
+/// The reason why a command is rejected or a connection is closed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Fault {
     /// A line that ends with LF alone.
-    #[error("Lines must end with CR LF")]
+    #[error("Lines must end with CRLF")]
     BareLineFeed,
     /// CR that is not followed by LF, outside a literal.
-    #[error("CR within a line")]
+    #[error("Bare CR is not allowed")]
     BareCarriageReturn,
     /// NUL outside a `literal8`.
     #[error("NUL is not allowed here")]
@@ -31,34 +31,34 @@ pub enum Fault {
     /// A message to append over [`super::framer::Limits::append`].
     #[error("Message too big")]
     MessageTooBig,
-    /// A message for which there is no room in the account.
+    /// The message would exceed the account's quota.
     #[error("Quota exceeded")]
     OverQuota,
-    /// A message that cannot be taken now.
-    #[error("Not possible now, try again later")]
+    /// The message cannot be accepted now.
+    #[error("Temporary failure, try again later")]
     Unavailable,
     /// No tag at the start of the line.
-    #[error("Command without a valid tag")]
+    #[error("Invalid tag")]
     Tag,
     /// A command that is not known here.
     #[error("Unknown command")]
     UnknownCommand,
-    /// The line does not go on as it must.
+    /// A syntax error, with the expected token.
     #[error("Expected {0}")]
     Expected(&'static str),
-    /// More of something than its limit, or nested deeper.
+    /// A count or nesting limit was exceeded.
     #[error("Too many {0}")]
     TooMany(&'static str),
-    /// Base64 that is none.
+    /// Invalid base64.
     #[error("Invalid base64")]
     Base64,
-    /// Text that is no UTF-8.
+    /// Invalid UTF-8.
     #[error("Invalid UTF-8")]
     Utf8,
     /// 8-bit bytes before UTF8=ACCEPT or IMAP4rev2 is enabled.
     #[error("8-bit text needs UTF8=ACCEPT or IMAP4rev2")]
     EightBit,
-    /// A name that no mailbox can have.
+    /// An invalid mailbox name.
     #[error("Invalid mailbox name")]
     Mailbox,
     /// A SEARCH in a charset that is not known here.
@@ -67,7 +67,8 @@ pub enum Fault {
 }
 
 impl Fault {
-    /// How the tagged answer begins: NO when the command was understood and cannot be done.
+    /// The condition of the tagged response: NO for a well-formed command that cannot be executed,
+    /// otherwise BAD.
     pub fn condition(self) -> Condition {
         match self {
             Fault::MessageTooBig | Fault::Mailbox | Fault::Charset => Condition::No,
@@ -76,7 +77,7 @@ impl Fault {
         }
     }
 
-    /// The response code of the answer.
+    /// The response code (RFC 9051 §7.1), if any.
     pub fn code(self) -> Option<Code> {
         match self {
             Fault::MessageTooBig | Fault::LiteralTooBig => Some(Code::TooBig),
@@ -92,12 +93,12 @@ impl Fault {
     }
 }
 
-/// A command that is refused: answer `tag NO/BAD [code] text`, or `* BAD text` without a tag.
+/// A rejected command. The response is `tag NO/BAD [code] text`, or `* BAD text` without a tag.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{fault}")]
 pub struct CommandError {
     /// The tag, when it could be read.
     pub tag: Option<Tag>,
-    /// What is wrong.
+    /// The reason.
     pub fault: Fault,
 }

@@ -1,9 +1,9 @@
-//! What FETCH asks for (RFC 9051 §6.4.5).
+//! The data items of FETCH (RFC 9051 §6.4.5).
 
 use std::fmt;
 use std::num::NonZeroU32;
 
-/// How many numbers a part may have (`1.2.3` has three).
+/// The maximum number of levels in a part specifier (`1.2.3` has three).
 pub const PART_DEPTH_MAX: usize = 100;
 
 /// `fetch-att` (RFC 9051 §9) with those of RFC 3501, 7162, 8474, 8514, 8970. The macros ALL, FAST
@@ -32,7 +32,7 @@ pub enum FetchAttribute {
     Binary(BinaryFetch),
     /// `BINARY.SIZE[part]`
     BinarySize(Part),
-    /// `RFC822` (RFC 3501): as `BODY[]`, under its own name in the answer.
+    /// `RFC822` (RFC 3501): like `BODY[]`, but labelled `RFC822` in the response.
     Rfc822,
     /// `RFC822.HEADER` (RFC 3501): as `BODY.PEEK[HEADER]`.
     Rfc822Header,
@@ -40,7 +40,7 @@ pub enum FetchAttribute {
     Rfc822Text,
     /// `PREVIEW`, `PREVIEW (LAZY)` (RFC 8970)
     Preview {
-        /// Only when it costs little.
+        /// Whether to return a preview only if it is cheap.
         lazy: bool,
     },
     /// `EMAILID` (RFC 8474)
@@ -66,9 +66,9 @@ impl FetchAttribute {
 /// `"BODY" [".PEEK"] section [partial]`
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SectionFetch {
-    /// What is wanted.
+    /// The requested section.
     pub section: Section,
-    /// Which bytes of it.
+    /// The byte range within the section.
     pub partial: Option<Partial>,
     /// `.PEEK`: without setting `\Seen`.
     pub peek: bool,
@@ -77,9 +77,9 @@ pub struct SectionFetch {
 /// `"BINARY" [".PEEK"] section-binary [partial]`
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BinaryFetch {
-    /// Which part; empty for the whole message.
+    /// The part; empty for the whole message.
     pub part: Part,
-    /// Which bytes of it, after decoding.
+    /// The byte range within the decoded part.
     pub partial: Option<Partial>,
     /// `.PEEK`: without setting `\Seen`.
     pub peek: bool,
@@ -95,7 +95,7 @@ pub struct Partial {
 }
 
 impl Partial {
-    /// The bytes of something `size` long that are meant.
+    /// Returns the selected range within content of `size` bytes.
     pub fn range(&self, size: usize) -> std::ops::Range<usize> {
         let start = usize::try_from(self.offset).unwrap_or(usize::MAX).min(size);
         let length = usize::try_from(self.length).unwrap_or(usize::MAX);
@@ -132,9 +132,9 @@ impl fmt::Display for Part {
 /// `section = "[" [section-spec] "]"`, `section-spec = section-msgtext / (section-part ["." section-text])`
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Section {
-    /// Which part; empty for the whole message.
+    /// The part; empty for the whole message.
     pub part: Part,
-    /// What of it; `None` for all of it.
+    /// The piece of the part; `None` for all of it.
     pub text: Option<SectionText>,
 }
 

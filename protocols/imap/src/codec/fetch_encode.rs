@@ -28,7 +28,8 @@ impl<'a> FetchWriter<'a> {
         self.encoder.raw(")\r\n");
     }
 
-    /// Prints the head of an item whose literal is sent by other means, and leaves the line open there.
+    /// Writes the prefix of an item whose literal is streamed separately, and leaves the line
+    /// unfinished.
     pub(crate) fn announce(mut self, head: &str) {
         self.item(head);
     }
@@ -152,7 +153,7 @@ impl Encoder {
         }
     }
 
-    /// Always a literal: clients expect one here, and nothing has to be looked through.
+    /// Always writes a literal: clients expect one, and the content need not be scanned.
     fn body(&mut self, body: Option<Rope>, literal8: bool) {
         let Some(body) = body else { return self.print(format_args!(" NIL")) };
         let tilde = if literal8 { "~" } else { "" };
@@ -161,7 +162,6 @@ impl Encoder {
     }
 }
 
-/// One piece.
 impl From<Bytes> for Rope {
     fn from(bytes: Bytes) -> Rope {
         let mut rope = Rope::new();

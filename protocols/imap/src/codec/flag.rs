@@ -1,4 +1,4 @@
-//! Flags of messages (RFC 9051 §2.3.2) and uses of mailboxes (RFC 6154).
+//! Message flags (RFC 9051 §2.3.2) and special-use mailbox attributes (RFC 6154).
 
 use std::fmt;
 use std::hash::{Hash, Hasher};
@@ -6,19 +6,19 @@ use std::hash::{Hash, Hasher};
 /// The longest keyword, in bytes.
 pub const KEYWORD_MAX: usize = 255;
 
-/// `flag-keyword = "$MDNSent" / "$Forwarded" / … / atom`: 1 to [`KEYWORD_MAX`] bytes of an atom,
-/// in the case that was given, compared without case.
+/// `flag-keyword = "$MDNSent" / "$Forwarded" / … / atom`: 1 to [`KEYWORD_MAX`] bytes. Case is
+/// preserved, but ignored in comparisons.
 #[derive(Clone, Debug)]
 pub struct Keyword(String);
 
 impl Keyword {
-    /// `None` when the text is no atom or too long.
+    /// Validates a keyword; `None` if it is not an atom or is too long.
     pub fn new(text: &str) -> Option<Keyword> {
         let valid = (1..=KEYWORD_MAX).contains(&text.len()) && text.bytes().all(super::chars::is_atom);
         valid.then(|| Keyword(text.to_owned()))
     }
 
-    /// As it was given.
+    /// The keyword in its original case.
     pub fn as_str(&self) -> &str {
         &self.0
     }
@@ -68,8 +68,8 @@ impl Flag {
     /// The system flags, in the order in which they are listed.
     pub const SYSTEM: [Flag; 5] = [Flag::Answered, Flag::Flagged, Flag::Deleted, Flag::Seen, Flag::Draft];
 
-    /// Reads a system flag (`\Seen`) without case, or a keyword. `None` for what is neither, and
-    /// for `\Recent`.
+    /// Parses a system flag (ignoring case) or a keyword. Anything else, including `\Recent`, gives
+    /// `None`.
     pub fn parse(text: &str) -> Option<Flag> {
         if !text.starts_with('\\') {
             return Keyword::new(text).map(Flag::Keyword);
@@ -77,7 +77,7 @@ impl Flag {
         Flag::SYSTEM.into_iter().find(|flag| flag.as_str().eq_ignore_ascii_case(text))
     }
 
-    /// As it stands on the wire.
+    /// The wire form.
     pub fn as_str(&self) -> &str {
         match self {
             Flag::Answered => "\\Answered",
@@ -96,7 +96,7 @@ impl fmt::Display for Flag {
     }
 }
 
-/// `use-attr` (RFC 6154 §6, RFC 8457): what a mailbox is for.
+/// `use-attr` (RFC 6154 §6, RFC 8457): a special-use mailbox attribute.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum SpecialUse {
     /// `\All`
@@ -118,7 +118,7 @@ pub enum SpecialUse {
 }
 
 impl SpecialUse {
-    /// Every one.
+    /// All attributes.
     pub const EVERY: [SpecialUse; 8] = [
         SpecialUse::All,
         SpecialUse::Archive,
@@ -135,7 +135,7 @@ impl SpecialUse {
         SpecialUse::EVERY.into_iter().find(|attribute| attribute.as_str().eq_ignore_ascii_case(text))
     }
 
-    /// As it stands on the wire.
+    /// The wire form.
     pub fn as_str(self) -> &'static str {
         match self {
             SpecialUse::All => "\\All",

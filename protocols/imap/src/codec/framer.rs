@@ -1,16 +1,14 @@
-//! Cuts what arrives into commands, before anything is parsed (RFC 9051 §2.2.1, §4.3; RFC 7888).
+//! Splits the input into commands before parsing (RFC 9051 §2.2.1, §4.3; RFC 7888).
 //!
-//! A command is lines and literals in turn. A line that ends in `{n}`, `{n+}`, `~{n}` or `~{n+}` is
-//! followed by a literal of n bytes and then by a further line; nothing else about a line matters
-//! here. The framer alone decides about CR and LF:
-//! - A line ends with CR LF. LF alone also ends it, but then the command is refused; if a literal was
-//!   announced so, the connection is closed, since nobody can tell what its bytes would be.
-//! - CR elsewhere in a line, NUL in a line and NUL in a literal that is no `literal8` refuse the
-//!   command.
+//! A command alternates between lines and literals. A line that ends in `{n}`, `{n+}`, `~{n}` or
+//! `~{n+}` is followed by n bytes and another line. Only the framer interprets CR and LF:
+//! - A line ends with CRLF. A bare LF also ends it, but the command is rejected. If that line
+//!   announces a literal, the connection is closed, because the framing is ambiguous.
+//! - A bare CR, a NUL in a line, or a NUL in a literal other than `literal8` rejects the command.
 //!
-//! A refused command is read to its end and thrown away, up to [`Limits::swallow`] bytes; its
-//! literals with synchronization are not asked for. Time is linear in the bytes for every way in
-//! which they may be cut, and no more than the limits is kept.
+//! The rest of a rejected command is read and discarded, up to [`Limits::discard`] bytes, and its
+//! synchronizing literals get no continuation request. Time is linear in the input however it is
+//! fragmented, and memory is bounded by [`Limits`].
 
 mod frame;
 
@@ -21,19 +19,19 @@ use bytes::{Buf, Bytes, BytesMut};
 pub use frame::{Announced, Frame, Framed, Limits, Line, Literal, PART_BYTES, Parts, Piece};
 use std::fmt;
 
-/// What is kept of a line that is too long: enough to see whether it announces a literal.
+/// The bytes kept from the end of an overlong line, enough to recognize a literal announcement.
 const LINE_END: usize = 32;
 
-/// Cuts the stream into commands. What is not complete of a line stays in the input; literals are
-/// taken out of it as they come.
+/// Splits a stream into commands. An incomplete line stays in the input buffer, while literals are
+/// consumed as they arrive.
 #[derive(Debug)]
 pub struct Framer {
     limits: Limits,
     state: State,
     draft: Draft,
-    /// How many bytes of the input were looked at and have no LF.
+    /// The number of input bytes already searched for LF.
     scanned: usize,
-    /// The start of the line was thrown away.
+    /// Whether the start of the current line was discarded.
     shortened: bool,
 }
 
@@ -41,7 +39,7 @@ pub struct Framer {
 enum State {
     Line,
     Literal { left: u64, size: u64, literal: Literal },
-    Swallow { left: u64 },
+    Discard { left: u64 },
 }
 
 /// The command that is being read.
@@ -56,9 +54,9 @@ struct Draft {
     bytes: u64,
     appended: u64,
     literals: usize,
-    /// Why it is refused, as soon as it is: from then on nothing of it is kept.
+    /// The reason for rejecting the command. Once it is set, further input is discarded.
     refusal: Option<Fault>,
-    swallowed: u64,
+    discarded: u64,
 }
 
 impl fmt::Debug for Draft {
@@ -69,9 +67,9 @@ impl fmt::Debug for Draft {
 
 /// `{n}` at the end of a line.
 struct Announcement {
-    /// Where it begins.
+    /// The offset in the line.
     start: usize,
-    /// [`u64::MAX`] for what is more.
+    /// Saturates at [`u64::MAX`].
     size: u64,
     non_sync: bool,
     literal8: bool,
@@ -84,7 +82,7 @@ enum Scan {
 }
 
 impl Framer {
-    /// At the start of a stream.
+    /// Creates a framer for the start of a stream.
     pub fn new(limits: Limits) -> Framer {
         Framer { limits, state: State::Line, draft: Draft::default(), scanned: 0, shortened: false }
     }
@@ -94,27 +92,27 @@ impl Framer {
         self.limits = limits;
     }
 
-    /// Forgets what was begun (after STARTTLS, with the input thrown away).
+    /// Discards any partial command, as required after STARTTLS.
     pub fn reset(&mut self) {
         *self = Framer::new(self.limits);
     }
 
-    /// How many bytes the input may hold before [`Framer::next`] takes some: any more wait for a
-    /// session that is busy.
+    /// The maximum number of bytes to buffer for [`Framer::next`]. Further input must wait while
+    /// the session is busy.
     pub fn input_limit(&self) -> usize {
         match &self.state {
-            // A large literal is taken out as it comes, so more may be read at once.
+            // A large literal is consumed as it arrives, so larger reads are safe.
             State::Literal { left, .. } if *left >= PART_BYTES as u64 => PART_BYTES.max(self.limits.line * 2),
             _ => self.limits.line.saturating_mul(2),
         }
     }
 
-    /// The part that was handed over last is not kept: the rest of the command is read and thrown away, and it is
-    /// refused with this. Without effect at any other time.
+    /// Rejects the current command with `fault` because its last part could not be spooled. The
+    /// rest of the command is discarded. Has no effect outside a literal.
     pub fn refuse(&mut self, fault: Fault) {
         if let State::Literal { left, .. } = self.state {
             self.draft.refuse(fault);
-            self.state = State::Swallow { left };
+            self.state = State::Discard { left };
         }
     }
 
@@ -124,7 +122,7 @@ impl Framer {
             let found = match self.state {
                 State::Line => self.on_line(input),
                 State::Literal { .. } => self.on_literal(input),
-                State::Swallow { left } => self.on_swallow(left, input),
+                State::Discard { left } => self.on_discard(left, input),
             };
             if let Some(framed) = found {
                 return framed;
@@ -132,8 +130,8 @@ impl Framer {
         }
     }
 
-    /// Takes a line that is no command: an answer to a challenge of AUTHENTICATE, or the DONE of IDLE.
-    /// Only between two commands.
+    /// Takes a line that is not a command: a SASL response, or the DONE of IDLE. Call this only
+    /// between commands.
     pub fn line(&mut self, input: &mut BytesMut) -> Line {
         let line = match self.scan(input) {
             Scan::Incomplete => return Line::Incomplete,
@@ -145,7 +143,7 @@ impl Framer {
         line
     }
 
-    /// Looks for the end of a line and takes the line out of the input, with what is wrong with it.
+    /// Removes the next complete line from the input, and reports any fault in it.
     fn scan(&mut self, input: &mut BytesMut) -> Scan {
         let fresh = input.get(self.scanned..).unwrap_or_default();
         let Some(at) = memchr::memchr(b'\n', fresh) else {
@@ -167,10 +165,10 @@ impl Framer {
         }
         let too_long = shortened || line.len() > self.limits.line;
         if too_long {
-            // As much of its end is seen as there would be of a line that came in small pieces.
+            // Keep the same suffix as if the line had arrived in small pieces.
             let excess = line.len().saturating_sub(LINE_END - 1);
             line.advance(excess);
-            self.draft.swallow(excess);
+            self.draft.discard(excess);
         }
         let fault = if !ended {
             Some(Fault::BareLineFeed)
@@ -185,10 +183,10 @@ impl Framer {
         Scan::Ended(line, fault)
     }
 
-    /// Whether a line that is too long, of which so much is here, is more than is thrown away.
+    /// Whether an overlong line with `held` buffered bytes exceeds the discard limit.
     fn is_too_much(&self, held: usize) -> bool {
         let too_long = self.shortened || held > self.limits.line.saturating_add(1);
-        too_long && self.draft.swallowed.saturating_add(held as u64) > self.limits.swallow
+        too_long && self.draft.discarded.saturating_add(held as u64) > self.limits.discard
     }
 
     /// Throws away the start of a line that is too long and has not ended.
@@ -197,14 +195,14 @@ impl Framer {
             self.draft.begin(input, self.limits.line);
             return Scan::TooMuch;
         }
-        // One more for the CR of a line that is just short enough.
+        // Allow one more byte for the CR of a line of maximum length.
         if input.len() > self.limits.line.saturating_add(1) {
             self.draft.begin(input, self.limits.line);
             let excess = input.len().saturating_sub(LINE_END);
             input.advance(excess);
             self.scanned = input.len();
             self.shortened = true;
-            self.draft.swallow(excess);
+            self.draft.discard(excess);
         }
         Scan::Incomplete
     }
@@ -225,8 +223,8 @@ impl Framer {
             self.draft.refuse(fault);
         }
         if let Some(fault) = self.draft.refusal {
-            self.draft.swallow(line.len() + 2);
-            if self.draft.swallowed > self.limits.swallow {
+            self.draft.discard(line.len() + 2);
+            if self.draft.discarded > self.limits.discard {
                 return Some(self.fatal(fault));
             }
         }
@@ -252,10 +250,10 @@ impl Framer {
             if !non_sync {
                 return Some(self.refused());
             }
-            if size > self.limits.swallow.saturating_sub(self.draft.swallowed) {
+            if size > self.limits.discard.saturating_sub(self.draft.discarded) {
                 return Some(self.fatal(fault));
             }
-            self.state = State::Swallow { left: size };
+            self.state = State::Discard { left: size };
             return None;
         }
         let counter = if message { &mut self.draft.appended } else { &mut self.draft.bytes };
@@ -291,9 +289,9 @@ impl Framer {
         let left = *left;
         let nul = memchr::memchr(0, &bytes).is_some();
         if nul && !literal.literal8 {
-            self.draft.swallow(literal.body.len() + bytes.len());
+            self.draft.discard(literal.body.len() + bytes.len());
             self.draft.refuse(Fault::Nul);
-            self.state = State::Swallow { left };
+            self.state = State::Discard { left };
             return None;
         }
         literal.body.share(bytes);
@@ -319,17 +317,17 @@ impl Framer {
         None
     }
 
-    fn on_swallow(&mut self, left: u64, input: &mut BytesMut) -> Option<Framed> {
+    fn on_discard(&mut self, left: u64, input: &mut BytesMut) -> Option<Framed> {
         let count = at_most(left, input.len());
         input.advance(count);
         let left = left - count as u64;
-        self.draft.swallow(count);
-        if self.draft.swallowed > self.limits.swallow {
+        self.draft.discard(count);
+        if self.draft.discarded > self.limits.discard {
             let fault = self.draft.refusal.unwrap_or(Fault::CommandTooLong);
             return Some(self.fatal(fault));
         }
         if left > 0 {
-            self.state = State::Swallow { left };
+            self.state = State::Discard { left };
             return Some(Framed::Incomplete);
         }
         self.state = State::Line;
@@ -353,8 +351,8 @@ impl Framer {
 }
 
 impl Draft {
-    /// Reads the tag, and whether it is an APPEND, from the first line (from no more of it than its
-    /// limit, so that it does not matter how much is there).
+    /// Extracts the tag and detects APPEND in the first line. Only `limit` bytes are examined, so
+    /// the result does not depend on fragmentation.
     fn begin(&mut self, line: &[u8], limit: usize) {
         if std::mem::replace(&mut self.begun, true) {
             return;
@@ -366,8 +364,8 @@ impl Draft {
         self.append = verb.is_some_and(|verb| verb.eq_ignore_ascii_case(b"APPEND"));
     }
 
-    /// Whether the literal after `before` is a message of an APPEND: every one of its literals is,
-    /// but the name of the mailbox, which comes directly after the verb.
+    /// Whether the literal after `before` is an APPEND message. All literals of APPEND are, except
+    /// a mailbox name directly after the verb.
     fn is_message(&self, before: &[u8]) -> bool {
         let first = self.pieces.is_empty();
         let words = before.split(|b| *b == b' ').filter(|word| !word.is_empty()).count();
@@ -379,9 +377,9 @@ impl Draft {
         self.pieces = Vec::new();
     }
 
-    /// Counts bytes that are thrown away.
-    fn swallow(&mut self, bytes: usize) {
-        self.swallowed = self.swallowed.saturating_add(bytes as u64);
+    /// Counts discarded bytes.
+    fn discard(&mut self, bytes: usize) {
+        self.discarded = self.discarded.saturating_add(bytes as u64);
     }
 }
 

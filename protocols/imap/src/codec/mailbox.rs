@@ -1,4 +1,4 @@
-//! Names of mailboxes (RFC 9051 §5.1) and what LIST and STATUS ask about them.
+//! The arguments of LIST, STATUS and CREATE (RFC 9051 §6.3).
 
 use super::command::Mailbox;
 use super::flag::SpecialUse;
@@ -9,16 +9,16 @@ pub const PATTERNS_MAX: usize = 100;
 /// `list = "LIST" [SP list-select-opts] SP mailbox SP mbox-or-pat [SP list-return-opts]`
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct List {
-    /// Which mailboxes.
+    /// The selection options.
     pub selection: ListSelection,
     /// The reference name, in UTF-8, put before each pattern; often empty.
     pub reference: String,
     /// The patterns, in UTF-8, 1 to [`PATTERNS_MAX`]; see [`super::pattern`].
     pub patterns: Vec<String>,
-    /// What is told of each.
+    /// The return options.
     pub returns: ListReturn,
-    /// True when any part of the extended syntax (RFC 5258) was used. `LIST "" ""`, which asks for
-    /// the delimiter, has that meaning only when it was not.
+    /// Whether the extended syntax (RFC 5258) was used. Only without it does `LIST "" ""` request
+    /// the hierarchy delimiter.
     pub extended: bool,
 }
 
@@ -31,7 +31,7 @@ pub struct ListSelection {
     pub remote: bool,
     /// `RECURSIVEMATCH`; never without `SUBSCRIBED` or `SPECIAL-USE`.
     pub recursive_match: bool,
-    /// `SPECIAL-USE`: only those with a use.
+    /// `SPECIAL-USE`: only mailboxes with a special-use attribute.
     pub special_use: bool,
 }
 
@@ -44,7 +44,7 @@ pub struct ListReturn {
     pub children: bool,
     /// `SPECIAL-USE`
     pub special_use: bool,
-    /// `STATUS (…)`: a STATUS response after each; never empty when there.
+    /// `STATUS (…)`: a STATUS response for each mailbox. The list is never empty.
     pub status: Option<Vec<StatusItem>>,
 }
 
@@ -76,7 +76,7 @@ pub enum StatusItem {
 }
 
 impl StatusItem {
-    /// Every one.
+    /// All items.
     pub const EVERY: [StatusItem; 11] = [
         StatusItem::Messages,
         StatusItem::Recent,
@@ -119,6 +119,6 @@ impl StatusItem {
 pub struct Create {
     /// The new mailbox; a delimiter at its end says that children are to come (RFC 9051 §6.3.4).
     pub mailbox: Mailbox,
-    /// What it shall be for.
+    /// The requested special-use attributes.
     pub special_use: Vec<SpecialUse>,
 }

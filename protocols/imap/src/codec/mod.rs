@@ -1,9 +1,9 @@
-//! What stands on the wire: commands in, responses out. Knows no state of a session.
+//! The IMAP wire format, independent of session state.
 //!
-//! - [`framer`] cuts the stream into commands: lines and literals. It alone decides about CR and LF.
-//! - [`parse`] makes a [`command::Command`] of a frame.
-//! - [`response`] has what the server says, as values; [`encode`] prints it.
-//! - [`boundary`] finds the places between responses that somebody else has printed.
+//! - [`framer`] splits the stream into commands, and alone interprets CR and LF.
+//! - [`parse`] turns a frame into a [`command::Command`].
+//! - [`response`] defines the response types, and [`encode`] writes them.
+//! - [`boundary`] finds response boundaries in another server's output.
 
 pub mod boundary;
 pub(crate) mod chars;

@@ -52,10 +52,10 @@ impl Pattern {
         }
     }
 
-    /// Whether the pattern stands for this name.
+    /// Whether the pattern matches `name`.
     pub fn matches(&self, name: &str) -> bool {
-        // Position i of `states` tells whether the first i tokens stand for what was read so far. A
-        // wildcard may stand for nothing, so it hands its predecessor's state on.
+        // `states[i]` is true if the first i tokens match the input so far. A wildcard may match
+        // the empty string, so it inherits the state of its predecessor.
         let mut states = vec![false; self.tokens.len() + 1];
         if let Some(first) = states.first_mut() {
             *first = true;
@@ -147,7 +147,7 @@ mod tests {
         assert!(!matches(&format!("{}b", "%*a".repeat(300)), &name));
     }
 
-    /// The definition, word for word.
+    /// A naive reference implementation.
     fn slow(pattern: &[char], name: &[char]) -> bool {
         match pattern.split_first() {
             None => name.is_empty(),

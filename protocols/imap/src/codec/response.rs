@@ -1,4 +1,4 @@
-//! What the server says, as values: conditions, response codes, attributes of mailboxes.
+//! Response types: conditions, response codes and mailbox attributes (RFC 9051 §7).
 
 use super::command::Mailbox;
 use super::flag::{Flag, SpecialUse};
@@ -22,7 +22,7 @@ pub enum Condition {
 }
 
 impl Condition {
-    /// As it stands on the wire.
+    /// The wire form.
     pub fn as_str(self) -> &'static str {
         match self {
             Condition::Ok => "OK",
@@ -127,7 +127,7 @@ pub enum Code {
 }
 
 impl Code {
-    /// The word with which it begins.
+    /// The name of the code, without its arguments.
     pub fn name(&self) -> &'static str {
         match self {
             Code::Alert => "ALERT",
@@ -221,12 +221,12 @@ pub enum MailboxAttribute {
     Subscribed,
     /// `\Remote`
     Remote,
-    /// What it is for.
+    /// A special-use attribute (RFC 6154).
     Use(SpecialUse),
 }
 
 impl MailboxAttribute {
-    /// As it stands on the wire.
+    /// The wire form.
     pub fn as_str(self) -> &'static str {
         match self {
             MailboxAttribute::NonExistent => "\\NonExistent",
@@ -243,18 +243,18 @@ impl MailboxAttribute {
     }
 }
 
-/// `mailbox-list` (RFC 9051 §7.3.1): one line of an answer to LIST or LSUB.
+/// `mailbox-list` (RFC 9051 §7.3.1): one LIST or LSUB response.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ListEntry {
-    /// In the order in which they are printed.
+    /// The attributes, in output order.
     pub attributes: Vec<MailboxAttribute>,
-    /// Between the levels of names.
+    /// The hierarchy delimiter.
     pub delimiter: char,
     /// The name.
     pub mailbox: Mailbox,
     /// `("CHILDINFO" ("SUBSCRIBED"))`: with RECURSIVEMATCH, children match that are not listed.
     pub child_info: bool,
-    /// `("OLDNAME" (name))`: the name that was given is not the one it has (RFC 9051 §6.3.9.7).
+    /// `("OLDNAME" (name))`: the name before a rename or normalization (RFC 9051 §6.3.9.7).
     pub old_name: Option<Mailbox>,
 }
 
@@ -274,13 +274,13 @@ pub enum StatusValue {
 pub struct ESearch {
     /// The smallest number found.
     pub min: Option<u32>,
-    /// The largest.
+    /// The largest number found.
     pub max: Option<u32>,
-    /// All of them; an empty set is left out.
+    /// All matches. An empty set is omitted.
     pub all: Option<NumberSet>,
-    /// How many.
+    /// The number of matches.
     pub count: Option<u64>,
-    /// The highest modification sequence among what is told; not 0.
+    /// The highest mod-sequence of the reported messages; never 0.
     pub mod_seq: Option<ModSeq>,
 }
 
@@ -289,8 +289,8 @@ pub struct ESearch {
 pub struct QuotaResource {
     /// `STORAGE` (in units of 1,024 bytes), `MESSAGE`, `MAILBOX`.
     pub name: &'static str,
-    /// How much is used.
+    /// The current usage.
     pub usage: u64,
-    /// How much there may be.
+    /// The limit, in the same unit.
     pub limit: u64,
 }

@@ -1,20 +1,20 @@
-//! Bytes in pieces: what a literal arrives as, and what a response leaves as.
+//! A byte string in several pieces, used for incoming literals and outgoing responses.
 //!
-//! Large pieces are kept by reference, small ones are copied together, so that neither a message
-//! of many megabytes is copied nor one that comes byte by byte costs an allocation for each.
+//! Large pieces are shared by reference and small ones are coalesced. A large message is thus never
+//! copied, and byte-by-byte input does not allocate for each byte.
 
 use bytes::{Bytes, BytesMut};
 use std::ops::Range;
 
 /// Pieces of at least this many bytes are kept by reference.
 pub const SHARE_MIN: usize = 4 * 1024;
-/// Copied bytes are closed into a piece when there are this many.
+/// The tail buffer becomes a piece when it reaches this size.
 const PIECE: usize = 64 * 1024;
 
-/// Room that the first copied bytes are given: most responses are shorter.
+/// The initial capacity of the tail buffer, which fits most responses.
 const FIRST: usize = 512;
 
-/// Bytes in pieces; only grows at its end.
+/// An append-only byte string in pieces.
 #[derive(Clone, Debug, Default)]
 pub struct Rope {
     pieces: Vec<Bytes>,
@@ -22,7 +22,7 @@ pub struct Rope {
     len: usize,
 }
 
-/// A place in a rope.
+/// A position in a rope.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Place {
     pieces: usize,
@@ -30,7 +30,7 @@ pub(super) struct Place {
 }
 
 impl Rope {
-    /// Without bytes.
+    /// Creates an empty rope.
     pub fn new() -> Rope {
         Rope::default()
     }
@@ -47,18 +47,18 @@ impl Rope {
         }
     }
 
-    /// Where the next bytes will stand; for [`Rope::repeat`].
+    /// The current end position, for [`Rope::repeat`].
     pub(super) fn place(&self) -> Place {
         Place { pieces: self.pieces.len(), at: self.tail.len() }
     }
 
-    /// What was added since a place; `None` when that is not in one piece any more.
+    /// The bytes added since `place`; `None` if they are no longer contiguous.
     pub(super) fn since(&self, place: Place) -> Option<&[u8]> {
         self.tail.get(place.at..).filter(|_| place.pieces == self.pieces.len())
     }
 
-    /// Adds a copy of what was added between two places. False, and nothing is added, when that is not in
-    /// one piece any more.
+    /// Appends a copy of the bytes between two positions. Returns false, and adds nothing, if they
+    /// are no longer contiguous.
     pub(super) fn repeat(&mut self, of: Range<Place>) -> bool {
         let here = self.pieces.len();
         let whole = of.start.pieces == here && of.end.pieces == here && of.end.at <= self.tail.len();
@@ -97,12 +97,12 @@ impl Rope {
         }
     }
 
-    /// How many bytes.
+    /// The length in bytes.
     pub fn len(&self) -> usize {
         self.len
     }
 
-    /// True without bytes.
+    /// Whether the rope is empty.
     pub fn is_empty(&self) -> bool {
         self.len == 0
     }
@@ -119,7 +119,7 @@ impl Rope {
         self.pieces.iter().map(Bytes::as_ref).chain(tail)
     }
 
-    /// All in one; copies when there are several pieces.
+    /// Returns the contents as one buffer, copying if there are several pieces.
     pub fn to_bytes(&self) -> Bytes {
         if let ([piece], true) = (self.pieces.as_slice(), self.tail.is_empty()) {
             return piece.clone();
@@ -130,7 +130,7 @@ impl Rope {
     }
 }
 
-/// Equal when the bytes are, however they are cut.
+/// Compares the contents, ignoring the division into pieces.
 impl PartialEq for Rope {
     fn eq(&self, other: &Rope) -> bool {
         self.len == other.len && self.pieces().flatten().eq(other.pieces().flatten())
@@ -170,7 +170,7 @@ mod tests {
     }
 
     #[test]
-    fn what_stands_in_one_piece_is_repeated() {
+    fn only_contiguous_bytes_are_repeated() {
         let mut rope = Rope::from(&b"ab"[..]);
         let start = rope.place();
         rope.copy(b"cd");

@@ -1,6 +1,6 @@
-//! What SEARCH asks for (RFC 9051 §6.4.4).
+//! The arguments of SEARCH (RFC 9051 §6.4.4).
 //!
-//! Nesting is bounded by the parser ([`SEARCH_DEPTH_MAX`]), so functions over keys may recurse.
+//! The parser bounds nesting ([`SEARCH_DEPTH_MAX`]), so functions over keys may recurse.
 
 use super::date::Date;
 use super::flag::Keyword;
@@ -15,8 +15,8 @@ pub const SEARCH_KEYS_MAX: usize = 5_000;
 /// `search = "SEARCH" [search-return-opts] SP search-program`
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Search {
-    /// `RETURN (…)`; `None` when it is not there: then IMAP4rev1 answers with `* SEARCH`. An empty
-    /// list means ALL and is given as that.
+    /// `RETURN (…)`. Without it, IMAP4rev1 responds with `* SEARCH`. An empty list is parsed as
+    /// ALL.
     pub returns: Option<SearchReturn>,
     /// `CHARSET` was given; not with UTF8=ACCEPT (RFC 6855 §3).
     pub charset: bool,
@@ -152,8 +152,8 @@ impl When {
 }
 
 impl SearchKey {
-    /// True when the key, or one within it, asks about modification sequences: then the answer
-    /// carries the highest one, and CONDSTORE is on from here (RFC 7162 §3.1).
+    /// Whether the key uses MODSEQ at any depth. Such a search enables CONDSTORE and reports the
+    /// highest mod-sequence (RFC 7162 §3.1).
     pub fn uses_mod_seq(&self) -> bool {
         match self {
             SearchKey::ModSeq(_) => true,

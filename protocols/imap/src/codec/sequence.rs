@@ -1,8 +1,8 @@
-//! Sets of message numbers: as a client says them ([`SequenceSet`]) and as the server works with
-//! them and prints them ([`NumberSet`]).
+//! Sets of message numbers: [`SequenceSet`] as a client sends them, and [`NumberSet`] in normalized
+//! form.
 //!
-//! A client's set is never expanded number by number: `1:4294967295` is one range here and stays
-//! one; whoever needs its members walks the messages that exist ([`NumberSet::select`]).
+//! A client's set is never expanded: `1:4294967295` remains one range. [`NumberSet::select`]
+//! iterates over the existing messages instead.
 
 use estafette_types::Uid;
 use std::fmt;
@@ -65,8 +65,8 @@ impl SequenceSet {
         SequenceSet::Ranges(vec![SequenceRange { from, to: SequenceNumber::Last }])
     }
 
-    /// What the set means where `last` is the largest number in use (0 when there is none: then
-    /// ranges with `*` are empty). `None` for `$`, whose meaning the session holds.
+    /// Resolves `*` to `last`, the largest number in use. If `last` is 0, ranges with `*` are
+    /// empty. Returns `None` for `$`, which the session resolves.
     pub fn resolve(&self, last: u32) -> Option<NumberSet> {
         let SequenceSet::Ranges(ranges) = self else { return None };
         let known = |range: &&SequenceRange| {
@@ -76,8 +76,8 @@ impl SequenceSet {
         Some(NumberSet::from_ranges(ranges.iter().filter(known).map(ends).collect()))
     }
 
-    /// True when the set holds a number that is larger than `last` (then a set of sequence numbers
-    /// is an error, RFC 9051 §2.3.1.2, while a set of UIDs is none).
+    /// Whether the set contains a number above `last`. That is an error for sequence numbers
+    /// (RFC 9051 §2.3.1.2), but not for UIDs.
     pub fn exceeds(&self, last: u32) -> bool {
         let SequenceSet::Ranges(ranges) = self else { return false };
         let over = |number: SequenceNumber| match number {
@@ -168,12 +168,12 @@ impl NumberSet {
         self.ranges.iter().map(|range| u64::from(range.1) - u64::from(range.0) + 1).sum()
     }
 
-    /// The smallest.
+    /// The smallest number.
     pub fn first(&self) -> Option<u32> {
         self.ranges.first().map(|range| range.0)
     }
 
-    /// The largest.
+    /// The largest number.
     pub fn last(&self) -> Option<u32> {
         self.ranges.last().map(|range| range.1)
     }
@@ -183,8 +183,8 @@ impl NumberSet {
         &self.ranges
     }
 
-    /// Every number, ascending. Only for sets that the server made or bounded itself: a client can
-    /// name four thousand million numbers in twelve bytes.
+    /// Iterates over all numbers in ascending order. Use this only on bounded sets: a client can
+    /// name four billion numbers in twelve bytes.
     pub fn iter(&self) -> impl Iterator<Item = u32> + '_ {
         self.ranges.iter().flat_map(|range| range.0..=range.1)
     }

@@ -10,7 +10,7 @@ use bytes::Bytes;
 use estafette_mime::{Envelope, EnvelopeAddress, Kind, Parameter, PartRef, Structure};
 
 impl FetchWriter<'_> {
-    /// `ENVELOPE (…)`. Printed once for all who share the structure, where it is the same in every dialect.
+    /// `ENVELOPE (…)`. The encoding is cached in the structure if it is the same in every dialect.
     pub fn envelope(&mut self, structure: &Structure) {
         let Some(envelope) = structure.envelope() else { return };
         let encoder = self.item("ENVELOPE ");

@@ -81,7 +81,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_utf7_is_refused() {
+    fn invalid_utf7_is_rejected() {
         for wire in
             ["&", "&AP", "A & B", "&AP-", "&APw", "&2D0-", "&3Og-", "&AP/-", "a\u{7f}", "é", "&APx-", "\0"]
         {

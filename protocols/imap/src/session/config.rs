@@ -1,49 +1,51 @@
-//! The settings of a session. Every limit of it is here.
+//! The settings and limits of a session.
 
 use crate::codec::framer::Limits;
 use std::time::Duration;
 
-/// The largest message of APPEND in bytes, unless it is set otherwise.
+/// The default maximum size of an APPEND message in bytes.
 const APPEND_BYTES_MAX: u64 = 50 * 1024 * 1024;
 
-/// What an operator may set. The adapter fills it from the configuration of a listener.
+/// The settings of the sessions of one listener.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Config {
-    /// The name that the greeting gives.
+    /// The host name in the greeting.
     pub host_name: String,
-    /// What ID answers: fields and values (RFC 2971 §3.3).
+    /// The fields and values of the ID response (RFC 2971 §3.3).
     pub id: Vec<(String, String)>,
-    /// STARTTLS can be had.
+    /// Whether STARTTLS is offered.
     pub starttls: bool,
-    /// A password may be sent without TLS.
+    /// Whether authentication is allowed without TLS.
     pub login_without_tls: bool,
     /// How long a client may take to log in.
     pub login_timeout: Duration,
-    /// How long a client may be silent after that; at least 30 minutes (RFC 9051 §5.4).
+    /// The inactivity timeout after login. RFC 9051 §5.4 requires at least 30 minutes.
     pub idle_timeout: Duration,
-    /// How often something is said during IDLE, so that connections are not forgotten on the way.
+    /// The interval of keepalive responses during IDLE, which keep NAT and firewall state alive.
     pub idle_keepalive: Duration,
-    /// Failed logins after which the session ends.
+    /// The number of failed logins that ends the session.
     pub login_failures_max: u32,
-    /// Commands that are no commands after which the session ends.
+    /// The number of BAD commands without an OK in between that ends the session.
     pub bad_commands_max: u32,
-    /// The same before the login.
+    /// Like `bad_commands_max`, before login.
     pub bad_commands_max_before_login: u32,
-    /// What a client may send before the login.
+    /// The input limits before login.
     pub limits_before_login: Limits,
-    /// What it may send after it; `append` is lowered to what the account may.
+    /// The input limits after login. `append` is lowered to the account's limit.
     pub limits: Limits,
-    /// Messages in one [`super::Ask::Fetch`].
+    /// The maximum number of messages in one [`super::Request::Fetch`].
     pub fetch_batch_messages: u32,
-    /// Bytes of messages in one answer of the engine.
+    /// The maximum number of message bytes in one backend response.
     pub fetch_budget_bytes: u64,
-    /// Bytes of one part that BINARY decodes; larger ones are refused with UNKNOWN-CTE.
+    /// The maximum size of a part that BINARY decodes. Larger ones fail with UNKNOWN-CTE.
     pub decode_bytes_max: u64,
-    /// A session that has so many bytes to send waits for the peer before it asks for more.
+    /// Backpressure: with this many unsent bytes, the session waits for the client before it
+    /// requests more.
     pub unsent_bytes_max: usize,
-    /// Messages in one [`super::Ask::Store`].
+    /// The maximum number of messages in one [`super::Request::Store`].
     pub store_batch_messages: u32,
-    /// Changed messages in one answer to [`super::Ask::Changes`], and EXPUNGE lines in one step.
+    /// The maximum number of changed messages per [`super::Request::Changes`], and of EXPUNGE
+    /// responses per step.
     pub changes_batch: u32,
 }
 

@@ -1,11 +1,13 @@
-//! What all commands of a session share: its settings, what it is allowed, what it prints.
+//! The state that all commands of a session share: settings, authentication, the selected mailbox
+//! and the output.
 //!
-//! Invariant: a view exists only after the login. Must not: know of single commands.
+//! Invariant: a mailbox can be selected only after login. This module contains no logic of
+//! individual commands.
 
-use super::ask::{Answer, Ask, Failure};
-use super::commands::Open;
+use super::commands::Pending;
 use super::config::Config;
 use super::flags::{Flags, SystemFlags};
+use super::request::{Failure, Request, Response};
 use super::view::View;
 use crate::codec::Dialect;
 use crate::codec::command::Tag;
@@ -15,12 +17,12 @@ use crate::codec::flag::{Flag, Keyword};
 use crate::codec::response::{Code, Condition};
 use crate::codec::sequence::NumberSet;
 use bytes::Bytes;
-use estafette_machine::{Deposit, Now, Tls};
+use estafette_machine::{Now, SpoolHandle, Tls};
 use estafette_types::{ModSeq, Uid, UidSet};
 use std::borrow::Cow;
 use std::sync::Arc;
 
-/// Between the levels of the names of mailboxes.
+/// The hierarchy delimiter.
 pub(crate) const DELIMITER: char = '/';
 
 /// The part of a session that its commands work with.
@@ -28,11 +30,11 @@ pub(crate) const DELIMITER: char = '/';
 pub(crate) struct Core {
     pub(crate) config: Arc<Config>,
     pub(crate) now: Now,
-    /// What was printed in this step.
+    /// The output of the current step.
     pub(crate) encoder: Encoder,
-    /// Pieces that stand before what the encoder holds.
+    /// Output that precedes the contents of the encoder.
     pieces: Vec<Bytes>,
-    /// Bytes handed to the driver since it last said that all has left.
+    /// The bytes passed to the driver since its buffer last drained.
     pub(crate) unsent: usize,
     pub(crate) tls: Option<Tls>,
     /// Present after the login.
@@ -42,20 +44,20 @@ pub(crate) struct Core {
     pub(crate) enabled: Enabled,
     pub(crate) login_failures: u32,
     pub(crate) bad_commands: u32,
-    /// What the engine keeps of the messages of the command that is being read.
-    pub(crate) deposits: Vec<Deposit>,
-    /// The engine does not keep the part that it was asked to, and this is why.
-    pub(crate) part_refused: Option<Fault>,
+    /// The spools of the messages in the command that is being read.
+    pub(crate) spool_handles: Vec<SpoolHandle>,
+    /// The reason why the backend could not spool the last part.
+    pub(crate) spool_failure: Option<Fault>,
 }
 
-/// Who has logged in.
+/// The authenticated account.
 #[derive(Debug)]
 pub(crate) struct Account {
     /// The largest message that APPEND takes.
     pub(crate) append_limit: u64,
 }
 
-/// What the client has enabled (RFC 5161), in words or by using it.
+/// The extensions that the client has enabled, by ENABLE (RFC 5161) or implicitly.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Enabled {
     pub(crate) condstore: bool,
@@ -63,56 +65,56 @@ pub(crate) struct Enabled {
     pub(crate) utf8: bool,
 }
 
-/// What comes after a step of a command.
+/// The action that follows a step of a command.
 #[derive(Debug)]
 pub(crate) enum Next {
-    /// The command is over; tell the news of the selected mailbox, then say so.
+    /// Send pending mailbox updates, then the tagged response.
     Finish(Finished),
-    /// The news are told: say how the command ended.
+    /// Send the tagged response; the updates have been sent.
     Done(Finished),
-    /// A command is over and how was said.
-    Over(Condition),
-    /// Put a question to the engine.
-    Ask(Ask, Open),
+    /// The tagged response has been sent.
+    Completed(Condition),
+    /// Send a request to the backend.
+    Request(Request, Pending),
     /// Send the challenge and read one line (AUTHENTICATE).
     Challenge(Tag),
     /// Wait for changes and for DONE.
     Idle(Tag),
-    /// Go on when all that was printed has left.
-    Drain(Open),
-    /// Begin the handshake.
+    /// Continue when the output has drained.
+    Drain(Pending),
+    /// Start the TLS handshake.
     StartTls,
-    /// Say BYE, then this, then close.
+    /// Send BYE and the tagged OK, then close.
     Logout(Tag),
-    /// Say BYE with this text and close.
+    /// Send BYE with this text and close.
     Bye(&'static str),
-    /// Close without a word: what was sent last is not whole.
+    /// Close without BYE, because the last response is incomplete.
     Abort,
 }
 
-/// A command that is over.
+/// A completed command whose tagged response has not been sent.
 #[derive(Debug)]
 pub(crate) struct Finished {
     pub(crate) tag: Tag,
     pub(crate) outcome: Outcome,
-    /// EXPUNGE may be sent before the end (RFC 9051 §7.5.1).
+    /// Whether EXPUNGE responses may precede it (RFC 9051 §7.5.1).
     pub(crate) expunges: bool,
-    /// Whether to ask for changes.
-    pub(crate) look: Look,
+    /// How to check for mailbox changes.
+    pub(crate) sync_mode: SyncMode,
 }
 
-/// When the engine is asked for changes.
+/// When and how the backend is queried for mailbox changes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Look {
-    /// When some are known of.
-    Known,
-    /// In any case.
-    Here,
-    /// In any case, and for those too of which only other nodes have heard: the client asked for news.
-    Everywhere,
+pub(crate) enum SyncMode {
+    /// Only if changes are known to be pending.
+    IfPending,
+    /// Always, from this node's state.
+    Local,
+    /// Always, with a linearizable read, because the client is polling.
+    Linearizable,
 }
 
-/// How it ended.
+/// The condition, code and text of a tagged response.
 #[derive(Debug)]
 pub(crate) struct Outcome {
     pub(crate) condition: Condition,
@@ -143,55 +145,55 @@ impl Outcome {
     }
 
     pub(crate) fn finished(self, tag: Tag) -> Finished {
-        Finished { tag, outcome: self, expunges: true, look: Look::Known }
+        Finished { tag, outcome: self, expunges: true, sync_mode: SyncMode::IfPending }
     }
 }
 
 impl Finished {
-    /// Sequence numbers were in use: no EXPUNGE now.
-    pub(crate) fn holding_expunges(self, hold: bool) -> Finished {
+    /// Defers EXPUNGE responses, because the command used sequence numbers.
+    pub(crate) fn deferring_expunges(self, hold: bool) -> Finished {
         Finished { expunges: !hold, ..self }
     }
 
-    /// The client wants to hear what is new.
-    pub(crate) fn looking(self) -> Finished {
-        Finished { look: Look::Everywhere, ..self }
+    /// Marks the command as a poll for updates.
+    pub(crate) fn polling(self) -> Finished {
+        Finished { sync_mode: SyncMode::Linearizable, ..self }
     }
 }
 
-/// The end of a command whose question was answered with something that is no success.
-pub(crate) fn refused(tag: Tag, answer: &Answer) -> Next {
-    match answer {
-        Answer::Failed(Failure::MailboxGone) => Next::Bye("The selected mailbox has been deleted"),
-        Answer::Failed(failure) => failure_outcome(*failure, false).of(tag),
+/// Completes a command whose backend request failed or got an unexpected response.
+pub(crate) fn refused(tag: Tag, response: &Response) -> Next {
+    match response {
+        Response::Failed(Failure::MailboxGone) => Next::Bye("Selected mailbox was deleted"),
+        Response::Failed(failure) => failure_outcome(*failure, false).of(tag),
         _ => failure_outcome(Failure::Internal, false).of(tag),
     }
 }
 
-/// The same for commands that have a target mailbox, which the client may create (TRYCREATE).
-pub(crate) fn refused_target(tag: Tag, answer: &Answer) -> Next {
-    match answer {
-        Answer::Failed(Failure::NonExistent) => failure_outcome(Failure::NonExistent, true).of(tag),
+/// Like [`refused`], but a missing destination mailbox gives TRYCREATE.
+pub(crate) fn refused_target(tag: Tag, response: &Response) -> Next {
+    match response {
+        Response::Failed(Failure::NonExistent) => failure_outcome(Failure::NonExistent, true).of(tag),
         other => refused(tag, other),
     }
 }
 
 pub(crate) fn failure_outcome(failure: Failure, target: bool) -> Outcome {
     let (code, text) = match failure {
-        Failure::NonExistent if target => (Code::TryCreate, "Mailbox does not exist"),
-        Failure::NonExistent => (Code::NonExistent, "Mailbox does not exist"),
-        Failure::AlreadyExists => (Code::AlreadyExists, "Mailbox exists already"),
-        Failure::HasChildren => (Code::HasChildren, "Mailbox has others below it"),
-        Failure::Cannot => (Code::Cannot, "That is not possible with this mailbox"),
-        Failure::UseAttribute => (Code::UseAttr, "This special use is not possible"),
+        Failure::NonExistent if target => (Code::TryCreate, "Mailbox doesn't exist"),
+        Failure::NonExistent => (Code::NonExistent, "Mailbox doesn't exist"),
+        Failure::AlreadyExists => (Code::AlreadyExists, "Mailbox already exists"),
+        Failure::HasChildren => (Code::HasChildren, "Mailbox has children, delete them first"),
+        Failure::Cannot => (Code::Cannot, "Invalid mailbox name or operation"),
+        Failure::UseAttribute => (Code::UseAttr, "Special-use attribute is unsupported or already in use"),
         Failure::NoPermission => (Code::NoPerm, "Permission denied"),
         Failure::OverQuota => (Code::OverQuota, "Quota exceeded"),
         Failure::TooBig => (Code::TooBig, "Message too big"),
-        Failure::Limit => (Code::Limit, "A limit of the server was reached"),
-        Failure::MailboxGone => (Code::NonExistent, "Mailbox has been deleted"),
-        Failure::Elsewhere => (Code::Unavailable, "Your mailboxes have moved"),
-        Failure::Unavailable => (Code::Unavailable, "Not possible now, try again later"),
-        Failure::Internal => (Code::ServerBug, "Internal error"),
+        Failure::Limit => (Code::Limit, "Server limit reached"),
+        Failure::MailboxGone => (Code::NonExistent, "Mailbox was deleted"),
+        Failure::Remote => (Code::Unavailable, "Account moved to another server"),
+        Failure::Unavailable => (Code::Unavailable, "Temporary failure, try again later"),
+        Failure::Internal => (Code::ServerBug, "Internal error occurred, refer to the server log"),
     };
     Outcome::no(Some(code), text)
 }
@@ -210,19 +212,19 @@ impl Core {
             enabled: Enabled::default(),
             login_failures: 0,
             bad_commands: 0,
-            deposits: Vec::new(),
-            part_refused: None,
+            spool_handles: Vec::new(),
+            spool_failure: None,
         }
     }
 
-    /// Sends bytes as they are, after what was printed.
+    /// Appends raw bytes to the output.
     pub(crate) fn send(&mut self, bytes: Bytes) {
         self.pieces.extend(self.encoder.take());
         self.pieces.push(bytes);
     }
 
-    /// All that was printed and sent in this step; what comes next speaks as the client wants.
-    pub(crate) fn take_printed(&mut self) -> Vec<Bytes> {
+    /// Takes the output of this step, and switches the encoder to the current dialect.
+    pub(crate) fn take_output(&mut self) -> Vec<Bytes> {
         let fresh = Encoder::new(self.dialect());
         let mut pieces = std::mem::take(&mut self.pieces);
         pieces.extend(std::mem::replace(&mut self.encoder, fresh).into_pieces());
@@ -244,11 +246,11 @@ impl Core {
         self.tls.is_none() && self.config.starttls && self.account.is_none()
     }
 
-    /// From now on, MODSEQ is told (RFC 7162 §3.1). False when it was so already.
+    /// Enables CONDSTORE (RFC 7162 §3.1). Returns false if it was already enabled.
     pub(crate) fn enable_condstore(&mut self) -> bool {
         let first = !std::mem::replace(&mut self.enabled.condstore, true);
         if let (true, Some(view)) = (first, &self.view) {
-            let code = Code::HighestModSeq(view.told().max(ModSeq(1)));
+            let code = Code::HighestModSeq(view.synced_modseq().max(ModSeq(1)));
             self.encoder.untagged(Condition::Ok, Some(&code), "Highest modification sequence");
         }
         first
@@ -265,21 +267,21 @@ impl Core {
         self.account.as_ref().map_or(own, |account| account.append_limit.min(own))
     }
 
-    /// The flags that messages of the view may have, and that they keep.
-    pub(crate) fn say_flags(&mut self) {
+    /// Sends FLAGS and PERMANENTFLAGS for the selected mailbox.
+    pub(crate) fn send_flags(&mut self) {
         let Some(view) = &self.view else { return };
         let mut all = Flags::system(SystemFlags::ALL);
         all.keywords.clone_from(&view.keywords);
         let all = all.to_list();
         self.encoder.flags(&all);
         let kept: Vec<Flag> = if view.read_only { Vec::new() } else { all };
-        let new_keywords = view.keywords_grow && !view.read_only;
+        let new_keywords = view.allows_new_keywords && !view.read_only;
         let code = Code::PermanentFlags { flags: kept, new_keywords };
-        let text = if view.read_only { "Read-only mailbox" } else { "Flags that are kept" };
+        let text = if view.read_only { "Read-only mailbox" } else { "Flags permitted" };
         self.encoder.untagged(Condition::Ok, Some(&code), text);
     }
 
-    /// Says the flags of the mailbox again when these have a keyword that was not among them.
+    /// Sends FLAGS again if any of `keywords` is new to the client.
     pub(crate) fn learn_keywords(&mut self, keywords: &[Keyword]) {
         let Some(view) = &mut self.view else { return };
         let known = view.keywords.len();
@@ -289,12 +291,12 @@ impl Core {
             }
         }
         if view.keywords.len() > known {
-            self.say_flags();
+            self.send_flags();
         }
     }
 
-    /// `* n FETCH (UID … FLAGS … MODSEQ …)`: tells of flags.
-    pub(crate) fn say_changed(&mut self, changed: &super::ask::Changed, uid: bool, flags: bool) {
+    /// Sends a flag update: `* n FETCH (UID … FLAGS … MODSEQ …)`.
+    pub(crate) fn send_flag_update(&mut self, changed: &super::request::Changed, uid: bool, flags: bool) {
         if flags {
             self.learn_keywords(&changed.flags.keywords);
         }

@@ -1,9 +1,8 @@
-//! What SEARCH looks for, free of the state of a session, and the judge of one message.
+//! Search criteria that are independent of session state, and their evaluation on one message.
 //!
-//! Duty: [`Criterion`] is a search key with every set of messages resolved to UIDs and every text
-//! folded; [`Criterion::matches`] is a pure function of it and a [`SearchSubject`], which the engine
-//! implements over its rows. What is cheap is looked at first, so that a body is only read when
-//! nothing else has decided. Must not: know sequence numbers, read anything itself.
+//! A [`Criterion`] is a search key with its sets resolved to UIDs and its strings case-folded.
+//! [`Criterion::matches`] reads only through [`SearchSubject`], which the backend implements. Cheap
+//! criteria are evaluated first, so a body is read only when necessary.
 
 use super::flags::{Flags, SystemFlags};
 use crate::codec::date::{Date, DateTime};
@@ -13,54 +12,54 @@ use estafette_types::{EmailId, ModSeq, Uid, UidSet};
 use std::borrow::Cow;
 use unicode_normalization::UnicodeNormalization;
 
-/// Texts up to this length are looked for byte by byte; longer ones in time that does not grow with them.
+/// Needles up to this length use a naive search. Longer ones use a linear-time search.
 const PLAIN_MAX_BYTES: usize = 64;
 
-/// What must hold of a message.
+/// A condition on a message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Criterion {
-    /// Nothing.
+    /// Matches every message.
     Anything,
-    /// It never holds.
+    /// Matches no message.
     Never,
-    /// All of them.
+    /// All of the criteria match.
     And(Vec<Criterion>),
-    /// At least one of them.
+    /// At least one of the criteria matches.
     Or(Vec<Criterion>),
-    /// It does not hold.
+    /// The criterion does not match.
     Not(Box<Criterion>),
-    /// It is one of these.
+    /// The UID is in the set.
     Uids(UidSet),
-    /// It has all of these flags.
+    /// The message has all of these flags.
     Flags(SystemFlags),
-    /// It has this keyword, in any case.
+    /// The message has this keyword, ignoring case.
     Keyword(Keyword),
-    /// A field of its header has this text; with an empty text: there is such a field.
+    /// A header contains the text. An empty text tests whether the header exists.
     Header {
         /// The field's name.
         name: String,
-        /// What its decoded value must hold.
+        /// The text to find in the decoded value.
         text: Folded,
     },
-    /// The decoded text of its body has this.
+    /// The decoded body contains the text.
     Body(Folded),
-    /// Its header or the decoded text of its body has this.
+    /// The headers or the decoded body contain the text.
     Text(Folded),
-    /// Its INTERNALDATE, in the zone it is told in.
+    /// Compares the day of INTERNALDATE, in its own time zone.
     Internal(When, Date),
-    /// The day of its Date field, as written.
+    /// Compares the day in the Date header, ignoring time and zone.
     Sent(When, Date),
-    /// The day of its SAVEDATE, in UTC.
+    /// Compares the day of SAVEDATE, in UTC.
     Saved(When, Date),
-    /// It has more bytes.
+    /// The size exceeds this many bytes.
     LargerThan(u64),
-    /// It has fewer bytes.
+    /// The size is below this many bytes.
     SmallerThan(u64),
-    /// Its INTERNALDATE is at or before this moment, in seconds since 1970-01-01 UTC.
+    /// INTERNALDATE is at or before a time (OLDER and YOUNGER, RFC 5032).
     At {
-        /// The moment.
+        /// The time in seconds since 1970-01-01 UTC.
         unix_seconds: i64,
-        /// True for at or after it instead.
+        /// Whether to match at or after the time instead.
         or_later: bool,
     },
     /// Its MODSEQ is at least this.
@@ -69,8 +68,8 @@ pub enum Criterion {
     EmailId(EmailId),
 }
 
-/// Text made ready to be compared without case: decomposed (NFKD) and lower case, as near to
-/// `i;unicode-casemap` (RFC 5051) as searching needs.
+/// Text normalized for case-insensitive matching: NFKD and lower case, which approximates
+/// `i;unicode-casemap` (RFC 5051).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Folded(String);
 
@@ -85,7 +84,7 @@ impl Folded {
         &self.0
     }
 
-    /// True when a text, not folded yet, holds this one. The empty text is in every one.
+    /// Whether the unfolded `text` contains this one. The empty text always matches.
     pub fn is_in(&self, text: &str) -> bool {
         if text.is_ascii() && self.0.len() <= PLAIN_MAX_BYTES {
             return self.is_in_ascii(text.as_bytes());
@@ -93,7 +92,7 @@ impl Folded {
         self.0.is_empty() || fold(text).contains(&self.0)
     }
 
-    /// The same without a copy of the text: most of it is ASCII. Takes as many steps as both lengths multiplied.
+    /// The fast path for ASCII, which avoids a copy. The worst case is the product of both lengths.
     fn is_in_ascii(&self, text: &[u8]) -> bool {
         let wanted = self.0.as_bytes();
         let Some(first) = wanted.first() else { return true };
@@ -118,10 +117,10 @@ pub fn fold(text: &str) -> Cow<'_, str> {
     }
 }
 
-/// What of a message must be read to judge it; each includes those before it.
+/// How much of a message a criterion must read. Each level includes the previous ones.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Reach {
-    /// What stands in its row: UID, flags, dates, size.
+pub enum SearchDepth {
+    /// The metadata: UID, flags, dates and size.
     Row,
     /// Its header.
     Header,
@@ -129,9 +128,9 @@ pub enum Reach {
     Body,
 }
 
-/// A message to be judged. Each method is called only when it is needed.
+/// A message to be matched. Each method is called only when it is needed.
 pub trait SearchSubject {
-    /// Why it cannot be read.
+    /// The error when the message cannot be read.
     type Error;
     /// UID
     fn uid(&self) -> Uid;
@@ -147,31 +146,43 @@ pub trait SearchSubject {
     fn size_bytes(&self) -> u64;
     /// EMAILID
     fn email_id(&self) -> EmailId;
-    /// The day of the Date field as written, in days since 1970-01-01; `None` without a usable one.
+    /// The day in the Date header, in days since 1970-01-01; `None` if it is missing or invalid.
+    ///
+    /// # Errors
+    /// Fails if the message cannot be read.
     fn sent_day(&mut self) -> Result<Option<i64>, Self::Error>;
-    /// Gives the decoded value of each field of this name (in any case) to `found`, until that says
-    /// true; says whether it did.
+    /// Passes each decoded value of the header `name` (ignoring case) to `found`, until that
+    /// returns true. Returns whether it did.
+    ///
+    /// # Errors
+    /// Fails if the message cannot be read.
     fn header(&mut self, name: &str, found: &mut dyn FnMut(&str) -> bool) -> Result<bool, Self::Error>;
-    /// Gives every field of every header as decoded text to `found`, until that says true.
+    /// Passes each decoded header of the message and its parts to `found`, until that returns true.
+    ///
+    /// # Errors
+    /// Fails if the message cannot be read.
     fn headers(&mut self, found: &mut dyn FnMut(&str) -> bool) -> Result<bool, Self::Error>;
-    /// Gives the decoded text of each text part to `found`, until that says true.
+    /// Passes each decoded text part to `found`, until that returns true.
+    ///
+    /// # Errors
+    /// Fails if the message cannot be read.
     fn body(&mut self, found: &mut dyn FnMut(&str) -> bool) -> Result<bool, Self::Error>;
 }
 
 impl Criterion {
-    /// All of these, the cheap ones first.
+    /// Builds a conjunction, with the cheapest criteria first.
     pub fn all_of(mut criteria: Vec<Criterion>) -> Criterion {
-        criteria.sort_by_key(Criterion::reach);
+        criteria.sort_by_key(Criterion::depth);
         Criterion::And(criteria)
     }
 
-    /// One of these, the cheap ones first.
+    /// Builds a disjunction, with the cheapest criteria first.
     pub fn any_of(mut criteria: Vec<Criterion>) -> Criterion {
-        criteria.sort_by_key(Criterion::reach);
+        criteria.sort_by_key(Criterion::depth);
         Criterion::Or(criteria)
     }
 
-    /// Its opposite.
+    /// Returns the negation.
     pub fn negated(self) -> Criterion {
         match self {
             Criterion::Anything => Criterion::Never,
@@ -181,29 +192,28 @@ impl Criterion {
     }
 
     /// How much of a message may have to be read.
-    pub fn reach(&self) -> Reach {
+    pub fn depth(&self) -> SearchDepth {
         match self {
             Criterion::And(all) | Criterion::Or(all) => {
-                all.iter().map(Criterion::reach).max().unwrap_or(Reach::Row)
+                all.iter().map(Criterion::depth).max().unwrap_or(SearchDepth::Row)
             }
-            Criterion::Not(one) => one.reach(),
-            Criterion::Header { .. } | Criterion::Sent(..) => Reach::Header,
-            Criterion::Body(_) | Criterion::Text(_) => Reach::Body,
-            _ => Reach::Row,
+            Criterion::Not(one) => one.depth(),
+            Criterion::Header { .. } | Criterion::Sent(..) => SearchDepth::Header,
+            Criterion::Body(_) | Criterion::Text(_) => SearchDepth::Body,
+            _ => SearchDepth::Row,
         }
     }
 
-    /// How many of its keys look at more than the row.
-    pub fn looks(&self) -> usize {
+    /// The number of keys that need the header or the body.
+    pub fn content_lookups(&self) -> usize {
         match self {
-            Criterion::And(all) | Criterion::Or(all) => all.iter().map(Criterion::looks).sum(),
-            Criterion::Not(one) => one.looks(),
-            one => usize::from(one.reach() > Reach::Row),
+            Criterion::And(all) | Criterion::Or(all) => all.iter().map(Criterion::content_lookups).sum(),
+            Criterion::Not(one) => one.content_lookups(),
+            one => usize::from(one.depth() > SearchDepth::Row),
         }
     }
 
-    /// The UIDs outside of which nothing can match; `None` when there is no such bound. Lets an
-    /// engine pass over rows without reading them.
+    /// A superset of the UIDs that can match, if one is known. It lets a backend skip rows.
     pub fn bound(&self) -> Option<UidSet> {
         match self {
             Criterion::Uids(uids) => Some(uids.clone()),
@@ -213,7 +223,10 @@ impl Criterion {
         }
     }
 
-    /// True when all of it holds of the message. Recursion is as deep as the parser lets keys nest.
+    /// Whether the message matches. The parser's nesting limit bounds the recursion.
+    ///
+    /// # Errors
+    /// The subject's error if the message cannot be read.
     pub fn matches<S: SearchSubject + ?Sized>(&self, of: &mut S) -> Result<bool, S::Error> {
         Ok(match self {
             Criterion::Anything => true,
@@ -245,7 +258,7 @@ impl Criterion {
         })
     }
 
-    /// Those that need nothing but the row.
+    /// Evaluates the criteria that need only metadata.
     fn matches_row<S: SearchSubject + ?Sized>(&self, of: &S) -> bool {
         match self {
             Criterion::Uids(uids) => uids.contains(of.uid()),
@@ -296,7 +309,7 @@ mod tests {
             ModSeq(9)
         }
         fn internal_date(&self) -> DateTime {
-            // 1 January 1970, 23:30 in UTC, and already the 2nd where it was told.
+            // 1 January 1970, 23:30 UTC, which is 2 January in its own zone.
             DateTime { unix_seconds: 84_600, zone_minutes: 60 }
         }
         fn save_date(&self) -> Option<i64> {
@@ -350,7 +363,7 @@ mod tests {
     }
 
     #[test]
-    fn ascii_is_searched_where_it_stands() {
+    fn the_ascii_fast_path_agrees_with_folding() {
         for (wanted, text, expected) in [
             ("", "", true),
             ("a", "", false),
@@ -371,7 +384,7 @@ mod tests {
     }
 
     #[test]
-    fn rows_are_judged() {
+    fn metadata_criteria_match() {
         let day = |n| Date::from_days(n);
         let uids = UidSet::range(Uid::new(5).unwrap(), Uid::new(7).unwrap());
         let true_ones = [
@@ -411,7 +424,7 @@ mod tests {
         let mut subject = mail();
         assert_eq!(both.matches(&mut subject), Ok(false));
         assert_eq!(subject.body_reads, 0);
-        assert_eq!(both.reach(), Reach::Body);
+        assert_eq!(both.depth(), SearchDepth::Body);
     }
 
     #[test]

@@ -7,7 +7,7 @@ use crate::codec::flag::{Flag, Keyword};
 pub struct SystemFlags(u8);
 
 impl SystemFlags {
-    /// None.
+    /// The empty set.
     pub const NONE: SystemFlags = SystemFlags(0);
     /// `\Answered`
     pub const ANSWERED: SystemFlags = SystemFlags(1);
@@ -19,7 +19,7 @@ impl SystemFlags {
     pub const SEEN: SystemFlags = SystemFlags(8);
     /// `\Draft`
     pub const DRAFT: SystemFlags = SystemFlags(16);
-    /// All of them.
+    /// All system flags.
     pub const ALL: SystemFlags = SystemFlags(31);
     /// Each with its name, in the order in which RFC 9051 lists them.
     const NAMED: [(SystemFlags, Flag); 5] = [
@@ -30,17 +30,17 @@ impl SystemFlags {
         (SystemFlags::DRAFT, Flag::Draft),
     ];
 
-    /// True when it has all of the other's.
+    /// Whether the set contains all of `other`.
     pub fn has(self, other: SystemFlags) -> bool {
         self.0 & other.0 == other.0
     }
 
-    /// With those of the other.
+    /// Returns the union.
     pub fn with(self, other: SystemFlags) -> SystemFlags {
         SystemFlags(self.0 | other.0)
     }
 
-    /// Without those of the other.
+    /// Returns the difference.
     pub fn without(self, other: SystemFlags) -> SystemFlags {
         SystemFlags(self.0 & !other.0)
     }
@@ -59,9 +59,9 @@ impl SystemFlags {
 /// The flags of a message: system flags and keywords.
 #[derive(Clone, Debug, PartialEq, Eq, Default)]
 pub struct Flags {
-    /// Those that begin with a backslash.
+    /// The system flags.
     pub system: SystemFlags,
-    /// The others, as first written in this mailbox; each once, whatever its case.
+    /// The keywords, without duplicates, in the case first used in this mailbox.
     pub keywords: Vec<Keyword>,
 }
 
@@ -71,7 +71,7 @@ impl Flags {
         Flags { system, keywords: Vec::new() }
     }
 
-    /// From a list of a client.
+    /// Collects the flags of a parsed list.
     pub fn from_list(list: impl IntoIterator<Item = Flag>) -> Flags {
         let mut flags = Flags::default();
         for flag in list {
@@ -86,14 +86,14 @@ impl Flags {
         flags
     }
 
-    /// As a list to be told: the system flags first.
+    /// Returns the flags as a list, system flags first.
     pub fn to_list(&self) -> Vec<Flag> {
         let system = SystemFlags::NAMED.iter().filter(|(bit, _)| self.system.has(*bit));
         let system = system.map(|(_, flag)| flag.clone());
         system.chain(self.keywords.iter().cloned().map(Flag::Keyword)).collect()
     }
 
-    /// As they are told: the system flags first.
+    /// The wire names, system flags first.
     pub(crate) fn names(&self) -> impl Iterator<Item = &str> {
         let system = SystemFlags::NAMED.iter().filter(|(bit, _)| self.system.has(*bit));
         system.map(|(_, flag)| flag.as_str()).chain(self.keywords.iter().map(Keyword::as_str))

@@ -1,20 +1,22 @@
-//! The session: answers the commands of one connection.
+//! The IMAP session: the state machine of one connection.
 //!
-//! Duty: order. It reads commands one by one, puts at most one question to the engine at a time, and
-//! prints in the order of the commands. What each command does is in [`commands`], a file for each;
-//! what the client sees of its mailbox in `view`; what it is told without asking in `sync`.
-//! Must not: do I/O, know the grammar (that is [`crate::codec`]'s) or the engine's types.
+//! The session executes commands in order and has at most one backend request outstanding.
+//! `commands` implements the commands, `view` keeps the sequence numbers, and `sync` sends
+//! unsolicited updates. It does no I/O, leaves the grammar to [`crate::codec`], and does not depend
+//! on the backend's types.
 //!
-//! Invariants: nothing is printed between the pieces of a response; sequence numbers change only by
-//! what is printed; what waits for the peer is bounded by [`Config::unsent_bytes_max`] and one batch.
+//! Invariants:
+//! - No output is inserted into a partly sent response.
+//! - Sequence numbers change only when the client is informed.
+//! - Unsent output is bounded by [`Config::unsent_bytes_max`] plus one batch.
 
-pub mod ask;
 mod commands;
 mod config;
 mod core;
 pub mod criteria;
 mod flags;
 mod names;
+pub mod request;
 mod sync;
 mod view;
 
@@ -23,14 +25,14 @@ mod testing;
 #[cfg(test)]
 mod tests;
 
-pub use ask::{Answer, Ask};
 pub use config::Config;
-pub use criteria::{Criterion, Folded, Reach, SearchSubject};
+pub use criteria::{Criterion, Folded, SearchDepth, SearchSubject};
 pub use flags::{Flags, SystemFlags};
+pub use request::{Request, Response};
 
-use self::ask::Failure;
-use self::commands::{Open, capability, idle};
+use self::commands::{Pending, capability, idle};
 use self::core::{Account, Core, Finished, Next};
+use self::request::Failure;
 use self::sync::Then;
 use crate::codec::command::Tag;
 use crate::codec::fault::{CommandError, Fault};
@@ -52,9 +54,9 @@ pub struct Session {
     opened_at: Duration,
     /// When the client last did something.
     active_at: Duration,
-    /// The server stops: no further command.
+    /// Whether the server is shutting down, so that no further command is started.
     stopping: bool,
-    /// The client sends nothing more.
+    /// Whether the client has closed its sending side.
     half_closed: bool,
 }
 
@@ -63,22 +65,22 @@ pub struct Session {
 enum Wait {
     /// A command.
     Command,
-    /// The answer to the challenge of AUTHENTICATE.
+    /// The client's SASL response.
     Challenge(Tag),
-    /// News, or DONE.
+    /// A change notification, or DONE.
     Idle(Tag),
-    /// The engine.
-    Engine(Open),
-    /// The peer, to take what was printed.
-    Drain(Open),
+    /// A response of the backend.
+    Engine(Pending),
+    /// The client, to read the pending output.
+    Drain(Pending),
     /// The TLS handshake.
     Handshake,
-    /// Nothing any more.
-    Over,
+    /// Nothing: the session is closed.
+    Closed,
 }
 
 impl Session {
-    /// A session that has not begun.
+    /// Creates a session for a new connection.
     pub fn new(config: Arc<Config>) -> Session {
         Session {
             framer: Framer::new(config.limits_before_login),
@@ -91,9 +93,9 @@ impl Session {
         }
     }
 
-    /// A session that begins after its login, which was made elsewhere: its client has been greeted and answered, and
-    /// hears of this session by the answer to its next command.
-    pub fn admitted(config: Arc<Config>, append_limit: u64) -> Session {
+    /// Creates a proxied session in the authenticated state. Another node has already sent the
+    /// greeting and the login response.
+    pub fn proxied(config: Arc<Config>, append_limit: u64) -> Session {
         let mut session = Session::new(config);
         session.core.account = Some(Account { append_limit });
         session.framer = Framer::new(session.limits_after_login());
@@ -110,18 +112,18 @@ impl Session {
     }
 
     fn take_wait(&mut self) -> Wait {
-        std::mem::replace(&mut self.wait, Wait::Over)
+        std::mem::replace(&mut self.wait, Wait::Closed)
     }
 
     /// Reads the next command, or line; `None` when there is none yet.
-    fn read(&mut self, input: &mut BytesMut, out: &mut Actions<Ask>) -> Option<Next> {
+    fn read(&mut self, input: &mut BytesMut, out: &mut Actions<Request>) -> Option<Next> {
         match self.take_wait() {
             Wait::Command => {
                 self.wait = Wait::Command;
                 self.read_command(input, out)
             }
             Wait::Challenge(tag) => match self.framer.line(input) {
-                Line::Line(line) => Some(commands::challenge_answered(&mut self.core, tag, &line)),
+                Line::Line(line) => Some(commands::on_sasl_response(&mut self.core, tag, &line)),
                 other => self.no_line(other, tag, Wait::Challenge),
             },
             Wait::Idle(tag) => match self.framer.line(input) {
@@ -149,7 +151,7 @@ impl Session {
         }
     }
 
-    fn read_command(&mut self, input: &mut BytesMut, out: &mut Actions<Ask>) -> Option<Next> {
+    fn read_command(&mut self, input: &mut BytesMut, out: &mut Actions<Request>) -> Option<Next> {
         loop {
             match self.framer.next(input) {
                 Framed::Incomplete => return None,
@@ -158,14 +160,17 @@ impl Session {
                     self.flush(out);
                 }
                 Framed::Part { first, size, pieces } => {
-                    let deposit = if first { None } else { self.core.deposits.pop() };
-                    return Some(Next::Ask(Ask::Part { deposit, size, pieces }, Open::Part));
+                    let spool_handle = if first { None } else { self.core.spool_handles.pop() };
+                    return Some(Next::Request(
+                        Request::Spool { spool_handle, size, pieces },
+                        Pending::Spool,
+                    ));
                 }
                 Framed::Frame(frame) => {
                     return Some(match parse::command(&frame, self.core.dialect()) {
                         Ok(command) => {
                             let next = commands::start(&mut self.core, command);
-                            self.core.deposits.clear();
+                            self.core.spool_handles.clear();
                             next
                         }
                         Err(error) => self.refused(&error),
@@ -177,36 +182,36 @@ impl Session {
         }
     }
 
-    /// Says what is wrong with a command.
+    /// Sends the error response for a rejected command.
     fn refused(&mut self, error: &CommandError) -> Next {
-        self.core.deposits.clear();
+        self.core.spool_handles.clear();
         let condition = error.fault.condition();
         let (code, text) = (error.fault.code(), error.fault.to_string());
         match &error.tag {
             Some(tag) => self.core.encoder.tagged(tag, condition, code.as_ref(), &text),
             None => self.core.encoder.untagged(condition, code.as_ref(), &text),
         }
-        Next::Over(condition)
+        Next::Completed(condition)
     }
 
     fn fatal(&mut self, error: &CommandError) -> Next {
         let _ = self.refused(error);
         Next::Bye(match error.fault {
-            Fault::BareLineFeed => "Lines must end with CR LF",
-            _ => "Too much input",
+            Fault::BareLineFeed => "Lines must end with CRLF",
+            _ => "Input buffer full",
         })
     }
 
-    /// Does what a command wants next, until something has to be waited for.
-    fn settle(&mut self, mut next: Next, out: &mut Actions<Ask>) {
+    /// Advances the current command until it must wait.
+    fn advance(&mut self, mut next: Next, out: &mut Actions<Request>) {
         loop {
             next = match next {
                 Next::Finish(finished) => self.finish(finished),
                 Next::Done(Finished { tag, outcome, .. }) => {
                     self.core.encoder.tagged(&tag, outcome.condition, outcome.code.as_ref(), &outcome.text);
-                    Next::Over(outcome.condition)
+                    Next::Completed(outcome.condition)
                 }
-                Next::Over(condition) => match self.between_commands(condition, out) {
+                Next::Completed(condition) => match self.between_commands(condition, out) {
                     Some(next) => next,
                     None => return,
                 },
@@ -218,9 +223,9 @@ impl Session {
                     }
                     open.drained(&mut self.core)
                 }
-                Next::Ask(ask, open) => {
+                Next::Request(request, open) => {
                     self.flush(out);
-                    out.push(Action::Ask(ask));
+                    out.push(Action::Request(request));
                     self.wait = Wait::Engine(open);
                     return;
                 }
@@ -230,16 +235,16 @@ impl Session {
     }
 
     fn finish(&mut self, finished: Finished) -> Next {
-        let (expunges, look) = (finished.expunges, finished.look);
-        match sync::begin(&mut self.core, Then::Finish(finished), expunges, look) {
+        let (expunges, sync_mode) = (finished.expunges, finished.sync_mode);
+        match sync::begin(&mut self.core, Then::Finish(finished), expunges, sync_mode) {
             Ok(next) => next,
             Err(Then::Finish(finished)) => Next::Done(finished),
             Err(Then::Idle(tag)) => Next::Idle(tag),
         }
     }
 
-    /// A command is over: waits for the next one, unless there shall be none.
-    fn between_commands(&mut self, condition: Condition, out: &mut Actions<Ask>) -> Option<Next> {
+    /// Waits for the next command, or ends the session after too many errors or at shutdown.
+    fn between_commands(&mut self, condition: Condition, out: &mut Actions<Request>) -> Option<Next> {
         let core = &mut self.core;
         core.bad_commands = match condition {
             Condition::Bad => core.bad_commands.saturating_add(1),
@@ -254,7 +259,7 @@ impl Session {
             return Some(Next::Bye("Too many invalid commands"));
         }
         if self.stopping {
-            return Some(Next::Bye("The server is stopping"));
+            return Some(Next::Bye("Server shutting down"));
         }
         self.flush(out);
         self.wait = Wait::Command;
@@ -262,14 +267,14 @@ impl Session {
         None
     }
 
-    /// What the client sent before it stopped is still to be read; the timer comes after it.
-    fn arm_if_half_closed(&self, out: &mut Actions<Ask>) {
+    /// After a half-close, a zero timer ends the session once the buffered input is processed.
+    fn arm_if_half_closed(&self, out: &mut Actions<Request>) {
         if self.half_closed {
             out.push(Action::Arm(Duration::ZERO));
         }
     }
 
-    fn wait_or_close(&mut self, next: Next, out: &mut Actions<Ask>) {
+    fn wait_or_close(&mut self, next: Next, out: &mut Actions<Request>) {
         match next {
             Next::Challenge(tag) => {
                 self.core.encoder.challenge(b"");
@@ -290,39 +295,39 @@ impl Session {
                 self.wait = Wait::Handshake;
             }
             Next::Logout(tag) => {
-                self.core.encoder.untagged(Condition::Bye, None, "Until next time");
+                self.core.encoder.untagged(Condition::Bye, None, "Logging out");
                 self.core.encoder.tagged(&tag, Condition::Ok, None, "LOGOUT completed");
                 self.close(out);
             }
             Next::Bye(text) => self.bye(None, text, out),
-            Next::Idle(_) => self.bye(Some(Code::Unavailable), "The server is stopping", out),
+            Next::Idle(_) => self.bye(Some(Code::Unavailable), "Server shutting down", out),
             _ => self.close(out),
         }
     }
 
-    /// Nothing more can be answered here: the client is to connect again.
-    fn part(&mut self, open: &Open, out: &mut Actions<Ask>) {
+    /// Ends the session because another node serves the account now.
+    fn disconnect_remote(&mut self, open: &Pending, out: &mut Actions<Request>) {
         if open.mid_response() {
             return self.close(out);
         }
-        self.bye(Some(Code::Unavailable), "Your mailboxes have moved, please connect again", out);
+        self.bye(Some(Code::Unavailable), "Account moved to another server, please reconnect", out);
     }
 
-    fn bye(&mut self, code: Option<Code>, text: &str, out: &mut Actions<Ask>) {
+    fn bye(&mut self, code: Option<Code>, text: &str, out: &mut Actions<Request>) {
         self.core.encoder.untagged(Condition::Bye, code.as_ref(), text);
         self.close(out);
     }
 
-    fn close(&mut self, out: &mut Actions<Ask>) {
+    fn close(&mut self, out: &mut Actions<Request>) {
         self.core.view = None;
-        self.core.deposits.clear();
+        self.core.spool_handles.clear();
         self.flush(out);
         out.push(Action::Close);
-        self.wait = Wait::Over;
+        self.wait = Wait::Closed;
     }
 
-    fn flush(&mut self, out: &mut Actions<Ask>) {
-        out.extend(self.core.take_printed().into_iter().map(Action::Send));
+    fn flush(&mut self, out: &mut Actions<Request>) {
+        out.extend(self.core.take_output().into_iter().map(Action::Send));
     }
 
     fn step(&mut self, now: Now) {
@@ -330,7 +335,7 @@ impl Session {
         self.active_at = now.monotonic;
     }
 
-    /// What is left of the time that the client has; the login has one limit in all.
+    /// The time until the session times out. Before login, activity does not extend it.
     fn time_left(&self, now: Now) -> Duration {
         let config = &self.core.config;
         let (since, limit) = match self.core.account {
@@ -342,10 +347,10 @@ impl Session {
 }
 
 impl Machine for Session {
-    type Ask = Ask;
-    type Answer = Answer;
+    type Request = Request;
+    type Response = Response;
 
-    fn opened(&mut self, now: Now, out: &mut Actions<Ask>) {
+    fn opened(&mut self, now: Now, out: &mut Actions<Request>) {
         self.step(now);
         self.opened_at = now.monotonic;
         if self.logged_in() {
@@ -358,39 +363,39 @@ impl Machine for Session {
         out.push(Action::Arm(self.core.config.login_timeout));
     }
 
-    fn received(&mut self, now: Now, input: &mut BytesMut, out: &mut Actions<Ask>) {
+    fn received(&mut self, now: Now, input: &mut BytesMut, out: &mut Actions<Request>) {
         self.step(now);
         while let Some(next) = self.read(input, out) {
-            self.settle(next, out);
+            self.advance(next, out);
             if matches!(self.wait, Wait::Handshake) {
                 input.clear();
             }
         }
     }
 
-    fn answered(&mut self, now: Now, answer: Answer, out: &mut Actions<Ask>) {
+    fn responded(&mut self, now: Now, response: Response, out: &mut Actions<Request>) {
         self.step(now);
         match self.take_wait() {
-            Wait::Engine(open) if matches!(answer, Answer::Failed(Failure::Elsewhere)) => {
-                self.part(&open, out)
+            Wait::Engine(open) if matches!(response, Response::Failed(Failure::Remote)) => {
+                self.disconnect_remote(&open, out)
             }
             Wait::Engine(open) => {
                 let before = self.logged_in();
-                let next = open.answered(&mut self.core, answer);
-                if let Some(fault) = self.core.part_refused.take() {
+                let next = open.on_response(&mut self.core, response);
+                if let Some(fault) = self.core.spool_failure.take() {
                     self.framer.refuse(fault);
                 }
                 if !before && self.logged_in() {
                     self.framer.set_limits(self.limits_after_login());
                     out.push(Action::Arm(self.core.config.idle_timeout));
                 }
-                self.settle(next, out);
+                self.advance(next, out);
             }
             other => self.wait = other,
         }
     }
 
-    fn secured(&mut self, now: Now, tls: Tls, _out: &mut Actions<Ask>) {
+    fn secured(&mut self, now: Now, tls: Tls, _out: &mut Actions<Request>) {
         self.step(now);
         self.core.tls = Some(tls);
         if matches!(self.wait, Wait::Handshake) {
@@ -398,14 +403,14 @@ impl Machine for Session {
         }
     }
 
-    fn timed_out(&mut self, now: Now, out: &mut Actions<Ask>) {
+    fn timed_out(&mut self, now: Now, out: &mut Actions<Request>) {
         self.core.now = now;
         let left = self.time_left(now);
         match self.take_wait() {
-            Wait::Over => {}
+            Wait::Closed => {}
             Wait::Command | Wait::Challenge(_) | Wait::Idle(_) if self.half_closed => self.close(out),
             Wait::Engine(open) => {
-                // The engine is slow, not the client.
+                // Waiting for the backend is not client inactivity.
                 self.wait = Wait::Engine(open);
                 out.push(Action::Arm(left.max(self.core.config.login_timeout)));
             }
@@ -421,48 +426,48 @@ impl Machine for Session {
             }
             Wait::Handshake => self.close(out),
             Wait::Drain(open) if open.mid_response() => self.close(out),
-            _ => self.bye(None, "Nothing was heard from you for too long", out),
+            _ => self.bye(None, "Disconnected for inactivity", out),
         }
     }
 
-    fn closed(&mut self, now: Now, out: &mut Actions<Ask>) {
+    fn closed(&mut self, now: Now, out: &mut Actions<Request>) {
         self.core.now = now;
         self.half_closed = true;
         match self.wait {
-            Wait::Engine(_) | Wait::Drain(_) | Wait::Over => {}
+            Wait::Engine(_) | Wait::Drain(_) | Wait::Closed => {}
             _ => self.close(out),
         }
     }
 
-    fn shutdown(&mut self, now: Now, out: &mut Actions<Ask>) {
+    fn shutdown(&mut self, now: Now, out: &mut Actions<Request>) {
         self.core.now = now;
         self.stopping = true;
         match self.wait {
-            Wait::Engine(_) | Wait::Drain(_) | Wait::Over => {}
+            Wait::Engine(_) | Wait::Drain(_) | Wait::Closed => {}
             Wait::Handshake => self.close(out),
-            _ => self.bye(Some(Code::Unavailable), "The server is stopping", out),
+            _ => self.bye(Some(Code::Unavailable), "Server shutting down", out),
         }
     }
 
-    fn drained(&mut self, now: Now, out: &mut Actions<Ask>) {
+    fn drained(&mut self, now: Now, out: &mut Actions<Request>) {
         self.core.now = now;
         self.core.unsent = 0;
         match self.take_wait() {
             Wait::Drain(open) => {
                 self.active_at = now.monotonic;
                 let next = open.drained(&mut self.core);
-                self.settle(next, out);
+                self.advance(next, out);
             }
             other => self.wait = other,
         }
     }
 
-    fn notified(&mut self, now: Now, out: &mut Actions<Ask>) {
+    fn notified(&mut self, now: Now, out: &mut Actions<Request>) {
         self.core.now = now;
         match self.take_wait() {
             Wait::Idle(tag) => {
-                let next = idle::news(&mut self.core, tag);
-                self.settle(next, out);
+                let next = idle::on_notification(&mut self.core, tag);
+                self.advance(next, out);
             }
             other => {
                 self.wait = other;
@@ -473,15 +478,16 @@ impl Machine for Session {
         }
     }
 
-    fn overflowed(&mut self, now: Now, input: &mut BytesMut, out: &mut Actions<Ask>) {
+    fn overflowed(&mut self, now: Now, input: &mut BytesMut, out: &mut Actions<Request>) {
         self.step(now);
-        // The framer takes what is too long by itself; what is left here waits for a slow engine.
+        // The framer discards overlong input itself, so this is pipelined input behind a slow
+        // backend.
         input.clear();
         match self.take_wait() {
-            Wait::Over => {}
+            Wait::Closed => {}
             Wait::Engine(open) | Wait::Drain(open) if open.mid_response() => self.close(out),
             Wait::Handshake => self.close(out),
-            _ => self.bye(None, "Too much input", out),
+            _ => self.bye(None, "Input buffer full", out),
         }
     }
 

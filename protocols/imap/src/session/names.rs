@@ -1,34 +1,33 @@
-//! The names of an account's mailboxes as a tree, for LIST and LSUB.
+//! The mailbox hierarchy of an account, for LIST and LSUB.
 //!
-//! Every level of every name is there, also one that is no mailbox itself; names come in order, so
-//! that a parent is before its children.
+//! The tree contains every ancestor of every name, even one that is not a mailbox. Names are
+//! sorted, so a parent precedes its children.
 
-use super::ask::MailboxInfo;
 use super::core::DELIMITER;
+use super::request::MailboxInfo;
 use crate::codec::pattern::Pattern;
 use std::collections::BTreeMap;
 
-/// A name, or a level of one.
+/// A node of the hierarchy.
 #[derive(Debug, Default)]
 pub(crate) struct Named<'a> {
     /// The mailbox of this name, or the subscription to it.
     pub(crate) info: Option<&'a MailboxInfo>,
     /// There are mailboxes below it.
     pub(crate) has_children: bool,
-    /// It is what was asked for.
+    /// Whether the name matches the selection options.
     pub(crate) chosen: bool,
-    /// One below it is.
+    /// Whether a descendant matches them.
     pub(crate) chosen_below: bool,
 }
 
-/// All names.
 #[derive(Debug)]
 pub(crate) struct Names<'a> {
     nodes: BTreeMap<&'a str, Named<'a>>,
 }
 
 impl<'a> Names<'a> {
-    /// The tree, in which `choose` marks those that are asked for.
+    /// Builds the tree. `choose` applies the selection options.
     pub(crate) fn new(mailboxes: &'a [MailboxInfo], choose: impl Fn(&MailboxInfo) -> bool) -> Names<'a> {
         let mut nodes: BTreeMap<&str, Named<'_>> = BTreeMap::new();
         for info in mailboxes {
@@ -47,7 +46,7 @@ impl<'a> Names<'a> {
         Names { nodes }
     }
 
-    /// Those that one of the patterns matches, each once.
+    /// The names that match any of the patterns, each once.
     pub(crate) fn matching<'s>(
         &'s self,
         patterns: &'s [Pattern],

@@ -1,23 +1,23 @@
-//! Tells the client what has changed in the selected mailbox, at the end of a command or in IDLE.
+//! Sends the changes to the selected mailbox, at the end of a command or during IDLE.
 //!
-//! Flags first, then EXPUNGE from the highest number down, then EXISTS: so every number is right at
-//! the moment it is read. Long news go out in batches that wait for the peer.
+//! Flag updates come first, then EXPUNGE in descending order, then EXISTS, so that each sequence
+//! number is valid when the client reads it. Long updates are sent in batches with backpressure.
 
-use super::ask::{Answer, Ask, Failure};
-use super::commands::Open;
-use super::core::{Core, Finished, Look, Next, failure_outcome};
+use super::commands::Pending;
+use super::core::{Core, Finished, Next, SyncMode, failure_outcome};
+use super::request::{Failure, Request, Response};
 use crate::codec::command::Tag;
 
-/// News being told.
+/// A synchronization in progress.
 #[derive(Debug)]
 pub(crate) struct Sync {
     then: Then,
     expunges: bool,
-    /// The next question is also for what only other nodes have heard of.
-    fresh: bool,
+    /// Whether the next request is a linearizable read.
+    linearizable: bool,
 }
 
-/// What comes after the news.
+/// The step that follows the updates.
 #[derive(Debug)]
 pub(crate) enum Then {
     /// The end of a command.
@@ -26,81 +26,86 @@ pub(crate) enum Then {
     Idle(Tag),
 }
 
-/// Tells the news when there are any, or when `look` says to ask for them; then goes on.
-pub(crate) fn begin(core: &mut Core, then: Then, expunges: bool, look: Look) -> Result<Next, Then> {
+/// Starts sending updates if there are any, or if `sync_mode` requires a check. Otherwise returns
+/// `then` as the error.
+pub(crate) fn begin(core: &mut Core, then: Then, expunges: bool, sync_mode: SyncMode) -> Result<Next, Then> {
     let Some(view) = &core.view else { return Err(then) };
-    let sync = |then| Sync { then, expunges, fresh: look == Look::Everywhere };
-    if look != Look::Known || view.behind() {
-        return Ok(sync(then).ask(core));
+    let sync = |then| Sync { then, expunges, linearizable: sync_mode == SyncMode::Linearizable };
+    if sync_mode != SyncMode::IfPending || view.behind() {
+        return Ok(sync(then).request(core));
     }
-    if expunges && view.has_gone() {
-        return Ok(sync(then).tell_gone(core));
+    if expunges && view.has_expunged() {
+        return Ok(sync(then).send_expunges(core));
     }
     Err(then)
 }
 
 impl Sync {
-    fn ask(mut self, core: &Core) -> Next {
-        let Some(view) = &core.view else { return self.over() };
-        let (mailbox, since, known) = (view.id, view.told(), view.uids().clone());
-        let (limit, fresh) = (core.config.changes_batch, self.fresh);
-        self.fresh = false;
-        Next::Ask(Ask::Changes { mailbox, since, known, limit, fresh }, Open::Sync(self, fresh))
+    fn request(mut self, core: &Core) -> Next {
+        let Some(view) = &core.view else { return self.complete() };
+        let (mailbox, since, known) = (view.id, view.synced_modseq(), view.uids().clone());
+        let (limit, linearizable) = (core.config.changes_batch, self.linearizable);
+        self.linearizable = false;
+        Next::Request(
+            Request::Changes { mailbox, since, known, limit, linearizable },
+            Pending::Sync(self, linearizable),
+        )
     }
 
-    /// `fresh`: that was asked for.
-    pub(crate) fn answered(mut self, core: &mut Core, answer: Answer, fresh: bool) -> Next {
-        let changes = match answer {
-            Answer::Changed(changes) => changes,
-            // Only to who asks for news: any other command has been carried out, and is owed its answer (RFC 2180 §3).
-            Answer::Failed(Failure::MailboxGone) if fresh || matches!(self.then, Then::Idle(_)) => {
-                return Next::Bye("The selected mailbox has been deleted");
+    /// Handles the backend's response. `linearizable` describes the request.
+    pub(crate) fn on_response(mut self, core: &mut Core, response: Response, linearizable: bool) -> Next {
+        let changes = match response {
+            Response::Changed(changes) => changes,
+            // Disconnect only a polling client. Any other command has been executed and needs its
+            // tagged response (RFC 2180 §3).
+            Response::Failed(Failure::MailboxGone) if linearizable || matches!(self.then, Then::Idle(_)) => {
+                return Next::Bye("Selected mailbox was deleted");
             }
-            Answer::Failed(failure) if fresh => {
-                // There may be news of which nobody knows here: a client that asked for them must not believe otherwise.
+            Response::Failed(failure) if linearizable => {
+                // A polling client must not conclude that there are no changes.
                 if let Then::Finish(finished) = &mut self.then {
                     finished.outcome = failure_outcome(failure, false);
                 }
-                return self.over();
+                return self.complete();
             }
-            // The news must wait; the command itself is over.
-            _ => return self.over(),
+            // The command itself succeeded; the updates are sent later.
+            _ => return self.complete(),
         };
-        let Some(view) = &mut core.view else { return self.over() };
-        // An engine that tells nothing of more is not asked again in this command.
-        let more = changes.more && changes.through > view.told();
-        let changed = view.take_in(changes);
+        let Some(view) = &mut core.view else { return self.complete() };
+        // Stop if the backend makes no progress.
+        let more = changes.more && changes.through > view.synced_modseq();
+        let changed = view.apply_changes(changes);
         let uid = core.enabled.condstore || core.enabled.rev2;
         for one in &changed {
-            core.say_changed(one, uid, true);
+            core.send_flag_update(one, uid, true);
         }
-        if more { Next::Drain(Open::Sync(self, false)) } else { self.tell_gone(core) }
+        if more { Next::Drain(Pending::Sync(self, false)) } else { self.send_expunges(core) }
     }
 
     pub(crate) fn drained(self, core: &mut Core) -> Next {
         if core.view.as_ref().is_some_and(|view| view.behind()) {
-            self.ask(core)
+            self.request(core)
         } else {
-            self.tell_gone(core)
+            self.send_expunges(core)
         }
     }
 
-    fn tell_gone(self, core: &mut Core) -> Next {
+    fn send_expunges(self, core: &mut Core) -> Next {
         let limit = core.config.changes_batch.max(1);
-        let Some(view) = &mut core.view else { return self.over() };
-        if self.expunges && view.has_gone() {
-            view.take_gone(limit).into_iter().for_each(|number| core.encoder.expunge(number));
-            if view.has_gone() {
-                return Next::Drain(Open::Sync(self, false));
+        let Some(view) = &mut core.view else { return self.complete() };
+        if self.expunges && view.has_expunged() {
+            view.take_expunged(limit).into_iter().for_each(|number| core.encoder.expunge(number));
+            if view.has_expunged() {
+                return Next::Drain(Pending::Sync(self, false));
             }
         }
         if let Some(count) = view.take_exists() {
             core.encoder.exists(count);
         }
-        self.over()
+        self.complete()
     }
 
-    fn over(self) -> Next {
+    fn complete(self) -> Next {
         match self.then {
             Then::Finish(finished) => Next::Done(finished),
             Then::Idle(tag) => Next::Idle(tag),

@@ -1,11 +1,10 @@
-//! The selected mailbox as the client sees it.
+//! The client's view of the selected mailbox, which defines sequence numbers.
 //!
-//! Duty: sequence numbers. The view changes only when the client is told so: what the engine says of
-//! vanished messages waits until EXPUNGE may be sent (RFC 9051 §7.5.1), and until then they keep
-//! their numbers. The UIDs are shared with the engine as long as they are the same.
-//! Must not: ask the engine, write responses.
+//! The view changes only when the client is informed. An expunged message keeps its number until
+//! EXPUNGE may be sent (RFC 9051 §7.5.1). The UID set is shared with the backend until it differs.
+//! This module sends neither requests nor responses.
 
-use super::ask::{Changed, Changes, Selected};
+use super::request::{Changed, Changes, Selected};
 use crate::codec::command::Mailbox;
 use crate::codec::flag::Keyword;
 use crate::codec::sequence::SequenceSet;
@@ -22,21 +21,21 @@ pub(crate) struct View {
     pub(crate) id: MailboxId,
     pub(crate) name: Mailbox,
     pub(crate) read_only: bool,
-    /// What SEARCH RETURN (SAVE) kept: `$` (RFC 5182).
+    /// The result of SEARCH RETURN (SAVE): `$` (RFC 5182).
     pub(crate) saved: UidSet,
     pub(crate) keywords: Vec<Keyword>,
-    pub(crate) keywords_grow: bool,
+    pub(crate) allows_new_keywords: bool,
     /// The messages that have sequence numbers.
     uids: Arc<UidSet>,
-    /// Those of them that are no more, which the client does not know yet.
+    /// Expunged messages that the client has not been informed of.
     gone: UidSet,
     /// How many messages the client knows of.
     exists: u32,
-    /// All changes up to here have been taken in.
-    told: ModSeq,
-    /// The newest moment that the engine has spoken of.
+    /// The mod-sequence up to which all changes are applied.
+    synced_modseq: ModSeq,
+    /// The highest mod-sequence that the backend has reported.
     latest: ModSeq,
-    /// Moments after `told` of which the session has told the client by itself.
+    /// The session's own changes after `synced_modseq`, which the client already knows.
     own: Vec<ModSeq>,
     notified: bool,
 }
@@ -49,11 +48,11 @@ impl View {
             read_only: read_only || selected.read_only,
             saved: UidSet::new(),
             keywords: selected.keywords.clone(),
-            keywords_grow: selected.keywords_grow,
+            allows_new_keywords: selected.allows_new_keywords,
             exists: selected.uids.len(),
             uids: selected.uids.clone(),
             gone: UidSet::new(),
-            told: selected.highest_modseq,
+            synced_modseq: selected.highest_modseq,
             latest: selected.highest_modseq,
             own: Vec::new(),
             notified: false,
@@ -65,13 +64,12 @@ impl View {
         &self.uids
     }
 
-    /// The highest MODSEQ up to which the client has been told everything.
-    pub(crate) fn told(&self) -> ModSeq {
-        self.told
+    /// The mod-sequence up to which the client knows all changes.
+    pub(crate) fn synced_modseq(&self) -> ModSeq {
+        self.synced_modseq
     }
 
-    /// The messages that a set of the client means; by UID, or by sequence number, of which each
-    /// must exist. `$` never fails (RFC 5182 §2.1).
+    /// Resolves a set to UIDs. Every sequence number must exist; `$` never fails (RFC 5182 §2.1).
     pub(crate) fn resolve(&self, set: &SequenceSet, by_uid: bool) -> Result<UidSet, NoSuchMessage> {
         let uids = &*self.uids;
         if by_uid {
@@ -95,52 +93,52 @@ impl View {
         self.saved.intersection(&self.uids)
     }
 
-    /// The engine has spoken of this moment.
+    /// Records a mod-sequence that the backend reported.
     pub(crate) fn note(&mut self, latest: ModSeq) {
         self.latest = self.latest.max(latest);
     }
 
-    /// Something may have changed.
+    /// Records a change notification.
     pub(crate) fn notify(&mut self) {
         self.notified = true;
     }
 
-    /// The session's own change happened at `own`, and the client has been told of it.
+    /// Records the session's own change at `own`, which the client already knows.
     pub(crate) fn note_own(&mut self, own: Option<ModSeq>, latest: ModSeq) {
         self.note(latest);
         let Some(own) = own else { return };
-        if own.0 == self.told.0.saturating_add(1) {
-            self.told = own;
-        } else if own > self.told {
+        if own.0 == self.synced_modseq.0.saturating_add(1) {
+            self.synced_modseq = own;
+        } else if own > self.synced_modseq {
             self.own.push(own);
         }
     }
 
-    /// The session's own change removed messages.
+    /// Records messages that this session removed.
     pub(crate) fn note_removed(&mut self, uids: &UidSet, latest: ModSeq) {
         self.gone = self.gone.union(&uids.intersection(&self.uids));
-        let alone = latest.0 == self.told.0.saturating_add(1) && !uids.is_empty();
+        let alone = latest.0 == self.synced_modseq.0.saturating_add(1) && !uids.is_empty();
         self.note_own(alone.then_some(latest), latest);
     }
 
-    /// True when the engine knows of changes that the view has not taken in.
+    /// Whether the backend has changes that the view lacks.
     pub(crate) fn behind(&self) -> bool {
-        self.notified || self.latest > self.told
+        self.notified || self.latest > self.synced_modseq
     }
 
-    /// Takes in what happened; gives back the flags that the client does not know.
-    pub(crate) fn take_in(&mut self, changes: Changes) -> Vec<Changed> {
+    /// Applies changes, and returns the flag updates to send.
+    pub(crate) fn apply_changes(&mut self, changes: Changes) -> Vec<Changed> {
         self.notified = false;
         if changes.more {
             self.note(ModSeq(changes.through.0.saturating_add(1)));
         } else {
-            self.latest = changes.through.max(self.told);
+            self.latest = changes.through.max(self.synced_modseq);
         }
-        self.told = self.told.max(changes.through);
+        self.synced_modseq = self.synced_modseq.max(changes.through);
         let mut changed = changes.changed;
         changed.retain(|one| !self.own.contains(&one.modseq) && self.uids.contains(one.uid));
-        let told = self.told;
-        self.own.retain(|own| *own > told);
+        let synced_modseq = self.synced_modseq;
+        self.own.retain(|own| *own > synced_modseq);
         self.gone = self.gone.union(&changes.vanished.intersection(&self.uids));
         if !changes.arrived.is_empty() {
             self.uids = Arc::new(self.uids.union(&changes.arrived));
@@ -148,20 +146,20 @@ impl View {
         changed
     }
 
-    /// The number of messages, when the client believes in another one; it is told now.
+    /// Returns the count for an EXISTS response if one is due.
     pub(crate) fn take_exists(&mut self) -> Option<u32> {
         let now = self.uids.len();
         (now != std::mem::replace(&mut self.exists, now)).then_some(now)
     }
 
-    /// True when there are messages that the client does not know to be gone.
-    pub(crate) fn has_gone(&self) -> bool {
+    /// Whether EXPUNGE responses are pending.
+    pub(crate) fn has_expunged(&self) -> bool {
         !self.gone.is_empty()
     }
 
-    /// Takes messages that are gone out of the view, the highest first and no more than `limit`, and
-    /// gives back the sequence numbers to be told, in this order.
-    pub(crate) fn take_gone(&mut self, limit: u32) -> Vec<u32> {
+    /// Removes up to `limit` expunged messages from the view, and returns their sequence numbers in
+    /// descending order.
+    pub(crate) fn take_expunged(&mut self, limit: u32) -> Vec<u32> {
         let count = self.gone.len();
         let kept = self.gone.split_off_first(count.saturating_sub(limit));
         let leaving = std::mem::replace(&mut self.gone, kept);
@@ -198,7 +196,7 @@ mod tests {
             uids: Arc::new(set(uids)),
             first_unseen: None,
             keywords: Vec::new(),
-            keywords_grow: true,
+            allows_new_keywords: true,
             read_only: false,
             special_use: Vec::new(),
         };
@@ -226,33 +224,34 @@ mod tests {
     }
 
     #[test]
-    fn vanished_messages_keep_their_numbers_until_told() {
+    fn expunged_messages_keep_their_numbers_until_reported() {
         let mut view = view(&[1, 2, 3, 4]);
         let vanished = set(&[2, 4, 50]);
         let changes = Changes { vanished, arrived: set(&[7]), through: ModSeq(12), ..Changes::default() };
-        assert!(view.take_in(changes).is_empty());
+        assert!(view.apply_changes(changes).is_empty());
         assert_eq!(view.take_exists(), Some(5));
         assert_eq!(view.uids().sequence_of(uid(3)), Some(3));
-        assert_eq!(view.take_gone(1), [4]);
-        assert_eq!(view.take_gone(9), [2]);
+        assert_eq!(view.take_expunged(1), [4]);
+        assert_eq!(view.take_expunged(9), [2]);
         assert_eq!(**view.uids(), set(&[1, 3, 7]));
         assert_eq!(view.take_exists(), None);
-        assert!(!view.has_gone() && !view.behind());
+        assert!(!view.has_expunged() && !view.behind());
     }
 
     #[test]
-    fn own_changes_are_not_told_again() {
+    fn own_changes_are_not_reported_twice() {
         let mut view = view(&[1, 2, 3]);
         view.note_own(Some(ModSeq(11)), ModSeq(11));
         assert!(!view.behind());
-        // Someone else came between.
+        // Another session made a change in between.
         view.note_own(Some(ModSeq(13)), ModSeq(13));
         assert!(view.behind());
         let change =
             |value, modseq| Changed { uid: uid(value), flags: Default::default(), modseq: ModSeq(modseq) };
         let changed = vec![change(1, 12), change(2, 13)];
-        let told = view.take_in(Changes { changed, through: ModSeq(13), ..Changes::default() });
-        assert_eq!(told, [change(1, 12)]);
+        let synced_modseq =
+            view.apply_changes(Changes { changed, through: ModSeq(13), ..Changes::default() });
+        assert_eq!(synced_modseq, [change(1, 12)]);
         assert!(!view.behind());
     }
 
@@ -260,9 +259,9 @@ mod tests {
     fn a_part_of_the_changes_leaves_the_view_behind() {
         let mut view = view(&[1]);
         view.notify();
-        view.take_in(Changes { through: ModSeq(11), more: true, ..Changes::default() });
+        view.apply_changes(Changes { through: ModSeq(11), more: true, ..Changes::default() });
         assert!(view.behind());
-        view.take_in(Changes { through: ModSeq(15), ..Changes::default() });
+        view.apply_changes(Changes { through: ModSeq(15), ..Changes::default() });
         assert!(!view.behind());
     }
 }

@@ -75,16 +75,16 @@ fn preamble_parts_and_epilogue() {
 
 #[test]
 fn broken_boundaries() {
-    // Not closed; the last boundary without a line end, and with one.
+    // A missing closing boundary, and a last boundary with and without a line ending.
     let open = outline(&format!("{MIXED}--b\r\n\r\none\r\ntwo\r\n"));
     assert_eq!(open, ["multipart/mixed 0+45 4", "  text/plain 50+2 2 \"one\\r\\ntwo\\r\\n\""]);
     assert_eq!(outline(&format!("{MIXED}--b")), ["multipart/mixed 0+45 0"]);
     assert_eq!(outline(&format!("{MIXED}--b\r\n")), ["multipart/mixed 0+45 1", "  text/plain 50+0 0 \"\""]);
-    // No parameter, no boundary in the body, closed at once.
+    // No boundary parameter, no boundary in the body, and only a closing boundary.
     assert_eq!(outline("Content-Type: multipart/mixed\r\n\r\n--b\r\n"), ["multipart/mixed 0+33 1"]);
     assert_eq!(outline(&format!("{MIXED}text\r\n")), ["multipart/mixed 0+45 1"]);
     assert_eq!(outline(&format!("{MIXED}--b--\r\ntext\r\n")), ["multipart/mixed 0+45 2"]);
-    // A header that a boundary cuts: the line end goes with the boundary.
+    // A boundary interrupts a header. The preceding line ending belongs to the boundary.
     let cut = outline(&format!("{MIXED}--b\r\nX: y\r\n--b\r\n--b--\r\n"));
     assert_eq!(cut, ["multipart/mixed 0+45 4", "  text/plain 50+4 0 \"\"", "  text/plain 61+0 0 \"\""]);
 }
@@ -120,7 +120,7 @@ fn digests_and_messages_within() {
     let structure = Structure::of([digest.as_bytes()]);
     let subject = structure.at(2).and_then(|p| p.part().envelope.as_ref()?.subject.clone());
     assert_eq!(subject.as_deref(), Some(&b"a"[..]));
-    // A message part that is cut off still has its message.
+    // A truncated `message/rfc822` part still has a child.
     let cut = outline(&format!("{MIXED}--b\r\nContent-Type: message/rfc822\r\n--b--"));
     assert_eq!(cut, ["multipart/mixed 0+45 2", "  message/rfc822 50+28 0", "    text/plain 78+0 0 \"\""]);
 }
@@ -135,7 +135,7 @@ fn long_headers_are_not_kept() {
     assert_eq!(short.header(), &HeaderBlock::Kept(bytes::Bytes::from_static(b"A: b\r\nC: d\n\r\n")));
 }
 
-/// Every one of these takes far less than this in a build without optimisation.
+/// A time limit that is generous even for a debug build.
 const LIMIT: Duration = Duration::from_secs(20);
 
 fn scan_hostile(name: &str, pieces: impl Iterator<Item = String>) -> Structure {

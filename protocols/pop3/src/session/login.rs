@@ -1,55 +1,58 @@
 //! The AUTHORIZATION state: USER and PASS, AUTH (RFC 5034), STLS, UTF8.
 
-use super::{Out, Question, Session, State, code};
+use super::{Out, Pending, Session, State, code};
 use crate::command::Command;
 use crate::maildrop::Maildrop;
-use crate::{Answer, Ask, Failure, Mechanism, Refusal, Secret};
+use crate::{Failure, Mechanism, Refusal, Request, Response, Secret};
 use estafette_machine::Action;
 use estafette_sasl::{self as sasl, Credentials, Exchange, Step};
 
 impl Session {
     pub(super) fn authorization(&mut self, command: Command, out: &mut Out) {
         match command {
-            Command::Stls if self.tls.is_some() => self.say("-ERR TLS is up already", out),
-            Command::Stls if !self.stls_allowed() => self.say("-ERR STLS is not offered", out),
+            Command::Stls if self.tls.is_some() => self.reply("-ERR TLS is already active", out),
+            Command::Stls if !self.stls_allowed() => self.reply("-ERR TLS is not available", out),
             // RFC 6856 §2.1: a client must not do this.
-            Command::Stls if self.utf8 => self.say("-ERR STLS must come before UTF8", out),
+            Command::Stls if self.utf8 => self.reply("-ERR STLS must come before UTF8", out),
             Command::Stls => {
                 self.input.clear();
                 self.state = State::Authorization(None);
-                self.say("+OK begin TLS", out);
+                self.reply("+OK Begin TLS negotiation now", out);
                 out.push(Action::StartTls);
             }
             Command::Utf8 => {
                 self.utf8 = true;
-                self.say("+OK UTF8", out);
+                self.reply("+OK UTF8", out);
             }
             Command::Auth(None) if self.passwords_allowed() => {
                 self.send("+OK mechanisms\r\nPLAIN\r\nLOGIN\r\n.\r\n", out);
             }
             Command::Auth(None) => self.send("+OK mechanisms\r\n.\r\n", out),
             Command::User(_) | Command::Pass(_) | Command::Auth(_) if !self.passwords_allowed() => {
-                self.say("-ERR TLS is required for logging in; use STLS", out);
+                self.reply(
+                    "-ERR Plaintext authentication disallowed on non-secure connections, use STLS",
+                    out,
+                );
             }
             Command::User(name) => {
                 self.state = State::Authorization(Some(name));
-                self.say("+OK now the password", out);
+                self.reply("+OK", out);
             }
             Command::Pass(password) => match std::mem::replace(&mut self.state, State::Authorization(None)) {
                 State::Authorization(Some(name)) => match Credentials::new("", &name, &password.0) {
                     Ok(credentials) => self.login(Mechanism::UserPass, credentials, out),
                     Err(_) => self.auth_malformed(out),
                 },
-                _ => self.say("-ERR USER comes first", out),
+                _ => self.reply("-ERR No username given", out),
             },
             Command::Auth(Some((mechanism, initial))) => self.auth(&mechanism, initial, out),
-            _ => self.say("-ERR log in first", out),
+            _ => self.reply("-ERR Not authenticated", out),
         }
     }
 
     fn auth(&mut self, mechanism: &str, initial: Option<Secret>, out: &mut Out) {
         let Some(mechanism) = sasl::Mechanism::from_name(mechanism) else {
-            return self.say("-ERR unknown mechanism", out);
+            return self.reply("-ERR Unsupported authentication mechanism", out);
         };
         self.state = State::Authorization(None);
         let initial = initial.as_ref().map(|Secret(text)| text.as_bytes());
@@ -67,7 +70,7 @@ impl Session {
             Ok(Step::Challenge(exchange)) => {
                 let challenge = exchange.challenge();
                 self.state = State::Exchange(exchange);
-                self.say(&format!("+ {challenge}"), out);
+                self.reply(&format!("+ {challenge}"), out);
             }
             Ok(Step::Verify(sasl::Mechanism::Plain, credentials)) => {
                 self.login(Mechanism::Plain, credentials, out)
@@ -75,14 +78,14 @@ impl Session {
             Ok(Step::Verify(sasl::Mechanism::Login, credentials)) => {
                 self.login(Mechanism::Login, credentials, out)
             }
-            Err(sasl::Error::Cancelled) => self.say("-ERR AUTH cancelled", out),
+            Err(sasl::Error::Cancelled) => self.reply("-ERR Authentication aborted by client", out),
             Err(sasl::Error::Base64 | sasl::Error::Malformed) => self.auth_malformed(out),
         }
     }
 
     fn auth_malformed(&mut self, out: &mut Out) {
         self.errors = self.errors.saturating_add(1);
-        self.say("-ERR the response cannot be read", out);
+        self.reply("-ERR Invalid authentication response", out);
         if self.errors >= self.config.errors_max {
             self.close(out);
         }
@@ -90,49 +93,51 @@ impl Session {
 
     fn login(&mut self, mechanism: Mechanism, credentials: Credentials, out: &mut Out) {
         let Credentials { authzid, authcid, password } = credentials;
-        self.ask(Question::Login, Ask::Authenticate { mechanism, authzid, authcid, password }, out);
+        self.request(Pending::Login, Request::Authenticate { mechanism, authzid, authcid, password }, out);
     }
 
-    pub(super) fn login_answered(&mut self, answer: Answer, out: &mut Out) {
-        match answer {
-            Answer::LoggedIn(account) => self.ask(Question::Open, Ask::Open { account }, out),
-            answer => self.refuse(&answer, out),
+    pub(super) fn on_login_response(&mut self, response: Response, out: &mut Out) {
+        match response {
+            Response::LoggedIn(account) => self.request(Pending::Open, Request::Open { account }, out),
+            response => self.refuse(&response, out),
         }
     }
 
-    pub(super) fn open_answered(&mut self, answer: Answer, out: &mut Out) {
-        let answer = match answer {
-            Answer::Opened(snapshot) => match Maildrop::new(snapshot) {
+    pub(super) fn on_open_response(&mut self, response: Response, out: &mut Out) {
+        let response = match response {
+            Response::Opened(snapshot) => match Maildrop::new(snapshot) {
                 Some(maildrop) => {
                     let (count, octets) = (maildrop.count(), maildrop.octets());
                     self.state = State::Transaction(maildrop);
-                    self.say(&format!("+OK {count} messages ({octets} octets)"), out);
+                    self.reply(&format!("+OK {count} messages ({octets} octets)"), out);
                     return self.arm(out);
                 }
-                None => Answer::Failed(Failure::Temporary),
+                None => Response::Failed(Failure::Temporary),
             },
-            answer => answer,
+            response => response,
         };
-        self.refuse(&answer, out);
+        self.refuse(&response, out);
     }
 
-    /// No login. Only wrong credentials count against the client.
-    fn refuse(&mut self, answer: &Answer, out: &mut Out) {
-        let response = match answer {
-            Answer::Refused(Refusal::Credentials) => {
+    /// Rejects a login. Only wrong credentials count towards the failure limit.
+    fn refuse(&mut self, response: &Response, out: &mut Out) {
+        let response = match response {
+            Response::Refused(Refusal::Credentials) => {
                 self.auth_failures = self.auth_failures.saturating_add(1);
-                "-ERR [AUTH] wrong name or password".to_owned()
+                "-ERR [AUTH] Authentication failed".to_owned()
             }
-            Answer::Refused(Refusal::InUse) => "-ERR [IN-USE] the maildrop is in use".to_owned(),
-            Answer::Refused(Refusal::LoginDelay) => {
-                "-ERR [LOGIN-DELAY] too soon after the last login".to_owned()
+            Response::Refused(Refusal::InUse) => {
+                "-ERR [IN-USE] Mailbox is locked by another session".to_owned()
             }
-            Answer::Refused(Refusal::Failed(failure)) | Answer::Failed(failure) => {
-                format!("-ERR {} cannot log you in now", code(*failure))
+            Response::Refused(Refusal::LoginDelay) => {
+                "-ERR [LOGIN-DELAY] Too many login attempts, try again later".to_owned()
             }
-            _ => "-ERR [SYS/TEMP] cannot log you in now".to_owned(),
+            Response::Refused(Refusal::Failed(failure)) | Response::Failed(failure) => {
+                format!("-ERR {} Login failed due to a server error", code(*failure))
+            }
+            _ => "-ERR [SYS/TEMP] Login failed due to a server error".to_owned(),
         };
-        self.say(&response, out);
+        self.reply(&response, out);
         if self.auth_failures >= self.config.auth_failures_max {
             self.close(out);
         }

@@ -1,15 +1,16 @@
-//! Long responses, piece by piece: the next is made when all before it has left the program.
+//! Multi-line responses with backpressure: each piece is produced only after the previous output
+//! has drained.
 
-use super::{Busy, Out, Question, Session, State, code};
+use super::{Busy, Out, Pending, Session, State, code};
 use crate::config::{OUTPUT_BATCH_BYTES, READ_RANGE_BYTES};
 use crate::maildrop::Message;
 use crate::stuffing::{Pieces, Stuffing};
 use crate::surrogate::Head;
-use crate::{Answer, Ask};
+use crate::{Request, Response};
 use bytes::Bytes;
 use estafette_types::UidValidity;
 
-/// What a listing tells of each message.
+/// The type of a listing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
     /// LIST.
@@ -19,8 +20,8 @@ pub(super) enum Kind {
 }
 
 impl Kind {
-    /// A scan listing or a unique-id listing (RFC 1939 §5, §7), without its line end. The unique
-    /// identifier is UIDVALIDITY and UID: it never comes back for another message.
+    /// A scan listing or unique-id listing (RFC 1939 §5, §7), without CRLF. The unique ID consists
+    /// of UIDVALIDITY and UID, so it is never reused.
     pub(super) fn line(self, message: &Message, uid_validity: UidValidity) -> String {
         match self {
             Kind::Size => format!("{} {}", message.number, message.octets),
@@ -48,7 +49,7 @@ pub(super) struct Reading {
     message: Message,
     /// Bytes of the message that are read.
     offset: u64,
-    /// The whole message was asked for, not its top.
+    /// True for RETR, false for TOP.
     whole: bool,
     stuffing: Stuffing,
 }
@@ -60,7 +61,7 @@ impl Reading {
 }
 
 impl Session {
-    pub(super) fn go_on_listing(&mut self, mut listing: Listing, out: &mut Out) {
+    pub(super) fn resume_listing(&mut self, mut listing: Listing, out: &mut Out) {
         let State::Transaction(maildrop) = &self.state else { return };
         let mut text = String::new();
         while listing.next <= maildrop.last() {
@@ -78,22 +79,23 @@ impl Session {
         self.send(text, out);
     }
 
-    pub(super) fn read_on(&mut self, reading: Reading, out: &mut Out) {
+    pub(super) fn read_next(&mut self, reading: Reading, out: &mut Out) {
         let range = reading.offset..reading.offset.saturating_add(READ_RANGE_BYTES);
-        let ask = Ask::Read { uid: reading.message.uid, range };
-        self.ask(Question::Read(reading), ask, out);
+        let request = Request::Read { uid: reading.message.uid, range };
+        self.request(Pending::Read(reading), request, out);
     }
 
-    pub(super) fn read_answered(&mut self, answer: Answer, reading: Reading, out: &mut Out) {
-        match answer {
-            Answer::Data(pieces) => self.send_pieces(&pieces, reading, out),
-            // Too late for an error: the client must not take a part for the whole.
+    pub(super) fn on_read_response(&mut self, response: Response, reading: Reading, out: &mut Out) {
+        match response {
+            Response::Data(pieces) => self.send_pieces(&pieces, reading, out),
+            // `+OK` was already sent. Close, so that the client does not accept a truncated
+            // message.
             _ if reading.offset > 0 => self.close(out),
-            Answer::Gone => self.say("-ERR the message has been removed", out),
-            Answer::Failed(failure) => {
-                self.say(&format!("-ERR {} cannot read the message", code(failure)), out)
+            Response::Gone => self.reply("-ERR Message was expunged by another session", out),
+            Response::Failed(failure) => {
+                self.reply(&format!("-ERR {} Cannot read the message", code(failure)), out)
             }
-            _ => self.say("-ERR [SYS/TEMP] cannot read the message", out),
+            _ => self.reply("-ERR [SYS/TEMP] Cannot read the message", out),
         }
     }
 
@@ -116,7 +118,7 @@ impl Session {
                     reading.stuffing.push(&Bytes::from(header), &mut to_send);
                     replaced = bytes;
                 }
-                Head::TooLong => return self.say("-ERR [UTF8] the message needs UTF8", out),
+                Head::TooLong => return self.reply("-ERR [UTF8] Message requires UTF8 mode", out),
             }
         }
         for piece in pieces {
@@ -125,7 +127,7 @@ impl Session {
             reading.stuffing.push(&piece.slice(skipped..), &mut to_send);
         }
         reading.offset = reading.offset.saturating_add(read);
-        // Fewer bytes than asked for: the message has no more. A known size saves asking for nothing.
+        // A short read marks the end. The known size avoids a final empty read.
         let size = u64::from(reading.message.octets);
         let ended = read < READ_RANGE_BYTES || (size < u64::from(u32::MAX) && reading.offset >= size);
         if ended || reading.stuffing.is_complete() {

@@ -1,9 +1,10 @@
-//! The arguments of a command or test, taken one after another: tags first, then what has a fixed place.
+//! Reads the arguments of a command or test in order: tagged arguments first, then positional ones
+//! (RFC 5228 §2.6).
 
 use crate::error::{Error, Fault};
 use crate::grammar::{Call, Value};
 
-/// What is left of them.
+/// The arguments that have not been consumed yet.
 pub(crate) struct Arguments<'a> {
     of: &'a Call,
     rest: std::slice::Iter<'a, Value>,
@@ -18,14 +19,14 @@ impl<'a> Arguments<'a> {
         self.of.line
     }
 
-    /// The next one if it is a tag.
+    /// Consumes the next argument if it is a tag.
     pub(crate) fn tag(&mut self) -> Option<String> {
         let Some(Value::Tag(tag)) = self.rest.as_slice().first() else { return None };
         self.rest.next();
         Some(tag.clone())
     }
 
-    /// The next one if it is a text or a list of them.
+    /// Consumes the next argument if it is a string or a string list.
     pub(crate) fn more_texts(&mut self) -> Option<Vec<String>> {
         let Some(Value::Texts(texts)) = self.rest.as_slice().first() else { return None };
         self.rest.next();
@@ -50,7 +51,7 @@ impl<'a> Arguments<'a> {
         }
     }
 
-    /// Refuses what is left over.
+    /// Fails if any argument is left.
     pub(crate) fn end(mut self) -> Result<(), Error> {
         match self.rest.next() {
             None => Ok(()),
@@ -67,7 +68,7 @@ impl<'a> Arguments<'a> {
     }
 }
 
-/// For people.
+/// Describes an argument for an error message.
 pub(crate) fn shown(value: &Value) -> String {
     value.to_string()
 }

@@ -1,4 +1,5 @@
-//! From commands of any name to steps: which there are, what they take, and which extension each needs.
+//! Compiles the syntax tree into executable steps. Checks command names and arguments, and that
+//! every extension in use was declared with `require`.
 
 mod arguments;
 mod test;
@@ -10,15 +11,15 @@ use crate::script::{FlagChange, Modifier, Step, Test, Text, Vacation};
 use arguments::Arguments;
 use std::collections::BTreeSet;
 
-/// Comparators that are always there (RFC 5228 §2.7.3).
+/// The comparators that are available without `require` (RFC 5228 §2.7.3).
 const COMPARATORS: [&str; 2] = ["comparator-i;octet", "comparator-i;ascii-casemap"];
 const DAY_MS: u64 = 24 * 3600 * 1000;
-/// Bytes of one `${hex: …}`.
+/// The maximum length of one `${hex:…}` or `${unicode:…}` sequence.
 const CHARACTERS_MAX_BYTES: usize = 1000;
-/// The longest pause between two answers (RFC 5230 §4.1 asks for 30 days at least).
-const PAUSE_MAX_MS: u64 = 366 * DAY_MS;
+/// The longest vacation interval. Larger values are reduced to this one (RFC 5230 §4.1).
+const INTERVAL_MAX_MS: u64 = 366 * DAY_MS;
 
-/// All commands of a script.
+/// Compiles the top-level commands of a script.
 pub(crate) fn script(commands: &[Call]) -> Result<Vec<Step>, Error> {
     let mut compiler = Compiler { required: BTreeSet::new() };
     let requires = commands.iter().take_while(|command| command.name == "require").count();
@@ -45,7 +46,7 @@ impl Compiler {
         Ok(())
     }
 
-    /// Refuses what an extension brings that was not asked for.
+    /// Fails unless the script has declared `extension` with `require`.
     fn need(&self, extension: &'static str, line: u32) -> Result<(), Error> {
         match self.required.contains(extension) {
             true => Ok(()),
@@ -53,7 +54,7 @@ impl Compiler {
         }
     }
 
-    /// A text, with what the script's extensions make of it.
+    /// Compiles a string, applying the `encoded-character` and `variables` extensions if declared.
     fn text(&self, text: String) -> Text {
         let text = if self.required.contains("encoded-character") { decode_characters(&text) } else { text };
         let has_variables = self.required.contains("variables") && text.contains("${");
@@ -150,7 +151,7 @@ impl Compiler {
         while let Some(tag) = arguments.tag() {
             match tag.as_str() {
                 "copy" => copy = self.need("copy", arguments.line()).map(|()| true)?,
-                // Mailboxes that do not exist are made anyway (RFC 5490 §3.2).
+                // Missing mailboxes are always created, so `:create` (RFC 5490 §3.2) has no effect.
                 "create" => self.need("mailbox", arguments.line())?,
                 "flags" => flags = Some(self.flag_list(arguments)?),
                 _ => return Err(arguments.unknown(&tag)),
@@ -174,7 +175,7 @@ impl Compiler {
         Ok(Step::Redirect { address, copy })
     }
 
-    /// One list, or a variable and a list.
+    /// Compiles `setflag`, `addflag` or `removeflag`: an optional variable name and a flag list.
     fn flags(&self, change: FlagChange, arguments: &mut Arguments<'_>) -> Result<Step, Error> {
         self.need("imap4flags", arguments.line())?;
         let first = arguments.texts("a list of flags")?;
@@ -212,17 +213,17 @@ impl Compiler {
 
     fn vacation(&self, arguments: &mut Arguments<'_>) -> Result<Vacation, Error> {
         self.need("vacation", arguments.line())?;
-        let (mut pause_ms, mut subject, mut from, mut handle) = (None, None, None, None);
+        let (mut interval_ms, mut subject, mut from, mut handle) = (None, None, None, None);
         let (mut addresses, mut is_mime) = (Vec::new(), false);
         while let Some(tag) = arguments.tag() {
             match tag.as_str() {
-                // No less than a day is meant by a day (RFC 5230 §4.1).
+                // The minimum of `:days` is 1 (RFC 5230 §4.1).
                 "days" => {
-                    pause_ms = Some(arguments.number("a number of days")?.max(1).saturating_mul(DAY_MS))
+                    interval_ms = Some(arguments.number("a number of days")?.max(1).saturating_mul(DAY_MS))
                 }
                 "seconds" => {
                     self.need("vacation-seconds", arguments.line())?;
-                    pause_ms = Some(arguments.number("a number of seconds")?.saturating_mul(1000));
+                    interval_ms = Some(arguments.number("a number of seconds")?.saturating_mul(1000));
                 }
                 "subject" => subject = Some(self.text(arguments.text("a subject")?)),
                 "from" => from = Some(self.text(arguments.text("an address")?)),
@@ -232,26 +233,25 @@ impl Compiler {
                 _ => return Err(arguments.unknown(&tag)),
             }
         }
-        let reason = self.text(arguments.text("the text of the answer")?);
-        let pause_ms = pause_ms.map(|pause| pause.min(PAUSE_MAX_MS));
-        Ok(Vacation { pause_ms, subject, from, addresses, is_mime, handle, reason })
+        let reason = self.text(arguments.text("a reason string")?);
+        let interval_ms = interval_ms.map(|pause| pause.min(INTERVAL_MAX_MS));
+        Ok(Vacation { interval_ms, subject, from, addresses, is_mime, handle, reason })
     }
 }
 
-/// The name of a variable that can be set (RFC 5229 §3), in lower case.
+/// Validates the name of an assignable variable (RFC 5229 §3) and returns it in lower case.
 pub(crate) fn variable_name(name: &str, arguments: &Arguments<'_>) -> Result<String, Error> {
     let mut letters = name.chars();
     let is_good = letters.next().is_some_and(|c| c.is_ascii_alphabetic() || c == '_')
         && letters.all(|c| c.is_ascii_alphanumeric() || c == '_');
     match is_good {
         true => Ok(name.to_ascii_lowercase()),
-        false => {
-            Err(Fault::Value { value: name.to_owned(), what: "name of a variable" }.at(arguments.line()))
-        }
+        false => Err(Fault::Value { value: name.to_owned(), what: "variable name" }.at(arguments.line())),
     }
 }
 
-/// `${hex: 40 41}` and `${unicode: 40}` (RFC 5228 §2.4.2.4). What is no such thing stays as it is.
+/// Decodes `${hex: 40 41}` and `${unicode: 40}` (RFC 5228 §2.4.2.4). Invalid sequences are left
+/// unchanged.
 fn decode_characters(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     let mut rest = text;
@@ -290,11 +290,11 @@ fn characters(inner: &str) -> Option<String> {
     }
 }
 
-/// As people see an argument in a message of a fault.
+/// Describes an argument for an error message.
 impl std::fmt::Display for Value {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
-            Value::Texts(_) => f.write_str("a text here"),
+            Value::Texts(_) => f.write_str("a string here"),
             Value::Number(number) => write!(f, "the number {number}"),
             Value::Tag(tag) => write!(f, "':{tag}'"),
         }
@@ -311,7 +311,7 @@ mod tests {
     }
 
     #[test]
-    fn extensions_have_to_be_asked_for() {
+    fn extensions_must_be_required() {
         for (script, extension) in [
             ("fileinto \"a\";", "fileinto"),
             ("require \"fileinto\"; fileinto :copy \"a\";", "copy"),
@@ -334,27 +334,27 @@ mod tests {
     }
 
     #[test]
-    fn faults_are_told_in_words() {
+    fn error_messages() {
         for (script, words) in [
-            ("\nkeap;", "line 2: there is no command 'keap'"),
-            ("if heder \"a\" \"b\" { keep; }", "line 1: there is no test 'heder'"),
+            ("\nkeap;", "line 2: unknown command 'keap'"),
+            ("if heder \"a\" \"b\" { keep; }", "line 1: unknown test 'heder'"),
             ("keep;\nelse { keep; }", "line 2: 'else' has no 'if' before it"),
             ("if true { } else { } else { }", "line 1: 'else' has no 'if' before it"),
             ("if { }", "line 1: 'if' needs one test"),
             ("if true keep;", "line 1: 'true' does not take a test"),
-            ("redirect \"nobody\";", "line 1: 'nobody' is no address"),
+            ("redirect \"nobody\";", "line 1: 'nobody' is not a valid address"),
             ("redirect;", "line 1: 'redirect' needs an address"),
             ("discard 3;", "line 1: 'discard' does not take the number 3"),
             ("keep :fast;", "line 1: 'keep' does not take ':fast'"),
-            ("require \"variables\"; set \"1a\" \"b\";", "line 1: '1a' is no name of a variable"),
-            ("fileinto \"a\";", "line 1: this needs: require \"fileinto\";"),
+            ("require \"variables\"; set \"1a\" \"b\";", "line 1: '1a' is not a valid variable name"),
+            ("fileinto \"a\";", "line 1: missing require \"fileinto\";"),
         ] {
             assert_eq!(script.parse::<Script>().unwrap_err().to_string(), words, "{script}");
         }
     }
 
     #[test]
-    fn characters_can_be_told_by_their_numbers() {
+    fn encoded_characters_are_decoded() {
         for (text, decoded) in [
             ("$${hex:40}", "$@"),
             ("${hex: 41  42}${unicode: e9}x", "ABéx"),

@@ -1,4 +1,4 @@
-//! Tests: which there are, and what they take.
+//! Compiles Sieve tests (RFC 5228 §5 and extensions) and validates their arguments.
 
 use super::arguments::{self, Arguments};
 use super::{Compiler, variable_name};
@@ -6,10 +6,10 @@ use crate::BodyPart;
 use crate::error::{Error, Fault};
 use crate::grammar::Call;
 use crate::script::{
-    AddressPart, Comparator, DatePart, EnvelopeField, How, Matcher, Relation, Source, Test, Zone,
+    AddressPart, Comparator, DatePart, EnvelopeField, MatchType, Matcher, Relation, Source, Test, Zone,
 };
 
-/// Fields that hold addresses (RFC 5228 §5.1), those too that are not in any standard.
+/// The headers that the `address` test accepts (RFC 5228 §5.1), including nonstandard ones.
 const ADDRESS_FIELDS: [&str; 28] = [
     "from",
     "to",
@@ -41,7 +41,7 @@ const ADDRESS_FIELDS: [&str; 28] = [
     "x-forwarded-to",
 ];
 
-/// What tags say of how to compare.
+/// The options that the tagged arguments of a test select.
 struct Tags {
     matcher: Matcher,
     part: AddressPart,
@@ -65,7 +65,7 @@ impl Compiler {
             _ if !test.tests.is_empty() => return Err(arguments::unexpected(test, "a test")),
             "true" => Test::Always(true),
             "false" => Test::Always(false),
-            "exists" => Test::Exists(self.texts(arguments.texts("names of fields")?)),
+            "exists" => Test::Exists(self.texts(arguments.texts("header names")?)),
             "size" => {
                 let over = match arguments.tag().as_deref() {
                     Some("over") => true,
@@ -80,7 +80,7 @@ impl Compiler {
         Ok(found)
     }
 
-    /// Tests that compare something with keys.
+    /// Compiles a test that matches values against a key list.
     fn compare(&self, test: &Call, arguments: &mut Arguments<'_>) -> Result<Test, Error> {
         let needs = match test.name.as_str() {
             "header" | "address" => None,
@@ -96,16 +96,14 @@ impl Compiler {
         }
         let Tags { matcher, part, zone, body } = self.tags(&test.name, arguments)?;
         let source = match test.name.as_str() {
-            "header" => Source::Header(self.texts(arguments.texts("names of fields")?)),
+            "header" => Source::Header(self.texts(arguments.texts("header names")?)),
             "address" => {
-                let headers = arguments.texts("names of fields")?;
+                let headers = arguments.texts("header names")?;
                 let is_of_addresses = |name: &&String| {
                     name.contains("${") || ADDRESS_FIELDS.iter().any(|known| known.eq_ignore_ascii_case(name))
                 };
                 if let Some(other) = headers.iter().find(|name| !is_of_addresses(name)) {
-                    return Err(
-                        Fault::Value { value: other.clone(), what: "field with addresses" }.at(test.line)
-                    );
+                    return Err(Fault::Value { value: other.clone(), what: "address header" }.at(test.line));
                 }
                 Source::Address { part, headers: self.texts(headers) }
             }
@@ -114,29 +112,25 @@ impl Compiler {
                 let field = |name: String| match name.to_ascii_lowercase().as_str() {
                     "from" => Ok(EnvelopeField::From),
                     "to" => Ok(EnvelopeField::To),
-                    _ => Err(Fault::Value { value: name, what: "part of the envelope" }.at(test.line)),
+                    _ => Err(Fault::Value { value: name, what: "envelope part" }.at(test.line)),
                 };
                 Source::Envelope { part, fields: names.into_iter().map(field).collect::<Result<_, _>>()? }
             }
             "body" => Source::Body(body),
-            "string" => Source::Texts(self.texts(arguments.texts("texts")?)),
+            "string" => Source::Texts(self.texts(arguments.texts("a string list")?)),
             "hasflag" => return self.has_flag(matcher, arguments),
             _ => {
                 let header = match test.name.as_str() {
-                    "date" => Some(self.text(arguments.text("the name of a field")?)),
+                    "date" => Some(self.text(arguments.text("a header name")?)),
                     _ => None,
                 };
-                Source::Date {
-                    header,
-                    zone,
-                    part: date_part(&arguments.text("a part of the date")?, arguments)?,
-                }
+                Source::Date { header, zone, part: date_part(&arguments.text("a date part")?, arguments)? }
             }
         };
-        Ok(Test::Compare { source, matcher, keys: self.texts(arguments.texts("what to compare with")?) })
+        Ok(Test::Compare { source, matcher, keys: self.texts(arguments.texts("a key list")?) })
     }
 
-    /// One list of flags, or variables before it.
+    /// Compiles `hasflag`: an optional list of variable names and a flag list.
     fn has_flag(&self, matcher: Matcher, arguments: &mut Arguments<'_>) -> Result<Test, Error> {
         let first = arguments.texts("a list of flags")?;
         let (variables, keys) = match arguments.more_texts() {
@@ -152,7 +146,7 @@ impl Compiler {
 
     fn tags(&self, test: &str, arguments: &mut Arguments<'_>) -> Result<Tags, Error> {
         let mut tags = Tags {
-            matcher: Matcher { how: How::Is, comparator: Comparator::AsciiCasemap },
+            matcher: Matcher { match_type: MatchType::Is, comparator: Comparator::AsciiCasemap },
             part: AddressPart::All,
             zone: Zone::Local,
             body: vec![BodyPart::Text],
@@ -161,14 +155,14 @@ impl Compiler {
         let line = arguments.line();
         while let Some(tag) = arguments.tag() {
             match tag.as_str() {
-                "is" => tags.matcher.how = How::Is,
-                "contains" => tags.matcher.how = How::Contains,
-                "matches" => tags.matcher.how = How::Matches,
+                "is" => tags.matcher.match_type = MatchType::Is,
+                "contains" => tags.matcher.match_type = MatchType::Contains,
+                "matches" => tags.matcher.match_type = MatchType::Matches,
                 "value" | "count" => {
                     self.need("relational", line)?;
-                    let relation = relation(&arguments.text("a relation, as \"gt\"")?, line)?;
-                    tags.matcher.how =
-                        if tag == "value" { How::Value(relation) } else { How::Count(relation) };
+                    let relation = relation(&arguments.text("a relational operator such as \"gt\"")?, line)?;
+                    tags.matcher.match_type =
+                        if tag == "value" { MatchType::Value(relation) } else { MatchType::Count(relation) };
                 }
                 "comparator" => tags.matcher.comparator = self.comparator(arguments)?,
                 "all" if has_part => tags.part = AddressPart::All,
@@ -215,18 +209,19 @@ fn relation(word: &str, line: u32) -> Result<Relation, Error> {
     })
 }
 
-/// The texts among the types; no others are looked at.
+/// Maps the MIME types of `:content` to body parts. Types other than plain text and HTML are
+/// ignored.
 fn content(types: &[String]) -> Vec<BodyPart> {
     let part = |name: &String| match name.to_ascii_lowercase().as_str() {
-        "" | "text" => Some(BodyPart::Source { pages: None }),
-        "text/html" => Some(BodyPart::Source { pages: Some(true) }),
-        "text/plain" => Some(BodyPart::Source { pages: Some(false) }),
+        "" | "text" => Some(BodyPart::Source { html: None }),
+        "text/html" => Some(BodyPart::Source { html: Some(true) }),
+        "text/plain" => Some(BodyPart::Source { html: Some(false) }),
         _ => None,
     };
     types.iter().filter_map(part).collect()
 }
 
-/// `+0130` (RFC 5260 §4.1).
+/// Parses a time zone offset such as `+0130` (RFC 5260 §4.1).
 fn zone(text: &str, line: u32) -> Result<Zone, Error> {
     let minutes = || {
         let (sign, digits) = text.split_at_checked(1)?;
@@ -239,7 +234,7 @@ fn zone(text: &str, line: u32) -> Result<Zone, Error> {
             digits.parse::<i16>().ok().filter(|n| digits.len() == 4 && *n <= 1400 && n % 100 < 60)?;
         Some(sign * (digits / 100 * 60 + digits % 100))
     };
-    let fault = || Fault::Value { value: text.to_owned(), what: "zone, as \"+0100\"" }.at(line);
+    let fault = || Fault::Value { value: text.to_owned(), what: "time zone such as \"+0100\"" }.at(line);
     minutes().map(Zone::Fixed).ok_or_else(fault)
 }
 
@@ -258,6 +253,6 @@ fn date_part(word: &str, arguments: &Arguments<'_>) -> Result<DatePart, Error> {
         "std11" => DatePart::Std11,
         "zone" => DatePart::Zone,
         "weekday" => DatePart::Weekday,
-        _ => return Err(Fault::Value { value: word.to_owned(), what: "part of a date" }.at(arguments.line())),
+        _ => return Err(Fault::Value { value: word.to_owned(), what: "date part" }.at(arguments.line())),
     })
 }

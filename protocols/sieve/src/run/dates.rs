@@ -1,20 +1,21 @@
-//! Parts of dates (RFC 5260 §4).
+//! Extracts date parts for the `date` and `currentdate` tests (RFC 5260).
 
 use crate::script::{DatePart, Zone};
 use time::format_description::well_known::{Rfc2822, Rfc3339};
 use time::{OffsetDateTime, UtcOffset};
 
-/// Days from the day 0 of the modified Julian calendar to 1970.
+/// The Modified Julian Day of 1970-01-01.
 const MODIFIED_JULIAN_DAY_OF_1970: i64 = 40_587;
 const DAY_SECONDS: i64 = 24 * 3600;
 
-/// A part of the time that it is.
+/// Formats a part of the current time.
 pub(super) fn now(now_ms: u64, zone: Zone, part: DatePart) -> Option<String> {
     let seconds = i64::try_from(now_ms / 1000).ok()?;
     shown(OffsetDateTime::from_unix_timestamp(seconds).ok()?, zone, part)
 }
 
-/// A part of the date that a field tells: all of it, or what stands behind its last semicolon, as in `Received`.
+/// Formats a part of the date in a header value. If the value contains a semicolon, as in
+/// `Received`, the date follows the last one.
 pub(super) fn of_field(value: &str, zone: Zone, part: DatePart) -> Option<String> {
     let date = value.rsplit_once(';').map_or(value, |(_, date)| date);
     shown(estafette_mime::date::parse(date.as_bytes())?, zone, part)

@@ -1,34 +1,35 @@
-//! How values are held against keys: match types and comparators (RFC 5228 §2.7, RFC 5231).
+//! Match types and comparators (RFC 5228 §2.7, RFC 5231). String matching is charged to the work
+//! limit.
 
 use super::{Problem, Run};
-use crate::script::{Comparator, How, Matcher, Relation};
+use crate::script::{Comparator, MatchType, Matcher, Relation};
 use std::cmp::Ordering;
 
-/// Bytes of a key that count when a text is looked for.
+/// The maximum key length in bytes that enters the cost of a `:contains` search.
 const KEY_STEPS_MAX: usize = 64;
-/// Compared in the time of one step of a script.
+/// The number of byte comparisons that count as one step of work.
 const BYTES_PER_STEP: usize = 8;
 
-/// A part of a pattern of `:matches`.
+/// An element of a `:matches` pattern.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Piece {
-    /// `*`: anything, as little as possible.
+    /// `*`: zero or more characters, not greedy.
     Any,
     /// `?`: one character.
     One,
-    /// This byte.
+    /// A literal byte.
     Byte(u8),
 }
 
 impl Run<'_> {
-    /// Whether one of the values fits one of the keys.
+    /// Returns whether any value matches any key. `:count` compares the number of values instead.
     pub(super) fn compare(
         &mut self,
         matcher: Matcher,
         values: &[String],
         keys: &[String],
     ) -> Result<bool, Problem> {
-        if let How::Count(relation) = matcher.how {
+        if let MatchType::Count(relation) = matcher.match_type {
             let count = values.len().to_string();
             return Ok(keys.iter().any(|key| relation.holds(numeric(&count, key))));
         }
@@ -44,20 +45,20 @@ impl Run<'_> {
     }
 
     fn fits(&mut self, matcher: Matcher, value: &str, key: &str) -> Result<bool, Problem> {
-        let Matcher { how, comparator } = matcher;
-        match how {
-            How::Is => Ok(comparator.compare(value, key) == Ordering::Equal),
-            How::Value(relation) => Ok(relation.holds(comparator.compare(value, key))),
-            How::Count(_) => Ok(false),
-            How::Contains => {
-                // Looking costs the product at worst, as a key may nearly fit everywhere.
+        let Matcher { match_type, comparator } = matcher;
+        match match_type {
+            MatchType::Is => Ok(comparator.compare(value, key) == Ordering::Equal),
+            MatchType::Value(relation) => Ok(relation.holds(comparator.compare(value, key))),
+            MatchType::Count(_) => Ok(false),
+            MatchType::Contains => {
+                // In the worst case, the search costs the product of the two lengths.
                 self.spend(value.len().saturating_mul(key.len().min(KEY_STEPS_MAX)) / BYTES_PER_STEP)?;
                 Ok(match comparator {
                     Comparator::Octet => value.contains(key),
                     _ => value.to_ascii_lowercase().contains(&key.to_ascii_lowercase()),
                 })
             }
-            How::Matches => {
+            MatchType::Matches => {
                 let fold = comparator != Comparator::Octet;
                 let found = wildcards(&pieces(key), value, fold, &mut self.work)?;
                 let Some(found) = found else { return Ok(false) };
@@ -98,7 +99,8 @@ impl Relation {
     }
 }
 
-/// By the digits at the start; what has none is infinite (RFC 4790 §9.1).
+/// The `i;ascii-numeric` comparator (RFC 4790 §9.1). Compares the leading digits. A string without
+/// leading digits represents positive infinity.
 fn numeric(one: &str, other: &str) -> Ordering {
     let digits = |text: &str| {
         let end = text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len());
@@ -114,7 +116,7 @@ fn numeric(one: &str, other: &str) -> Ordering {
     }
 }
 
-/// A backslash takes the character after it as it is.
+/// Parses a `:matches` pattern. A backslash escapes the next character.
 fn pieces(key: &str) -> Vec<Piece> {
     let mut pieces = Vec::with_capacity(key.len());
     let mut bytes = key.bytes();
@@ -129,8 +131,9 @@ fn pieces(key: &str) -> Vec<Piece> {
     pieces
 }
 
-/// What each wildcard stands for, when the whole text fits. Only the last `*` is ever stretched, so that it takes the product
-/// of both lengths at worst, which is counted.
+/// Matches the whole text and returns the byte range of each wildcard, or `None` on a mismatch.
+/// Only the most recent `*` backtracks, so the worst case is the product of the two lengths. Every
+/// step is subtracted from `work`.
 fn wildcards(
     pattern: &[Piece],
     text: &str,
@@ -140,7 +143,7 @@ fn wildcards(
     let bytes = text.as_bytes();
     let (mut place, mut at) = (0, 0);
     let mut found: Vec<(usize, usize)> = Vec::new();
-    // Of the last `*`: its place, how many wildcards were found before it, and where it ends now.
+    // The most recent `*`: its pattern index, its capture index and its current end in the text.
     let mut star: Option<(usize, usize, usize)> = None;
     loop {
         *work = work.checked_sub(1).ok_or(Problem::TooMuchWork)?;
@@ -195,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn wildcards_stand_for_as_little_as_possible() {
+    fn wildcards_are_not_greedy() {
         for (pattern, text, expected) in [
             ("*.example", "a.b.Example", Some(vec!["a.b"])),
             ("[*] *", "[list] [x] hello", Some(vec!["list", "[x] hello"])),
@@ -223,7 +226,7 @@ mod tests {
         }
     }
 
-    /// The same by trying everything.
+    /// A reference matcher that uses exhaustive search.
     fn fits(pattern: &str, text: &str) -> bool {
         let Some(first) = pattern.chars().next() else { return text.is_empty() };
         let rest = &pattern[first.len_utf8()..];
@@ -239,7 +242,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn what_fits_is_found(pattern in "[ab?*é]{0,8}", text in "[abé]{0,10}") {
+        fn wildcards_match_the_reference(pattern in "[ab?*é]{0,8}", text in "[abé]{0,10}") {
             let found = found(&pattern, &text);
             prop_assert_eq!(found.is_some(), fits(&pattern, &text));
             if let Some(found) = found {

@@ -1,95 +1,98 @@
-//! A script at work on a message.
+//! Evaluates a compiled script against a message.
 //!
-//! - Without an action that cancels it, the message is kept (RFC 5228 §2.10.2), and so it is when anything goes wrong:
-//!   then nothing else is done with it (§2.10.6).
-//! - Whatever is compared is counted: nobody's script holds up the mail of others.
+//! - The implicit keep applies unless an action cancels it (RFC 5228 §2.10.2).
+//! - A runtime error drops all actions and keeps the message (RFC 5228 §2.10.6).
+//! - Work is limited, so that one user's script cannot delay the mail of other users.
 
 mod dates;
 mod matching;
 mod values;
 
 use crate::mail::{Header, Mail};
-use crate::script::{FlagChange, How, Modifier, Script, Source, Step, Test, Text, Vacation};
+use crate::script::{FlagChange, MatchType, Modifier, Script, Source, Step, Test, Text, Vacation};
 use crate::{REDIRECTS_MAX, VARIABLE_MAX_BYTES, VARIABLES_MAX};
 use std::collections::HashMap;
 
-/// Steps of comparing and copying that a script may take for one message, about a byte each: some hundredths of a second.
+/// The work limit of one run, in steps. A step is about one byte compared or copied. The limit
+/// corresponds to some tens of milliseconds.
 pub const WORK_MAX: usize = 10_000_000;
-/// Flags of one message.
+/// The maximum number of flags on one message.
 const FLAGS_MAX: usize = 100;
-/// Mailboxes that one message is put into, beside the inbox.
+/// The maximum number of mailboxes, other than `INBOX`, that one message can be filed into.
 pub const MAILBOXES_MAX: usize = 20;
 
-/// What is to be done with a message. Nothing at all: it is thrown away, as its owner wishes.
+/// The result of running a script. An empty list of actions means that the message is discarded.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Outcome {
-    /// Each once.
+    /// The actions in execution order, without duplicates.
     pub actions: Vec<Action>,
-    /// What went wrong; then the message is just kept.
+    /// The runtime error, if any. After an error, the only action is a keep without flags.
     pub problem: Option<Problem>,
 }
 
-/// One thing to be done.
+/// An action that the caller must carry out for the message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Action {
-    /// Into the inbox, with these flags.
+    /// Store the message in `INBOX` (RFC 5228 §4.3).
     Keep {
-        /// As scripts write them: `\Seen`, `$label`.
+        /// The IMAP flags and keywords to set, such as `\Seen` or `$label`. They are not validated.
         flags: Vec<String>,
     },
-    /// Into a mailbox, which is made when there is none.
+    /// Store the message in a mailbox, which is created if necessary (RFC 5228 §4.1).
     FileInto {
-        /// Its name.
+        /// The name of the mailbox.
         mailbox: String,
-        /// Likewise.
+        /// The IMAP flags and keywords to set, such as `\Seen` or `$label`. They are not validated.
         flags: Vec<String>,
     },
-    /// To another address.
+    /// Forward the message (RFC 5228 §4.2).
     Redirect {
-        /// Which.
+        /// The destination address.
         address: String,
     },
-    /// An answer to the sender, if one is due.
-    Answer(Box<Answer>),
+    /// Send a vacation reply to the sender, if one is due.
+    AutoReply(Box<AutoReply>),
 }
 
-/// An answer that `vacation` asks for (RFC 5230). Whether it is sent is for others to decide.
+/// The auto-reply that a `vacation` action requests (RFC 5230). The caller decides whether to send
+/// it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Answer {
-    /// No sender gets two within this time; `None`: as usual.
-    pub pause_ms: Option<u64>,
-    /// `None`: that of the message.
+pub struct AutoReply {
+    /// The minimum time in milliseconds between replies to one sender. `None` selects the default.
+    pub interval_ms: Option<u64>,
+    /// The subject of the reply. If `None`, it is derived from the original subject.
     pub subject: Option<String>,
-    /// Whom it is from; `None`: the recipient.
+    /// The `From` address of the reply. `None` selects the recipient's address.
     pub from: Option<String>,
-    /// Further addresses of the recipient.
+    /// Additional addresses that belong to the recipient (`:addresses`).
     pub addresses: Vec<String>,
-    /// The text is a MIME entity with a header of its own.
+    /// Whether `text` is a MIME entity with its own headers (`:mime`).
     pub is_mime: bool,
-    /// Answers with one handle are counted together.
+    /// The key for response tracking. Replies with the same handle share one interval
+    /// (RFC 5230 §4.2).
     pub handle: String,
-    /// What it says.
+    /// The body of the reply.
     pub text: String,
 }
 
-/// Why a script was given up for a message.
+/// A runtime error that aborts a script for one message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Problem {
-    /// Over [`WORK_MAX`].
-    #[error("the rules take too long for this message")]
+    /// The run exceeded [`WORK_MAX`], or the smaller budget given to [`Script::run_within`].
+    #[error("the Sieve script exceeded its work limit")]
     TooMuchWork,
-    /// Over [`REDIRECTS_MAX`].
-    #[error("the rules send the message to more than {REDIRECTS_MAX} addresses")]
+    /// The script exceeded [`REDIRECTS_MAX`].
+    #[error("the Sieve script redirects to more than {REDIRECTS_MAX} addresses")]
     TooManyRedirects,
-    /// More mailboxes than anybody needs.
-    #[error("the rules put the message into too many mailboxes")]
+    /// The script exceeded [`MAILBOXES_MAX`].
+    #[error("the Sieve script files into too many mailboxes")]
     TooManyMailboxes,
-    /// Over [`VARIABLES_MAX`].
-    #[error("the rules have too many variables")]
+    /// The script exceeded [`VARIABLES_MAX`].
+    #[error("the Sieve script sets too many variables")]
     TooManyVariables,
 }
 
-/// How a block ended.
+/// Whether execution continues after a block.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Flow {
     On,
@@ -97,13 +100,15 @@ enum Flow {
 }
 
 impl Script {
-    /// What the script wants done with a message.
+    /// Evaluates the script against a message and returns the resulting actions.
     #[must_use]
     pub fn run(&self, mail: &Mail<'_>) -> Outcome {
         self.run_within(mail, &mut WORK_MAX.clone())
     }
 
-    /// The same where scripts of several people share what may be spent on a message: takes its part off `work`.
+    /// Evaluates the script within a work budget that the scripts of several recipients share. The
+    /// run takes at most `work` steps, capped at [`WORK_MAX`], and subtracts the steps used from
+    /// `work`.
     #[must_use]
     pub fn run_within(&self, mail: &Mail<'_>, work: &mut usize) -> Outcome {
         let given = WORK_MAX.min(*work);
@@ -138,18 +143,19 @@ struct Run<'a> {
     mail: &'a Mail<'a>,
     header: Header<'a>,
     variables: HashMap<String, String>,
-    /// What the wildcards of the last `:matches` stood for (RFC 5229 §3.2); the first is all of it.
+    /// The match variables of the last successful `:matches` (RFC 5229 §3.2). Index 0 holds the
+    /// whole value.
     captures: Vec<String>,
     flags: Vec<String>,
-    /// What is left of it.
+    /// The remaining work budget, in steps.
     work: usize,
-    /// Nothing has cancelled the implicit keep.
+    /// Whether the implicit keep still applies.
     keeps: bool,
     actions: Vec<Action>,
 }
 
 impl Run<'_> {
-    /// Counts work.
+    /// Subtracts `steps` from the work budget, or fails if the budget is too small.
     fn spend(&mut self, steps: usize) -> Result<(), Problem> {
         self.work = self.work.checked_sub(steps).ok_or(Problem::TooMuchWork)?;
         Ok(())
@@ -198,7 +204,7 @@ impl Run<'_> {
                 let value = self.expand(value)?;
                 self.set(name, modified(value, modifiers))?;
             }
-            Step::Vacation(vacation) => self.answer(vacation)?,
+            Step::Vacation(vacation) => self.auto_reply(vacation)?,
         }
         Ok(Flow::On)
     }
@@ -242,15 +248,16 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Only the first answer counts: more than one is an error for RFC 5230 §4.7, and no reason to lose the others' work.
-    fn answer(&mut self, vacation: &Vacation) -> Result<(), Problem> {
-        if self.actions.iter().any(|action| matches!(action, Action::Answer(_))) {
+    /// Records the first `vacation` action and ignores later ones. RFC 5230 §4.7 makes a second one
+    /// an error, but failing would also drop the script's other actions.
+    fn auto_reply(&mut self, vacation: &Vacation) -> Result<(), Problem> {
+        if self.actions.iter().any(|action| matches!(action, Action::AutoReply(_))) {
             return Ok(());
         }
         let subject = self.maybe(vacation.subject.as_ref())?;
         let from = self.maybe(vacation.from.as_ref())?;
         let text = self.expand(&vacation.reason)?;
-        // Without a handle, answers are the same when the script says the same (RFC 5230 §4.2), whatever its variables hold.
+        // The default handle is built from the arguments before variable expansion (RFC 5230 §4.2).
         let handle = match &vacation.handle {
             Some(handle) => self.expand(handle)?,
             None => {
@@ -259,8 +266,8 @@ impl Run<'_> {
             }
         };
         let addresses = self.expand_all(&vacation.addresses)?;
-        let answer = Answer {
-            pause_ms: vacation.pause_ms,
+        let auto_reply = AutoReply {
+            interval_ms: vacation.interval_ms,
             subject,
             from,
             addresses,
@@ -268,7 +275,7 @@ impl Run<'_> {
             handle,
             text,
         };
-        self.actions.push(Action::Answer(Box::new(answer)));
+        self.actions.push(Action::AutoReply(Box::new(auto_reply)));
         Ok(())
     }
 
@@ -276,7 +283,7 @@ impl Run<'_> {
         text.map(|text| self.expand(text)).transpose()
     }
 
-    /// Those that are named, or those of the message.
+    /// Returns the flags of a `:flags` argument, or the current flags if there is none.
     fn flags_of(&mut self, named: Option<&[Text]>) -> Result<Vec<String>, Problem> {
         match named {
             Some(named) => {
@@ -362,8 +369,8 @@ impl Run<'_> {
             Test::Size { over: false, limit } => Ok(self.mail.size < *limit),
             Test::Compare { source, matcher, keys } => {
                 let (mut values, keys) = (self.values(source)?, self.expand_all(keys)?);
-                if matches!((source, matcher.how), (Source::Texts(_), How::Count(_))) {
-                    // Variables that are empty do not count (RFC 5229 §5).
+                if matches!((source, matcher.match_type), (Source::Texts(_), MatchType::Count(_))) {
+                    // `:count` ignores empty strings (RFC 5229 §5).
                     values.retain(|value| !value.is_empty());
                 }
                 self.compare(*matcher, &values, &keys)
@@ -372,12 +379,12 @@ impl Run<'_> {
     }
 }
 
-/// The flags of a text in which spaces part them.
+/// Splits a space-separated flag list.
 fn flags_in(text: &str) -> Vec<String> {
     text.split_ascii_whitespace().map(str::to_owned).collect()
 }
 
-/// Adds what is not there yet.
+/// Adds flags up to [`FLAGS_MAX`], skipping case-insensitive duplicates.
 fn add_flags(flags: &mut Vec<String>, lists: &[String]) {
     for flag in lists.iter().flat_map(|list| flags_in(list)) {
         if flags.len() < FLAGS_MAX && !flags.iter().any(|there| there.eq_ignore_ascii_case(&flag)) {
@@ -386,7 +393,7 @@ fn add_flags(flags: &mut Vec<String>, lists: &[String]) {
     }
 }
 
-/// RFC 5229 §4.1.
+/// Applies the modifiers of `set` (RFC 5229 §4.1).
 fn modified(value: String, modifiers: &[Modifier]) -> String {
     let first = |value: &str, change: fn(char) -> char| {
         let mut letters = value.chars();

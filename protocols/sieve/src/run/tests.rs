@@ -1,4 +1,4 @@
-//! Scripts on messages.
+//! Tests that run scripts against a sample message.
 
 use crate::{Action, BodyPart, Mail, Outcome, Problem, Script};
 use proptest::prelude::*;
@@ -11,8 +11,8 @@ fn texts(part: BodyPart) -> Vec<String> {
     match part {
         BodyPart::Raw => vec!["<b>Offer</b>".to_owned()],
         BodyPart::Text => vec!["Offer".to_owned()],
-        BodyPart::Source { pages } => {
-            pages.filter(|pages| !pages).map_or_else(|| texts(BodyPart::Raw), |_| Vec::new())
+        BodyPart::Source { html } => {
+            html.filter(|html| !html).map_or_else(|| texts(BodyPart::Raw), |_| Vec::new())
         }
     }
 }
@@ -29,7 +29,7 @@ fn run(script: &str) -> Outcome {
     script.parse::<Script>().unwrap_or_else(|error| panic!("{error}: {script}")).run(&mail)
 }
 
-/// What is done, in short: `keep`, `keep \Seen`, `Folder`, `>address`.
+/// Runs a script and abbreviates its actions: `keep`, `keep \Seen`, `Folder`, `>address`.
 fn done(script: &str) -> Vec<String> {
     let outcome = run(script);
     assert_eq!(outcome.problem, None, "{script}");
@@ -40,7 +40,7 @@ fn done(script: &str) -> Vec<String> {
         Action::Keep { flags } => with("keep", flags),
         Action::FileInto { mailbox, flags } => with(mailbox, flags),
         Action::Redirect { address } => format!(">{address}"),
-        Action::Answer(answer) => format!("answer {}", answer.text),
+        Action::AutoReply(auto_reply) => format!("answer {}", auto_reply.text),
     };
     outcome.actions.iter().map(short).collect()
 }
@@ -57,7 +57,7 @@ fn holds(test: &str) -> bool {
 
 /// RFC 5228 §2.10, RFC 3894 §3.
 #[test]
-fn what_is_not_cancelled_is_kept() {
+fn implicit_keep() {
     let with = |script: &str| done(&format!("require [\"fileinto\", \"copy\", \"mailbox\"]; {script}"));
     assert_eq!(with(""), ["keep"]);
     assert_eq!(with("discard;"), [""; 0]);
@@ -161,17 +161,20 @@ fn variables() {
 
 /// RFC 5230 §4.
 #[test]
-fn answers() {
+fn vacation() {
     let script = "require [\"vacation\", \"vacation-seconds\"]; vacation :days 0 :subject \"Away\" :from \"b@x.example\" \
         :addresses [\"c@x.example\"] \"Back soon\"; vacation \"no\";";
     let outcome = run(script);
-    let [Action::Answer(answer), Action::Keep { .. }] = outcome.actions.as_slice() else {
+    let [Action::AutoReply(auto_reply), Action::Keep { .. }] = outcome.actions.as_slice() else {
         panic!("{outcome:?}")
     };
-    assert_eq!((answer.pause_ms, answer.subject.as_deref()), (Some(86_400_000), Some("Away")));
-    assert_eq!((answer.text.as_str(), answer.addresses.len(), answer.is_mime), ("Back soon", 1, false));
+    assert_eq!((auto_reply.interval_ms, auto_reply.subject.as_deref()), (Some(86_400_000), Some("Away")));
+    assert_eq!(
+        (auto_reply.text.as_str(), auto_reply.addresses.len(), auto_reply.is_mime),
+        ("Back soon", 1, false)
+    );
     let handle = |script: &str| match run(&format!("require \"vacation\"; {script}")).actions.first() {
-        Some(Action::Answer(answer)) => answer.handle.clone(),
+        Some(Action::AutoReply(auto_reply)) => auto_reply.handle.clone(),
         other => panic!("{other:?}"),
     };
     assert_ne!(handle("vacation \"a\";"), handle("vacation \"b\";"));
@@ -180,7 +183,7 @@ fn answers() {
     assert_eq!(handle("vacation :handle \"x\" \"a\";"), handle("vacation :handle \"x\" \"b\";"));
 }
 
-/// What goes wrong leaves the message where it was.
+/// A runtime error results in the implicit keep.
 #[test]
 fn hostile_scripts_end_and_the_message_is_kept() {
     let redirects: String = (0..9).map(|n| format!("redirect \"{n}@a.example\";")).collect();
@@ -188,7 +191,7 @@ fn hostile_scripts_end_and_the_message_is_kept() {
     let mailboxes: String = (0..30).map(|n| format!("fileinto \"{n}\";")).collect();
     let doubled = "set \"a\" \"${a}${a}x\";".repeat(60);
     let slow = format!("{doubled}if string :matches \"${{a}}\" \"*{}y\" {{ stop; }}", "x".repeat(4000));
-    // Each looked for its end again.
+    // Unterminated `${` sequences must not cause a quadratic search for `}`.
     let open = format!("set \"a\" \"{}\";", "${".repeat(30_000));
     let outcome = run(&format!("require [\"variables\", \"encoded-character\"]; {open}"));
     assert_eq!(outcome.problem, None);
@@ -205,7 +208,7 @@ fn hostile_scripts_end_and_the_message_is_kept() {
 }
 
 proptest! {
-    /// Whatever is written, it is a script or its fault has a line in it.
+    /// Any input either compiles or fails with a valid line number.
     #[test]
     fn any_text_is_read(words in proptest::collection::vec(prop::sample::select(vec![
         "if", "elsif", "else", "not", "anyof", "(", ")", "{", "}", "[", "]", ",", ";", "\"a\"", "\"", ":is", ":over", "10K",

@@ -1,16 +1,17 @@
-//! What tests compare: texts with their variables filled in, and values of the message.
+//! Expands variables in strings, and extracts the values that tests compare from the message.
 
 use super::{Problem, Run, dates};
 use crate::VARIABLE_MAX_BYTES;
 use crate::script::{AddressPart, EnvelopeField, Source, Text};
 
-/// Characters of a variable's name; what is longer is none.
+/// The maximum length in bytes of a `${name}` reference. A longer one is literal text.
 const NAME_MAX: usize = 100;
-/// Parts a user's name from a detail in `user+detail@` (RFC 5233).
+/// The subaddress separator in `user+detail@domain` (RFC 5233).
 const SEPARATOR: char = '+';
 
 impl Run<'_> {
-    /// A text with its variables filled in (RFC 5229 §3); at most [`VARIABLE_MAX_BYTES`] more than it has itself.
+    /// Expands the variables in a string (RFC 5229 §3). Expansion is truncated at
+    /// [`VARIABLE_MAX_BYTES`] beyond the original length.
     pub(super) fn expand(&mut self, text: &Text) -> Result<String, Problem> {
         self.spend(text.text.len())?;
         if !text.has_variables {
@@ -48,7 +49,7 @@ impl Run<'_> {
         texts.iter().map(|text| self.expand(text)).collect()
     }
 
-    /// What a test compares.
+    /// Returns the values that a test matches against its keys.
     pub(super) fn values(&mut self, source: &Source) -> Result<Vec<String>, Problem> {
         Ok(match source {
             Source::Header(names) => self.fields(names, |run, name| run.header.fields(name))?,
@@ -104,7 +105,7 @@ fn is_name(name: &str) -> bool {
     !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_')
 }
 
-/// `None`: the address has no such part.
+/// Extracts a part of an address. Returns `None` for `:detail` if there is no separator.
 fn part_of(address: &str, part: AddressPart) -> Option<String> {
     let (local, domain) = address.rsplit_once('@').unwrap_or((address, ""));
     let user = local.split_once(SEPARATOR);

@@ -3,20 +3,20 @@
 use crate::Secret;
 use std::time::Duration;
 
-/// When to use TLS.
+/// The client's use of TLS.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TlsPolicy {
-    /// Not at all.
+    /// Plaintext only.
     Never,
-    /// By STARTTLS where it is offered.
+    /// STARTTLS if the server offers it.
     Opportunistic,
-    /// By STARTTLS, or not at all a session.
+    /// Mandatory STARTTLS. The session fails without it.
     Required,
-    /// From the first byte; the driver gives `Secured` before `Connected`.
+    /// Implicit TLS (RFC 8314). The driver reports `Secured` before `Connected`.
     Implicit,
 }
 
-/// A login.
+/// The credentials for SMTP AUTH.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Login {
     /// The user name.
@@ -25,7 +25,7 @@ pub struct Login {
     pub password: Secret,
 }
 
-/// How long the server may take (RFC 5321 §4.5.3.2).
+/// The client's timeouts (RFC 5321 §4.5.3.2).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ClientTimes {
     /// For the greeting.
@@ -34,9 +34,9 @@ pub struct ClientTimes {
     pub command: Duration,
     /// For the reply to DATA.
     pub data: Duration,
-    /// To take a block of the message.
+    /// For writing one block of message data.
     pub block: Duration,
-    /// For the reply to a whole message. Long: a client that gives up makes doubles.
+    /// For the reply to the end of the data. Giving up early here causes duplicates.
     pub message: Duration,
     /// For the TLS handshake.
     pub tls: Duration,
@@ -60,22 +60,22 @@ impl Default for ClientTimes {
 pub struct ClientConfig {
     /// LMTP: LHLO, and a reply for each recipient (RFC 2033).
     pub lmtp: bool,
-    /// The name said in EHLO.
+    /// The name to send in EHLO.
     pub hostname: String,
     /// When to use TLS.
     pub tls: TlsPolicy,
-    /// Who to log in as.
+    /// The credentials, if the client authenticates.
     pub login: Option<Login>,
-    /// The login may be sent without TLS.
+    /// Whether credentials may be sent without TLS.
     pub login_without_tls: bool,
-    /// Send by BDAT wherever it is offered, not only what needs it.
+    /// Whether to use BDAT whenever CHUNKING is offered. Otherwise only BINARYMIME uses it.
     pub prefer_chunking: bool,
-    /// Time-outs.
+    /// The timeouts.
     pub times: ClientTimes,
 }
 
 impl ClientConfig {
-    /// The defaults: TLS where it is offered, no login.
+    /// Creates a configuration with opportunistic TLS and no authentication.
     pub fn new(hostname: impl Into<String>) -> ClientConfig {
         ClientConfig {
             lmtp: false,

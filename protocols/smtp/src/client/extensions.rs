@@ -1,27 +1,27 @@
-//! What a server offers, from its reply to EHLO (RFC 5321 §4.1.1.1).
+//! The service extensions that a server advertises in its EHLO reply (RFC 5321 §4.1.1.1).
 
 use crate::Reply;
 
-/// The extensions that matter to us.
+/// The advertised extensions that the client can use.
 #[derive(Clone, Debug, PartialEq, Eq, Default)]
 pub struct Extensions {
-    /// PIPELINING
+    /// PIPELINING (RFC 2920).
     pub pipelining: bool,
-    /// SIZE with its limit; 0 when there is none.
+    /// SIZE (RFC 1870) and its limit in bytes, where 0 means unlimited.
     pub size: Option<u64>,
-    /// 8BITMIME
+    /// 8BITMIME (RFC 6152).
     pub eight_bit_mime: bool,
-    /// SMTPUTF8
+    /// SMTPUTF8 (RFC 6531).
     pub smtputf8: bool,
-    /// DSN
+    /// DSN (RFC 3461).
     pub dsn: bool,
-    /// CHUNKING
+    /// CHUNKING (RFC 3030).
     pub chunking: bool,
-    /// BINARYMIME; counts only with CHUNKING.
+    /// BINARYMIME (RFC 3030), which is usable only with CHUNKING.
     pub binary_mime: bool,
-    /// STARTTLS
+    /// STARTTLS (RFC 3207).
     pub starttls: bool,
-    /// REQUIRETLS
+    /// REQUIRETLS (RFC 8689).
     pub requiretls: bool,
     /// AUTH PLAIN
     pub auth_plain: bool,
@@ -34,7 +34,7 @@ pub struct Extensions {
 }
 
 impl Extensions {
-    /// Reads the reply to EHLO or LHLO; the first line is the greeting. What is not known is passed over.
+    /// Parses the reply to EHLO or LHLO. The first line and unknown keywords are ignored.
     pub fn parse(reply: &Reply) -> Extensions {
         let mut found = Extensions::default();
         for line in reply.text.lines().skip(1) {

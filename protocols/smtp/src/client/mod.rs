@@ -1,7 +1,7 @@
-//! The client's side: sends messages to an SMTP or LMTP server, one outcome per recipient.
+//! The SMTP and LMTP client: sends messages and reports one outcome per recipient.
 //!
-//! [`Client::step`] takes what happened and gives what is to be done; it does no I/O. For each
-//! message given there is exactly one [`ClientAction::Finished`], whatever goes wrong.
+//! [`Client::step`] turns an event into actions, and performs no I/O. Every submitted message
+//! yields exactly one [`ClientAction::Finished`], even if the session fails.
 
 mod config;
 mod extensions;
@@ -14,5 +14,5 @@ mod tests;
 
 pub use config::{ClientConfig, ClientTimes, Login, TlsPolicy};
 pub use extensions::Extensions;
-pub use outgoing::{Looked, Looking, Outcome, Outgoing};
+pub use outgoing::{Outcome, Outgoing, Scanned, Scanning};
 pub use session::{Client, ClientAction, Event, Failure, Stage};

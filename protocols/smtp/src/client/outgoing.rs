@@ -1,4 +1,4 @@
-//! A message to be sent: what it needs of the server, and its commands.
+//! An outgoing message: the extensions that it requires, and its MAIL and RCPT commands.
 
 use super::extensions::Extensions;
 use crate::codec::xtext_encode;
@@ -12,90 +12,92 @@ use std::fmt::Write;
 /// A message to be sent.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Outgoing {
-    /// From whom, to whom, and how.
+    /// The sender, the recipients and their parameters.
     pub envelope: Envelope,
-    /// The text, lines ended by CR LF, without dot-stuffing, in pieces; of a large message, its beginning.
+    /// The content with CRLF line endings and without dot-stuffing, or its beginning if it is
+    /// large.
     pub body: Vec<Bytes>,
-    /// Bytes of the text after it, for which [`super::ClientAction::Read`] asks as they can be sent.
+    /// The number of bytes after `body`, which the client requests with
+    /// [`super::ClientAction::Read`].
     pub rest: u64,
-    /// What was seen in the text of a message that has such a rest, once [`super::ClientAction::Look`] asked for it.
-    pub looked: Option<Looked>,
+    /// The result of [`super::ClientAction::Scan`], which is needed only if `rest` is not zero.
+    pub scanned: Option<Scanned>,
 }
 
-/// What a text needs of a server.
+/// Where a message contains 8-bit data, which determines the extensions that it requires.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Looked {
-    /// There are bytes over 127 in it.
+pub struct Scanned {
+    /// Whether the message contains a byte above 127.
     pub eight_bit: bool,
-    /// There are such in its header section.
+    /// Whether the header section contains such a byte.
     pub eight_bit_header: bool,
 }
 
-/// Looks at a text that comes in pieces.
+/// An incremental scan of a message for 8-bit data.
 #[derive(Clone, Copy, Debug)]
-pub struct Looking {
-    looked: Looked,
+pub struct Scanning {
+    scanned: Scanned,
     last: [u8; 4],
     in_header: bool,
 }
 
-impl Looked {
-    /// At the start of a text.
-    pub fn begin() -> Looking {
-        let looked = Looked { eight_bit: false, eight_bit_header: false };
-        Looking { looked, last: [0; 4], in_header: true }
+impl Scanned {
+    /// Starts a scan.
+    pub fn begin() -> Scanning {
+        let scanned = Scanned { eight_bit: false, eight_bit_header: false };
+        Scanning { scanned, last: [0; 4], in_header: true }
     }
 }
 
-impl Looking {
-    /// The next piece.
+impl Scanning {
+    /// Scans the next piece.
     pub fn see(&mut self, piece: &[u8]) {
-        self.looked.eight_bit |= !piece.is_ascii();
+        self.scanned.eight_bit |= !piece.is_ascii();
         let mut bytes = piece.iter();
         while self.in_header
             && let Some(byte) = bytes.next()
         {
-            self.looked.eight_bit_header |= !byte.is_ascii();
+            self.scanned.eight_bit_header |= !byte.is_ascii();
             let [_, second, third, fourth] = self.last;
             self.last = [second, third, fourth, *byte];
             self.in_header = self.last != *b"\r\n\r\n";
         }
     }
 
-    /// What there was.
-    pub fn end(self) -> Looked {
-        self.looked
+    /// Returns the result.
+    pub fn end(self) -> Scanned {
+        self.scanned
     }
 }
 
-/// Why a message cannot be said to a server.
+/// The reason why a message cannot be sent to a server.
 #[derive(Debug)]
-pub(super) enum Unfit {
-    /// For good.
+pub(super) enum Unsendable {
+    /// A permanent failure.
     Refused(Reply),
-    /// Its text has to be looked at first.
+    /// The content must be scanned first.
     Unknown,
 }
 
-impl From<Reply> for Unfit {
-    fn from(reply: Reply) -> Unfit {
-        Unfit::Refused(reply)
+impl From<Reply> for Unsendable {
+    fn from(reply: Reply) -> Unsendable {
+        Unsendable::Refused(reply)
     }
 }
 
-/// What became of one recipient.
+/// The result of a transaction for one recipient.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    /// The server has taken the message for it.
+    /// The server accepted the message.
     Delivered(Reply),
-    /// Not now; trying again may help.
+    /// Delivery was deferred.
     Transient(Reply),
-    /// No.
+    /// Delivery failed permanently.
     Permanent(Reply),
 }
 
 impl Outcome {
-    /// What a final reply means for the recipient. A reply that has no place here is passing.
+    /// Classifies a final reply. An unexpected 3yz reply counts as transient.
     pub fn of(reply: Reply) -> Outcome {
         match reply.class() {
             ReplyClass::Positive => Outcome::Delivered(reply),
@@ -104,7 +106,7 @@ impl Outcome {
         }
     }
 
-    /// The reply behind it, the server's or our own.
+    /// Returns the server's reply, or the one that the client generated.
     pub fn reply(&self) -> &Reply {
         match self {
             Outcome::Delivered(reply) | Outcome::Transient(reply) | Outcome::Permanent(reply) => reply,
@@ -112,76 +114,96 @@ impl Outcome {
     }
 }
 
-/// How a message is to be said to a server.
+/// The parameters and framing that were chosen for a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Manner {
-    /// The BODY parameter; none when the server does not know it.
+pub(super) struct TransferMode {
+    /// The BODY parameter, if one is sent.
     body: Option<BodyType>,
     smtputf8: bool,
-    /// By BDAT.
+    /// Whether to use BDAT.
     pub(super) chunked: bool,
 }
 
 impl Outgoing {
-    /// A message whose whole text is at hand.
+    /// Creates a message that is completely in memory.
     pub fn new(envelope: Envelope, body: Vec<Bytes>) -> Outgoing {
-        Outgoing { envelope, body, rest: 0, looked: None }
+        Outgoing { envelope, body, rest: 0, scanned: None }
     }
 
-    /// Bytes of the text.
+    /// Returns the total size in bytes.
     pub fn size(&self) -> u64 {
         self.body.iter().map(|piece| piece.len() as u64).sum::<u64>().saturating_add(self.rest)
     }
 
-    /// What the text needs.
-    fn look(&self) -> Result<Looked, Unfit> {
-        match self.looked {
-            Some(looked) => Ok(looked),
+    /// Returns the scan result, scanning now if the whole message is in memory.
+    fn scan(&self) -> Result<Scanned, Unsendable> {
+        match self.scanned {
+            Some(scanned) => Ok(scanned),
             None if self.rest == 0 => {
-                let mut looking = Looked::begin();
-                self.body.iter().for_each(|piece| looking.see(piece));
-                Ok(looking.end())
+                let mut scanning = Scanned::begin();
+                self.body.iter().for_each(|piece| scanning.see(piece));
+                Ok(scanning.end())
             }
-            None => Err(Unfit::Unknown),
+            None => Err(Unsendable::Unknown),
         }
     }
 
-    /// How to say it to a server with these extensions, or why it cannot be.
-    pub(super) fn manner(
+    /// Chooses the transfer mode for a server with the given extensions.
+    pub(super) fn mode(
         &self,
         server: &Extensions,
         tls: bool,
         prefer_chunking: bool,
-    ) -> Result<Manner, Unfit> {
+    ) -> Result<TransferMode, Unsendable> {
         if self.envelope.require_tls && !(tls && server.requiretls) {
-            return Err(Reply::new(550, (5, 7, 30), "REQUIRETLS is needed and the server has it not").into());
+            return Err(Reply::new(
+                550,
+                (5, 7, 30),
+                "REQUIRETLS is required, but was not offered by the remote server",
+            )
+            .into());
         }
         if server.size.is_some_and(|max| max > 0 && self.size() > max) {
-            return Err(Reply::new(552, (5, 3, 4), "message exceeds the server's size limit").into());
+            return Err(
+                Reply::new(552, (5, 3, 4), "Message size exceeds the limit of the remote server").into()
+            );
         }
-        // A message may be declared to need more than it does; only then is it looked through.
+        // The content is scanned only if the server lacks an extension that was declared.
         let smtputf8 = self.envelope.smtputf8 && server.smtputf8;
         if !server.smtputf8
-            && (self.addresses_need_utf8() || (self.envelope.smtputf8 && self.look()?.eight_bit_header))
+            && (self.addresses_need_utf8() || (self.envelope.smtputf8 && self.scan()?.eight_bit_header))
         {
-            return Err(Reply::new(550, (5, 6, 7), "SMTPUTF8 is needed and the server has it not").into());
+            return Err(Reply::new(
+                550,
+                (5, 6, 7),
+                "SMTPUTF8 is required, but was not offered by the remote server",
+            )
+            .into());
         }
         let smtputf8 = smtputf8 || self.addresses_need_utf8();
         let body = match self.envelope.body_type {
             BodyType::BinaryMime if server.binary_mime && server.chunking => Some(BodyType::BinaryMime),
             BodyType::BinaryMime => {
-                return Err(
-                    Reply::new(550, (5, 6, 3), "BINARYMIME is needed and the server has it not").into()
-                );
+                return Err(Reply::new(
+                    550,
+                    (5, 6, 3),
+                    "BINARYMIME is required, but was not offered by the remote server",
+                )
+                .into());
             }
             BodyType::EightBitMime if server.eight_bit_mime => Some(BodyType::EightBitMime),
-            BodyType::EightBitMime if self.look()?.eight_bit => {
-                return Err(Reply::new(550, (5, 6, 3), "8BITMIME is needed and the server has it not").into());
+            BodyType::EightBitMime if self.scan()?.eight_bit => {
+                return Err(Reply::new(
+                    550,
+                    (5, 6, 3),
+                    "8BITMIME is required, but was not offered by the remote server",
+                )
+                .into());
             }
             BodyType::EightBitMime | BodyType::SevenBit => None,
         };
         let chunked = server.chunking && (prefer_chunking || body == Some(BodyType::BinaryMime));
-        Ok(Manner { body, smtputf8, chunked })
+        Ok(TransferMode { body, smtputf8, chunked })
     }
 
     fn addresses_need_utf8(&self) -> bool {
@@ -192,23 +214,23 @@ impl Outgoing {
     }
 
     /// The MAIL command.
-    pub(super) fn mail_command(&self, manner: Manner, server: &Extensions) -> String {
+    pub(super) fn mail_command(&self, mode: TransferMode, server: &Extensions) -> String {
         let envelope = &self.envelope;
         let from = match &envelope.reverse_path {
             ReversePath::Null => String::new(),
-            ReversePath::Address(address) => spell(address, manner.smtputf8),
+            ReversePath::Address(address) => spell(address, mode.smtputf8),
         };
         let mut line = format!("MAIL FROM:<{from}>");
         // Writing to a String cannot fail.
         if server.size.is_some() {
             let _ = write!(line, " SIZE={}", self.size());
         }
-        match manner.body {
+        match mode.body {
             Some(BodyType::EightBitMime) => line.push_str(" BODY=8BITMIME"),
             Some(BodyType::BinaryMime) => line.push_str(" BODY=BINARYMIME"),
             Some(BodyType::SevenBit) | None => {}
         }
-        if manner.smtputf8 {
+        if mode.smtputf8 {
             line.push_str(" SMTPUTF8");
         }
         if envelope.require_tls {
@@ -228,12 +250,12 @@ impl Outgoing {
         line
     }
 
-    /// The RCPT command for the recipient at this place.
-    pub(super) fn rcpt_command(&self, index: usize, manner: Manner, server: &Extensions) -> String {
+    /// The RCPT command for the recipient at `index`.
+    pub(super) fn rcpt_command(&self, index: usize, mode: TransferMode, server: &Extensions) -> String {
         let Some(recipient) = self.envelope.recipients.get(index) else { return String::new() };
         let to = match &recipient.path {
             ForwardPath::Postmaster => "Postmaster".to_owned(),
-            ForwardPath::Address(address) => spell(address, manner.smtputf8),
+            ForwardPath::Address(address) => spell(address, mode.smtputf8),
         };
         let mut line = format!("RCPT TO:<{to}>");
         if server.dsn {
@@ -248,7 +270,7 @@ impl Outgoing {
     }
 }
 
-/// The address as the server can take it: with the domain's ASCII form if it has no SMTPUTF8.
+/// Formats an address, with the domain as A-labels unless SMTPUTF8 is in use.
 fn spell(address: &Address, smtputf8: bool) -> String {
     if smtputf8 || address.domain.as_str().is_ascii() {
         return address.to_string();

@@ -1,23 +1,23 @@
-//! One message on its way: which replies are awaited, what they mean, and what is sent next.
+//! One client transaction: matches replies to commands, and decides what to send next.
 
 use super::extensions::Extensions;
-use super::outgoing::{Manner, Outcome, Outgoing};
+use super::outgoing::{Outcome, Outgoing, TransferMode};
 use crate::codec::DotEncoder;
 use crate::{Reply, ReplyClass};
 use bytes::Bytes;
 use std::collections::VecDeque;
 
-/// Bytes of a message that are handed out before all of them have left.
+/// The number of message bytes that are emitted before the client waits for them to drain.
 const WINDOW: usize = 256 * 1024;
 
 /// A reply that is awaited.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Awaited {
     Mail,
-    /// For the recipient at this place.
+    /// The reply to RCPT for the recipient at this index.
     Rcpt(usize),
     Data,
-    /// For the message; in LMTP for the recipient at this place.
+    /// The reply to the end of the data. In LMTP, it is for the recipient at this index.
     Message(Option<usize>),
 }
 
@@ -30,12 +30,12 @@ pub(super) enum Next {
     Send(String),
     /// Send the body: call `pump`.
     Body,
-    /// All is decided, and the server is ready for another message.
+    /// The transaction is complete.
     Done,
-    /// All is decided, but the server's transaction may still be open.
+    /// All outcomes are known, but the transaction must be reset.
     Abort,
-    /// The reply has no place here.
-    Confused,
+    /// The reply violates the protocol.
+    ProtocolError,
 }
 
 #[derive(Debug)]
@@ -44,31 +44,31 @@ enum Body {
     Raw(VecDeque<Bytes>),
 }
 
-/// One message on its way.
+/// The state of a transaction.
 #[derive(Debug)]
 pub(super) struct Sending {
     message: Outgoing,
-    manner: Manner,
+    mode: TransferMode,
     lmtp: bool,
     server: Extensions,
     awaited: VecDeque<Awaited>,
     outcomes: Vec<Option<Outcome>>,
-    /// Places of the recipients that the server accepted.
+    /// The indexes of the accepted recipients.
     accepted: Vec<usize>,
     mail_refusal: Option<Reply>,
     body: Option<Body>,
-    /// More of the text was asked for.
+    /// Whether a read of message data is pending.
     reading: bool,
-    /// DATA or BDAT was said.
+    /// Whether DATA or BDAT was sent.
     body_announced: bool,
 }
 
 impl Sending {
-    pub(super) fn new(message: Outgoing, manner: Manner, lmtp: bool, server: Extensions) -> Sending {
+    pub(super) fn new(message: Outgoing, mode: TransferMode, lmtp: bool, server: Extensions) -> Sending {
         let outcomes = vec![None; message.envelope.recipients.len()];
         Sending {
             message,
-            manner,
+            mode,
             lmtp,
             server,
             awaited: VecDeque::new(),
@@ -83,18 +83,18 @@ impl Sending {
 
     /// The first commands; with PIPELINING all up to DATA (RFC 2920 §3.1).
     pub(super) fn start(&mut self) -> String {
-        let mut text = self.message.mail_command(self.manner, &self.server);
+        let mut text = self.message.mail_command(self.mode, &self.server);
         self.awaited.push_back(Awaited::Mail);
         let most = self.server.recipients_max.unwrap_or(usize::MAX);
         for outcome in self.outcomes.iter_mut().skip(most) {
-            let reply = Reply::new(452, (4, 5, 3), "more recipients than the server takes at once");
+            let reply = Reply::new(452, (4, 5, 3), "Too many recipients for the remote server");
             *outcome = Some(Outcome::Transient(reply));
         }
         if self.server.pipelining {
             for index in 0..self.outcomes.len().min(most) {
                 text.push_str(&self.rcpt(index));
             }
-            if !self.manner.chunked {
+            if !self.mode.chunked {
                 text.push_str(&self.data());
             }
         }
@@ -103,7 +103,7 @@ impl Sending {
 
     fn rcpt(&mut self, index: usize) -> String {
         self.awaited.push_back(Awaited::Rcpt(index));
-        self.message.rcpt_command(index, self.manner, &self.server)
+        self.message.rcpt_command(index, self.mode, &self.server)
     }
 
     fn data(&mut self) -> String {
@@ -112,7 +112,7 @@ impl Sending {
         "DATA\r\n".to_owned()
     }
 
-    /// True while the reply to DATA is awaited first, or that to the whole message.
+    /// Returns whether the next expected reply is that to DATA.
     pub(super) fn awaits_data(&self) -> bool {
         self.awaited.front() == Some(&Awaited::Data)
     }
@@ -127,10 +127,10 @@ impl Sending {
         self.body.is_some()
     }
 
-    /// A reply came.
+    /// Handles a reply.
     pub(super) fn replied(&mut self, reply: Reply) -> Next {
         match self.awaited.pop_front() {
-            None => return Next::Confused,
+            None => return Next::ProtocolError,
             Some(Awaited::Mail) => {
                 if !reply.is_positive() {
                     self.mail_refusal = Some(reply);
@@ -159,13 +159,14 @@ impl Sending {
 
     fn data_replied(&mut self, reply: Reply) -> Next {
         if reply.class() != ReplyClass::Intermediate {
-            // A 2yz here is as wrong as a 3yz would be for a message.
-            let reply = if reply.is_positive() { out_of_place() } else { reply };
+            // DATA must be answered with 354, so a 2yz reply is a protocol error.
+            let reply = if reply.is_positive() { unexpected_reply() } else { reply };
             self.settle(&reply);
             return Next::Abort;
         }
         if self.accepted.is_empty() {
-            // Nobody to send to, but the server waits for a message: an empty one (RFC 2920 §3.1).
+            // No recipient was accepted, but the server expects data. Send a lone dot
+            // (RFC 2920 §3.1).
             self.awaited.push_back(Awaited::Message(None));
             return Next::Send(".\r\n".to_owned());
         }
@@ -186,19 +187,19 @@ impl Sending {
 
     fn message_replied(&mut self, at: Option<usize>, reply: Reply) -> Next {
         let early = self.body.is_some();
-        let reply = if early && reply.is_positive() { out_of_place() } else { reply };
+        let reply = if early && reply.is_positive() { unexpected_reply() } else { reply };
         match at.and_then(|index| self.outcomes.get_mut(index)) {
             Some(place) if !early => *place = Some(Outcome::of(reply)),
             _ => self.settle(&reply),
         }
         if early {
-            // The rest of the message cannot be taken back.
-            return Next::Confused;
+            // The session cannot be resynchronized in the middle of the data.
+            return Next::ProtocolError;
         }
         if self.awaited.is_empty() { Next::Done } else { Next::Await }
     }
 
-    /// What follows MAIL and RCPT when their replies are in.
+    /// Chooses the next command after a reply to MAIL or RCPT.
     fn next(&mut self) -> Next {
         if !self.awaited.is_empty() {
             return Next::Await;
@@ -216,7 +217,7 @@ impl Sending {
         if self.accepted.is_empty() {
             return Next::Abort;
         }
-        if !self.manner.chunked {
+        if !self.mode.chunked {
             return Next::Send(self.data());
         }
         self.body_announced = true;
@@ -226,7 +227,7 @@ impl Sending {
         Next::Send(command)
     }
 
-    /// The next pieces of the body, about a window full; none when all was given out.
+    /// Returns about one window of message data, or nothing if none is available.
     pub(super) fn pump(&mut self) -> Vec<Bytes> {
         let (mut pieces, mut bytes) = (Vec::new(), 0);
         while bytes < WINDOW {
@@ -242,7 +243,7 @@ impl Sending {
             bytes += piece.len();
             pieces.push(piece);
         }
-        // Known at once, not at the next call: a reply to a whole message must not look early.
+        // Detect the end now, so that the server's final reply is not mistaken for a premature one.
         let over = match &self.body {
             Some(Body::Dots(encoder)) => encoder.is_done(),
             Some(Body::Raw(rest)) => self.message.rest == 0 && rest.iter().all(Bytes::is_empty),
@@ -254,13 +255,13 @@ impl Sending {
         pieces
     }
 
-    /// True, once, when nothing is at hand of a text that goes on.
+    /// Returns true once each time the buffered data is exhausted and more must be read.
     pub(super) fn wants_text(&mut self) -> bool {
         let wants = self.body.is_some() && self.message.rest > 0;
         wants && !std::mem::replace(&mut self.reading, true)
     }
 
-    /// The next pieces of the text; false if they cannot be of it.
+    /// Adds message data. Returns false if it is empty or exceeds the announced size.
     pub(super) fn text(&mut self, pieces: Vec<Bytes>) -> bool {
         let bytes: u64 = pieces.iter().map(|piece| piece.len() as u64).sum();
         if bytes == 0 || bytes > self.message.rest {
@@ -283,7 +284,7 @@ impl Sending {
         }
     }
 
-    /// Gives this reply to all whose outcome is open.
+    /// Assigns `reply` to all recipients that have no outcome yet.
     pub(super) fn settle(&mut self, reply: &Reply) {
         for outcome in self.outcomes.iter_mut().filter(|outcome| outcome.is_none()) {
             *outcome = Some(Outcome::of(reply.clone()));
@@ -294,12 +295,12 @@ impl Sending {
     pub(super) fn outcomes(self) -> Vec<Outcome> {
         self.outcomes
             .into_iter()
-            .map(|outcome| outcome.unwrap_or_else(|| Outcome::of(out_of_place())))
+            .map(|outcome| outcome.unwrap_or_else(|| Outcome::of(unexpected_reply())))
             .collect()
     }
 }
 
-/// The server said something that is no answer.
-pub(super) fn out_of_place() -> Reply {
-    Reply::new(451, (4, 5, 0), "the server's reply does not fit")
+/// The reply that stands for a protocol violation by the server.
+pub(super) fn unexpected_reply() -> Reply {
+    Reply::new(451, (4, 5, 0), "Protocol error: unexpected reply from remote server")
 }

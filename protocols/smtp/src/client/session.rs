@@ -1,9 +1,9 @@
-//! The client session: greeting, EHLO, TLS, login, then message after message.
+//! The client session: greeting, EHLO, STARTTLS, AUTH, and then any number of transactions.
 
 use super::config::{ClientConfig, TlsPolicy};
 use super::extensions::Extensions;
-use super::outgoing::{Looked, Outcome, Outgoing, Unfit};
-use super::sending::{Next, Sending, out_of_place};
+use super::outgoing::{Outcome, Outgoing, Scanned, Unsendable};
+use super::sending::{Next, Sending, unexpected_reply};
 use crate::codec::ReplyReader;
 use crate::{Reply, ReplyClass, Secret};
 use bytes::{Bytes, BytesMut};
@@ -11,50 +11,51 @@ use estafette_sasl::{Credentials, encode_response};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// What happened.
+/// An input to the client state machine.
 #[derive(Debug)]
 pub enum Event<'a> {
     /// The connection is open. First and once; with [`TlsPolicy::Implicit`] after `Secured`.
     Connected,
-    /// Bytes came; they are taken from the front, what is left is given again.
+    /// Bytes arrived. The client consumes a prefix, and the driver keeps the rest for the next
+    /// event.
     Received(&'a mut BytesMut),
     /// TLS is up.
     Secured,
-    /// The handshake failed, or the certificate is not to be trusted.
+    /// The handshake or the verification of the certificate failed.
     TlsFailed,
     /// Send this message. Only after [`ClientAction::Ready`], once for each.
     Mail(Box<Outgoing>),
-    /// The next bytes of the text, asked for by [`ClientAction::Read`]; none if they cannot be had.
+    /// The data for [`ClientAction::Read`]. Empty if the message cannot be read.
     Text(Vec<Bytes>),
-    /// What there is in the text, asked for by [`ClientAction::Look`]; `None` if it cannot be read.
-    Looked(Option<Looked>),
-    /// All that was to be sent has left.
+    /// The result of [`ClientAction::Scan`]. `None` if the message cannot be read.
+    Scanned(Option<Scanned>),
+    /// All output has been written.
     Drained,
-    /// The timer ran out.
+    /// The timer expired.
     TimedOut,
-    /// The server sends nothing more.
+    /// The server closed the connection.
     Closed,
-    /// Say QUIT. Only after [`ClientAction::Ready`].
+    /// Send QUIT. Only after [`ClientAction::Ready`].
     Quit,
 }
 
-/// What the driver has to do, in order.
+/// An instruction to the driver. Actions are performed in order.
 #[derive(Debug, PartialEq, Eq)]
 pub enum ClientAction {
-    /// Send these bytes, and give [`Event::Drained`] once all have left.
+    /// Write these bytes, and report [`Event::Drained`] when all output is written.
     Send(Bytes),
-    /// Give the next bytes of the message's text by [`Event::Text`], at most about so many as can be held.
+    /// Supply the next block of message data with [`Event::Text`].
     Read,
-    /// Look at the whole text of the message, and tell by [`Event::Looked`].
-    Look,
-    /// Start TLS as the client; `Secured` or `TlsFailed` tells how it went.
+    /// Scan the whole message for 8-bit data, and report [`Event::Scanned`].
+    Scan,
+    /// Start TLS as the client, and report `Secured` or `TlsFailed`.
     StartTls,
-    /// Set the one timer; replaces what was set.
+    /// Set the session's only timer, replacing the previous setting.
     Arm(Duration),
-    /// A message or QUIT may be given. After as many messages as the server takes (MAILMAX of RFC
-    /// 9422) it does not come again, and the session quits by itself.
+    /// The session accepts a message or QUIT. At the server's MAILMAX limit (RFC 9422), the session
+    /// quits instead.
     Ready,
-    /// The message that was given is dealt with: one outcome for each recipient, in order.
+    /// The transaction has ended, with one outcome for each recipient in envelope order.
     Finished(Vec<Outcome>),
     /// The session cannot go on.
     Failed(Failure),
@@ -69,20 +70,20 @@ pub enum Stage {
     Greeting,
     /// At EHLO, LHLO or HELO.
     Hello,
-    /// At STARTTLS or in the handshake: without TLS it might have worked.
+    /// At STARTTLS or in the handshake. A plaintext session might succeed.
     Tls,
-    /// At the login.
+    /// At AUTH.
     Login,
-    /// Between messages, or with one on its way; its outcomes came before.
+    /// During or between transactions. The outcomes of an open transaction were reported first.
     Mail,
 }
 
 /// Why a session cannot go on.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Failure {
-    /// Where.
+    /// The stage at which the session failed.
     pub stage: Stage,
-    /// The server's reply, or our own words. Its class tells whether trying again may help.
+    /// The server's reply, or one that the client generated.
     pub reply: Reply,
 }
 
@@ -99,14 +100,14 @@ enum Phase {
     Login(Vec<Secret>),
     Idle,
     Sending(Box<Sending>),
-    /// The text of this message is being looked at.
-    Looking(Box<Outgoing>),
+    /// The driver is scanning this message.
+    Scanning(Box<Outgoing>),
     Resetting,
     Quitting,
     Closed,
 }
 
-/// The client's side of a connection.
+/// The state machine of an SMTP or LMTP client connection.
 #[derive(Debug)]
 pub struct Client {
     config: Arc<ClientConfig>,
@@ -133,18 +134,18 @@ impl Client {
         }
     }
 
-    /// What the server offers, once EHLO was answered.
+    /// Returns the extensions from the server's EHLO reply.
     pub fn extensions(&self) -> &Extensions {
         &self.server
     }
 
-    /// True when what was given out last ends the message that is being sent: until that is written, the server does
-    /// not take it.
+    /// Returns whether the latest output ends the message data. The server cannot accept the
+    /// message until that output is written.
     pub fn completes(&self) -> bool {
         matches!(&self.phase, Phase::Sending(sending) if sending.awaits_message())
     }
 
-    /// One step. Events that do not fit the state are passed over.
+    /// Handles one event and returns the resulting actions. Events that do not apply are ignored.
     pub fn step(&mut self, event: Event<'_>) -> Vec<ClientAction> {
         match event {
             _ if matches!(self.phase, Phase::Closed) => {}
@@ -155,13 +156,15 @@ impl Client {
             }
             Event::Received(input) => self.received(input),
             Event::Secured => self.secured(),
-            Event::TlsFailed => self.fail(Reply::new(454, (4, 7, 5), "the TLS handshake failed")),
+            Event::TlsFailed => self.fail(Reply::new(454, (4, 7, 5), "Cannot start TLS: handshake failure")),
             Event::Mail(message) => self.mail(*message),
             Event::Drained => self.pump(),
             Event::Text(pieces) => self.text(pieces),
-            Event::Looked(looked) => self.looked(looked),
-            Event::TimedOut => self.fail(Reply::new(451, (4, 4, 2), "the server took too long")),
-            Event::Closed => self.fail(Reply::new(451, (4, 4, 2), "the server closed the connection")),
+            Event::Scanned(scanned) => self.scanned(scanned),
+            Event::TimedOut => {
+                self.fail(Reply::new(451, (4, 4, 2), "Conversation with remote server timed out"))
+            }
+            Event::Closed => self.fail(Reply::new(451, (4, 4, 2), "Lost connection with remote server")),
             Event::Quit if !matches!(self.phase, Phase::Idle) => {}
             Event::Quit => {
                 self.phase = Phase::Quitting;
@@ -187,7 +190,7 @@ impl Client {
     fn received(&mut self, input: &mut BytesMut) {
         loop {
             if matches!(self.phase, Phase::Securing | Phase::Closed) {
-                // What came in plain after STARTTLS was answered is not to be trusted.
+                // Plaintext after the reply to STARTTLS may have been injected.
                 input.clear();
                 self.reader.reset();
                 return;
@@ -214,10 +217,11 @@ impl Client {
             Phase::Resetting if reply.is_positive() => self.ready(),
             Phase::Quitting => self.close(),
             phase => {
-                // A refusal tells why; anything else was not asked for.
+                // In these phases a negative reply is the cause. In all others, the reply is
+                // unsolicited.
                 let asked = matches!(phase, Phase::Greeting | Phase::PlainHello | Phase::Resetting);
                 self.phase = phase;
-                self.fail(if asked { reply } else { out_of_place() });
+                self.fail(if asked { reply } else { unexpected_reply() });
             }
         }
     }
@@ -256,7 +260,11 @@ impl Client {
         }
         if self.must_have_tls() {
             self.phase = Phase::StartTls;
-            return self.fail(Reply::new(454, (4, 7, 4), "TLS is required and the server has it not"));
+            return self.fail(Reply::new(
+                454,
+                (4, 7, 4),
+                "TLS is required, but was not offered by the remote server",
+            ));
         }
         self.login();
     }
@@ -286,7 +294,11 @@ impl Client {
         let Some(login) = self.config.login.clone() else { return self.ready() };
         self.phase = Phase::Login(Vec::new());
         if !self.tls && !self.config.login_without_tls {
-            return self.fail(Reply::new(454, (4, 7, 0), "no login is sent without TLS"));
+            return self.fail(Reply::new(
+                454,
+                (4, 7, 0),
+                "Cannot authenticate: the connection is not encrypted",
+            ));
         }
         if self.server.auth_plain {
             let credentials =
@@ -297,7 +309,11 @@ impl Client {
             self.phase = Phase::Login(responses);
             self.command("AUTH LOGIN\r\n");
         } else {
-            self.fail(Reply::new(454, (4, 7, 0), "the server offers neither AUTH PLAIN nor LOGIN"));
+            self.fail(Reply::new(
+                454,
+                (4, 7, 0),
+                "Cannot authenticate: remote server offers neither PLAIN nor LOGIN",
+            ));
         }
     }
 
@@ -313,10 +329,10 @@ impl Client {
         }
         self.phase = Phase::Login(responses);
         let fits = reply.class() != ReplyClass::Intermediate;
-        self.fail(if fits { reply } else { out_of_place() });
+        self.fail(if fits { reply } else { unexpected_reply() });
     }
 
-    /// Awaits a message; or leaves, if the server takes no more.
+    /// Signals readiness for a message, or quits at the server's MAILMAX limit.
     fn ready(&mut self) {
         if self.server.mails_max.is_some_and(|max| self.mails >= max) {
             self.phase = Phase::Quitting;
@@ -331,27 +347,27 @@ impl Client {
             return;
         }
         let recipients = message.envelope.recipients.len();
-        let manner = message.manner(&self.server, self.tls, self.config.prefer_chunking);
-        let manner = match manner {
-            Ok(manner) if recipients > 0 => manner,
+        let mode = message.mode(&self.server, self.tls, self.config.prefer_chunking);
+        let mode = match mode {
+            Ok(mode) if recipients > 0 => mode,
             Ok(_) => {
                 self.out.push(ClientAction::Finished(Vec::new()));
                 return self.ready();
             }
-            Err(Unfit::Unknown) => {
-                self.phase = Phase::Looking(Box::new(message));
-                return self.out.push(ClientAction::Look);
+            Err(Unsendable::Unknown) => {
+                self.phase = Phase::Scanning(Box::new(message));
+                return self.out.push(ClientAction::Scan);
             }
-            Err(Unfit::Refused(reply)) => return self.unsent(recipients, &reply),
+            Err(Unsendable::Refused(reply)) => return self.unsent(recipients, &reply),
         };
         self.mails += 1;
-        let mut sending = Sending::new(message, manner, self.config.lmtp, self.server.clone());
+        let mut sending = Sending::new(message, mode, self.config.lmtp, self.server.clone());
         let text = sending.start();
         self.phase = Phase::Sending(Box::new(sending));
         self.command(text);
     }
 
-    /// Nothing was said of a message, so the session goes on.
+    /// Fails a message before MAIL was sent. The session remains usable.
     fn unsent(&mut self, recipients: usize, reply: &Reply) {
         self.out.push(ClientAction::Finished(vec![Outcome::of(reply.clone()); recipients]));
         self.ready();
@@ -388,14 +404,14 @@ impl Client {
                 self.phase = Phase::Resetting;
                 self.command("RSET\r\n");
             }
-            Next::Confused => {
+            Next::ProtocolError => {
                 self.phase = Phase::Sending(sending);
-                self.fail(if reply.is_positive() { out_of_place() } else { reply });
+                self.fail(if reply.is_positive() { unexpected_reply() } else { reply });
             }
         }
     }
 
-    /// Hands out more of the body.
+    /// Emits more message data.
     fn pump(&mut self) {
         let Phase::Sending(sending) = &mut self.phase else { return };
         if !sending.is_pumping() {
@@ -415,25 +431,25 @@ impl Client {
         if sending.text(pieces) {
             return self.pump();
         }
-        // What was sent cannot be taken back; without its end the server does not take it.
+        // Closing without the end of the data makes the server discard the message.
         self.fail(unreadable());
     }
 
-    fn looked(&mut self, looked: Option<Looked>) {
+    fn scanned(&mut self, scanned: Option<Scanned>) {
         let phase = std::mem::replace(&mut self.phase, Phase::Idle);
-        let Phase::Looking(mut message) = phase else {
+        let Phase::Scanning(mut message) = phase else {
             self.phase = phase;
             return;
         };
-        if looked.is_none() {
-            // That says nothing about the message: trying again may help.
+        if scanned.is_none() {
+            // A read error is a transient failure.
             return self.unsent(message.envelope.recipients.len(), &unreadable());
         }
-        message.looked = looked;
+        message.scanned = scanned;
         self.mail(*message);
     }
 
-    /// Nothing more can be done: outcomes of a message on its way, the reason, the end.
+    /// Ends the session: reports the outcomes of an open transaction and the failure, and closes.
     fn fail(&mut self, reply: Reply) {
         let stage = match std::mem::replace(&mut self.phase, Phase::Closed) {
             Phase::Opening | Phase::Greeting => Stage::Greeting,
@@ -449,14 +465,14 @@ impl Client {
                 self.out.push(ClientAction::Close);
                 return;
             }
-            Phase::Looking(message) => {
+            Phase::Scanning(message) => {
                 let outcomes = vec![Outcome::of(reply.clone()); message.envelope.recipients.len()];
                 self.out.push(ClientAction::Finished(outcomes));
                 Stage::Mail
             }
             Phase::Idle | Phase::Resetting => Stage::Mail,
         };
-        // What was offered in this same step is not so any more: a message given now would be lost.
+        // Withdraw a `Ready` from this step, because a message submitted now would get no outcome.
         self.out.retain(|action| *action != ClientAction::Ready);
         self.out.push(ClientAction::Failed(Failure { stage, reply }));
         self.out.push(ClientAction::Close);
@@ -469,5 +485,5 @@ impl Client {
 }
 
 fn unreadable() -> Reply {
-    Reply::new(451, (4, 3, 0), "the message cannot be read")
+    Reply::new(451, (4, 3, 0), "Cannot read the queued message")
 }

@@ -12,7 +12,11 @@ const ORCPT_MAX: usize = 500;
 /// The longest value of AUTH= in bytes (RFC 4954 §3).
 const AUTH_MAX: usize = 500;
 
-/// Reads what follows `MAIL `: `FROM:<path> parameters`. REQUIRETLS is known only if `requiretls`.
+/// Parses the arguments of MAIL: `FROM:<path> parameters` (RFC 5321 §4.1.1.2). REQUIRETLS is
+/// accepted only if `requiretls`.
+///
+/// # Errors
+/// Fails on invalid syntax, on an unknown or duplicate parameter, and on UTF-8 without SMTPUTF8.
 pub fn mail(arguments: &str, requiretls: bool) -> Result<Envelope, Error> {
     let text = after_keyword(arguments, "FROM:").ok_or(Error::Syntax("MAIL FROM:<address>"))?;
     let (path, parameters) = split_path(text).ok_or(Error::ReversePath)?;
@@ -47,7 +51,11 @@ pub fn mail(arguments: &str, requiretls: bool) -> Result<Envelope, Error> {
     Ok(envelope)
 }
 
-/// Reads what follows `RCPT `: `TO:<path> parameters`. `smtputf8` is what MAIL said.
+/// Parses the arguments of RCPT: `TO:<path> parameters` (RFC 5321 §4.1.1.3). `smtputf8` tells
+/// whether MAIL had that parameter.
+///
+/// # Errors
+/// Fails on invalid syntax, on an unknown or duplicate parameter, and on UTF-8 without SMTPUTF8.
 pub fn recipient(arguments: &str, smtputf8: bool) -> Result<Recipient, Error> {
     let text = after_keyword(arguments, "TO:").ok_or(Error::Syntax("RCPT TO:<address>"))?;
     if !arguments.is_ascii() && !smtputf8 {
@@ -68,7 +76,10 @@ pub fn recipient(arguments: &str, smtputf8: bool) -> Result<Recipient, Error> {
     Ok(Recipient { path: forward_path(path)?, notify, original })
 }
 
-/// Reads what follows `BDAT `: the size in bytes, and whether it is the LAST chunk (RFC 3030 §2).
+/// Parses the arguments of BDAT into the size in bytes and the LAST flag (RFC 3030 §2).
+///
+/// # Errors
+/// [`Error::ChunkSize`] for invalid syntax.
 pub fn chunk(arguments: &str) -> Result<(u64, bool), Error> {
     let mut words = arguments.split(' ').filter(|word| !word.is_empty());
     let size = words.next().and_then(decimal).ok_or(Error::ChunkSize)?;
@@ -80,7 +91,7 @@ pub fn chunk(arguments: &str) -> Result<(u64, bool), Error> {
     if words.next().is_some() { Err(Error::ChunkSize) } else { Ok((size, last)) }
 }
 
-/// What stands after `FROM:` or `TO:`. Spaces after the colon are wrong but common, and harmless.
+/// Returns the text after `FROM:` or `TO:`. Spaces after the colon are invalid but tolerated.
 fn after_keyword<'a>(arguments: &'a str, keyword: &str) -> Option<&'a str> {
     let given = arguments.get(..keyword.len())?;
     let rest = arguments.get(keyword.len()..)?;
@@ -90,7 +101,7 @@ fn after_keyword<'a>(arguments: &'a str, keyword: &str) -> Option<&'a str> {
 /// `keyword` or `keyword=value`, separated by spaces (RFC 5321 §4.1.2).
 fn parameters_of(text: &str) -> Result<impl Iterator<Item = (&str, Option<&str>)>, Error> {
     if !text.is_empty() && !text.starts_with(' ') {
-        return Err(Error::Syntax("a space comes before parameters"));
+        return Err(Error::Syntax("parameters must be preceded by a space"));
     }
     let words = text.split(' ').filter(|word| !word.is_empty());
     Ok(words.map(|word| match word.split_once('=') {
@@ -99,7 +110,7 @@ fn parameters_of(text: &str) -> Result<impl Iterator<Item = (&str, Option<&str>)
     }))
 }
 
-/// The parameters that were given already; each may come once.
+/// The parameters seen so far, for rejecting duplicates.
 #[derive(Default)]
 struct Seen(Vec<&'static str>);
 
@@ -200,13 +211,13 @@ mod tests {
     }
 
     #[test]
-    fn bad_mail_is_told_apart() {
+    fn mail_syntax_errors_are_distinguished() {
         let cases = [
             ("", Error::Syntax("MAIL FROM:<address>")),
             ("TO:<a@b.c>", Error::Syntax("MAIL FROM:<address>")),
             ("FROM:a@b.c", Error::ReversePath),
             ("FROM:<a>", Error::ReversePath),
-            ("FROM:<a@b.c>SIZE=1", Error::Syntax("a space comes before parameters")),
+            ("FROM:<a@b.c>SIZE=1", Error::Syntax("parameters must be preceded by a space")),
             ("FROM:<a@b.c> SIZE=", Error::Parameter("SIZE")),
             ("FROM:<a@b.c> SIZE=-1", Error::Parameter("SIZE")),
             ("FROM:<a@b.c> SIZE=999999999999999999999", Error::Parameter("SIZE")),

@@ -1,28 +1,26 @@
-//! The body of a message as it arrives, by DATA or in chunks.
+//! Receives message data from DATA or BDAT.
 //!
-//! Only CR LF `.` CR LF ends DATA. A CR or LF that stands alone never ends anything: it makes the
-//! message be refused once its true end has come, so no two readers can see two messages where this
-//! one sees one. The result does not depend on how the bytes were cut into segments. Long runs are
-//! split off the input and not copied; short ones are joined, so that pieces stay few.
+//! Only `<CR><LF>.<CR><LF>` ends DATA. A bare CR or LF never ends anything, and causes the message
+//! to be rejected at its real end. This prevents SMTP smuggling. The result does not depend on how
+//! the input is segmented.
 //!
-//! Copies of a byte of the text on its way from the socket, in user space (docs/decisions/008-large-messages.md):
-//! none here of a run of [`COPY_BELOW`] bytes or more (it is a slice of the buffer that the driver filled), one of a
-//! shorter run. All that is looked at here is looked at in one pass.
+//! The input is scanned in one pass. Runs of at least [`COPY_BELOW`] bytes are kept as slices of
+//! the driver's buffer. Shorter runs are copied once and joined, to limit the number of pieces
+//! (decision 008).
 
 use crate::Error;
 use bytes::{Buf, Bytes, BytesMut};
 use memchr::memchr3;
 
-/// Runs below this many bytes are copied: cheaper than to keep their whole buffer alive, which a
-/// driver may have made much larger than what a slow peer puts into it.
+/// Shorter runs are copied, because a slice would keep the driver's much larger buffer alive.
 const COPY_BELOW: usize = 16 * 1024;
 /// Copied runs are joined up to this many bytes.
 const JOIN_UP_TO: usize = 64 * 1024;
 
-/// How a body is framed, and what may be in it.
+/// The framing of message data.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Framing {
-    /// DATA: ended by a dot on a line of its own, dots at the start of lines doubled.
+    /// DATA: dot-stuffed, and ended by a line with a single dot.
     Dots,
     /// BDAT of text: counted bytes, but lines as in DATA.
     Text,
@@ -30,7 +28,7 @@ pub enum Framing {
     Binary,
 }
 
-/// What a body may be at most.
+/// The limits on message data.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BodyLimits {
     /// Bytes of the whole message.
@@ -39,22 +37,22 @@ pub struct BodyLimits {
     pub header: usize,
     /// Bytes of a line without its CR LF.
     pub line: usize,
-    /// Bytes beyond `size` that are still read, only to answer at the right place.
+    /// Bytes beyond `size` that are read and discarded, so that the rejection can follow the data.
     pub swallow: u64,
-    /// NUL is taken in text too. RFC 5322 forbids it and IMAP cannot carry it.
+    /// Whether NUL is accepted in text. RFC 5322 forbids it, and IMAP cannot transmit it.
     pub allow_nul: bool,
 }
 
-/// A whole message.
+/// A completely received message.
 #[derive(Clone, Debug, PartialEq, Eq, Default)]
 pub struct Message {
-    /// The text without dot-stuffing, in pieces; what was given by [`Receiver::part`] is not among them.
+    /// The content without dot-stuffing, excluding the pieces that [`Receiver::part`] returned.
     pub pieces: Vec<Bytes>,
-    /// Bytes of the whole text.
+    /// The size of the whole message in bytes.
     pub size: u64,
 }
 
-/// What to do after a step.
+/// The state of a transfer after some input.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Progress {
     /// More bytes are needed.
@@ -65,7 +63,7 @@ pub enum Progress {
     Flood,
 }
 
-/// Gathers one message.
+/// Collects and validates the data of one message.
 #[derive(Debug)]
 pub struct Receiver {
     framing: Framing,
@@ -73,17 +71,17 @@ pub struct Receiver {
     gathered: Gathered,
     /// Bytes of text so far, kept or not.
     total: u64,
-    /// The greatest fault so far; with one, nothing is kept any more.
+    /// The highest-ranking error so far. Once there is one, further data is discarded.
     fault: Option<Error>,
-    /// Nothing is kept any more, for a reason that is not in the message.
+    /// Whether data is discarded at the caller's request.
     discarding: bool,
-    /// What comes next stands at the start of a line.
+    /// Whether the next byte starts a line.
     line_start: bool,
     /// The last byte was a CR.
     after_cr: bool,
     /// Bytes of the present line.
     line: usize,
-    /// Bytes of the header section so far; `None` behind it.
+    /// Bytes of the header section so far, or `None` after its end.
     header: Option<usize>,
 }
 
@@ -116,29 +114,29 @@ impl Receiver {
         self.framing
     }
 
-    /// The fault of what came so far.
+    /// Returns the error in the data so far, if any.
     pub fn fault(&self) -> Option<Error> {
         self.fault
     }
 
-    /// Bytes that are gathered.
+    /// Returns the number of buffered bytes.
     pub fn held(&self) -> usize {
         self.gathered.bytes
     }
 
-    /// What was gathered, to be kept elsewhere; [`Receiver::finish`] gives the rest.
+    /// Takes the buffered data for spooling. [`Receiver::finish`] returns the remainder.
     pub fn part(&mut self) -> Vec<Bytes> {
         std::mem::take(&mut self.gathered).finish()
     }
 
-    /// From here on the message is read only to find its end.
+    /// Discards the buffered and all further data, but keeps looking for the end.
     pub fn discard(&mut self) {
         self.discarding = true;
         self.gathered = Gathered::default();
     }
 
-    /// Takes DATA from the front of the input, up to and with the terminator. What cannot be judged
-    /// yet (at most `.` CR) stays in the input.
+    /// Consumes DATA input up to and including the terminator. An ambiguous tail (at most `.` and
+    /// CR) stays in `input`.
     pub fn data(&mut self, input: &mut BytesMut) -> Progress {
         loop {
             let (run, stop) = self.scan(input);
@@ -165,7 +163,10 @@ impl Receiver {
         self.progress(if *remaining == 0 { Progress::End } else { Progress::More })
     }
 
-    /// The message, or its fault.
+    /// Returns the received message.
+    ///
+    /// # Errors
+    /// Fails if the data exceeds a limit, or contains a forbidden NUL or a bare CR or LF.
     pub fn finish(mut self) -> Result<Message, Error> {
         if self.after_cr {
             self.raise(Error::BodyBareNewline);
@@ -183,7 +184,7 @@ impl Receiver {
         otherwise
     }
 
-    /// Looks at bytes from the front: how many are text, and what stands behind them.
+    /// Returns the length of the leading run of content, and the reason why it ends.
     fn scan(&mut self, input: &[u8]) -> (usize, Stop) {
         let mut at = 0;
         while let Some(rest @ [first, ..]) = input.get(at..) {
@@ -212,7 +213,7 @@ impl Receiver {
         (at, Stop::Exhausted)
     }
 
-    /// Bytes of a line up to and with the next CR, LF or NUL; gives their number.
+    /// Consumes a line up to and including the next CR, LF or NUL, and returns the length.
     fn text(&mut self, rest: &[u8]) -> usize {
         let Some(found) = memchr3(b'\r', b'\n', 0, rest) else {
             self.count(rest.len());
@@ -261,7 +262,7 @@ impl Receiver {
         self.line_start = true;
     }
 
-    /// Notes a fault of text; in binary there is none.
+    /// Records an error in text data. Binary data is exempt.
     fn raise(&mut self, fault: Error) {
         if self.framing != Framing::Binary {
             self.fault = self.fault.max(Some(fault));
@@ -287,7 +288,7 @@ impl Receiver {
 struct Gathered {
     pieces: Vec<Bytes>,
     tail: BytesMut,
-    /// Of all of it.
+    /// The total length of `pieces` and `tail`.
     bytes: usize,
 }
 

@@ -1,7 +1,7 @@
-//! Writing a message for DATA: dots at line starts doubled, ended by a dot (RFC 5321 §4.5.2).
+//! Dot-stuffs a message for DATA and appends the terminator (RFC 5321 §4.5.2).
 //!
-//! A CR or LF that stands alone in the message is sent as CR LF: a lax server could otherwise see
-//! the end of the message in it. Long runs go out as slices of the pieces, not copied.
+//! A bare CR or LF is sent as CRLF, because a lenient server could otherwise take it for part of
+//! the terminator. Long runs are emitted as slices, without copying.
 
 use bytes::{Buf, Bytes, BytesMut};
 use memchr::memchr2;
@@ -11,10 +11,10 @@ use std::collections::VecDeque;
 const COPY_BELOW: usize = 4096;
 /// Copied runs are joined up to this many bytes.
 const JOIN_UP_TO: usize = 16 * 1024;
-/// The longest piece that is given out, in bytes.
+/// The maximum length of an emitted run in bytes.
 const PIECE_MAX: usize = 64 * 1024;
 
-/// The encoded message, piece by piece, with the terminator.
+/// An iterator over the pieces of a dot-stuffed message, including the terminator.
 #[derive(Debug)]
 pub struct DotEncoder {
     pieces: VecDeque<Bytes>,
@@ -26,7 +26,7 @@ pub struct DotEncoder {
     done: bool,
 }
 
-/// A stretch that goes out as it is.
+/// A run of bytes that needs no change.
 struct Run {
     length: usize,
     line_start: bool,
@@ -39,18 +39,18 @@ impl DotEncoder {
         DotEncoder { whole: true, ..DotEncoder::open(pieces) }
     }
 
-    /// Encodes a text that begins with these pieces; gives nothing out while the next ones are wanting.
+    /// Starts with the first pieces of a message. The iterator pauses when it runs out of input.
     pub fn open(pieces: Vec<Bytes>) -> DotEncoder {
         let (pieces, current) = (pieces.into(), Bytes::new());
         DotEncoder { pieces, whole: false, current, line_start: true, after_cr: false, done: false }
     }
 
-    /// More of the text.
+    /// Appends further pieces.
     pub fn push(&mut self, pieces: Vec<Bytes>) {
         self.pieces.extend(pieces);
     }
 
-    /// There is no more of it.
+    /// Marks the end of the message.
     pub fn end(&mut self) {
         self.whole = true;
     }
@@ -60,7 +60,7 @@ impl DotEncoder {
         self.done
     }
 
-    /// The first byte of what is left; goes on to the next piece that is not empty.
+    /// Returns the next byte, skipping empty pieces.
     fn peek(&mut self) -> Option<u8> {
         while self.current.is_empty() {
             self.current = self.pieces.pop_front()?;
@@ -86,7 +86,7 @@ impl DotEncoder {
         }
     }
 
-    /// How far the current piece can go out as it is.
+    /// Finds the longest prefix of the current piece that needs no change.
     fn run(&self) -> Run {
         let text = self.current.get(..PIECE_MAX).unwrap_or(&self.current);
         let (mut at, mut line_start) = (0, self.line_start);
@@ -110,7 +110,7 @@ impl DotEncoder {
         Run { length: at, line_start, after_cr: false }
     }
 
-    /// The end: the last line is ended if it is not, then the dot.
+    /// Completes the last line if necessary, and appends the final dot.
     fn terminate(&mut self, out: &mut BytesMut) {
         if self.after_cr {
             out.extend_from_slice(b"\n");

@@ -1,13 +1,13 @@
-//! Command lines: strictly ended by CR LF (RFC 5321 §2.3.8), of bounded length.
+//! Splits the input into command lines of bounded length that end in CRLF (RFC 5321 §2.3.8).
 //!
-//! What comes out does not depend on how the bytes were cut into segments, and each byte is looked
-//! at once, so a line that comes byte by byte costs no more than one that comes whole.
+//! The result does not depend on segmentation. Each byte is scanned once, even if a line arrives
+//! byte by byte.
 
 use crate::Error;
 use bytes::{Buf, BytesMut};
 use memchr::{memchr, memchr2};
 
-/// A line of more bytes than this ends the session; up to it, it is skipped and refused.
+/// The line length in bytes that ends the session. Shorter overlong lines are skipped and rejected.
 pub const LINE_ENDLESS: usize = 1024 * 1024;
 /// The content type of a TLS handshake record, the first byte of a ClientHello.
 const TLS_HANDSHAKE: u8 = 0x16;
@@ -15,15 +15,19 @@ const TLS_HANDSHAKE: u8 = 0x16;
 /// Cuts lines from the front of the input.
 #[derive(Debug, Default)]
 pub struct LineReader {
-    /// How far the front of the input holds no LF.
+    /// The length of the input prefix that is known to contain no LF.
     scanned: usize,
     /// Bytes of a line over the limit that were thrown away already.
     skipped: usize,
 }
 
 impl LineReader {
-    /// The next line without its CR LF; `None` when it is not whole yet. `max` counts the CR LF. A
-    /// line with a fault has been taken from the input when the error comes.
+    /// Returns the next line without its CRLF, or `None` if it is incomplete. `max` includes the
+    /// CRLF.
+    ///
+    /// # Errors
+    /// Fails if the line is too long, contains NUL or a bare CR or LF, or is a TLS handshake. The
+    /// offending line has then been consumed.
     pub fn take(&mut self, input: &mut BytesMut, max: usize) -> Result<Option<BytesMut>, Error> {
         if self.skipped == 0 && input.first() == Some(&TLS_HANDSHAKE) {
             input.clear();
@@ -50,7 +54,7 @@ impl LineReader {
         check(input.split_to(end)).map(Some)
     }
 
-    /// Forgets what was read of a line; for when the input was thrown away.
+    /// Resets the reader after the input was discarded.
     pub fn reset(&mut self) {
         *self = LineReader::default();
     }
@@ -105,7 +109,7 @@ mod tests {
     }
 
     #[test]
-    fn long_lines_are_skipped_and_told_once() {
+    fn long_lines_are_skipped_and_reported_once() {
         let mut input = vec![b'x'; 100_000];
         input.extend_from_slice(b"\r\nNOOP\r\n");
         for step in [1, 7, 511, 512, 513, 100_008] {

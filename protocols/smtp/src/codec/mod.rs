@@ -1,5 +1,7 @@
-//! Framing and grammar. Framing comes first: a line, a dot-ended message or a chunk is cut out
-//! before anything in it is read. Every parser is total: it answers, or says what is wrong.
+//! SMTP framing and grammar.
+//!
+//! A line, a dot-terminated message or a chunk is framed before its content is parsed. Every parser
+//! returns a value or an error for any input.
 
 mod arguments;
 mod body;

@@ -1,13 +1,14 @@
-//! Paths: `<local@domain>`, `<>`, `<Postmaster>`, with old source routes taken off (RFC 5321 §4.1.2).
+//! Parses paths: `<local@domain>`, `<>` and `<Postmaster>` (RFC 5321 §4.1.2). Source routes are
+//! stripped.
 
 use crate::Error;
 use estafette_types::{Address, Domain, ForwardPath, ReversePath};
 
-/// The longest path in bytes, brackets included, as we take it. RFC 5321 §4.5.3.1.3 has 256; a
-/// source route or a non-ASCII domain needs more.
+/// The maximum length of a path in bytes. RFC 5321 §4.5.3.1.3 requires 256, but source routes and
+/// non-ASCII domains need more.
 const PATH_MAX: usize = 1024;
 
-/// Splits `<path> rest` at the closing bracket, heeding quotes. The path comes without brackets.
+/// Splits `<path> rest` at the first unquoted `>`, and returns the path without its brackets.
 pub fn split_path(text: &str) -> Option<(&str, &str)> {
     let inner = text.strip_prefix('<')?;
     let (mut quoted, mut escaped) = (false, false);
@@ -24,7 +25,10 @@ pub fn split_path(text: &str) -> Option<(&str, &str)> {
     None
 }
 
-/// Reads the inside of the path of MAIL FROM.
+/// Parses the path of MAIL FROM, without its brackets.
+///
+/// # Errors
+/// [`Error::ReversePath`] for invalid syntax.
 pub fn reverse_path(inner: &str) -> Result<ReversePath, Error> {
     if inner.is_empty() {
         return Ok(ReversePath::Null);
@@ -32,7 +36,10 @@ pub fn reverse_path(inner: &str) -> Result<ReversePath, Error> {
     mailbox(inner).map(ReversePath::Address).ok_or(Error::ReversePath)
 }
 
-/// Reads the inside of the path of RCPT TO.
+/// Parses the path of RCPT TO, without its brackets.
+///
+/// # Errors
+/// [`Error::ForwardPath`] for invalid syntax.
 pub fn forward_path(inner: &str) -> Result<ForwardPath, Error> {
     if inner.eq_ignore_ascii_case("postmaster") {
         return Ok(ForwardPath::Postmaster);
@@ -40,7 +47,7 @@ pub fn forward_path(inner: &str) -> Result<ForwardPath, Error> {
     mailbox(inner).map(ForwardPath::Address).ok_or(Error::ForwardPath)
 }
 
-/// An address behind an optional source route, which is checked and forgotten (RFC 5321 §3.6.1).
+/// Parses an address. A source route is validated and ignored (RFC 5321 §3.6.1).
 fn mailbox(inner: &str) -> Option<Address> {
     let address = if inner.starts_with('@') {
         let end = route_end(inner)?;
@@ -55,7 +62,7 @@ fn mailbox(inner: &str) -> Option<Address> {
     Address::parse(address).ok()
 }
 
-/// Where the route's colon stands; one within an address literal is not it.
+/// Finds the colon that ends a source route, skipping address literals.
 fn route_end(inner: &str) -> Option<usize> {
     let mut literal = false;
     inner.bytes().position(|byte| {
@@ -85,7 +92,7 @@ mod tests {
     }
 
     #[test]
-    fn routes_are_taken_off() {
+    fn source_routes_are_stripped() {
         let bob = ForwardPath::Address(Address::parse("bob@example.org").unwrap());
         assert_eq!(forward_path("@a.test,@b.test:bob@example.org"), Ok(bob.clone()));
         assert_eq!(forward_path("@[IPv6:2001:db8::1]:bob@example.org"), Ok(bob));

@@ -17,7 +17,10 @@ pub struct ReplyReader {
 }
 
 impl ReplyReader {
-    /// The next whole reply. After an error the connection is of no more use.
+    /// Returns the next complete reply, or `None` if more input is needed.
+    ///
+    /// # Errors
+    /// [`Error::ReplySyntax`] or [`Error::ReplyTooLong`]. The connection must then be closed.
     pub fn take(&mut self, input: &mut BytesMut) -> Result<Option<Reply>, Error> {
         loop {
             let fresh = input.get(self.scanned..).unwrap_or_default();
@@ -37,7 +40,7 @@ impl ReplyReader {
         }
     }
 
-    /// Forgets what was read of a reply; for when the input was thrown away.
+    /// Resets the reader after the input was discarded.
     pub fn reset(&mut self) {
         *self = ReplyReader::default();
     }

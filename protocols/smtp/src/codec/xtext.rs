@@ -1,7 +1,7 @@
 //! xtext (RFC 3461 §4) and the address of ORCPT (RFC 3461 §4.2, RFC 6533 §3).
 
-/// Decodes xtext: `+` and two hexadecimal digits stand for a byte. `None` when it is malformed, no
-/// UTF-8, or holds control characters (they would later stand in the header of a notice).
+/// Decodes xtext, in which `+` and two hexadecimal digits encode a byte. Returns `None` for invalid
+/// syntax, invalid UTF-8, or control characters, which would be unsafe in a DSN.
 pub fn xtext_decode(text: &str) -> Option<String> {
     let mut bytes = Vec::with_capacity(text.len());
     let mut rest = text.bytes();
@@ -15,7 +15,7 @@ pub fn xtext_decode(text: &str) -> Option<String> {
     String::from_utf8(bytes).ok().filter(|text| !text.chars().any(char::is_control))
 }
 
-/// Encodes as xtext; all of it is ASCII.
+/// Encodes text as xtext, which is pure ASCII.
 pub fn xtext_encode(text: &str) -> String {
     use std::fmt::Write;
     let mut out = String::with_capacity(text.len());

@@ -1,55 +1,55 @@
-//! Settings of a listener. Every limit has its name and default here.
+//! The configuration of an SMTP listener, with all limits and their defaults.
 
 use crate::codec::BodyLimits;
 use std::time::Duration;
 
-/// What a listener is for.
+/// The role of a listener.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
-    /// Mail exchange: anyone may send to our recipients (RFC 5321).
+    /// Mail exchanger: accepts mail for local recipients from anyone (RFC 5321).
     Mx,
-    /// Submission: whoever sends must have logged in (RFC 6409).
+    /// Message submission: requires authentication (RFC 6409).
     Submission,
     /// Local delivery from another MTA: one reply per recipient (RFC 2033).
     Lmtp,
 }
 
-/// How TLS is to be had.
+/// The use of TLS on a listener.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TlsMode {
-    /// Not at all.
+    /// Plaintext only.
     Off,
     /// By STARTTLS (RFC 3207).
     StartTls,
-    /// From the first byte (RFC 8314).
+    /// Implicit TLS (RFC 8314).
     Implicit,
 }
 
-/// Numbers that bound a session.
+/// The limits of a session.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limits {
-    /// Bytes of a command line with its CR LF. RFC 5321 §4.5.3.1.4 has 512; parameters need more.
-    /// AUTH may take [`AUTH_LINE_MAX`] in any case.
+    /// The maximum length of a command line in bytes, including CRLF. RFC 5321 §4.5.3.1.4 requires
+    /// 512, and extensions need more. AUTH may always use [`AUTH_LINE_MAX`].
     pub command_line: usize,
     /// Bytes, header and line lengths of a message.
     pub body: BodyLimits,
-    /// Bytes of a message from which on it is handed over in parts while it comes ([`super::Ask::Part`]). One that
-    /// was declared to be as large is so from its first [`PART_BYTES`].
+    /// The size in bytes from which a message is spooled in parts ([`super::Request::Part`]). If
+    /// SIZE declares at least this much, spooling starts after [`PART_BYTES`].
     pub part_from: usize,
-    /// Recipients of one message; told as RCPTMAX (RFC 9422).
+    /// The maximum number of recipients per message, advertised as RCPTMAX (RFC 9422).
     pub recipients: usize,
-    /// Messages of one session; told as MAILMAX (RFC 9422).
+    /// The maximum number of messages per session, advertised as MAILMAX (RFC 9422).
     pub mails: u32,
     /// Malformed, unknown or misplaced commands until 421.
     pub bad_commands: u32,
-    /// Commands that do nothing for a message (NOOP, RSET, HELP, VRFY, EHLO …) until 421; counted
-    /// anew with each message taken.
+    /// The maximum number of non-mail commands (NOOP, RSET, HELP, VRFY, EHLO) before a 421. Each
+    /// accepted message resets the count.
     pub idle_commands: u32,
     /// Failed logins until 421.
     pub auth_failures: u32,
 }
 
-/// Bytes of a part, about.
+/// The approximate size of a spooled part in bytes.
 pub const PART_BYTES: usize = 256 * 1024;
 
 /// The longest line of AUTH with its CR LF, in bytes (RFC 4954 §4).
@@ -76,17 +76,17 @@ impl Default for Limits {
     }
 }
 
-/// How long the peer may take (RFC 5321 §4.5.3.2.7 asks for at least 5 minutes per command).
+/// The server's timeouts. RFC 5321 §4.5.3.2.7 asks for at least 5 minutes per command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Times {
-    /// For a whole command; a byte now and then does not prolong it.
+    /// For a complete command. Partial input does not restart the timer.
     pub command: Duration,
     /// For a response within AUTH.
     pub auth: Duration,
     /// For the next bytes of a message.
     pub data: Duration,
-    /// Bytes a second with which a message has to come on the whole, so that nobody holds a session
-    /// for days by a byte now and then; `data` comes on top.
+    /// The minimum average rate of message data in bytes per second, with `data` as the grace
+    /// period. It keeps a slow client from holding a session for days.
     pub data_rate_min: u32,
     /// For the TLS handshake.
     pub tls: Duration,
@@ -107,21 +107,21 @@ impl Default for Times {
 /// Settings of a listener, shared by its sessions.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ServerConfig {
-    /// What the listener is for.
+    /// The role of the listener.
     pub kind: Kind,
-    /// How TLS is to be had.
+    /// The use of TLS.
     pub tls: TlsMode,
-    /// AUTH is offered and taken over TLS only.
+    /// Whether AUTH is offered and accepted only over TLS.
     pub require_tls_for_auth: bool,
-    /// No mail is taken without TLS.
+    /// Whether mail is accepted only over TLS.
     pub require_tls: bool,
-    /// REQUIRETLS is offered over TLS (RFC 8689); the engine then has to keep to it.
+    /// Whether REQUIRETLS is offered over TLS (RFC 8689). The engine must then honour it.
     pub offer_requiretls: bool,
     /// The name of this server in greetings and replies.
     pub hostname: String,
-    /// Bounds.
+    /// The session limits.
     pub limits: Limits,
-    /// Time-outs.
+    /// The timeouts.
     pub times: Times,
 }
 

@@ -13,7 +13,7 @@ const NAME_MAX: usize = 255;
 pub(super) fn helo(session: &mut Session, name: &str, out: &mut Out) -> Outcome {
     begin(session, name, false, false)?;
     let text = session.config.hostname.clone();
-    session.say(&Reply::bare(250, text), out);
+    session.reply(&Reply::bare(250, text), out);
     Ok(())
 }
 
@@ -29,17 +29,21 @@ pub(super) fn lhlo(session: &mut Session, name: &str, out: &mut Out) -> Outcome 
     Ok(())
 }
 
-/// Takes the name and starts anew (RFC 5321 §4.1.4). The name is not checked against anything: mail
-/// must not be refused for it.
+/// Records the client's name and resets the transaction (RFC 5321 §4.1.4). The name is not
+/// verified, because a mismatch must not cause a rejection.
 fn begin(session: &mut Session, name: &str, extended: bool, lmtp: bool) -> Outcome {
     if lmtp != session.is_lmtp() {
-        let text = if lmtp { "this is SMTP; send EHLO" } else { "this is LMTP; send LHLO" };
+        let text = if lmtp {
+            "Error: this is an SMTP server, use EHLO"
+        } else {
+            "Error: this is an LMTP server, use LHLO"
+        };
         return Err(Reply::new(500, (5, 5, 1), text));
     }
-    // Wider than the standard, but nothing that could break the comment in a Received field.
+    // More lenient than the standard, but excludes characters that could break a Received header.
     let character = |byte: u8| byte.is_ascii_graphic() && !b"()<>\\\";,".contains(&byte);
     if name.is_empty() || name.len() > NAME_MAX || !name.bytes().all(character) {
-        return Err(Error::Syntax("a host name is needed").reply());
+        return Err(Error::Syntax("HELO/EHLO hostname").reply());
     }
     session.transaction = None;
     let peer = Arc::make_mut(&mut session.peer);
@@ -49,7 +53,7 @@ fn begin(session: &mut Session, name: &str, extended: bool, lmtp: bool) -> Outco
     Ok(())
 }
 
-/// What this session can do (RFC 5321 §4.1.1.1).
+/// Sends the EHLO reply with the available extensions (RFC 5321 §4.1.1.1).
 fn extensions(session: &mut Session, out: &mut Out) {
     let config = Arc::clone(&session.config);
     let tls = session.peer.tls.is_some();
@@ -67,17 +71,17 @@ fn extensions(session: &mut Session, out: &mut Out) {
         text.push_str("\nREQUIRETLS");
     }
     let _ = write!(text, "\nLIMITS MAILMAX={} RCPTMAX={}", config.limits.mails, config.limits.recipients);
-    session.say(&Reply::bare(250, text), out);
+    session.reply(&Reply::bare(250, text), out);
 }
 
 pub(super) fn starttls(session: &mut Session, _argument: &str, out: &mut Out) -> Outcome {
     if session.peer.tls.is_some() {
-        return Err(Reply::new(503, (5, 5, 1), "TLS is up already"));
+        return Err(Reply::new(503, (5, 5, 1), "Error: TLS already active"));
     }
     if session.config.tls != TlsMode::StartTls {
-        return Err(Reply::new(502, (5, 5, 1), "STARTTLS is not offered"));
+        return Err(Reply::new(502, (5, 5, 1), "Error: STARTTLS not available"));
     }
-    session.say(&Reply::new(220, (2, 0, 0), "ready to start TLS"), out);
+    session.reply(&Reply::new(220, (2, 0, 0), "Ready to start TLS"), out);
     session.start_tls(out);
     Ok(())
 }

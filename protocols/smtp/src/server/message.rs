@@ -1,8 +1,8 @@
-//! DATA and BDAT: the message itself, and its hand-over to the engine.
+//! DATA and BDAT: receives the message and passes it to the engine.
 
 use super::Session;
-use super::ask::{Answer, Ask, Delivery, Part};
-use super::phase::{Chunk, Phase, Question};
+use super::phase::{Chunk, PendingRequest, Phase};
+use super::request::{Delivery, Part, Request, Response};
 use super::session::{Out, Outcome};
 use crate::codec::{self, Framing, Progress, Receiver};
 use crate::{Error, Reply};
@@ -10,65 +10,66 @@ use bytes::{Buf, BytesMut};
 use estafette_types::BodyType;
 use std::sync::Arc;
 
-/// The engine's answer has nothing to do with the question: a fault of ours, told as passing.
-pub(super) fn not_fitting() -> Reply {
-    Reply::new(451, (4, 3, 0), "local error in processing")
+/// The reply when the engine's response does not match the request.
+pub(super) fn internal_error() -> Reply {
+    Reply::new(451, (4, 3, 0), "Error: local error in processing")
 }
 
 /// A transaction with at least one recipient is needed.
 fn ready(session: &Session) -> Outcome {
     let Some(transaction) = &session.transaction else {
-        return Err(Reply::new(503, (5, 5, 1), "send MAIL first"));
+        return Err(Reply::new(503, (5, 5, 1), "Error: need MAIL command"));
     };
     if !transaction.envelope.recipients.is_empty() {
         return Ok(());
     }
     // RFC 2033 §4.2 asks for 503 in LMTP.
     if transaction.refused && !session.is_lmtp() {
-        return Err(Reply::new(554, (5, 5, 1), "no valid recipients"));
+        return Err(Reply::new(554, (5, 5, 1), "Error: no valid recipients"));
     }
-    Err(Reply::new(503, (5, 5, 1), "send RCPT first"))
+    Err(Reply::new(503, (5, 5, 1), "Error: need RCPT command"))
 }
 
-fn ask_for_room(session: &mut Session, question: Question, out: &mut Out) {
+fn request_data(session: &mut Session, pending: PendingRequest, out: &mut Out) {
     if let Some(transaction) = &session.transaction {
-        let ask = Ask::Data { envelope: Arc::clone(&transaction.envelope), peer: Arc::clone(&session.peer) };
-        session.ask(question, ask, out);
+        let request =
+            Request::Data { envelope: Arc::clone(&transaction.envelope), peer: Arc::clone(&session.peer) };
+        session.request(pending, request, out);
     }
 }
 
 pub(super) fn data(session: &mut Session, _argument: &str, out: &mut Out) -> Outcome {
     ready(session)?;
     if session.transaction.as_ref().is_some_and(|transaction| transaction.receiver.is_some()) {
-        return Err(Reply::new(503, (5, 5, 1), "the message has begun with BDAT"));
+        return Err(Reply::new(503, (5, 5, 1), "Error: DATA after BDAT"));
     }
     let binary = |body| body == BodyType::BinaryMime;
     if session.transaction.as_ref().is_some_and(|transaction| binary(transaction.envelope.body_type)) {
-        return Err(Reply::new(503, (5, 5, 1), "BODY=BINARYMIME needs BDAT"));
+        return Err(Reply::new(503, (5, 5, 1), "Error: BODY=BINARYMIME requires BDAT"));
     }
-    ask_for_room(session, Question::Data, out);
+    request_data(session, PendingRequest::Data, out);
     Ok(())
 }
 
-pub(super) fn data_answered(session: &mut Session, answer: Answer, out: &mut Out) {
-    match (answer, session.transaction.as_mut()) {
-        (Answer::Accepted, Some(transaction)) => {
+pub(super) fn on_data_response(session: &mut Session, response: Response, out: &mut Out) {
+    match (response, session.transaction.as_mut()) {
+        (Response::Accepted, Some(transaction)) => {
             transaction.receiver = Some(Receiver::new(Framing::Dots, session.config.limits.body));
             session.phase = Phase::Data;
-            session.say(&Reply::bare(354, "end data with <CR><LF>.<CR><LF>"), out);
+            session.reply(&Reply::bare(354, "End data with <CR><LF>.<CR><LF>"), out);
         }
-        (Answer::Refused(reply), _) => {
+        (Response::Refused(reply), _) => {
             session.transaction = None;
-            session.say(&reply, out);
+            session.reply(&reply, out);
         }
         _ => {
             session.transaction = None;
-            session.say(&not_fitting(), out);
+            session.reply(&internal_error(), out);
         }
     }
 }
 
-/// Bytes of DATA; false when more are needed.
+/// Consumes DATA input. Returns false if more input is needed.
 pub(super) fn data_arrived(session: &mut Session, input: &mut BytesMut, out: &mut Out) -> bool {
     if input.is_empty() {
         return false;
@@ -77,8 +78,8 @@ pub(super) fn data_arrived(session: &mut Session, input: &mut BytesMut, out: &mu
     let receiver = session.transaction.as_mut().and_then(|transaction| transaction.receiver.as_mut());
     let progress = receiver.map_or(Progress::Flood, |receiver| receiver.data(input));
     match progress {
-        // True once more for a step that got on; the one after it sees what is left.
-        Progress::More => return hand_over(session, out) || input.len() < before,
+        // Report progress, so that the caller runs one more step on the remaining input.
+        Progress::More => return spool_part(session, out) || input.len() < before,
         Progress::End => complete(session, out),
         Progress::Flood => flood(session, out),
     }
@@ -89,7 +90,7 @@ pub(super) fn bdat(session: &mut Session, argument: &str, out: &mut Out) -> Outc
     let (size, last) = codec::chunk(argument)?;
     let limits = session.config.limits.body;
     if size > limits.size.saturating_add(limits.swallow) {
-        session.say(&Error::MessageTooLarge.reply(), out);
+        session.reply(&Error::MessageTooLarge.reply(), out);
         session.close(out);
         return Ok(());
     }
@@ -100,31 +101,31 @@ pub(super) fn bdat(session: &mut Session, argument: &str, out: &mut Out) -> Outc
     if begun || refused {
         begin_chunk(session, chunk, out);
     } else {
-        ask_for_room(session, Question::Chunk(chunk), out);
+        request_data(session, PendingRequest::Chunk(chunk), out);
     }
     Ok(())
 }
 
-pub(super) fn chunk_answered(session: &mut Session, mut chunk: Chunk, answer: Answer, out: &mut Out) {
-    match (answer, session.transaction.as_mut()) {
-        (Answer::Accepted, Some(transaction)) => {
+pub(super) fn on_chunk_response(session: &mut Session, mut chunk: Chunk, response: Response, out: &mut Out) {
+    match (response, session.transaction.as_mut()) {
+        (Response::Accepted, Some(transaction)) => {
             let binary = transaction.envelope.body_type == BodyType::BinaryMime;
             let framing = if binary { Framing::Binary } else { Framing::Text };
             transaction.receiver = Some(Receiver::new(framing, session.config.limits.body));
         }
-        (Answer::Refused(reply), _) => {
+        (Response::Refused(reply), _) => {
             session.transaction = None;
             chunk.refusal = Some(reply);
         }
         _ => {
             session.transaction = None;
-            chunk.refusal = Some(not_fitting());
+            chunk.refusal = Some(internal_error());
         }
     }
     begin_chunk(session, chunk, out);
 }
 
-/// Reads the chunk; an empty one is there already.
+/// Starts reading a chunk. An empty chunk is complete at once.
 fn begin_chunk(session: &mut Session, chunk: Chunk, out: &mut Out) {
     session.phase = Phase::Chunk(chunk);
     if matches!(&session.phase, Phase::Chunk(chunk) if chunk.remaining == 0) {
@@ -132,7 +133,7 @@ fn begin_chunk(session: &mut Session, chunk: Chunk, out: &mut Out) {
     }
 }
 
-/// Bytes of a chunk; false when more are needed.
+/// Consumes chunk input. Returns false if more input is needed.
 pub(super) fn chunk_arrived(session: &mut Session, input: &mut BytesMut, out: &mut Out) -> bool {
     let Phase::Chunk(chunk) = &mut session.phase else { return false };
     if chunk.remaining > 0 && input.is_empty() {
@@ -150,21 +151,21 @@ pub(super) fn chunk_arrived(session: &mut Session, input: &mut BytesMut, out: &m
     };
     match progress {
         Progress::Flood => flood(session, out),
-        // The end of the last one is handed over with the whole.
+        // The end of the last chunk goes to the engine with the delivery request.
         Progress::End if matches!(&session.phase, Phase::Chunk(chunk) if chunk.last) => {
             chunk_ended(session, out)
         }
-        Progress::End if !hand_over(session, out) => chunk_ended(session, out),
+        Progress::End if !spool_part(session, out) => chunk_ended(session, out),
         Progress::More => {
-            hand_over(session, out);
+            spool_part(session, out);
         }
         Progress::End => {}
     }
     true
 }
 
-/// Hands over what is gathered of a large message; false when it is not large, or little has come since the last time.
-fn hand_over(session: &mut Session, out: &mut Out) -> bool {
+/// Passes the buffered data of a large message to the engine. Returns false if no part is due.
+fn spool_part(session: &mut Session, out: &mut Out) -> bool {
     let part_from = session.config.limits.part_from;
     let Some(transaction) = session.transaction.as_mut() else { return false };
     if !transaction.part_is_due(part_from) {
@@ -172,7 +173,7 @@ fn hand_over(session: &mut Session, out: &mut Out) -> bool {
     }
     let part = Part {
         envelope: Arc::clone(&transaction.envelope),
-        deposit: transaction.deposit.take(),
+        spool_handle: transaction.spool_handle.take(),
         pieces: transaction.receiver.as_mut().map(Receiver::part).unwrap_or_default(),
         peer: Arc::clone(&session.peer),
     };
@@ -180,20 +181,25 @@ fn hand_over(session: &mut Session, out: &mut Out) -> bool {
         Phase::Chunk(chunk) => Some(chunk),
         _ => None,
     };
-    session.ask(Question::Part(chunk), Ask::Part(Box::new(part)), out);
+    session.request(PendingRequest::Part(chunk), Request::Part(Box::new(part)), out);
     true
 }
 
-/// The message goes on. Of one that is refused, the rest is read and thrown away.
-pub(super) fn part_answered(session: &mut Session, chunk: Option<Chunk>, answer: Answer, out: &mut Out) {
+/// Resumes the transfer. After a refusal, the remaining data is read and discarded.
+pub(super) fn on_part_response(
+    session: &mut Session,
+    chunk: Option<Chunk>,
+    response: Response,
+    out: &mut Out,
+) {
     if let Some(transaction) = session.transaction.as_mut() {
-        let refusal = match answer {
-            Answer::Taken(deposit) => {
-                transaction.deposit = Some(deposit);
+        let refusal = match response {
+            Response::Spooled(spool_handle) => {
+                transaction.spool_handle = Some(spool_handle);
                 None
             }
-            Answer::Refused(reply) => Some(reply),
-            _ => Some(not_fitting()),
+            Response::Refused(reply) => Some(reply),
+            _ => Some(internal_error()),
         };
         if let (Some(reply), Some(receiver)) = (refusal, transaction.receiver.as_mut()) {
             receiver.discard();
@@ -222,12 +228,12 @@ fn chunk_ended(session: &mut Session, out: &mut Out) {
     if let Some(reply) = fault {
         // What follows is answered with 503 until RSET or MAIL (RFC 3030 §2).
         session.transaction = None;
-        return session.say(&reply, out);
+        return session.reply(&reply, out);
     }
-    session.say(&Reply::new(250, (2, 0, 0), format!("{} bytes received", chunk.size)), out);
+    session.reply(&Reply::new(250, (2, 0, 0), format!("{} bytes received", chunk.size)), out);
 }
 
-/// The whole message is here.
+/// Handles the end of the message data.
 fn complete(session: &mut Session, out: &mut Out) {
     session.pace = None;
     session.phase = Phase::Command;
@@ -237,57 +243,57 @@ fn complete(session: &mut Session, out: &mut Out) {
     let Some(receiver) = transaction.receiver else { return };
     let whole = receiver.finish();
     if let Some(reply) = transaction.refusal {
-        return say_all(session, &vec![reply; replies], out);
+        return reply_all(session, &vec![reply; replies], out);
     }
     match whole {
-        Err(fault) => say_all(session, &vec![fault.reply(); replies], out),
+        Err(fault) => reply_all(session, &vec![fault.reply(); replies], out),
         Ok(message) => {
             let envelope = Arc::unwrap_or_clone(transaction.envelope);
             let delivery = Delivery {
                 protocol: session.peer.protocol(envelope.smtputf8),
                 envelope,
-                deposit: transaction.deposit,
+                spool_handle: transaction.spool_handle,
                 body: message.pieces,
                 size: message.size,
                 peer: Arc::clone(&session.peer),
             };
-            session.ask(Question::Deliver { replies }, Ask::Deliver(Box::new(delivery)), out);
+            session.request(PendingRequest::Deliver { replies }, Request::Deliver(Box::new(delivery)), out);
         }
     }
 }
 
-/// One reply for SMTP, one per recipient for LMTP; what is missing is told as passing.
-pub(super) fn delivered(session: &mut Session, replies: usize, answer: Answer, out: &mut Out) {
-    let mut given = match answer {
-        Answer::Delivered(given) => given,
-        Answer::Refused(reply) => vec![reply; replies],
+/// Sends one reply for SMTP, or one per recipient for LMTP. Missing replies become 451.
+pub(super) fn delivered(session: &mut Session, replies: usize, response: Response, out: &mut Out) {
+    let mut given = match response {
+        Response::Delivered(given) => given,
+        Response::Refused(reply) => vec![reply; replies],
         _ => Vec::new(),
     };
-    given.resize_with(replies, not_fitting);
+    given.resize_with(replies, internal_error);
     if given.iter().any(Reply::is_positive) {
         session.counters.idle = 0;
     }
-    say_all(session, &given, out);
+    reply_all(session, &given, out);
 }
 
-/// All replies, then the close if one of them asks for it.
-fn say_all(session: &mut Session, replies: &[Reply], out: &mut Out) {
+/// Sends all replies, and then closes if one of them is a closing reply.
+fn reply_all(session: &mut Session, replies: &[Reply], out: &mut Out) {
     let (closing, others) = replies.split_last().map_or((None, replies), |(last, rest)| (Some(last), rest));
     let ends = others.iter().any(Reply::is_closing);
     others.iter().for_each(|reply| session.write(reply));
     if let Some(last) = closing {
-        session.say(last, out);
+        session.reply(last, out);
     }
     if ends {
         session.close(out);
     }
 }
 
-/// Too much beyond the limit: say so, as often as the peer awaits it, and hang up.
+/// Rejects a message that is far over the size limit, and disconnects.
 fn flood(session: &mut Session, out: &mut Out) {
     let in_data = matches!(session.phase, Phase::Data);
     let recipients = session.transaction.as_ref().map_or(1, |t| t.envelope.recipients.len());
     let replies = if in_data && session.is_lmtp() { recipients } else { 1 };
-    say_all(session, &vec![Error::MessageTooLarge.reply(); replies], out);
+    reply_all(session, &vec![Error::MessageTooLarge.reply(); replies], out);
     session.close(out);
 }

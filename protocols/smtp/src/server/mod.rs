@@ -1,10 +1,10 @@
-//! The server's side: [`Session`] is a [`estafette_machine::Machine`]; [`Ask`] and [`Answer`] are its
-//! talk with the engine.
+//! The SMTP server. [`Session`] is an [`estafette_machine::Machine`] that exchanges [`Request`]s
+//! and [`Response`]s with the engine.
 //!
-//! One file per group of verbs; `verb` holds the table. After an answer the driver has to call
-//! `received` again while input is left, even when nothing new came: replies may wait for it.
+//! `verb` holds the command table, and each group of commands has its own module. After a response,
+//! the driver must call `received` again if input is left, even without new bytes, because replies
+//! may be buffered until then.
 
-mod ask;
 mod auth;
 mod config;
 mod hello;
@@ -12,12 +12,13 @@ mod housekeeping;
 mod mail;
 mod message;
 mod phase;
+mod request;
 mod session;
 mod verb;
 
 #[cfg(test)]
 mod tests;
 
-pub use ask::{Answer, Ask, Delivery, Identity, Mechanism, Part, Peer};
 pub use config::{AUTH_LINE_MAX, Kind, Limits, PART_BYTES, ServerConfig, Times, TlsMode};
+pub use request::{Delivery, Identity, Mechanism, Part, Peer, Request, Response};
 pub use session::Session;

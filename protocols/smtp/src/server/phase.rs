@@ -1,17 +1,17 @@
-//! What a session is doing, and what it holds meanwhile.
+//! The states of a server session, and the data of its transaction.
 
 use super::config::PART_BYTES;
 use crate::Reply;
 use crate::codec::Receiver;
-use estafette_machine::Deposit;
+use estafette_machine::SpoolHandle;
 use estafette_sasl::Exchange;
 use estafette_types::{Envelope, Recipient};
 use std::sync::Arc;
 
-/// What the next bytes are, or what is awaited.
+/// The state of a session.
 #[derive(Debug)]
 pub(super) enum Phase {
-    /// Nothing was said yet.
+    /// The greeting has not been sent.
     Opening,
     /// The next bytes are a command.
     Command,
@@ -21,36 +21,36 @@ pub(super) enum Phase {
     Data,
     /// The next bytes are a chunk.
     Chunk(Chunk),
-    /// The engine was asked.
-    Asked(Question),
-    /// A TLS handshake is under way.
+    /// A request to the engine is pending.
+    Waiting(PendingRequest),
+    /// A TLS handshake is in progress.
     Securing,
-    /// All is over.
+    /// The session has ended.
     Closed,
 }
 
-/// A BDAT chunk on its way.
+/// A BDAT chunk that is being received.
 #[derive(Debug)]
 pub(super) struct Chunk {
     /// Bytes to come.
     pub(super) remaining: u64,
     /// Bytes of the whole chunk.
     pub(super) size: u64,
-    /// LAST was said.
+    /// Whether the command had LAST.
     pub(super) last: bool,
-    /// The chunk is read, thrown away, and answered with this.
+    /// If set, the chunk is discarded and answered with this reply.
     pub(super) refusal: Option<Reply>,
 }
 
-/// What the engine was asked, with what is needed once it answers.
+/// The pending request, with the state that is needed to handle its response.
 #[derive(Debug)]
-pub(super) enum Question {
+pub(super) enum PendingRequest {
     Login,
     Mail(Arc<Envelope>),
     Recipient(Recipient),
     Data,
     Chunk(Chunk),
-    /// Part of a message was handed over: of DATA, or of this chunk.
+    /// A part of DATA, or of this chunk, is being spooled.
     Part(Option<Chunk>),
     Deliver {
         /// How many replies the peer awaits.
@@ -58,16 +58,16 @@ pub(super) enum Question {
     },
 }
 
-/// A message from MAIL to its end.
+/// A mail transaction, from MAIL to the end of the data.
 #[derive(Debug)]
 pub(super) struct Transaction {
     /// MAIL and the recipients accepted.
     pub(super) envelope: Arc<Envelope>,
     /// The body, once it has begun.
     pub(super) receiver: Option<Receiver>,
-    /// What the engine keeps of it.
-    pub(super) deposit: Option<Deposit>,
-    /// The engine takes no more of it, and this is why.
+    /// The handle to the spooled parts.
+    pub(super) spool_handle: Option<SpoolHandle>,
+    /// The reply with which the engine refused a part.
     pub(super) refusal: Option<Reply>,
     /// At least one recipient was refused.
     pub(super) refused: bool,
@@ -75,18 +75,19 @@ pub(super) struct Transaction {
 
 impl Transaction {
     pub(super) fn new(envelope: Arc<Envelope>) -> Transaction {
-        Transaction { envelope, receiver: None, deposit: None, refusal: None, refused: false }
+        Transaction { envelope, receiver: None, spool_handle: None, refusal: None, refused: false }
     }
 
-    /// True when so much is gathered that it has to be handed over. Of a faulty message nothing is.
+    /// Returns whether enough data is buffered to spool a part. An invalid message is not spooled,
+    /// and its handle is dropped.
     pub(super) fn part_is_due(&mut self, part_from: usize) -> bool {
         let Some(receiver) = &self.receiver else { return false };
         if receiver.fault().is_some() {
-            self.deposit = None;
+            self.spool_handle = None;
             return false;
         }
         let declared = self.envelope.declared_size.is_some_and(|size| size >= part_from as u64);
-        let from = if declared || self.deposit.is_some() { PART_BYTES } else { part_from };
+        let from = if declared || self.spool_handle.is_some() { PART_BYTES } else { part_from };
         receiver.held() >= from.max(PART_BYTES)
     }
 }

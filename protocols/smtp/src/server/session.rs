@@ -1,12 +1,14 @@
-//! The session: framing of what comes, the conditions of verbs, limits, and the end.
+//! The server session: input framing, command preconditions, limits and shutdown.
 //!
-//! Invariants: a reply is written for each command, in order; nothing is done while the engine is
-//! asked; replies wait in `outbox` until there is no more input to look at (RFC 2920 §3.2), and leave
-//! before a close.
+//! Invariants:
+//! - Every command gets a reply, in order.
+//! - No input is processed while a request to the engine is pending.
+//! - Replies are buffered in `outbox` until the input is exhausted (RFC 2920 §3.2), and are flushed
+//!   before a close.
 
-use super::ask::{Answer, Ask, Peer};
 use super::config::{AUTH_LINE_MAX, Kind, ServerConfig};
-use super::phase::{Counters, Phase, Question, Transaction};
+use super::phase::{Counters, PendingRequest, Phase, Transaction};
+use super::request::{Peer, Request, Response};
 use super::{auth, mail, message, verb};
 use crate::codec::LineReader;
 use crate::{Error, Reply};
@@ -16,18 +18,18 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// The actions of a step.
-pub(super) type Out = Actions<Ask>;
-/// What a verb comes to: done, or the refusal of a bad command, which is counted.
+pub(super) type Out = Actions<Request>;
+/// The result of a command. An error is a rejection that counts towards the error limit.
 pub(super) type Outcome = Result<(), Reply>;
 
-/// Bytes that the driver may hold while a message is coming.
+/// The input limit in bytes during message data.
 const BODY_INPUT_MAX: usize = 256 * 1024;
-/// Bytes that it may hold beyond a line while commands are coming: what was pipelined behind it.
+/// The input that may be buffered beyond one command line, for pipelining.
 const PIPELINED_MAX: usize = 4096;
 
-const UNWELCOME: &str = "mail from your address is not taken here";
+const CLIENT_REJECTED: &str = "Client host rejected: Access denied";
 
-/// The server's side of a connection.
+/// The state machine of one SMTP, submission or LMTP connection.
 #[derive(Debug)]
 pub struct Session {
     pub(super) config: Arc<ServerConfig>,
@@ -37,22 +39,22 @@ pub struct Session {
     pub(super) counters: Counters,
     lines: LineReader,
     outbox: BytesMut,
-    /// The peer is not served.
-    unwelcome: bool,
+    /// Whether the client was rejected at connect.
+    rejected: bool,
     /// The server is stopping.
     stopping: bool,
     /// The peer sends nothing more.
     ended: bool,
-    /// Input was left when the engine was asked, so `received` is to come without new bytes.
+    /// Whether input was left at the last request, so that `received` will be called again.
     pending: bool,
-    /// The peer got on since the timer was set.
+    /// Whether the client has made progress since the timer was set.
     moved: bool,
     now: Duration,
-    /// While a message or a chunk comes: since when, and how much came.
+    /// The progress of the current message or chunk.
     pub(super) pace: Option<Pace>,
 }
 
-/// How a message comes.
+/// The start time and byte count of a transfer, for the minimum data rate.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Pace {
     began: Duration,
@@ -60,7 +62,8 @@ pub(super) struct Pace {
 }
 
 impl Session {
-    /// A session of this listener; `opened` (and for implicit TLS first `secured`) is to come.
+    /// Creates a session. The driver must call `opened` next, preceded by `secured` for implicit
+    /// TLS.
     pub fn new(config: Arc<ServerConfig>) -> Session {
         Session {
             config,
@@ -70,7 +73,7 @@ impl Session {
             counters: Counters::default(),
             lines: LineReader::default(),
             outbox: BytesMut::new(),
-            unwelcome: false,
+            rejected: false,
             stopping: false,
             ended: false,
             pending: false,
@@ -80,9 +83,9 @@ impl Session {
         }
     }
 
-    /// One whose peer is greeted with 554, and may only quit (RFC 5321 §3.1).
-    pub fn unwelcome(config: Arc<ServerConfig>) -> Session {
-        Session { unwelcome: true, ..Session::new(config) }
+    /// Creates a session that greets with 554 and accepts only QUIT (RFC 5321 §3.1).
+    pub fn rejected(config: Arc<ServerConfig>) -> Session {
+        Session { rejected: true, ..Session::new(config) }
     }
 
     /// What is known of the client.
@@ -94,26 +97,26 @@ impl Session {
         self.config.kind == Kind::Lmtp
     }
 
-    /// Puts a reply among those that wait.
+    /// Buffers a reply.
     pub(super) fn write(&mut self, reply: &Reply) {
         reply.encode(&mut self.outbox);
     }
 
-    /// Says something; a closing reply also closes.
-    pub(super) fn say(&mut self, reply: &Reply, out: &mut Out) {
+    /// Buffers a reply, and closes the session if it is a 421 or 521.
+    pub(super) fn reply(&mut self, reply: &Reply, out: &mut Out) {
         self.write(reply);
         if reply.is_closing() {
             self.close(out);
         }
     }
 
-    /// Puts a question to the engine.
-    pub(super) fn ask(&mut self, question: Question, ask: Ask, out: &mut Out) {
-        self.phase = Phase::Asked(question);
-        out.push(Action::Ask(ask));
+    /// Sends a request to the engine.
+    pub(super) fn request(&mut self, pending: PendingRequest, request: Request, out: &mut Out) {
+        self.phase = Phase::Waiting(pending);
+        out.push(Action::Request(request));
     }
 
-    /// Sends what waits and closes.
+    /// Flushes the replies and closes.
     pub(super) fn close(&mut self, out: &mut Out) {
         if matches!(self.phase, Phase::Closed) {
             return;
@@ -124,7 +127,7 @@ impl Session {
         out.push(Action::Close);
     }
 
-    /// Starts TLS, after what waits was sent.
+    /// Flushes the replies and starts TLS.
     pub(super) fn start_tls(&mut self, out: &mut Out) {
         self.flush(out);
         self.phase = Phase::Securing;
@@ -140,28 +143,28 @@ impl Session {
 
     /// Counts a bad command, answers it, and closes after too many.
     pub(super) fn refuse(&mut self, reply: &Reply, out: &mut Out) {
-        self.say(reply, out);
+        self.reply(reply, out);
         self.counters.bad += 1;
         if self.counters.bad >= self.config.limits.bad_commands {
-            self.say_goodbye(&Reply::new(421, (4, 7, 0), "too many errors"), out);
+            self.reply_and_close(&Reply::new(421, (4, 7, 0), "Error: too many errors"), out);
         }
     }
 
-    /// Says 421 and closes, unless that is done already.
-    pub(super) fn say_goodbye(&mut self, reply: &Reply, out: &mut Out) {
+    /// Sends a closing reply, unless the session is already closed.
+    pub(super) fn reply_and_close(&mut self, reply: &Reply, out: &mut Out) {
         if !matches!(self.phase, Phase::Closed) {
-            self.say(reply, out);
+            self.reply(reply, out);
         }
     }
 
-    /// Takes one thing from the input; false when there is no whole one.
+    /// Processes one command or block of data. Returns false if no progress is possible.
     fn advance(&mut self, input: &mut BytesMut, out: &mut Out) -> bool {
         match self.phase {
             Phase::Command | Phase::Auth(_) if self.stopping => false,
             Phase::Command | Phase::Auth(_) => self.line(input, out),
             Phase::Data => message::data_arrived(self, input, out),
             Phase::Chunk(_) => message::chunk_arrived(self, input, out),
-            Phase::Opening | Phase::Asked(_) | Phase::Securing | Phase::Closed => false,
+            Phase::Opening | Phase::Waiting(_) | Phase::Securing | Phase::Closed => false,
         }
     }
 
@@ -201,14 +204,14 @@ impl Session {
         let argument = argument.trim_matches(' ');
         let Some(verb) = verb::find(word) else {
             if verb::is_http(word) {
-                self.say(&Reply::new(554, (5, 5, 1), "this is not an HTTP server"), out);
+                self.reply(&Reply::new(554, (5, 5, 1), "Error: this is not an HTTP server"), out);
                 self.close(out);
                 return Ok(());
             }
-            return Err(Reply::new(500, (5, 5, 1), "command not recognized"));
+            return Err(Reply::new(500, (5, 5, 1), "Error: command not recognized"));
         };
-        if self.unwelcome && verb.name != "QUIT" {
-            return Err(Reply::new(503, (5, 7, 1), UNWELCOME));
+        if self.rejected && verb.name != "QUIT" {
+            return Err(Reply::new(503, (5, 7, 1), CLIENT_REJECTED));
         }
         if line.len() + 2 > self.config.limits.command_line && verb.name != "AUTH" {
             return Err(Error::LineTooLong.reply());
@@ -217,34 +220,34 @@ impl Session {
             return Err(Error::EightBit.reply());
         }
         if !verb.argument && !argument.is_empty() {
-            return Err(Error::Syntax("no argument is taken").reply());
+            return Err(Error::Syntax("no parameters allowed").reply());
         }
         if verb.idle {
             self.counters.idle += 1;
             if self.counters.idle > self.config.limits.idle_commands {
-                return Err(Reply::new(421, (4, 7, 0), "too many commands without a message"));
+                return Err(Reply::new(421, (4, 7, 0), "Error: too many non-mail commands"));
             }
         }
         self.conditions(verb.greeted, verb.trusted)?;
         (verb.run)(self, argument, out)
     }
 
-    /// What has to come before a command.
+    /// Checks the preconditions of a command: greeting, TLS and authentication.
     pub(super) fn conditions(&self, greeted: bool, trusted: bool) -> Outcome {
         if greeted && self.peer.hello.is_empty() {
-            let hello = if self.is_lmtp() { "send LHLO first" } else { "send EHLO or HELO first" };
+            let hello = if self.is_lmtp() { "Error: send LHLO first" } else { "Error: send HELO/EHLO first" };
             return Err(Reply::new(503, (5, 5, 1), hello));
         }
         if trusted && self.config.require_tls && self.peer.tls.is_none() {
-            return Err(Reply::new(530, (5, 7, 0), "must issue a STARTTLS command first"));
+            return Err(Reply::new(530, (5, 7, 0), "Must issue a STARTTLS command first"));
         }
         if trusted && self.config.kind == Kind::Submission && self.peer.identity.is_none() {
-            return Err(Reply::new(530, (5, 7, 0), "authentication required"));
+            return Err(Reply::new(530, (5, 7, 0), "Authentication required"));
         }
         Ok(())
     }
 
-    /// For the next bytes of a message: as long as they may take, and no longer than the whole may.
+    /// Returns the timeout for the next block of data, shortened to enforce the minimum data rate.
     fn time_for_data(&mut self) -> Duration {
         let times = self.config.times;
         let pace = *self.pace.get_or_insert(Pace { began: self.now, bytes: 0 });
@@ -252,13 +255,13 @@ impl Session {
         times.data.min((pace.began + whole).saturating_sub(self.now))
     }
 
-    /// The end of a step: leave if it is time, else send and set the timer.
+    /// Ends a step: closes the session if that is due, and otherwise flushes and sets the timer.
     fn settle(&mut self, out: &mut Out) {
         let times = self.config.times;
         let time = match self.phase {
-            Phase::Opening | Phase::Asked(_) | Phase::Securing | Phase::Closed => return,
+            Phase::Opening | Phase::Waiting(_) | Phase::Securing | Phase::Closed => return,
             Phase::Command | Phase::Auth(_) if self.stopping => {
-                return self.say_goodbye(&shutting_down(), out);
+                return self.reply_and_close(&shutting_down(), out);
             }
             _ if self.ended => return self.close(out),
             Phase::Command => times.command,
@@ -276,22 +279,22 @@ impl Session {
 }
 
 fn shutting_down() -> Reply {
-    Reply::new(421, (4, 3, 2), "the server is shutting down")
+    Reply::new(421, (4, 3, 2), "Service shutting down, closing transmission channel")
 }
 
 impl Machine for Session {
-    type Ask = Ask;
-    type Answer = Answer;
+    type Request = Request;
+    type Response = Response;
 
     fn opened(&mut self, now: Now, out: &mut Out) {
         self.now = now.monotonic;
         let protocol = if self.is_lmtp() { "LMTP" } else { "ESMTP" };
-        let greeting = match self.unwelcome {
-            true => Reply::bare(554, format!("{} {UNWELCOME}", self.config.hostname)),
+        let greeting = match self.rejected {
+            true => Reply::bare(554, format!("{} {CLIENT_REJECTED}", self.config.hostname)),
             false => Reply::bare(220, format!("{} {protocol} Estafette", self.config.hostname)),
         };
         self.phase = Phase::Command;
-        self.say(&greeting, out);
+        self.reply(&greeting, out);
         self.settle(out);
     }
 
@@ -306,33 +309,33 @@ impl Machine for Session {
             pace.bytes += before.saturating_sub(input.len()) as u64;
         }
         match self.phase {
-            // What was sent before the handshake is not answered after it (RFC 3207 §4.2).
+            // Commands pipelined before the handshake are discarded (RFC 3207 §4.2).
             Phase::Securing | Phase::Closed => {
                 input.clear();
                 self.lines.reset();
             }
-            Phase::Asked(_) => self.pending = !input.is_empty(),
+            Phase::Waiting(_) => self.pending = !input.is_empty(),
             _ => {}
         }
         self.settle(out);
     }
 
-    fn answered(&mut self, now: Now, answer: Answer, out: &mut Out) {
+    fn responded(&mut self, now: Now, response: Response, out: &mut Out) {
         self.now = now.monotonic;
         let phase = std::mem::replace(&mut self.phase, Phase::Command);
-        let Phase::Asked(question) = phase else {
+        let Phase::Waiting(pending) = phase else {
             self.phase = phase;
             return;
         };
         self.moved = true;
-        match question {
-            Question::Login => auth::answered(self, answer, out),
-            Question::Mail(envelope) => mail::mail_answered(self, envelope, answer, out),
-            Question::Recipient(recipient) => mail::rcpt_answered(self, recipient, answer, out),
-            Question::Data => message::data_answered(self, answer, out),
-            Question::Chunk(chunk) => message::chunk_answered(self, chunk, answer, out),
-            Question::Part(chunk) => message::part_answered(self, chunk, answer, out),
-            Question::Deliver { replies } => message::delivered(self, replies, answer, out),
+        match pending {
+            PendingRequest::Login => auth::responded(self, response, out),
+            PendingRequest::Mail(envelope) => mail::on_mail_response(self, envelope, response, out),
+            PendingRequest::Recipient(recipient) => mail::on_rcpt_response(self, recipient, response, out),
+            PendingRequest::Data => message::on_data_response(self, response, out),
+            PendingRequest::Chunk(chunk) => message::on_chunk_response(self, chunk, response, out),
+            PendingRequest::Part(chunk) => message::on_part_response(self, chunk, response, out),
+            PendingRequest::Deliver { replies } => message::delivered(self, replies, response, out),
         }
         // With input left, `received` comes next: its replies can go out together with this one.
         if !self.pending || self.stopping {
@@ -342,7 +345,7 @@ impl Machine for Session {
 
     fn secured(&mut self, now: Now, tls: Tls, out: &mut Out) {
         self.now = now.monotonic;
-        // Whatever was said in plain is forgotten (RFC 3207 §4.2).
+        // All state from the plaintext phase is discarded (RFC 3207 §4.2).
         self.peer = Arc::new(Peer { tls: Some(tls), ..Peer::default() });
         self.transaction = None;
         if matches!(self.phase, Phase::Securing) {
@@ -354,16 +357,16 @@ impl Machine for Session {
 
     fn timed_out(&mut self, _now: Now, out: &mut Out) {
         match self.phase {
-            // The engine's time is not the peer's.
-            Phase::Asked(_) | Phase::Closed => {}
+            // Time spent in the engine does not count against the client.
+            Phase::Waiting(_) | Phase::Closed => {}
             Phase::Opening | Phase::Securing => self.close(out),
-            _ => self.say_goodbye(&Reply::new(421, (4, 4, 2), "timed out waiting for you"), out),
+            _ => self.reply_and_close(&Reply::new(421, (4, 4, 2), "Error: timeout exceeded"), out),
         }
     }
 
     fn closed(&mut self, _now: Now, out: &mut Out) {
         self.ended = true;
-        if !self.pending && !matches!(self.phase, Phase::Asked(_)) {
+        if !self.pending && !matches!(self.phase, Phase::Waiting(_)) {
             self.close(out);
         }
     }
@@ -371,9 +374,9 @@ impl Machine for Session {
     fn shutdown(&mut self, _now: Now, out: &mut Out) {
         self.stopping = true;
         match self.phase {
-            Phase::Command | Phase::Auth(_) => self.say_goodbye(&shutting_down(), out),
+            Phase::Command | Phase::Auth(_) => self.reply_and_close(&shutting_down(), out),
             Phase::Opening | Phase::Securing => self.close(out),
-            // A message on its way is taken and answered first.
+            // A transfer in progress is completed and answered first.
             _ => {}
         }
     }

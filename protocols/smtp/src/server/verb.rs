@@ -1,4 +1,4 @@
-//! The table of verbs: what each needs before it may run.
+//! The table of SMTP commands and their preconditions.
 
 use super::Session;
 use super::session::{Out, Outcome};
@@ -7,13 +7,13 @@ use crate::server::{auth, hello, housekeeping, mail, message};
 /// A verb and the conditions of its use.
 pub(super) struct Verb {
     pub(super) name: &'static str,
-    /// Runs it with its argument, spaces at both ends taken off.
+    /// The handler, which receives the trimmed argument.
     pub(super) run: fn(&mut Session, &str, &mut Out) -> Outcome,
     /// Needs HELO, EHLO or LHLO first.
     pub(super) greeted: bool,
-    /// Needs TLS where mail without TLS is not taken, and a login on submission (RFC 4954 §4).
+    /// Needs TLS if the listener requires it, and authentication on submission (RFC 4954 §4).
     pub(super) trusted: bool,
-    /// Does nothing for a message; counted.
+    /// Counts towards the limit on non-mail commands.
     pub(super) idle: bool,
     /// Its argument may be UTF-8 (RFC 6531 §3.1).
     pub(super) utf8: bool,
@@ -38,7 +38,7 @@ const VERBS: &[Verb] = &[
     Verb { name: "RCPT", run: mail::rcpt, ..MAIL },
     Verb { name: "MAIL", run: mail::mail, ..MAIL },
     Verb { name: "DATA", run: message::data, greeted: true, trusted: true, ..BARE },
-    // BDAT looks at its conditions itself: the chunk that follows has to be read in any case.
+    // BDAT checks its own preconditions, because its chunk must be consumed in any case.
     Verb { name: "BDAT", run: message::bdat, ..BASE },
     Verb { name: "EHLO", run: hello::ehlo, idle: true, ..BASE },
     Verb { name: "HELO", run: hello::helo, idle: true, ..BASE },
@@ -69,7 +69,7 @@ pub(super) fn find(name: &str) -> Option<&'static Verb> {
     VERBS.iter().find(|verb| verb.name.eq_ignore_ascii_case(name))
 }
 
-/// True for what opens an HTTP request, sent by a browser that was made to talk to us.
+/// Returns whether a word starts an HTTP request or header, as in a cross-protocol attack.
 pub(super) fn is_http(word: &str) -> bool {
     const METHODS: [&str; 9] =
         ["GET", "POST", "HEAD", "PUT", "DELETE", "OPTIONS", "CONNECT", "PATCH", "TRACE"];

@@ -4,7 +4,7 @@
 use crate::head;
 use estafette_directory::{
     Actor, Administrator, At, Change, Command, Directory, Error, NewAccount, NewDomain, Origin, PlanFields,
-    PlanId, QuotaChoice, Resolution, Role, RowSource, Rows, Standing, TARGETS_MAX, Visit,
+    PlanId, PlanSource, QuotaChoice, Resolution, Role, RowSource, Rows, TARGETS_MAX, Visit,
 };
 use estafette_types::{Address, Domain, DomainId, LocalPart, ShardId};
 use std::collections::BTreeMap;
@@ -65,7 +65,7 @@ fn initial_state() -> Vec<Change> {
     let domain = NewDomain {
         name: Domain::parse("x.test").expect("a domain"),
         prefix: None,
-        standing: Standing::Plan(PlanId(1)),
+        plan_source: PlanSource::Plan(PlanId(1)),
         description: String::new(),
         contact: None,
         default_quota_bytes: None,

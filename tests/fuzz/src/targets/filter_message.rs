@@ -4,14 +4,14 @@
 use crate::bounded;
 use estafette_filter::Message;
 use estafette_filter::bayes::{Excerpt, Sample};
-use estafette_filter::facts::facts;
+use estafette_filter::builtin_rules::matching_builtins;
 use estafette_filter::sketch::{Campaigns, Checksums};
 
 pub(super) fn run(data: &[u8]) {
     bounded(256 * 1024 * 1024, || {
         let message = Message::read(data, true);
         assert!(message.shown().map(str::len).sum::<usize>() <= 4 * data.len() + 64);
-        let _ = (facts(&message), Sample::of_excerpt(&Excerpt::of(&message)));
+        let _ = (matching_builtins(&message), Sample::of_excerpt(&Excerpt::of(&message)));
         let checksums = Checksums::of(&message);
         let mut campaigns = Campaigns::default();
         campaigns.add(1, checksums.clone());

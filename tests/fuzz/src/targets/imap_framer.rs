@@ -13,7 +13,7 @@ const SMALL: Limits = Limits {
     part_from: u64::MAX,
     non_sync: 60,
     literals: 3,
-    swallow: 200,
+    discard: 200,
 };
 
 #[derive(Debug, PartialEq)]

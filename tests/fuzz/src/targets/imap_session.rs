@@ -16,7 +16,7 @@ const SMALL: Limits = Limits {
     part_from: u64::MAX,
     non_sync: 60,
     literals: 3,
-    swallow: 200,
+    discard: 200,
 };
 const PLAIN: &[u8] =
     b"From: A <a@example.org>\r\nTo: b@example.net\r\nSubject: =?utf-8?q?x=C3=A9?=\r\n\r\none\r\ntwo\r\n";

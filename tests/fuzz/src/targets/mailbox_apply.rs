@@ -6,7 +6,7 @@ use estafette_mailbox::{
     Action, Command, Context, DeliveryId, Flags, MailboxName, NewMessage, Response, SystemFlags, Target,
     apply, check,
 };
-use estafette_storage::{BodyHash, Settings, Store};
+use estafette_storage::{BlobHash, Settings, Store};
 use estafette_types::{AccountId, ShardId};
 use std::sync::OnceLock;
 
@@ -30,7 +30,7 @@ fn initial_state() -> Vec<Command> {
         flags: Flags { system: SystemFlags::from_bits(number), keywords: Vec::new() },
         internal_date_ms: None,
         size: 100,
-        body: BodyHash([number; 32]),
+        blob: BlobHash([number; 32]),
     };
     let deliver = |number: u8| Action::Deliver {
         id: DeliveryId { message: [number; 16], recipient: 0 },

@@ -11,6 +11,7 @@ mod imap_pattern;
 mod imap_session;
 mod imap_utf7;
 mod import_batch;
+mod join_token;
 mod mailbox_apply;
 mod mailbox_command_decode;
 mod mailbox_rows;
@@ -45,6 +46,7 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("imap_session", imap_session::run),
     ("imap_utf7", imap_utf7::run),
     ("import_batch", import_batch::run),
+    ("join_token", join_token::run),
     ("mailbox_apply", mailbox_apply::run),
     ("mailbox_command_decode", mailbox_command_decode::run),
     ("mailbox_rows", mailbox_rows::run),

@@ -3,7 +3,7 @@
 
 use crate::{Backend, Driver, End, Latency, bounded, head, play, play_with_events, wire};
 use bytes::Bytes;
-use estafette_pop3::{Answer, Ask, Config, Failure, Refusal, Session, Snapshot};
+use estafette_pop3::{Config, Failure, Refusal, Request, Response, Session, Snapshot};
 use estafette_types::{AccountId, Uid, UidSet, UidValidity};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -20,38 +20,40 @@ struct Maildrop {
 }
 
 impl Backend<Session> for Maildrop {
-    fn answer(&mut self, ask: Ask) -> Answer {
+    fn answer(&mut self, ask: Request) -> Response {
         match ask {
-            Ask::Authenticate { authcid, .. } if authcid == "down" => Answer::Failed(Failure::Temporary),
-            Ask::Authenticate { authcid, password, .. } if authcid == "u" && password.0 == "p" => {
-                Answer::LoggedIn(AccountId(1))
+            Request::Authenticate { authcid, .. } if authcid == "down" => {
+                Response::Failed(Failure::Temporary)
             }
-            Ask::Authenticate { .. } => Answer::Refused(Refusal::Credentials),
-            Ask::Open { .. } => {
+            Request::Authenticate { authcid, password, .. } if authcid == "u" && password.0 == "p" => {
+                Response::LoggedIn(AccountId(1))
+            }
+            Request::Authenticate { .. } => Response::Refused(Refusal::Credentials),
+            Request::Open { .. } => {
                 let uids: UidSet = self.messages.keys().filter_map(|uid| Uid::new(*uid)).collect();
                 let sizes = self.messages.values().map(|text| text.len() as u32).collect();
-                Answer::Opened(Snapshot {
+                Response::Opened(Snapshot {
                     uid_validity: UidValidity(7.try_into().unwrap()),
                     uids: uids.into(),
                     sizes,
                 })
             }
-            Ask::Read { uid, range } => {
+            Request::Read { uid, range } => {
                 if self.reads_left == Some(0) {
-                    return Answer::Gone;
+                    return Response::Gone;
                 }
                 self.reads_left = self.reads_left.map(|left| left - 1);
-                let Some(text) = self.messages.get(&uid.value()) else { return Answer::Gone };
+                let Some(text) = self.messages.get(&uid.value()) else { return Response::Gone };
                 let end = (range.end as usize).min(text.len());
                 let start = (range.start as usize).min(end);
                 let middle = start + (end - start) / 2;
-                Answer::Data(vec![text.slice(start..middle), text.slice(middle..end)])
+                Response::Data(vec![text.slice(start..middle), text.slice(middle..end)])
             }
-            Ask::Delete { .. } if self.delete_fails => Answer::Failed(Failure::Permanent),
-            Ask::Delete { uids } => {
+            Request::Delete { .. } if self.delete_fails => Response::Failed(Failure::Permanent),
+            Request::Delete { uids } => {
                 self.messages.retain(|uid, _| !Uid::new(*uid).is_some_and(|uid| uids.contains(uid)));
                 self.deleted.push(uids);
-                Answer::Deleted
+                Response::Deleted
             }
         }
     }
@@ -125,7 +127,7 @@ pub(super) fn run(data: &[u8]) {
             fetch.output.windows(8).position(|window| window == b" octets\r").expect("an answer to RETR");
         let (text, rest) = retrieved(&fetch.output[at + 9..]);
         assert_eq!(text, as_lines(first));
-        assert_eq!(rest, b"+OK bye\r\n");
+        assert_eq!(rest, b"+OK Logging out\r\n");
     }
     wire::assert_ends(&fetch.output);
 }

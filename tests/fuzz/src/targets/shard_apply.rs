@@ -6,7 +6,7 @@ use estafette_mailbox::Watchers;
 use estafette_mailstore::ShardMachine;
 use estafette_queue as queue;
 use estafette_raft::{Context, Machine, MachineError};
-use estafette_storage::{BodyHash, Settings, Store};
+use estafette_storage::{BlobHash, Settings, Store};
 use estafette_types::ShardId;
 use std::sync::{Arc, OnceLock};
 
@@ -32,7 +32,7 @@ pub(super) fn run(data: &[u8]) {
         ShardMachine::new(SHARD, Arc::new(Watchers::default()), Arc::new(queue::Wakeup::default()));
     let mut tx = store().transaction();
     let mut context = Context { time_ms: 1_790_000_000_000, index: 1, ordinal: 0, seed: [7; 16] };
-    let bodies = [BodyHash([0; 32]), BodyHash([1; 32])];
+    let bodies = [BlobHash([0; 32]), BlobHash([1; 32])];
     for command in commands.iter().take(COMMANDS_MAX) {
         context.time_ms += [0, 1, 1000, 604_800_000][rng.below(4)];
         context.index += 1;

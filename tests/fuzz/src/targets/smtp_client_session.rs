@@ -93,7 +93,7 @@ impl Run {
                 }
                 ClientAction::StartTls => self.securing = true,
                 ClientAction::Arm(_) => {}
-                ClientAction::Read | ClientAction::Look => panic!("the whole text is at hand"),
+                ClientAction::Read | ClientAction::Scan => panic!("the whole text is at hand"),
                 ClientAction::Ready => {
                     assert!(self.open.is_none());
                     let event = match self.mails.pop_front() {

@@ -2,10 +2,12 @@
 //! on backend latency, replies are well-formed, and memory is bounded.
 
 use crate::{Backend, Driver, End, Latency, bounded, head, play, play_with_events, wire};
-use estafette_machine::Deposit;
+use estafette_machine::SpoolHandle;
 use estafette_smtp::Reply;
 use estafette_smtp::codec::BodyLimits;
-use estafette_smtp::server::{Answer, Ask, Delivery, Identity, Kind, Limits, ServerConfig, Session, TlsMode};
+use estafette_smtp::server::{
+    Delivery, Identity, Kind, Limits, Request, Response, ServerConfig, Session, TlsMode,
+};
 use estafette_types::{AccountId, BodyType, ForwardPath, ReversePath, Username};
 use std::sync::Arc;
 
@@ -18,36 +20,36 @@ struct Mailer {
 }
 
 impl Backend<Session> for Mailer {
-    fn answer(&mut self, ask: Ask) -> Answer {
+    fn answer(&mut self, ask: Request) -> Response {
         match ask {
-            Ask::Authenticate { authcid, .. } if authcid == "late" => Answer::Accepted,
-            Ask::Authenticate { authcid, password, .. } if authcid == "test" && password.0 == "1234" => {
+            Request::Authenticate { authcid, .. } if authcid == "late" => Response::Accepted,
+            Request::Authenticate { authcid, password, .. } if authcid == "test" && password.0 == "1234" => {
                 let username = Username::parse("test").unwrap();
-                Answer::LoggedIn(Identity { account: AccountId(1), username })
+                Response::LoggedIn(Identity { account: AccountId(1), username })
             }
-            Ask::Authenticate { .. } => Answer::Refused(Reply::login_failed()),
-            Ask::Mail { envelope, .. } => match &envelope.reverse_path {
+            Request::Authenticate { .. } => Response::Refused(Reply::login_failed()),
+            Request::Mail { envelope, .. } => match &envelope.reverse_path {
                 ReversePath::Address(from) => verdict(from.local.as_str()),
-                ReversePath::Null => Answer::Accepted,
+                ReversePath::Null => Response::Accepted,
             },
-            Ask::Rcpt { recipient, envelope, .. } => {
+            Request::Rcpt { recipient, envelope, .. } => {
                 assert!(envelope.recipients.len() < self.limits.recipients);
                 verdict(local(&recipient.path))
             }
-            Ask::Data { envelope, .. } => {
+            Request::Data { envelope, .. } => {
                 assert!(!envelope.recipients.is_empty());
                 match envelope.recipients.iter().any(|to| local(&to.path) == "disk") {
-                    true => Answer::Refused(Reply::new(452, (4, 3, 1), "insufficient system storage")),
-                    false => Answer::Accepted,
+                    true => Response::Refused(Reply::new(452, (4, 3, 1), "insufficient system storage")),
+                    false => Response::Accepted,
                 }
             }
-            Ask::Part(part) => {
-                let mut kept = part.deposit.and_then(Deposit::open::<Vec<u8>>).unwrap_or_default();
+            Request::Part(part) => {
+                let mut kept = part.spool_handle.and_then(SpoolHandle::open::<Vec<u8>>).unwrap_or_default();
                 kept.extend_from_slice(&part.pieces.concat());
-                Answer::Taken(Deposit::new(*kept))
+                Response::Spooled(SpoolHandle::new(*kept))
             }
-            Ask::Deliver(mut delivery) => {
-                if let Some(kept) = delivery.deposit.take().and_then(Deposit::open::<Vec<u8>>) {
+            Request::Deliver(mut delivery) => {
+                if let Some(kept) = delivery.spool_handle.take().and_then(SpoolHandle::open::<Vec<u8>>) {
                     delivery.body.insert(0, (*kept).into());
                 }
                 self.check(&delivery);
@@ -58,7 +60,7 @@ impl Backend<Session> for Mailer {
                 });
                 let replies = replies.collect();
                 self.delivered.push(*delivery);
-                Answer::Delivered(replies)
+                Response::Delivered(replies)
             }
         }
     }
@@ -79,13 +81,13 @@ impl Mailer {
     }
 }
 
-fn verdict(local: &str) -> Answer {
+fn verdict(local: &str) -> Response {
     match local {
-        "unknown" => Answer::Refused(Reply::new(550, (5, 1, 1), "no such user\nnowhere")),
-        "full" => Answer::Refused(Reply::new(452, (4, 2, 2), "temporary failure: user overquota")),
-        "odd" => Answer::Delivered(Vec::new()),
-        "gone" => Answer::Refused(Reply::new(421, (4, 3, 2), "closing")),
-        _ => Answer::Accepted,
+        "unknown" => Response::Refused(Reply::new(550, (5, 1, 1), "no such user\nnowhere")),
+        "full" => Response::Refused(Reply::new(452, (4, 2, 2), "temporary failure: user overquota")),
+        "odd" => Response::Delivered(Vec::new()),
+        "gone" => Response::Refused(Reply::new(421, (4, 3, 2), "closing")),
+        _ => Response::Accepted,
     }
 }
 

@@ -4,14 +4,14 @@ mod sent;
 
 use super::convert;
 use estafette_imap::codec::date::DateTime;
-use estafette_imap::session::{Criterion, Flags, Reach, SearchSubject, SystemFlags};
+use estafette_imap::session::{Criterion, Flags, SearchDepth, SearchSubject, SystemFlags};
 use estafette_mailbox::MailboxRef;
 use estafette_mailstore::{Candidate, Depth, Error, Query, Snapshot};
 use estafette_types::{EmailId, ModSeq, Uid, UidSet};
 
 /// Up to this many candidates, reading their rows is cheaper than reading a set of the whole mailbox.
 const FEW_CANDIDATES: u32 = 512;
-/// Criteria that are looked at here; further ones are asked of each message.
+/// The number of criteria that are tried against UID sets. The rest are evaluated per message.
 const CRITERIA_MAX: usize = 16;
 
 #[derive(Clone)]
@@ -19,11 +19,11 @@ pub(super) struct ImapQuery(pub(super) Criterion);
 
 impl Query for ImapQuery {
     fn depth(&self) -> Depth {
-        match self.0.reach() {
+        match self.0.depth() {
             _ if self.0 == Criterion::Anything => Depth::Nothing,
-            Reach::Row => Depth::Row,
-            Reach::Header => Depth::Header(self.0.looks()),
-            Reach::Body => Depth::Body,
+            SearchDepth::Row => Depth::Row,
+            SearchDepth::Header => Depth::Header(self.0.content_lookups()),
+            SearchDepth::Body => Depth::Body,
         }
     }
 
@@ -92,7 +92,7 @@ impl SearchSubject for ImapCandidate<'_, '_> {
     }
 }
 
-/// The messages of `among` that can still match, and what remains to be asked of each.
+/// Returns the messages of `among` that can still match, and the criteria left to evaluate on each.
 fn narrow(
     snapshot: &Snapshot<'_>,
     at: MailboxRef,
@@ -119,8 +119,9 @@ fn narrow(
     Ok((candidates, criterion))
 }
 
-/// Those of the candidates for which a criterion holds; `None` when sets alone do not tell. What is read for
-/// a set is as long as the mailbox makes it, so few candidates are rather judged by their own rows.
+/// Filters the candidates using UID sets; `None` if the criterion must be evaluated per message.
+/// Reading a set can cost as much as the mailbox is large, so a few candidates are evaluated on
+/// their own rows instead.
 fn by_sets(
     snapshot: &Snapshot<'_>,
     at: MailboxRef,

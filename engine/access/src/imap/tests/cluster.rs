@@ -1,139 +1,139 @@
-//! Sessions whose shard is led elsewhere: answers get lost, leaders go, and other nodes know more.
+//! Sessions under cluster faults: lost responses, lost leaders, and a replica that lags.
 
 use super::*;
-use estafette_test_support::{Faults, lost, past, refused};
+use estafette_test_support::{Faults, faulty_client, lost, refused};
 use std::time::Instant;
 
-impl World {
-    /// From now on, something may be in the way of the shard.
-    fn hindered(&self) -> Arc<Faults> {
+impl Fixture {
+    /// Installs a fault injector in front of the shard.
+    fn inject_faults(&self) -> Arc<Faults> {
         let faults = Arc::new(Faults::default());
         let group = self.mail.shards().group(AT.shard).unwrap();
-        self.mail.shards().put(AT.shard, past(group, &faults));
+        self.mail.shards().put(AT.shard, faulty_client(group, &faults));
         faults
     }
 }
 
-fn status(name: &str) -> Ask {
-    Ask::Status { name: mailbox(name), deleted_bytes: false }
+fn status(name: &str) -> Request {
+    Request::Status { name: mailbox(name), deleted_bytes: false }
 }
 
-fn append(name: &str) -> Ask {
+fn append(name: &str) -> Request {
     let body = vec![Bytes::from_static(b"Subject: x\r\n\r\nx\r\n")];
-    Ask::Append { name: mailbox(name), flags: deleted(), date: None, deposit: None, body }
+    Request::Append { name: mailbox(name), flags: deleted(), date: None, spool_handle: None, body }
 }
 
-fn changes(selected: &Selected, fresh: bool) -> Ask {
+fn changes(selected: &Selected, linearizable: bool) -> Request {
     let (since, known) = (selected.highest_modseq, Arc::clone(&selected.uids));
-    Ask::Changes { mailbox: selected.id, since, known, limit: 9, fresh }
+    Request::Changes { mailbox: selected.id, since, known, limit: 9, linearizable }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_node_that_is_cut_off_says_so_and_goes_on_reading_what_is_open() {
-    let world = World::new().await;
-    let mut client = world.session();
+async fn a_partitioned_node_fails_fast_but_serves_the_selected_mailbox() {
+    let fixture = Fixture::new().await;
+    let mut client = fixture.session();
     client.append("INBOX", seen(), "x").await;
     let selected = client.select("INBOX").await;
-    let faults = world.hindered();
-    *faults.cut_off.lock() = true;
+    let faults = fixture.inject_faults();
+    *faults.partitioned.lock() = true;
     let since = Instant::now();
-    for ask in [
+    for request in [
         status("INBOX"),
-        Ask::Mailboxes { counts: true, deleted_bytes: false },
-        Ask::Mailboxes { counts: false, deleted_bytes: false },
-        Ask::Quota { of_mailbox: None },
+        Request::Mailboxes { counts: true, deleted_bytes: false },
+        Request::Mailboxes { counts: false, deleted_bytes: false },
+        Request::Quota { of_mailbox: None },
         changes(&selected, true),
         append("nowhere"),
     ] {
-        assert_eq!(client.failure(ask).await, Failure::Unavailable);
+        assert_eq!(client.failure(request).await, Failure::Unavailable);
     }
     assert!(since.elapsed().as_secs() < 10, "quickly: {:?}", since.elapsed());
-    let asked = *faults.asked.lock();
-    assert!(matches!(client.ask(changes(&selected, false)).await, Answer::Changed(_)));
-    assert_eq!(client.fetch(set(&[1]), Want::default(), 1000).await.0.len(), 1);
-    assert_eq!(*faults.asked.lock(), asked, "who reads what is open asks nobody");
+    let asked = *faults.barriers.lock();
+    assert!(matches!(client.request(changes(&selected, false)).await, Response::Changed(_)));
+    assert_eq!(client.fetch(set(&[1]), FetchItems::default(), 1000).await.0.len(), 1);
+    assert_eq!(*faults.barriers.lock(), asked, "reads of the selected mailbox need no read barrier");
     // It closes the mailbox that was open (RFC 9051 §6.3.2).
-    let select = Ask::Select { name: mailbox("INBOX"), read_only: true };
+    let select = Request::Select { name: mailbox("INBOX"), read_only: true };
     assert_eq!(client.failure(select).await, Failure::Unavailable);
-    *faults.cut_off.lock() = false;
+    *faults.partitioned.lock() = false;
     client.select("INBOX").await;
-    world.end().await;
+    fixture.end().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_was_told_elsewhere_is_seen_here() {
-    let world = World::new().await;
-    let mut client = world.session();
-    let faults = world.hindered();
-    let elsewhere = |ask: Ask| {
-        let mut other = world.session();
+async fn writes_acknowledged_by_other_nodes_are_visible() {
+    let fixture = Fixture::new().await;
+    let mut client = fixture.session();
+    let faults = fixture.inject_faults();
+    let on_other_node = |request: Request| {
+        let mut other = fixture.session();
         let done = async move {
-            let answer = other.ask(ask).await;
-            assert!(!matches!(answer, Answer::Failed(_)), "{answer:?}");
+            let response = other.request(request).await;
+            assert!(!matches!(response, Response::Failed(_)), "{response:?}");
             Ok(())
         };
-        *faults.news.lock() = Some(Box::pin(done));
+        *faults.on_barrier.lock() = Some(Box::pin(done));
     };
-    elsewhere(append("INBOX"));
+    on_other_node(append("INBOX"));
     let selected = client.select("INBOX").await;
     assert_eq!(selected.uids.len(), 1);
-    elsewhere(append("INBOX"));
-    let Answer::Changed(news) = client.ask(changes(&selected, true)).await else { panic!() };
-    assert_eq!(news.arrived, set(&[2]));
-    elsewhere(append("INBOX"));
-    let Answer::Status(_, counts) = client.ask(status("INBOX")).await else { panic!() };
+    on_other_node(append("INBOX"));
+    let Response::Changed(delta) = client.request(changes(&selected, true)).await else { panic!() };
+    assert_eq!(delta.arrived, set(&[2]));
+    on_other_node(append("INBOX"));
+    let Response::Status(_, counts) = client.request(status("INBOX")).await else { panic!() };
     assert_eq!(counts.messages, 3);
-    // A mailbox of which this node has not heard yet.
-    elsewhere(Ask::Create { name: mailbox("new"), special_use: Vec::new() });
-    assert!(matches!(client.ask(append("new")).await, Answer::Appended { .. }));
-    elsewhere(Ask::Create { name: mailbox("newer"), special_use: Vec::new() });
+    // A mailbox that this node has not replicated yet.
+    on_other_node(Request::Create { name: mailbox("new"), special_use: Vec::new() });
+    assert!(matches!(client.request(append("new")).await, Response::Appended { .. }));
+    on_other_node(Request::Create { name: mailbox("newer"), special_use: Vec::new() });
     let (to, uids) = (mailbox("newer"), set(&[1]));
-    let copy = Ask::Copy { mailbox: selected.id, uids, to, remove: false };
-    assert!(matches!(client.ask(copy).await, Answer::Copied { .. }));
-    // And none that is there nowhere.
+    let copy = Request::Copy { mailbox: selected.id, uids, to, remove: false };
+    assert!(matches!(client.request(copy).await, Response::Copied { .. }));
+    // A mailbox that does not exist on any node.
     assert_eq!(client.failure(append("newest")).await, Failure::NonExistent);
-    world.end().await;
+    fixture.end().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_is_repeated_is_done_once() {
-    let world = World::new().await;
-    let mut client = world.session();
-    let faults = world.hindered();
-    let bad_way = || faults.next.lock().extend([refused(), lost(), refused(), lost()]);
-    bad_way();
-    let answer = client.ask(append("INBOX")).await;
-    assert!(matches!(answer, Answer::Appended { uid: first, .. } if first == uid(1)), "{answer:?}");
+async fn retried_commands_take_effect_once() {
+    let fixture = Fixture::new().await;
+    let mut client = fixture.session();
+    let faults = fixture.inject_faults();
+    let inject_failures = || faults.next.lock().extend([refused(), lost(), refused(), lost()]);
+    inject_failures();
+    let response = client.request(append("INBOX")).await;
+    assert!(matches!(response, Response::Appended { uid: first, .. } if first == uid(1)), "{response:?}");
     let selected = client.select("INBOX").await;
     assert_eq!(selected.uids.len(), 1);
     for (remove, target) in [(false, 1), (true, 2)] {
-        bad_way();
+        inject_failures();
         let (to, uids, mailbox) = (mailbox("Sent"), set(&[1]), selected.id);
-        let answer = client.ask(Ask::Copy { mailbox, uids, to, remove }).await;
-        let Answer::Copied { source, target: there, .. } = answer else { panic!("{answer:?}") };
+        let response = client.request(Request::Copy { mailbox, uids, to, remove }).await;
+        let Response::Copied { source, target: there, .. } = response else { panic!("{response:?}") };
         assert_eq!((source, there), (set(&[1]), set(&[target])));
     }
     client.select("Sent").await;
-    bad_way();
+    inject_failures();
     assert_eq!(client.expunge(range(1, 9)).await, range(1, 2));
-    for ask in [
-        Ask::Create { name: mailbox("a"), special_use: Vec::new() },
-        Ask::Rename { from: mailbox("a"), to: mailbox("b") },
-        Ask::Delete { name: mailbox("b") },
-        Ask::Subscribe { name: mailbox("c"), subscribed: true },
+    for request in [
+        Request::Create { name: mailbox("a"), special_use: Vec::new() },
+        Request::Rename { from: mailbox("a"), to: mailbox("b") },
+        Request::Delete { name: mailbox("b") },
+        Request::Subscribe { name: mailbox("c"), subscribed: true },
     ] {
-        bad_way();
-        client.done(ask).await;
+        inject_failures();
+        client.done(request).await;
     }
     assert!(faults.next.lock().is_empty());
-    world.end().await;
+    fixture.end().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn without_a_leader_changes_are_put_off() {
-    let world = World::new().await;
-    let mut client = world.session();
-    let faults = world.hindered();
+async fn writes_fail_temporarily_without_a_leader() {
+    let fixture = Fixture::new().await;
+    let mut client = fixture.session();
+    let faults = fixture.inject_faults();
     *faults.always.lock() = refused();
     let since = Instant::now();
     assert_eq!(client.failure(append("INBOX")).await, Failure::Unavailable);
@@ -141,7 +141,8 @@ async fn without_a_leader_changes_are_put_off() {
     *faults.always.lock() = lost();
     assert_eq!(client.failure(append("INBOX")).await, Failure::Unavailable);
     *faults.always.lock() = None;
-    // None, and one of which nobody knew; however often it was proposed.
+    // The first APPEND failed. The second had an unknown outcome, and was applied once despite its
+    // retries.
     assert_eq!(client.select("INBOX").await.uids.len(), 1);
-    world.end().await;
+    fixture.end().await;
 }

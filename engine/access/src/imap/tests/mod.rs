@@ -1,10 +1,10 @@
-//! Questions put to the service over a real store and a real shard.
+//! Tests of the IMAP backend over a real store and a real shard.
 
 mod cluster;
 mod messages;
 mod migration;
 mod names;
-mod news;
+mod notifications;
 mod searches;
 
 use super::ImapService;
@@ -12,37 +12,38 @@ use crate::{Access, ImapSettings, Pop3Settings};
 use bytes::Bytes;
 use estafette_auth::{Authenticator, CredentialCache, FailureMachine};
 use estafette_imap::codec::command::{Mailbox, StoreAction};
-use estafette_imap::session::ask::{Changed, Changes, Failure, Message, Selected, Want};
-use estafette_imap::session::{Answer, Ask, Flags, SystemFlags};
-use estafette_mailbox::{AccountRef, Action, NewMessage, Response};
+use estafette_imap::session::request::{Changed, Changes, Failure, FetchItems, Message, Selected};
+use estafette_imap::session::{Flags, Request, Response, SystemFlags};
+use estafette_mailbox::{AccountRef, Action, NewMessage, Response as ShardResponse};
 use estafette_mailstore::{AccountSession, MailStore};
-use estafette_raft::{GroupId, NewBody};
+use estafette_raft::{GroupId, NewBlob};
 use estafette_reactor::{Peer, Protocol, Service, SessionId};
-use estafette_storage::BodyHash;
+use estafette_storage::BlobHash;
 use estafette_test_support::{Options, TestNode};
 use estafette_types::{AccountId, ModSeq, ShardId, Uid, UidSet};
 use std::sync::Arc;
 
 const AT: AccountRef = AccountRef { shard: ShardId(1), account: AccountId(7) };
 
-/// An engine with one shard and one account, which the directory does not know.
-struct World {
+/// A node with one shard and one account, which is not in the directory.
+struct Fixture {
     access: Arc<Access>,
     mail: Arc<MailStore>,
     node: TestNode,
 }
 
-impl World {
-    async fn new() -> World {
-        World::with(estafette_storage::Settings::default()).await
+impl Fixture {
+    async fn new() -> Fixture {
+        Fixture::with(estafette_storage::Settings::default()).await
     }
 
-    async fn with(settings: estafette_storage::Settings) -> World {
+    async fn with(settings: estafette_storage::Settings) -> Fixture {
         let node = TestNode::start(Options { storage: settings, ..Options::default() }).await;
         node.open_shard(AT.shard).await;
-        let login = estafette_auth::Settings { argon2_memory_kib: 8, ..Default::default() };
+        let login =
+            estafette_auth::Settings { argon2_memory: estafette_types::Size::kib(8), ..Default::default() };
         let (cache, machine) = (Arc::new(CredentialCache::new(&login).unwrap()), FailureMachine::default());
-        let (failures, group) = (machine.view(), node.open(GroupId::TRAFFIC, machine).await);
+        let (failures, group) = (machine.view(), node.open(GroupId::SHARED_STATE, machine).await);
         let mail = Arc::clone(&node.mail);
         let access = Arc::new(Access {
             imap: ImapSettings::default(),
@@ -53,7 +54,7 @@ impl World {
             auth: Authenticator::new(&login, cache, Arc::clone(&node.peers), group, failures).unwrap(),
         });
         mail.shards().mailbox(AT, Action::Ensure, Vec::new()).await.unwrap();
-        World { access, mail, node }
+        Fixture { access, mail, node }
     }
 
     /// A session of the account.
@@ -70,23 +71,23 @@ impl World {
         Client(service)
     }
 
-    /// Adds as many equal messages to the INBOX as a command may, `times` times.
+    /// Appends `times` full batches of identical messages to INBOX.
     async fn fill(&self, times: usize) {
         let body = Bytes::from_static(b"Subject: filling\r\n\r\nsand\r\n");
-        let hash = BodyHash::of(std::slice::from_ref(&body));
+        let hash = BlobHash::of(std::slice::from_ref(&body));
         let inbox = self.session().select("INBOX").await.id;
         for _ in 0..times {
             let message = NewMessage {
                 flags: estafette_mailbox::Flags::default(),
                 internal_date_ms: None,
                 size: body.len() as u64,
-                body: hash,
+                blob: hash,
             };
-            let messages = vec![message; estafette_mailbox::WORK_MAX];
-            let bodies = vec![NewBody::named(hash, vec![body.clone()])];
+            let messages = vec![message; estafette_mailbox::COMMAND_MESSAGES_MAX];
+            let blobs = vec![NewBlob::with_hash(hash, vec![body.clone()])];
             let action = Action::Append { mailbox: inbox, messages, quota: None };
-            let response = self.mail.shards().mailbox(AT, action, bodies).await.unwrap();
-            assert!(matches!(response, Response::Appended { .. }), "{response:?}");
+            let response = self.mail.shards().mailbox(AT, action, blobs).await.unwrap();
+            assert!(matches!(response, ShardResponse::Appended { .. }), "{response:?}");
         }
     }
 
@@ -95,37 +96,40 @@ impl World {
     }
 }
 
-/// One session, by its questions.
+/// Sends requests to the backend of one session.
 struct Client(ImapService);
 
 impl Client {
-    async fn ask(&mut self, ask: Ask) -> Answer {
-        self.0.answer(ask).await
+    async fn request(&mut self, request: Request) -> Response {
+        self.0.handle(request).await
     }
 
-    async fn failure(&mut self, ask: Ask) -> Failure {
-        match self.ask(ask).await {
-            Answer::Failed(failure) => failure,
+    async fn failure(&mut self, request: Request) -> Failure {
+        match self.request(request).await {
+            Response::Failed(failure) => failure,
             other => panic!("{other:?}"),
         }
     }
 
-    async fn done(&mut self, ask: Ask) {
-        let answer = self.ask(ask).await;
-        assert!(matches!(answer, Answer::Done | Answer::Created(_)), "{answer:?}");
+    async fn done(&mut self, request: Request) {
+        let response = self.request(request).await;
+        assert!(matches!(response, Response::Done | Response::Created(_)), "{response:?}");
     }
 
     async fn select(&mut self, name: &str) -> Selected {
-        match self.ask(Ask::Select { name: mailbox(name), read_only: false }).await {
-            Answer::Selected(selected) => *selected,
+        match self.request(Request::Select { name: mailbox(name), read_only: false }).await {
+            Response::Selected(selected) => *selected,
             other => panic!("{other:?}"),
         }
     }
 
     async fn append(&mut self, name: &str, flags: Flags, body: &str) -> Uid {
         let body = vec![Bytes::copy_from_slice(body.as_bytes())];
-        match self.ask(Ask::Append { name: mailbox(name), flags, date: None, deposit: None, body }).await {
-            Answer::Appended { uid, .. } => uid,
+        match self
+            .request(Request::Append { name: mailbox(name), flags, date: None, spool_handle: None, body })
+            .await
+        {
+            Response::Appended { uid, .. } => uid,
             other => panic!("{other:?}"),
         }
     }
@@ -134,26 +138,26 @@ impl Client {
         self.0.session.as_ref().unwrap().selected().unwrap()
     }
 
-    async fn fetch(&mut self, uids: UidSet, want: Want, budget_bytes: u64) -> (Vec<Message>, Uid) {
+    async fn fetch(&mut self, uids: UidSet, items: FetchItems, budget_bytes: u64) -> (Vec<Message>, Uid) {
         let mailbox = self.id();
-        match self.ask(Ask::Fetch { mailbox, uids, want, budget_bytes }).await {
-            Answer::Fetched { messages, through, .. } => (messages, through),
+        match self.request(Request::Fetch { mailbox, uids, items, budget_bytes }).await {
+            Response::Fetched { messages, through, .. } => (messages, through),
             other => panic!("{other:?}"),
         }
     }
 
     async fn store(&mut self, uids: UidSet, how: StoreAction, flags: Flags) -> (Vec<Changed>, ModSeq) {
         let mailbox = self.id();
-        match self.ask(Ask::Store { mailbox, uids, how, flags, unchanged_since: None }).await {
-            Answer::Stored { messages, modseq, .. } => (messages, modseq),
+        match self.request(Request::Store { mailbox, uids, how, flags, unchanged_since: None }).await {
+            Response::Stored { messages, modseq, .. } => (messages, modseq),
             other => panic!("{other:?}"),
         }
     }
 
     async fn expunge(&mut self, uids: UidSet) -> UidSet {
         let mailbox = self.id();
-        match self.ask(Ask::Expunge { mailbox, uids }).await {
-            Answer::Expunged { uids, .. } => uids,
+        match self.request(Request::Expunge { mailbox, uids }).await {
+            Response::Expunged { uids, .. } => uids,
             other => panic!("{other:?}"),
         }
     }
@@ -161,10 +165,16 @@ impl Client {
     async fn changes(&mut self, since: ModSeq, known: &UidSet, limit: u32) -> Changes {
         let mailbox = self.id();
         match self
-            .ask(Ask::Changes { mailbox, since, known: Arc::new(known.clone()), limit, fresh: false })
+            .request(Request::Changes {
+                mailbox,
+                since,
+                known: Arc::new(known.clone()),
+                limit,
+                linearizable: false,
+            })
             .await
         {
-            Answer::Changed(changes) => changes,
+            Response::Changed(changes) => changes,
             other => panic!("{other:?}"),
         }
     }

@@ -4,30 +4,33 @@ use super::*;
 use estafette_imap::codec::date::Date;
 use estafette_imap::codec::flag::Keyword;
 use estafette_imap::codec::search::When;
-use estafette_imap::session::ask::ModSeqOf;
+use estafette_imap::session::request::ModSeqScope;
 use estafette_imap::session::{Criterion, Folded};
 use estafette_storage::{Batch, Direction, Family, Read};
 
 impl Client {
-    async fn search(&mut self, criterion: Criterion, modseq_of: ModSeqOf) -> (String, Option<ModSeq>) {
-        self.search_among(range(1, 100_000), criterion, modseq_of).await
+    async fn search(&mut self, criterion: Criterion, modseq_scope: ModSeqScope) -> (String, Option<ModSeq>) {
+        self.search_among(range(1, 100_000), criterion, modseq_scope).await
     }
 
     async fn search_among(
         &mut self,
         among: UidSet,
         criterion: Criterion,
-        modseq_of: ModSeqOf,
+        modseq_scope: ModSeqScope,
     ) -> (String, Option<ModSeq>) {
         let (mailbox, among) = (self.id(), Arc::new(among));
-        match self.ask(Ask::Search { mailbox, among, criterion: Box::new(criterion), modseq_of }).await {
-            Answer::Found { uids, found_modseq, .. } => (uids.to_string(), found_modseq),
+        match self
+            .request(Request::Search { mailbox, among, criterion: Box::new(criterion), modseq_scope })
+            .await
+        {
+            Response::Found { uids, found_modseq, .. } => (uids.to_string(), found_modseq),
             other => panic!("{other:?}"),
         }
     }
 
     async fn found(&mut self, criterion: Criterion) -> String {
-        self.search(criterion, ModSeqOf::Nobody).await.0
+        self.search(criterion, ModSeqScope::None).await.0
     }
 }
 
@@ -51,9 +54,9 @@ const PARTS: &str = "Subject: parts\r\nContent-Type: multipart/mixed; boundary=b
     --b\r\nContent-Type: message/rfc822\r\n\r\nSubject: the inner one\r\n\r\ninner text\r\n--b\r\n\
     Content-Type: image/png\r\nContent-Transfer-Encoding: base64\r\n\r\nc2VjcmV0\r\n--b--\r\n";
 
-async fn world() -> (World, Client) {
-    let world = World::new().await;
-    let mut client = world.session();
+async fn fixture() -> (Fixture, Client) {
+    let fixture = Fixture::new().await;
+    let mut client = fixture.session();
     client.append("INBOX", Flags::default(), LATIN).await;
     client.append("INBOX", seen(), PARTS).await;
     let mut flags = deleted();
@@ -62,12 +65,12 @@ async fn world() -> (World, Client) {
     let filler = format!("X-Filler: {}\r\n", "long ".repeat(100)).repeat(200);
     client.append("INBOX", flags, &format!("{filler}Subject: after long\r\n\r\nend\r\n")).await;
     client.select("INBOX").await;
-    (world, client)
+    (fixture, client)
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn texts_are_found_decoded() {
-    let (world, mut client) = world().await;
+    let (fixture, mut client) = fixture().await;
     let cases = [
         (header("SUBJECT", "grüße"), "1"),
         (header("subject", ""), "1:3"),
@@ -89,18 +92,18 @@ async fn texts_are_found_decoded() {
         (text(""), "1:3"),
     ];
     for (criterion, expected) in cases {
-        // Few are judged on the thread of the session as far as their headers are in memory: none at first,
-        // never the third.
-        let few = client.search_among(range(1, 100), criterion.clone(), ModSeqOf::Nobody).await.0;
+        // A small search runs on the session's thread only if the headers are cached: none are at
+        // first, and the third never is.
+        let few = client.search_among(range(1, 100), criterion.clone(), ModSeqScope::None).await.0;
         assert_eq!(few, expected, "{criterion:?}");
         assert_eq!(client.found(criterion.clone()).await, expected, "{criterion:?}");
     }
-    world.end().await;
+    fixture.end().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn rows_and_sets_are_searched() {
-    let (world, mut client) = world().await;
+    let (fixture, mut client) = fixture().await;
     let uids = |uids: &[u32]| Criterion::Uids(set(uids));
     let is_deleted = Criterion::Flags(SystemFlags::DELETED);
     let july = Date::new(2003, 7, 1).unwrap();
@@ -129,55 +132,55 @@ async fn rows_and_sets_are_searched() {
         assert_eq!(client.found(criterion.clone()).await, expected, "{criterion:?}");
     }
     let (_, modseq) = client.store(set(&[1]), StoreAction::Add, seen()).await;
-    let found = client.search(Criterion::ModSeqFrom(modseq), ModSeqOf::All).await;
+    let found = client.search(Criterion::ModSeqFrom(modseq), ModSeqScope::All).await;
     assert_eq!(found, ("1".to_owned(), Some(modseq)));
     assert_eq!(client.found(Criterion::ModSeqFrom(ModSeq(0))).await, "1:3");
-    let third = client.fetch(set(&[3]), Want::default(), 1).await.0[0].modseq;
-    let last = ModSeqOf::Ends { first: false, last: true };
+    let third = client.fetch(set(&[3]), FetchItems::default(), 1).await.0[0].modseq;
+    let last = ModSeqScope::Ends { first: false, last: true };
     assert_eq!(client.search(Criterion::Anything, last).await.1, Some(third));
     assert_eq!(client.search(Criterion::Never, last).await.1, None);
-    world.end().await;
+    fixture.end().await;
 }
 
-/// A search of few messages, on the thread of the session, went through all rows of the mailbox that say what is
-/// deleted or has changed.
+/// A small search runs on the session's thread, so it must not scan the mailbox's change and
+/// `\Deleted` indexes.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_search_of_few_reads_no_row_of_others() {
-    let (world, mut client) = world().await;
+async fn a_small_search_scans_no_indexes() {
+    let (fixture, mut client) = fixture().await;
     client.store(set(&[1]), StoreAction::Add, seen()).await;
-    // Whoever goes through those rows meets one that cannot be read.
-    let store = world.mail.store();
+    // Add corrupt rows, so that any scan of those indexes fails.
+    let store = fixture.mail.store();
     let rows = store.scan(Family::Row, Vec::new()..Vec::new(), Direction::Forward).unwrap();
     let mut batch = Batch::new();
-    let mut spoilt = 0;
+    let mut corrupted = 0;
     for row in rows {
         let key = row.unwrap().key;
         // Kinds of rows: changes and deleted messages.
         if let Some(20 | 22) = key.get(16) {
             let longer = [&key[..], &[0xFF; 9]].concat();
             batch.put(Family::Row, longer, [1]);
-            spoilt += 1;
+            corrupted += 1;
         }
     }
-    assert_eq!(spoilt, 2);
+    assert_eq!(corrupted, 2);
     store.apply_batch(batch).unwrap();
     let is_deleted = Criterion::Flags(SystemFlags::DELETED);
     let cases =
         [(is_deleted.clone(), "3"), (is_deleted.negated(), "1:2"), (Criterion::ModSeqFrom(ModSeq(1)), "1:3")];
     for among in [range(1, 3), range(1, 100_000)] {
         for (criterion, expected) in cases.clone() {
-            let (found, _) = client.search_among(among.clone(), criterion, ModSeqOf::All).await;
+            let (found, _) = client.search_among(among.clone(), criterion, ModSeqScope::All).await;
             assert_eq!(found, expected);
         }
     }
-    world.end().await;
+    fixture.end().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_large_mailbox_is_searched_in_slices() {
-    let world = World::new().await;
-    world.fill(5).await;
-    let mut client = world.session();
+    let fixture = Fixture::new().await;
+    fixture.fill(5).await;
+    let mut client = fixture.session();
     client.select("INBOX").await;
     let needle = client.append("INBOX", seen(), "Subject: needle\r\n\r\n").await;
     assert_eq!(client.found(header("subject", "needle")).await, needle.to_string());
@@ -186,11 +189,11 @@ async fn a_large_mailbox_is_searched_in_slices() {
     let some: UidSet = (0..20).filter_map(|n| Uid::new(n * 500 + 1)).collect();
     let criterion = Criterion::all_of(vec![Criterion::Uids(some.clone()), body("sand")]);
     assert_eq!(client.found(criterion).await, some.to_string());
-    // So many that sets are asked.
+    // Enough candidates to use UID sets.
     let (_, modseq) = client.store(set(&[3, 9000]), StoreAction::Add, deleted()).await;
     let is_deleted = Criterion::Flags(SystemFlags::DELETED);
     assert_eq!(client.found(is_deleted.clone()).await, "3,9000");
     assert_eq!(client.found(is_deleted.negated()).await, "1:2,4:8999,9001:10241");
-    assert_eq!(client.search(Criterion::ModSeqFrom(modseq), ModSeqOf::All).await.0, "3,9000");
-    world.end().await;
+    assert_eq!(client.search(Criterion::ModSeqFrom(modseq), ModSeqScope::All).await.0, "3,9000");
+    fixture.end().await;
 }

@@ -1,8 +1,8 @@
-//! Listening sockets of the ring: requests that wait for connections, and connections that wait for sessions.
+//! The listening sockets of the io_uring driver, and their accept requests.
 //!
-//! Each request has a place for the peer's address, so that no call is needed to learn it, and puts the
-//! connection among the direct descriptors. (One multishot request would not tell the address, and would
-//! take more connections than there are places.)
+//! Each request has its own buffer for the peer address, which saves a system call, and installs
+//! the connection as a direct descriptor. A multishot accept would not return the address, and
+//! could accept more connections than there are descriptor slots.
 
 use crate::thread::sockets::gone;
 use socket2::{SockAddr, SockAddrStorage};
@@ -12,19 +12,19 @@ use std::net::SocketAddr;
 use std::os::fd::OwnedFd;
 use std::task::Waker;
 
-/// Connections that one listener waits for at the same time.
-const ACCEPTS_AT_ONCE_MAX: usize = 16;
+/// The maximum number of accept requests in flight per listener.
+const CONCURRENT_ACCEPTS_MAX: usize = 16;
 
-/// For how many connections each listener may wait: no more than its share of the places that are left.
-pub(super) fn accepts_at_once(places: usize, taken: usize, listeners: usize) -> usize {
-    (places.saturating_sub(taken) / listeners.max(1)).clamp(1, ACCEPTS_AT_ONCE_MAX)
+/// Returns the number of accept requests that each listener may have: its share of the free slots.
+pub(super) fn concurrent_accepts(slots: usize, taken: usize, listeners: usize) -> usize {
+    (slots.saturating_sub(taken) / listeners.max(1)).clamp(1, CONCURRENT_ACCEPTS_MAX)
 }
 
 pub(super) struct Listener {
     pub(super) fd: OwnedFd,
-    /// Requests on their way.
+    /// The number of accept requests in flight.
     pub(super) waiting: usize,
-    /// Sockets that nobody has taken yet, or why there is none.
+    /// Accepted connections and errors that the listener's task has not taken yet.
     pub(super) ready: VecDeque<io::Result<(usize, SocketAddr)>>,
     pub(super) reader: Option<Waker>,
     pub(super) closing: bool,
@@ -36,7 +36,7 @@ impl Listener {
     }
 }
 
-/// Where the kernel writes who has connected.
+/// The buffer into which the kernel writes the peer address.
 pub(super) struct Accept {
     pub(super) listener: usize,
     pub(super) storage: SockAddrStorage,
@@ -50,9 +50,9 @@ impl Accept {
         Accept { listener, storage, length }
     }
 
-    /// Who has connected.
     pub(super) fn peer(self) -> io::Result<SocketAddr> {
-        // SAFETY: the kernel has written an address of this length, or the storage is still of zeroes.
+        // SAFETY: either the kernel has written an address of this length, or the storage is still
+        // zeroed.
         let address = unsafe { SockAddr::new(self.storage, self.length) };
         address.as_socket().ok_or_else(gone)
     }

@@ -1,6 +1,7 @@
-//! Sockets that were made elsewhere and become connections of the ring: the kernel puts them among the direct descriptors.
+//! Installs sockets that were not accepted by the ring as direct descriptors.
 //!
-//! It reads the number of the file, and writes the place that it chose where it has read it.
+//! The `FILES_UPDATE` request reads the file descriptor from memory, and overwrites it there with
+//! the index of the slot that the kernel allocated.
 
 use super::Uring;
 use super::socket::Socket;
@@ -11,14 +12,14 @@ use std::io;
 use std::os::fd::{AsRawFd, OwnedFd, RawFd};
 use std::task::{Context, Poll, Waker};
 
-/// In place of a place: the kernel is to choose one (`IORING_FILE_INDEX_ALLOC`).
-const ANY_PLACE: i32 = -1;
+/// Asks the kernel to allocate a slot (`IORING_FILE_INDEX_ALLOC`).
+const ANY_SLOT: i32 = -1;
 
-/// A socket on its way into the table.
+/// A socket that is being installed in the descriptor table.
 pub(super) struct Adoption {
-    /// The file, and in the end the place that it has.
+    /// The file descriptor, and after completion the index of the allocated slot.
     slot: RawFd,
-    /// Not needed any more once it is in the table.
+    /// Closed on completion, when the table holds its own reference.
     fd: Option<OwnedFd>,
     outcome: Option<io::Result<usize>>,
     waiting: Option<Waker>,
@@ -26,24 +27,25 @@ pub(super) struct Adoption {
 }
 
 impl Uring {
-    /// Begins to take over a connected socket, if there is a place for it.
+    /// Begins to install a connected socket, if a slot is free.
     pub(in crate::thread) fn adopt(&mut self, fd: OwnedFd) -> io::Result<usize> {
-        if self.lent.places_taken() >= self.places {
+        if self.memory.slots_taken() >= self.slots {
             return Err(io::Error::from_raw_os_error(libc::ENFILE));
         }
-        // As in `add_listener`.
+        // The socket must be blocking, as explained in `add_listener`.
         rustix::io::ioctl_fionbio(&fd, false)?;
         let slot = fd.as_raw_fd();
         let adoption = Adoption { slot, fd: Some(fd), outcome: None, waiting: None, abandoned: false };
-        let at = self.lent.adoptions.insert(Box::new(adoption));
-        let Some(adoption) = self.lent.adoptions.get_mut(at) else { return Err(gone()) };
+        let at = self.memory.adoptions.insert(Box::new(adoption));
+        let Some(adoption) = self.memory.adoptions.get_mut(at) else { return Err(gone()) };
         let entry = opcode::FilesUpdate::new((&raw mut adoption.slot).cast_const(), 1)
-            .offset(ANY_PLACE)
+            .offset(ANY_SLOT)
             .build()
             .user_data(Token::Adopt(at).encode());
-        // SAFETY: the slot is in a box that stays in `adoptions` until the completion, and is not looked at before.
+        // SAFETY: `slot` is in a box that stays in `adoptions` until the completion, and is not
+        // accessed before then.
         if let Err(error) = unsafe { self.ring.push(&entry) } {
-            self.lent.adoptions.remove(at);
+            self.memory.adoptions.remove(at);
             return Err(error);
         }
         Ok(at)
@@ -51,11 +53,11 @@ impl Uring {
 
     pub(super) fn adopted(&mut self, at: usize, result: i32) {
         self.ring.finished();
-        let lent = &mut *self.lent;
-        let Some(adoption) = lent.adoptions.get_mut(at) else { return };
+        let memory = &mut *self.memory;
+        let Some(adoption) = memory.adoptions.get_mut(at) else { return };
         adoption.fd = None;
         let outcome = match (result, u32::try_from(adoption.slot)) {
-            (1, Ok(descriptor)) => Ok(lent.sockets.insert(Socket::adopted(descriptor))),
+            (1, Ok(descriptor)) => Ok(memory.sockets.insert(Socket::adopted(descriptor))),
             (0.., _) => Err(gone()),
             (error, _) => Err(io::Error::from_raw_os_error(-error)),
         };
@@ -66,32 +68,32 @@ impl Uring {
         }
     }
 
-    /// The connection that it has become.
+    /// Returns the key of the connection once it is installed.
     pub(in crate::thread) fn poll_adopted(
         &mut self,
         at: usize,
         context: &Context<'_>,
     ) -> Poll<io::Result<usize>> {
-        let adoption = self.lent.adoptions.get_mut(at).ok_or_else(gone)?;
+        let adoption = self.memory.adoptions.get_mut(at).ok_or_else(gone)?;
         let Some(outcome) = adoption.outcome.take() else {
             remember(&mut adoption.waiting, context);
             return Poll::Pending;
         };
-        self.lent.adoptions.remove(at);
-        // Those of the adoption and of the socket were two.
-        self.place_is_free();
+        self.memory.adoptions.remove(at);
+        // Until now, both the adoption and its socket counted as occupying a slot.
+        self.slot_freed();
         Poll::Ready(outcome)
     }
 
-    /// Nobody waits for it any more.
+    /// Abandons an adoption. Its socket is closed as soon as the request has completed.
     pub(in crate::thread) fn abandon(&mut self, at: usize) {
-        let Some(adoption) = self.lent.adoptions.get_mut(at) else { return };
+        let Some(adoption) = self.memory.adoptions.get_mut(at) else { return };
         adoption.abandoned = true;
         let Some(outcome) = adoption.outcome.take() else { return };
-        self.lent.adoptions.remove(at);
+        self.memory.adoptions.remove(at);
         match outcome {
             Ok(socket) => self.remove(socket),
-            Err(_) => self.place_is_free(),
+            Err(_) => self.slot_freed(),
         }
     }
 }

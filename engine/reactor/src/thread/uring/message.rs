@@ -1,9 +1,9 @@
-//! Several pieces sent by one request: the lists that the kernel reads when a request is handed over.
+//! The `msghdr` and `iovec` structures of vectored sends, which the kernel reads at submission.
 
 use crate::thread::sockets::SLICES_MAX;
 use bytes::Bytes;
 
-/// Lists that are kept for the next requests.
+/// The maximum number of structures that are kept for reuse.
 const SPARE_MAX: usize = 64;
 
 struct Message {
@@ -11,8 +11,8 @@ struct Message {
     slices: [libc::iovec; SLICES_MAX],
 }
 
-/// Lists in use since the last hand-over, and spare ones. A list stays where it is while it is in use: hence
-/// the boxes.
+/// The structures in use since the last submission, and spare ones. They are boxed because their
+/// addresses must stay stable while they are in use.
 #[derive(Default)]
 #[allow(clippy::vec_box)]
 pub(super) struct Messages {
@@ -21,13 +21,14 @@ pub(super) struct Messages {
 }
 
 impl Messages {
-    /// A list of the first pieces, up to [`SLICES_MAX`]; it stays until [`Messages::handed_over`].
-    pub(super) fn list<'a>(&mut self, pieces: impl IntoIterator<Item = &'a Bytes>) -> *const libc::msghdr {
+    /// Returns a `msghdr` for up to [`SLICES_MAX`] chunks. It is valid until
+    /// [`Messages::submitted`].
+    pub(super) fn list<'a>(&mut self, chunks: impl IntoIterator<Item = &'a Bytes>) -> *const libc::msghdr {
         let mut message = self.spare.pop().unwrap_or_else(|| Box::new(Message::empty()));
         let mut count = 0;
-        for (slice, piece) in message.slices.iter_mut().zip(pieces) {
-            // The kernel only reads it.
-            *slice = libc::iovec { iov_base: piece.as_ptr().cast_mut().cast(), iov_len: piece.len() };
+        for (slice, chunk) in message.slices.iter_mut().zip(chunks) {
+            // The kernel only reads through this pointer.
+            *slice = libc::iovec { iov_base: chunk.as_ptr().cast_mut().cast(), iov_len: chunk.len() };
             count += 1;
         }
         message.header.msg_iov = message.slices.as_mut_ptr();
@@ -37,8 +38,8 @@ impl Messages {
         header
     }
 
-    /// The kernel has read all lists.
-    pub(super) fn handed_over(&mut self) {
+    /// Releases all structures, after the kernel has read them.
+    pub(super) fn submitted(&mut self) {
         self.spare.append(&mut self.used);
         self.spare.truncate(SPARE_MAX);
     }
@@ -47,7 +48,7 @@ impl Messages {
 impl Message {
     fn empty() -> Message {
         let nothing = libc::iovec { iov_base: std::ptr::null_mut(), iov_len: 0 };
-        // SAFETY: a header of zeroes names nothing.
+        // SAFETY: an all-zero `msghdr` is valid, and points to nothing.
         let header = unsafe { std::mem::zeroed() };
         Message { header, slices: [nothing; SLICES_MAX] }
     }

@@ -1,12 +1,14 @@
-//! Sockets by io_uring.
+//! The io_uring driver.
 //!
-//! Commands are received by one standing request into small buffers that all sockets share, and go back to the
-//! kernel as soon as their bytes are with the socket; messages by a request each into large buffers, which
-//! leave with their bytes. An idle socket has no buffer. Answers are put down and handed over together, when
-//! the thread has nothing more to do; that the small ones leave at once is not waited for.
+//! Commands are received by one multishot request per socket, into small buffers that all sockets
+//! share. A buffer returns to the kernel as soon as its data is copied to the socket's inbox.
+//! Messages are received by single requests into large buffers, which are given to the session. An
+//! idle socket has no buffer. Sends are queued and submitted together when the thread runs out of
+//! work, and a session does not wait for the completion of a small send.
 //!
-//! Cancellation is safe by construction: whatever the kernel may read or write (`Lent`) belongs to the driver,
-//! not to a task, and stays until the last completion of the request. A task that goes away only says so.
+//! Cancellation is safe by construction. All memory that the kernel may read or write
+//! (`KernelMemory`) belongs to the driver, never to a task, and lives until the last completion of
+//! its request. A task that is dropped only marks its socket as closing.
 
 mod accept;
 mod adopt;
@@ -20,7 +22,7 @@ mod socket;
 mod token;
 
 use super::sockets::{BULK_BYTES, gone, remember};
-use accept::{Accept, Listener, accepts_at_once};
+use accept::{Accept, Listener, concurrent_accepts};
 use adopt::Adoption;
 use buffers::Group;
 use io_uring::{cqueue, opcode, types};
@@ -38,87 +40,90 @@ use std::task::{Context, Poll, Waker, ready};
 use std::time::{Duration, Instant};
 use token::Token;
 
-/// Buffers for commands. They are lent again at once, so a few serve any number of sockets.
+/// The number of buffers for commands. Each is provided again at once, so a few serve any number of
+/// sockets.
 const COMMAND_BUFFERS: u16 = 256;
-/// A command fits in one. The kernel fills up to 32 of them for one socket before it lets us look: so much, and
-/// not more, may a peer leave that sends without end.
+/// The size of a buffer for commands. The kernel fills up to 32 buffers for one socket before the
+/// driver regains control, which bounds the input that a flooding peer can leave behind.
 const COMMAND_BYTES: usize = 2 * 1024;
-/// Buffers for messages, of `BULK_BYTES`; one that is at least half full leaves with its bytes, from any other
-/// they are copied, so that memory held is at most twice what was received.
+/// The number of buffers for messages, of `BULK_BYTES` each. A buffer is given away if it is at
+/// least half full and copied otherwise, so the memory held is at most twice the received data.
 const LARGE_BUFFERS: u16 = 16;
-/// How long the end of a thread waits for the kernel to give back what it was lent.
-const FAREWELL: Duration = Duration::from_secs(2);
+/// How long an exiting thread waits for its requests to complete.
+const EXIT_TIMEOUT: Duration = Duration::from_secs(2);
 
 pub(super) struct Uring {
     ring: Ring,
-    lent: ManuallyDrop<Lent>,
+    memory: ManuallyDrop<KernelMemory>,
     listeners: Slab<Listener>,
-    /// How many connections the ring has places for.
-    places: usize,
-    /// The listener that had the last place that became free.
+    /// The number of direct descriptor slots.
+    slots: usize,
+    /// The listener that was given the most recently freed slot.
     turn: usize,
     messages: Messages,
     completed: Vec<cqueue::Entry>,
-    /// Sockets from which something leaves at once with the next hand-over.
-    at_once: Vec<usize>,
-    /// Somebody waits for what leaves at once.
+    /// The sockets with a non-blocking send in the next submission.
+    nonblocking: Vec<usize>,
+    /// A task or a closing socket waits for the result of such a send.
     awaited: bool,
-    bell: RawFd,
-    meters: send::Meters,
+    eventfd: RawFd,
+    metrics: send::ZeroCopyMetrics,
 }
 
 /// All memory that the kernel may read or write.
-struct Lent {
+struct KernelMemory {
     commands: Group,
     large: Group,
     sockets: Slab<Socket>,
     accepts: Slab<Box<Accept>>,
     adoptions: Slab<Box<Adoption>>,
-    copies: Slab<ZeroCopy>,
+    zero_copy_sends: Slab<ZeroCopy>,
 }
 
-impl Lent {
-    /// Places of connections, those that are to come among them.
-    fn places_taken(&self) -> usize {
+impl KernelMemory {
+    /// Returns the number of slots in use, including those that requests in flight will fill.
+    fn slots_taken(&self) -> usize {
         self.sockets.len() + self.accepts.len() + self.adoptions.len()
     }
 }
 
 impl Uring {
-    /// For a thread: a ring with places for so many connections, and a bell that wakes it.
-    pub(super) fn new(bell: BorrowedFd<'_>, connections: u32) -> io::Result<Uring> {
+    /// Creates the driver of one thread, with `connections` slots. `eventfd` ends its wait.
+    pub(super) fn new(eventfd: BorrowedFd<'_>, connections: u32) -> io::Result<Uring> {
         let ring = Ring::open(connections)?;
-        let commands = Group::lend(&ring, 0, COMMAND_BUFFERS, COMMAND_BYTES)?;
-        let large = Group::lend(&ring, 1, LARGE_BUFFERS, BULK_BYTES)?;
-        let (sockets, accepts, adoptions, copies) = (Slab::new(), Slab::new(), Slab::new(), Slab::new());
-        let lent = ManuallyDrop::new(Lent { commands, large, sockets, accepts, adoptions, copies });
+        let commands = Group::provide(&ring, 0, COMMAND_BUFFERS, COMMAND_BYTES)?;
+        let large = Group::provide(&ring, 1, LARGE_BUFFERS, BULK_BYTES)?;
+        let (sockets, accepts, adoptions, zero_copy_sends) =
+            (Slab::new(), Slab::new(), Slab::new(), Slab::new());
+        let memory =
+            ManuallyDrop::new(KernelMemory { commands, large, sockets, accepts, adoptions, zero_copy_sends });
         let mut uring = Uring {
             ring,
-            lent,
+            memory,
             listeners: Slab::new(),
-            places: connections.try_into().unwrap_or(usize::MAX),
+            slots: connections.try_into().unwrap_or(usize::MAX),
             turn: 0,
             messages: Messages::default(),
             completed: Vec::new(),
-            at_once: Vec::new(),
+            nonblocking: Vec::new(),
             awaited: false,
-            bell: bell.as_raw_fd(),
-            meters: send::Meters::new(),
+            eventfd: eventfd.as_raw_fd(),
+            metrics: send::ZeroCopyMetrics::new(),
         };
-        uring.hear_bell()?;
+        uring.poll_eventfd()?;
         Ok(uring)
     }
 
-    fn hear_bell(&mut self) -> io::Result<()> {
+    fn poll_eventfd(&mut self) -> io::Result<()> {
         let readable = u32::from(rustix::event::PollFlags::IN.bits());
-        let hear = opcode::PollAdd::new(types::Fd(self.bell), readable).multi(true).build();
-        // SAFETY: it names no memory.
-        unsafe { self.ring.push(&hear.user_data(Token::Bell.encode())) }
+        let hear = opcode::PollAdd::new(types::Fd(self.eventfd), readable).multi(true).build();
+        // SAFETY: the request refers to no memory.
+        unsafe { self.ring.push(&hear.user_data(Token::EventFd.encode())) }
     }
 
-    /// Takes over a listening socket.
+    /// Registers a listening socket.
     pub(super) fn add_listener(&mut self, fd: OwnedFd) -> io::Result<usize> {
-        // The ring waits, so the socket may block: requests of one that may not are not waited for.
+        // The socket must be blocking. The ring does not wait for readiness of a non-blocking one.
         rustix::io::ioctl_fionbio(&fd, false)?;
         Ok(self.listeners.insert(Listener::new(fd)))
     }
@@ -127,8 +132,13 @@ impl Uring {
         let Some(listener) = self.listeners.get_mut(key) else { return };
         listener.closing = true;
         let ready = std::mem::take(&mut listener.ready);
-        let waiting: Vec<usize> =
-            self.lent.accepts.iter().filter(|(_, accept)| accept.listener == key).map(|(at, _)| at).collect();
+        let waiting: Vec<usize> = self
+            .memory
+            .accepts
+            .iter()
+            .filter(|(_, accept)| accept.listener == key)
+            .map(|(at, _)| at)
+            .collect();
         waiting.into_iter().for_each(|at| self.cancel(Token::Accept(at)));
         ready.into_iter().flatten().for_each(|(socket, _)| self.remove(socket));
         self.forget_listener(key);
@@ -140,7 +150,7 @@ impl Uring {
         }
     }
 
-    /// The next connection, as a socket of this driver.
+    /// Returns the key and the peer address of the next connection.
     pub(super) fn poll_accept(
         &mut self,
         key: usize,
@@ -155,30 +165,32 @@ impl Uring {
             }
         };
         match polled {
-            // After an error there is a pause.
+            // No request is added, because the caller backs off after an error.
             Poll::Ready(Err(error)) => return Poll::Ready(Err(error)),
-            // Whoever has come is served; what is wrong is told to the next call.
+            // The accepted connection is returned in any case. The next call reports a persistent
+            // error.
             Poll::Ready(Ok(_)) => _ = self.accept_more(key),
             Poll::Pending => self.accept_more(key)?,
         }
         polled
     }
 
-    /// Waits for connections, for as many as there are places: others wait in the queue of the listener.
+    /// Adds accept requests while slots are free. Further connections wait in the listen backlog.
     fn accept_more(&mut self, key: usize) -> io::Result<()> {
-        let most = accepts_at_once(self.places, self.lent.sockets.len(), self.listeners.len());
+        let most = concurrent_accepts(self.slots, self.memory.sockets.len(), self.listeners.len());
         let Some(listener) = self.listeners.get_mut(key) else { return Ok(()) };
-        while listener.waiting + listener.ready.len() < most && self.lent.places_taken() < self.places {
-            let at = self.lent.accepts.insert(Box::new(Accept::new(key)));
-            let Some(accept) = self.lent.accepts.get_mut(at) else { return Ok(()) };
+        while listener.waiting + listener.ready.len() < most && self.memory.slots_taken() < self.slots {
+            let at = self.memory.accepts.insert(Box::new(Accept::new(key)));
+            let Some(accept) = self.memory.accepts.get_mut(at) else { return Ok(()) };
             let (address, length) = ((&raw mut accept.storage).cast(), &raw mut accept.length);
             let entry = opcode::Accept::new(types::Fd(listener.fd.as_raw_fd()), address, length)
                 .file_index(Some(types::DestinationSlot::auto_target()))
                 .build()
                 .user_data(Token::Accept(at).encode());
-            // SAFETY: the place for the address is in a box that stays in `accepts` until the completion.
+            // SAFETY: the address and its length are in a box that stays in `accepts` until the
+            // completion.
             if let Err(error) = unsafe { self.ring.push(&entry) } {
-                self.lent.accepts.remove(at);
+                self.memory.accepts.remove(at);
                 return Err(error);
             }
             listener.waiting += 1;
@@ -188,11 +200,11 @@ impl Uring {
 
     fn accepted(&mut self, at: usize, result: i32) {
         self.ring.finished();
-        let Some(accept) = self.lent.accepts.try_remove(at) else { return };
+        let Some(accept) = self.memory.accepts.try_remove(at) else { return };
         let key = accept.listener;
         let accepted = match u32::try_from(result) {
             Ok(descriptor) => {
-                let socket = self.lent.sockets.insert(Socket::new(descriptor));
+                let socket = self.memory.sockets.insert(Socket::new(descriptor));
                 match accept.peer() {
                     Ok(peer) => Ok((socket, peer)),
                     Err(error) => {
@@ -202,7 +214,7 @@ impl Uring {
                 }
             }
             Err(_) => {
-                self.place_is_free();
+                self.slot_freed();
                 Err(io::Error::from_raw_os_error(-result))
             }
         };
@@ -219,9 +231,9 @@ impl Uring {
         self.forget_listener(key);
     }
 
-    /// Lets a socket go; it is closed when the kernel has done with it.
+    /// Releases a socket. It is closed once it has no requests in flight.
     pub(super) fn remove(&mut self, key: usize) {
-        let Some(socket) = self.lent.sockets.get_mut(key) else { return };
+        let Some(socket) = self.memory.sockets.get_mut(key) else { return };
         socket.closing = true;
         (socket.reader, socket.writer) = (None, None);
         socket.inbox = bytes::BytesMut::new();
@@ -230,38 +242,38 @@ impl Uring {
             self.cancel(Token::Recv(key));
         }
         match sending {
-            Sending::Patiently => {
+            Sending::Waiting => {
                 self.cancel(Token::Send(key));
-                let copies: Vec<usize> = self.copies_of(key);
-                copies.into_iter().for_each(|at| self.cancel(Token::ZeroCopy(at)));
+                let zero_copy_sends: Vec<usize> = self.zero_copy_sends_of(key);
+                zero_copy_sends.into_iter().for_each(|at| self.cancel(Token::ZeroCopy(at)));
             }
-            // What was put down leaves before the end.
-            Sending::Listed | Sending::AtOnce(_) => self.awaited = true,
+            // Queued output is sent before the socket is closed.
+            Sending::Queued | Sending::NonBlocking(_) => self.awaited = true,
             Sending::Nothing => {}
         }
         self.close_if_free(key);
     }
 
     fn close_if_free(&mut self, key: usize) {
-        let Some(socket) = self.lent.sockets.get(key) else { return };
+        let Some(socket) = self.memory.sockets.get(key) else { return };
         if !socket.closing || socket.in_flight > 0 || socket.outbox.sending != Sending::Nothing {
             return;
         }
         let close = opcode::Close::new(types::Fixed(socket.descriptor)).build();
-        if socket.in_place > 0 {
-            self.detach_copies(key);
+        if socket.pinned > 0 {
+            self.detach_zero_copy_sends(key);
         }
-        self.lent.sockets.remove(key);
-        // SAFETY: it names no memory.
-        let closed = unsafe { self.ring.push_silent(close.user_data(Token::Nobody.encode())) };
+        self.memory.sockets.remove(key);
+        // SAFETY: the request refers to no memory.
+        let closed = unsafe { self.ring.push_silent(close.user_data(Token::Ignored.encode())) };
         if let Err(error) = closed {
-            tracing::error!(%error, "a connection could not be closed");
+            tracing::error!(%error, "cannot close a connection");
         }
-        self.place_is_free();
+        self.slot_freed();
     }
 
-    /// One listener that could not wait for connections may again; they take turns.
-    fn place_is_free(&mut self) {
+    /// Wakes one of the listeners that lacked a slot for an accept request, in round-robin order.
+    fn slot_freed(&mut self) {
         let waits = |listener: &Listener| listener.waiting == 0 && listener.reader.is_some();
         let mut waiting = self.listeners.iter().filter(|(_, listener)| waits(listener)).map(|(key, _)| key);
         let first = waiting.next();
@@ -276,53 +288,54 @@ impl Uring {
         }
     }
 
-    /// Ends our direction of a socket, after all that was sent.
+    /// Closes the sending side of a socket after all output has been sent.
     pub(super) fn poll_end(&mut self, key: usize, context: &Context<'_>) -> Poll<io::Result<()>> {
-        ready!(self.poll_left(key, context))?;
-        let socket = self.lent.sockets.get_mut(key).ok_or_else(gone)?;
+        ready!(self.poll_flushed(key, context))?;
+        let socket = self.memory.sockets.get_mut(key).ok_or_else(gone)?;
         let end = opcode::Shutdown::new(types::Fixed(socket.descriptor), libc::SHUT_WR).build();
-        // SAFETY: it names no memory.
+        // SAFETY: the request refers to no memory.
         unsafe { self.ring.push(&end.user_data(Token::End(key).encode())) }?;
         socket.in_flight += 1;
         Poll::Ready(Ok(()))
     }
 
-    /// Asks the kernel to give up a request. Its completion comes in any case.
+    /// Asks the kernel to cancel a request. The request completes in any case.
     fn cancel(&mut self, token: Token) {
-        let entry = opcode::AsyncCancel::new(token.encode()).build().user_data(Token::Nobody.encode());
-        // SAFETY: it names no memory.
+        let entry = opcode::AsyncCancel::new(token.encode()).build().user_data(Token::Ignored.encode());
+        // SAFETY: the request refers to no memory.
         if let Err(error) = unsafe { self.ring.push_silent(entry) } {
-            tracing::error!(%error, "a request could not be cancelled");
+            tracing::error!(%error, "cannot cancel an io_uring request");
         }
     }
 
-    /// Hands over what the tasks have put down and waits for completions, no longer than this.
-    pub(super) fn wait(&mut self, longest: Option<Duration>) -> io::Result<()> {
-        self.leave_at_once();
-        let awaited = std::mem::take(&mut self.awaited) && !self.at_once.is_empty();
-        self.ring.enter(if awaited { Some(Duration::ZERO) } else { longest })?;
-        self.messages.handed_over();
+    /// Submits the queued requests, and waits for completions, at most for `max_wait`.
+    pub(super) fn wait(&mut self, max_wait: Option<Duration>) -> io::Result<()> {
+        self.queue_nonblocking_sends();
+        let awaited = std::mem::take(&mut self.awaited) && !self.nonblocking.is_empty();
+        self.ring.enter(if awaited { Some(Duration::ZERO) } else { max_wait })?;
+        self.messages.submitted();
         let mut completed = std::mem::take(&mut self.completed);
-        // All of them: that nothing was said about a request has a meaning.
+        // Every completion must be reaped, because the absence of one means that a send has
+        // succeeded.
         while self.ring.completed(&mut completed)? {}
-        let mut heard = Ok(());
+        let mut outcome = Ok(());
         for entry in completed.drain(..) {
-            heard = heard.and(self.complete(&entry));
+            outcome = outcome.and(self.complete(&entry));
         }
         self.completed = completed;
-        self.left_at_once();
-        heard
+        self.complete_nonblocking_sends();
+        outcome
     }
 
-    /// Fails when the thread would not hear others any more.
+    /// Handles a completion. Fails if the thread could no longer be woken through its eventfd.
     fn complete(&mut self, entry: &cqueue::Entry) -> io::Result<()> {
         let (result, flags) = (entry.result(), entry.flags());
         match Token::decode(entry.user_data()) {
-            Token::Bell if cqueue::more(flags) => {}
-            Token::Bell => {
+            Token::EventFd if cqueue::more(flags) => {}
+            Token::EventFd => {
                 self.ring.finished();
                 return match result {
-                    0.. => self.hear_bell(),
+                    0.. => self.poll_eventfd(),
                     error => Err(io::Error::from_raw_os_error(-error)),
                 };
             }
@@ -330,25 +343,25 @@ impl Uring {
             Token::Adopt(at) => self.adopted(at, result),
             Token::Recv(key) => self.received(key, result, flags),
             Token::Send(key) => self.sent(key, result),
-            Token::ZeroCopy(at) => self.sent_from_place(at, result, flags),
+            Token::ZeroCopy(at) => self.zero_copy_completed(at, result, flags),
             Token::End(key) => {
                 self.finished(key);
                 self.close_if_free(key);
             }
-            Token::Nobody => {}
+            Token::Ignored => {}
         }
         Ok(())
     }
 
-    /// The last completion of a request of a socket.
+    /// Accounts for the last completion of a socket's request.
     fn finished(&mut self, key: usize) {
         self.ring.finished();
         self.ended(key);
     }
 
-    /// A request is done with its socket.
+    /// Records that a request no longer uses its socket.
     fn ended(&mut self, key: usize) {
-        if let Some(socket) = self.lent.sockets.get_mut(key) {
+        if let Some(socket) = self.memory.sockets.get_mut(key) {
             assert!(socket.in_flight > 0, "a socket stays until the last completion");
             socket.in_flight -= 1;
         }
@@ -356,29 +369,32 @@ impl Uring {
 }
 
 impl Drop for Uring {
-    /// Takes everything back from the kernel before the memory goes. What it does not give back in time is
-    /// left to it for ever.
+    /// Cancels all requests and waits for them before their memory is freed. If they do not
+    /// complete in time, the memory is leaked.
     fn drop(&mut self) {
-        let sockets: Vec<usize> = self.lent.sockets.iter().map(|(key, _)| key).collect();
+        let sockets: Vec<usize> = self.memory.sockets.iter().map(|(key, _)| key).collect();
         let listeners: Vec<usize> = self.listeners.iter().map(|(key, _)| key).collect();
         listeners.into_iter().for_each(|key| self.remove_listener(key));
         sockets.into_iter().for_each(|key| self.remove(key));
-        self.cancel(Token::Bell);
+        self.cancel(Token::EventFd);
         let began = Instant::now();
-        while self.ring.in_flight() > 0 && began.elapsed() < FAREWELL {
+        while self.ring.in_flight() > 0 && began.elapsed() < EXIT_TIMEOUT {
             if let Err(error) = self.wait(Some(Duration::from_millis(20)))
-                // That of the bell.
+                // The cancelled poll of the eventfd reports this error.
                 && error.raw_os_error() != Some(libc::ECANCELED)
             {
-                tracing::warn!(%error, "a ring failed at its end");
+                tracing::warn!(%error, "io_uring failed during thread exit");
                 break;
             }
         }
         if self.ring.in_flight() > 0 {
-            tracing::warn!(requests = self.ring.in_flight(), "the kernel keeps memory of a thread that ends");
+            tracing::warn!(
+                requests = self.ring.in_flight(),
+                "io_uring requests still pending at exit; leaking buffers"
+            );
             return;
         }
-        // SAFETY: not used any more, and dropped once.
-        unsafe { ManuallyDrop::drop(&mut self.lent) };
+        // SAFETY: the field is not used after this, and is dropped only once.
+        unsafe { ManuallyDrop::drop(&mut self.memory) };
     }
 }

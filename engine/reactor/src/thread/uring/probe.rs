@@ -1,8 +1,8 @@
-//! What the driver wants of the kernel that no number of a version tells: it is tried.
+//! Tests for kernel behaviour that the version number does not reveal.
 //!
-//! Up to Linux 6.12 what was taken out of the table of direct descriptors is let go in the order in which requests
-//! were made: a connection would stay open as long as any older request stands, and one stands for every idle
-//! connection. Distributions carry mends back, so the thing itself is looked at.
+//! Up to Linux 6.12, a file that is removed from the table of direct descriptors is released only
+//! after all older requests have completed. Every idle connection has a pending request, so closed
+//! connections would stay open. Distributions backport fixes, so the behaviour itself is tested.
 
 use super::ring::Ring;
 use io_uring::{opcode, types};
@@ -11,13 +11,13 @@ use std::os::fd::AsRawFd;
 use std::os::unix::net::UnixStream;
 use std::time::Duration;
 
-/// How long the end of a connection may take to be seen. It is seen at once where it works.
-const SEEN_AFTER_MAX: Duration = Duration::from_millis(500);
+/// How long the probe waits for the close to be visible. On a suitable kernel it is immediate.
+const CLOSE_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// Tries whether a closed connection ends while an older request stands.
+/// Tests whether a connection really closes while an older request is pending.
 ///
 /// # Errors
-/// `Unsupported` when it does not; else what the kernel refuses.
+/// `Unsupported` if it stays open, or the error of a failed system call.
 pub(in crate::thread) fn probe() -> io::Result<()> {
     let mut ring = Ring::open(2)?;
     let (_peer, idle) = UnixStream::pair()?;
@@ -25,20 +25,20 @@ pub(in crate::thread) fn probe() -> io::Result<()> {
     ring.submitter().register_files_update(0, &[idle.as_raw_fd(), closed.as_raw_fd()])?;
     drop((idle, closed));
     let readable = u32::from(rustix::event::PollFlags::IN.bits());
-    let standing = opcode::PollAdd::new(types::Fixed(0), readable).build();
+    let pending = opcode::PollAdd::new(types::Fixed(0), readable).build();
     let close = opcode::Close::new(types::Fixed(1)).build();
-    // SAFETY: neither names memory.
+    // SAFETY: neither request refers to memory.
     unsafe {
-        ring.push(&standing)?;
+        ring.push(&pending)?;
         ring.push(&close)?;
     }
-    ring.enter(Some(SEEN_AFTER_MAX))?;
-    watching.set_read_timeout(Some(SEEN_AFTER_MAX))?;
+    ring.enter(Some(CLOSE_TIMEOUT))?;
+    watching.set_read_timeout(Some(CLOSE_TIMEOUT))?;
     match watching.read(&mut [0]) {
         Ok(0) => Ok(()),
         _ => Err(io::Error::new(
             io::ErrorKind::Unsupported,
-            "connections stay open after they were closed, as before Linux 6.13",
+            "closed connections stay open, as in kernels before Linux 6.13",
         )),
     }
 }

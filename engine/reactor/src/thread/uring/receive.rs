@@ -1,4 +1,5 @@
-//! Receiving: which request stands, and where its bytes go.
+//! The receive path of the io_uring driver: multishot receives for commands, and single ones for
+//! bulk data.
 
 use super::Uring;
 use super::socket::Receiving;
@@ -9,11 +10,12 @@ use io_uring::{cqueue, opcode, squeue, types};
 use std::io;
 use std::task::{Context, Poll, Waker};
 
-/// Bytes that may wait for a session that does not read; past it the kernel is asked to stop.
+/// The amount of unread input at which the multishot receive is cancelled, for backpressure.
 const INBOX_MAX: usize = 16 * 1024;
 
 impl Uring {
-    /// Appends what has come, about as much as is wanted; 0 at the end.
+    /// Appends the received data. `want` selects the buffer size of the next receive. Returns 0 at
+    /// end of file.
     pub(in crate::thread) fn poll_recv(
         &mut self,
         key: usize,
@@ -21,7 +23,7 @@ impl Uring {
         input: &mut BytesMut,
         want: usize,
     ) -> Poll<io::Result<usize>> {
-        let socket = self.lent.sockets.get_mut(key).ok_or_else(gone)?;
+        let socket = self.memory.sockets.get_mut(key).ok_or_else(gone)?;
         if !socket.inbox.is_empty() {
             let inbox = std::mem::take(&mut socket.inbox);
             let count = inbox.len();
@@ -43,29 +45,29 @@ impl Uring {
         Poll::Pending
     }
 
-    /// Sees to it that bytes are received, in large pieces if they come in masses.
-    fn receive(&mut self, key: usize, masses: bool) -> io::Result<()> {
-        let lent = &mut *self.lent;
-        let Some(socket) = lent.sockets.get_mut(key) else { return Ok(()) };
+    /// Ensures that a receive is in flight, into a large buffer if `bulk` is set.
+    fn receive(&mut self, key: usize, bulk: bool) -> io::Result<()> {
+        let memory = &mut *self.memory;
+        let Some(socket) = memory.sockets.get_mut(key) else { return Ok(()) };
         let descriptor = types::Fixed(socket.descriptor);
         let (entry, receiving) = match socket.receiving {
-            Receiving::Not if masses => {
+            Receiving::Not if bulk => {
                 let entry = opcode::Recv::new(descriptor, std::ptr::null_mut(), 0)
-                    .buf_group(lent.large.id())
+                    .buf_group(memory.large.id())
                     .build()
                     .flags(squeue::Flags::BUFFER_SELECT);
                 (entry, Receiving::Bulk)
             }
             Receiving::Not => {
-                (opcode::RecvMulti::new(descriptor, lent.commands.id()).build(), Receiving::Commands)
+                (opcode::RecvMulti::new(descriptor, memory.commands.id()).build(), Receiving::Commands)
             }
-            Receiving::Commands if masses && socket.crowded => {
+            Receiving::Commands if bulk && socket.last_read_full => {
                 self.stop_receiving(key);
                 return Ok(());
             }
             Receiving::Commands | Receiving::Stopping | Receiving::Bulk => return Ok(()),
         };
-        // SAFETY: the kernel writes into the buffers of a group alone.
+        // SAFETY: the kernel writes only into the provided buffers of a group.
         unsafe { self.ring.push(&entry.user_data(Token::Recv(key).encode())) }?;
         socket.receiving = receiving;
         socket.in_flight += 1;
@@ -73,22 +75,23 @@ impl Uring {
     }
 
     fn stop_receiving(&mut self, key: usize) {
-        if let Some(socket) = self.lent.sockets.get_mut(key) {
+        if let Some(socket) = self.memory.sockets.get_mut(key) {
             socket.receiving = Receiving::Stopping;
             self.cancel(Token::Recv(key));
         }
     }
 
     pub(super) fn received(&mut self, key: usize, result: i32, flags: u32) {
-        let lent = &mut *self.lent;
-        let Some(socket) = lent.sockets.get_mut(key) else { return };
-        let group = if socket.receiving == Receiving::Bulk { &mut lent.large } else { &mut lent.commands };
+        let memory = &mut *self.memory;
+        let Some(socket) = memory.sockets.get_mut(key) else { return };
+        let group =
+            if socket.receiving == Receiving::Bulk { &mut memory.large } else { &mut memory.commands };
         let count = usize::try_from(result).unwrap_or(0);
         match cqueue::buffer_select(flags) {
             Some(number) if count > 0 && !socket.closing => {
-                socket.crowded = group.take(number, count, &mut socket.inbox);
+                socket.last_read_full = group.take(number, count, &mut socket.inbox);
             }
-            Some(number) => group.lend_again(number),
+            Some(number) => group.recycle(number),
             None => {}
         }
         let mut again = false;
@@ -97,7 +100,8 @@ impl Uring {
             1.. => {}
             error => match -error {
                 libc::ECANCELED => {}
-                // No buffer was left: by the next hand-over all are lent again.
+                // `ENOBUFS` is transient, because all buffers are provided again before the next
+                // submission.
                 libc::ENOBUFS | libc::EINTR | libc::EAGAIN => again = true,
                 errno => socket.read_fault = Some(errno),
             },
@@ -112,19 +116,19 @@ impl Uring {
             }
             return;
         }
-        let masses = socket.receiving == Receiving::Bulk;
-        // Who waits need not know that it goes on.
+        let bulk = socket.receiving == Receiving::Bulk;
+        // The receive is retried without waking the reader.
         let again = again && socket.reader.is_some() && !socket.closing;
         socket.receiving = Receiving::Not;
         self.finished(key);
-        if again && let Err(error) = self.receive(key, masses) {
+        if again && let Err(error) = self.receive(key, bulk) {
             self.cannot_receive(key, &error);
         }
         self.close_if_free(key);
     }
 
     fn cannot_receive(&mut self, key: usize, error: &io::Error) {
-        if let Some(socket) = self.lent.sockets.get_mut(key) {
+        if let Some(socket) = self.memory.sockets.get_mut(key) {
             socket.read_fault = Some(error.raw_os_error().unwrap_or(libc::EIO));
             socket.reader.take().into_iter().for_each(Waker::wake);
         }

@@ -1,22 +1,22 @@
-//! One io_uring: requests go in, completions come out.
+//! A wrapper around one io_uring instance, independent of the purpose of its requests.
 //!
-//! Invariants: the ring belongs to the thread that made it; after each [`Ring::enter`] the kernel has all requests
-//! that were put down. It counts the requests whose last completion is still to come.
-//! Must not: know what requests are about.
+//! Only the thread that created the ring uses it. After each successful [`Ring::enter`], all queued
+//! requests have been submitted. The wrapper counts the requests whose last completion is
+//! outstanding.
 
 use io_uring::{IoUring, Probe, cqueue, opcode, squeue, types};
 use std::io;
 use std::time::Duration;
 
-/// Requests that are gathered before they are handed over.
+/// The size of the submission queue.
 const SUBMISSIONS: u32 = 1024;
-/// Completions that the kernel keeps in the ring; what comes beyond it keeps elsewhere.
+/// The size of the completion queue. The kernel keeps further completions in an overflow list.
 const COMPLETIONS: u32 = 8192;
 
-/// How often requests are handed over again that the kernel did not take.
-const HAND_OVER_TRIES: usize = 10_000;
+/// The maximum number of attempts to submit requests that the kernel has not consumed.
+const SUBMIT_ATTEMPTS_MAX: usize = 10_000;
 
-/// What the driver asks of the kernel beyond what setting up the ring shows.
+/// The required opcodes, whose support a successful ring set-up does not imply.
 const NEEDED: [(u8, &str); 8] = [
     (opcode::Accept::CODE, "ACCEPT"),
     (opcode::RecvMulti::CODE, "RECV"),
@@ -30,15 +30,15 @@ const NEEDED: [(u8, &str); 8] = [
 
 pub(super) struct Ring {
     io: IoUring,
-    /// Requests whose last completion has not come.
+    /// The number of requests whose last completion is outstanding.
     in_flight: usize,
 }
 
 impl Ring {
-    /// A ring with room for so many direct descriptors.
+    /// Creates a ring with `descriptors` slots for direct descriptors.
     pub(super) fn open(descriptors: u32) -> io::Result<Ring> {
-        // Its features are of Linux 6.1, which has multishot receive and rings of buffers too; what is wanted
-        // beyond them is tried (see `probe`).
+        // These flags need Linux 6.1, which also has multishot receive and provided buffer rings.
+        // The `probe` module tests the remaining requirements.
         let io = IoUring::builder()
             .setup_single_issuer()
             .setup_defer_taskrun()
@@ -51,7 +51,10 @@ impl Ring {
         let mut probe = Probe::new();
         io.submitter().register_probe(&mut probe)?;
         if let Some((_, name)) = NEEDED.iter().find(|(code, _)| !probe.is_supported(*code)) {
-            return Err(io::Error::new(io::ErrorKind::Unsupported, format!("the kernel has no {name}")));
+            return Err(io::Error::new(
+                io::ErrorKind::Unsupported,
+                format!("the kernel lacks the opcode {name}"),
+            ));
         }
         if !io.params().is_feature_nodrop() || !io.params().is_feature_ext_arg() {
             return Err(io::Error::new(io::ErrorKind::Unsupported, "the kernel's io_uring is too old"));
@@ -68,83 +71,89 @@ impl Ring {
         self.in_flight
     }
 
-    /// Puts a request down, to be handed over at the next [`Ring::enter`].
+    /// Queues a request, to be submitted by the next [`Ring::enter`] at the latest.
     ///
     /// # Safety
-    /// What the kernel is told to read or write lives, and stays where it is, until the last completion of
-    /// the request; what it copies when the request is handed over (`msghdr`, `iovec`), until then.
+    ///
+    /// Memory that the request reads or writes must stay valid and must not move until the
+    /// request's last completion. Structures that the kernel copies at submission (`msghdr`,
+    /// `iovec`) must do so until the request is submitted.
     pub(super) unsafe fn push(&mut self, entry: &squeue::Entry) -> io::Result<()> {
-        for _ in 0..HAND_OVER_TRIES {
-            // SAFETY: that of this function.
+        for _ in 0..SUBMIT_ATTEMPTS_MAX {
+            // SAFETY: the caller upholds the contract of this function.
             if unsafe { self.io.submission().push(entry) }.is_ok() {
                 self.in_flight += 1;
                 return Ok(());
             }
-            // Full: room is made by handing over.
-            settled(self.io.submit())?;
+            // The queue is full, and submitting makes room.
+            ignore_transient(self.io.submit())?;
         }
         Err(io::ErrorKind::OutOfMemory.into())
     }
 
-    /// A request that says nothing when it succeeds, and is not counted.
+    /// Queues a request that has no completion if it succeeds, and is not counted as in flight.
     ///
     /// # Safety
-    /// That of [`Ring::push`].
+    ///
+    /// The contract of [`Ring::push`] applies.
     pub(super) unsafe fn push_silent(&mut self, entry: squeue::Entry) -> io::Result<()> {
-        // SAFETY: that of this function.
+        // SAFETY: the caller upholds the contract of this function.
         unsafe { self.push(&entry.flags(squeue::Flags::SKIP_SUCCESS)) }?;
         self.in_flight -= 1;
         Ok(())
     }
 
-    /// Hands over all that was put down and waits until a completion is there, no longer than this.
-    pub(super) fn enter(&mut self, longest: Option<Duration>) -> io::Result<()> {
+    /// Submits all queued requests, and waits for a completion, at most for `max_wait`.
+    pub(super) fn enter(&mut self, max_wait: Option<Duration>) -> io::Result<()> {
         let submission = self.io.submission();
         let idle = submission.is_empty() && !submission.taskrun() && !submission.cq_overflow();
         drop(submission);
-        match longest {
+        match max_wait {
             Some(Duration::ZERO) if idle => return Ok(()),
-            Some(Duration::ZERO) => settled(self.io.submit())?,
-            longest => {
-                let time = longest.map(types::Timespec::from);
+            Some(Duration::ZERO) => ignore_transient(self.io.submit())?,
+            max_wait => {
+                let time = max_wait.map(types::Timespec::from);
                 let mut arguments = types::SubmitArgs::new();
                 if let Some(time) = &time {
                     arguments = arguments.timespec(time);
                 }
-                settled(self.io.submitter().submit_with_args(1, &arguments))?;
+                // Without NO_IOWAIT (Linux 6.15), the kernel reports an idle server's time as I/O wait.
+                let mut flags = io_uring::EnterFlags::empty();
+                flags.set(io_uring::EnterFlags::NO_IOWAIT, self.io.params().is_feature_no_iowait());
+                ignore_transient(self.io.submitter().submit_with_args_and_flags(1, &arguments, flags))?;
             }
         }
-        // The kernel takes part of them only when it is short of memory.
-        for _ in 0..HAND_OVER_TRIES {
+        // The kernel consumes only part of the queue if it is short of memory.
+        for _ in 0..SUBMIT_ATTEMPTS_MAX {
             if self.io.submission().is_empty() {
                 return Ok(());
             }
-            settled(self.io.submit())?;
+            ignore_transient(self.io.submit())?;
             std::thread::yield_now();
         }
         Err(io::ErrorKind::OutOfMemory.into())
     }
 
-    /// Takes the completions that are in the ring; true when the kernel has more that found no place.
+    /// Reaps the completion queue. Returns true if further completions had overflowed.
     pub(super) fn completed(&mut self, into: &mut Vec<cqueue::Entry>) -> io::Result<bool> {
         into.extend(self.io.completion());
         let more = self.io.submission().cq_overflow();
         if more {
-            settled(self.io.submit())?;
+            ignore_transient(self.io.submit())?;
         }
         Ok(more)
     }
 
-    /// To be told of the last completion of a request that was counted.
+    /// Must be called for the last completion of every counted request.
     pub(super) fn finished(&mut self) {
         assert!(self.in_flight > 0, "a completion for each request and no more");
         self.in_flight -= 1;
     }
 }
 
-/// What is no fault of the ring: the time is over, a signal came, memory is short for the moment, or
-/// completions have to be taken first.
-fn settled(outcome: io::Result<usize>) -> io::Result<()> {
+/// Ignores the errors that are not failures of the ring: a timeout, a signal, a temporary lack of
+/// memory, and a completion queue that must be reaped first.
+fn ignore_transient(outcome: io::Result<usize>) -> io::Result<()> {
     match outcome {
         Ok(_) => Ok(()),
         Err(error) => match error.raw_os_error() {

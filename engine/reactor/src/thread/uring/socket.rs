@@ -1,24 +1,24 @@
-//! What the driver knows of a connection: what was read and not taken, what is to be sent, and what the
-//! kernel holds of it.
+//! The state of a connection in the io_uring driver: unread input, unsent output and requests in
+//! flight.
 //!
-//! Invariant: it stays, with all that the kernel was told of, until `in_flight` is zero; only then is its
-//! descriptor closed.
+//! A socket, and all of its memory that requests refer to, is kept until `in_flight` is zero. Only
+//! then is its descriptor closed.
 
 use crate::thread::sockets::advance;
 use bytes::{Bytes, BytesMut};
 use std::collections::VecDeque;
 use std::task::Waker;
 
-/// How bytes are being received.
+/// The receive request in flight.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Receiving {
-    /// Not at all.
+    /// None.
     Not,
-    /// Into small buffers, on and on.
+    /// A multishot receive into small buffers.
     Commands,
-    /// As before, but the kernel was asked to stop.
+    /// A multishot receive that is being cancelled.
     Stopping,
-    /// Into one large buffer.
+    /// A single receive into a large buffer.
     Bulk,
 }
 
@@ -26,17 +26,17 @@ pub(super) struct Socket {
     /// A direct descriptor of the ring.
     pub(super) descriptor: u32,
     pub(super) receiving: Receiving,
-    /// The last read filled its buffer: there is more where it came from.
-    pub(super) crowded: bool,
-    /// The peer sends nothing more.
+    /// The last receive filled its buffer, so more data is probably waiting.
+    pub(super) last_read_full: bool,
+    /// The peer has closed its sending side.
     pub(super) ended: bool,
-    /// The kernel copies for this peer whatever it is asked for.
+    /// Zero copy does not work for this peer, and is no longer attempted.
     pub(super) copied: bool,
-    /// Bytes that count as sent and that the kernel may still read from where they lie.
-    pub(super) in_place: usize,
-    /// Nobody uses it any more.
+    /// The bytes of zero-copy sends that the kernel may still read.
+    pub(super) pinned: usize,
+    /// The task has released the socket.
     pub(super) closing: bool,
-    /// Requests whose last completion has not come.
+    /// The number of requests that still use the socket.
     pub(super) in_flight: u32,
     pub(super) inbox: BytesMut,
     pub(super) read_fault: Option<i32>,
@@ -50,10 +50,10 @@ impl Socket {
         Socket {
             descriptor,
             receiving: Receiving::Not,
-            crowded: false,
+            last_read_full: false,
             ended: false,
             copied: false,
-            in_place: 0,
+            pinned: 0,
             closing: false,
             in_flight: 0,
             inbox: BytesMut::new(),
@@ -64,33 +64,34 @@ impl Socket {
         }
     }
 
-    /// One that is no connection of TCP: the kernel sends nothing of it from its place.
+    /// Creates the state of an adopted socket. It is not a TCP socket, so zero copy is disabled.
     pub(super) fn adopted(descriptor: u32) -> Socket {
         Socket { copied: true, ..Socket::new(descriptor) }
     }
 }
 
-/// What the kernel was asked to send.
+/// The send request in flight.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum Sending {
-    /// Nothing.
+    /// None.
     #[default]
     Nothing,
-    /// Nothing yet, but it will be with the next hand-over.
-    Listed,
-    /// So many bytes at once: if it says nothing when it is handed over, they have left.
-    AtOnce(usize),
-    /// As much as it can, and to say when it is done.
-    Patiently,
+    /// None yet, but the next submission will include one.
+    Queued,
+    /// A non-blocking send of this many bytes. It has succeeded if its submission yields no
+    /// completion.
+    NonBlocking(usize),
+    /// A send that waits for buffer space, and always has a completion.
+    Waiting,
 }
 
-/// What is to be sent, in order. The kernel works on the front of it, at most one request at a time.
+/// The unsent output, in order. At most one request at a time sends from its front.
 #[derive(Default)]
 pub(super) struct Outbox {
-    pieces: VecDeque<Bytes>,
+    chunks: VecDeque<Bytes>,
     bytes: usize,
     pub(super) sending: Sending,
-    /// Nothing can be sent any more.
+    /// The `errno` with which sending has failed permanently.
     pub(super) fault: Option<i32>,
 }
 
@@ -99,34 +100,34 @@ impl Outbox {
         self.bytes
     }
 
-    pub(super) fn pieces(&self) -> &VecDeque<Bytes> {
-        &self.pieces
+    pub(super) fn chunks(&self) -> &VecDeque<Bytes> {
+        &self.chunks
     }
 
-    /// Takes over all of `output`.
+    /// Appends all of `output`, leaving it empty.
     pub(super) fn put(&mut self, output: &mut VecDeque<Bytes>) {
         self.bytes += output.iter().map(Bytes::len).sum::<usize>();
-        if self.pieces.is_empty() {
-            std::mem::swap(&mut self.pieces, output);
+        if self.chunks.is_empty() {
+            std::mem::swap(&mut self.chunks, output);
         } else {
-            self.pieces.append(output);
+            self.chunks.append(output);
         }
     }
 
-    /// So many bytes have left.
+    /// Removes `count` sent bytes from the front.
     pub(super) fn sent(&mut self, count: usize) {
-        assert!(count <= self.bytes, "no more leaves than there was");
+        assert!(count <= self.bytes, "a send cannot exceed the queued output");
         self.bytes -= count;
-        advance(&mut self.pieces, count);
+        advance(&mut self.chunks, count);
         if self.bytes == 0 {
-            // Empty pieces may be left.
-            self.pieces.clear();
+            // Empty chunks may remain.
+            self.chunks.clear();
         }
     }
 
     pub(super) fn fail(&mut self, errno: i32) {
         self.fault = Some(errno);
-        self.pieces = VecDeque::new();
+        self.chunks = VecDeque::new();
         self.bytes = 0;
     }
 }

@@ -1,4 +1,5 @@
-//! What is printed must be read by another parser (imap-codec), and names and strings by our own.
+//! Differential tests: imap-codec must parse our responses, and our parser must read back names and
+//! strings.
 
 use super::super::command::CommandBody;
 use super::super::date::DateTime;
@@ -28,7 +29,7 @@ fn check(print: impl FnOnce(&mut Encoder)) {
 }
 
 #[test]
-fn responses_are_read_by_the_other() {
+fn imap_codec_parses_responses() {
     let tag = Tag::new("a1").unwrap();
     let set = NumberSet::from_ranges(vec![(1, 3), (7, 7)]);
     for code in [
@@ -67,7 +68,7 @@ fn responses_are_read_by_the_other() {
 }
 
 #[test]
-fn fetches_are_read_by_the_other() {
+fn imap_codec_parses_fetch_responses() {
     let message = "From: \"A \\\" B\" <a@example.org>, =?utf-8?q?x?= <b@example.org>\r\nTo: group: c@example.org;\r\n\
         Subject: Grüße\r\nDate: Mon, 1 Jan 2024 00:00:00 +0000\r\nMessage-ID: <1@example.org>\r\n\
         Content-Type: multipart/mixed; boundary=b\r\n\r\n--b\r\nContent-Type: text/html; charset=utf-8\r\n\r\nx\r\n\

@@ -1,34 +1,34 @@
-//! What the framer takes and gives, as values.
+//! The limits and output types of the framer.
 
 use crate::codec::fault::{CommandError, Fault};
 use crate::codec::rope::Rope;
 use bytes::Bytes;
 use std::fmt;
 
-/// How much a client may send.
+/// Limits on client input.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limits {
-    /// Bytes of a line, without its end.
+    /// The maximum length of a line in bytes, without CRLF.
     pub line: usize,
-    /// Bytes of a command, without messages to append.
+    /// The maximum size of a command in bytes, without APPEND messages.
     pub command: u64,
-    /// Bytes of a literal that is no message to append.
+    /// The maximum size of a literal in bytes, except for APPEND messages.
     pub literal: u64,
-    /// Bytes of the messages of one APPEND.
+    /// The maximum total size of the messages of one APPEND in bytes.
     pub append: u64,
-    /// Bytes of a message to append from which on it is handed over in parts ([`Framed::Part`]).
+    /// The size in bytes from which an APPEND message is delivered in parts ([`Framed::Part`]).
     pub part_from: u64,
-    /// Bytes of a literal without synchronization: 4096 when LITERAL- is announced, else as many as
-    /// there may be.
+    /// The maximum size of a non-synchronizing literal in bytes: 4096 for LITERAL-, unlimited for
+    /// LITERAL+ (RFC 7888).
     pub non_sync: u64,
-    /// Literals of one command.
+    /// The maximum number of literals per command.
     pub literals: usize,
-    /// Bytes of a refused command that are thrown away before the connection is closed.
-    pub swallow: u64,
+    /// The number of bytes of a rejected command to discard before closing the connection.
+    pub discard: u64,
 }
 
 impl Limits {
-    /// Before the login.
+    /// The limits before authentication.
     pub const BEFORE_LOGIN: Limits = Limits {
         line: 8 * 1024,
         command: 64 * 1024,
@@ -37,10 +37,10 @@ impl Limits {
         part_from: u64::MAX,
         non_sync: u64::MAX,
         literals: 16,
-        swallow: 1024 * 1024,
+        discard: 1024 * 1024,
     };
 
-    /// After the login, with this limit for messages (APPENDLIMIT).
+    /// The limits after authentication, with `append` as APPENDLIMIT.
     pub const fn after_login(append: u64) -> Limits {
         Limits {
             line: 64 * 1024,
@@ -50,31 +50,31 @@ impl Limits {
             part_from: 1024 * 1024,
             non_sync: u64::MAX,
             literals: 1000,
-            swallow: append.saturating_mul(2).saturating_add(1024 * 1024),
+            discard: append.saturating_mul(2).saturating_add(1024 * 1024),
         }
     }
 }
 
-/// Bytes of a part, about.
+/// The approximate size of a [`Framed::Part`] in bytes.
 pub const PART_BYTES: usize = 256 * 1024;
 
-/// A literal, complete.
+/// A complete literal.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Literal {
-    /// Its bytes; those that follow its parts, if it has such.
+    /// The content, without the parts that were already delivered.
     pub body: Rope,
-    /// What was handed over before.
+    /// The parts that were already delivered, if any.
     pub parts: Option<Parts>,
     /// `literal8 = "~{" number64 ["+"] "}" CRLF *OCTET`: NUL is allowed in it.
     pub literal8: bool,
 }
 
-/// What was handed over of a literal while it came.
+/// A summary of the parts of a literal that were delivered while it arrived.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Parts {
     /// Bytes of all parts.
     pub bytes: u64,
-    /// There is NUL in them.
+    /// Whether any part contains NUL.
     pub nul: bool,
 }
 
@@ -87,13 +87,13 @@ pub enum Piece {
     Literal(Literal),
 }
 
-/// A command, complete: lines and literals in turn, a line first and last.
+/// A complete command: alternating lines and literals, starting and ending with a line.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Frame {
     pub(in crate::codec) pieces: Vec<Piece>,
 }
 
-/// Without the contents, which may be a password.
+/// Omits the contents, which may include a password.
 impl fmt::Debug for Frame {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "Frame({} pieces)", self.pieces.len())
@@ -107,16 +107,16 @@ impl Frame {
     }
 }
 
-/// What the framer found.
+/// The result of [`super::Framer::next`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Framed {
-    /// Nothing before more bytes come.
+    /// More input is needed.
     Incomplete,
-    /// The client waits to be asked for a literal: send a continuation.
+    /// The client announced a synchronizing literal and waits for a continuation request.
     Continue(Announced),
-    /// Part of a large message of an APPEND that is still coming, for the engine to keep elsewhere than in memory.
+    /// A part of a large APPEND message that is still arriving, to be spooled by the backend.
     Part {
-        /// It is the first of its literal.
+        /// Whether this is the first part of the literal.
         first: bool,
         /// Bytes of the whole literal.
         size: u64,
@@ -125,16 +125,16 @@ pub enum Framed {
     },
     /// A command.
     Frame(Frame),
-    /// A command that is refused; the next one can be read.
+    /// A rejected command. Reading can continue.
     Refused(CommandError),
-    /// The connection must be closed, after saying why.
+    /// A fatal error. Report it and close the connection.
     Fatal(CommandError),
 }
 
 /// A literal that the client wants to send.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Announced {
-    /// Its bytes; within the limits.
+    /// The size in bytes, which is within the limits.
     pub size: u64,
     /// True for a message of an APPEND.
     pub message: bool,
@@ -143,11 +143,11 @@ pub struct Announced {
 /// A single line ([`super::Framer::line`]).
 #[derive(Clone, PartialEq, Eq)]
 pub enum Line {
-    /// Nothing before more bytes come.
+    /// More input is needed.
     Incomplete,
     /// A line, without its end.
     Line(Bytes),
-    /// A line that is refused; the next one can be read.
+    /// A rejected line. Reading can continue.
     Refused(Fault),
     /// The connection must be closed.
     Fatal(Fault),

@@ -9,11 +9,11 @@ const LIMITS: Limits = Limits {
     part_from: u64::MAX,
     non_sync: 150,
     literals: 4,
-    swallow: 1000,
+    discard: 1000,
 };
 
-/// What comes out when the input arrives in pieces that end at `cuts`. A continuation is taken as
-/// given at once.
+/// Frames input that arrives in pieces ending at `cuts`. Continuation requests are assumed to be
+/// sent at once.
 fn run(bytes: &[u8], cuts: &[usize], limits: Limits) -> Vec<Framed> {
     let mut framer = Framer::new(limits);
     let mut input = BytesMut::new();
@@ -85,7 +85,7 @@ fn commands_are_lines_and_literals() {
 }
 
 #[test]
-fn line_ends_are_judged_here() {
+fn invalid_line_endings_are_rejected() {
     for (bytes, expected) in [
         (&b"a NOOP\nb NOOP\r\n"[..], r#"refused Some("a") BareLineFeed | "b NOOP""#),
         (b"a NO\rOP\r\nb NOOP\r\n", r#"refused Some("a") BareCarriageReturn | "b NOOP""#),
@@ -101,7 +101,7 @@ fn line_ends_are_judged_here() {
 }
 
 #[test]
-fn too_big_literals_are_not_asked_for_or_thrown_away() {
+fn oversized_literals_are_rejected_or_discarded() {
     let late = format!("a LOGIN {{60+}}\r\n{} {{51}}\r\nb NOOP\r\n", "x".repeat(60));
     let message = format!("a APPEND x {{150+}}\r\n{}\r\n", "x".repeat(150));
     let two = format!("a APPEND x {{120+}}\r\n{} {{120}}\r\n", "x".repeat(120));
@@ -140,9 +140,9 @@ fn long_lines_and_commands_are_thrown_away() {
     assert_eq!(show(&all(more.as_bytes())), r#"refused Some("a") CommandTooLong | "b NOOP""#);
 }
 
-/// Found by fuzzing: of a line that is too long, more was seen when it came at once.
+/// The result for an overlong line must not depend on fragmentation.
 #[test]
-fn too_long_lines_are_judged_the_same_however_they_come() {
+fn overlong_lines_do_not_depend_on_fragmentation() {
     let digits = format!("a {}{{{}3+}}\r\nabcb NOOP\r\n", "x".repeat(60), "0".repeat(60));
     let endless = format!("a {}{{3}}\n", "x".repeat(1014));
     for text in [digits, endless] {
@@ -203,7 +203,7 @@ fn a_large_message_byte_by_byte_is_linear_and_shares_large_chunks() {
     assert!(matches!(framer.next(&mut input), Framed::Refused(_)));
 }
 
-/// Text like that of commands, with literals that are sometimes right.
+/// Command-like input with literals, some of them valid.
 fn stream() -> impl Strategy<Value = Vec<u8>> {
     let part = prop_oneof![
         4 => "[a-c] (NOOP|LOGIN|APPEND x) ".prop_map(String::into_bytes),
@@ -223,7 +223,7 @@ fn stream() -> impl Strategy<Value = Vec<u8>> {
 
 proptest! {
     #[test]
-    fn any_cut_gives_the_same(bytes in stream(), cuts in prop::collection::vec(any::<usize>(), 0..20)) {
+    fn any_fragmentation_gives_the_same_frames(bytes in stream(), cuts in prop::collection::vec(any::<usize>(), 0..20)) {
         let whole = run(&bytes, &[], LIMITS);
         prop_assert_eq!(&whole, &run(&bytes, &cuts, LIMITS));
         let each: Vec<usize> = (0..bytes.len()).collect();
@@ -231,7 +231,7 @@ proptest! {
     }
 
     #[test]
-    fn anything_can_come(bytes in prop::collection::vec(any::<u8>(), 0..500)) {
+    fn no_input_panics(bytes in prop::collection::vec(any::<u8>(), 0..500)) {
         run(&bytes, &[], LIMITS);
     }
 }

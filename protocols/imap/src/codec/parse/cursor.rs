@@ -70,7 +70,7 @@ impl<'a> Cursor<'a> {
         self.expect(b')', "')'")
     }
 
-    /// The end of the command. Spaces before it, which some clients send, are let pass.
+    /// Expects the end of the command. Trailing spaces, which some clients send, are accepted.
     pub(super) fn end(&mut self) -> Parsed<()> {
         while self.eat(b' ') {}
         if self.line.is_empty() && self.rest.is_empty() {
@@ -85,7 +85,7 @@ impl<'a> Cursor<'a> {
         self.line.iter().any(|b| *b != b' ') || !self.rest.is_empty()
     }
 
-    /// Takes ASCII as long as it is of the class; possibly nothing.
+    /// Takes the longest, possibly empty, run of ASCII bytes in the class.
     pub(super) fn run(&mut self, class: impl Fn(u8) -> bool) -> &'a str {
         let end = self.line.iter().position(|b| !(b.is_ascii() && class(*b))).unwrap_or(self.line.len());
         let (run, rest) = self.line.split_at_checked(end).unwrap_or((self.line, &[]));
@@ -103,7 +103,7 @@ impl<'a> Cursor<'a> {
         self.word(chars::is_atom, name)
     }
 
-    /// `number64`, without a sign; leading zeros are let pass.
+    /// `number64`. Leading zeros are accepted.
     pub(super) fn number64(&mut self) -> Parsed<u64> {
         let digits = self.word(|b| b.is_ascii_digit(), "a number")?;
         digits.parse().map_err(|_| Fault::Expected("a smaller number"))
@@ -112,7 +112,7 @@ impl<'a> Cursor<'a> {
     /// `nz-number`
     pub(super) fn nz_number(&mut self) -> Parsed<std::num::NonZeroU32> {
         let number = u32::try_from(self.number64()?).map_err(|_| Fault::Expected("a smaller number"))?;
-        std::num::NonZeroU32::new(number).ok_or(Fault::Expected("a number that is not 0"))
+        std::num::NonZeroU32::new(number).ok_or(Fault::Expected("a non-zero number"))
     }
 
     /// `mod-sequence-valzer`: 63 bits (RFC 7162 §7).
@@ -122,7 +122,7 @@ impl<'a> Cursor<'a> {
         if valid { Ok(estafette_types::ModSeq(number)) } else { Err(Fault::Expected("a smaller number")) }
     }
 
-    /// The literal that follows the line, with what comes after it as the line.
+    /// Takes the literal at the end of the line, and continues with the line after it.
     pub(super) fn literal(&mut self) -> Option<&'a Literal> {
         match (self.line, self.rest.split_first()) {
             ([], Some((Piece::Literal(literal), rest))) => {
@@ -214,7 +214,7 @@ impl<'a> Cursor<'a> {
         String::from_utf8(self.astring()?.into_owned()).map_err(|_| Fault::Utf8)
     }
 
-    /// `"(" item *(SP item) ")"`, at most `max` of them; none, too, when `empty`.
+    /// `"(" item *(SP item) ")"` with at most `max` items. `empty` allows `()`.
     pub(super) fn list<T>(
         &mut self,
         max: usize,

@@ -104,9 +104,9 @@ pub(super) fn create(cursor: &mut Cursor<'_>) -> Parsed<Create> {
             if !cursor.eat_text("USE ") {
                 return Err(Fault::Expected("USE"));
             }
-            create.special_use = cursor.list(OPTIONS_MAX, "uses", true, |cursor| {
-                let text = cursor.word(|b| chars::is_atom(b) || b == b'\\', "a use")?;
-                SpecialUse::parse(text).ok_or(Fault::Expected("a use of RFC 6154"))
+            create.special_use = cursor.list(OPTIONS_MAX, "special-use attributes", true, |cursor| {
+                let text = cursor.word(|b| chars::is_atom(b) || b == b'\\', "a special-use attribute")?;
+                SpecialUse::parse(text).ok_or(Fault::Expected("a special-use attribute"))
             })?;
             Ok(())
         })?;
@@ -124,7 +124,7 @@ pub(super) fn status(cursor: &mut Cursor<'_>) -> Parsed<CommandBody> {
 fn status_items(cursor: &mut Cursor<'_>) -> Parsed<Vec<StatusItem>> {
     let mut items = Vec::new();
     cursor.list(OPTIONS_MAX, "items", false, |cursor| {
-        let item = StatusItem::parse(cursor.atom("an item")?).ok_or(Fault::Expected("an item of STATUS"))?;
+        let item = StatusItem::parse(cursor.atom("an item")?).ok_or(Fault::Expected("a STATUS item"))?;
         if !items.contains(&item) {
             items.push(item);
         }
@@ -176,13 +176,13 @@ fn selection(cursor: &mut Cursor<'_>) -> Parsed<ListSelection> {
             "REMOTE" => selection.remote = true,
             "RECURSIVEMATCH" => selection.recursive_match = true,
             "SPECIAL-USE" => selection.special_use = true,
-            _ => return Err(Fault::Expected("a selection option of LIST")),
+            _ => return Err(Fault::Expected("a LIST selection option")),
         }
         Ok(())
     })?;
     // RFC 9051 §6.3.9.1: it does nothing alone or with REMOTE, and must be refused.
     if selection.recursive_match && !selection.subscribed && !selection.special_use {
-        return Err(Fault::Expected("SUBSCRIBED beside RECURSIVEMATCH"));
+        return Err(Fault::Expected("SUBSCRIBED with RECURSIVEMATCH"));
     }
     Ok(selection)
 }
@@ -198,7 +198,7 @@ fn returns(cursor: &mut Cursor<'_>) -> Parsed<ListReturn> {
                 cursor.space()?;
                 returns.status = Some(status_items(cursor)?);
             }
-            _ => return Err(Fault::Expected("a return option of LIST")),
+            _ => return Err(Fault::Expected("a LIST return option")),
         }
         Ok(())
     })?;

@@ -119,7 +119,7 @@ fn fetch_modifiers(cursor: &mut Cursor<'_>, fetch: &mut Fetch) -> Parsed<()> {
         Ok(())
     })?;
     if fetch.vanished && !(fetch.uid && fetch.changed_since.is_some()) {
-        return Err(Fault::Expected("UID FETCH and CHANGEDSINCE beside VANISHED"));
+        return Err(Fault::Expected("UID FETCH and CHANGEDSINCE with VANISHED"));
     }
     Ok(())
 }
@@ -152,7 +152,7 @@ fn attribute(cursor: &mut Cursor<'_>) -> Parsed<FetchAttribute> {
         "EMAILID" => FetchAttribute::EmailId,
         "THREADID" => FetchAttribute::ThreadId,
         "SAVEDATE" => FetchAttribute::SaveDate,
-        _ => return Err(Fault::Expected("an attribute of FETCH")),
+        _ => return Err(Fault::Expected("a FETCH data item")),
     })
 }
 
@@ -219,11 +219,7 @@ fn partial(cursor: &mut Cursor<'_>) -> Parsed<Option<Partial>> {
     cursor.expect(b'.', "'.'")?;
     let length = cursor.number64()?;
     cursor.expect(b'>', "'>'")?;
-    if length == 0 {
-        Err(Fault::Expected("a number that is not 0"))
-    } else {
-        Ok(Some(Partial { offset, length }))
-    }
+    if length == 0 { Err(Fault::Expected("a non-zero number")) } else { Ok(Some(Partial { offset, length })) }
 }
 
 /// `SP sequence-set [SP "(" modifiers ")"] SP ["+" / "-"] "FLAGS" [".SILENT"] SP flags`

@@ -1,7 +1,7 @@
-//! Makes commands of frames (RFC 9051 §9).
+//! Parses frames into commands (RFC 9051 §9).
 //!
-//! Total and linear: no frame makes it panic, and nesting and counts have named limits. Strict about
-//! what has a meaning, lenient about spaces at the end of a line.
+//! The parser never panics, runs in linear time, and limits nesting and counts. It is strict,
+//! except that it accepts trailing spaces.
 
 mod cursor;
 mod mailbox;
@@ -24,7 +24,10 @@ pub const ENABLE_MAX: usize = 30;
 /// How many resources one SETQUOTA may name.
 pub const QUOTA_RESOURCES_MAX: usize = 10;
 
-/// Reads a command.
+/// Parses one command.
+///
+/// # Errors
+/// [`CommandError`] for invalid syntax or an exceeded limit. It includes the tag if that is valid.
 pub fn command(frame: &Frame, dialect: Dialect) -> Result<Command, CommandError> {
     let mut cursor = Cursor::new(frame, dialect);
     let tag = match tag(&mut cursor) {
@@ -37,8 +40,10 @@ pub fn command(frame: &Frame, dialect: Dialect) -> Result<Command, CommandError>
     }
 }
 
-/// Reads a line that answers a challenge of AUTHENTICATE: `base64`, or `*`, which gives `None` and
-/// cancels (RFC 9051 §6.2.2).
+/// Decodes a SASL response line. `*` cancels the exchange and gives `None` (RFC 9051 §6.2.2).
+///
+/// # Errors
+/// [`Fault::Base64`] if the line is not valid base64.
 pub fn authenticate_response(line: &[u8]) -> Result<Option<Secret>, Fault> {
     match sasl::decode_response(line) {
         Ok(response) => Ok(Some(Secret(Bytes::from(response)))),
@@ -73,7 +78,7 @@ fn tagged(cursor: &mut Cursor<'_>) -> Parsed<CommandBody> {
     Ok(body)
 }
 
-/// Commands without UID; `None` for what is no command.
+/// Parses a command without the `UID` prefix; `None` for an unknown verb.
 fn any_command(verb: &str, cursor: &mut Cursor<'_>) -> Parsed<Option<CommandBody>> {
     Ok(Some(match verb {
         "CAPABILITY" => CommandBody::Capability,

@@ -53,7 +53,7 @@ fn return_options(cursor: &mut Cursor<'_>) -> Parsed<SearchReturn> {
             "ALL" => returns.all = true,
             "COUNT" => returns.count = true,
             "SAVE" => returns.save = true,
-            _ => return Err(Fault::Expected("a return option of SEARCH")),
+            _ => return Err(Fault::Expected("a SEARCH return option")),
         }
         Ok(())
     })?;
@@ -104,8 +104,8 @@ impl Keys<'_, '_> {
         Ok(joined(keys))
     }
 
-    /// After the first `OR`. Each OR among the operands asks for one operand more, on whichever side
-    /// it nests, so that a chain of them needs no recursion.
+    /// Parses the operands after the first `OR`. Each further OR adds one operand, on whichever
+    /// side it nests, so a chain needs no recursion.
     fn or(&mut self, depth: usize) -> Parsed<SearchKey> {
         let mut keys = Vec::new();
         let mut wanted = 2usize;

@@ -1,7 +1,7 @@
 //! AUTHENTICATE (RFC 9051 §6.2.2) with PLAIN (RFC 4616) and an initial response (RFC 4959).
 
-use super::super::ask::Mechanism;
 use super::super::core::{Core, Next, Outcome};
+use super::super::request::Mechanism;
 use super::login;
 use crate::codec::command::{Authenticate, Secret, Tag};
 use crate::codec::parse;
@@ -10,10 +10,14 @@ use estafette_sasl::Credentials;
 
 pub(super) fn start(core: &mut Core, tag: Tag, what: Authenticate) -> Next {
     if what.mechanism != "PLAIN" {
-        return Outcome::no(Some(Code::Cannot), "Unknown mechanism").of(tag);
+        return Outcome::no(Some(Code::Cannot), "Unsupported authentication mechanism").of(tag);
     }
     if !core.may_log_in() {
-        return Outcome::no(Some(Code::PrivacyRequired), "Start TLS before you log in").of(tag);
+        return Outcome::no(
+            Some(Code::PrivacyRequired),
+            "Plaintext authentication disallowed on non-secure connections, use STARTTLS",
+        )
+        .of(tag);
     }
     match what.initial_response {
         Some(Secret(message)) => plain(core, tag, &message),
@@ -21,18 +25,18 @@ pub(super) fn start(core: &mut Core, tag: Tag, what: Authenticate) -> Next {
     }
 }
 
-/// The line that answers the challenge.
-pub(super) fn answered_line(core: &mut Core, tag: Tag, line: &[u8]) -> Next {
+/// Handles the client's SASL response.
+pub(super) fn on_sasl_response(core: &mut Core, tag: Tag, line: &[u8]) -> Next {
     match parse::authenticate_response(line) {
         Ok(Some(Secret(message))) => plain(core, tag, &message),
-        Ok(None) => Outcome::bad("Cancelled").of(tag),
+        Ok(None) => Outcome::bad("Authentication aborted by client").of(tag),
         Err(_) => Outcome::bad("Invalid base64").of(tag),
     }
 }
 
 fn plain(core: &mut Core, tag: Tag, message: &[u8]) -> Next {
     let Ok(Credentials { authzid, authcid, password }) = Credentials::from_plain(message) else {
-        return Outcome::bad("Not a message of PLAIN").of(tag);
+        return Outcome::bad("Invalid SASL PLAIN response").of(tag);
     };
-    login::prove(core, tag, Mechanism::Plain, &authzid, &authcid, Secret(password.0.into()))
+    login::verify(core, tag, Mechanism::Plain, &authzid, &authcid, Secret(password.0.into()))
 }

@@ -1,12 +1,12 @@
-//! CAPABILITY (RFC 9051 §6.1.1): what may be used at this moment.
+//! CAPABILITY (RFC 9051 §6.1.1). The list depends on the state of the session.
 
 use super::super::core::{Core, Next, Outcome};
 use crate::codec::command::Tag;
 
-/// What holds in every state.
+/// The capabilities in every state.
 const ALWAYS: [&str; 6] = ["IMAP4rev1", "IMAP4rev2", "LITERAL+", "SASL-IR", "ID", "ENABLE"];
 
-/// What can be used after the login only; told only then, so that clients ask again (RFC 9051 §6.2.3).
+/// The capabilities that are advertised only after authentication (RFC 9051 §6.2.3).
 const LOGGED_IN: [&str; 21] = [
     "IDLE",
     "NAMESPACE",
@@ -49,5 +49,5 @@ pub(in super::super) fn names(core: &Core) -> Vec<String> {
 pub(super) fn start(core: &mut Core, tag: Tag) -> Next {
     let names = names(core);
     core.encoder.capability(&names);
-    Outcome::ok("Capabilities listed").of(tag)
+    Outcome::ok("CAPABILITY completed").of(tag)
 }

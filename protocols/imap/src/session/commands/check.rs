@@ -1,8 +1,8 @@
-//! CHECK (RFC 3501 §6.4.1): all is on disk already, so it does what NOOP does.
+//! CHECK (RFC 3501 §6.4.1). All changes are already durable, so it behaves like NOOP.
 
 use super::super::core::{Next, Outcome};
 use crate::codec::command::Tag;
 
 pub(super) fn start(tag: Tag) -> Next {
-    Next::Finish(Outcome::ok("CHECK completed").finished(tag).looking())
+    Next::Finish(Outcome::ok("CHECK completed").finished(tag).polling())
 }

@@ -1,11 +1,12 @@
-//! CLOSE (RFC 9051 §6.4.1): removes what is `\Deleted` without a word. UNSELECT (§6.4.2): does not.
+//! CLOSE (RFC 9051 §6.4.1), which silently expunges `\Deleted` messages, and UNSELECT (§6.4.2),
+//! which does not.
 
-use super::super::ask::{Answer, Ask, Failure};
 use super::super::core::{Core, Next, Outcome, refused};
-use super::Open;
+use super::super::request::{Failure, Request, Response};
+use super::Pending;
 use crate::codec::command::Tag;
 
-/// The engine removes messages.
+/// A pending CLOSE.
 #[derive(Debug)]
 pub(crate) struct Closing {
     tag: Tag,
@@ -14,8 +15,8 @@ pub(crate) struct Closing {
 pub(super) fn start(core: &mut Core, tag: Tag) -> Next {
     match core.view.take() {
         Some(view) if !view.read_only && !view.uids().is_empty() => {
-            let ask = Ask::Expunge { mailbox: view.id, uids: (**view.uids()).clone() };
-            Next::Ask(ask, Open::Close(Closing { tag }))
+            let request = Request::Expunge { mailbox: view.id, uids: (**view.uids()).clone() };
+            Next::Request(request, Pending::Close(Closing { tag }))
         }
         _ => Outcome::ok("CLOSE completed").of(tag),
     }
@@ -27,10 +28,10 @@ pub(super) fn start_unselect(core: &mut Core, tag: Tag) -> Next {
 }
 
 impl Closing {
-    pub(super) fn answered(self, answer: Answer) -> Next {
-        match answer {
+    pub(super) fn on_response(self, response: Response) -> Next {
+        match response {
             // A mailbox that was deleted meanwhile has nothing left to remove.
-            Answer::Expunged { .. } | Answer::Failed(Failure::MailboxGone) => {
+            Response::Expunged { .. } | Response::Failed(Failure::MailboxGone) => {
                 Outcome::ok("CLOSE completed").of(self.tag)
             }
             other => refused(self.tag, &other),

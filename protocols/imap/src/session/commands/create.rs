@@ -1,13 +1,13 @@
 //! CREATE (RFC 9051 §6.3.4), with a special use (RFC 6154 §3) and MAILBOXID (RFC 8474 §4.1).
 
-use super::super::ask::{Answer, Ask};
 use super::super::core::{Core, DELIMITER, Next, Outcome, refused};
-use super::{Open, list};
+use super::super::request::{Request, Response};
+use super::{Pending, list};
 use crate::codec::command::{Mailbox, Tag};
 use crate::codec::mailbox::Create;
 use crate::codec::response::Code;
 
-/// The engine makes it.
+/// A pending CREATE.
 #[derive(Debug)]
 pub(crate) struct Creating {
     tag: Tag,
@@ -20,16 +20,19 @@ pub(super) fn start(tag: Tag, what: Create) -> Next {
     // A delimiter at the end says that there will be mailboxes below; it is no part of the name.
     let trimmed = mailbox.as_str().strip_suffix(DELIMITER).unwrap_or(mailbox.as_str());
     let Some(given) = Mailbox::new(trimmed).filter(valid_new_name) else {
-        return Outcome::no(Some(Code::Cannot), "Not a possible name").of(tag);
+        return Outcome::no(Some(Code::Cannot), "Invalid mailbox name").of(tag);
     };
     let name = given.normalized();
-    Next::Ask(Ask::Create { name: name.clone(), special_use }, Open::Create(Creating { tag, name, given }))
+    Next::Request(
+        Request::Create { name: name.clone(), special_use },
+        Pending::Create(Creating { tag, name, given }),
+    )
 }
 
 impl Creating {
-    pub(super) fn answered(self, core: &mut Core, answer: &Answer) -> Next {
-        let Answer::Created(id) = answer else { return refused(self.tag, answer) };
-        list::tell_normalized(core, self.name, &[], &self.given);
+    pub(super) fn on_response(self, core: &mut Core, response: &Response) -> Next {
+        let Response::Created(id) = response else { return refused(self.tag, response) };
+        list::send_normalized_name(core, self.name, &[], &self.given);
         Outcome::ok("CREATE completed").with(Code::MailboxId(list::mailbox_id(*id))).of(self.tag)
     }
 }

@@ -1,4 +1,4 @@
-//! ENABLE (RFC 9051 §6.3.1, RFC 5161). What is not known is passed over.
+//! ENABLE (RFC 9051 §6.3.1, RFC 5161). Unknown capabilities are ignored.
 
 use super::super::core::{Core, Next, Outcome};
 use crate::codec::command::{Enable, Tag};

@@ -1,4 +1,4 @@
-//! ID (RFC 2971): who is there. What the client says of itself changes nothing.
+//! ID (RFC 2971): identifies the server. The client's own identification is ignored.
 
 use super::super::core::{Core, Next, Outcome};
 use crate::codec::command::Tag;

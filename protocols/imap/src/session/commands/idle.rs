@@ -1,29 +1,29 @@
-//! IDLE (RFC 2177, RFC 9051 §6.3.13): news are told as they come, until DONE.
+//! IDLE (RFC 2177, RFC 9051 §6.3.13): sends updates as they occur, until DONE.
 
-use super::super::core::{Core, Look, Next, Outcome};
+use super::super::core::{Core, Next, Outcome, SyncMode};
 use super::super::sync::{self, Then};
 use crate::codec::command::Tag;
 use crate::codec::parse;
 
 pub(super) fn start(core: &mut Core, tag: Tag) -> Next {
     core.encoder.continuation("idling");
-    tell(core, tag, Look::Everywhere)
+    send(core, tag, SyncMode::Linearizable)
 }
 
-/// Looks for news and tells them.
-pub(crate) fn news(core: &mut Core, tag: Tag) -> Next {
-    tell(core, tag, Look::Here)
+/// Handles a change notification by sending the updates.
+pub(crate) fn on_notification(core: &mut Core, tag: Tag) -> Next {
+    send(core, tag, SyncMode::Local)
 }
 
-fn tell(core: &mut Core, tag: Tag, look: Look) -> Next {
-    match sync::begin(core, Then::Idle(tag), true, look) {
+fn send(core: &mut Core, tag: Tag, sync_mode: SyncMode) -> Next {
+    match sync::begin(core, Then::Idle(tag), true, sync_mode) {
         Ok(next) => next,
         Err(Then::Idle(tag)) => Next::Idle(tag),
         Err(Then::Finish(finished)) => Next::Done(finished),
     }
 }
 
-/// The line that ends it.
+/// Handles the line that ends IDLE.
 pub(crate) fn line(tag: Tag, line: &[u8]) -> Next {
     if parse::is_done(line) {
         Outcome::ok("IDLE completed").of(tag)

@@ -1,37 +1,42 @@
 //! LIST (RFC 9051 §6.3.9) with CHILDREN, LIST-EXTENDED (RFC 5258), LIST-STATUS (RFC 5819),
 //! SPECIAL-USE (RFC 6154).
 
-use super::super::ask::{Answer, Ask};
 use super::super::core::{Core, DELIMITER, Next, Outcome, refused};
 use super::super::names::{Named, Names};
-use super::{Open, status};
+use super::super::request::{Request, Response};
+use super::{Pending, status};
 use crate::codec::command::{Mailbox, Tag};
 use crate::codec::mailbox::{List, ListSelection, StatusItem};
 use crate::codec::pattern::Pattern;
 use crate::codec::response::{ListEntry, MailboxAttribute};
 use estafette_types::MailboxId;
 
-/// The engine lists the mailboxes.
+/// A pending LIST.
 #[derive(Debug)]
 pub(crate) struct Listing {
     tag: Tag,
     what: List,
 }
 
-/// The identifier of a mailbox as it is told (MAILBOXID, RFC 8474 §4).
+/// Formats a MAILBOXID (RFC 8474 §4).
 pub(super) fn mailbox_id(id: MailboxId) -> String {
     format!("F{id}")
 }
 
-/// Tells the name that a mailbox has when that is not the one that the client gave.
-pub(super) fn tell_normalized(core: &mut Core, name: Mailbox, what: &[MailboxAttribute], given: &Mailbox) {
+/// Reports the canonical name of a mailbox if it differs from the client's spelling.
+pub(super) fn send_normalized_name(
+    core: &mut Core,
+    name: Mailbox,
+    what: &[MailboxAttribute],
+    given: &Mailbox,
+) {
     if name != *given {
-        tell_old_name(core, name, what, given);
+        send_old_name(core, name, what, given);
     }
 }
 
-/// `* LIST (…) "/" name ("OLDNAME" (old))` for those who speak IMAP4rev2 (RFC 9051 §6.3.9.7).
-pub(super) fn tell_old_name(core: &mut Core, mailbox: Mailbox, what: &[MailboxAttribute], old: &Mailbox) {
+/// Sends `* LIST (…) "/" name ("OLDNAME" (old))` to IMAP4rev2 clients (RFC 9051 §6.3.9.7).
+pub(super) fn send_old_name(core: &mut Core, mailbox: Mailbox, what: &[MailboxAttribute], old: &Mailbox) {
     if core.enabled.rev2 {
         let (attributes, old_name) = (what.to_vec(), Some(old.clone()));
         core.encoder.list(&ListEntry {
@@ -54,13 +59,16 @@ pub(super) fn start(core: &mut Core, tag: Tag, what: List) -> Next {
     }
     let counts = what.returns.status.is_some();
     let deleted_bytes = what.returns.status.iter().flatten().any(|item| *item == StatusItem::DeletedStorage);
-    Next::Ask(Ask::Mailboxes { counts, deleted_bytes }, Open::List(Box::new(Listing { tag, what })))
+    Next::Request(
+        Request::Mailboxes { counts, deleted_bytes },
+        Pending::List(Box::new(Listing { tag, what })),
+    )
 }
 
 impl Listing {
-    pub(super) fn answered(self, core: &mut Core, answer: Answer) -> Next {
-        let mailboxes = match answer {
-            Answer::Mailboxes(mailboxes) => mailboxes,
+    pub(super) fn on_response(self, core: &mut Core, response: Response) -> Next {
+        let mailboxes = match response {
+            Response::Mailboxes(mailboxes) => mailboxes,
             other => return refused(self.tag, &other),
         };
         let selection = self.what.selection;
@@ -75,16 +83,16 @@ impl Listing {
             let own = selected(selection, node);
             let below = selection.recursive_match && node.chosen_below;
             if own || below {
-                self.tell(core, name, node, below);
+                self.send(core, name, node, below);
             }
         }
         Outcome::ok("LIST completed").of(self.tag)
     }
 
-    fn tell(&self, core: &mut Core, name: &str, node: &Named<'_>, child_info: bool) {
+    fn send(&self, core: &mut Core, name: &str, node: &Named<'_>, child_info: bool) {
         let Some(mailbox) = Mailbox::new(name) else { return };
         let plain = !self.what.extended && !core.enabled.rev2;
-        let told_subscribed = self.what.returns.subscribed || self.what.selection.subscribed;
+        let report_subscribed = self.what.returns.subscribed || self.what.selection.subscribed;
         let mut attributes = Vec::new();
         match node.info {
             Some(info) if info.id.is_some() && !info.no_select => {}
@@ -97,7 +105,7 @@ impl Listing {
         } else {
             MailboxAttribute::HasNoChildren
         });
-        if told_subscribed && node.info.is_some_and(|info| info.subscribed) {
+        if report_subscribed && node.info.is_some_and(|info| info.subscribed) {
             attributes.push(MailboxAttribute::Subscribed);
         }
         attributes.extend(
@@ -107,12 +115,12 @@ impl Listing {
         core.encoder.list(&entry);
         let (Some(items), Some(info)) = (&self.what.returns.status, node.info) else { return };
         if let (Some(id), Some(counts)) = (info.id, &info.counts) {
-            status::tell(core, &entry.mailbox, items, id, counts);
+            status::send(core, &entry.mailbox, items, id, counts);
         }
     }
 }
 
-/// True when the name itself, and not only one below it, is what was asked for.
+/// Whether the name itself matches the selection options, as opposed to a descendant.
 fn selected(selection: ListSelection, node: &Named<'_>) -> bool {
     let anything = !selection.subscribed && !selection.special_use;
     node.chosen || (anything && node.has_children)

@@ -1,12 +1,12 @@
-//! LOGIN (RFC 9051 §6.2.3), and the end of every login.
+//! LOGIN (RFC 9051 §6.2.3), and the credential check that it shares with AUTHENTICATE.
 
-use super::super::ask::{Answer, Ask, Mechanism, Refusal};
 use super::super::core::{Account, Core, Finished, Next, Outcome, refused};
-use super::{Open, capability};
+use super::super::request::{Mechanism, Refusal, Request, Response};
+use super::{Pending, capability};
 use crate::codec::command::{Secret, Tag};
 use crate::codec::response::{Code, Condition};
 
-/// The engine looks whether the password is right.
+/// A pending credential check.
 #[derive(Debug)]
 pub(crate) struct LoggingIn {
     tag: Tag,
@@ -14,13 +14,13 @@ pub(crate) struct LoggingIn {
 
 pub(super) fn start(core: &mut Core, tag: Tag, user: &[u8], password: Secret) -> Next {
     match std::str::from_utf8(user) {
-        Ok(user) => prove(core, tag, Mechanism::Login, "", user, password),
-        Err(_) => not_this_time(core, tag, Refusal::Credentials),
+        Ok(user) => verify(core, tag, Mechanism::Login, "", user, password),
+        Err(_) => reject_login(core, tag, Refusal::Credentials),
     }
 }
 
-/// Puts the question.
-pub(super) fn prove(
+/// Sends the credentials to the backend, unless TLS is required first.
+pub(super) fn verify(
     core: &mut Core,
     tag: Tag,
     mechanism: Mechanism,
@@ -29,32 +29,39 @@ pub(super) fn prove(
     password: Secret,
 ) -> Next {
     if !core.may_log_in() {
-        return Outcome::no(Some(Code::PrivacyRequired), "Start TLS before you log in").of(tag);
+        return Outcome::no(
+            Some(Code::PrivacyRequired),
+            "Plaintext authentication disallowed on non-secure connections, use STARTTLS",
+        )
+        .of(tag);
     }
     let (authorization, user) = (authorization.to_owned(), user.to_owned());
-    Next::Ask(Ask::Authenticate { mechanism, authorization, user, password }, Open::Login(LoggingIn { tag }))
+    Next::Request(
+        Request::Authenticate { mechanism, authorization, user, password },
+        Pending::Login(LoggingIn { tag }),
+    )
 }
 
 impl LoggingIn {
-    pub(super) fn answered(self, core: &mut Core, answer: Answer) -> Next {
-        match answer {
-            Answer::LoggedIn { append_limit } => {
+    pub(super) fn on_response(self, core: &mut Core, response: Response) -> Next {
+        match response {
+            Response::LoggedIn { append_limit } => {
                 core.account = Some(Account { append_limit });
                 let code = Code::Capability(capability::names(core));
                 Outcome::ok("Logged in").with(code).of(self.tag)
             }
-            Answer::Refused(why) => not_this_time(core, self.tag, why),
+            Response::Refused(why) => reject_login(core, self.tag, why),
             other => refused(self.tag, &other),
         }
     }
 }
 
-fn not_this_time(core: &mut Core, tag: Tag, why: Refusal) -> Next {
+fn reject_login(core: &mut Core, tag: Tag, why: Refusal) -> Next {
     let (code, text) = match why {
-        Refusal::Credentials => (Code::AuthenticationFailed, "Wrong username or password"),
-        Refusal::Authorization => (Code::AuthorizationFailed, "You may not act as this user"),
-        Refusal::Disabled => (Code::ContactAdmin, "This account may not log in"),
-        Refusal::TooMany => (Code::Limit, "Too many attempts, try again later"),
+        Refusal::Credentials => (Code::AuthenticationFailed, "Authentication failed"),
+        Refusal::Authorization => (Code::AuthorizationFailed, "Authorization failed"),
+        Refusal::Disabled => (Code::ContactAdmin, "Account disabled, contact the administrator"),
+        Refusal::TooMany => (Code::Limit, "Too many failed login attempts, try again later"),
     };
     core.login_failures = core.login_failures.saturating_add(1);
     let outcome = Outcome::no(Some(code), text);
@@ -63,5 +70,5 @@ fn not_this_time(core: &mut Core, tag: Tag, why: Refusal) -> Next {
     }
     let Finished { tag, outcome, .. } = outcome.finished(tag);
     core.encoder.tagged(&tag, Condition::No, outcome.code.as_ref(), &outcome.text);
-    Next::Bye("Too many failed logins")
+    Next::Bye("Too many authentication failures")
 }

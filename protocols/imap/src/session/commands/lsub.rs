@@ -1,19 +1,19 @@
 //! LSUB (RFC 3501 §6.3.9): the names that are subscribed.
 
-use super::super::ask::{Answer, Ask};
 use super::super::core::{Core, DELIMITER, Next, Outcome, refused};
 use super::super::names::Names;
-use super::Open;
+use super::super::request::{Request, Response};
+use super::Pending;
 use crate::codec::command::{Mailbox, Tag};
 use crate::codec::pattern::Pattern;
 use crate::codec::response::{ListEntry, MailboxAttribute};
 
-/// The engine lists the mailboxes.
+/// A pending LSUB.
 #[derive(Debug)]
 pub(crate) struct Listing {
     tag: Tag,
     pattern: Pattern,
-    /// It ends with `%`.
+    /// Whether the pattern ends with `%`.
     levels: bool,
 }
 
@@ -24,20 +24,20 @@ pub(super) fn start(core: &mut Core, tag: Tag, reference: &str, pattern: &str) -
     }
     let levels = pattern.ends_with('%');
     let pattern = Pattern::new(reference, pattern, DELIMITER);
-    Next::Ask(
-        Ask::Mailboxes { counts: false, deleted_bytes: false },
-        Open::Lsub(Listing { tag, pattern, levels }),
+    Next::Request(
+        Request::Mailboxes { counts: false, deleted_bytes: false },
+        Pending::Lsub(Listing { tag, pattern, levels }),
     )
 }
 
 impl Listing {
-    pub(super) fn answered(self, core: &mut Core, answer: Answer) -> Next {
-        let mailboxes = match answer {
-            Answer::Mailboxes(mailboxes) => mailboxes,
+    pub(super) fn on_response(self, core: &mut Core, response: Response) -> Next {
+        let mailboxes = match response {
+            Response::Mailboxes(mailboxes) => mailboxes,
             other => return refused(self.tag, &other),
         };
         let names = Names::new(&mailboxes, |info| info.subscribed);
-        // With `%` at the end, a name is told too of which only one below it is subscribed.
+        // A trailing `%` also lists names that only have a subscribed descendant.
         for (name, node) in names.matching(std::slice::from_ref(&self.pattern)) {
             if !(node.chosen || self.levels && node.chosen_below) {
                 continue;

@@ -1,7 +1,8 @@
-//! The commands, one file each; who may use which, and who is answered.
+//! Command dispatch: checks the session state, starts commands, and routes backend responses to
+//! them.
 //!
-//! A command is a function `start` that prints, asks or ends ([`Next`]), and, when it asks, a value
-//! that holds what it needs until the answer comes. Each file begins with the section that it obeys.
+//! Each command has its own file with a `start` function that returns [`Next`]. A command that
+//! needs the backend keeps its state in a [`Pending`] value until the response arrives.
 
 mod append;
 mod authenticate;
@@ -31,32 +32,34 @@ mod status;
 mod store;
 mod subscribe;
 
-use super::ask::Answer;
 use super::core::{Core, Finished, Next, Outcome, refused};
+use super::request::Response;
 use super::sync::Sync;
 use crate::codec::command::{Command, CommandBody, Tag};
 
 /// The states in which a command is allowed (RFC 9051 §3).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Stage {
+enum RequiredState {
     Any,
     NotAuthenticated,
     Authenticated,
     Selected,
 }
 
-/// The table of states.
-fn stage(body: &CommandBody) -> Stage {
+/// The state that a command requires.
+fn required_state(body: &CommandBody) -> RequiredState {
     use CommandBody as C;
     match body {
-        C::Capability | C::Noop | C::Logout | C::Id(_) => Stage::Any,
-        C::StartTls | C::Authenticate(_) | C::Login { .. } => Stage::NotAuthenticated,
-        C::Enable(_) | C::Select(_) | C::Examine(_) | C::Create(_) | C::Delete(_) => Stage::Authenticated,
-        C::Rename { .. } | C::Subscribe(_) | C::Unsubscribe(_) | C::List(_) => Stage::Authenticated,
-        C::Lsub { .. } | C::Namespace | C::Status { .. } | C::Append(_) => Stage::Authenticated,
-        C::Idle | C::GetQuota(_) | C::GetQuotaRoot(_) | C::SetQuota { .. } => Stage::Authenticated,
-        C::Check | C::Close | C::Unselect | C::Expunge(_) | C::Search { .. } => Stage::Selected,
-        C::Fetch(_) | C::Store(_) | C::Copy { .. } | C::Move { .. } => Stage::Selected,
+        C::Capability | C::Noop | C::Logout | C::Id(_) => RequiredState::Any,
+        C::StartTls | C::Authenticate(_) | C::Login { .. } => RequiredState::NotAuthenticated,
+        C::Enable(_) | C::Select(_) | C::Examine(_) | C::Create(_) | C::Delete(_) => {
+            RequiredState::Authenticated
+        }
+        C::Rename { .. } | C::Subscribe(_) | C::Unsubscribe(_) | C::List(_) => RequiredState::Authenticated,
+        C::Lsub { .. } | C::Namespace | C::Status { .. } | C::Append(_) => RequiredState::Authenticated,
+        C::Idle | C::GetQuota(_) | C::GetQuotaRoot(_) | C::SetQuota { .. } => RequiredState::Authenticated,
+        C::Check | C::Close | C::Unselect | C::Expunge(_) | C::Search { .. } => RequiredState::Selected,
+        C::Fetch(_) | C::Store(_) | C::Copy { .. } | C::Move { .. } => RequiredState::Selected,
     }
 }
 
@@ -64,10 +67,10 @@ fn stage(body: &CommandBody) -> Stage {
 pub(super) fn start(core: &mut Core, command: Command) -> Next {
     let Command { tag, body } = command;
     let (logged_in, selected) = (core.account.is_some(), core.view.is_some());
-    let wrong = match stage(&body) {
-        Stage::NotAuthenticated if logged_in => Some("Already logged in"),
-        Stage::Authenticated | Stage::Selected if !logged_in => Some("Log in first"),
-        Stage::Selected if !selected => Some("No mailbox selected"),
+    let wrong = match required_state(&body) {
+        RequiredState::NotAuthenticated if logged_in => Some("Already logged in"),
+        RequiredState::Authenticated | RequiredState::Selected if !logged_in => Some("Not authenticated"),
+        RequiredState::Selected if !selected => Some("No mailbox selected"),
         _ => None,
     };
     if let Some(text) = wrong {
@@ -119,13 +122,13 @@ fn start_authenticated(core: &mut Core, tag: Tag, body: CommandBody) -> Next {
 }
 
 /// The next line of AUTHENTICATE.
-pub(super) fn challenge_answered(core: &mut Core, tag: Tag, line: &[u8]) -> Next {
-    authenticate::answered_line(core, tag, line)
+pub(super) fn on_sasl_response(core: &mut Core, tag: Tag, line: &[u8]) -> Next {
+    authenticate::on_sasl_response(core, tag, line)
 }
 
-/// What a command keeps while it waits for the engine or for the peer.
+/// The state of a command that waits for the backend or for the client to read.
 #[derive(Debug)]
-pub(crate) enum Open {
+pub(crate) enum Pending {
     Append(append::Appending),
     Close(close::Closing),
     Copy(copy::Copying),
@@ -136,64 +139,64 @@ pub(crate) enum Open {
     List(Box<list::Listing>),
     Login(login::LoggingIn),
     Lsub(lsub::Listing),
-    /// Part of a message: its command is still being read.
-    Part,
+    /// Spooling a part of a message whose command is still being read.
+    Spool,
     Quota(quota::Reading),
     Rename(rename::Renaming),
     Search(search::Searching),
     Select(select::Selecting),
     Status(status::Reading),
     Store(Box<store::Storing>),
-    /// Whether it was asked for what only other nodes have heard of.
+    /// The flag says whether the request is a linearizable read.
     Sync(Sync, bool),
-    /// Nothing but the end, when the engine has done it.
+    /// A command that only needs its completion response.
     Plain(Finished),
 }
 
-impl Open {
-    /// The engine has answered.
-    pub(crate) fn answered(self, core: &mut Core, answer: Answer) -> Next {
+impl Pending {
+    /// Continues the command with the backend's response.
+    pub(crate) fn on_response(self, core: &mut Core, response: Response) -> Next {
         match self {
-            Open::Append(open) => open.answered(core, answer),
-            Open::Close(open) => open.answered(answer),
-            Open::Copy(open) => open.answered(core, answer),
-            Open::Create(open) => open.answered(core, &answer),
-            Open::Delete(open) => open.answered(core, &answer),
-            Open::Expunge(tag) => expunge::answered(core, tag, answer),
-            Open::Fetch(open) => open.answered(core, answer),
-            Open::List(open) => open.answered(core, answer),
-            Open::Login(open) => open.answered(core, answer),
-            Open::Lsub(open) => open.answered(core, answer),
-            Open::Part => append::part_answered(core, answer),
-            Open::Quota(open) => open.answered(core, answer),
-            Open::Rename(open) => open.answered(core, &answer),
-            Open::Search(open) => open.answered(core, answer),
-            Open::Select(open) => open.answered(core, answer),
-            Open::Status(open) => open.answered(core, answer),
-            Open::Store(open) => open.answered(core, answer),
-            Open::Sync(open, fresh) => open.answered(core, answer, fresh),
-            Open::Plain(finished) => match answer {
-                Answer::Done => Next::Finish(finished),
+            Pending::Append(open) => open.on_response(core, response),
+            Pending::Close(open) => open.on_response(response),
+            Pending::Copy(open) => open.on_response(core, response),
+            Pending::Create(open) => open.on_response(core, &response),
+            Pending::Delete(open) => open.on_response(core, &response),
+            Pending::Expunge(tag) => expunge::on_response(core, tag, response),
+            Pending::Fetch(open) => open.on_response(core, response),
+            Pending::List(open) => open.on_response(core, response),
+            Pending::Login(open) => open.on_response(core, response),
+            Pending::Lsub(open) => open.on_response(core, response),
+            Pending::Spool => append::on_spooled(core, response),
+            Pending::Quota(open) => open.on_response(core, response),
+            Pending::Rename(open) => open.on_response(core, &response),
+            Pending::Search(open) => open.on_response(core, response),
+            Pending::Select(open) => open.on_response(core, response),
+            Pending::Status(open) => open.on_response(core, response),
+            Pending::Store(open) => open.on_response(core, response),
+            Pending::Sync(open, linearizable) => open.on_response(core, response, linearizable),
+            Pending::Plain(finished) => match response {
+                Response::Done => Next::Finish(finished),
                 other => refused(finished.tag, &other),
             },
         }
     }
 
-    /// All that was printed has left.
+    /// Continues the command after the output buffer has drained.
     pub(crate) fn drained(self, core: &mut Core) -> Next {
         match self {
-            Open::Fetch(open) => open.go_on(core),
-            Open::Store(open) => open.go_on(core),
-            Open::Sync(open, _) => open.drained(core),
+            Pending::Fetch(open) => open.resume(core),
+            Pending::Store(open) => open.resume(core),
+            Pending::Sync(open, _) => open.drained(core),
             // The others never wait for the peer.
             _ => Next::Abort,
         }
     }
 
-    /// True when what was printed last is the beginning of something: nothing else may be printed.
+    /// Whether a response is partly sent, so that no other may be inserted.
     pub(crate) fn mid_response(&self) -> bool {
         match self {
-            Open::Fetch(open) => open.mid_response(),
+            Pending::Fetch(open) => open.mid_response(),
             _ => false,
         }
     }

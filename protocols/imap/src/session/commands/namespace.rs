@@ -1,4 +1,4 @@
-//! NAMESPACE (RFC 9051 §6.3.10): one's own mailboxes, without a prefix, and no others.
+//! NAMESPACE (RFC 9051 §6.3.10). There is one personal namespace, without a prefix.
 
 use super::super::core::{Core, DELIMITER, Next, Outcome};
 use crate::codec::command::Tag;

@@ -1,9 +1,9 @@
-//! GETQUOTA, GETQUOTAROOT (RFC 9208 §4.1, §4.2). There is one root, named `""`: the account. Limits
-//! are set by those who run the server, never by SETQUOTA.
+//! GETQUOTA and GETQUOTAROOT (RFC 9208 §4.1, §4.2). The only quota root, `""`, is the account.
+//! Administrators set the limits; SETQUOTA is always rejected.
 
-use super::super::ask::{Answer, Ask, Quota};
 use super::super::core::{Core, Next, Outcome, refused};
-use super::Open;
+use super::super::request::{Quota, Request, Response};
+use super::Pending;
 use crate::codec::command::{Mailbox, Tag};
 use crate::codec::response::{Code, QuotaResource};
 
@@ -11,7 +11,7 @@ const ROOT: &str = "";
 /// The unit of STORAGE in bytes (RFC 9208 §5.1).
 const STORAGE_UNIT: u64 = 1024;
 
-/// The engine reads use and limits.
+/// A pending GETQUOTA or GETQUOTAROOT.
 #[derive(Debug)]
 pub(crate) struct Reading {
     tag: Tag,
@@ -23,14 +23,14 @@ pub(super) fn start(tag: Tag, root: &str) -> Next {
     if root != ROOT {
         return Outcome::no(Some(Code::NonExistent), "No such quota root").of(tag);
     }
-    Next::Ask(Ask::Quota { of_mailbox: None }, Open::Quota(Reading { tag, mailbox: None }))
+    Next::Request(Request::Quota { of_mailbox: None }, Pending::Quota(Reading { tag, mailbox: None }))
 }
 
 pub(super) fn start_root(tag: Tag, mailbox: Mailbox) -> Next {
     let of_mailbox = Some(mailbox);
-    Next::Ask(
-        Ask::Quota { of_mailbox: of_mailbox.clone() },
-        Open::Quota(Reading { tag, mailbox: of_mailbox }),
+    Next::Request(
+        Request::Quota { of_mailbox: of_mailbox.clone() },
+        Pending::Quota(Reading { tag, mailbox: of_mailbox }),
     )
 }
 
@@ -39,9 +39,9 @@ pub(super) fn start_set(tag: Tag) -> Next {
 }
 
 impl Reading {
-    pub(super) fn answered(self, core: &mut Core, answer: Answer) -> Next {
-        let quota = match answer {
-            Answer::Quota(quota) => quota,
+    pub(super) fn on_response(self, core: &mut Core, response: Response) -> Next {
+        let quota = match response {
+            Response::Quota(quota) => quota,
             other => return refused(self.tag, &other),
         };
         let resources = resources(&quota);
@@ -52,7 +52,7 @@ impl Reading {
             "GETQUOTAROOT completed"
         } else {
             if resources.is_empty() {
-                return Outcome::no(Some(Code::NonExistent), "There is no quota").of(self.tag);
+                return Outcome::no(Some(Code::NonExistent), "No such quota root").of(self.tag);
             }
             "GETQUOTA completed"
         };

@@ -1,19 +1,20 @@
-//! SEARCH (RFC 9051 §6.4.4) with ESEARCH (RFC 4731), SEARCHRES (RFC 5182), WITHIN (RFC 5032),
-//! MODSEQ (RFC 7162 §3.1.5). The engine judges messages; here sets become UIDs and back.
+//! SEARCH (RFC 9051 §6.4.4) with ESEARCH (RFC 4731), SEARCHRES (RFC 5182), WITHIN (RFC 5032) and
+//! MODSEQ (RFC 7162 §3.1.5). The backend evaluates the criteria; this module converts between
+//! sequence numbers and UIDs.
 
-use super::super::ask::{Answer, Ask, ModSeqOf};
 use super::super::core::{Core, Next, Outcome, refused, sequence_numbers, uid_numbers};
 use super::super::criteria::{Criterion, Folded};
 use super::super::flags::SystemFlags;
+use super::super::request::{ModSeqScope, Request, Response};
 use super::super::view::{NoSuchMessage, View};
-use super::{Open, fetch};
+use super::{Pending, fetch};
 use crate::codec::command::Tag;
 use crate::codec::response::{Code, ESearch};
 use crate::codec::search::{EnvelopeField, Search, SearchFlag, SearchKey, SearchReturn};
 use crate::codec::sequence::NumberSet;
 use estafette_types::{ModSeq, UidSet};
 
-/// The engine searches.
+/// A pending SEARCH.
 #[derive(Debug)]
 pub(crate) struct Searching {
     tag: Tag,
@@ -25,7 +26,7 @@ pub(crate) struct Searching {
 pub(super) fn start(core: &mut Core, tag: Tag, by_uid: bool, search: Search) -> Next {
     if search.charset && core.enabled.utf8 {
         // Everything is UTF-8 already (RFC 6855 §3).
-        return Outcome::bad("No CHARSET with UTF8=ACCEPT").of(tag);
+        return Outcome::bad("CHARSET is not allowed with UTF8=ACCEPT").of(tag);
     }
     let modseq = search.key.uses_mod_seq();
     if modseq {
@@ -34,27 +35,27 @@ pub(super) fn start(core: &mut Core, tag: Tag, by_uid: bool, search: Search) -> 
     let now = core.unix_seconds();
     let Some(view) = &mut core.view else { return Outcome::bad("No mailbox selected").of(tag) };
     let Ok(criterion) = criterion(view, now, search.key) else {
-        return Outcome::bad("There is no message of this number").of(tag);
+        return Outcome::bad("Invalid message sequence number").of(tag);
     };
     if search.returns.is_some_and(|returns| returns.save) {
         // Should the search fail, nothing is saved (RFC 5182 §2.1).
         view.saved = UidSet::new();
     }
-    let modseq_of = match search.returns {
-        _ if !modseq => ModSeqOf::Nobody,
+    let modseq_scope = match search.returns {
+        _ if !modseq => ModSeqScope::None,
         Some(returns) if !returns.all && !returns.count && (returns.min || returns.max) => {
-            ModSeqOf::Ends { first: returns.min, last: returns.max }
+            ModSeqScope::Ends { first: returns.min, last: returns.max }
         }
-        _ => ModSeqOf::All,
+        _ => ModSeqScope::All,
     };
     let (mailbox, among, criterion) = (view.id, view.uids().clone(), Box::new(criterion));
     let searching = Searching { tag, by_uid, returns: search.returns, modseq };
-    Next::Ask(Ask::Search { mailbox, among, criterion, modseq_of }, Open::Search(searching))
+    Next::Request(Request::Search { mailbox, among, criterion, modseq_scope }, Pending::Search(searching))
 }
 
 impl Searching {
-    pub(super) fn answered(self, core: &mut Core, answer: Answer) -> Next {
-        let Answer::Found { uids, found_modseq, modseq } = answer else { return self.failed(&answer) };
+    pub(super) fn on_response(self, core: &mut Core, response: Response) -> Next {
+        let Response::Found { uids, found_modseq, modseq } = response else { return self.failed(&response) };
         let Some(view) = &mut core.view else { return Outcome::bad("No mailbox selected").of(self.tag) };
         view.note(modseq);
         let uids = uids.intersection(view.uids());
@@ -68,7 +69,7 @@ impl Searching {
             returns => {
                 let all = SearchReturn { all: true, ..SearchReturn::default() };
                 let returns = returns.unwrap_or(all);
-                // With SAVE alone there is nothing to tell (RFC 5182 §2.1).
+                // SAVE alone produces no ESEARCH response (RFC 5182 §2.1).
                 if returns.min || returns.max || returns.all || returns.count {
                     let found = summary(returns, numbers, mod_seq);
                     core.encoder.esearch(&self.tag, self.by_uid, &found);
@@ -76,11 +77,11 @@ impl Searching {
             }
         }
         let text = "SEARCH completed";
-        Next::Finish(Outcome::ok(text).finished(self.tag).holding_expunges(!self.by_uid))
+        Next::Finish(Outcome::ok(text).finished(self.tag).deferring_expunges(!self.by_uid))
     }
 
-    fn failed(self, answer: &Answer) -> Next {
-        match refused(self.tag, answer) {
+    fn failed(self, response: &Response) -> Next {
+        match refused(self.tag, response) {
             Next::Finish(mut finished) if self.returns.is_some_and(|returns| returns.save) => {
                 finished.outcome.code = Some(Code::NotSaved);
                 Next::Finish(finished)
@@ -90,7 +91,7 @@ impl Searching {
     }
 }
 
-/// What `$` holds after it (RFC 5182 §2.4).
+/// The new value of `$` (RFC 5182 §2.4).
 fn saved(returns: SearchReturn, uids: UidSet) -> UidSet {
     if returns.all || returns.count || !(returns.min || returns.max) {
         return uids;

@@ -1,14 +1,14 @@
 //! SELECT and EXAMINE (RFC 9051 §6.3.2, §6.3.3; RFC 3501 §6.3.1; CONDSTORE of RFC 7162 §3.1.8).
 
-use super::super::ask::{Answer, Ask, Selected};
 use super::super::core::{Core, DELIMITER, Next, Outcome, refused};
+use super::super::request::{Request, Response, Selected};
 use super::super::view::View;
-use super::{Open, list};
+use super::{Pending, list};
 use crate::codec::command::{Mailbox, Select, Tag};
 use crate::codec::response::{Code, Condition, ListEntry};
 use estafette_types::ModSeq;
 
-/// The engine opens a mailbox.
+/// A pending SELECT or EXAMINE.
 #[derive(Debug)]
 pub(crate) struct Selecting {
     tag: Tag,
@@ -20,35 +20,35 @@ pub(super) fn start(core: &mut Core, tag: Tag, what: Select, read_only: bool) ->
     if what.qresync.is_some() {
         return Outcome::bad("QRESYNC is not enabled").of(tag);
     }
-    // Whatever comes of it, the mailbox that was selected is so no more.
+    // The previous mailbox is closed even if the command fails.
     if core.view.take().is_some() {
-        core.encoder.untagged(Condition::Ok, Some(&Code::Closed), "Previous mailbox is now closed");
+        core.encoder.untagged(Condition::Ok, Some(&Code::Closed), "Previous mailbox closed");
     }
     if what.condstore {
         core.enable_condstore();
     }
     let given = what.mailbox;
-    let ask = Ask::Select { name: given.normalized(), read_only };
-    Next::Ask(ask, Open::Select(Selecting { tag, given, read_only }))
+    let request = Request::Select { name: given.normalized(), read_only };
+    Next::Request(request, Pending::Select(Selecting { tag, given, read_only }))
 }
 
 impl Selecting {
-    pub(super) fn answered(self, core: &mut Core, answer: Answer) -> Next {
-        let selected = match answer {
-            Answer::Selected(selected) => selected,
+    pub(super) fn on_response(self, core: &mut Core, response: Response) -> Next {
+        let selected = match response {
+            Response::Selected(selected) => selected,
             other => return refused(self.tag, &other),
         };
         let view = View::new(&selected, self.read_only);
         let code = if view.read_only { Code::ReadOnly } else { Code::ReadWrite };
         core.view = Some(view);
-        core.say_flags();
-        tell(core, &selected, self.given);
+        core.send_flags();
+        send(core, &selected, self.given);
         let text = if self.read_only { "EXAMINE completed" } else { "SELECT completed" };
         Outcome::ok(text).with(code).of(self.tag)
     }
 }
 
-fn tell(core: &mut Core, selected: &Selected, given: Mailbox) {
+fn send(core: &mut Core, selected: &Selected, given: Mailbox) {
     let rev2 = core.enabled.rev2;
     let encoder = &mut core.encoder;
     encoder.exists(selected.uids.len());
@@ -61,7 +61,7 @@ fn tell(core: &mut Core, selected: &Selected, given: Mailbox) {
     // A mailbox in which nothing has happened yet: the value must not be 0 (RFC 7162 §3.1.2.1).
     let modseq = selected.highest_modseq.max(ModSeq(1));
     let codes = [
-        (Code::UidValidity(selected.uid_validity), "UIDs are valid"),
+        (Code::UidValidity(selected.uid_validity), "UIDs valid"),
         (Code::UidNext(selected.uid_next), "Predicted next UID"),
         (Code::HighestModSeq(modseq), "Highest modification sequence"),
         (Code::MailboxId(list::mailbox_id(selected.id)), "Mailbox identifier"),

@@ -1,14 +1,14 @@
 //! STATUS (RFC 9051 §6.3.11) with SIZE (RFC 8438), HIGHESTMODSEQ, APPENDLIMIT, MAILBOXID.
 
-use super::super::ask::{Answer, Ask, Counts};
 use super::super::core::{Core, Next, Outcome, refused};
-use super::{Open, list};
+use super::super::request::{Counts, Request, Response};
+use super::{Pending, list};
 use crate::codec::command::{Mailbox, Tag};
 use crate::codec::mailbox::StatusItem;
 use crate::codec::response::StatusValue;
 use estafette_types::MailboxId;
 
-/// The engine counts.
+/// A pending STATUS.
 #[derive(Debug)]
 pub(crate) struct Reading {
     tag: Tag,
@@ -17,22 +17,22 @@ pub(crate) struct Reading {
 }
 
 pub(super) fn start(core: &mut Core, tag: Tag, mailbox: Mailbox, items: Vec<StatusItem>) -> Next {
-    // Asking for it is using CONDSTORE (RFC 7162 §3.1.2).
+    // Requesting HIGHESTMODSEQ enables CONDSTORE (RFC 7162 §3.1.2).
     if items.contains(&StatusItem::HighestModSeq) {
         core.enable_condstore();
     }
     let deleted_bytes = items.contains(&StatusItem::DeletedStorage);
-    Next::Ask(
-        Ask::Status { name: mailbox.clone(), deleted_bytes },
-        Open::Status(Reading { tag, mailbox, items }),
+    Next::Request(
+        Request::Status { name: mailbox.clone(), deleted_bytes },
+        Pending::Status(Reading { tag, mailbox, items }),
     )
 }
 
 impl Reading {
-    pub(super) fn answered(self, core: &mut Core, answer: Answer) -> Next {
-        match answer {
-            Answer::Status(id, counts) => {
-                tell(core, &self.mailbox, &self.items, id, &counts);
+    pub(super) fn on_response(self, core: &mut Core, response: Response) -> Next {
+        match response {
+            Response::Status(id, counts) => {
+                send(core, &self.mailbox, &self.items, id, &counts);
                 Outcome::ok("STATUS completed").of(self.tag)
             }
             other => refused(self.tag, &other),
@@ -41,7 +41,7 @@ impl Reading {
 }
 
 /// `* STATUS mailbox (…)`
-pub(super) fn tell(core: &mut Core, mailbox: &Mailbox, items: &[StatusItem], id: MailboxId, counts: &Counts) {
+pub(super) fn send(core: &mut Core, mailbox: &Mailbox, items: &[StatusItem], id: MailboxId, counts: &Counts) {
     let value = |item: StatusItem| match item {
         StatusItem::Messages => StatusValue::Number(counts.messages.into()),
         StatusItem::Recent => StatusValue::Number(0),

@@ -1,7 +1,7 @@
-//! The client, with its session and a driver that carries out what it wants.
+//! A test client with its session and driver.
 
-use super::World;
-use crate::session::{Ask, Config, Session};
+use super::Backend;
+use crate::session::{Config, Request, Session};
 use bytes::BytesMut;
 use estafette_machine::{Action, Actions, Machine, Now, Tls};
 use std::cell::RefCell;
@@ -12,27 +12,27 @@ use std::time::Duration;
 /// A client, its session, and a driver that answers at once.
 pub(in crate::session) struct Client {
     pub(in crate::session) session: Session,
-    pub(in crate::session) world: Rc<RefCell<World>>,
+    pub(in crate::session) world: Rc<RefCell<Backend>>,
     input: BytesMut,
     output: Vec<u8>,
     pub(in crate::session) timer: Option<Duration>,
     pub(in crate::session) closed: bool,
     pub(in crate::session) handshake: bool,
-    /// The client takes nothing: `drained` is not called.
+    /// Whether the client stops reading, so that `drained` is not called.
     pub(in crate::session) stuck: bool,
-    /// The engine takes its time: answers wait for [`Client::answer`].
+    /// Whether backend responses wait for [`Client::respond`].
     pub(in crate::session) slow: bool,
-    open: Option<Ask>,
+    open: Option<Request>,
     sent: bool,
     pub(in crate::session) clock: Duration,
 }
 
 impl Client {
-    pub(in crate::session) fn connect(world: &Rc<RefCell<World>>, config: Config) -> Client {
+    pub(in crate::session) fn connect(world: &Rc<RefCell<Backend>>, config: Config) -> Client {
         Client::at(world, Session::new(Arc::new(config)))
     }
 
-    pub(in crate::session) fn at(world: &Rc<RefCell<World>>, session: Session) -> Client {
+    pub(in crate::session) fn at(world: &Rc<RefCell<Backend>>, session: Session) -> Client {
         let mut client = Client {
             session,
             world: world.clone(),
@@ -52,17 +52,17 @@ impl Client {
     }
 
     /// Logged in, without TLS.
-    pub(in crate::session) fn new(world: &Rc<RefCell<World>>) -> Client {
+    pub(in crate::session) fn new(world: &Rc<RefCell<Backend>>) -> Client {
         Client::with(world, Config { login_without_tls: true, ..Config::default() })
     }
 
-    pub(in crate::session) fn with(world: &Rc<RefCell<World>>, config: Config) -> Client {
+    pub(in crate::session) fn with(world: &Rc<RefCell<Backend>>, config: Config) -> Client {
         let mut client = Client::connect(world, config);
         assert!(client.run("in LOGIN user secret").contains("in OK [CAPABILITY "));
         client
     }
 
-    pub(in crate::session) fn selected(world: &Rc<RefCell<World>>, name: &str) -> Client {
+    pub(in crate::session) fn selected(world: &Rc<RefCell<Backend>>, name: &str) -> Client {
         let mut client = Client::new(world);
         assert!(client.run(&format!("se SELECT {name}")).contains("se OK [READ-WRITE]"));
         client
@@ -72,11 +72,11 @@ impl Client {
         Now { monotonic: self.clock, unix_ms: 3_000_000_000 }
     }
 
-    /// One step, what it wants done, and what follows from it.
-    pub(in crate::session) fn step(&mut self, step: impl FnOnce(&mut Session, Now, &mut Actions<Ask>)) {
+    /// Runs one event, and then all resulting actions.
+    pub(in crate::session) fn step(&mut self, step: impl FnOnce(&mut Session, Now, &mut Actions<Request>)) {
         let (mut out, now) = (Vec::new(), self.now());
         step(&mut self.session, now, &mut out);
-        self.carry_out(out);
+        self.perform(out);
         loop {
             let now = self.now();
             let mut out = Vec::new();
@@ -86,8 +86,8 @@ impl Client {
                 if self.slow {
                     return;
                 }
-                let answer = self.open.take().map(|ask| self.world.borrow_mut().answer(ask));
-                self.session.answered(now, answer.unwrap(), &mut out);
+                let response = self.open.take().map(|request| self.world.borrow_mut().respond(request));
+                self.session.responded(now, response.unwrap(), &mut out);
             } else if self.sent && !self.stuck {
                 self.sent = false;
                 self.session.drained(now, &mut out);
@@ -100,11 +100,11 @@ impl Client {
             } else {
                 return;
             }
-            self.carry_out(out);
+            self.perform(out);
         }
     }
 
-    fn carry_out(&mut self, out: Actions<Ask>) {
+    fn perform(&mut self, out: Actions<Request>) {
         for action in out {
             assert!(!self.closed, "nothing comes after Close");
             match action {
@@ -112,7 +112,9 @@ impl Client {
                     self.sent = true;
                     self.output.extend_from_slice(&bytes);
                 }
-                Action::Ask(ask) => assert!(self.open.replace(ask).is_none(), "one question at a time"),
+                Action::Request(request) => {
+                    assert!(self.open.replace(request).is_none(), "one request at a time")
+                }
                 Action::Arm(time) => self.timer = Some(time),
                 Action::StartTls => self.handshake = true,
                 Action::Close => self.closed = true,
@@ -128,10 +130,10 @@ impl Client {
         self.step(|_, _, _| {});
     }
 
-    /// One answer of a slow engine.
-    pub(in crate::session) fn answer(&mut self) {
-        let answer = self.open.take().map(|ask| self.world.borrow_mut().answer(ask)).unwrap();
-        self.step(|session, now, out| session.answered(now, answer, out));
+    /// Delivers one response of a slow backend.
+    pub(in crate::session) fn respond(&mut self) {
+        let response = self.open.take().map(|request| self.world.borrow_mut().respond(request)).unwrap();
+        self.step(|session, now, out| session.responded(now, response, out));
     }
 
     pub(in crate::session) fn take(&mut self) -> Vec<u8> {

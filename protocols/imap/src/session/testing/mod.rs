@@ -1,12 +1,12 @@
-//! An engine in memory and a driver without sockets, for tests.
+//! An in-memory backend and a driver without sockets, for tests.
 #![allow(clippy::cast_possible_truncation)]
 
+mod backend;
 mod client;
-mod engine;
 mod subject;
 
+pub(super) use backend::Backend;
 pub(super) use client::Client;
-pub(super) use engine::World;
 
 use estafette_types::Uid;
 use std::cell::RefCell;
@@ -17,8 +17,8 @@ pub(super) fn uid(value: u32) -> Uid {
 }
 
 /// A world with some messages in INBOX.
-pub(super) fn world(bodies: &[&[u8]]) -> Rc<RefCell<World>> {
-    let mut world = World::new();
+pub(super) fn world(bodies: &[&[u8]]) -> Rc<RefCell<Backend>> {
+    let mut world = Backend::new();
     for body in bodies {
         world.deliver("INBOX", body);
     }

@@ -1,6 +1,6 @@
 //! A message as SEARCH looks at it.
 
-use super::engine::Mail;
+use super::backend::Mail;
 use crate::codec::date::DateTime;
 use crate::session::{Flags, SearchSubject};
 use estafette_mime::{HeaderBlock, decode_words, fields};

@@ -20,15 +20,15 @@ fn items_of_a_message() {
         client.run("a FETCH 1 (UID EMAILID THREADID SAVEDATE)"),
         "* 1 FETCH (UID 1 EMAILID (M1) THREADID NIL SAVEDATE NIL)\r\na OK FETCH completed\r\n"
     );
-    let told = client.run("a FETCH 1 ALL");
-    assert!(told.contains("ENVELOPE (NIL \"Hi\" ((\"A\" NIL \"a\" \"example.org\"))"), "{told}");
-    let told = client.run("a FETCH 1 BODYSTRUCTURE");
-    assert!(told.contains("BODYSTRUCTURE (\"text\" \"plain\" "), "{told}");
+    let output = client.run("a FETCH 1 ALL");
+    assert!(output.contains("ENVELOPE (NIL \"Hi\" ((\"A\" NIL \"a\" \"example.org\"))"), "{output}");
+    let output = client.run("a FETCH 1 BODYSTRUCTURE");
+    assert!(output.contains("BODYSTRUCTURE (\"text\" \"plain\" "), "{output}");
     assert!(client.run("a FETCH 1 PREVIEW").starts_with("a BAD"));
     assert!(client.run("a FETCH 2 UID").starts_with("a BAD"));
     assert_eq!(client.run("a UID FETCH 2 UID"), "a OK FETCH completed\r\n");
     // Nothing so far has read the body.
-    assert_eq!(world.borrow().largest_answer, 0);
+    assert_eq!(world.borrow().largest_response, 0);
 }
 
 #[test]
@@ -79,12 +79,12 @@ fn sections_of_a_message() {
         (2, "BINARY.SIZE[2]", "BINARY.SIZE[2] 4"),
         (2, "BINARY.SIZE[1]", "BINARY.SIZE[1] 3"),
     ] {
-        let told = client.run(&format!("a FETCH {number} {section}"));
-        assert_eq!(told, format!("* {number} FETCH ({expected})\r\na OK FETCH completed\r\n"), "{section}");
+        let output = client.run(&format!("a FETCH {number} {section}"));
+        assert_eq!(output, format!("* {number} FETCH ({expected})\r\na OK FETCH completed\r\n"), "{section}");
     }
     assert!(client.run("a FETCH 2 BINARY.PEEK[4]").contains("a NO [UNKNOWN-CTE]"));
     // Only the bytes that were asked for have been read.
-    assert!(world.borrow().largest_answer < 60, "{}", world.borrow().largest_answer);
+    assert!(world.borrow().largest_response < 60, "{}", world.borrow().largest_response);
 }
 
 #[test]
@@ -107,8 +107,8 @@ fn reading_marks_as_seen() {
              * 2 FETCH (UID 2 RFC822.TEXT {text} FLAGS (\\Seen))\r\na OK FETCH completed\r\n"
         )
     );
-    assert!(!world.borrow().asked.contains(&"Changes".to_owned()));
-    // Reading works when writing does not.
+    assert!(!world.borrow().requested.contains(&"Changes".to_owned()));
+    // A read-only mailbox can be fetched without setting `\Seen`.
     client.run("a STORE 1 -FLAGS.SILENT (\\Seen)");
     client.run("a EXAMINE INBOX");
     assert_eq!(client.run("a FETCH 1 (FLAGS RFC822.TEXT)").matches("Seen").count(), 0);
@@ -133,18 +133,19 @@ fn a_large_message_is_streamed() {
     assert!(start.len() <= 30_100, "the peer takes nothing, yet {} bytes were printed", start.len());
     client.stuck = false;
     client.step(|_, _, _| {});
-    let told = start + &client.text();
+    let output = start + &client.text();
     let whole = String::from_utf8(body.clone()).unwrap();
     let plain = String::from_utf8(PLAIN.to_vec()).unwrap();
     assert!(
-        told == format!(
-            "* 1 FETCH (UID 1 RFC822.SIZE 300018 BODY[] {{300018}}\r\n{whole} BODY[TEXT]<100000> {{100000}}\r\n{})\r\n\
+        output
+            == format!(
+                "* 1 FETCH (UID 1 RFC822.SIZE 300018 BODY[] {{300018}}\r\n{whole} BODY[TEXT]<100000> {{100000}}\r\n{})\r\n\
              * 2 FETCH (UID 2 BODY[] {{69}}\r\n{plain} BODY[TEXT]<100000> {{0}}\r\n RFC822.SIZE 69)\r\n\
              b OK FETCH completed\r\n",
-            &whole[100_018..200_018]
-        )
+                &whole[100_018..200_018]
+            )
     );
-    assert!(world.borrow().largest_answer <= 10_000);
+    assert!(world.borrow().largest_response <= 10_000);
 }
 
 #[test]
@@ -165,29 +166,33 @@ fn many_messages_come_in_batches() {
     assert!(start.len() < 26_000, "{}", start.len());
     client.stuck = false;
     client.step(|_, _, _| {});
-    let told = start + &client.text();
-    assert_eq!(told.matches(" FETCH (FLAGS (\\Seen) RFC822 {3000}\r\nxxx").count(), 100);
-    assert!(told.ends_with("b OK FETCH completed\r\n"));
+    let output = start + &client.text();
+    assert_eq!(output.matches(" FETCH (FLAGS (\\Seen) RFC822 {3000}\r\nxxx").count(), 100);
+    assert!(output.ends_with("b OK FETCH completed\r\n"));
     // Sections that have to be read are bounded in the same way.
-    let told = client.run("b FETCH 1:* (BODY.PEEK[TEXT] BODY.PEEK[])");
-    assert_eq!(told.matches("BODY[] {3000}").count(), 100);
-    assert!(world.borrow().largest_answer <= 10_000);
+    let output = client.run("b FETCH 1:* (BODY.PEEK[TEXT] BODY.PEEK[])");
+    assert_eq!(output.matches("BODY[] {3000}").count(), 100);
+    assert!(world.borrow().largest_response <= 10_000);
 }
 
 #[test]
-fn an_engine_that_fails_within_a_response_ends_the_session() {
+fn a_backend_failure_within_a_response_ends_the_session() {
     let world = world(&[&vec![b'x'; 30_000]]);
     let config = Config { login_without_tls: true, fetch_budget_bytes: 10_000, ..Config::default() };
     let mut client = Client::with(&world, config);
     client.run("a SELECT INBOX");
     client.slow = true;
     client.run("b FETCH 1 BODY.PEEK[]");
-    client.answer();
-    client.answer();
-    let told = client.text();
-    assert!(told.starts_with("* 1 FETCH (BODY[] {30000}\r\nxxx") && told.len() < 10_100, "{}", told.len());
-    world.borrow_mut().fail_next = Some(crate::session::ask::Failure::Unavailable);
-    client.answer();
+    client.respond();
+    client.respond();
+    let output = client.text();
+    assert!(
+        output.starts_with("* 1 FETCH (BODY[] {30000}\r\nxxx") && output.len() < 10_100,
+        "{}",
+        output.len()
+    );
+    world.borrow_mut().fail_next = Some(crate::session::request::Failure::Unavailable);
+    client.respond();
     assert!(client.closed);
     assert!(!client.text().contains("BYE"));
 }
@@ -211,5 +216,5 @@ fn large_headers_do_not_pile_up() {
     client.stuck = false;
     client.step(|_, _, _| {});
     assert_eq!(client.text().matches("FETCH (BODY[HEADER] {20007}").count(), 46);
-    assert_eq!(world.borrow().largest_answer, 0);
+    assert_eq!(world.borrow().largest_response, 0);
 }

@@ -26,7 +26,7 @@ fn conversation() -> String {
     text
 }
 
-fn told(pieces: &[&[u8]]) -> Vec<u8> {
+fn output(pieces: &[&[u8]]) -> Vec<u8> {
     let world = world(&[b"Subject: one\r\n\r\none\r\n", b"\r\ntwo\r\n", b"\r\nthree\r\n"]);
     let mut client = Client::connect(&world, Config { login_without_tls: true, ..Config::default() });
     pieces.iter().for_each(|piece| client.send(piece));
@@ -35,16 +35,16 @@ fn told(pieces: &[&[u8]]) -> Vec<u8> {
 }
 
 #[test]
-fn how_the_input_is_cut_makes_no_difference() {
+fn input_fragmentation_makes_no_difference() {
     let text = conversation();
-    let whole = told(&[text.as_bytes()]);
+    let whole = output(&[text.as_bytes()]);
     let lines = String::from_utf8(whole.clone()).unwrap();
     for number in 0..13 {
         assert!(lines.contains(&format!("\r\na{number} ")), "{number}: {lines}");
     }
-    assert_eq!(told(&text.as_bytes().chunks(1).collect::<Vec<_>>()), whole);
+    assert_eq!(output(&text.as_bytes().chunks(1).collect::<Vec<_>>()), whole);
     for size in [2, 3, 7, 64] {
-        assert_eq!(told(&text.as_bytes().chunks(size).collect::<Vec<_>>()), whole, "{size}");
+        assert_eq!(output(&text.as_bytes().chunks(size).collect::<Vec<_>>()), whole, "{size}");
     }
 }
 
@@ -68,9 +68,9 @@ fn hostile_input_gets_an_answer_or_the_end() {
         let mut client = Client::selected(&world(&[b"1"]), "INBOX");
         client.take();
         client.send(input);
-        let told = client.text();
-        assert!(told.contains("BAD") || told.contains(" NO "), "{input:?}: {told}");
-        assert_eq!(client.closed, closes, "{input:?}: {told}");
+        let output = client.text();
+        assert!(output.contains("BAD") || output.contains(" NO "), "{input:?}: {output}");
+        assert_eq!(client.closed, closes, "{input:?}: {output}");
         if !closes {
             assert!(client.run("b NOOP").ends_with("b OK NOOP completed\r\n"), "{input:?}");
         }

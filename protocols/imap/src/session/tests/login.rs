@@ -1,11 +1,11 @@
-use crate::session::ask::Failure;
+use crate::session::request::Failure;
 use crate::session::testing::{Client, world};
-use crate::session::{Answer, Config, Session};
+use crate::session::{Config, Response, Session};
 use std::sync::Arc;
 use std::time::Duration;
 
 #[test]
-fn without_tls_no_password_is_taken() {
+fn login_requires_tls() {
     let world = world(&[]);
     let mut client = Client::connect(&world, Config::default());
     let greeting = client.text();
@@ -13,15 +13,15 @@ fn without_tls_no_password_is_taken() {
     assert!(greeting.contains(" STARTTLS LOGINDISABLED]"), "{greeting}");
     assert!(client.run("a LOGIN user secret").starts_with("a NO [PRIVACYREQUIRED]"));
     assert!(client.run("a AUTHENTICATE PLAIN AHVzZXIAc2VjcmV0").starts_with("a NO [PRIVACYREQUIRED]"));
-    assert!(world.borrow().asked.is_empty());
-    assert!(client.run("b SELECT INBOX").starts_with("b BAD Log in first"));
+    assert!(world.borrow().requested.is_empty());
+    assert!(client.run("b SELECT INBOX").starts_with("b BAD Not authenticated"));
 }
 
 #[test]
-fn starttls_throws_away_what_was_sent_in_plain() {
+fn starttls_discards_pipelined_plaintext() {
     let mut client = Client::connect(&world(&[]), Config::default());
-    let told = client.run("a STARTTLS\r\nb NOOP");
-    assert!(told.ends_with("a OK Begin TLS negotiation now\r\n"), "{told}");
+    let output = client.run("a STARTTLS\r\nb NOOP");
+    assert!(output.ends_with("a OK Begin TLS negotiation now\r\n"), "{output}");
     assert!(client.handshake);
     client.secured();
     assert_eq!(client.text(), "");
@@ -42,15 +42,15 @@ fn the_ways_to_log_in() {
         ("a AUTHENTICATE PLAIN AHVzZXIAc2VjcmV0", "a OK [CAPABILITY "),
         ("a AUTHENTICATE PLAIN\r\nAHVzZXIAc2VjcmV0", "+ \r\na OK [CAPABILITY "),
         ("a AUTHENTICATE PLAIN b3RoZXIAdXNlcgBzZWNyZXQ=", "a NO [AUTHORIZATIONFAILED] "),
-        ("a AUTHENTICATE PLAIN\r\n*", "+ \r\na BAD Cancelled"),
+        ("a AUTHENTICATE PLAIN\r\n*", "+ \r\na BAD Authentication aborted by client"),
         ("a AUTHENTICATE PLAIN\r\n!!", "+ \r\na BAD Invalid base64"),
         ("a AUTHENTICATE PLAIN dXNlcg==", "a BAD "),
         ("a AUTHENTICATE PLAIN =", "a BAD "),
         ("a AUTHENTICATE CRAM-MD5", "a NO "),
     ] {
         let mut client = Client::connect(&world(&[]), config.clone());
-        let told = client.run(sent);
-        assert!(told.starts_with(expected), "{sent}: {told}");
+        let output = client.run(sent);
+        assert!(output.starts_with(expected), "{sent}: {output}");
         let in_now = expected.contains("a OK");
         assert_eq!(client.run("b LOGIN user secret").starts_with("b BAD Already"), in_now);
     }
@@ -63,8 +63,8 @@ fn guessing_ends_the_session() {
     client.run("a LOGIN user 1");
     client.run("b LOGIN user 2");
     assert!(!client.closed);
-    let told = client.run("c LOGIN user 3");
-    assert!(told.starts_with("c NO [AUTHENTICATIONFAILED]") && told.contains("* BYE "), "{told}");
+    let output = client.run("c LOGIN user 3");
+    assert!(output.starts_with("c NO [AUTHENTICATIONFAILED]") && output.contains("* BYE "), "{output}");
     assert!(client.closed);
 }
 
@@ -93,7 +93,7 @@ fn time_runs_out() {
     client.run("a NOOP");
     assert_eq!(client.wait(0), "");
     assert!(!client.closed);
-    // What the client says does not lengthen the time for the login.
+    // Activity does not extend the login timeout.
     assert!(client.wait(1).starts_with("* BYE"));
     assert!(client.closed);
 
@@ -109,8 +109,8 @@ fn time_runs_out() {
 fn logout_and_shutdown() {
     use estafette_machine::Machine;
     let mut client = Client::new(&world(&[]));
-    let told = client.run("a LOGOUT\r\nb NOOP");
-    assert!(told.starts_with("* BYE ") && told.ends_with("\r\na OK LOGOUT completed\r\n"), "{told}");
+    let output = client.run("a LOGOUT\r\nb NOOP");
+    assert!(output.starts_with("* BYE ") && output.ends_with("\r\na OK LOGOUT completed\r\n"), "{output}");
     assert!(client.closed);
 
     let mut client = Client::selected(&world(&[]), "INBOX");
@@ -119,15 +119,15 @@ fn logout_and_shutdown() {
     assert!(client.text().starts_with("* BYE [UNAVAILABLE]"));
     assert!(client.closed);
 
-    // In the middle of a command, its end is told first.
+    // A command in progress completes first.
     let mut client = Client::selected(&world(&[]), "INBOX");
     client.slow = true;
     client.run("a NOOP");
     client.step(|session, now, out| session.shutdown(now, out));
     assert_eq!(client.text(), "");
-    client.answer();
-    let told = client.text();
-    assert!(told.starts_with("a OK") && told.contains("\r\n* BYE"), "{told}");
+    client.respond();
+    let output = client.text();
+    assert!(output.starts_with("a OK") && output.contains("\r\n* BYE"), "{output}");
 }
 
 #[test]
@@ -140,8 +140,8 @@ fn a_half_closed_client_gets_its_answers() {
     assert!(!client.closed);
     client.slow = false;
     client.step(|_, _, _| {});
-    let told = client.text();
-    assert!(told.contains("a OK") && told.contains("b OK"), "{told}");
+    let output = client.text();
+    assert!(output.contains("a OK") && output.contains("b OK"), "{output}");
     assert_eq!(client.wait(0), "");
     assert!(client.closed);
 }
@@ -176,21 +176,21 @@ fn the_small_commands() {
 }
 
 #[test]
-fn a_session_that_was_admitted_elsewhere_begins_behind_its_login() {
+fn a_proxied_session_starts_authenticated() {
     let config = Config { starttls: true, ..Config::default() };
-    let mut client = Client::at(&world(&[b"one"]), Session::admitted(Arc::new(config), 1000));
+    let mut client = Client::at(&world(&[b"one"]), Session::proxied(Arc::new(config), 1000));
     assert_eq!(client.text(), "", "its client has been greeted");
     assert_eq!(client.timer, Some(Duration::from_secs(30 * 60)));
-    let told = client.run("a CAPABILITY");
-    assert!(told.contains(" IDLE ") && told.contains(" APPENDLIMIT=1000\r\n"), "{told}");
-    assert!(!told.contains("STARTTLS") && !told.contains("AUTH="), "{told}");
+    let output = client.run("a CAPABILITY");
+    assert!(output.contains(" IDLE ") && output.contains(" APPENDLIMIT=1000\r\n"), "{output}");
+    assert!(!output.contains("STARTTLS") && !output.contains("AUTH="), "{output}");
     assert!(client.run("b LOGIN user secret").starts_with("b BAD Already"));
     assert!(client.run("c STARTTLS").starts_with("c BAD"));
     assert!(client.run("d SELECT INBOX").contains("* 1 EXISTS"));
-    let told = client.run("e APPEND INBOX {1001}");
-    assert!(told.contains("TOOBIG"), "{told}");
-    // The time and the bad commands of one who has logged in.
-    let mut client = Client::at(&world(&[]), Session::admitted(Arc::new(Config::default()), 1000));
+    let output = client.run("e APPEND INBOX {1001}");
+    assert!(output.contains("TOOBIG"), "{output}");
+    // The timeout and error limit after login apply.
+    let mut client = Client::at(&world(&[]), Session::proxied(Arc::new(Config::default()), 1000));
     assert_eq!(client.wait(29 * 60), "");
     (0..10).for_each(|_| assert!(client.run("a FOO").starts_with("a BAD")));
     assert!(!client.closed);
@@ -198,13 +198,13 @@ fn a_session_that_was_admitted_elsewhere_begins_behind_its_login() {
 }
 
 #[test]
-fn a_session_whose_account_is_elsewhere_ends_with_words() {
+fn a_session_whose_account_is_remote_ends_with_bye() {
     use estafette_machine::Machine;
     let mut client = Client::new(&world(&[]));
     client.slow = true;
     client.run("a STATUS INBOX (MESSAGES)");
-    client.step(|session, now, out| session.answered(now, Answer::Failed(Failure::Elsewhere), out));
-    let told = client.text();
-    assert!(told.starts_with("* BYE [UNAVAILABLE] ") && !told.contains("\r\na "), "{told}");
+    client.step(|session, now, out| session.responded(now, Response::Failed(Failure::Remote), out));
+    let output = client.text();
+    assert!(output.starts_with("* BYE [UNAVAILABLE] ") && !output.contains("\r\na "), "{output}");
     assert!(client.closed);
 }

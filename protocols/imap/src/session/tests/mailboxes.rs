@@ -1,31 +1,31 @@
 use crate::session::SystemFlags;
-use crate::session::ask::Failure;
+use crate::session::request::Failure;
 use crate::session::testing::{Client, uid, world};
 
 #[test]
-fn select_tells_all() {
+fn select_sends_all_required_responses() {
     let world = world(&[b"a: b\r\n\r\n", b"\r\n"]);
     world.borrow_mut().folder("INBOX").mails.get_mut(&1).unwrap().flags.system = SystemFlags::SEEN;
     let mut client = Client::new(&world);
     assert_eq!(
         client.run("a SELECT inbox"),
         "* FLAGS (\\Answered \\Flagged \\Deleted \\Seen \\Draft)\r\n\
-         * OK [PERMANENTFLAGS (\\Answered \\Flagged \\Deleted \\Seen \\Draft \\*)] Flags that are kept\r\n\
+         * OK [PERMANENTFLAGS (\\Answered \\Flagged \\Deleted \\Seen \\Draft \\*)] Flags permitted\r\n\
          * 2 EXISTS\r\n\
          * 0 RECENT\r\n\
          * OK [UNSEEN 2] First unseen message\r\n\
-         * OK [UIDVALIDITY 1001] UIDs are valid\r\n\
+         * OK [UIDVALIDITY 1001] UIDs valid\r\n\
          * OK [UIDNEXT 3] Predicted next UID\r\n\
          * OK [HIGHESTMODSEQ 3] Highest modification sequence\r\n\
          * OK [MAILBOXID (F1)] Mailbox identifier\r\n\
          a OK [READ-WRITE] SELECT completed\r\n"
     );
     client.run("b ENABLE IMAP4rev2");
-    let told = client.run("c EXAMINE INBOX");
-    assert!(told.starts_with("* OK [CLOSED] "), "{told}");
-    assert!(told.contains("* OK [PERMANENTFLAGS ()] Read-only mailbox\r\n"), "{told}");
-    assert!(told.contains("* LIST () \"/\" INBOX\r\n") && !told.contains("RECENT"), "{told}");
-    assert!(told.ends_with("c OK [READ-ONLY] EXAMINE completed\r\n"), "{told}");
+    let output = client.run("c EXAMINE INBOX");
+    assert!(output.starts_with("* OK [CLOSED] "), "{output}");
+    assert!(output.contains("* OK [PERMANENTFLAGS ()] Read-only mailbox\r\n"), "{output}");
+    assert!(output.contains("* LIST () \"/\" INBOX\r\n") && !output.contains("RECENT"), "{output}");
+    assert!(output.ends_with("c OK [READ-ONLY] EXAMINE completed\r\n"), "{output}");
     for command in ["STORE 1 FLAGS ()", "EXPUNGE", "MOVE 1 Drafts", "UID EXPUNGE 1"] {
         assert!(client.run(&format!("d {command}")).starts_with("d NO [READ-ONLY]"), "{command}");
     }
@@ -72,7 +72,7 @@ fn names_are_made_renamed_and_deleted() {
 }
 
 #[test]
-fn what_cannot_be_deleted_stays_selected() {
+fn a_failed_delete_keeps_the_selection() {
     let world = world(&[b"1\r\n"]);
     world.borrow_mut().folder("a");
     let mut client = Client::selected(&world, "a");
@@ -90,16 +90,16 @@ fn a_renamed_inbox_stays_selected() {
     let mut watching = Client::selected(&world, "INBOX");
     let mut client = Client::selected(&world, "INBOX");
     let gone = "* 2 EXPUNGE\r\n* 1 EXPUNGE\r\n";
-    let told = client.run("a RENAME INBOX old/mail\r\na NOOP");
-    assert_eq!(told, format!("a OK RENAME completed\r\n{gone}a OK NOOP completed\r\n"));
+    let output = client.run("a RENAME INBOX old/mail\r\na NOOP");
+    assert_eq!(output, format!("a OK RENAME completed\r\n{gone}a OK NOOP completed\r\n"));
     assert_eq!(watching.run("b NOOP"), format!("{gone}b OK NOOP completed\r\n"));
     world.borrow_mut().deliver("INBOX", b"3\r\n");
     assert!(watching.run("c NOOP").starts_with("* 1 EXISTS\r\n"));
-    let told = client.run("d SELECT old/mail");
-    assert!(told.contains("* 2 EXISTS\r\n"), "{told}");
+    let output = client.run("d SELECT old/mail");
+    assert!(output.contains("* 2 EXISTS\r\n"), "{output}");
 }
 
-/// RFC 9051 §6.3.9.7: who gives a name in another form hears how the mailbox is really called.
+/// RFC 9051 §6.3.9.7: a client that uses a non-canonical name is sent the canonical one.
 #[test]
 fn names_are_normalized() {
     let world = world(&[]);
@@ -109,8 +109,8 @@ fn names_are_normalized() {
     let made = "* LIST () \"/\" \"b\u{e9}\" (\"OLDNAME\" (\"be\u{301}\"))\r\n";
     assert!(client.run("c CREATE \"be\u{301}/\"").starts_with(made));
     assert_eq!(client.run("d CREATE plain/").matches("LIST").count(), 0);
-    let told = client.run("e SELECT \"be\u{301}\"");
-    assert!(told.contains(made), "{told}");
+    let output = client.run("e SELECT \"be\u{301}\"");
+    assert!(output.contains(made), "{output}");
     assert!(client.run("f SELECT \"b\u{e9}\"").contains("* LIST () \"/\" \"b\u{e9}\"\r\n"));
     assert_eq!(
         client.run("g RENAME \"be\u{301}\" c"),
@@ -155,9 +155,9 @@ fn list_shows_the_tree() {
     assert!(client.run("a LIST \"\" inbox").starts_with("* LIST (\\HasNoChildren) \"/\" INBOX\r\n"));
     assert_eq!(client.run("a LIST (SPECIAL-USE) \"\" *").matches("* LIST").count(), 1);
     client.run("a ENABLE IMAP4rev2");
-    let told = client.run("a LIST \"\" (z% G*)");
-    assert!(told.contains("* LIST (\\NonExistent \\HasChildren) \"/\" zap\r\n"), "{told}");
-    assert!(told.contains("\"/\" \"Gelöscht\"\r\n"), "{told}");
+    let output = client.run("a LIST \"\" (z% G*)");
+    assert!(output.contains("* LIST (\\NonExistent \\HasChildren) \"/\" zap\r\n"), "{output}");
+    assert!(output.contains("\"/\" \"Gelöscht\"\r\n"), "{output}");
 }
 
 #[test]
@@ -175,9 +175,9 @@ fn list_shows_subscriptions_and_counts() {
          * LIST (\\NonExistent \\HasNoChildren \\Subscribed) \"/\" gone/away\r\n\
          a OK LIST completed\r\n"
     );
-    let told = client.run("a LIST (SUBSCRIBED RECURSIVEMATCH) \"\" f%");
+    let output = client.run("a LIST (SUBSCRIBED RECURSIVEMATCH) \"\" f%");
     assert_eq!(
-        told,
+        output,
         "* LIST (\\NonExistent \\HasChildren) \"/\" foo (\"CHILDINFO\" (\"SUBSCRIBED\"))\r\na OK LIST completed\r\n"
     );
     assert_eq!(
@@ -212,8 +212,8 @@ fn status_counts() {
     // Asking for the modification sequence enables CONDSTORE.
     client.run("a STATUS INBOX (HIGHESTMODSEQ UIDVALIDITY)");
     client.run("a SELECT INBOX");
-    let told = client.run("a STORE 1 +FLAGS.SILENT (\\Seen)");
-    assert_eq!(told, "* 1 FETCH (MODSEQ (4))\r\na OK STORE completed\r\n");
+    let output = client.run("a STORE 1 +FLAGS.SILENT (\\Seen)");
+    assert_eq!(output, "* 1 FETCH (MODSEQ (4))\r\na OK STORE completed\r\n");
     assert!(client.run("a STATUS nothing (MESSAGES)").starts_with("a NO [NONEXISTENT]"));
 }
 
@@ -221,15 +221,18 @@ fn status_counts() {
 fn append_adds() {
     let world = world(&[]);
     let mut client = Client::selected(&world, "INBOX");
-    let told = client.run("a APPEND INBOX (\\Seen $Mdn) \" 7-Feb-1994 21:52:25 -0800\" {5+}\r\nhello");
-    assert_eq!(told, "* 1 EXISTS\r\na OK [APPENDUID 1001 1] APPEND completed\r\n");
-    let told = client.run("b FETCH 1 (FLAGS INTERNALDATE RFC822.SIZE BODY.PEEK[])");
-    assert!(told.starts_with("* FLAGS (\\Answered \\Flagged \\Deleted \\Seen \\Draft $Mdn)\r\n"), "{told}");
+    let output = client.run("a APPEND INBOX (\\Seen $Mdn) \" 7-Feb-1994 21:52:25 -0800\" {5+}\r\nhello");
+    assert_eq!(output, "* 1 EXISTS\r\na OK [APPENDUID 1001 1] APPEND completed\r\n");
+    let output = client.run("b FETCH 1 (FLAGS INTERNALDATE RFC822.SIZE BODY.PEEK[])");
     assert!(
-        told.contains(
+        output.starts_with("* FLAGS (\\Answered \\Flagged \\Deleted \\Seen \\Draft $Mdn)\r\n"),
+        "{output}"
+    );
+    assert!(
+        output.contains(
             "* 1 FETCH (FLAGS (\\Seen $Mdn) INTERNALDATE \" 7-Feb-1994 21:52:25 -0800\" RFC822.SIZE 5 BODY[] {5}\r\nhello)\r\n"
         ),
-        "{told}"
+        "{output}"
     );
     // With synchronization.
     client.take();
@@ -243,7 +246,7 @@ fn append_adds() {
     assert!(client.run("d APPEND INBOX UTF8 (~{1+}\r\nx)").starts_with("d BAD"));
     assert!(client.run("d APPEND INBOX {1+}\r\nx {1+}\r\ny").starts_with("d BAD"));
     assert!(client.run("d APPEND INBOX {2000000}").starts_with("d NO [TOOBIG]"));
-    client.world.borrow_mut().fail_next = Some(crate::session::ask::Failure::OverQuota);
+    client.world.borrow_mut().fail_next = Some(crate::session::request::Failure::OverQuota);
     assert!(client.run("d APPEND INBOX {1+}\r\nx").starts_with("d NO [OVERQUOTA]"));
     assert_eq!(world.borrow_mut().folder("INBOX").mails.len(), 1);
 }

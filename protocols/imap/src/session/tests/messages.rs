@@ -16,13 +16,13 @@ fn store_changes_flags() {
     assert_eq!(
         client.run("a STORE 3 +FLAGS ($Junk)"),
         "* FLAGS (\\Answered \\Flagged \\Deleted \\Seen \\Draft $Junk)\r\n\
-         * OK [PERMANENTFLAGS (\\Answered \\Flagged \\Deleted \\Seen \\Draft $Junk \\*)] Flags that are kept\r\n\
+         * OK [PERMANENTFLAGS (\\Answered \\Flagged \\Deleted \\Seen \\Draft $Junk \\*)] Flags permitted\r\n\
          * 3 FETCH (FLAGS (\\Seen $Junk))\r\na OK STORE completed\r\n"
     );
     assert!(client.run("a STORE 4 FLAGS ()").starts_with("a BAD"));
     assert_eq!(client.run("a UID STORE 4 FLAGS ()"), "a OK STORE completed\r\n");
-    // All of it was the session's own doing: nothing to ask.
-    assert!(!world.borrow().asked.contains(&"Changes".to_owned()), "{:?}", world.borrow().asked);
+    // The session made all changes itself, so it never queries for changes.
+    assert!(!world.borrow().requested.contains(&"Changes".to_owned()), "{:?}", world.borrow().requested);
 }
 
 #[test]
@@ -37,11 +37,11 @@ fn store_unless_changed() {
         client.run("a UID STORE 1:3 (UNCHANGEDSINCE 4) +FLAGS.SILENT (\\Deleted)"),
         "* OK [HIGHESTMODSEQ 5] Highest modification sequence\r\n\
          * 2 FETCH (UID 2 MODSEQ (6))\r\n* 3 FETCH (UID 3 MODSEQ (6))\r\n\
-         a OK [MODIFIED 1] Some messages were changed by others\r\n"
+         a OK [MODIFIED 1] Conditional store failed\r\n"
     );
     assert_eq!(
         client.run("a STORE 3,1 (UNCHANGEDSINCE 5) FLAGS (\\Seen)"),
-        "* 1 FETCH (FLAGS (\\Seen) MODSEQ (5))\r\na OK [MODIFIED 3] Some messages were changed by others\r\n"
+        "* 1 FETCH (FLAGS (\\Seen) MODSEQ (5))\r\na OK [MODIFIED 3] Conditional store failed\r\n"
     );
     assert_eq!(
         client.run("a FETCH 1:3 (FLAGS) (CHANGEDSINCE 5)"),
@@ -61,10 +61,10 @@ fn store_goes_in_batches() {
     };
     let mut client = Client::with(&world, config);
     client.run("a SELECT INBOX");
-    world.borrow_mut().asked.clear();
-    let told = client.run("a STORE 1:* +FLAGS (\\Flagged)");
-    assert_eq!(told.matches("FETCH (FLAGS (\\Flagged))").count(), 25);
-    assert_eq!(world.borrow().asked, ["Store", "Store", "Store"]);
+    world.borrow_mut().requested.clear();
+    let output = client.run("a STORE 1:* +FLAGS (\\Flagged)");
+    assert_eq!(output.matches("FETCH (FLAGS (\\Flagged))").count(), 25);
+    assert_eq!(world.borrow().requested, ["Store", "Store", "Store"]);
 }
 
 #[test]

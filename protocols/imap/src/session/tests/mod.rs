@@ -1,4 +1,4 @@
-//! Transcripts of sessions over an engine in memory.
+//! Session transcripts against an in-memory backend.
 #![allow(clippy::cast_possible_truncation)]
 
 mod fetch;
@@ -6,7 +6,7 @@ mod input;
 mod login;
 mod mailboxes;
 mod messages;
-mod news;
 mod parts;
 mod random;
 mod search;
+mod updates;

@@ -1,25 +1,25 @@
-//! Large messages of APPEND are handed over in parts while they come; whatever goes wrong, the engine keeps nothing.
+//! Large APPEND messages are spooled as they arrive, and no failure leaks a spool.
 
 use crate::codec::framer::PART_BYTES;
 use crate::session::Config;
-use crate::session::ask::Failure;
-use crate::session::testing::{Client, World, world};
+use crate::session::request::Failure;
+use crate::session::testing::{Backend, Client, world};
 use estafette_machine::Machine;
 use std::cell::RefCell;
 use std::rc::Rc;
 use std::sync::Arc;
 
-/// About so many parts.
+/// A message of about this many parts.
 fn text(parts: usize) -> String {
     format!("Subject: large\r\n\r\n{}", "0123456789 abcdef\r\n".repeat(parts * PART_BYTES / 19 + 1))
 }
 
-fn parts_asked(world: &Rc<RefCell<World>>) -> usize {
-    world.borrow().asked.iter().filter(|name| *name == "Part").count()
+fn parts_spooled(world: &Rc<RefCell<Backend>>) -> usize {
+    world.borrow().requested.iter().filter(|name| *name == "Spool").count()
 }
 
-fn assert_let_go(world: &Rc<RefCell<World>>) {
-    assert_eq!(Arc::strong_count(&world.borrow().alive), 1, "the engine still keeps something");
+fn assert_no_spool_leak(world: &Rc<RefCell<Backend>>) {
+    assert_eq!(Arc::strong_count(&world.borrow().alive), 1, "a spool has leaked");
 }
 
 /// Sends in pieces, as a driver gets them.
@@ -29,7 +29,7 @@ fn send(client: &mut Client, bytes: &[u8]) -> String {
     client.text()
 }
 
-fn selected(world: &Rc<RefCell<World>>) -> Client {
+fn selected(world: &Rc<RefCell<Backend>>) -> Client {
     let mut config = Config { login_without_tls: true, ..Config::default() };
     config.limits.part_from = 0;
     let mut client = Client::with(world, config);
@@ -42,42 +42,42 @@ fn a_large_message_comes_in_parts_and_is_the_same() {
     let world = world(&[]);
     let mut client = selected(&world);
     let text = text(3);
-    let said =
+    let output =
         send(&mut client, format!("a APPEND INBOX {{{}+}}\r\n{text}\r\nb NOOP\r\n", text.len()).as_bytes());
-    assert!(said.contains("a OK [APPENDUID") && said.ends_with("b OK NOOP completed\r\n"), "{said}");
-    assert!((2..=3).contains(&parts_asked(&world)));
-    assert_let_go(&world);
+    assert!(output.contains("a OK [APPENDUID") && output.ends_with("b OK NOOP completed\r\n"), "{output}");
+    assert!((2..=3).contains(&parts_spooled(&world)));
+    assert_no_spool_leak(&world);
     // With the continuation, and all at once.
     assert!(client.run(&format!("c APPEND INBOX {{{}}}", text.len())).starts_with("+ "));
     client.send(format!("{text}\r\n").as_bytes());
     assert!(client.text().contains("c OK [APPENDUID"));
     for number in [1, 2] {
-        let said = client.run(&format!("d FETCH {number} BODY.PEEK[]"));
-        assert!(said.contains(&text));
+        let output = client.run(&format!("d FETCH {number} BODY.PEEK[]"));
+        assert!(output.contains(&text));
     }
     // A small one does not.
-    let before = parts_asked(&world);
+    let before = parts_spooled(&world);
     send(&mut client, b"e APPEND INBOX {300000+}\r\n");
-    let said = send(&mut client, format!("{}\r\n", "x".repeat(300_000)).as_bytes());
-    assert!(said.contains("e OK"), "{said}");
-    assert_eq!(parts_asked(&world), before);
+    let output = send(&mut client, format!("{}\r\n", "x".repeat(300_000)).as_bytes());
+    assert!(output.contains("e OK"), "{output}");
+    assert_eq!(parts_spooled(&world), before);
 }
 
 #[test]
-fn what_the_engine_refuses_is_read_to_its_end() {
+fn a_rejected_message_is_discarded_to_its_end() {
     let world = world(&[]);
     let mut client = selected(&world);
     let text = text(3);
-    for (failure, told) in [
+    for (failure, expected) in [
         (Failure::OverQuota, "a NO [OVERQUOTA] "),
         (Failure::Unavailable, "a NO [UNAVAILABLE] "),
         (Failure::Internal, "a NO [UNAVAILABLE] "),
     ] {
         world.borrow_mut().fail_next = Some(failure);
         let input = format!("a APPEND INBOX {{{}+}}\r\n{text}\r\nb NOOP\r\n", text.len());
-        let said = send(&mut client, input.as_bytes());
-        assert!(said.starts_with(told) && said.ends_with("b OK NOOP completed\r\n"), "{said}");
-        assert_let_go(&world);
+        let output = send(&mut client, input.as_bytes());
+        assert!(output.starts_with(expected) && output.ends_with("b OK NOOP completed\r\n"), "{output}");
+        assert_no_spool_leak(&world);
     }
     assert_eq!(world.borrow().folders["INBOX"].mails.len(), 0);
 }
@@ -92,13 +92,13 @@ fn faults_after_the_first_part_leave_nothing() {
     let input = |kind: &str| {
         [format!("a APPEND INBOX {kind}{{{}+}}\r\n", text.len()).as_bytes(), &text, b"\r\n"].concat()
     };
-    let said = send(&mut client, &input(""));
-    assert!(said.starts_with("a BAD NUL"), "{said}");
-    assert_let_go(&world);
-    assert!(parts_asked(&world) > 0);
-    let said = send(&mut client, &input("~"));
-    assert!(said.starts_with("a NO [UNKNOWN-CTE]"), "{said}");
-    assert_let_go(&world);
+    let output = send(&mut client, &input(""));
+    assert!(output.starts_with("a BAD NUL"), "{output}");
+    assert_no_spool_leak(&world);
+    assert!(parts_spooled(&world) > 0);
+    let output = send(&mut client, &input("~"));
+    assert!(output.starts_with("a NO [UNKNOWN-CTE]"), "{output}");
+    assert_no_spool_leak(&world);
     // Two messages: each in parts, and neither taken.
     text[at] = b'x';
     let announced = |before: &str| format!("{before} {{{}+}}\r\n", text.len()).into_bytes();
@@ -106,35 +106,35 @@ fn faults_after_the_first_part_leave_nothing() {
     let first = format!("a APPEND INBOX {{{}+}}\r\n", half.len()).into_bytes();
     let second = format!(" {{{}+}}\r\n", half.len()).into_bytes();
     let two = [&first[..], &half, &second, &half, b"\r\n"].concat();
-    let said = send(&mut client, &two);
-    assert!(said.starts_with("a BAD One message at a time"), "{said}");
-    assert_let_go(&world);
-    // What follows the message is not as it must be.
+    let output = send(&mut client, &two);
+    assert!(output.starts_with("a BAD MULTIAPPEND is not supported"), "{output}");
+    assert_no_spool_leak(&world);
+    // The command has invalid syntax after the message.
     let odd = [&announced("a APPEND INBOX")[..], &text, b" odd\r\n"].concat();
-    let said = send(&mut client, &odd);
-    assert!(said.starts_with("a BAD"), "{said}");
-    assert_let_go(&world);
+    let output = send(&mut client, &odd);
+    assert!(output.starts_with("a BAD"), "{output}");
+    assert_no_spool_leak(&world);
     assert_eq!(world.borrow().folders["INBOX"].mails.len(), 0);
 }
 
 #[test]
-fn an_end_in_the_middle_leaves_nothing() {
+fn a_disconnect_releases_the_spool() {
     let world = world(&[]);
     let text = text(3);
     for slow in [false, true] {
         let mut client = selected(&world);
-        let before = parts_asked(&world);
+        let before = parts_spooled(&world);
         client.send(format!("a APPEND INBOX {{{}+}}\r\n", text.len() + 10).as_bytes());
         if !slow {
             send(&mut client, text.as_bytes());
-            assert!(parts_asked(&world) > before && Arc::strong_count(&world.borrow().alive) == 2);
+            assert!(parts_spooled(&world) > before && Arc::strong_count(&world.borrow().alive) == 2);
         }
         client.slow = slow;
         send(&mut client, text.as_bytes());
         client.step(|session, now, out| session.closed(now, out));
         while slow && !client.closed {
-            match parts_asked(&world) - before {
-                0 => client.answer(),
+            match parts_spooled(&world) - before {
+                0 => client.respond(),
                 _ => {
                     client.slow = false;
                     client.wait(1);
@@ -142,6 +142,6 @@ fn an_end_in_the_middle_leaves_nothing() {
             }
         }
         assert!(client.closed);
-        assert_let_go(&world);
+        assert_no_spool_leak(&world);
     }
 }

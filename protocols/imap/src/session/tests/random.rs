@@ -1,8 +1,8 @@
-//! Several sessions at one mailbox do what comes to mind. Each client keeps the list of messages that
-//! the responses make; it must agree with them at every moment and with the engine at the end.
+//! Several sessions run random commands on one mailbox. Each client mirrors the mailbox from its
+//! responses. The mirror must be consistent at all times and must match the backend at the end.
 
 use crate::session::Config;
-use crate::session::testing::{Client, World, world};
+use crate::session::testing::{Backend, Client, world};
 use std::cell::RefCell;
 use std::rc::Rc;
 
@@ -33,7 +33,7 @@ struct Mirror {
 }
 
 impl Mirror {
-    fn new(world: &Rc<RefCell<World>>, batch: u32) -> Mirror {
+    fn new(world: &Rc<RefCell<Backend>>, batch: u32) -> Mirror {
         let config = Config {
             login_without_tls: true,
             changes_batch: batch,
@@ -43,21 +43,21 @@ impl Mirror {
             ..Config::default()
         };
         let mut client = Client::with(world, config);
-        let told = client.run("a SELECT INBOX");
+        let output = client.run("a SELECT INBOX");
         let mut mirror = Mirror { client, known: Vec::new() };
-        mirror.hear(&told, true);
+        mirror.hear(&output, true);
         mirror
     }
 
     fn run(&mut self, command: &str) -> String {
-        let told = self.client.run(&format!("a {command}"));
+        let output = self.client.run(&format!("a {command}"));
         let by_number = ["FETCH", "STORE", "SEARCH"].iter().any(|verb| command.starts_with(verb));
-        self.hear(&told, !by_number);
-        told
+        self.hear(&output, !by_number);
+        output
     }
 
-    fn hear(&mut self, told: &str, expunges: bool) {
-        for line in told.lines() {
+    fn hear(&mut self, output: &str, expunges: bool) {
+        for line in output.lines() {
             let words: Vec<&str> = line.splitn(4, ' ').collect();
             let (Some(&"*"), Some(Ok(number))) = (words.first(), words.get(1).map(|n| n.parse::<usize>()))
             else {
@@ -65,25 +65,25 @@ impl Mirror {
             };
             match words[2] {
                 "EXISTS" => {
-                    assert!(number >= self.known.len(), "{told}");
+                    assert!(number >= self.known.len(), "{output}");
                     self.known.resize(number, Known::default());
                 }
                 "EXPUNGE" => {
-                    assert!(expunges, "{told}");
+                    assert!(expunges, "{output}");
                     self.known.remove(number - 1);
                 }
-                "FETCH" => self.learn(number, words[3], told),
+                "FETCH" => self.learn(number, words[3], output),
                 "RECENT" => {}
-                other => panic!("{other}: {told}"),
+                other => panic!("{other}: {output}"),
             }
         }
     }
 
-    fn learn(&mut self, number: usize, items: &str, told: &str) {
+    fn learn(&mut self, number: usize, items: &str, output: &str) {
         let known = &mut self.known[number - 1];
         if let Some(at) = items.find("UID ") {
             let uid: u32 = items[at + 4..].split([' ', ')']).next().unwrap().parse().unwrap();
-            assert!(known.uid.is_none_or(|before| before == uid), "{number} {known:?}: {told}");
+            assert!(known.uid.is_none_or(|before| before == uid), "{number} {known:?}: {output}");
             known.uid = Some(uid);
         }
         if let Some(at) = items.find("FLAGS (") {
@@ -114,12 +114,13 @@ impl Mirror {
         };
         self.run(&command);
         if silent == ".SILENT" {
-            // What a silent STORE does the client knows by itself; here it forgets instead.
+            // A real client would apply a silent STORE itself; the mirror forgets the flags
+            // instead.
             self.known.iter_mut().for_each(|known| known.flags = None);
         }
     }
 
-    fn check(&mut self, world: &Rc<RefCell<World>>) {
+    fn check(&mut self, world: &Rc<RefCell<Backend>>) {
         self.run("NOOP");
         let truth: Vec<(u32, String)> = {
             let world = world.borrow();
@@ -138,7 +139,7 @@ impl Mirror {
 }
 
 #[test]
-fn every_client_sees_what_is_so() {
+fn every_client_converges_on_the_mailbox_state() {
     for seed in 1..=ROUNDS {
         let mut dice = Dice(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15));
         let world = world(&vec![&b"Subject: x\r\n\r\nbody\r\n"[..]; dice.below(6)]);

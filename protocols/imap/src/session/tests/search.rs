@@ -40,13 +40,13 @@ fn criteria_are_found() {
         ("EMAILID M2", " 2"),
         ("EMAILID x", ""),
     ] {
-        let told = client.run(&format!("a SEARCH {key}"));
-        assert_eq!(told, format!("* SEARCH{found}\r\na OK SEARCH completed\r\n"), "{key}");
+        let output = client.run(&format!("a SEARCH {key}"));
+        assert_eq!(output, format!("* SEARCH{found}\r\na OK SEARCH completed\r\n"), "{key}");
     }
-    let told = client.run("a SEARCH CHARSET UTF-8 SUBJECT {8+}\r\nGRü\u{df}E!");
-    assert!(told.starts_with("a OK") || told.starts_with("* SEARCH\r\n"), "{told}");
-    let told = client.run("a SEARCH CHARSET UTF-8 SUBJECT {7+}\r\nGRÜßE");
-    assert!(told.starts_with("* SEARCH 2\r\n"), "{told}");
+    let output = client.run("a SEARCH CHARSET UTF-8 SUBJECT {8+}\r\nGRü\u{df}E!");
+    assert!(output.starts_with("a OK") || output.starts_with("* SEARCH\r\n"), "{output}");
+    let output = client.run("a SEARCH CHARSET UTF-8 SUBJECT {7+}\r\nGRÜßE");
+    assert!(output.starts_with("* SEARCH 2\r\n"), "{output}");
     assert!(client.run("a SEARCH CHARSET KOI8-R TEXT x").starts_with("a NO [BADCHARSET (US-ASCII UTF-8)]"));
     assert!(client.run("a SEARCH 7").starts_with("a BAD"));
 }
@@ -55,15 +55,15 @@ fn criteria_are_found() {
 fn no_charset_with_utf8_accept() {
     let mut client = client();
     client.run("a ENABLE IMAP4rev2");
-    let told = client.run("b SEARCH CHARSET UTF-8 SUBJECT \"GRÜßE\"");
-    assert!(told.starts_with("* ESEARCH (TAG \"b\") ALL 2\r\nb OK"), "{told}");
+    let output = client.run("b SEARCH CHARSET UTF-8 SUBJECT \"GRÜßE\"");
+    assert!(output.starts_with("* ESEARCH (TAG \"b\") ALL 2\r\nb OK"), "{output}");
     client.run("c ENABLE UTF8=ACCEPT");
     for search in ["SEARCH CHARSET UTF-8 ALL", "UID SEARCH RETURN (SAVE) CHARSET US-ASCII ALL"] {
-        let told = client.run(&format!("d {search}"));
-        assert!(told.starts_with("d BAD No CHARSET"), "{told}");
+        let output = client.run(&format!("d {search}"));
+        assert!(output.starts_with("d BAD CHARSET is not allowed"), "{output}");
     }
-    let told = client.run("e SEARCH SUBJECT \"GRÜßE\"");
-    assert!(told.starts_with("* ESEARCH (TAG \"e\") ALL 2\r\ne OK"), "{told}");
+    let output = client.run("e SEARCH SUBJECT \"GRÜßE\"");
+    assert!(output.starts_with("* ESEARCH (TAG \"e\") ALL 2\r\ne OK"), "{output}");
 }
 
 #[test]
@@ -92,7 +92,7 @@ fn esearch_and_its_results() {
         "* ESEARCH (TAG \"a\") MIN 1\r\na OK SEARCH completed\r\n"
     );
     assert_eq!(client.run("a SEARCH $"), "* SEARCH 1\r\na OK SEARCH completed\r\n");
-    client.world.borrow_mut().fail_next = Some(crate::session::ask::Failure::Unavailable);
+    client.world.borrow_mut().fail_next = Some(crate::session::request::Failure::Unavailable);
     assert!(client.run("a SEARCH RETURN (SAVE) ALL").starts_with("a NO [NOTSAVED]"));
     assert_eq!(client.run("a SEARCH $"), "* SEARCH\r\na OK SEARCH completed\r\n");
     client.run("a ENABLE IMAP4rev2");
@@ -100,7 +100,7 @@ fn esearch_and_its_results() {
 }
 
 #[test]
-fn modification_sequences_are_told() {
+fn mod_sequences_are_reported() {
     let mut client = client();
     assert_eq!(
         client.run("a SEARCH MODSEQ 4"),

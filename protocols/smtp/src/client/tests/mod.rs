@@ -1,8 +1,8 @@
 //! The client against scripts, and against our own server session.
 
+mod differential;
 mod pair;
 mod scripts;
-mod second_opinion;
 mod unreadable;
 
 use super::*;
@@ -10,7 +10,7 @@ use bytes::{Bytes, BytesMut};
 use estafette_types::{Address, BodyType, Envelope, ForwardPath, Recipient, ReversePath};
 use std::sync::Arc;
 
-/// What a client did.
+/// A client and a record of its actions.
 pub(super) struct Scripted {
     pub(super) client: Client,
     pub(super) said: String,
@@ -50,7 +50,7 @@ impl Scripted {
                     actions.extend(self.client.step(Event::Secured));
                 }
                 ClientAction::Arm(_) => {}
-                ClientAction::Read | ClientAction::Look => panic!("the whole text is at hand"),
+                ClientAction::Read | ClientAction::Scan => panic!("the whole text is at hand"),
                 ClientAction::Ready => {
                     let event = self.mails.pop().map_or(Event::Quit, |mail| Event::Mail(Box::new(mail)));
                     actions.extend(self.client.step(event));
@@ -72,8 +72,8 @@ impl Scripted {
     }
 }
 
-/// Plays a transcript: what stands after `S:` is said to the client, which must say what stands after
-/// `C:`. Replies come whole and byte by byte.
+/// Plays a transcript: `S:` lines are fed to the client, and `C:` lines are its expected output.
+/// Replies are fed both whole and byte by byte.
 pub(super) fn play(config: &ClientConfig, mails: &[Outgoing], transcript: &str) -> Scripted {
     let run = |step| {
         let mut scripted = Scripted::new(config.clone(), mails.to_vec());

@@ -1,8 +1,8 @@
-//! Our client and our server talk to each other, over a wire that cuts as it likes.
+//! Connects the client to the server session, with arbitrary segmentation.
 
 use super::*;
 use crate::Reply;
-use crate::server::{Answer, Ask, Delivery, Kind, ServerConfig, Session};
+use crate::server::{Delivery, Kind, Request, Response, ServerConfig, Session};
 use estafette_machine::{Action, Machine, Now, Tls};
 use proptest::prelude::*;
 use std::collections::VecDeque;
@@ -13,7 +13,7 @@ struct Pair {
     to_client: BytesMut,
     to_server: BytesMut,
     mails: VecDeque<Outgoing>,
-    /// Bytes of a text that are at hand from the start, and that are read at a time.
+    /// The number of message bytes that are supplied initially and per read.
     at_hand: usize,
     text: BytesMut,
     finished: Vec<Vec<Outcome>>,
@@ -41,7 +41,7 @@ impl Pair {
         }
     }
 
-    fn on_server(&mut self, act: impl FnOnce(&mut Session, &mut Vec<Action<Ask>>)) {
+    fn on_server(&mut self, act: impl FnOnce(&mut Session, &mut Vec<Action<Request>>)) {
         let mut out = Vec::new();
         act(&mut self.server, &mut out);
         let mut queue = VecDeque::from(out);
@@ -50,9 +50,9 @@ impl Pair {
             match action {
                 Action::Send(bytes) => self.to_client.extend_from_slice(&bytes),
                 Action::StartTls => self.server.secured(now(), Tls::default(), &mut more),
-                Action::Ask(ask) => {
-                    let answer = self.engine(ask);
-                    self.server.answered(now(), answer, &mut more);
+                Action::Request(request) => {
+                    let response = self.engine(request);
+                    self.server.responded(now(), response, &mut more);
                 }
                 Action::Arm(_) => {}
                 Action::Close => self.ended = true,
@@ -61,17 +61,17 @@ impl Pair {
         }
     }
 
-    fn engine(&mut self, ask: Ask) -> Answer {
-        match ask {
-            Ask::Rcpt { recipient, .. } if recipient.path.to_string().starts_with("no") => {
-                Answer::Refused(Reply::new(550, (5, 1, 1), "unknown"))
+    fn engine(&mut self, request: Request) -> Response {
+        match request {
+            Request::Rcpt { recipient, .. } if recipient.path.to_string().starts_with("no") => {
+                Response::Refused(Reply::new(550, (5, 1, 1), "unknown"))
             }
-            Ask::Deliver(delivery) => {
+            Request::Deliver(delivery) => {
                 self.delivered.push(*delivery);
                 let count = self.delivered.last().map_or(0, |delivery| delivery.envelope.recipients.len());
-                Answer::Delivered(vec![Reply::accepted("x1"); count])
+                Response::Delivered(vec![Reply::accepted("x1"); count])
             }
-            _ => Answer::Accepted,
+            _ => Response::Accepted,
         }
     }
 
@@ -87,10 +87,10 @@ impl Pair {
                     let next = self.text.split_to(self.at_hand.max(1).min(self.text.len())).freeze();
                     queue.extend(self.client.step(Event::Text(vec![next])));
                 }
-                ClientAction::Look => {
-                    let mut looking = Looked::begin();
-                    looking.see(&self.text);
-                    queue.extend(self.client.step(Event::Looked(Some(looking.end()))));
+                ClientAction::Scan => {
+                    let mut scanning = Scanned::begin();
+                    scanning.see(&self.text);
+                    queue.extend(self.client.step(Event::Scanned(Some(scanning.end()))));
                 }
                 ClientAction::StartTls => queue.extend(self.client.step(Event::Secured)),
                 ClientAction::Arm(_) => {}
@@ -108,7 +108,7 @@ impl Pair {
         }
     }
 
-    /// All but the beginning of a text, which is read as it can be sent.
+    /// Withholds all but the beginning of a message, so that the client must read the rest.
     fn keep_back(&mut self, mut mail: Outgoing) -> Outgoing {
         self.text = BytesMut::from(&mail.body.concat()[..]);
         let first = self.text.split_to(self.at_hand.min(self.text.len())).freeze();

@@ -84,7 +84,7 @@ fn pipelined_and_twice() {
 }
 
 #[test]
-fn a_refused_sender_or_data_is_everybodys() {
+fn rejected_mail_or_data_fails_all_recipients() {
     let mails = [outgoing(&["b@example.com", "c@example.com"], "Hi\r\n"); 1];
     let done = play(
         &config(),
@@ -234,7 +234,7 @@ fn replies_injected_before_tls_are_thrown_away() {
 }
 
 #[test]
-fn what_the_server_lacks() {
+fn missing_extensions_fail_the_message() {
     let mut utf8 = outgoing(&["jörg@example.com"], "Hi\r\n");
     utf8.envelope.smtputf8 = true;
     let mut eight = outgoing(&["b@example.com"], "é\r\n");
@@ -254,7 +254,7 @@ fn what_the_server_lacks() {
 }
 
 #[test]
-fn what_is_declared_but_not_needed_is_no_hindrance() {
+fn unneeded_extensions_are_not_required() {
     let mut mail = outgoing(&["b@bücher.example"], "Subject: x\r\n\r\nplain\r\n");
     mail.envelope.smtputf8 = true;
     mail.envelope.body_type = BodyType::EightBitMime;
@@ -352,9 +352,9 @@ fn an_early_refusal_ends_the_session() {
     assert_eq!(brief(&scripted.finished[0]), "D250");
 }
 
-/// The reply to a whole message may be read before the driver says that all has left.
+/// The final reply may arrive before the driver reports `Drained`.
 #[test]
-fn a_reply_right_after_the_last_window_is_no_early_one() {
+fn reply_after_the_last_window_is_not_premature() {
     for length in [262_000, 262_143, 262_144, 262_145, 300_000] {
         for chunking in [false, true] {
             let config = ClientConfig { prefer_chunking: true, ..config() };
@@ -387,9 +387,9 @@ fn a_reply_right_after_the_last_window_is_no_early_one() {
     }
 }
 
-/// Found by fuzzing: a message was asked for in the very step that closed the session, and got no outcome.
+/// A step that closes the session must not signal `Ready`, or a message would get no outcome.
 #[test]
-fn a_reply_that_nobody_awaits_ends_the_session_before_a_message_is_given() {
+fn unsolicited_reply_ends_the_session_before_ready() {
     let mut scripted =
         Scripted::new(ClientConfig::new("c.test"), vec![outgoing(&["b@example.net"], "x\r\n")]);
     scripted.feed("220 x\r\n250 y\r\n250 for nothing\r\n", 4096);

@@ -1,4 +1,4 @@
-//! Messages whose text cannot be read, at once or in the middle.
+//! Read errors before and during the transfer of a message.
 
 use super::*;
 
@@ -24,18 +24,18 @@ fn finished(actions: &[ClientAction]) -> Vec<Outcome> {
     outcomes.unwrap()
 }
 
-/// It was taken for one that needs what the server has not, and so returned for good by a false reason.
+/// A failed scan must not be mistaken for a missing extension, which would bounce the message.
 #[test]
-fn a_text_that_cannot_be_looked_at_is_tried_again() {
+fn failed_scan_defers_the_message() {
     for (body_type, smtputf8) in [(BodyType::EightBitMime, false), (BodyType::SevenBit, true)] {
         let (mut client, mut mail) = ready();
         (mail.envelope.body_type, mail.envelope.smtputf8) = (body_type, smtputf8);
-        assert_eq!(client.step(Event::Mail(Box::new(mail))), [ClientAction::Look]);
-        let actions = client.step(Event::Looked(None));
+        assert_eq!(client.step(Event::Mail(Box::new(mail))), [ClientAction::Scan]);
+        let actions = client.step(Event::Scanned(None));
         let outcomes = finished(&actions);
         assert_eq!(brief(&outcomes), "T451 T451");
-        assert_eq!(outcomes[0].reply().text, "the message cannot be read");
-        // Nothing was sent of it: the next one may be.
+        assert_eq!(outcomes[0].reply().text, "Cannot read the queued message");
+        // Nothing was sent, so the session can take the next message.
         assert_eq!(actions.last(), Some(&ClientAction::Ready));
         let next = client.step(Event::Mail(Box::new(outgoing(&["d@example.com"], BODY))));
         assert_eq!(next[0], ClientAction::Send(Bytes::from("MAIL FROM:<a@example.org>\r\n")));
@@ -43,7 +43,7 @@ fn a_text_that_cannot_be_looked_at_is_tried_again() {
 }
 
 #[test]
-fn a_text_that_ends_too_early_is_not_ended() {
+fn truncated_message_is_not_terminated() {
     let (mut client, mail) = ready();
     client.step(Event::Mail(Box::new(mail)));
     for reply in ["250 ok", "250 ok", "250 ok", "354 go"] {

@@ -15,9 +15,7 @@ fn a_smuggled_message_is_refused_and_not_seen() {
             assert!(driver.delivered.is_empty(), "{end:?}");
             let text = driver.text();
             assert!(
-                text.ends_with(
-                    "550 5.6.11 message has bare CR or LF; lines end in CR LF\r\n221 2.0.0 bye\r\n"
-                )
+                text.ends_with("550 5.6.11 Error: message contains bare <CR> or <LF>\r\n221 2.0.0 Bye\r\n")
             );
         }
     }
@@ -28,8 +26,8 @@ fn bare_line_ends_in_commands() {
     let driver =
         run(&config(Kind::Mx), b"EHLO c\r\nNOOP a\rb\r\nNOOP\r\r\nNOOP a\0\r\nNOOP\nRSET\r\nNOOP\r\n", 4096);
     assert!(driver.text().ends_with(
-        "500 5.5.2 bare CR received; lines end in CR LF\r\n500 5.5.2 bare CR received; lines end in CR LF\r\n\
-         500 5.5.2 NUL is not allowed in a command\r\n521 5.5.2 bare LF received; lines end in CR LF\r\n"
+        "500 5.5.2 Error: bare <CR> received\r\n500 5.5.2 Error: bare <CR> received\r\n\
+         500 5.5.2 Error: NUL character in command\r\n521 5.5.2 Error: bare <LF> received\r\n"
     ));
     assert!(driver.closed);
 }
@@ -39,24 +37,26 @@ fn bare_line_ends_in_commands() {
 fn nothing_survives_starttls() {
     let mut driver = Driver::new(config(Kind::Submission));
     driver.feed(b"EHLO c\r\nAUTH PLAIN AHRlc3QAMTIzNA==\r\n");
-    assert!(driver.text().ends_with("538 5.7.11 TLS is required for authentication\r\n"));
+    assert!(
+        driver.text().ends_with("538 5.7.11 Encryption required for requested authentication mechanism\r\n")
+    );
     driver.feed(b"STARTTLS x\r\nSTARTTLS\r\nEHLO evil\r\nMAIL FROM:<evil@example.org>\r\n");
     assert!(
-        driver
-            .text()
-            .ends_with("501 5.5.4 syntax: no argument is taken\r\n220 2.0.0 ready to start TLS\r\n[TLS]\r\n")
+        driver.text().ends_with(
+            "501 5.5.4 Syntax: no parameters allowed\r\n220 2.0.0 Ready to start TLS\r\n[TLS]\r\n"
+        )
     );
     driver.said.clear();
     driver.secure();
     assert_eq!(driver.text(), "");
     driver.feed(b"AUTH PLAIN AHRlc3QAMTIzNA==\r\n");
-    assert_eq!(driver.text(), "503 5.5.1 send EHLO or HELO first\r\n");
+    assert_eq!(driver.text(), "503 5.5.1 Error: send HELO/EHLO first\r\n");
     driver.said.clear();
     driver.feed(b"EHLO c\r\nSTARTTLS\r\nAUTH PLAIN AHRlc3QAMTIzNA==\r\nMAIL FROM:<a@b.c> REQUIRETLS\r\n");
     let text = driver.text();
     assert!(text.contains("AUTH PLAIN LOGIN") && text.contains("REQUIRETLS") && !text.contains("STARTTLS"));
     assert!(text.ends_with(
-        "503 5.5.1 TLS is up already\r\n235 2.7.0 authentication successful\r\n250 2.1.0 sender ok\r\n"
+        "503 5.5.1 Error: TLS already active\r\n235 2.7.0 Authentication successful\r\n250 2.1.0 Ok\r\n"
     ));
     assert_eq!(driver.session.peer().protocol(true), "UTF8SMTPSA");
 }
@@ -65,25 +65,29 @@ fn nothing_survives_starttls() {
 fn implicit_tls_and_required_tls() {
     let implicit = ServerConfig { tls: TlsMode::Implicit, ..config(Kind::Submission) };
     let driver = run(&implicit, b"EHLO c\r\nSTARTTLS\r\n", 4096);
-    assert!(driver.text().contains("AUTH PLAIN") && driver.text().contains("503 5.5.1 TLS is up"));
+    assert!(
+        driver.text().contains("AUTH PLAIN") && driver.text().contains("503 5.5.1 Error: TLS already active")
+    );
     let required = ServerConfig { require_tls: true, ..config(Kind::Mx) };
     let driver = run(&required, b"EHLO c\r\nMAIL FROM:<>\r\nNOOP\r\n", 4096);
-    assert!(driver.text().contains("530 5.7.0 must issue a STARTTLS command first\r\n250 2.0.0 ok"));
+    assert!(driver.text().contains("530 5.7.0 Must issue a STARTTLS command first\r\n250 2.0.0 Ok"));
     let off = ServerConfig { tls: TlsMode::Off, ..config(Kind::Mx) };
     assert!(
-        run(&off, b"EHLO c\r\nSTARTTLS\r\n", 1).text().ends_with("502 5.5.1 STARTTLS is not offered\r\n")
+        run(&off, b"EHLO c\r\nSTARTTLS\r\n", 1)
+            .text()
+            .ends_with("502 5.5.1 Error: STARTTLS not available\r\n")
     );
 }
 
 #[test]
-fn other_protocols_are_shown_the_door() {
+fn other_protocols_are_disconnected() {
     for request in ["GET / HTTP/1.1\r\nHost: x\r\n\r\n", "POST /\r\nMAIL FROM:<a@b.c>\r\n", "Host: x\r\n"] {
         let driver = run(&config(Kind::Mx), request.as_bytes(), 4096);
-        assert!(driver.text().ends_with("554 5.5.1 this is not an HTTP server\r\n"));
+        assert!(driver.text().ends_with("554 5.5.1 Error: this is not an HTTP server\r\n"));
         assert!(driver.closed);
     }
     let driver = run(&config(Kind::Mx), b"\x16\x03\x01\x02\x00\x01\x00", 1);
-    assert!(driver.closed && driver.text().contains("554 5.5.1 this is a TLS handshake"));
+    assert!(driver.closed && driver.text().contains("554 5.5.1 Error: TLS handshake"));
 }
 
 fn words() -> impl Strategy<Value = Vec<u8>> {
@@ -121,7 +125,7 @@ fn words() -> impl Strategy<Value = Vec<u8>> {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(400))]
 
-    /// However the input is cut, and however late the engine answers, the session says the same.
+    /// The replies depend neither on segmentation nor on the engine's latency.
     #[test]
     fn segmentation_does_not_matter(input in words(), kind in 0..3_usize, step in 1_usize..40) {
         let config = [config(Kind::Mx), open_submission(), config(Kind::Lmtp)][kind].clone();
@@ -132,11 +136,11 @@ proptest! {
         for piece in input.chunks(step) {
             slow.feed(piece);
             if step % 2 == 0 && slow.asked.is_some() {
-                slow.answer();
+                slow.respond();
             }
         }
         while slow.asked.is_some() && !slow.closed {
-            slow.answer();
+            slow.respond();
         }
         for other in [&cut, &slow] {
             prop_assert_eq!(other.text(), whole.text());

@@ -15,10 +15,10 @@ fn small(kind: Kind) -> ServerConfig {
 #[test]
 fn messages_over_a_limit() {
     let cases = [
-        (format!("\r\n{}", "x".repeat(101)), "554 5.6.0 message has a line that is too long"),
-        ("Header: x\r\n".repeat(30), "552 5.3.4 message header too large"),
-        (format!("\r\n{}", "line of text\r\n".repeat(80)), "552 5.3.4 message exceeds the size limit"),
-        ("\r\na\0b".to_owned(), "554 5.6.0 message has NUL characters"),
+        (format!("\r\n{}", "x".repeat(101)), "554 5.6.0 Error: message contains a line that is too long"),
+        ("Header: x\r\n".repeat(30), "552 5.3.4 Error: message header size exceeds limit"),
+        (format!("\r\n{}", "line of text\r\n".repeat(80)), "552 5.3.4 Message size exceeds fixed limit"),
+        ("\r\na\0b".to_owned(), "554 5.6.0 Error: message contains NUL characters"),
     ];
     for (body, reply) in cases {
         let data = format!("{START}DATA\r\n{body}\r\n.\r\nQUIT\r\n");
@@ -27,7 +27,7 @@ fn messages_over_a_limit() {
             for step in [1, 10, 10_000] {
                 let driver = run(&small(Kind::Mx), input.as_bytes(), step);
                 assert!(
-                    driver.text().ends_with(&format!("{reply}\r\n221 2.0.0 bye\r\n")),
+                    driver.text().ends_with(&format!("{reply}\r\n221 2.0.0 Bye\r\n")),
                     "{}",
                     driver.text()
                 );
@@ -38,15 +38,13 @@ fn messages_over_a_limit() {
 }
 
 #[test]
-fn in_lmtp_each_recipient_hears_of_it() {
+fn lmtp_reports_errors_per_recipient() {
     let input = format!("LHLO c\r\n{}DATA\r\na\nb\r\n.\r\n", &START[8..]);
     let driver = run(&small(Kind::Lmtp), input.as_bytes(), 10_000);
-    assert!(
-        driver.text().ends_with(&"550 5.6.11 message has bare CR or LF; lines end in CR LF\r\n".repeat(2))
-    );
+    assert!(driver.text().ends_with(&"550 5.6.11 Error: message contains bare <CR> or <LF>\r\n".repeat(2)));
     let input = format!("LHLO c\r\n{}DATA\r\n\r\n{}", &START[8..], "many\r\n".repeat(1000));
     let driver = run(&small(Kind::Lmtp), input.as_bytes(), 10_000);
-    assert!(driver.text().ends_with(&"552 5.3.4 message exceeds the size limit\r\n".repeat(2)));
+    assert!(driver.text().ends_with(&"552 5.3.4 Message size exceeds fixed limit\r\n".repeat(2)));
     assert!(driver.closed);
 }
 
@@ -58,13 +56,13 @@ fn floods_are_cut_off() {
         assert!(
             driver.closed
                 && driver.text().ends_with(
-                    "354 end data with <CR><LF>.<CR><LF>\r\n552 5.3.4 message exceeds the size limit\r\n"
+                    "354 End data with <CR><LF>.<CR><LF>\r\n552 5.3.4 Message size exceeds fixed limit\r\n"
                 )
         );
         let driver = run(&small(Kind::Mx), format!("{START}BDAT 4294967296 LAST\r\n").as_bytes(), step);
-        assert!(driver.closed && driver.text().ends_with("552 5.3.4 message exceeds the size limit\r\n"));
+        assert!(driver.closed && driver.text().ends_with("552 5.3.4 Message size exceeds fixed limit\r\n"));
         let driver = run(&small(Kind::Mx), format!("{START}BDAT x\r\n").as_bytes(), step);
-        assert!(driver.closed && driver.text().ends_with("521 5.5.4 syntax: BDAT size [LAST]\r\n"));
+        assert!(driver.closed && driver.text().ends_with("521 5.5.4 Syntax: BDAT count [LAST]\r\n"));
     }
 }
 
@@ -72,8 +70,8 @@ fn floods_are_cut_off() {
 fn a_chunk_with_a_fault_ends_the_transaction() {
     let input = format!("{START}BDAT 3\r\na\nbBDAT 2\r\nxyBDAT 1 LAST\r\nzRSET\r\n");
     let driver = run(&small(Kind::Mx), input.as_bytes(), 3);
-    let want = "550 5.6.11 message has bare CR or LF; lines end in CR LF\r\n503 5.5.1 send MAIL first\r\n\
-        503 5.5.1 send MAIL first\r\n250 2.0.0 ok\r\n";
+    let want = "550 5.6.11 Error: message contains bare <CR> or <LF>\r\n503 5.5.1 Error: need MAIL command\r\n\
+        503 5.5.1 Error: need MAIL command\r\n250 2.0.0 Ok\r\n";
     assert!(driver.text().ends_with(want), "{}", driver.text());
 }
 
@@ -83,36 +81,38 @@ fn long_and_endless_lines() {
     assert!(
         run(&config(Kind::Mx), long.as_bytes(), 77)
             .text()
-            .ends_with("500 5.5.2 line too long\r\n250 2.0.0 ok\r\n")
+            .ends_with("500 5.5.2 Error: line too long\r\n250 2.0.0 Ok\r\n")
     );
     let auth = format!("EHLO c\r\nAUTH PLAIN\r\n{}\r\nNOOP\r\n", "A".repeat(20_000));
     assert!(
         run(&open_submission(), auth.as_bytes(), 77)
             .text()
-            .ends_with("500 5.5.2 line too long\r\n250 2.0.0 ok\r\n")
+            .ends_with("500 5.5.2 Error: line too long\r\n250 2.0.0 Ok\r\n")
     );
     let driver = run(&config(Kind::Mx), &vec![b'x'; 10_000_000], 4096);
-    assert!(driver.closed && driver.text().ends_with("521 5.5.2 line without an end\r\n"));
+    assert!(driver.closed && driver.text().ends_with("521 5.5.2 Error: unterminated line\r\n"));
 }
 
 #[test]
 fn counters_run_out() {
     let driver = run(&config(Kind::Mx), "WRONG\r\n".repeat(100).as_bytes(), 50);
     assert_eq!(driver.text().matches("500 ").count(), 20);
-    assert!(driver.closed && driver.text().ends_with("421 4.7.0 too many errors\r\n"));
+    assert!(driver.closed && driver.text().ends_with("421 4.7.0 Error: too many errors\r\n"));
     let driver = run(&config(Kind::Mx), "NOOP\r\n".repeat(200).as_bytes(), 5000);
-    assert!(driver.closed && driver.text().ends_with("421 4.7.0 too many commands without a message\r\n"));
+    assert!(driver.closed && driver.text().ends_with("421 4.7.0 Error: too many non-mail commands\r\n"));
     let mut few = config(Kind::Mx);
     few.limits.recipients = 1;
     few.limits.mails = 1;
     let driver = run(&few, format!("{START}DATA\r\n.\r\nMAIL FROM:<>\r\n").as_bytes(), 5000);
-    assert!(driver.text().contains("\r\n250 2.1.5 recipient ok\r\n452 4.5.3 too many recipients\r\n354 "));
-    assert!(driver.text().ends_with("421 4.7.0 too many messages in this session\r\n") && driver.closed);
+    assert!(driver.text().contains("\r\n250 2.1.5 Ok\r\n452 4.5.3 Error: too many recipients\r\n354 "));
+    assert!(
+        driver.text().ends_with("421 4.7.0 Error: too many messages in this session\r\n") && driver.closed
+    );
 }
 
-/// A byte just in time, again and again, would hold a session for days.
+/// Without a minimum rate, one byte before each timeout would hold a session for days.
 #[test]
-fn a_message_has_to_come_at_a_least_rate() {
+fn minimum_data_rate_is_enforced() {
     let (data, rate) = (Times::default().data, Times::default().data_rate_min as usize);
     let mut driver = Driver::new(config(Kind::Mx));
     driver.feed(format!("{START}DATA\r\n").as_bytes());
@@ -143,7 +143,7 @@ fn only_whole_commands_prolong_the_timer() {
     driver.feed(b"a");
     assert_eq!(driver.armed.take(), Some(Times::default().data));
     driver.step(|session, _, out| session.timed_out(Now::default(), out));
-    assert!(driver.closed && driver.text().ends_with("421 4.4.2 timed out waiting for you\r\n"));
+    assert!(driver.closed && driver.text().ends_with("421 4.4.2 Error: timeout exceeded\r\n"));
     assert!(driver.delivered.is_empty());
 }
 
@@ -155,10 +155,10 @@ fn a_half_closed_connection_gets_its_answers() {
     driver.step(|session, _, out| session.closed(Now::default(), out));
     assert!(!driver.closed);
     while !driver.closed {
-        driver.answer();
+        driver.respond();
     }
     assert_eq!(driver.delivered.len(), 1);
-    assert!(driver.text().ends_with("250 2.0.0 taken for b\r\n250 2.0.0 ok\r\n"));
+    assert!(driver.text().ends_with("250 2.0.0 taken for b\r\n250 2.0.0 Ok\r\n"));
     let mut driver = Driver::new(config(Kind::Mx));
     driver.feed(format!("{START}DATA\r\nHi\r\n").as_bytes());
     driver.step(|session, _, out| session.closed(Now::default(), out));
@@ -170,25 +170,30 @@ fn shutdown_waits_for_a_message_only() {
     let mut driver = Driver::new(config(Kind::Mx));
     driver.feed(START.as_bytes());
     driver.step(|session, _, out| session.shutdown(Now::default(), out));
-    assert!(driver.closed && driver.text().ends_with("421 4.3.2 the server is shutting down\r\n"));
+    assert!(
+        driver.closed
+            && driver.text().ends_with("421 4.3.2 Service shutting down, closing transmission channel\r\n")
+    );
     let mut driver = Driver::new(config(Kind::Mx));
     driver.feed(format!("{START}DATA\r\nHi\r\n").as_bytes());
     driver.step(|session, _, out| session.shutdown(Now::default(), out));
     assert!(!driver.closed);
     driver.feed(b".\r\nNOOP\r\n");
     assert!(driver.closed && driver.delivered.len() == 1);
-    assert!(driver.text().ends_with("250 2.0.0 taken for b\r\n421 4.3.2 the server is shutting down\r\n"));
+    assert!(driver.text().ends_with(
+        "250 2.0.0 taken for b\r\n421 4.3.2 Service shutting down, closing transmission channel\r\n"
+    ));
 }
 
 #[test]
-fn answers_that_do_not_fit_are_passing_failures() {
+fn mismatched_responses_are_transient_failures() {
     let mut driver = Driver::new(config(Kind::Mx));
     driver.slow = true;
     driver.feed(b"EHLO c\r\nMAIL FROM:<a@b.c>\r\n");
-    driver.step(|session, _, out| session.answered(Now::default(), Answer::Delivered(Vec::new()), out));
-    assert!(driver.text().ends_with("451 4.3.0 local error in processing\r\n"));
+    driver.step(|session, _, out| session.responded(Now::default(), Response::Delivered(Vec::new()), out));
+    assert!(driver.text().ends_with("451 4.3.0 Error: local error in processing\r\n"));
     let before = driver.said.len();
-    driver.step(|session, _, out| session.answered(Now::default(), Answer::Accepted, out));
+    driver.step(|session, _, out| session.responded(Now::default(), Response::Accepted, out));
     assert_eq!(driver.said.len(), before);
 }
 
@@ -200,8 +205,8 @@ fn each_lmtp_recipient_gets_a_reply_even_if_the_engine_forgot_it() {
         driver.slow = true;
         driver.feed(b".\r\n");
         driver.said.clear();
-        let answer = Answer::Delivered(vec![Reply::accepted("x"); given]);
-        driver.step(|session, _, out| session.answered(Now::default(), answer, out));
+        let response = Response::Delivered(vec![Reply::accepted("x"); given]);
+        driver.step(|session, _, out| session.responded(Now::default(), response, out));
         let text = driver.text();
         assert_eq!((text.matches("250 ").count(), text.lines().count()), (given.min(2), 2));
     }

@@ -1,4 +1,4 @@
-//! A driver and an engine for tests, and what they show of a session.
+//! A test driver and a fake engine for server sessions.
 
 mod hostile;
 mod limits;
@@ -8,7 +8,7 @@ mod transcripts;
 use super::*;
 use crate::Reply;
 use bytes::BytesMut;
-use estafette_machine::{Action, Deposit, Machine, Now, Tls};
+use estafette_machine::{Action, Machine, Now, SpoolHandle, Tls};
 use estafette_types::{AccountId, ForwardPath, ReversePath, Username};
 use std::sync::Arc;
 
@@ -19,19 +19,19 @@ struct Kept {
     alive: Option<Arc<()>>,
 }
 
-/// A session with its driver: what was said, what was delivered, how it ended.
+/// A session with a record of its output, its deliveries and its end.
 pub(super) struct Driver {
     pub(super) session: Session,
     input: BytesMut,
-    asked: Option<Ask>,
-    /// Questions wait until `answer` is called.
+    asked: Option<Request>,
+    /// If set, requests stay pending until `respond` is called.
     pub(super) slow: bool,
     pub(super) said: Vec<u8>,
     pub(super) sends: usize,
     pub(super) delivered: Vec<Delivery>,
-    /// Parts that were asked to be kept.
+    /// The number of spooled parts.
     pub(super) parts: usize,
-    /// Held by whatever the engine keeps.
+    /// Cloned into every spool handle, to detect leaks.
     pub(super) alive: Arc<()>,
     pub(super) armed: Option<std::time::Duration>,
     pub(super) closed: bool,
@@ -66,7 +66,7 @@ impl Driver {
         driver
     }
 
-    pub(super) fn step(&mut self, act: impl FnOnce(&mut Session, &mut BytesMut, &mut Vec<Action<Ask>>)) {
+    pub(super) fn step(&mut self, act: impl FnOnce(&mut Session, &mut BytesMut, &mut Vec<Action<Request>>)) {
         assert!(!self.closed, "a step after the close");
         let mut out = Vec::new();
         act(&mut self.session, &mut self.input, &mut out);
@@ -82,14 +82,16 @@ impl Driver {
                     assert!(self.input.is_empty(), "input was kept over STARTTLS");
                     self.said.extend_from_slice(b"[TLS]\r\n");
                 }
-                Action::Ask(ask) => assert!(self.asked.replace(ask).is_none(), "two questions"),
+                Action::Request(request) => {
+                    assert!(self.asked.replace(request).is_none(), "two pending requests")
+                }
                 Action::Arm(time) => self.armed = Some(time),
                 Action::Close => self.closed = true,
             }
         }
     }
 
-    /// Bytes come; what is left is given again after each answer, as the contract has it.
+    /// Feeds input. Leftover bytes are offered again after each response, as a real driver does.
     pub(super) fn feed(&mut self, bytes: &[u8]) {
         if self.closed {
             return;
@@ -100,16 +102,16 @@ impl Driver {
             self.step(|session, input, out| session.received(now, input, out));
         }
         while !self.slow && self.asked.is_some() && !self.closed {
-            self.answer();
+            self.respond();
         }
         // What is left is less than the driver may hold, so it never calls `overflowed`.
         assert!(self.input.len() < self.session.input_limit() || self.asked.is_some());
     }
 
-    pub(super) fn answer(&mut self) {
-        let answer = self.engine();
+    pub(super) fn respond(&mut self) {
+        let response = self.engine();
         let now = self.now;
-        self.step(|session, _, out| session.answered(now, answer, out));
+        self.step(|session, _, out| session.responded(now, response, out));
         if !self.closed && self.asked.is_none() && !self.input.is_empty() {
             self.step(|session, input, out| session.received(now, input, out));
         }
@@ -120,54 +122,55 @@ impl Driver {
         self.step(|session, _, out| session.secured(Now::default(), tls, out));
     }
 
-    /// What an engine may say; local parts choose.
-    fn engine(&mut self) -> Answer {
-        match self.asked.take().expect("a question") {
-            Ask::Authenticate { authcid, password, .. } if authcid == "test" && password.0 == "1234" => {
+    /// Responds to the pending request. The local parts of the addresses select the response.
+    fn engine(&mut self) -> Response {
+        match self.asked.take().expect("a request") {
+            Request::Authenticate { authcid, password, .. } if authcid == "test" && password.0 == "1234" => {
                 let username = Username::parse("test").unwrap();
-                Answer::LoggedIn(Identity { account: AccountId(1), username })
+                Response::LoggedIn(Identity { account: AccountId(1), username })
             }
-            Ask::Authenticate { .. } => Answer::Refused(Reply::login_failed()),
-            Ask::Mail { envelope, .. } => match &envelope.reverse_path {
+            Request::Authenticate { .. } => Response::Refused(Reply::login_failed()),
+            Request::Mail { envelope, .. } => match &envelope.reverse_path {
                 ReversePath::Address(from) if from.local.as_str() == "full" => {
-                    Answer::Refused(Reply::new(452, (4, 3, 1), "insufficient system storage"))
+                    Response::Refused(Reply::new(452, (4, 3, 1), "insufficient system storage"))
                 }
-                _ => Answer::Accepted,
+                _ => Response::Accepted,
             },
-            Ask::Rcpt { recipient, envelope, .. } => {
+            Request::Rcpt { recipient, envelope, .. } => {
                 assert!(envelope.recipients.len() <= 40);
                 match local(&recipient.path) {
-                    "unknown" => Answer::Refused(Reply::new(550, (5, 1, 1), "no such user")),
+                    "unknown" => Response::Refused(Reply::new(550, (5, 1, 1), "no such user")),
                     "over" => {
                         let text = "temporary failure: user overquota";
-                        Answer::Refused(Reply::new(452, (4, 2, 2), text))
+                        Response::Refused(Reply::new(452, (4, 2, 2), text))
                     }
-                    _ => Answer::Accepted,
+                    _ => Response::Accepted,
                 }
             }
-            Ask::Data { envelope, .. } => {
+            Request::Data { envelope, .. } => {
                 match envelope.recipients.iter().any(|to| local(&to.path) == "nodisk") {
-                    true => Answer::Refused(Reply::new(452, (4, 3, 1), "insufficient system storage")),
-                    false => Answer::Accepted,
+                    true => Response::Refused(Reply::new(452, (4, 3, 1), "insufficient system storage")),
+                    false => Response::Accepted,
                 }
             }
-            Ask::Part(part) => {
+            Request::Part(part) => {
                 let text: Vec<u8> = part.pieces.concat();
-                assert!(text.len() >= PART_BYTES, "a part is worth a question");
+                assert!(text.len() >= PART_BYTES, "a part is large enough");
                 self.parts += 1;
-                let mut kept =
-                    part.deposit.map_or_else(Default::default, |deposit| deposit.open::<Kept>().unwrap());
+                let mut kept = part
+                    .spool_handle
+                    .map_or_else(Default::default, |spool_handle| spool_handle.open::<Kept>().unwrap());
                 kept.text.extend_from_slice(&text);
                 kept.alive.get_or_insert_with(|| Arc::clone(&self.alive));
                 match part.envelope.recipients.iter().any(|to| local(&to.path) == "fills")
                     && kept.text.len() > 2 * PART_BYTES
                 {
-                    true => Answer::Refused(Reply::new(452, (4, 3, 1), "insufficient system storage")),
-                    false => Answer::Taken(Deposit::new(*kept)),
+                    true => Response::Refused(Reply::new(452, (4, 3, 1), "insufficient system storage")),
+                    false => Response::Spooled(SpoolHandle::new(*kept)),
                 }
             }
-            Ask::Deliver(mut delivery) => {
-                if let Some(kept) = delivery.deposit.take().and_then(Deposit::open::<Kept>) {
+            Request::Deliver(mut delivery) => {
+                if let Some(kept) = delivery.spool_handle.take().and_then(SpoolHandle::open::<Kept>) {
                     delivery.body.insert(0, kept.text.into());
                 }
                 let replies = delivery.envelope.recipients.iter().map(|to| match local(&to.path) {
@@ -176,7 +179,7 @@ impl Driver {
                 });
                 let replies = replies.collect();
                 self.delivered.push(*delivery);
-                Answer::Delivered(replies)
+                Response::Delivered(replies)
             }
         }
     }
@@ -232,7 +235,7 @@ pub(super) fn play(config: &ServerConfig, transcript: &str) -> Driver {
                 input.extend_from_slice(text.as_bytes());
                 driver.feed(text.as_bytes());
             }
-            // An underscore at the end stands for nothing, so that a blank can stand before it.
+            // A trailing underscore is dropped, so that an expected line can end in a space.
             Some(("S:", text)) => want.push_str(&format!("{}\r\n", text.trim_start().trim_end_matches('_'))),
             _ => panic!("neither C: nor S: {line}"),
         }

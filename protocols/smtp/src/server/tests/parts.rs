@@ -1,4 +1,4 @@
-//! Large messages are handed over in parts while they come; whatever goes wrong, the engine keeps nothing.
+//! Large messages are spooled in parts, and every failure releases the spool handle.
 
 use super::*;
 use std::fmt::Write as _;
@@ -28,7 +28,7 @@ fn data(to: &str, text: &str) -> String {
     format!("{}DATA\r\n{text}.\r\nNOOP\r\n", begin(to))
 }
 
-/// Nothing is kept any more.
+/// Asserts that no spool handle is left.
 fn assert_let_go(driver: &Driver) {
     assert_eq!(Arc::strong_count(&driver.alive), 1, "the engine still keeps something");
 }
@@ -42,13 +42,13 @@ fn data_comes_in_parts_and_is_the_same() {
         assert_eq!(driver.delivered.len(), 1);
         assert_eq!(driver.delivered[0].body.concat(), plain(&text).as_bytes());
         assert_eq!(driver.delivered[0].size, plain(&text).len() as u64);
-        assert!(driver.text().ends_with("250 2.0.0 taken for b\r\n250 2.0.0 ok\r\n"), "{}", driver.text());
+        assert!(driver.text().ends_with("250 2.0.0 taken for b\r\n250 2.0.0 Ok\r\n"), "{}", driver.text());
         assert_let_go(&driver);
     }
 }
 
 #[test]
-fn small_messages_do_not() {
+fn small_messages_are_not_spooled() {
     let mut config = config(Kind::Mx);
     config.limits.part_from = 3 * PART_BYTES;
     assert_eq!(run(&config, data("b", &stuffed(2)).as_bytes(), 64 * 1024).parts, 0);
@@ -80,7 +80,7 @@ fn chunks_come_in_parts_and_are_the_same() {
 }
 
 #[test]
-fn a_disk_that_fills_up_is_told_at_the_end() {
+fn full_disk_is_reported_after_the_data() {
     let text = stuffed(6);
     let driver = run(&small_parts(Kind::Mx), data("fills", &text).as_bytes(), 50_000);
     assert_eq!(codes(&driver).split(' ').rev().take(3).collect::<Vec<_>>(), ["250", "452", "354"]);
@@ -125,7 +125,7 @@ fn faults_after_the_first_part_leave_nothing() {
 }
 
 #[test]
-fn ends_in_the_middle_leave_nothing() {
+fn aborted_transfers_leave_nothing() {
     let text = stuffed(3);
     let begun = || {
         let driver = run(&small_parts(Kind::Mx), format!("{}DATA\r\n{text}", begin("b")).as_bytes(), 50_000);
@@ -139,15 +139,15 @@ fn ends_in_the_middle_leave_nothing() {
     let mut driver = begun();
     driver.step(|session, _, out| session.timed_out(Now::default(), out));
     assert_let_go(&driver);
-    // The peer goes while the engine is asked.
+    // The client disconnects while a request is pending.
     let mut driver = Driver::new(small_parts(Kind::Mx));
     driver.feed(format!("{}DATA\r\n", begin("b")).as_bytes());
     driver.slow = true;
     driver.feed(text.as_bytes());
     driver.step(|session, _, out| session.closed(Now::default(), out));
-    assert!(!driver.closed, "there is a question open");
+    assert!(!driver.closed, "a request is pending");
     while !driver.closed {
-        driver.answer();
+        driver.respond();
     }
     assert!(driver.delivered.is_empty());
     assert_let_go(&driver);

@@ -25,23 +25,23 @@ fn mx(rest: &str) -> Driver {
 #[test]
 fn typical_transaction() {
     let driver = mx("C: MAIL FROM:<smith@bar.example>
-        S: 250 2.1.0 sender ok
+        S: 250 2.1.0 Ok
         C: RCPT TO:<jones@foo.example>
-        S: 250 2.1.5 recipient ok
+        S: 250 2.1.5 Ok
         C: RCPT TO:<unknown@foo.example>
         S: 550 5.1.1 no such user
         C: RCPT TO:<over@foo.example>
         S: 452 4.2.2 temporary failure: user overquota
         C: RCPT TO:<brown@foo.example>
-        S: 250 2.1.5 recipient ok
+        S: 250 2.1.5 Ok
         C: DATA
-        S: 354 end data with <CR><LF>.<CR><LF>
+        S: 354 End data with <CR><LF>.<CR><LF>
         C: Blah blah blah...
         C: ..stuffed
         C: .
         S: 250 2.0.0 taken for jones
         C: QUIT
-        S: 221 2.0.0 bye");
+        S: 221 2.0.0 Bye");
     assert!(driver.closed);
     let delivery = &driver.delivered[0];
     assert_eq!(delivery.body.concat(), b"Blah blah blah...\r\n.stuffed\r\n");
@@ -54,56 +54,56 @@ fn typical_transaction() {
 #[test]
 fn aborted_transaction() {
     mx("C: MAIL FROM:<smith@bar.example>
-        S: 250 2.1.0 sender ok
+        S: 250 2.1.0 Ok
         C: MAIL FROM:<smith@bar.example>
-        S: 503 5.5.1 MAIL was sent already
+        S: 503 5.5.1 Error: nested MAIL command
         C: RCPT TO:<jones@foo.example>
-        S: 250 2.1.5 recipient ok
+        S: 250 2.1.5 Ok
         C: RSET
-        S: 250 2.0.0 ok
+        S: 250 2.0.0 Ok
         C: DATA
-        S: 503 5.5.1 send MAIL first
+        S: 503 5.5.1 Error: need MAIL command
         C: RCPT TO:<jones@foo.example>
-        S: 503 5.5.1 send MAIL first
+        S: 503 5.5.1 Error: need MAIL command
         C: QUIT
-        S: 221 2.0.0 bye");
+        S: 221 2.0.0 Bye");
 }
 
 #[test]
-fn helo_and_what_answers_always() {
+fn helo_and_stateless_commands() {
     let driver = play(
         &config(Kind::Mx),
         "S: 220 mx.example.org ESMTP Estafette
         C: NOOP whatever
-        S: 250 2.0.0 ok
+        S: 250 2.0.0 Ok
         C: MAIL FROM:<>
-        S: 503 5.5.1 send EHLO or HELO first
+        S: 503 5.5.1 Error: send HELO/EHLO first
         C: LHLO x
-        S: 500 5.5.1 this is SMTP; send EHLO
+        S: 500 5.5.1 Error: this is an SMTP server, use EHLO
         C: HELO
-        S: 501 5.5.4 syntax: a host name is needed
+        S: 501 5.5.4 Syntax: HELO/EHLO hostname
         C: helo [192.0.2.1]
         S: 250 mx.example.org
         C: VRFY smith
-        S: 252 2.5.0 cannot verify; send some mail, I will try
+        S: 252 2.5.0 Cannot VRFY user, but will accept message and attempt delivery
         C: EXPN list
-        S: 502 5.5.1 this command is not offered
+        S: 502 5.5.1 Error: command not implemented
         C: ETRN example.org
-        S: 502 5.5.1 this command is not offered
+        S: 502 5.5.1 Error: command not implemented
         C: HELP
-        S: 214 2.0.0 see RFC 5321
+        S: 214 2.0.0 See RFC 5321
         C: XYZZY
-        S: 500 5.5.1 command not recognized
+        S: 500 5.5.1 Error: command not recognized
         C: AUTH PLAIN
-        S: 502 5.5.1 AUTH is not offered
+        S: 502 5.5.1 Error: authentication not enabled
         C: mail from:<>
-        S: 250 2.1.0 sender ok
+        S: 250 2.1.0 Ok
         C: rcpt to:<Postmaster>
-        S: 250 2.1.5 recipient ok
+        S: 250 2.1.5 Ok
         C: DATA now
-        S: 501 5.5.4 syntax: no argument is taken
+        S: 501 5.5.4 Syntax: no parameters allowed
         C: DATA
-        S: 354 end data with <CR><LF>.<CR><LF>
+        S: 354 End data with <CR><LF>.<CR><LF>
         C: .
         S: 250 2.0.0 taken for postmaster",
     );
@@ -115,25 +115,25 @@ fn helo_and_what_answers_always() {
 #[test]
 fn chunking() {
     let driver = mx("C: MAIL FROM:<sam@random.example> BODY=BINARYMIME
-        S: 250 2.1.0 sender ok
+        S: 250 2.1.0 Ok
         C: RCPT TO:<susan@random.example>
-        S: 250 2.1.5 recipient ok
+        S: 250 2.1.5 Ok
         C: DATA
-        S: 503 5.5.1 BODY=BINARYMIME needs BDAT
+        S: 503 5.5.1 Error: BODY=BINARYMIME requires BDAT
         C: BDAT 6
         C: .bcd
         S: 250 2.0.0 6 bytes received
         C: DATA
-        S: 503 5.5.1 the message has begun with BDAT
+        S: 503 5.5.1 Error: DATA after BDAT
         C: RCPT TO:<late@random.example>
-        S: 503 5.5.1 the message has begun
+        S: 503 5.5.1 Error: RCPT after BDAT
         C: BDAT 3 LAST
         C: .
         S: 250 2.0.0 taken for susan
         C: MAIL FROM:<sam@random.example>
-        S: 250 2.1.0 sender ok
+        S: 250 2.1.0 Ok
         C: RCPT TO:<susan@random.example>
-        S: 250 2.1.5 recipient ok
+        S: 250 2.1.5 Ok
         C: BDAT 7
         C: QUIT.
         S: 250 2.0.0 7 bytes received
@@ -141,9 +141,9 @@ fn chunking() {
         S: 250 2.0.0 taken for susan
         C: BDAT 6 LAST
         C: QUIT
-        S: 503 5.5.1 send MAIL first
+        S: 503 5.5.1 Error: need MAIL command
         C: QUIT
-        S: 221 2.0.0 bye");
+        S: 221 2.0.0 Bye");
     assert_eq!(driver.delivered[0].body.concat(), b".bcd\r\n.\r\n");
     assert_eq!(driver.delivered[0].envelope.body_type, BodyType::BinaryMime);
     assert_eq!(driver.delivered[1].body.concat(), b"QUIT.\r\n");
@@ -154,35 +154,35 @@ fn chunking() {
 fn lmtp() {
     let transcript = EHLO.replace("ESMTP", "LMTP").replace("EHLO", "LHLO")
         + "C: HELO x
-        S: 500 5.5.1 this is LMTP; send LHLO
+        S: 500 5.5.1 Error: this is an LMTP server, use LHLO
         C: MAIL FROM:<chris@bar.example>
-        S: 250 2.1.0 sender ok
+        S: 250 2.1.0 Ok
         C: RCPT TO:<unknown@foo.example>
         S: 550 5.1.1 no such user
         C: DATA
-        S: 503 5.5.1 send RCPT first
+        S: 503 5.5.1 Error: need RCPT command
         C: RCPT TO:<pat@foo.example>
-        S: 250 2.1.5 recipient ok
+        S: 250 2.1.5 Ok
         C: RCPT TO:<later@foo.example>
-        S: 250 2.1.5 recipient ok
+        S: 250 2.1.5 Ok
         C: DATA
-        S: 354 end data with <CR><LF>.<CR><LF>
+        S: 354 End data with <CR><LF>.<CR><LF>
         C: Hi
         C: .
         S: 250 2.0.0 taken for pat
         S: 451 4.3.0 later
         C: MAIL FROM:<chris@bar.example> SMTPUTF8
-        S: 250 2.1.0 sender ok
+        S: 250 2.1.0 Ok
         C: RCPT TO:<one@foo.example>
-        S: 250 2.1.5 recipient ok
+        S: 250 2.1.5 Ok
         C: RCPT TO:<two@foo.example>
-        S: 250 2.1.5 recipient ok
+        S: 250 2.1.5 Ok
         C: BDAT 4 LAST
         C: Hi
         S: 250 2.0.0 taken for one
         S: 250 2.0.0 taken for two
         C: QUIT
-        S: 221 2.0.0 bye";
+        S: 221 2.0.0 Bye";
     let driver = play(&config(Kind::Lmtp), &transcript);
     assert_eq!(driver.delivered[0].protocol, "LMTP");
     assert_eq!(driver.delivered[1].protocol, "UTF8LMTP");
@@ -196,42 +196,42 @@ fn authentication() {
         &open_submission(),
         &format!(
             "{ehlo}C: MAIL FROM:<a@example.org>
-            S: 530 5.7.0 authentication required
+            S: 530 5.7.0 Authentication required
             C: BDAT 4 LAST
             C: hi
-            S: 530 5.7.0 authentication required
+            S: 530 5.7.0 Authentication required
             C: AUTH
-            S: 501 5.5.4 syntax: AUTH mechanism [initial-response]
+            S: 501 5.5.4 Syntax: AUTH mechanism [initial-response]
             C: AUTH GSSAPI
-            S: 504 5.5.4 unrecognized authentication type
+            S: 504 5.5.4 Unrecognized authentication type
             C: AUTH PLAIN
             S: 334 _
             C: *
-            S: 501 5.7.0 authentication cancelled
+            S: 501 5.7.0 Authentication aborted
             C: AUTH PLAIN !!!
-            S: 501 5.5.2 cannot decode the response
+            S: 501 5.5.2 Error: cannot decode authentication response
             C: AUTH PLAIN =
-            S: 501 5.5.2 cannot decode the response
+            S: 501 5.5.2 Error: cannot decode authentication response
             C: AUTH PLAIN AHRlc3QAYmFk
-            S: 535 5.7.8 authentication credentials invalid
+            S: 535 5.7.8 Authentication credentials invalid
             C: AUTH LOGIN
             S: 334 VXNlcm5hbWU6
             C: dGVzdA==
             S: 334 UGFzc3dvcmQ6
             C: YmFk
-            S: 535 5.7.8 authentication credentials invalid
+            S: 535 5.7.8 Authentication credentials invalid
             C: AUTH LOGIN dGVzdA==
             S: 334 UGFzc3dvcmQ6
             C: MTIzNA==
-            S: 235 2.7.0 authentication successful
+            S: 235 2.7.0 Authentication successful
             C: AUTH PLAIN AHRlc3QAMTIzNA==
-            S: 503 5.5.1 you are logged in already
+            S: 503 5.5.1 Error: already authenticated
             C: MAIL FROM:<a@example.org> AUTH=a+40example.org
-            S: 250 2.1.0 sender ok
+            S: 250 2.1.0 Ok
             C: RCPT TO:<b@example.org>
-            S: 250 2.1.5 recipient ok
+            S: 250 2.1.5 Ok
             C: DATA
-            S: 354 end data with <CR><LF>.<CR><LF>
+            S: 354 End data with <CR><LF>.<CR><LF>
             C: .
             S: 250 2.0.0 taken for b"
         ),
@@ -248,7 +248,7 @@ fn failed_logins_end_the_session() {
     let driver = run(&open_submission(), input.as_bytes(), 5);
     assert!(
         driver.text().ends_with(
-            "535 5.7.8 authentication credentials invalid\r\n421 4.7.0 too many failed logins\r\n"
+            "535 5.7.8 Authentication credentials invalid\r\n421 4.7.0 Error: too many authentication failures\r\n"
         )
     );
     assert!(driver.closed);
@@ -259,17 +259,17 @@ fn failed_logins_end_the_session() {
 #[test]
 fn delivery_status_parameters() {
     let driver = mx("C: MAIL FROM:<alice@example.org> RET=HDRS ENVID=QQ3+2B14159 SIZE=20 BODY=8BITMIME
-        S: 250 2.1.0 sender ok
+        S: 250 2.1.0 Ok
         C: RCPT TO:<bob@example.com> NOTIFY=SUCCESS,FAILURE ORCPT=rfc822;Bob@example.com
-        S: 250 2.1.5 recipient ok
+        S: 250 2.1.5 Ok
         C: RCPT TO:<dana@ivory.example> NOTIFY=NEVER
-        S: 250 2.1.5 recipient ok
+        S: 250 2.1.5 Ok
         C: RCPT TO:<eve@ivory.example> NOTIFY=NEVER,DELAY
-        S: 501 5.5.4 bad or repeated parameter NOTIFY
+        S: 501 5.5.4 Bad or duplicate NOTIFY parameter
         C: RCPT TO:<eve@ivory.example> FOO=BAR
-        S: 555 5.5.4 unsupported parameter
+        S: 555 5.5.4 Unsupported option
         C: DATA
-        S: 354 end data with <CR><LF>.<CR><LF>
+        S: 354 End data with <CR><LF>.<CR><LF>
         C: .
         S: 250 2.0.0 taken for bob");
     let envelope = &driver.delivered[0].envelope;
@@ -286,21 +286,21 @@ fn delivery_status_parameters() {
 #[test]
 fn internationalized_addresses() {
     let driver = mx("C: MAIL FROM:<jörg@example.org>
-        S: 553 5.6.7 non-ASCII addresses need the SMTPUTF8 parameter
+        S: 553 5.6.7 Must declare SMTPUTF8 to use a non-ASCII address
         C: MAIL FROM:<a@example.org>
-        S: 250 2.1.0 sender ok
+        S: 250 2.1.0 Ok
         C: RCPT TO:<jörg@example.org>
-        S: 553 5.6.7 non-ASCII addresses need the SMTPUTF8 parameter
+        S: 553 5.6.7 Must declare SMTPUTF8 to use a non-ASCII address
         C: RSET
-        S: 250 2.0.0 ok
+        S: 250 2.0.0 Ok
         C: NOOP jörg
-        S: 500 5.5.2 8-bit characters are not allowed here
+        S: 500 5.5.2 Error: invalid 8-bit characters in command
         C: MAIL FROM:<jörg@bücher.example> SMTPUTF8
-        S: 250 2.1.0 sender ok
+        S: 250 2.1.0 Ok
         C: RCPT TO:<δοκιμή@παράδειγμα.example> ORCPT=utf-8;\\x{3B4}@example.org
-        S: 250 2.1.5 recipient ok
+        S: 250 2.1.5 Ok
         C: DATA
-        S: 354 end data with <CR><LF>.<CR><LF>
+        S: 354 End data with <CR><LF>.<CR><LF>
         C: Subject: ü
         C: .
         S: 250 2.0.0 taken for ??????");
@@ -324,39 +324,39 @@ fn pipelining() {
 #[test]
 fn pipelined_data_without_recipients() {
     mx("C: MAIL FROM:<a@example.org>
-        S: 250 2.1.0 sender ok
+        S: 250 2.1.0 Ok
         C: RCPT TO:<unknown@example.org>
         S: 550 5.1.1 no such user
         C: DATA
-        S: 554 5.5.1 no valid recipients
+        S: 554 5.5.1 Error: no valid recipients
         C: RSET
-        S: 250 2.0.0 ok
+        S: 250 2.0.0 Ok
         C: MAIL FROM:<full@example.org>
         S: 452 4.3.1 insufficient system storage
         C: MAIL FROM:<a@example.org> SIZE=52428801
-        S: 552 5.3.4 message exceeds the size limit
+        S: 552 5.3.4 Message size exceeds fixed limit
         C: MAIL FROM:<a@example.org>
-        S: 250 2.1.0 sender ok
+        S: 250 2.1.0 Ok
         C: RCPT TO:<nodisk@example.org>
-        S: 250 2.1.5 recipient ok
+        S: 250 2.1.5 Ok
         C: DATA
         S: 452 4.3.1 insufficient system storage
         C: MAIL FROM:<a@example.org>
-        S: 250 2.1.0 sender ok
+        S: 250 2.1.0 Ok
         C: RCPT TO:<nodisk@example.org>
-        S: 250 2.1.5 recipient ok
+        S: 250 2.1.5 Ok
         C: BDAT 6
         C: abcd
         S: 452 4.3.1 insufficient system storage
         C: BDAT 6 LAST
         C: abcd
-        S: 503 5.5.1 send MAIL first");
+        S: 503 5.5.1 Error: need MAIL command");
 }
 
 /// RFC 5321 §3.1.
 #[test]
-fn who_is_unwelcome_may_only_quit() {
-    let mut driver = Driver::of(Session::unwelcome(Arc::new(config(Kind::Mx))));
+fn rejected_client_may_only_quit() {
+    let mut driver = Driver::of(Session::rejected(Arc::new(config(Kind::Mx))));
     driver.feed(b"EHLO a.example\r\nMAIL FROM:<>\r\nBDAT 0 LAST\r\nQUIT\r\n");
     assert_eq!((codes(&driver).as_str(), driver.closed), ("554 503 503 503 221", true));
 }

@@ -1,4 +1,4 @@
-//! Input that wants to do harm.
+//! Malicious input.
 
 use super::*;
 use crate::codec::search::{SEARCH_DEPTH_MAX, SEARCH_KEYS_MAX, SearchKey};
@@ -79,7 +79,7 @@ fn passing_spaces_at_the_end_costs_no_quadratic_time() {
     assert!(start.elapsed() < Duration::from_secs(2));
 }
 
-/// Words of the grammar in any order, so that the parser is led far in.
+/// Grammar tokens in random order, to reach deep parser states.
 fn soup() -> impl Strategy<Value = String> {
     let words = [
         "UID",

@@ -85,7 +85,7 @@ fn fetches() {
 }
 
 #[test]
-fn fetches_that_are_none_and_modifiers() {
+fn invalid_fetches_and_modifiers() {
     for bad in [
         "BODY[0]",
         "BODY[MIME]",
@@ -257,7 +257,7 @@ fn searches() {
 }
 
 #[test]
-fn searches_with_returns_and_searches_that_are_none() {
+fn return_options_and_invalid_searches() {
     let returns = |text: &str| search(&format!("RETURN {text} ALL")).map(|s| s.returns);
     assert_eq!(search("ALL").map(|s| s.returns), Ok(None));
     assert_eq!(returns("()"), Ok(Some(SearchReturn { all: true, ..SearchReturn::default() })));

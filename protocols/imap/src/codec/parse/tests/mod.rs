@@ -7,7 +7,7 @@ use super::*;
 use crate::codec::framer::{Framed, Framer, Limits};
 use bytes::BytesMut;
 
-/// The frame of one command; its literals need not be asked for.
+/// The frame of one command; continuation requests are ignored.
 fn frame(bytes: &[u8]) -> Result<Frame, CommandError> {
     let mut framer = Framer::new(Limits::after_login(1 << 20));
     let mut input = BytesMut::from(bytes);

@@ -1,5 +1,5 @@
-//! The same commands read by another parser (imap-codec): what it reads and prints again, in its own
-//! form, must mean the same here.
+//! Differential tests: a command that imap-codec parses and encodes again must mean the same to our
+//! parser.
 
 use super::*;
 use imap_codec::CommandCodec;
@@ -7,7 +7,7 @@ use imap_codec::decode::Decoder;
 use imap_codec::encode::Encoder;
 use proptest::prelude::*;
 
-/// The command in the other's words; `None` when it does not read it.
+/// The command as re-encoded by imap-codec; `None` if that cannot parse it.
 fn opinion(bytes: &[u8]) -> Option<Vec<u8>> {
     let (rest, command) = CommandCodec::default().decode(bytes).ok()?;
     rest.is_empty().then(|| CommandCodec::default().encode(&command).dump())
@@ -118,7 +118,7 @@ proptest! {
     #![proptest_config(ProptestConfig { max_shrink_iters: 2000, ..ProptestConfig::default() })]
 
     #[test]
-    fn both_read_the_same(text in any_command()) {
+    fn both_parsers_agree(text in any_command()) {
         let line = format!("A1 {text}\r\n").into_bytes();
         let ours = parse_in(&line, Dialect::Ascii);
         let Some(theirs) = opinion(&line) else { return Err(TestCaseError::fail(format!("only here: {text:?}"))) };
@@ -128,7 +128,7 @@ proptest! {
 
     /// One byte is wrong: when both still read a command, it is the same one.
     #[test]
-    fn what_both_read_of_a_broken_command_is_the_same(text in any_command(), at in any::<prop::sample::Index>(), byte in prop::option::of(0x20u8..0x7f)) {
+    fn both_parsers_agree_on_mutated_commands(text in any_command(), at in any::<prop::sample::Index>(), byte in prop::option::of(0x20u8..0x7f)) {
         let mut line = format!("A1 {text}").into_bytes();
         let at = at.index(line.len());
         match byte {

@@ -1,19 +1,19 @@
 //! FETCH (RFC 9051 §6.4.5) with CHANGEDSINCE (RFC 7162 §3.1.4), BINARY (RFC 3516), OBJECTID
-//! (RFC 8474), SAVEDATE (RFC 8514).
+//! (RFC 8474) and SAVEDATE (RFC 8514).
 //!
-//! Messages come from the engine in batches, bounded by count and bytes. Of a body only those bytes
-//! are read that are asked for; what is larger than a batch is sent piece by piece as the peer takes
-//! it. `\Seen` is set batch by batch, before the batch is told.
+//! Messages are fetched in batches that are bounded by count and size. Only the requested byte
+//! ranges are read, and a section larger than a batch is streamed with backpressure. `\Seen` is set
+//! for each batch before that batch is sent.
 
 mod render;
 mod source;
 
 use self::render::Piece;
 use self::source::Source;
-use super::super::ask::{Answer, Ask, BodyKey, Changed, Message, Want};
 use super::super::core::{Core, Next, Outcome, refused};
 use super::super::flags::{Flags, SystemFlags};
-use super::Open;
+use super::super::request::{BlobKey, Changed, FetchItems, Message, Request, Response};
+use super::Pending;
 use crate::codec::command::{Fetch, StoreAction, Tag};
 use crate::codec::fetch::FetchAttribute;
 use crate::codec::response::Code;
@@ -22,7 +22,7 @@ use estafette_types::{EmailId, Uid, UidSet};
 use std::collections::{HashMap, VecDeque};
 use std::ops::Range;
 
-/// The identifier of a message as it is told (EMAILID, RFC 8474 §5.1).
+/// Formats an EMAILID (RFC 8474 §5.1).
 fn email_id(id: EmailId) -> String {
     format!("M{id}")
 }
@@ -32,52 +32,52 @@ pub(super) fn parse_email_id(text: &str) -> Option<EmailId> {
     text.strip_prefix('M')?.parse().ok().map(EmailId)
 }
 
-/// What a client wants of each message.
+/// The items and limits of one FETCH.
 #[derive(Debug)]
 struct Plan {
     by_uid: bool,
     attributes: Vec<FetchAttribute>,
-    want: Want,
+    items: FetchItems,
     marks_seen: bool,
     budget_bytes: u64,
     decode_bytes_max: u64,
 }
 
-/// A message to be told.
+/// A message that is ready to be sent.
 #[derive(Debug)]
 struct Ready {
     message: Message,
-    /// This FETCH has set `\Seen`: its flags are told too.
+    /// Whether this FETCH set `\Seen`, in which case FLAGS is included.
     newly_seen: bool,
 }
 
-/// A FETCH under way.
+/// A FETCH in progress.
 #[derive(Debug)]
 pub(crate) struct Fetching {
     tag: Tag,
     plan: Plan,
-    /// What the engine has not been asked for.
+    /// The messages that have not been requested yet.
     rest: UidSet,
-    /// Messages that the engine has told of and the client not yet.
+    /// The messages that were fetched but not sent yet.
     ready: VecDeque<Ready>,
     /// The response that is being sent in pieces.
     stream: VecDeque<Piece>,
-    question: Question,
-    /// Some messages were not there any more.
+    outstanding: Outstanding,
+    /// Whether some messages had been expunged.
     missing: bool,
     /// A part could not be decoded.
     undecodable: bool,
 }
 
-/// What the open question is about.
+/// The outstanding backend request.
 #[derive(Debug)]
-enum Question {
+enum Outstanding {
     Nothing,
-    /// These messages.
+    /// A batch of messages.
     Messages(UidSet),
-    /// `\Seen` for some of these.
+    /// Setting `\Seen` in this batch.
     Seen(Vec<Message>),
-    /// Bytes of these, which are told next.
+    /// The byte ranges of the messages to be sent next.
     Parts(Vec<(Ready, Vec<Range<u64>>)>),
     /// The next bytes of the stream.
     Stream,
@@ -89,10 +89,10 @@ pub(super) fn start(core: &mut Core, tag: Tag, what: Fetch) -> Next {
         return Outcome::bad("QRESYNC is not enabled").of(tag);
     }
     if what.attributes.iter().any(|one| matches!(one, FetchAttribute::Preview { .. })) {
-        return Outcome::bad("PREVIEW is not offered").of(tag);
+        return Outcome::bad("PREVIEW is not supported").of(tag);
     }
     let Ok(rest) = view.resolve(&what.set, what.uid) else {
-        return Outcome::bad("There is no message of this number").of(tag);
+        return Outcome::bad("Invalid message sequence number").of(tag);
     };
     let mut attributes = what.attributes;
     if what.changed_since.is_some() && !attributes.contains(&FetchAttribute::ModSeq) {
@@ -100,7 +100,7 @@ pub(super) fn start(core: &mut Core, tag: Tag, what: Fetch) -> Next {
     }
     let plan = Plan {
         by_uid: what.uid,
-        want: Want {
+        items: FetchItems {
             structure: attributes.iter().any(source::needs_structure),
             body: attributes.iter().any(source::needs_body),
             changed_since: what.changed_since,
@@ -119,11 +119,11 @@ pub(super) fn start(core: &mut Core, tag: Tag, what: Fetch) -> Next {
         rest,
         ready: VecDeque::new(),
         stream: VecDeque::new(),
-        question: Question::Nothing,
+        outstanding: Outstanding::Nothing,
         missing: false,
         undecodable: false,
     };
-    Box::new(fetching).go_on(core)
+    Box::new(fetching).resume(core)
 }
 
 impl Fetching {
@@ -131,53 +131,53 @@ impl Fetching {
         !self.stream.is_empty()
     }
 
-    /// Tells what can be told, then asks for more, or ends.
-    pub(super) fn go_on(mut self: Box<Self>, core: &mut Core) -> Next {
+    /// Sends what is available, and then requests more or completes.
+    pub(super) fn resume(mut self: Box<Self>, core: &mut Core) -> Next {
         while let Some(piece) = self.stream.pop_front() {
             match piece {
                 Piece::Ready(bytes) => core.send(bytes),
-                Piece::Raw(body, range) => return self.ask_stream(body, range),
+                Piece::Raw(body, range) => return self.request_stream(body, range),
             }
         }
         if !self.ready.is_empty() {
-            return self.ask_parts(core);
+            return self.request_parts(core);
         }
-        let asked = self.rest.split_off_first(core.config.fetch_batch_messages.max(1));
-        let Some(view) = core.view.as_ref().filter(|_| !asked.is_empty()) else { return self.over() };
-        let ask = Ask::Fetch {
+        let requested = self.rest.split_off_first(core.config.fetch_batch_messages.max(1));
+        let Some(view) = core.view.as_ref().filter(|_| !requested.is_empty()) else { return self.complete() };
+        let request = Request::Fetch {
             mailbox: view.id,
-            uids: asked.clone(),
-            want: self.plan.want,
+            uids: requested.clone(),
+            items: self.plan.items,
             budget_bytes: self.plan.budget_bytes,
         };
-        self.question = Question::Messages(asked);
-        Next::Ask(ask, Open::Fetch(self))
+        self.outstanding = Outstanding::Messages(requested);
+        Next::Request(request, Pending::Fetch(self))
     }
 
-    pub(super) fn answered(mut self: Box<Self>, core: &mut Core, answer: Answer) -> Next {
-        match (std::mem::replace(&mut self.question, Question::Nothing), answer) {
-            (Question::Messages(asked), Answer::Fetched { messages, through, modseq }) => {
-                let unhandled = asked.after(through);
-                if unhandled.len() == asked.len() {
-                    return refused(self.tag, &Answer::Done);
+    pub(super) fn on_response(mut self: Box<Self>, core: &mut Core, response: Response) -> Next {
+        match (std::mem::replace(&mut self.outstanding, Outstanding::Nothing), response) {
+            (Outstanding::Messages(requested), Response::Fetched { messages, through, modseq }) => {
+                let unhandled = requested.after(through);
+                if unhandled.len() == requested.len() {
+                    return refused(self.tag, &Response::Done);
                 }
                 if let Some(view) = &mut core.view {
                     view.note(modseq);
                 }
                 let found = u32::try_from(messages.len()).unwrap_or(u32::MAX);
-                let handled = asked.len() - unhandled.len();
-                self.missing |= self.plan.want.changed_since.is_none() && found < handled;
+                let handled = requested.len() - unhandled.len();
+                self.missing |= self.plan.items.changed_since.is_none() && found < handled;
                 self.rest = unhandled.union(&self.rest);
                 self.mark_seen(core, messages)
             }
-            (Question::Seen(messages), answer) => self.marked(core, messages, answer),
-            (Question::Parts(messages), Answer::Read(parts)) => self.tell_parts(core, messages, parts),
-            (Question::Stream, Answer::Read(parts)) => {
+            (Outstanding::Seen(messages), response) => self.marked(core, messages, response),
+            (Outstanding::Parts(messages), Response::Read(parts)) => self.send_parts(core, messages, parts),
+            (Outstanding::Stream, Response::Read(parts)) => {
                 parts.into_iter().flatten().for_each(|bytes| core.send(bytes));
-                Next::Drain(Open::Fetch(self))
+                Next::Drain(Pending::Fetch(self))
             }
-            // The length of what follows has been promised and cannot be kept.
-            (Question::Stream, _) => Next::Abort,
+            // The length of the literal was already sent, so the response cannot be completed.
+            (Outstanding::Stream, _) => Next::Abort,
             (_, other) => refused(self.tag, &other),
         }
     }
@@ -190,24 +190,24 @@ impl Fetching {
             .collect();
         let Some(view) = core.view.as_ref().filter(|_| !unseen.is_empty()) else {
             self.ready = messages.into_iter().map(|message| Ready { message, newly_seen: false }).collect();
-            return self.go_on(core);
+            return self.resume(core);
         };
-        let ask = Ask::Store {
+        let request = Request::Store {
             mailbox: view.id,
             uids: unseen,
             how: StoreAction::Add,
             flags: Flags::system(SystemFlags::SEEN),
             unchanged_since: None,
         };
-        self.question = Question::Seen(messages);
-        Next::Ask(ask, Open::Fetch(self))
+        self.outstanding = Outstanding::Seen(messages);
+        Next::Request(request, Pending::Fetch(self))
     }
 
-    /// The flags that have changed are told with the messages. When they cannot be changed now, the
-    /// messages are told all the same.
-    fn marked(mut self: Box<Self>, core: &mut Core, messages: Vec<Message>, answer: Answer) -> Next {
+    /// Merges the new flags into the batch. If `\Seen` could not be set, the messages are still
+    /// sent.
+    fn marked(mut self: Box<Self>, core: &mut Core, messages: Vec<Message>, response: Response) -> Next {
         let mut marked: HashMap<Uid, Changed> = HashMap::new();
-        if let Answer::Stored { messages: changed, own_modseq, modseq, .. } = answer {
+        if let Response::Stored { messages: changed, own_modseq, modseq, .. } = response {
             if let Some(view) = &mut core.view {
                 view.note_own(own_modseq, modseq);
             }
@@ -222,35 +222,34 @@ impl Fetching {
             Ready { message, newly_seen }
         });
         self.ready = ready.collect();
-        self.go_on(core)
+        self.resume(core)
     }
 
-    /// Takes as many messages as the budget allows, so that no more is printed at once, and asks for
-    /// the bytes of them that are not at hand.
-    fn ask_parts(mut self: Box<Self>, core: &mut Core) -> Next {
+    /// Takes as many messages as fit the budget, and requests the ranges that are not in memory.
+    fn request_parts(mut self: Box<Self>, core: &mut Core) -> Next {
         let mut group = Vec::new();
         let mut ranges = Vec::new();
         let mut bytes = 0;
         while let Some(Ready { message, .. }) = self.ready.front() {
             let needed = source::ranges_to_read(&self.plan, message);
             let read: u64 = needed.iter().map(|range| range.end - range.start).sum();
-            let size = read.saturating_add(source::bytes_at_hand(message));
+            let size = read.saturating_add(source::bytes_in_memory(message));
             let first = group.is_empty();
             if !first && size.saturating_add(bytes) > self.plan.budget_bytes {
                 break;
             }
             bytes = size.saturating_add(bytes);
-            ranges.extend(needed.iter().map(|range| (message.body_key, range.clone())));
+            ranges.extend(needed.iter().map(|range| (message.blob_key, range.clone())));
             group.extend(self.ready.pop_front().map(|ready| (ready, needed)));
         }
         if ranges.is_empty() {
-            return self.tell_parts(core, group, Vec::new());
+            return self.send_parts(core, group, Vec::new());
         }
-        self.question = Question::Parts(group);
-        Next::Ask(Ask::Read { ranges }, Open::Fetch(self))
+        self.outstanding = Outstanding::Parts(group);
+        Next::Request(Request::Read { ranges }, Pending::Fetch(self))
     }
 
-    fn tell_parts(
+    fn send_parts(
         mut self: Box<Self>,
         core: &mut Core,
         group: Vec<(Ready, Vec<Range<u64>>)>,
@@ -269,32 +268,35 @@ impl Fetching {
                 break;
             }
         }
-        // A response that is streamed comes first; those after it are told, and read, again.
+        // A streamed response goes first. The later messages are queued and read again.
         let left: Vec<Ready> = group.map(|(ready, _)| ready).collect();
         left.into_iter().rev().for_each(|ready| self.ready.push_front(ready));
-        Next::Drain(Open::Fetch(self))
+        Next::Drain(Pending::Fetch(self))
     }
 
     /// Asks for the next bytes of the stream, no more than the budget.
-    fn ask_stream(mut self: Box<Self>, body: BodyKey, range: Range<u64>) -> Next {
-        // At the same places whatever the part begins with, so that no piece of the store is read twice.
+    fn request_stream(mut self: Box<Self>, body: BlobKey, range: Range<u64>) -> Next {
+        // Align reads to multiples of the budget, so that no stored chunk is read twice.
         let budget = self.plan.budget_bytes;
         let end = range.end.min((range.start / budget).saturating_add(1).saturating_mul(budget));
         if end < range.end {
             self.stream.push_front(Piece::Raw(body, end..range.end));
         }
-        self.question = Question::Stream;
-        Next::Ask(Ask::Read { ranges: vec![(body, range.start..end)] }, Open::Fetch(self))
+        self.outstanding = Outstanding::Stream;
+        Next::Request(Request::Read { ranges: vec![(body, range.start..end)] }, Pending::Fetch(self))
     }
 
-    fn over(self) -> Next {
+    fn complete(self) -> Next {
         let outcome = if self.undecodable {
-            Outcome::no(Some(Code::UnknownCte), "Some parts cannot be decoded")
+            Outcome::no(
+                Some(Code::UnknownCte),
+                "Cannot decode a part: unknown Content-Transfer-Encoding or part too large",
+            )
         } else if self.missing && !self.plan.by_uid {
-            Outcome::no(Some(Code::ExpungeIssued), "Some of the messages no longer exist")
+            Outcome::no(Some(Code::ExpungeIssued), "Some of the requested messages no longer exist")
         } else {
             Outcome::ok("FETCH completed")
         };
-        Next::Finish(outcome.finished(self.tag).holding_expunges(!self.plan.by_uid))
+        Next::Finish(outcome.finished(self.tag).deferring_expunges(!self.plan.by_uid))
     }
 }

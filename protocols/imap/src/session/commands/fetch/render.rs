@@ -1,9 +1,9 @@
-//! The FETCH response of one message.
+//! Encodes the FETCH response of one message.
 //!
-//! Items come in the order in which they were asked for, but those that are streamed come last.
+//! Items are in the requested order, except that streamed items come last.
 
-use super::super::super::ask::BodyKey;
 use super::super::super::core::Core;
+use super::super::super::request::BlobKey;
 use super::source::{self, Located, Source};
 use super::{Plan, email_id};
 use crate::codec::date::DateTime;
@@ -20,19 +20,19 @@ const END: &[u8] = b")\r\n";
 /// A piece of a response.
 #[derive(Debug)]
 pub(super) enum Piece {
-    /// To be sent.
+    /// Encoded bytes.
     Ready(Bytes),
-    /// To be read from this body, then sent.
-    Raw(BodyKey, Range<u64>),
+    /// A range of a blob that must be read first.
+    Raw(BlobKey, Range<u64>),
 }
 
-/// An item whose bytes are streamed: what stands before them, and which they are.
+/// A streamed item: its name and its byte range.
 type Streamed = (String, Range<u64>);
 
-/// What printing a response left to be done.
+/// The work that remains after encoding a response.
 #[derive(Debug, Default)]
 pub(super) struct Rest {
-    /// What comes after the part that was printed; nothing when that was the whole.
+    /// The rest of the response; empty if it is complete.
     pub(super) streamed: VecDeque<Piece>,
     /// A part of it could not be decoded.
     pub(super) undecodable: bool,
@@ -74,12 +74,11 @@ pub(super) fn response(core: &mut Core, plan: &Plan, source: &Source<'_>, newly_
             plain_item(&mut line, attribute, source);
         }
     }
-    Rest { streamed: finish(line, message.body_key, streamed), undecodable }
+    Rest { streamed: finish(line, message.blob_key, streamed), undecodable }
 }
 
-/// Ends the line, unless there are items to be streamed: then all after the head of the first of them is
-/// given back.
-fn finish(line: FetchWriter<'_>, body: BodyKey, streamed: Vec<Streamed>) -> VecDeque<Piece> {
+/// Finishes the line, or announces the first streamed item and returns the rest of the response.
+fn finish(line: FetchWriter<'_>, body: BlobKey, streamed: Vec<Streamed>) -> VecDeque<Piece> {
     let mut items = streamed.into_iter();
     let Some((head, range)) = items.next() else {
         line.finish();
@@ -95,15 +94,14 @@ fn finish(line: FetchWriter<'_>, body: BodyKey, streamed: Vec<Streamed>) -> VecD
     pieces
 }
 
-/// What stands before the bytes of a streamed item.
+/// The name and literal announcement of a streamed item.
 fn announced(head: &str, range: &Range<u64>) -> String {
-    // A literal8 may hold NUL, and nobody has looked.
+    // The content has not been scanned for NUL, so BINARY uses a literal8.
     let tilde = if head.starts_with("BINARY") { "~" } else { "" };
     format!("{head} {tilde}{{{}}}\r\n", range.end - range.start)
 }
 
-/// What stands before the literal of a streamed item. It is never one with names of fields, since
-/// these are not streamed.
+/// The name of a streamed item. HEADER.FIELDS sections are never streamed.
 fn head(attribute: &FetchAttribute) -> String {
     let (name, partial) = match attribute {
         FetchAttribute::Section(fetch) => (format!("BODY[{}]", spec(&fetch.section)), fetch.partial),
@@ -128,7 +126,7 @@ fn spec(section: &Section) -> String {
     if section.part.is_root() { text.to_owned() } else { format!("{}.{text}", section.part) }
 }
 
-/// An item that shows bytes of the message.
+/// Writes an item that contains message content.
 fn bytes_item(line: &mut FetchWriter<'_>, attribute: &FetchAttribute, content: Option<Rope>) {
     match attribute {
         FetchAttribute::Section(fetch) => line.section(&fetch.section, fetch.partial, content),
@@ -149,7 +147,7 @@ fn size_item(line: &mut FetchWriter<'_>, attribute: &FetchAttribute, bytes: u64)
     }
 }
 
-/// An item that shows what is known of the message.
+/// Writes an item that contains metadata.
 fn plain_item(line: &mut FetchWriter<'_>, attribute: &FetchAttribute, source: &Source<'_>) {
     let message = source.message;
     match attribute {

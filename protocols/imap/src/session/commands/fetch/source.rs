@@ -1,6 +1,7 @@
-//! Where the bytes of a section lie in a message (RFC 9051 §6.4.5.1), and which of them must be read.
+//! Maps sections to byte ranges of a message (RFC 9051 §6.4.5.1), and determines which ranges must
+//! be read.
 
-use super::super::super::ask::Message;
+use super::super::super::request::Message;
 use super::Plan;
 use crate::codec::fetch::{FetchAttribute, Part, Partial, Section, SectionText};
 use crate::codec::rope::Rope;
@@ -8,14 +9,14 @@ use bytes::Bytes;
 use estafette_mime::{HeaderBlock, Part as MimePart, PartRef, Select, Structure, decode_body, select_fields};
 use std::ops::Range;
 
-/// Bytes of a message.
+/// The location of a section's content.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Located {
     /// There is no such part.
     Nothing,
-    /// As they stand.
+    /// A range that is sent unchanged.
     Raw(Range<u64>),
-    /// Some fields of the header that stands there.
+    /// Selected fields of the header in this range.
     Fields(Range<u64>, Vec<String>, Select),
     /// A body with its transfer encoding taken off.
     Decoded(Range<u64>, Option<Bytes>),
@@ -30,7 +31,7 @@ pub(super) struct Source<'a> {
     pub(super) read: Vec<(Range<u64>, Vec<Bytes>)>,
 }
 
-/// True when the structure of a message is needed to answer.
+/// Whether the item needs the MIME structure.
 pub(super) fn needs_structure(attribute: &FetchAttribute) -> bool {
     match attribute {
         FetchAttribute::Envelope | FetchAttribute::Body | FetchAttribute::BodyStructure => true,
@@ -42,7 +43,7 @@ pub(super) fn needs_structure(attribute: &FetchAttribute) -> bool {
     }
 }
 
-/// True when the whole message is.
+/// Whether the item needs the whole message.
 pub(super) fn needs_body(attribute: &FetchAttribute) -> bool {
     match attribute {
         FetchAttribute::Rfc822 => true,
@@ -52,8 +53,7 @@ pub(super) fn needs_body(attribute: &FetchAttribute) -> bool {
     }
 }
 
-/// Where the bytes lie that an attribute shows, with the part of them that is wanted; `None` for an
-/// attribute that shows no bytes of the message.
+/// Returns the location and partial range of an item's content; `None` for a metadata item.
 pub(super) fn locate(
     plan: &Plan,
     message: &Message,
@@ -135,14 +135,15 @@ fn encoding(part: &MimePart) -> Option<Encoding> {
     }
 }
 
-/// The bytes of a raw range that a partial fetch wants.
+/// Applies a partial specifier to a range.
 pub(super) fn clip(range: &Range<u64>, partial: Option<Partial>) -> Range<u64> {
     let Some(partial) = partial else { return range.clone() };
     let start = range.start.saturating_add(partial.offset).min(range.end);
     start..start.saturating_add(partial.length).min(range.end)
 }
 
-/// What must be read before a message can be told. A raw range over the budget is not: it is streamed.
+/// The ranges to read before a message can be sent. A raw range over the budget is streamed
+/// instead.
 pub(super) fn ranges_to_read(plan: &Plan, message: &Message) -> Vec<Range<u64>> {
     let source = Source { message, read: Vec::new() };
     let mut ranges: Vec<Range<u64>> = Vec::new();
@@ -164,8 +165,8 @@ pub(super) fn ranges_to_read(plan: &Plan, message: &Message) -> Vec<Range<u64>> 
     ranges
 }
 
-/// How much of a message is at hand without reading.
-pub(super) fn bytes_at_hand(message: &Message) -> u64 {
+/// The number of content bytes that are already in memory.
+pub(super) fn bytes_in_memory(message: &Message) -> u64 {
     let header = match message.structure.as_deref().map(Structure::header) {
         Some(HeaderBlock::Kept(header)) => header.len(),
         _ => 0,
@@ -175,7 +176,7 @@ pub(super) fn bytes_at_hand(message: &Message) -> u64 {
 }
 
 impl Source<'_> {
-    /// The bytes of a range, when they are at hand.
+    /// The bytes of a range, if they are in memory.
     pub(super) fn bytes(&self, range: &Range<u64>) -> Option<Rope> {
         if range.start >= range.end {
             return Some(Rope::new());
@@ -194,7 +195,7 @@ impl Source<'_> {
         }
     }
 
-    /// The bytes that an attribute shows; `None` when they are not at hand or there are none.
+    /// The content of an item; `None` if it does not exist or is not in memory.
     pub(super) fn content(&self, located: &Located, partial: Option<Partial>) -> Option<Rope> {
         let made: Bytes = match located {
             Located::Nothing | Located::Undecodable => return None,
@@ -213,7 +214,7 @@ impl Source<'_> {
     }
 }
 
-/// The pieces of a range of a row of pieces, without copying the large ones.
+/// Extracts a range from consecutive pieces, without copying large ones.
 fn join(pieces: &[Bytes], range: Range<u64>) -> Rope {
     let mut rope = Rope::new();
     let mut at = 0_u64;

@@ -1,0 +1,282 @@
+# Unit tests of alerts.yml. Each case shows an alert silent at one time and firing at a later one.
+# Series have one sample per minute.
+rule_files:
+  - alerts.yml
+evaluation_interval: 1m
+
+tests:
+  - interval: 1m
+    input_series:
+      - series: 'up{job="estafette", instance="a"}'
+        values: 1x10 0x50
+    alert_rule_test:
+      - {alertname: EstafetteNodeDown, eval_time: 12m, exp_alerts: []}
+      - alertname: EstafetteNodeDown
+        eval_time: 14m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: estafette, instance: a}
+            exp_annotations:
+              summary: Prometheus cannot scrape a.
+              runbook_url: docs/guides/monitoring.md#estafettenodedown
+
+  - interval: 1m
+    input_series:
+      - series: 'estafette_cluster_has_quorum{job="estafette", instance="a"}'
+        values: 1x10 0x50
+    alert_rule_test:
+      - {alertname: EstafetteQuorumLost, eval_time: 11m, exp_alerts: []}
+      - alertname: EstafetteQuorumLost
+        eval_time: 13m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: estafette, instance: a}
+            exp_annotations:
+              summary: a cannot reach a quorum, and defers all mail.
+              runbook_url: docs/guides/monitoring.md#estafettequorumlost
+
+  - interval: 1m
+    input_series:
+      - series: 'estafette_raft_has_leader{job="estafette", instance="a", group="shard-0"}'
+        values: 1x5 0x50
+      - series: 'estafette_cluster_has_quorum{job="estafette", instance="a"}'
+        values: 1x5 0x9 1x40
+    alert_rule_test:
+      - {alertname: EstafetteGroupWithoutLeader, eval_time: 15m, exp_alerts: []}
+      - alertname: EstafetteGroupWithoutLeader
+        eval_time: 18m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: estafette, instance: a, group: shard-0}
+            exp_annotations:
+              summary: a knows no leader of the Raft group shard-0.
+              runbook_url: docs/guides/monitoring.md#estafettegroupwithoutleader
+
+  - interval: 1m
+    input_series:
+      - series: 'estafette_raft_voters{job="estafette", instance="a", group="shard-0"}'
+        values: 3x60
+      - series: 'estafette_raft_reachable_voters{job="estafette", instance="a", group="shard-0"}'
+        values: 3x10 2x50
+    alert_rule_test:
+      - {alertname: EstafetteVoterUnreachable, eval_time: 20m, exp_alerts: []}
+      - alertname: EstafetteVoterUnreachable
+        eval_time: 22m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: estafette, instance: a}
+            exp_annotations:
+              summary: a cannot reach all voters of its Raft groups.
+              runbook_url: docs/guides/monitoring.md#estafettevoterunreachable
+
+  - interval: 1m
+    input_series:
+      - series: 'estafette_raft_term{job="estafette", instance="a", group="shard-0"}'
+        values: 1x10 2x10 3+1x40
+    alert_rule_test:
+      - {alertname: EstafetteFrequentElections, eval_time: 25m, exp_alerts: []}
+      - alertname: EstafetteFrequentElections
+        eval_time: 40m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: estafette, group: shard-0}
+            exp_annotations:
+              summary: The Raft group shard-0 has had more than 5 elections in 15 minutes.
+              runbook_url: docs/guides/monitoring.md#estafettefrequentelections
+
+  - interval: 1m
+    input_series:
+      - series: 'estafette_raft_replication_lag_entries{job="estafette", instance="a", group="shard-0", peer="2"}'
+        values: 900x15 5000x40
+    alert_rule_test:
+      - {alertname: EstafetteReplicationLag, eval_time: 25m, exp_alerts: []}
+      - alertname: EstafetteReplicationLag
+        eval_time: 27m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: estafette, group: shard-0, peer: '2'}
+            exp_annotations:
+              summary: Node 2 is more than 1,000 log entries behind in the Raft group shard-0.
+              runbook_url: docs/guides/monitoring.md#estafettereplicationlag
+
+  - interval: 1m
+    input_series:
+      - series: 'estafette_accepting_mail{job="estafette", instance="a"}'
+        values: 1x10 0x50
+    alert_rule_test:
+      - {alertname: EstafetteNotAcceptingMail, eval_time: 15m, exp_alerts: []}
+      - alertname: EstafetteNotAcceptingMail
+        eval_time: 17m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: estafette, instance: a}
+            exp_annotations:
+              summary: a defers all incoming mail.
+              runbook_url: docs/guides/monitoring.md#estafettenotacceptingmail
+
+  - interval: 1m
+    input_series:
+      - series: 'estafette_queue_oldest_entry_age_seconds{job="estafette", instance="a"}'
+        values: 13200+60x60
+    alert_rule_test:
+      - {alertname: EstafetteQueueDelayed, eval_time: 35m, exp_alerts: []}
+      - alertname: EstafetteQueueDelayed
+        eval_time: 37m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: estafette}
+            exp_annotations:
+              summary: A message has been queued for more than 4 hours.
+              runbook_url: docs/guides/monitoring.md#estafettequeuedelayed
+
+  - interval: 1m
+    input_series:
+      - series: 'estafette_queue_entries{job="estafette", instance="a"}'
+        values: 600x90
+      - series: 'estafette_queue_entries{job="estafette", instance="b"}'
+        values: 0x40 600x50
+    alert_rule_test:
+      - {alertname: EstafetteQueueLarge, eval_time: 70m, exp_alerts: []}
+      - alertname: EstafetteQueueLarge
+        eval_time: 72m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: estafette}
+            exp_annotations:
+              summary: More than 1,000 messages are queued.
+              runbook_url: docs/guides/monitoring.md#estafettequeuelarge
+
+  - interval: 1m
+    input_series:
+      - series: 'estafette_tls_certificate_expiry_timestamp_seconds{job="estafette", instance="a", certificate="/etc/ssl/mail.pem"}'
+        values: 1210800x60
+    alert_rule_test:
+      - {alertname: EstafetteCertificateExpiring, eval_time: 35m, exp_alerts: []}
+      - alertname: EstafetteCertificateExpiring
+        eval_time: 37m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: estafette, instance: a, certificate: '/etc/ssl/mail.pem'}
+            exp_annotations:
+              summary: The certificate /etc/ssl/mail.pem on a expires within 14 days, or has expired.
+              runbook_url: docs/guides/monitoring.md#estafettecertificateexpiring
+
+  - interval: 1m
+    input_series:
+      - series: 'estafette_storage_disk_free_bytes{job="estafette", instance="a"}'
+        values: 200x15 120x40
+      - series: 'estafette_storage_disk_min_free_bytes{job="estafette", instance="a"}'
+        values: 50x60
+      - series: 'estafette_storage_disk_size_bytes{job="estafette", instance="a"}'
+        values: 1000x60
+    alert_rule_test:
+      - {alertname: EstafetteDiskSpaceLow, eval_time: 25m, exp_alerts: []}
+      - alertname: EstafetteDiskSpaceLow
+        eval_time: 27m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: estafette, instance: a}
+            exp_annotations:
+              summary: Less than 10% of the disk of a is left for mail.
+              runbook_url: docs/guides/monitoring.md#estafettediskspacelow
+
+  - interval: 1m
+    input_series:
+      - series: 'estafette_storage_failed{job="estafette", instance="a"}'
+        values: 0x10 1x50
+      - series: 'estafette_storage_database_corrupt{job="estafette", instance="a"}'
+        values: 0x60
+    alert_rule_test:
+      - {alertname: EstafetteStoreFailed, eval_time: 10m, exp_alerts: []}
+      - alertname: EstafetteStoreFailed
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: estafette, instance: a}
+            exp_annotations:
+              summary: The store of a has failed or is corrupt.
+              runbook_url: docs/guides/monitoring.md#estafettestorefailed
+
+  - interval: 1m
+    input_series:
+      - series: 'estafette_storage_corrupt_blobs{job="estafette", instance="a"}'
+        values: 0x10 2x50
+    alert_rule_test:
+      - {alertname: EstafetteCorruptBlobs, eval_time: 25m, exp_alerts: []}
+      - alertname: EstafetteCorruptBlobs
+        eval_time: 27m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: estafette, instance: a}
+            exp_annotations:
+              summary: a has corrupt messages that it cannot repair.
+              runbook_url: docs/guides/monitoring.md#estafettecorruptblobs
+
+  - interval: 1m
+    input_series:
+      - series: 'estafette_storage_sync_duration_seconds_bucket{job="estafette", instance="a", le="0.5"}'
+        values: 0+100x20 2090+90x40
+      - series: 'estafette_storage_sync_duration_seconds_bucket{job="estafette", instance="a", le="1"}'
+        values: 0+100x61
+      - series: 'estafette_storage_sync_duration_seconds_bucket{job="estafette", instance="a", le="+Inf"}'
+        values: 0+100x61
+    alert_rule_test:
+      - {alertname: EstafetteSlowDisk, eval_time: 30m, exp_alerts: []}
+      - alertname: EstafetteSlowDisk
+        eval_time: 40m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: estafette, instance: a}
+            exp_annotations:
+              summary: More than 1% of the disk syncs of a take over 500 ms.
+              runbook_url: docs/guides/monitoring.md#estafetteslowdisk
+
+  - interval: 1m
+    input_series:
+      - series: 'process_open_fds{job="estafette", instance="a"}'
+        values: 800x15 950x40
+      - series: 'process_max_fds{job="estafette", instance="a"}'
+        values: 1000x60
+    alert_rule_test:
+      - {alertname: EstafetteFileDescriptorsLow, eval_time: 25m, exp_alerts: []}
+      - alertname: EstafetteFileDescriptorsLow
+        eval_time: 27m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: estafette, instance: a}
+            exp_annotations:
+              summary: a uses more than 90% of its file descriptors.
+              runbook_url: docs/guides/monitoring.md#estafettefiledescriptorslow
+
+  - interval: 1m
+    input_series:
+      - series: 'estafette_connections_rejected_total{job="estafette", instance="a", listener="imap", reason="session_limit"}'
+        values: 0x20 5+5x40
+      - series: 'estafette_connections_rejected_total{job="estafette", instance="a", listener="imap", reason="client_limit"}'
+        values: 0+5x60
+    alert_rule_test:
+      - {alertname: EstafetteSessionLimitReached, eval_time: 30m, exp_alerts: []}
+      - alertname: EstafetteSessionLimitReached
+        eval_time: 32m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: estafette, instance: a}
+            exp_annotations:
+              summary: a rejects connections because it has reached its session limit.
+              runbook_url: docs/guides/monitoring.md#estafettesessionlimitreached
+
+  - interval: 1m
+    input_series:
+      - series: 'estafette_logins_total{job="estafette", instance="a", listener="imap", result="invalid_credentials"}'
+        values: 0+60x20 1800+600x40
+      - series: 'estafette_logins_total{job="estafette", instance="a", listener="imap", result="success"}'
+        values: 0+6000x60
+    alert_rule_test:
+      - {alertname: EstafetteLoginFailures, eval_time: 35m, exp_alerts: []}
+      - alertname: EstafetteLoginFailures
+        eval_time: 42m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: estafette}
+            exp_annotations:
+              summary: More than 5 logins fail per second.
+              runbook_url: docs/guides/monitoring.md#estafetteloginfailures
+
+  - interval: 1m
+    input_series:
+      - series: 'estafette_filter_stage_results_total{job="estafette", instance="a", stage="antivirus", effect="error"}'
+        values: 0+5x20 200+100x40
+      - series: 'estafette_filter_scan_duration_seconds_count{job="estafette", instance="a"}'
+        values: 0+100x60
+    alert_rule_test:
+      - {alertname: EstafetteFilterStageFailing, eval_time: 35m, exp_alerts: []}
+      - alertname: EstafetteFilterStageFailing
+        eval_time: 42m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: estafette, stage: antivirus}
+            exp_annotations:
+              summary: The antivirus stage of the spam filter fails for more than 25% of the scanned messages.
+              runbook_url: docs/guides/monitoring.md#estafettefilterstagefailing

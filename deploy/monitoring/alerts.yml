@@ -1,0 +1,170 @@
+# Prometheus alert rules for Estafette. docs/guides/monitoring.md has a runbook section for each.
+# Test them with: promtool test rules alerts.test.yml
+groups:
+  - name: estafette
+    rules:
+      - alert: EstafetteNodeDown
+        expr: up{job=~"estafette.*"} == 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Prometheus cannot scrape {{ $labels.instance }}.'
+          runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafettenodedown'
+
+      - alert: EstafetteQuorumLost
+        expr: estafette_cluster_has_quorum == 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $labels.instance }} cannot reach a quorum, and defers all mail.'
+          runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafettequorumlost'
+
+      - alert: EstafetteGroupWithoutLeader
+        expr: estafette_raft_has_leader == 0 and on (job, instance) estafette_cluster_has_quorum == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $labels.instance }} knows no leader of the Raft group {{ $labels.group }}.'
+          runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafettegroupwithoutleader'
+
+      - alert: EstafetteVoterUnreachable
+        expr: max by (job, instance) (estafette_raft_voters - estafette_raft_reachable_voters) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} cannot reach all voters of its Raft groups.'
+          runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafettevoterunreachable'
+
+      - alert: EstafetteFrequentElections
+        expr: max by (job, group) (changes(estafette_raft_term[15m])) > 5
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The Raft group {{ $labels.group }} has had more than 5 elections in 15 minutes.'
+          runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafettefrequentelections'
+
+      - alert: EstafetteReplicationLag
+        expr: max by (job, group, peer) (estafette_raft_replication_lag_entries) > 1000
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Node {{ $labels.peer }} is more than 1,000 log entries behind in the Raft group {{ $labels.group }}.'
+          runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafettereplicationlag'
+
+      - alert: EstafetteNotAcceptingMail
+        expr: estafette_accepting_mail == 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $labels.instance }} defers all incoming mail.'
+          runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafettenotacceptingmail'
+
+      - alert: EstafetteQueueDelayed
+        expr: max by (job) (estafette_queue_oldest_entry_age_seconds) > 4 * 3600
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'A message has been queued for more than 4 hours.'
+          runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafettequeuedelayed'
+
+      - alert: EstafetteQueueLarge
+        expr: sum by (job) (estafette_queue_entries) > 1000
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'More than 1,000 messages are queued.'
+          runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafettequeuelarge'
+
+      - alert: EstafetteCertificateExpiring
+        expr: estafette_tls_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The certificate {{ $labels.certificate }} on {{ $labels.instance }} expires within 14 days, or has expired.'
+          runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafettecertificateexpiring'
+
+      - alert: EstafetteDiskSpaceLow
+        expr: |
+          estafette_storage_disk_free_bytes
+          < estafette_storage_disk_min_free_bytes + 0.1 * estafette_storage_disk_size_bytes
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Less than 10% of the disk of {{ $labels.instance }} is left for mail.'
+          runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafettediskspacelow'
+
+      - alert: EstafetteStoreFailed
+        expr: estafette_storage_failed == 1 or estafette_storage_database_corrupt == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: 'The store of {{ $labels.instance }} has failed or is corrupt.'
+          runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafettestorefailed'
+
+      - alert: EstafetteCorruptBlobs
+        expr: estafette_storage_corrupt_blobs > 0
+        for: 15m
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $labels.instance }} has corrupt messages that it cannot repair.'
+          runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafettecorruptblobs'
+
+      - alert: EstafetteSlowDisk
+        expr: histogram_quantile(0.99, rate(estafette_storage_sync_duration_seconds_bucket[5m])) > 0.5
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'More than 1% of the disk syncs of {{ $labels.instance }} take over 500 ms.'
+          runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafetteslowdisk'
+
+      - alert: EstafetteFileDescriptorsLow
+        expr: process_open_fds{job=~"estafette.*"} / process_max_fds > 0.9
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} uses more than 90% of its file descriptors.'
+          runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafettefiledescriptorslow'
+
+      - alert: EstafetteSessionLimitReached
+        expr: |
+          sum by (job, instance) (rate(estafette_connections_rejected_total{reason="session_limit"}[5m])) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} rejects connections because it has reached its session limit.'
+          runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafettesessionlimitreached'
+
+      - alert: EstafetteLoginFailures
+        expr: sum by (job) (rate(estafette_logins_total{result=~"invalid_credentials|rate_limited"}[5m])) > 5
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'More than 5 logins fail per second.'
+          runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafetteloginfailures'
+
+      - alert: EstafetteFilterStageFailing
+        expr: |
+          sum by (job, stage) (rate(estafette_filter_stage_results_total{effect="error"}[10m]))
+          / on (job) group_left sum by (job) (rate(estafette_filter_scan_duration_seconds_count[10m])) > 0.25
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The {{ $labels.stage }} stage of the spam filter fails for more than 25% of the scanned messages.'
+          runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafettefilterstagefailing'

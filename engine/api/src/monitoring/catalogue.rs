@@ -1,0 +1,443 @@
+//! The catalogue of all metrics: name, type, labels and help text.
+//!
+//! The catalogue supplies the `# HELP` lines of `/metrics` and `docs/reference/metrics.md`. A test
+//! compares it with the metric names in the source code of all crates. After a change, run the
+//! tests of this crate with `ESTAFETTE_UPDATE_DOCS=1` to rewrite the reference page.
+
+/// The Prometheus type of a metric.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Kind {
+    Counter,
+    Gauge,
+    Histogram,
+}
+
+/// The name of a label and its possible values. The values are empty if the set is open.
+pub(super) type Label = (&'static str, &'static [&'static str]);
+
+pub(super) struct Metric {
+    pub(super) kind: Kind,
+    pub(super) name: &'static str,
+    pub(super) labels: &'static [Label],
+    pub(super) help: &'static str,
+}
+
+const fn counter(name: &'static str, labels: &'static [Label], help: &'static str) -> Metric {
+    Metric { kind: Kind::Counter, name, labels, help }
+}
+
+const fn gauge(name: &'static str, labels: &'static [Label], help: &'static str) -> Metric {
+    Metric { kind: Kind::Gauge, name, labels, help }
+}
+
+const fn histogram(name: &'static str, labels: &'static [Label], help: &'static str) -> Metric {
+    Metric { kind: Kind::Histogram, name, labels, help }
+}
+
+const LISTENER: Label = ("listener", &[]);
+const COMMAND: Label = ("command", &[]);
+const STAGE: Label = ("stage", &[]);
+const GROUP: Label = ("group", &[]);
+const PEER: Label = ("peer", &[]);
+const CHANNEL: Label = ("channel", &[]);
+const COLUMN_FAMILY: Label = ("column_family", &[]);
+
+/// The metrics under the headings of the reference page.
+pub(super) const SECTIONS: &[(&str, &[Metric])] = &[
+    ("Node", NODE),
+    ("Sessions and logins", SESSIONS),
+    ("Mail flow and queue", MAIL_FLOW),
+    ("Spam filter", FILTER),
+    ("Cluster and Raft", CLUSTER),
+    ("Storage", STORAGE),
+];
+
+pub(super) fn all() -> impl Iterator<Item = &'static Metric> {
+    SECTIONS.iter().flat_map(|(_, metrics)| *metrics)
+}
+
+const NODE: &[Metric] = &[
+    gauge("estafette_build_info", &[("version", &[])], "Always 1. The label is the version of the program."),
+    gauge(
+        "estafette_accepting_mail",
+        &[],
+        "1 if the node accepts mail: every Raft group has a leader, and the store is writable.",
+    ),
+    gauge(
+        "estafette_directory_entries",
+        &[("kind", &["domains", "accounts", "aliases"])],
+        "Domains, accounts and aliases in the directory. Every node reports the whole cluster.",
+    ),
+    gauge(
+        "estafette_tls_certificate_expiry_timestamp_seconds",
+        &[("certificate", &[])],
+        "Unix time at which a listener certificate expires, by the path of its chain file.",
+    ),
+    counter("process_cpu_seconds_total", &[], "User and system CPU time of the process."),
+    gauge("process_resident_memory_bytes", &[], "Resident memory of the process."),
+    gauge("process_virtual_memory_bytes", &[], "Virtual memory of the process."),
+    gauge("process_open_fds", &[], "Open file descriptors."),
+    gauge("process_max_fds", &[], "The soft limit on open file descriptors."),
+    gauge("process_threads", &[], "Threads of the process."),
+    gauge("process_start_time_seconds", &[], "Unix time at which the process started."),
+];
+
+const SESSIONS: &[Metric] = &[
+    counter("estafette_sessions_total", &[LISTENER], "Sessions that were started."),
+    gauge("estafette_sessions_active", &[LISTENER], "Open sessions."),
+    counter(
+        "estafette_connections_rejected_total",
+        &[LISTENER, ("reason", &["session_limit", "client_limit"])],
+        "Connections rejected by the limit on all sessions or by the limit per client address.",
+    ),
+    counter(
+        "estafette_session_received_bytes_total",
+        &[LISTENER],
+        "Bytes received from clients, counted when a session ends.",
+    ),
+    counter(
+        "estafette_session_sent_bytes_total",
+        &[LISTENER],
+        "Bytes sent to clients, counted when a session ends.",
+    ),
+    counter(
+        "estafette_tls_handshake_failures_total",
+        &[LISTENER],
+        "TLS handshakes with clients that failed.",
+    ),
+    counter(
+        "estafette_commands_total",
+        &[LISTENER, COMMAND],
+        "Backend requests of sessions. One protocol command can cause several requests, or none.",
+    ),
+    histogram(
+        "estafette_command_duration_seconds",
+        &[LISTENER, COMMAND],
+        "Duration of a backend request of a session.",
+    ),
+    counter(
+        "estafette_logins_total",
+        &[
+            LISTENER,
+            (
+                "result",
+                &["success", "invalid_credentials", "account_disabled", "rate_limited", "unavailable"],
+            ),
+        ],
+        "Login attempts, including those of HTTP API requests.",
+    ),
+    counter(
+        "estafette_login_cache_lookups_total",
+        &[("result", &["hit", "miss"])],
+        "Lookups in the cache of verified credentials. A miss costs one Argon2 hash.",
+    ),
+    counter(
+        "estafette_proxy_sessions_total",
+        &[LISTENER, ("result", &["success", "failure"])],
+        "Attempts to proxy a session to a node that has a replica of the account's shard.",
+    ),
+    gauge("estafette_proxy_sessions_active", &[LISTENER], "Sessions that this node proxies to another node."),
+    gauge("estafette_mailbox_watches", &[], "Subscriptions of sessions to mailbox changes."),
+    gauge(
+        "estafette_cache_bytes",
+        &[("cache", &["structures", "uid_maps", "maildrops"])],
+        "Memory used by the caches of MIME structures, UID maps and POP3 maildrops.",
+    ),
+    counter(
+        "estafette_zero_copy_sends_total",
+        &[("result", &["zero_copy", "copied"])],
+        "Zero-copy sends of the io_uring driver, by whether the kernel had to copy the data.",
+    ),
+];
+
+const MAIL_FLOW: &[Metric] = &[
+    counter(
+        "estafette_smtp_recipients_total",
+        &[LISTENER, ("result", &["accepted", "deferred", "rejected"])],
+        "RCPT commands with valid syntax, by the class of the reply: 2xx, 4xx or 5xx.",
+    ),
+    counter(
+        "estafette_smtp_messages_total",
+        &[LISTENER, ("result", &["accepted", "deferred", "rejected"])],
+        "Completely received messages, by the most favourable reply for any recipient.",
+    ),
+    counter(
+        "estafette_smtp_message_bytes_total",
+        &[LISTENER],
+        "Bytes of the messages that reached the delivery step.",
+    ),
+    histogram(
+        "estafette_smtp_message_duration_seconds",
+        &[LISTENER],
+        "Time from the end of the message data to the reply, including the scan and the commit.",
+    ),
+    counter(
+        "estafette_local_deliveries_total",
+        &[],
+        "Attempts to store a message in a mailbox that the mailbox's shard answered.",
+    ),
+    counter("estafette_imported_messages_total", &[], "Messages added by imports, not counting duplicates."),
+    gauge("estafette_queue_entries", &[], "Queue entries in the shards that this node leads."),
+    gauge("estafette_queue_recipients", &[], "Pending recipients in the shards that this node leads."),
+    gauge(
+        "estafette_queue_size_bytes",
+        &[],
+        "Size of the queued messages in the shards that this node leads.",
+    ),
+    gauge(
+        "estafette_queue_oldest_entry_age_seconds",
+        &[],
+        "Age of the oldest queue entry in the shards that this node leads, or 0 if there is none.",
+    ),
+    counter(
+        "estafette_queue_delivery_attempts_total",
+        &[("status", &["sent", "deferred", "bounced"])],
+        "Outcomes per recipient of SMTP transactions with the relay host.",
+    ),
+    counter("estafette_queue_leases_total", &[], "Leases on queue entries that this node requested."),
+    counter(
+        "estafette_dsns_total",
+        &[("kind", &["failure", "delay", "success"])],
+        "Delivery status notifications (RFC 3464) that were generated.",
+    ),
+    counter("estafette_auto_replies_total", &[], "Auto-replies that were generated."),
+];
+
+const FILTER: &[Metric] = &[
+    counter(
+        "estafette_filter_verdicts_total",
+        &[STAGE, ("verdict", &["ham", "spam", "virus"])],
+        "Verdicts per recipient, by the decisive stage. The stage is score if the total decided.",
+    ),
+    counter(
+        "estafette_filter_stage_results_total",
+        &[STAGE, ("effect", &["spam", "ham", "neutral", "allow", "deny", "virus", "error"])],
+        "Results of the filter's stages on scanned messages.",
+    ),
+    counter(
+        "estafette_filter_envelope_rejections_total",
+        &[STAGE],
+        "Clients and recipients that were rejected or deferred before DATA.",
+    ),
+    histogram("estafette_filter_scan_duration_seconds", &[], "Duration of all stages on one message."),
+    histogram("estafette_filter_stage_duration_seconds", &[STAGE], "Time that a stage spent computing."),
+    histogram(
+        "estafette_filter_stage_wait_seconds",
+        &[STAGE],
+        "Time that a stage waited for DNS, an external program or the cluster.",
+    ),
+    counter(
+        "estafette_filter_header_rewrites_total",
+        &[],
+        "Spooled messages that were copied because the final scan changed their result headers.",
+    ),
+    gauge(
+        "estafette_filter_bayes_training_messages",
+        &[("class", &["spam", "ham"])],
+        "Messages that the Bayes classifier was trained on.",
+    ),
+    gauge(
+        "estafette_filter_campaigns",
+        &[],
+        "Campaigns (groups of near-duplicate messages) that are tracked.",
+    ),
+    counter(
+        "estafette_filter_campaign_lookups_total",
+        &[("result", &["hit", "miss"])],
+        "Messages by whether they belong to a known campaign.",
+    ),
+    counter(
+        "estafette_filter_clawback_messages_total",
+        &[],
+        "Delivered messages that were moved to Junk after their campaign was classified as spam.",
+    ),
+    counter(
+        "estafette_filter_challenges_total",
+        &[("event", &["sent", "released"])],
+        "Quarantine challenges that were sent, and messages that their senders released.",
+    ),
+    counter(
+        "estafette_filter_events_dropped_total",
+        &[],
+        "Updates of the shared filter state that were dropped before they were replicated.",
+    ),
+    counter(
+        "estafette_filter_journal_errors_total",
+        &[],
+        "I/O errors on the journal of updates that await replication.",
+    ),
+    counter(
+        "estafette_greylist_checks_total",
+        &[("result", &["new", "pending", "passed", "trusted", "unchecked"])],
+        "Greylist decisions. New and pending triplets are deferred.",
+    ),
+    gauge("estafette_greylist_entries", &[("state", &["pending", "trusted"])], "Triplets in the greylist."),
+];
+
+const CLUSTER: &[Metric] = &[
+    gauge(
+        "estafette_cluster_has_quorum",
+        &[],
+        "0 if the node is partitioned: for some seconds, none of its Raft groups has had a quorum.",
+    ),
+    gauge("estafette_cluster_nodes", &[], "Nodes that are members of the cluster."),
+    gauge(
+        "estafette_raft_has_leader",
+        &[GROUP],
+        "1 if the group runs on this node and has a leader, and the node is not partitioned.",
+    ),
+    gauge("estafette_raft_is_leader", &[GROUP], "1 if this node is the leader of the group."),
+    gauge("estafette_raft_term", &[GROUP], "The current term. It increases with every election."),
+    gauge("estafette_raft_voters", &[GROUP], "Voters of the group."),
+    gauge(
+        "estafette_raft_reachable_voters",
+        &[GROUP],
+        "Voters that this node is connected to, including itself if it is a voter.",
+    ),
+    gauge("estafette_raft_last_log_index", &[GROUP], "Index of the last entry in this node's log."),
+    gauge(
+        "estafette_raft_applied_index",
+        &[GROUP],
+        "Index of the last log entry that this node has applied.",
+    ),
+    gauge(
+        "estafette_raft_replication_lag_entries",
+        &[GROUP, PEER],
+        "Log entries that a member has not acknowledged. Only the leader reports it.",
+    ),
+    counter("estafette_raft_proposals_total", &[GROUP], "Commands that this node proposed as the leader."),
+    counter(
+        "estafette_raft_proposals_rejected_total",
+        &[GROUP],
+        "Proposals that failed, for example because the node was not the leader.",
+    ),
+    counter(
+        "estafette_raft_proposal_retries_total",
+        &[],
+        "Proposals that were retried after an unknown outcome.",
+    ),
+    histogram("estafette_raft_proposal_duration_seconds", &[GROUP], "Time from a proposal to its result."),
+    histogram("estafette_raft_entry_commands", &[GROUP], "Commands per log entry (group commit)."),
+    counter("estafette_raft_log_entries_total", &[GROUP], "Entries appended to this node's log."),
+    counter("estafette_raft_log_bytes_total", &[GROUP], "Bytes appended to this node's log."),
+    histogram(
+        "estafette_raft_log_append_duration_seconds",
+        &[GROUP],
+        "Time until appended entries are durable on this node.",
+    ),
+    counter("estafette_raft_commands_applied_total", &[GROUP], "Commands applied to the state machine."),
+    histogram("estafette_raft_apply_duration_seconds", &[GROUP], "Time to apply one batch of commands."),
+    histogram(
+        "estafette_raft_read_index_duration_seconds",
+        &[],
+        "Time that a linearizable read waited for its read barrier (ReadIndex).",
+    ),
+    gauge(
+        "estafette_mesh_connected",
+        &[PEER, CHANNEL],
+        "1 if this node's connection to the peer is established.",
+    ),
+    counter("estafette_mesh_requests_total", &[PEER, CHANNEL], "Requests to other nodes."),
+    counter(
+        "estafette_mesh_request_failures_total",
+        &[PEER, CHANNEL, ("reason", &["not_sent", "no_response"])],
+        "Requests to other nodes that failed.",
+    ),
+    counter("estafette_mesh_sent_bytes_total", &[PEER, CHANNEL], "Bytes sent to other nodes."),
+    counter("estafette_mesh_received_bytes_total", &[PEER, CHANNEL], "Bytes received from other nodes."),
+    counter("estafette_mesh_sent_frames_total", &[PEER, CHANNEL], "Frames sent to other nodes."),
+    counter("estafette_mesh_received_frames_total", &[PEER, CHANNEL], "Frames received from other nodes."),
+    gauge(
+        "estafette_mesh_streams",
+        &[PEER, ("direction", &["inbound", "outbound"])],
+        "Open streams between nodes, such as proxied sessions.",
+    ),
+    counter(
+        "estafette_mesh_connections_rejected_total",
+        &[("reason", &["connection_limit", "handshake", "timeout", "unauthorized", "join", "stream"])],
+        "Connections to the cluster listener that were rejected.",
+    ),
+    counter("estafette_migration_copied_bytes_total", &[], "Bytes copied by account migrations."),
+    histogram(
+        "estafette_migration_cutover_duration_seconds",
+        &[],
+        "Time during which a migrating account accepted no writes.",
+    ),
+];
+
+const STORAGE: &[Metric] = &[
+    gauge("estafette_storage_failed", &[], "1 if the store has stopped accepting writes after a failure."),
+    gauge(
+        "estafette_storage_database_corrupt",
+        &[],
+        "1 if corruption was detected in the database, outside blobs.",
+    ),
+    gauge("estafette_storage_disk_size_bytes", &[], "Size of the file system that holds the store."),
+    gauge(
+        "estafette_storage_disk_free_bytes",
+        &[],
+        "Available space on the file system that holds the store.",
+    ),
+    gauge(
+        "estafette_storage_disk_min_free_bytes",
+        &[],
+        "The configured free space below which the node defers new mail.",
+    ),
+    gauge(
+        "estafette_storage_disk_reserve_bytes",
+        &[],
+        "Disk space that the store has preallocated for use when the disk is full.",
+    ),
+    counter("estafette_storage_syncs_total", &[], "Syncs of the write-ahead log."),
+    counter("estafette_storage_sync_bytes_total", &[], "Bytes made durable by syncs of the write-ahead log."),
+    histogram("estafette_storage_sync_duration_seconds", &[], "Time to write and sync one batch of commits."),
+    histogram("estafette_storage_sync_batch_commits", &[], "Commits that share one sync (group commit)."),
+    gauge("estafette_storage_wal_bytes", &[], "Size of RocksDB's write-ahead log files."),
+    gauge("estafette_storage_sst_bytes", &[COLUMN_FAMILY], "Size of RocksDB's SST files."),
+    gauge("estafette_storage_blob_bytes", &[COLUMN_FAMILY], "Size of RocksDB's blob files."),
+    gauge("estafette_storage_blob_garbage_bytes", &[COLUMN_FAMILY], "Garbage in RocksDB's live blob files."),
+    gauge(
+        "estafette_storage_pending_compaction_bytes",
+        &[COLUMN_FAMILY],
+        "RocksDB's estimate of the bytes that compaction has yet to rewrite.",
+    ),
+    gauge("estafette_storage_memtable_bytes", &[COLUMN_FAMILY], "Memory used by RocksDB's memtables."),
+    gauge("estafette_storage_block_cache_bytes", &[], "Memory used by RocksDB's block cache."),
+    gauge(
+        "estafette_storage_background_errors",
+        &[],
+        "Errors of RocksDB's flushes and compactions since the store was opened.",
+    ),
+    gauge(
+        "estafette_storage_write_stopped",
+        &[],
+        "1 if RocksDB has stopped writes until flushes or compactions catch up.",
+    ),
+    gauge(
+        "estafette_storage_corrupt_blobs",
+        &[],
+        "Blobs (stored messages) that are known to be corrupt and are not repaired yet.",
+    ),
+    gauge(
+        "estafette_storage_missing_blobs",
+        &[],
+        "Referenced blobs that this node does not have yet, counted up to 1,000.",
+    ),
+    counter("estafette_storage_blob_corruptions_total", &[], "Corrupt blobs that were detected."),
+    counter(
+        "estafette_storage_blobs_repaired_total",
+        &[],
+        "Corrupt blobs that were replaced by an intact copy.",
+    ),
+    counter(
+        "estafette_storage_blobs_fetched_total",
+        &[],
+        "Missing blobs that were fetched from other nodes.",
+    ),
+    counter("estafette_storage_scrubbed_bytes_total", &[], "Bytes verified by the scrub."),
+    counter(
+        "estafette_storage_scrub_errors_total",
+        &[],
+        "Steps of the scrub that failed to read, and will be retried.",
+    ),
+];

@@ -1,0 +1,56 @@
+//! The gauges for the state of the node, its disk and its Raft groups, read during a scrape.
+
+use crate::Api;
+use estafette_raft::Status;
+use metrics::gauge;
+
+/// Records the gauges in the current recorder. Blocks for one `statvfs` call.
+pub(super) fn record(api: &Api) {
+    gauge!("estafette_build_info", "version" => env!("CARGO_PKG_VERSION")).set(1);
+    gauge!("estafette_accepting_mail").set(u8::from(api.has_leaders() && api.mail.accepts_mail()));
+
+    let ((domains, accounts, aliases), nodes) = {
+        let directory = api.directory();
+        (directory.counts(), directory.nodes().count())
+    };
+    for (kind, count) in [("domains", domains), ("accounts", accounts), ("aliases", aliases)] {
+        gauge!("estafette_directory_entries", "kind" => kind).set(count as f64);
+    }
+    // The directory lists no nodes until a cluster is initialized.
+    gauge!("estafette_cluster_nodes").set(nodes.max(1) as f64);
+
+    gauge!("estafette_storage_disk_min_free_bytes").set(api.min_free_bytes as f64);
+    if let Ok(disk) = rustix::fs::statvfs(api.mail.store().dir()) {
+        gauge!("estafette_storage_disk_size_bytes").set(disk.f_blocks.saturating_mul(disk.f_frsize) as f64);
+    }
+
+    let has_quorum = !api.peers.is_partitioned();
+    gauge!("estafette_cluster_has_quorum").set(u8::from(has_quorum));
+    for group in api.peers.raft().groups() {
+        record_group(api, &group.status(), has_quorum);
+    }
+}
+
+fn record_group(api: &Api, status: &Status, has_quorum: bool) {
+    let group = status.group.to_string();
+    let labels = [("group", group.clone())];
+    // A partitioned node still remembers the previous leader.
+    let has_leader = has_quorum && status.running && status.leader.is_some();
+    let reachable = status.voter_ids().into_iter().filter(|node| api.peers.reaches(*node)).count();
+    let last_index = status.last.unwrap_or(0);
+    gauge!("estafette_raft_has_leader", &labels).set(u8::from(has_leader));
+    gauge!("estafette_raft_is_leader", &labels).set(u8::from(status.is_leader));
+    gauge!("estafette_raft_term", &labels).set(status.term as f64);
+    gauge!("estafette_raft_voters", &labels).set(status.voters as f64);
+    gauge!("estafette_raft_reachable_voters", &labels).set(reachable as f64);
+    gauge!("estafette_raft_last_log_index", &labels).set(last_index as f64);
+    if !status.is_leader {
+        return;
+    }
+    for member in status.members.iter().filter(|member| member.node != api.peers.id()) {
+        // A member that has acknowledged nothing to this leader counts as lacking the whole log.
+        let lag = status.lag(member.node).unwrap_or(last_index);
+        let labels = [("group", group.clone()), ("peer", member.node.0.to_string())];
+        gauge!("estafette_raft_replication_lag_entries", &labels).set(lag as f64);
+    }
+}

@@ -1,0 +1,89 @@
+//! Samples the size and the age of the queue.
+//!
+//! Each node reports the shards that it leads, so a sum over the nodes counts every entry once.
+//!
+//! The queue has no index by age, so finding its oldest entry takes a scan. The result stays valid
+//! while that entry is queued, because new entries are younger. A shard is scanned again only after
+//! the entry has left, and at most for about 1% of the time. Until then the reported age is an
+//! upper bound.
+
+use super::SAMPLE_INTERVAL;
+use estafette_mailstore::MailStore;
+use estafette_queue::{Counters, EntryId, Error, read};
+use estafette_storage::{Store, now_ms};
+use estafette_types::ShardId;
+use metrics::gauge;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Instant;
+
+/// The number of entries that a scan holds in memory.
+const PAGE_ENTRIES: usize = 256;
+/// The minimum interval between two scans of a shard, as a multiple of the last scan's duration.
+const SCAN_BACKOFF_FACTOR: u32 = 100;
+
+/// The result of a scan.
+#[derive(Clone, Copy)]
+struct Oldest {
+    id: EntryId,
+    created_ms: u64,
+    next_scan: Instant,
+}
+
+type OldestByShard = BTreeMap<ShardId, Oldest>;
+
+/// Updates the gauges until the task is aborted.
+pub(super) async fn sample(mail: Arc<MailStore>) {
+    let mut oldest = OldestByShard::new();
+    loop {
+        let (mail, previous) = (Arc::clone(&mail), oldest.clone());
+        match tokio::task::spawn_blocking(move || record(&mail, &previous)).await {
+            Ok(Ok(current)) => oldest = current,
+            Ok(Err(error)) => tracing::debug!(%error, "cannot sample the queue for metrics"),
+            Err(_) => return,
+        }
+        tokio::time::sleep(SAMPLE_INTERVAL).await;
+    }
+}
+
+fn record(mail: &MailStore, previous: &OldestByShard) -> Result<OldestByShard, Error> {
+    let (store, shards) = (mail.store(), mail.shards());
+    let (mut total, mut oldest) = (Counters::default(), OldestByShard::new());
+    for shard in shards.all() {
+        if !shards.group(shard).is_ok_and(|group| group.status().is_leader) {
+            continue;
+        }
+        let counters = read::counters(store, shard)?;
+        total.add_all(&counters);
+        if counters.entries > 0 {
+            let found = find_oldest(store, shard, previous.get(&shard).copied())?;
+            oldest.extend(found.map(|found| (shard, found)));
+        }
+    }
+    let age_ms = oldest.values().map(|entry| now_ms().saturating_sub(entry.created_ms)).max();
+    gauge!("estafette_queue_entries").set(total.entries as f64);
+    gauge!("estafette_queue_recipients").set(total.recipients as f64);
+    gauge!("estafette_queue_size_bytes").set(total.bytes as f64);
+    gauge!("estafette_queue_oldest_entry_age_seconds").set(age_ms.unwrap_or(0) as f64 / 1000.0);
+    Ok(oldest)
+}
+
+fn find_oldest(store: &Store, shard: ShardId, previous: Option<Oldest>) -> Result<Option<Oldest>, Error> {
+    let started = Instant::now();
+    if let Some(previous) = previous
+        && (started < previous.next_scan || read::entry(store, shard, previous.id)?.is_some())
+    {
+        return Ok(Some(previous));
+    }
+    let (mut oldest, mut after) = (None, None);
+    loop {
+        let page = read::list(store, shard, after, PAGE_ENTRIES)?;
+        oldest = page.iter().map(|(id, entry)| (entry.created_ms, *id)).chain(oldest).min();
+        after = page.last().map(|(id, _)| *id);
+        if page.len() < PAGE_ENTRIES {
+            break;
+        }
+    }
+    let next_scan = started + started.elapsed().saturating_mul(SCAN_BACKOFF_FACTOR);
+    Ok(oldest.map(|(created_ms, id)| Oldest { id, created_ms, next_scan }))
+}

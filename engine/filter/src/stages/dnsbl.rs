@@ -1,0 +1,24 @@
+//! The `dnsbl` stage: at least half of the configured blocklists list the client's IP address.
+
+use super::{Needs, Stage, failed, score};
+use crate::evidence::Answer;
+
+pub(super) static STAGE: Stage = Stage {
+    name: "dnsbl",
+    description: "looks up the client's IP address in DNS blocklists",
+    needs: Needs::Dns,
+    is_default_on: true,
+    run: |evidence| match &evidence.lookups.dnsbl {
+        Answer::Got((asked, listing)) if !listing.is_empty() && listing.len() * 2 >= *asked => score(
+            4.0,
+            format!(
+                "the client {} is listed in {} of {asked} DNSBLs: {}",
+                evidence.client,
+                listing.len(),
+                listing.join(", ")
+            ),
+        ),
+        Answer::Failed(why) => failed("the DNSBL lookup", why),
+        _ => None,
+    },
+};

@@ -1,0 +1,31 @@
+//! The `helo` stage: the HELO name is not fully qualified, or its registrable domain differs from
+//! that of the reverse DNS name. Address literals are accepted.
+
+use super::{Needs, Stage, score};
+use estafette_message::registrable_domain;
+
+pub(super) static STAGE: Stage = Stage {
+    name: "helo",
+    description: "compares the HELO name with the client's reverse DNS name",
+    needs: Needs::Dns,
+    is_default_on: true,
+    run: |evidence| {
+        let hello = evidence.hello.trim_end_matches('.').to_ascii_lowercase();
+        if hello.starts_with('[') {
+            return None;
+        }
+        if !hello.contains('.') {
+            return score(0.8, format!("the HELO name {hello:?} is not a fully qualified domain name"));
+        }
+        let names = evidence.lookups.names.got().filter(|names| !names.is_empty())?;
+        let agrees = names.iter().any(|name| registrable_domain(name) == registrable_domain(&hello));
+        if agrees {
+            None
+        } else {
+            score(
+                0.5,
+                format!("the HELO name {hello} does not match the reverse DNS name {}", names.join(", ")),
+            )
+        }
+    },
+};

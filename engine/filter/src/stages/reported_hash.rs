@@ -1,0 +1,24 @@
+//! The `reported_hash` stage: several users reported the same attachment, or the same content from
+//! the same From address, as spam.
+
+use super::{Needs, Stage};
+use crate::explain::attachments;
+use crate::verdict::Effect;
+
+pub(super) static STAGE: Stage = Stage {
+    name: "reported_hash",
+    description: "recognizes messages and attachments that several users reported as spam",
+    needs: Needs::State,
+    is_default_on: true,
+    run: |evidence| {
+        if evidence.history.is_reported {
+            return Some((
+                Effect::Deny,
+                "users reported the same content from the same From address as spam".to_owned(),
+            ));
+        }
+        let bad = &evidence.history.reported_files;
+        (!bad.is_empty())
+            .then(|| (Effect::Deny, format!("users reported messages with {} as spam", attachments(bad))))
+    },
+};

@@ -1,0 +1,371 @@
+//! Campaigns: sets of near-identical messages, with their distinct recipients in a sliding window.
+//!
+//! The receiving node assigns a message to a campaign, and this table counts it. Two nodes can see
+//! the first copies at the same time. A new campaign is therefore compared with those created just
+//! before it in the log, in a way that is deterministic on all nodes.
+
+mod stored;
+
+use super::Limits;
+use super::duplicates::RecentCampaigns;
+use super::rows::Rows;
+use crate::evidence::Bulk;
+use crate::sketch::{Campaigns, Checksums, Found};
+use foldhash::fast::RandomState;
+use serde::{Deserialize, Deserializer, Serialize};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use stored::Stored;
+
+/// The most campaigns that one batch expires.
+const SWEPT_MAX: usize = 2000;
+/// The most recipients that are tracked per campaign. The count saturates there.
+const RECIPIENTS_MAX: usize = 1000;
+/// The most copies that await clawback. Many can arrive before all nodes see the threshold reached.
+const COPIES_MAX: usize = 10_000;
+/// The number of ham reports that exempts a campaign.
+const HAM_REPORTS_MIN: usize = 2;
+
+/// Each spam report lowers the bulk threshold by the configured value divided by this number.
+const MARKS_OF_BULK: u32 = 4;
+/// The most reporters of each class that are tracked per campaign.
+const REPORTERS_MAX: usize = 5 * RECIPIENTS_MAX / RECIPIENTS_FOR_COMPLAINT;
+/// An abnormal complaint rate needs this many spam reports, and at least one per so many
+/// recipients.
+const COMPLAINTS_MIN: usize = 3;
+const RECIPIENTS_FOR_COMPLAINT: usize = 50;
+
+/// The delivery of a message that belongs to a campaign.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct CampaignHit {
+    /// The campaign.
+    pub of: CampaignRef,
+    /// The accounts that count as recipients.
+    pub accounts: Vec<u64>,
+    /// The delivery ID, by which mailboxes identify the copies.
+    pub message: [u8; 16],
+    /// Whether the message would be spam if the campaign reached the bulk threshold.
+    pub is_suspect: bool,
+    /// Accounts that received it indirectly. They are not counted, but are subject to clawback.
+    pub indirect: Vec<u64>,
+    /// Accounts that are exempt from clawback: their policy accepts it, or it was filed as spam.
+    pub exempt: Vec<u64>,
+}
+
+/// A reference to an existing or a new campaign.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub enum CampaignRef {
+    /// The ID of an existing campaign.
+    Known(u64),
+    /// The checksums of a message for which the receiving node found no campaign.
+    New(Box<Checksums>),
+}
+
+/// The delivered copies of a spam campaign, which are to be moved.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Clawback {
+    /// The campaign ID.
+    pub campaign: u64,
+    /// The account ID and the delivery ID of each copy.
+    pub copies: Vec<(u64, [u8; 16])>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+struct Count {
+    first_ms: u64,
+    last_ms: u64,
+    /// The time of each account's latest copy.
+    recipients: BTreeMap<u64, u64>,
+    /// The copies that clawback would move.
+    copies: Vec<(u64, [u8; 16])>,
+    messages: u32,
+    suspects: u32,
+    /// The accounts that reported a copy as ham.
+    ham_reporters: BTreeSet<u64>,
+    is_spam_campaign: bool,
+    /// The accounts that reported a copy as spam.
+    spam_reporters: BTreeSet<u64>,
+    /// Copies that bulk detection alone would not make spam, usually authenticated ones. Only spam
+    /// reports can move them, so that an imitation of their text cannot.
+    #[serde(deserialize_with = "or_none")]
+    unsuspected: Vec<(u64, [u8; 16])>,
+}
+
+/// Defaults a trailing field that older rows lack.
+fn or_none<'a, D: Deserializer<'a>, T: Deserialize<'a>>(deserializer: D) -> Result<Vec<T>, D::Error> {
+    Ok(Vec::deserialize(deserializer).unwrap_or_default())
+}
+
+impl Count {
+    fn recipients_since(&self, since_ms: u64) -> usize {
+        if self.first_ms >= since_ms {
+            return self.recipients.len();
+        }
+        self.recipients.values().filter(|last_ms| **last_ms >= since_ms).count()
+    }
+
+    /// Returns the bulk threshold, lowered by spam reports.
+    fn threshold(&self, limits: &Limits) -> usize {
+        let whole = usize::try_from(limits.bulk_recipients).unwrap_or(usize::MAX);
+        let of_one = usize::try_from(limits.bulk_recipients / MARKS_OF_BULK).unwrap_or(0);
+        whole.saturating_sub(of_one.saturating_mul(self.complaints())).max(2)
+    }
+
+    fn complaints(&self) -> usize {
+        self.spam_reporters.len().saturating_sub(self.ham_reporters.len())
+    }
+
+    fn is_reported_ham(&self) -> bool {
+        self.ham_reporters.len() >= HAM_REPORTS_MIN && self.complaints() == 0
+    }
+
+    /// Returns whether the rate of spam reports is abnormal.
+    fn is_complained_of(&self) -> bool {
+        self.complaints() >= COMPLAINTS_MIN
+            && self.complaints() * RECIPIENTS_FOR_COMPLAINT >= self.recipients.len()
+    }
+
+    fn is_unsettled(&self) -> bool {
+        self.is_spam_campaign && !self.copies.is_empty()
+    }
+}
+
+#[derive(Debug)]
+struct Kept {
+    /// The campaign's key in the similarity index.
+    place: u32,
+    count: Count,
+    stored: Stored,
+}
+
+/// The table of all current campaigns.
+#[derive(Debug, Default)]
+pub struct CampaignTable {
+    /// The similarity index. `places` maps its keys to campaign IDs.
+    index: Campaigns,
+    places: HashMap<u32, u64, RandomState>,
+    kept: HashMap<u64, Kept, RandomState>,
+    next_place: u32,
+    /// The time of the latest copy and the ID of each campaign.
+    by_age: BTreeSet<(u64, u64)>,
+    duplicates: RecentCampaigns,
+    unsettled: BTreeSet<u64>,
+    /// The campaigns to write at the end of the batch.
+    changed: BTreeSet<u64>,
+    /// The creation times of the cohorts to write at the end of the batch.
+    changed_cohorts: BTreeSet<u64>,
+}
+
+/// Derives a campaign ID from the checksums of its first copy.
+fn number(checksums: &Checksums) -> u64 {
+    let checksum = checksums.content.unwrap_or(checksums.exact);
+    checksum.0.first_chunk().copied().map_or(0, u64::from_le_bytes)
+}
+
+impl CampaignTable {
+    /// Returns the ID and the statistics of a message's campaign, counting `accounts` as
+    /// recipients.
+    pub fn find(
+        &self,
+        checksums: &Checksums,
+        accounts: &[u64],
+        now_ms: u64,
+        limits: &Limits,
+    ) -> Option<(u64, Bulk)> {
+        let Found { campaign, how } = self.index.find(checksums)?;
+        let campaign = *self.places.get(&campaign)?;
+        let Kept { count, .. } = self.kept.get(&campaign)?;
+        let since_ms = now_ms.saturating_sub(limits.bulk_window_ms);
+        let is_new = |account: &&u64| count.recipients.get(account).is_none_or(|last_ms| *last_ms < since_ms);
+        let new = accounts.iter().filter(is_new).count();
+        let bulk = Bulk {
+            recipients: count.recipients_since(since_ms) + new,
+            threshold: count.threshold(limits),
+            marks: count.spam_reporters.len(),
+            similarity: how.similarity(),
+            is_reported_ham: count.is_reported_ham(),
+            is_spam_campaign: count.is_spam_campaign,
+            is_complained_of: count.is_complained_of(),
+        };
+        Some((campaign, bulk))
+    }
+
+    /// Returns the number of campaigns.
+    pub fn len(&self) -> usize {
+        self.kept.len()
+    }
+
+    /// Returns whether there are no campaigns.
+    pub fn is_empty(&self) -> bool {
+        self.kept.is_empty()
+    }
+
+    /// Returns the spam campaigns that have copies left to move.
+    pub fn clawbacks(&self) -> Vec<Clawback> {
+        let of = |campaign: &u64| {
+            let Kept { count, .. } = self.kept.get(campaign)?;
+            Some(Clawback { campaign: *campaign, copies: count.copies.clone() })
+        };
+        self.unsettled.iter().filter_map(of).collect()
+    }
+
+    pub(super) fn record_hit(&mut self, time_ms: u64, copy: CampaignHit, limits: &Limits) {
+        let campaign = match copy.of {
+            CampaignRef::Known(campaign) if self.kept.contains_key(&campaign) => campaign,
+            CampaignRef::Known(_) => return,
+            CampaignRef::New(checksums) => self.begin(time_ms, *checksums),
+        };
+        let Some(Kept { count, .. }) = self.kept.get_mut(&campaign) else { return };
+        self.by_age.remove(&(count.last_ms, campaign));
+        count.last_ms = time_ms;
+        self.by_age.insert((time_ms, campaign));
+        count.messages = count.messages.saturating_add(1);
+        count.suspects = count.suspects.saturating_add(u32::from(copy.is_suspect));
+        // In a long-running campaign, drop the recipients that have left the window.
+        let since_ms = time_ms.saturating_sub(limits.bulk_window_ms);
+        if count.recipients.len() + copy.accounts.len() > RECIPIENTS_MAX && count.first_ms < since_ms {
+            count.recipients.retain(|_, last_ms| *last_ms >= since_ms);
+        }
+        for account in &copy.accounts {
+            if count.recipients.len() < RECIPIENTS_MAX || count.recipients.contains_key(account) {
+                count.recipients.insert(*account, time_ms);
+            }
+        }
+        let most = if count.is_spam_campaign && copy.is_suspect { COPIES_MAX } else { RECIPIENTS_MAX };
+        let kept = if copy.is_suspect { &mut count.copies } else { &mut count.unsuspected };
+        let movable =
+            copy.accounts.into_iter().chain(copy.indirect).filter(|account| !copy.exempt.contains(account));
+        kept.extend(movable.take(most.saturating_sub(kept.len())).map(|account| (account, copy.message)));
+        self.reclassify(time_ms, campaign, copy.is_suspect, limits);
+    }
+
+    /// Records a spam report.
+    pub(super) fn marked(&mut self, time_ms: u64, campaign: u64, by: u64, limits: &Limits) {
+        let Some(Kept { count, .. }) = self.kept.get_mut(&campaign) else { return };
+        count.ham_reporters.remove(&by);
+        self.changed.insert(campaign);
+        if count.spam_reporters.len() < REPORTERS_MAX && count.spam_reporters.insert(by) {
+            self.reclassify(time_ms, campaign, false, limits);
+        }
+    }
+
+    /// Reclassifies a campaign. `is_suspect` refers to the copy that has just arrived.
+    fn reclassify(&mut self, time_ms: u64, campaign: u64, is_suspect: bool, limits: &Limits) {
+        let Some(Kept { count, .. }) = self.kept.get_mut(&campaign) else { return };
+        let since_ms = time_ms.saturating_sub(limits.bulk_window_ms);
+        let is_bulk = count.recipients_since(since_ms) >= count.threshold(limits);
+        let has_lost_credit = is_suspect && count.is_complained_of();
+        let is_unauthenticated = has_lost_credit || count.suspects.saturating_mul(2) >= count.messages;
+        let is_spam = is_bulk && (is_unauthenticated || count.is_spam_campaign);
+        // A pending clawback continues even if the count has dropped below the threshold.
+        count.is_spam_campaign = !count.is_reported_ham() && (is_spam || count.is_unsettled());
+        if count.is_spam_campaign && has_lost_credit && count.copies.len() < COPIES_MAX {
+            count.copies.splice(..0, count.unsuspected.drain(..));
+        }
+        self.mark_changed(campaign);
+    }
+
+    fn mark_changed(&mut self, campaign: u64) {
+        if self.kept.get(&campaign).is_some_and(|Kept { count, .. }| count.is_unsettled()) {
+            self.unsettled.insert(campaign);
+        } else {
+            self.unsettled.remove(&campaign);
+        }
+        self.changed.insert(campaign);
+    }
+
+    fn begin(&mut self, time_ms: u64, checksums: Checksums) -> u64 {
+        let campaign = number(&checksums);
+        if self.kept.contains_key(&campaign) {
+            return campaign;
+        }
+        if let Some(duplicate) = self.duplicates.find(time_ms, &checksums.sketch) {
+            return duplicate;
+        }
+        let count = Count { first_ms: time_ms, last_ms: time_ms, ..Count::default() };
+        self.enter(campaign, checksums, count, Stored::NotYet);
+        campaign
+    }
+
+    fn enter(&mut self, campaign: u64, checksums: Checksums, count: Count, stored: Stored) {
+        self.next_place = self.next_place.wrapping_add(1).max(1);
+        self.places.insert(self.next_place, campaign);
+        self.duplicates.add((count.first_ms, campaign), &checksums.sketch);
+        self.index.add(self.next_place, checksums);
+        self.by_age.insert((count.last_ms, campaign));
+        if count.is_unsettled() {
+            self.unsettled.insert(campaign);
+        }
+        self.kept.insert(campaign, Kept { place: self.next_place, count, stored });
+    }
+
+    fn forget(&mut self, campaign: u64, rows: &mut dyn Rows) {
+        let Some(kept) = self.kept.remove(&campaign) else { return };
+        self.by_age.remove(&(kept.count.last_ms, campaign));
+        self.unsettled.remove(&campaign);
+        self.places.remove(&kept.place);
+        self.index.remove(kept.place);
+        self.duplicates.remove((kept.count.first_ms, campaign));
+        self.erase(campaign, &kept, rows);
+    }
+
+    /// Removes the copies that clawback has processed.
+    pub(super) fn settled(&mut self, campaign: u64, is_done: impl Fn(&(u64, [u8; 16])) -> bool) {
+        if let Some(Kept { count, .. }) = self.kept.get_mut(&campaign) {
+            count.copies.retain(|copy| !is_done(copy));
+            self.mark_changed(campaign);
+        }
+    }
+
+    /// Records a ham report.
+    pub(super) fn report_ham(&mut self, campaign: u64, by: u64) {
+        if let Some(Kept { count, .. }) = self.kept.get_mut(&campaign) {
+            count.spam_reporters.remove(&by);
+            if count.ham_reporters.len() < REPORTERS_MAX {
+                count.ham_reporters.insert(by);
+            }
+            self.changed.insert(campaign);
+        }
+    }
+
+    /// Withdraws a spam or ham report.
+    pub(super) fn unmarked(&mut self, campaign: u64, by: u64, was_spam: bool) {
+        let Some(Kept { count, .. }) = self.kept.get_mut(&campaign) else { return };
+        let said = if was_spam { &mut count.spam_reporters } else { &mut count.ham_reporters };
+        if said.remove(&by) {
+            self.changed.insert(campaign);
+        }
+    }
+
+    /// Withdraws all reports of one user.
+    pub(super) fn reset(&mut self, by: u64) {
+        for (campaign, Kept { count, .. }) in &mut self.kept {
+            if count.spam_reporters.remove(&by) | count.ham_reporters.remove(&by) {
+                self.changed.insert(*campaign);
+            }
+        }
+    }
+
+    /// Expires campaigns without a copy in the window, and the oldest ones beyond the table's
+    /// limit.
+    pub(super) fn sweep(&mut self, time_ms: u64, limits: &Limits, rows: &mut dyn Rows) {
+        let since_ms = time_ms.saturating_sub(limits.bulk_window_ms);
+        let too_many =
+            self.kept.len().saturating_sub(usize::try_from(limits.campaigns_max).unwrap_or(usize::MAX));
+        let oldest = || self.by_age.iter().copied().take(SWEPT_MAX);
+        let due = oldest().take_while(|(last_ms, _)| *last_ms < since_ms).count().max(too_many);
+        let staying_ms = oldest().nth(too_many).map(|(last_ms, _)| last_ms).filter(|ms| *ms >= since_ms);
+        let mut gone: Vec<u64> = oldest().take(due).map(|(_, campaign)| campaign).collect();
+        gone.retain(|campaign| self.may_go(*campaign, time_ms, staying_ms));
+        gone.into_iter().for_each(|campaign| self.forget(campaign, rows));
+    }
+
+    /// Returns whether a due campaign can be removed now. `staying_ms` is the time of the latest
+    /// copy of the oldest campaign that is not due.
+    fn may_go(&self, campaign: u64, time_ms: u64, staying_ms: Option<u64>) -> bool {
+        let Some(Kept { count, stored, .. }) = self.kept.get(&campaign) else { return true };
+        // Removing part of a cohort would rewrite its row for each member.
+        let parts_cohort = *stored == Stored::InCohort && staying_ms == Some(count.last_ms);
+        // Otherwise a restarted node would merge duplicates differently from the others.
+        !parts_cohort && !self.duplicates.needs(time_ms, (count.first_ms, campaign))
+    }
+}

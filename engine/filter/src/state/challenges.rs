@@ -1,0 +1,130 @@
+//! The table of quarantine challenges. A sender gets at most one challenge per day.
+
+use super::rows::{Kind, Rows, Scan, decode, encode, period};
+use super::{DAY_MS, Limits, StateError};
+use serde::{Deserialize, Serialize};
+use std::collections::HashMap;
+
+/// The most stored challenges. Beyond it none are sent, so a spam flood causes no flood of them.
+const CHALLENGES_MAX: usize = 100_000;
+
+/// The data needed to send a quarantine challenge, and to release its message.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Challenge {
+    /// The random identifier in the release URL.
+    pub id: [u8; 16],
+    /// The random secret from which CAPTCHAs are derived. It is never disclosed.
+    pub secret: [u8; 32],
+    /// The envelope sender.
+    pub sender: String,
+    /// The recipient, as the sender addressed it.
+    pub recipient: String,
+    /// The account whose quarantine holds the message.
+    pub account: u64,
+    /// The subject, possibly truncated.
+    pub subject: String,
+    /// The `Message-ID` header.
+    pub message_id: String,
+    /// The queue ID.
+    pub trace: String,
+}
+
+/// The progress of a challenge.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+enum State {
+    /// The challenge has not been sent yet.
+    Waiting,
+    /// The challenge was sent.
+    ChallengeSent,
+    /// The message was released. The entry remains to prevent a second challenge that day.
+    Released,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct Kept {
+    time_ms: u64,
+    state: State,
+    challenge: Challenge,
+}
+
+impl Kept {
+    fn day(&self) -> u32 {
+        period(self.time_ms, DAY_MS)
+    }
+
+    fn write(&self, rows: &mut dyn Rows) {
+        rows.put(Kind::Challenge.key(&[&self.day().to_be_bytes(), &self.challenge.id]), encode(self));
+    }
+}
+
+/// All stored challenges.
+#[derive(Debug, Default)]
+pub struct ChallengeTable {
+    challenges: HashMap<[u8; 16], Kept>,
+    /// The day of each sender's latest challenge.
+    last: HashMap<String, u32>,
+}
+
+impl ChallengeTable {
+    /// Returns the creation time and the challenge with this ID, unless its message was released.
+    pub fn find(&self, id: &[u8; 16]) -> Option<(u64, &Challenge)> {
+        let kept = self.challenges.get(id).filter(|kept| kept.state != State::Released)?;
+        Some((kept.time_ms, &kept.challenge))
+    }
+
+    /// Returns the challenges that have not been sent yet.
+    pub fn waiting(&self) -> Vec<Challenge> {
+        let waiting = self.challenges.values().filter(|kept| kept.state == State::Waiting);
+        waiting.map(|kept| kept.challenge.clone()).collect()
+    }
+
+    fn insert(&mut self, kept: Kept) {
+        let last = self.last.entry(kept.challenge.sender.to_lowercase()).or_default();
+        *last = kept.day().max(*last);
+        self.challenges.insert(kept.challenge.id, kept);
+    }
+
+    pub(super) fn held(&mut self, time_ms: u64, challenge: Challenge, rows: &mut dyn Rows) {
+        let kept = Kept { time_ms, state: State::Waiting, challenge };
+        let had_one = self.last.get(&kept.challenge.sender.to_lowercase()) == Some(&kept.day());
+        if had_one
+            || self.challenges.len() >= CHALLENGES_MAX
+            || self.challenges.contains_key(&kept.challenge.id)
+        {
+            return;
+        }
+        kept.write(rows);
+        self.insert(kept);
+    }
+
+    fn set(&mut self, id: &[u8; 16], state: State, rows: &mut dyn Rows) {
+        if let Some(kept) = self.challenges.get_mut(id).filter(|kept| kept.state != State::Released) {
+            kept.state = state;
+            kept.write(rows);
+        }
+    }
+
+    pub(super) fn told(&mut self, id: &[u8; 16], rows: &mut dyn Rows) {
+        self.set(id, State::ChallengeSent, rows);
+    }
+
+    pub(super) fn released(&mut self, id: &[u8; 16], rows: &mut dyn Rows) {
+        self.set(id, State::Released, rows);
+    }
+
+    pub(super) fn sweep(&mut self, time_ms: u64, limits: &Limits, rows: &mut dyn Rows) {
+        let oldest = period(time_ms.saturating_sub(limits.traces_ms), DAY_MS);
+        rows.delete_range(Kind::Challenge.before(oldest));
+        self.challenges.retain(|_, kept| kept.day() >= oldest);
+        self.last.retain(|_, day| *day >= oldest);
+    }
+
+    pub(super) fn load(scan: &Scan<'_>) -> Result<ChallengeTable, StateError> {
+        let mut table = ChallengeTable::default();
+        scan(Kind::Challenge.range(), &mut |key, value| {
+            table.insert(decode(key, value)?);
+            Ok(())
+        })?;
+        Ok(table)
+    }
+}

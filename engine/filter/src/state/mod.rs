@@ -1,0 +1,320 @@
+//! The filter's replicated state: a deterministic state machine in the shared-state Raft group.
+//!
+//! Each node collects [`Event`]s and proposes them as a [`Batch`]. Every node applies the batch to
+//! its rows and to an in-memory copy, which serves reads. Events may be reordered or repeated,
+//! because counts are kept per recipient or triplet, and repeated journal segments are ignored.
+//! Keys of expiring rows start with a time period, so that expiry is a range deletion.
+//!
+//! This module must not read a clock or use randomness. All times come from the log.
+
+mod campaign;
+mod challenges;
+mod duplicates;
+mod greylist;
+mod reputation;
+mod rows;
+mod segments;
+mod trace_batches;
+mod traces;
+mod training;
+
+pub use campaign::{CampaignHit, CampaignRef, Clawback};
+pub use challenges::{Challenge, ChallengeTable};
+pub use greylist::{GreylistStatus, Triplet};
+pub use reputation::{ContactHash, DomainUpdate, Reputation};
+pub use rows::{Rows, Scan, Visit, key_range};
+pub use traces::{Outcome, Trace, TraceKey};
+pub use training::{Feedback, Personal, Scope};
+
+use crate::sketch::Checksum;
+use campaign::CampaignTable;
+use greylist::Greylist;
+use reputation::ReputationTable;
+use segments::SegmentTable;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
+use std::net::IpAddr;
+use thiserror::Error;
+use training::TrainingTable;
+
+/// The current format version of batches.
+const BATCH_VERSION: u8 = 2;
+/// One day in milliseconds.
+pub const DAY_MS: u64 = 24 * 3600 * 1000;
+
+/// An update of the shared state. The order of the variants is part of the log format.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub enum Event {
+    /// An untrusted triplet was deferred.
+    Tried(Triplet),
+    /// A triplet passed greylisting.
+    Passed(Triplet),
+    /// A client sent to a spamtrap.
+    SpamtrapHit(IpAddr),
+    /// A remote server accepted mail from a local account. This feeds the auto-allowlist.
+    MailSent(ContactHash),
+    /// The reputation of an authenticated domain changed.
+    Domain(DomainUpdate),
+    /// A message was delivered, and counts towards a campaign.
+    Delivered(CampaignHit),
+    /// Clawback processed all copies of a campaign. Superseded by [`Event::ClawbackDone`].
+    Settled(u64),
+    /// A user reported a message as spam or ham, or withdrew a report.
+    Reported(Box<Feedback>),
+    /// The training data of a scope is deleted.
+    Reset(Scope),
+    /// A message's trace is stored.
+    Traced {
+        /// The queue ID.
+        id: String,
+        /// The output of [`Trace::encode`]. In the log, it is a compressed batch of traces.
+        #[serde(with = "serde_bytes")]
+        trace: Vec<u8>,
+    },
+    /// A message was quarantined, and its sender qualifies for a challenge.
+    Quarantined(Box<Challenge>),
+    /// The challenge with this ID was sent.
+    ChallengeSent([u8; 16]),
+    /// The sender released the message of this challenge.
+    Released([u8; 16]),
+    /// Copies were moved after delivery. Each is an account ID with the delivery ID (clawback) or
+    /// with [`TraceKey::released`] (release from quarantine).
+    Moved(Vec<(u64, [u8; 16])>),
+    /// Clawback processed these copies. Others may have arrived since.
+    ClawbackDone(Clawback),
+    /// An account withdrew its spam report against a domain.
+    ComplaintWithdrawn(u64, String),
+    /// Identifies a journal segment. If it was applied before, the rest of the batch is ignored.
+    Segment {
+        /// The proposing node.
+        node: u64,
+        /// The segment's identifier on that node.
+        name: u64,
+    },
+}
+
+/// The settings that affect the state. Each batch carries them, so all nodes apply the same values.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Limits {
+    /// The number of recipients at which a campaign is bulk mail.
+    pub bulk_recipients: u32,
+    /// The window in which recipients are counted.
+    pub bulk_window_ms: u64,
+    /// The most campaigns. The oldest are evicted, a whole cohort at a time.
+    pub campaigns_max: u32,
+    /// The time for which a triplet stays trusted after its last message.
+    pub grey_trusted_ms: u64,
+    /// The retention of traces.
+    pub traces_ms: u64,
+}
+
+impl Default for Limits {
+    fn default() -> Limits {
+        Limits {
+            bulk_recipients: 30,
+            bulk_window_ms: DAY_MS,
+            campaigns_max: 1_000_000,
+            grey_trusted_ms: 36 * DAY_MS,
+            traces_ms: 30 * DAY_MS,
+        }
+    }
+}
+
+/// Events that are applied as one log entry.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Batch {
+    /// The settings of the proposing node.
+    pub limits: Limits,
+    /// The events, in order of occurrence.
+    pub events: Vec<Event>,
+}
+
+/// A decoding error in the shared state. It halts the Raft group.
+#[derive(Debug, Error)]
+pub enum StateError {
+    /// A batch is corrupt or has this unknown version.
+    #[error("cannot decode filter events of version {0}; the log is corrupt or from a newer release")]
+    Version(u8),
+    /// The row with this key cannot be decoded.
+    #[error("cannot decode a row of the filter's state")]
+    Row(Vec<u8>),
+}
+
+impl Batch {
+    /// Serializes the batch for the log, and compresses its traces.
+    pub fn encode(&self) -> Vec<u8> {
+        let trace_batches = trace_batches::bound(&self.events);
+        let others = self.events.iter().filter(|event| !matches!(event, Event::Traced { .. }));
+        let events: Vec<&Event> = others.chain(&trace_batches).collect();
+        // Serializing these types cannot fail. An empty result would be rejected by `decode`.
+        postcard::to_extend(&(self.limits, events), vec![BATCH_VERSION]).unwrap_or_default()
+    }
+
+    /// Deserializes a batch from the log.
+    ///
+    /// # Errors
+    /// [`StateError::Version`] if the batch is corrupt or was written by a newer release.
+    pub fn decode(bytes: &[u8]) -> Result<Batch, StateError> {
+        match bytes.split_first() {
+            Some((&BATCH_VERSION, rest)) => {
+                postcard::from_bytes(rest).map_err(|_| StateError::Version(BATCH_VERSION))
+            }
+            other => Err(StateError::Version(other.map_or(0, |(version, _)| *version))),
+        }
+    }
+}
+
+/// The in-memory copy of the filter's replicated state.
+#[derive(Debug, Default)]
+pub struct FilterState {
+    grey: Greylist,
+    reputation: ReputationTable,
+    campaigns: CampaignTable,
+    training: TrainingTable,
+    challenges: ChallengeTable,
+    segments: SegmentTable,
+    /// The day of the last expiry run, counted from the Unix epoch.
+    swept: u64,
+}
+
+impl FilterState {
+    /// Applies a batch at the log time `time_ms`, and writes the changes to `rows`.
+    pub fn apply(&mut self, time_ms: u64, batch: Batch, rows: &mut dyn Rows) {
+        let Batch { limits, events } = batch;
+        if self.swept != time_ms / DAY_MS {
+            self.swept = time_ms / DAY_MS;
+            self.grey.sweep(time_ms, &limits, rows);
+            self.reputation.sweep(time_ms, rows);
+            traces::sweep(time_ms, &limits, rows);
+            self.challenges.sweep(time_ms, &limits, rows);
+        }
+        self.campaigns.sweep(time_ms, &limits, rows);
+        for event in events {
+            match event {
+                Event::Segment { node, name } => {
+                    if !self.segments.enter(node, name, rows) {
+                        break;
+                    }
+                }
+                Event::Tried(triplet) => self.grey.tried(time_ms, triplet, &limits, rows),
+                Event::Passed(triplet) => self.grey.passed(time_ms, triplet, rows),
+                Event::SpamtrapHit(client) => self.reputation.record_spamtrap_hit(time_ms, client, rows),
+                Event::MailSent(contact) => self.reputation.wrote(time_ms, contact, rows),
+                Event::Domain(event) => self.reputation.domain(time_ms, event, rows),
+                Event::Delivered(copy) => self.campaigns.record_hit(time_ms, copy, &limits),
+                Event::Moved(copies) => traces::moved(time_ms, copies, rows),
+                Event::Settled(campaign) => self.campaigns.settled(campaign, |_| true),
+                Event::ClawbackDone(Clawback { campaign, copies }) => {
+                    let copies = BTreeSet::from_iter(copies);
+                    self.campaigns.settled(campaign, |copy| copies.contains(copy));
+                }
+                Event::Reported(mark) => self.marked(time_ms, *mark, &limits, rows),
+                Event::Reset(scope) => self.reset(scope, rows),
+                Event::ComplaintWithdrawn(account, domain) => {
+                    self.reputation.withdraw_complaint(account, &domain, rows)
+                }
+                Event::Traced { id, trace } => traces::keep(time_ms, &id, trace, rows),
+                Event::Quarantined(challenge) => self.challenges.held(time_ms, *challenge, rows),
+                Event::ChallengeSent(challenge) => self.challenges.told(&challenge, rows),
+                Event::Released(challenge) => self.challenges.released(&challenge, rows),
+            }
+        }
+        self.campaigns.write(time_ms, rows);
+    }
+
+    fn marked(&mut self, time_ms: u64, mark: Feedback, limits: &Limits, rows: &mut dyn Rows) {
+        let (by, is_withdrawn) = (mark.by.number(), mark.excerpt.is_none());
+        for campaign in mark.campaigns.iter().copied() {
+            match (is_withdrawn, mark.is_spam) {
+                (true, was_spam) => self.campaigns.unmarked(campaign, by, was_spam),
+                (false, true) => self.campaigns.marked(time_ms, campaign, by, limits),
+                (false, false) => self.campaigns.report_ham(campaign, by),
+            }
+        }
+        if is_withdrawn {
+            self.reputation.unmarked(by, &mark.files, mark.is_spam, rows);
+        } else {
+            self.reputation.files(time_ms, by, &mark.files, mark.is_spam, rows);
+        }
+        self.training.mark(mark, rows);
+    }
+
+    fn reset(&mut self, scope: Scope, rows: &mut dyn Rows) {
+        // This scans all campaigns and attachments, so skip it for accounts without reports.
+        if self.training.reset(scope, rows)
+            && let Scope::Account(account) = scope
+        {
+            self.campaigns.reset(scope.number());
+            self.reputation.reset(account, rows);
+        }
+    }
+
+    /// Rebuilds the state from its rows.
+    ///
+    /// # Errors
+    /// [`StateError::Row`] if a row cannot be read or decoded.
+    pub fn load(scan: &Scan<'_>) -> Result<FilterState, StateError> {
+        Ok(FilterState {
+            grey: Greylist::load(scan)?,
+            reputation: ReputationTable::load(scan)?,
+            campaigns: CampaignTable::load(scan)?,
+            training: TrainingTable::load(scan)?,
+            challenges: ChallengeTable::load(scan)?,
+            segments: SegmentTable::load(scan)?,
+            swept: 0,
+        })
+    }
+
+    /// Returns the status of a triplet, given the greylisting delay and the trust period.
+    pub fn grey(&self, triplet: &Triplet, now_ms: u64, delay_ms: u64, trusted_ms: u64) -> GreylistStatus {
+        self.grey.of(triplet, now_ms, delay_ms, trusted_ms)
+    }
+
+    /// Returns whether a triplet passed so recently that [`Event::Passed`] would change nothing.
+    pub fn is_renewed(&self, triplet: &Triplet, now_ms: u64) -> bool {
+        self.grey.is_renewed(triplet, now_ms)
+    }
+
+    /// Returns whether the client hit a spamtrap within the last `within_ms`.
+    pub fn has_spamtrap_hit(&self, client: IpAddr, now_ms: u64, within_ms: u64) -> bool {
+        self.reputation.has_spamtrap_hit(client, now_ms, within_ms)
+    }
+
+    /// Returns whether the pair of account and address is on the auto-allowlist.
+    pub fn has_written(&self, contact: &ContactHash) -> bool {
+        self.reputation.has_written(contact)
+    }
+
+    /// Returns the reputation of a domain, if it has one.
+    pub fn reputation(&self, domain: &str) -> Option<Reputation> {
+        self.reputation.reputation(domain)
+    }
+
+    /// Returns whether a checksum has at least three spam reports, and three for each ham report.
+    pub fn is_reported_hash(&self, file: &Checksum) -> bool {
+        self.reputation.is_reported_hash(file)
+    }
+
+    /// Returns the campaigns of bulk detection.
+    pub fn campaigns(&self) -> &CampaignTable {
+        &self.campaigns
+    }
+
+    /// Returns the training data and the classifiers.
+    pub fn training(&self) -> &TrainingTable {
+        &self.training
+    }
+
+    /// Returns the quarantine challenges.
+    pub fn challenges(&self) -> &ChallengeTable {
+        &self.challenges
+    }
+
+    /// Returns the numbers of waiting and of trusted triplets.
+    pub fn triplets(&self) -> (usize, usize) {
+        self.grey.counts()
+    }
+}
+
+#[cfg(test)]
+mod tests;

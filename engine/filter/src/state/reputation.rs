@@ -1,0 +1,253 @@
+//! The auto-allowlist, spamtrap hits, and the reputation of domains and attachments.
+
+use super::rows::{Kind, Rows, Scan, decode, encode, period, period_and_name};
+use super::{DAY_MS, StateError};
+use crate::sketch::Checksum;
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeSet, HashMap};
+use std::net::IpAddr;
+
+/// Contacts, domains and attachments expire twelve periods after their last use.
+const PERIOD_MS: u64 = 30 * DAY_MS;
+const PERIODS_KEPT: u32 = 12;
+/// The retention of spamtrap hits, in days.
+const SPAMTRAP_DAYS: u32 = 2;
+/// The number of spam reports that an attachment needs, per ham report.
+const MARKS_MIN: usize = 3;
+/// The most reporters of each class that are tracked per attachment.
+const REPORTERS_MAX: usize = 16;
+
+/// The hash of a local account and either an address it wrote to or a domain it reported.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct ContactHash(pub [u8; 16]);
+
+impl ContactHash {
+    fn complaint(account: u64, domain: &str) -> ContactHash {
+        ContactHash::new(account, &format!("complained of {domain}"))
+    }
+
+    /// Hashes an account ID and an address, ignoring case.
+    pub fn new(account: u64, address: &str) -> ContactHash {
+        let mut hasher = blake3::Hasher::new();
+        hasher.update(&account.to_le_bytes()).update(address.to_lowercase().as_bytes());
+        ContactHash(hasher.finalize().as_bytes().first_chunk().copied().unwrap_or_default())
+    }
+}
+
+/// A change to the reputation of an authenticated domain.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DomainUpdate {
+    /// The authenticated domain.
+    pub domain: String,
+    /// The number of messages that were delivered as ham.
+    pub ham: u32,
+    /// The account that reported a message as spam.
+    pub complained: Option<u64>,
+}
+
+/// The number of ham messages that a good reputation requires.
+const HAM_MIN: u32 = 20;
+/// A good reputation allows one complaint per so many ham messages.
+const HAM_PER_COMPLAINT: u32 = 50;
+
+/// The history of an authenticated domain.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Reputation {
+    /// The number of messages that were delivered as ham.
+    pub ham: u32,
+    /// The number of distinct users who reported its mail as spam.
+    pub complaints: u32,
+}
+
+impl Reputation {
+    /// Returns whether there are at least two complaints, and more than one per 50 ham messages.
+    pub fn is_doubtful(self) -> bool {
+        self.complaints.saturating_mul(HAM_PER_COMPLAINT) > self.ham.max(HAM_PER_COMPLAINT)
+    }
+
+    /// Returns whether there are at least 20 ham messages, and at most one complaint per 50.
+    pub fn is_good(self) -> bool {
+        self.ham >= HAM_MIN && self.complaints.saturating_mul(HAM_PER_COMPLAINT) <= self.ham
+    }
+}
+
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+struct Tally {
+    ham: u32,
+    bad: u32,
+}
+
+/// The users who reported messages with an attachment.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+struct Marks {
+    as_spam: BTreeSet<u64>,
+    as_ham: BTreeSet<u64>,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct ReputationTable {
+    spamtrap_hits: HashMap<IpAddr, u64>,
+    written: HashMap<ContactHash, u32>,
+    domains: HashMap<String, (u32, Tally)>,
+    files: HashMap<Checksum, (u32, Marks)>,
+}
+
+impl ReputationTable {
+    pub(super) fn record_spamtrap_hit(&mut self, time_ms: u64, client: IpAddr, rows: &mut dyn Rows) {
+        self.spamtrap_hits.insert(client, time_ms);
+        rows.put(Kind::SpamtrapHit.key(&[client.to_string().as_bytes()]), encode(&time_ms));
+    }
+
+    pub(super) fn has_spamtrap_hit(&self, client: IpAddr, now_ms: u64, within_ms: u64) -> bool {
+        self.spamtrap_hits.get(&client).is_some_and(|time_ms| now_ms.saturating_sub(*time_ms) < within_ms)
+    }
+
+    pub(super) fn wrote(&mut self, time_ms: u64, who: ContactHash, rows: &mut dyn Rows) {
+        let now = period(time_ms, PERIOD_MS);
+        let before = self.written.insert(who, now);
+        if before == Some(now) {
+            return;
+        }
+        if let Some(before) = before {
+            rows.delete(Kind::Written.key(&[&before.to_be_bytes(), &who.0]));
+        }
+        rows.put(Kind::Written.key(&[&now.to_be_bytes(), &who.0]), encode(&()));
+    }
+
+    pub(super) fn has_written(&self, who: &ContactHash) -> bool {
+        self.written.contains_key(who)
+    }
+
+    pub(super) fn domain(&mut self, time_ms: u64, event: DomainUpdate, rows: &mut dyn Rows) {
+        // Each user counts once per domain, however many messages they report.
+        let complaint = event.complained.map(|by| ContactHash::complaint(by, &event.domain));
+        let is_new = complaint.is_some_and(|complaint| !self.has_written(&complaint));
+        if let Some(complaint) = complaint {
+            self.wrote(time_ms, complaint, rows);
+        }
+        let entry = self.domains.entry(event.domain.clone()).or_default();
+        entry.0 = period(time_ms, PERIOD_MS);
+        entry.1.ham = entry.1.ham.saturating_add(event.ham);
+        entry.1.bad = entry.1.bad.saturating_add(u32::from(is_new));
+        rows.put(Kind::Domain.key(&[event.domain.as_bytes()]), encode(&*entry));
+    }
+
+    pub(super) fn reputation(&self, domain: &str) -> Option<Reputation> {
+        self.domains.get(domain).map(|(_, tally)| Reputation { ham: tally.ham, complaints: tally.bad })
+    }
+
+    /// Records a report on these checksums. Only each user's latest report counts.
+    pub(super) fn files(
+        &mut self,
+        time_ms: u64,
+        by: u64,
+        files: &[Checksum],
+        is_spam: bool,
+        rows: &mut dyn Rows,
+    ) {
+        for file in files {
+            let entry = self.files.entry(*file).or_default();
+            entry.0 = period(time_ms, PERIOD_MS);
+            let Marks { as_spam, as_ham } = &mut entry.1;
+            let (said, unsaid) = if is_spam { (as_spam, as_ham) } else { (as_ham, as_spam) };
+            unsaid.remove(&by);
+            if said.len() < REPORTERS_MAX {
+                said.insert(by);
+            }
+            rows.put(Kind::File.key(&[&file.0]), encode(&*entry));
+        }
+    }
+
+    /// Withdraws a spam or ham report on these checksums.
+    pub(super) fn unmarked(&mut self, by: u64, files: &[Checksum], was_spam: bool, rows: &mut dyn Rows) {
+        for file in files {
+            let Some(entry) = self.files.get_mut(file) else { continue };
+            let said = if was_spam { &mut entry.1.as_spam } else { &mut entry.1.as_ham };
+            if said.remove(&by) {
+                rows.put(Kind::File.key(&[&file.0]), encode(&*entry));
+            }
+        }
+    }
+
+    /// Withdraws an account's complaint against a domain, if there is one.
+    pub(super) fn withdraw_complaint(&mut self, account: u64, domain: &str, rows: &mut dyn Rows) {
+        let complaint = ContactHash::complaint(account, domain);
+        let Some(period) = self.written.remove(&complaint) else { return };
+        rows.delete(Kind::Written.key(&[&period.to_be_bytes(), &complaint.0]));
+        if let Some(entry) = self.domains.get_mut(domain) {
+            entry.1.bad = entry.1.bad.saturating_sub(1);
+            rows.put(Kind::Domain.key(&[domain.as_bytes()]), encode(&*entry));
+        }
+    }
+
+    /// Withdraws all reports and complaints of an account.
+    pub(super) fn reset(&mut self, account: u64, rows: &mut dyn Rows) {
+        let by = super::Scope::Account(account).number();
+        for (file, entry) in &mut self.files {
+            if entry.1.as_spam.remove(&by) | entry.1.as_ham.remove(&by) {
+                rows.put(Kind::File.key(&[&file.0]), encode(&*entry));
+            }
+        }
+        let blamed = self.domains.iter().filter(|(_, (_, tally))| tally.bad > 0);
+        let blamed: Vec<String> = blamed.map(|(domain, _)| domain.clone()).collect();
+        blamed.iter().for_each(|domain| self.withdraw_complaint(account, domain, rows));
+    }
+
+    pub(super) fn is_reported_hash(&self, file: &Checksum) -> bool {
+        self.files
+            .get(file)
+            .is_some_and(|(_, marks)| marks.as_spam.len() >= MARKS_MIN * marks.as_ham.len().max(1))
+    }
+
+    pub(super) fn sweep(&mut self, time_ms: u64, rows: &mut dyn Rows) {
+        let oldest = period(time_ms, PERIOD_MS).saturating_sub(PERIODS_KEPT);
+        rows.delete_range(Kind::Written.before(oldest));
+        self.written.retain(|_, last| *last >= oldest);
+        self.spamtrap_hits.retain(|client, hit_ms| {
+            // Compare whole days, so that the result does not depend on the time of the sweep.
+            let stays = period(*hit_ms, DAY_MS) + SPAMTRAP_DAYS >= period(time_ms, DAY_MS);
+            if !stays {
+                rows.delete(Kind::SpamtrapHit.key(&[client.to_string().as_bytes()]));
+            }
+            stays
+        });
+        self.domains.retain(|domain, (last, _)| {
+            if *last < oldest {
+                rows.delete(Kind::Domain.key(&[domain.as_bytes()]));
+            }
+            *last >= oldest
+        });
+        self.files.retain(|file, (last, _)| {
+            if *last < oldest {
+                rows.delete(Kind::File.key(&[&file.0]));
+            }
+            *last >= oldest
+        });
+    }
+
+    pub(super) fn load(scan: &Scan<'_>) -> Result<ReputationTable, StateError> {
+        let mut table = ReputationTable::default();
+        let text = |key: &[u8]| String::from_utf8(key.get(1..).unwrap_or_default().to_vec());
+        let bad = |key: &[u8]| StateError::Row(key.to_vec());
+        scan(Kind::SpamtrapHit.range(), &mut |key, value| {
+            let client = text(key).ok().and_then(|text| text.parse().ok()).ok_or_else(|| bad(key))?;
+            table.spamtrap_hits.insert(client, decode(key, value)?);
+            Ok(())
+        })?;
+        scan(Kind::Written.range(), &mut |key, _| {
+            let (last, who) = period_and_name(key)?;
+            table.written.insert(ContactHash(who), last);
+            Ok(())
+        })?;
+        scan(Kind::Domain.range(), &mut |key, value| {
+            table.domains.insert(text(key).map_err(|_| bad(key))?, decode(key, value)?);
+            Ok(())
+        })?;
+        scan(Kind::File.range(), &mut |key, value| {
+            let file = key.get(1..).and_then(|file| file.try_into().ok()).ok_or_else(|| bad(key))?;
+            table.files.insert(Checksum(file), decode(key, value)?);
+            Ok(())
+        })?;
+        Ok(table)
+    }
+}

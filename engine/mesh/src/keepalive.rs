@@ -1,0 +1,81 @@
+//! Detects a dead peer on a connection.
+//!
+//! Only an action of the peer counts as activity: bytes arrived, or a blocked write made progress.
+//! A write that the local kernel merely buffered does not count.
+
+use crate::frame::Kind;
+use crate::outgoing::Outgoing;
+use crate::settings::ChannelSettings;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+use tokio::sync::mpsc;
+use tokio::time::{Instant, MissedTickBehavior, interval};
+
+/// The keepalive state that the read loop and the write loop share.
+pub(crate) struct Keepalive {
+    began: Instant,
+    /// Nanoseconds since `began`.
+    last_activity: AtomicU64,
+    ping: AtomicU64,
+    ping_sent: AtomicU64,
+}
+
+impl Keepalive {
+    pub(crate) fn new() -> Keepalive {
+        let zero = AtomicU64::default;
+        Keepalive { began: Instant::now(), last_activity: zero(), ping: zero(), ping_sent: zero() }
+    }
+
+    fn now(&self) -> u64 {
+        u64::try_from(self.began.elapsed().as_nanos()).unwrap_or(u64::MAX)
+    }
+
+    pub(crate) fn record_activity(&self) {
+        self.last_activity.store(self.now(), Ordering::Relaxed);
+    }
+
+    fn silent_for(&self) -> Duration {
+        Duration::from_nanos(self.now().saturating_sub(self.last_activity.load(Ordering::Relaxed)))
+    }
+
+    fn ping(&self) -> Outgoing {
+        let number = self.ping.fetch_add(1, Ordering::Relaxed) + 1;
+        self.ping_sent.store(self.now(), Ordering::Relaxed);
+        Outgoing::bare(Kind::Ping, number)
+    }
+
+    /// Returns the round-trip time in nanoseconds if `number` belongs to the latest ping.
+    pub(crate) fn pong(&self, number: u64) -> Option<u64> {
+        let is_last = self.ping.load(Ordering::Relaxed) == number;
+        is_last.then(|| self.now().saturating_sub(self.ping_sent.load(Ordering::Relaxed)).max(1))
+    }
+
+    /// Sends pings, and returns a reason once the peer has been silent for too long. The client
+    /// pings at every interval, the server only while it receives nothing.
+    pub(crate) async fn watch(
+        &self,
+        out: &mpsc::Sender<Outgoing>,
+        channel: &ChannelSettings,
+        is_client: bool,
+    ) -> String {
+        let every = Duration::from_millis(channel.keepalive_ms.max(1));
+        let silent_max = Duration::from_millis(channel.silent_max_ms);
+        let mut ticks = interval(every);
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut last_tick = Instant::now();
+        loop {
+            ticks.tick().await;
+            // If this process was suspended, input from the peer may be waiting unread.
+            let was_suspended = last_tick.elapsed() > every * 2;
+            last_tick = Instant::now();
+            let silent_for = self.silent_for();
+            if silent_for > silent_max && !was_suspended {
+                return format!("keepalive timeout: no activity for {} ms", silent_for.as_millis());
+            }
+            if is_client || silent_for >= every {
+                // If the queue is full, the queued frames will provoke a response anyway.
+                _ = out.try_send(self.ping());
+            }
+        }
+    }
+}

@@ -1,0 +1,486 @@
+//! The requests that a session sends to its backend, and the responses.
+//!
+//! These types are independent of the mail store; an adapter translates them. They contain no I/O,
+//! sequence numbers or syntax. A selected mailbox is identified by [`MailboxId`], so that a rename
+//! does not disturb the session.
+//!
+//! Any request may get [`Response::Failed`].
+
+use super::criteria::Criterion;
+use super::flags::Flags;
+use crate::codec::command::{Mailbox, Secret, StoreAction};
+use crate::codec::date::DateTime;
+use crate::codec::flag::{Keyword, SpecialUse};
+use bytes::Bytes;
+use estafette_machine::SpoolHandle;
+use estafette_mime::Structure;
+use estafette_types::{EmailId, MailboxId, ModSeq, Uid, UidSet, UidValidity};
+use std::ops::Range;
+use std::sync::Arc;
+
+/// The authentication mechanism.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Mechanism {
+    /// The LOGIN command (RFC 9051 §6.2.3).
+    Login,
+    /// AUTHENTICATE PLAIN (RFC 4616).
+    Plain,
+}
+
+/// A request to the backend.
+#[derive(Debug)]
+pub enum Request {
+    /// Verifies credentials. Returns [`Response::LoggedIn`], [`Response::Refused`] or
+    /// [`Failure::Unavailable`]. The backend delays failures to slow down guessing.
+    Authenticate {
+        /// The mechanism used.
+        mechanism: Mechanism,
+        /// The SASL authorization identity; empty for the user's own (RFC 4616 §2).
+        authorization: String,
+        /// The login name as typed.
+        user: String,
+        /// The password.
+        password: Secret,
+    },
+    /// Lists all mailboxes of the account, sorted by name. Returns [`Response::Mailboxes`].
+    Mailboxes {
+        /// Whether to fill [`MailboxInfo::counts`].
+        counts: bool,
+        /// Whether to fill [`Counts::deleted_bytes`], which is slower.
+        deleted_bytes: bool,
+    },
+    /// Creates a mailbox and its missing parents. Returns [`Response::Created`].
+    Create {
+        /// The full mailbox name.
+        name: Mailbox,
+        /// The special-use attributes (RFC 6154).
+        special_use: Vec<SpecialUse>,
+    },
+    /// Deletes a mailbox with its messages. Returns [`Response::Done`].
+    Delete {
+        /// The full mailbox name.
+        name: Mailbox,
+    },
+    /// Renames a mailbox and its children. Renaming INBOX moves its messages to a new mailbox
+    /// (RFC 9051 §6.3.6). Returns [`Response::Done`].
+    Rename {
+        /// The old name.
+        from: Mailbox,
+        /// The new name.
+        to: Mailbox,
+    },
+    /// Changes a subscription. Returns [`Response::Done`].
+    Subscribe {
+        /// The name, which need not exist.
+        name: Mailbox,
+        /// True to subscribe.
+        subscribed: bool,
+    },
+    /// Reads the counters of a mailbox. Returns [`Response::Status`].
+    Status {
+        /// The full mailbox name.
+        name: Mailbox,
+        /// Whether to fill [`Counts::deleted_bytes`], which is slower.
+        deleted_bytes: bool,
+    },
+    /// Selects a mailbox and starts notifications of its changes. Returns [`Response::Selected`].
+    Select {
+        /// The full mailbox name.
+        name: Mailbox,
+        /// True for EXAMINE.
+        read_only: bool,
+    },
+    /// Spools a part of a large APPEND message that is still arriving. Returns
+    /// [`Response::Spooled`]. After a failure, the rest of the message is discarded.
+    Spool {
+        /// The spool of the earlier parts; `None` for the first part.
+        spool_handle: Option<SpoolHandle>,
+        /// The size of the whole message in bytes.
+        size: u64,
+        /// The next bytes.
+        pieces: Vec<Bytes>,
+    },
+    /// Appends a message. Returns [`Response::Appended`].
+    Append {
+        /// The full mailbox name.
+        name: Mailbox,
+        /// The initial flags.
+        flags: Flags,
+        /// INTERNALDATE; the default is the current time.
+        date: Option<DateTime>,
+        /// The spooled beginning of a large message.
+        spool_handle: Option<SpoolHandle>,
+        /// The message, or the remainder after the spooled parts.
+        body: Vec<Bytes>,
+    },
+    /// Reads messages in ascending UID order. Returns [`Response::Fetched`].
+    Fetch {
+        /// The selected mailbox.
+        mailbox: MailboxId,
+        /// The messages; at most [`super::Config::fetch_batch_messages`].
+        uids: UidSet,
+        /// The data to return for each message.
+        items: FetchItems,
+        /// The limit on the total size of bodies and encoded structures. At least one message is
+        /// returned. A body that alone exceeds the limit is omitted and is read in ranges.
+        budget_bytes: u64,
+    },
+    /// Reads byte ranges of fetched messages. This must work even after an expunge, because their
+    /// length may already have been sent. Returns [`Response::Read`].
+    Read {
+        /// The blobs and ranges, which together fit the budget.
+        ranges: Vec<(BlobKey, Range<u64>)>,
+    },
+    /// Changes flags. Returns [`Response::Stored`].
+    Store {
+        /// The selected mailbox.
+        mailbox: MailboxId,
+        /// The messages. Expunged ones are ignored.
+        uids: UidSet,
+        /// Whether to add, remove or replace the flags.
+        how: StoreAction,
+        /// The flags.
+        flags: Flags,
+        /// Skips messages with a higher mod-sequence (RFC 7162 §3.1.3).
+        unchanged_since: Option<ModSeq>,
+    },
+    /// Copies or moves any number of messages. Returns [`Response::Copied`].
+    Copy {
+        /// The selected mailbox.
+        mailbox: MailboxId,
+        /// The messages. Expunged ones are ignored.
+        uids: UidSet,
+        /// The destination mailbox.
+        to: Mailbox,
+        /// True for MOVE, which expunges the originals in the same step (RFC 9051 §6.4.8).
+        remove: bool,
+    },
+    /// Expunges any number of messages that have `\Deleted`. Returns [`Response::Expunged`].
+    Expunge {
+        /// The selected mailbox.
+        mailbox: MailboxId,
+        /// The candidates.
+        uids: UidSet,
+    },
+    /// Searches a mailbox. Returns [`Response::Found`].
+    Search {
+        /// The selected mailbox.
+        mailbox: MailboxId,
+        /// The messages in the session's view.
+        among: Arc<UidSet>,
+        /// The search condition.
+        criterion: Box<Criterion>,
+        /// The matches whose highest mod-sequence is reported.
+        modseq_scope: ModSeqScope,
+    },
+    /// Reads the changes to a mailbox. Returns [`Response::Changed`].
+    Changes {
+        /// The selected mailbox.
+        mailbox: MailboxId,
+        /// The mod-sequence up to which the session is synchronized.
+        since: ModSeq,
+        /// The messages in the session's view. Those that no longer exist are reported as vanished.
+        known: Arc<UidSet>,
+        /// The maximum number of changed messages. One mod-sequence is never split.
+        limit: u32,
+        /// Whether to include changes that this node has not applied yet, because the client is
+        /// polling. Fails with [`Failure::Unavailable`] if that is impossible.
+        linearizable: bool,
+    },
+    /// Reads the account's quota and usage. Returns [`Response::Quota`].
+    Quota {
+        /// For GETQUOTAROOT, the mailbox, which must exist.
+        of_mailbox: Option<Mailbox>,
+    },
+}
+
+/// A response of the backend.
+#[derive(Debug)]
+pub enum Response {
+    /// The part was spooled.
+    Spooled(SpoolHandle),
+    /// Authentication succeeded.
+    LoggedIn {
+        /// The largest message that may be added, in bytes (RFC 7889).
+        append_limit: u64,
+    },
+    /// Authentication failed, or the account may not log in.
+    Refused(Refusal),
+    /// All mailboxes.
+    Mailboxes(Vec<MailboxInfo>),
+    /// The mailbox was created.
+    Created(MailboxId),
+    /// The request succeeded and has nothing to report.
+    Done,
+    /// The counts of one mailbox.
+    Status(MailboxId, Counts),
+    /// The mailbox is open.
+    Selected(Box<Selected>),
+    /// The message was added.
+    Appended {
+        /// The UIDVALIDITY of the mailbox.
+        uid_validity: UidValidity,
+        /// The UID of the new message.
+        uid: Uid,
+    },
+    /// A batch of messages.
+    Fetched {
+        /// The messages that exist, by ascending UID.
+        messages: Vec<Message>,
+        /// The last UID that the batch covers. Later ones must be requested again.
+        through: Uid,
+        /// The highest MODSEQ of the mailbox now.
+        modseq: ModSeq,
+    },
+    /// The bytes of each requested range, in order, as a list of pieces.
+    Read(Vec<Vec<Bytes>>),
+    /// Flags were changed.
+    Stored {
+        /// The messages that now have the requested flags, by ascending UID.
+        messages: Vec<Changed>,
+        /// The messages that failed the UNCHANGEDSINCE test.
+        modified: UidSet,
+        /// The mod-sequence of this change; `None` if nothing changed.
+        own_modseq: Option<ModSeq>,
+        /// The highest MODSEQ of the mailbox now.
+        modseq: ModSeq,
+    },
+    /// Messages were copied or moved.
+    Copied {
+        /// The UIDVALIDITY of the destination mailbox.
+        uid_validity: UidValidity,
+        /// The UIDs in the source mailbox.
+        source: UidSet,
+        /// The UIDs in the destination mailbox, in the same order.
+        target: UidSet,
+        /// The current highest mod-sequence of the source mailbox.
+        modseq: ModSeq,
+    },
+    /// Messages were removed.
+    Expunged {
+        /// The expunged messages.
+        uids: UidSet,
+        /// The highest MODSEQ of the mailbox now.
+        modseq: ModSeq,
+    },
+    /// The result of a search.
+    Found {
+        /// The matching messages.
+        uids: UidSet,
+        /// The highest mod-sequence of the matches, if it was requested and there are any.
+        found_modseq: Option<ModSeq>,
+        /// The highest MODSEQ of the mailbox now.
+        modseq: ModSeq,
+    },
+    /// The changes to the mailbox.
+    Changed(Changes),
+    /// The quota and usage.
+    Quota(Quota),
+    /// The request failed.
+    Failed(Failure),
+}
+
+/// Why a login was refused.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Refusal {
+    /// Unknown user or wrong password: AUTHENTICATIONFAILED.
+    Credentials,
+    /// The user may not assume the authorization identity: AUTHORIZATIONFAILED.
+    Authorization,
+    /// The account is disabled or has no mailbox service: CONTACTADMIN.
+    Disabled,
+    /// Too many attempts: LIMIT.
+    TooMany,
+}
+
+/// The reason why a request failed, with its response code (RFC 9051 §7.1, RFC 5530).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Failure {
+    /// There is no such mailbox: NONEXISTENT, or TRYCREATE for a target.
+    NonExistent,
+    /// The mailbox already exists: ALREADYEXISTS.
+    AlreadyExists,
+    /// The mailbox has children: HASCHILDREN.
+    HasChildren,
+    /// The name or the operation is never possible: CANNOT.
+    Cannot,
+    /// The special use is not possible: USEATTR (RFC 6154 §3).
+    UseAttribute,
+    /// Not allowed to this user: NOPERM.
+    NoPermission,
+    /// The account is full: OVERQUOTA.
+    OverQuota,
+    /// The message is too large: TOOBIG.
+    TooBig,
+    /// A limit of the server, as the number of mailboxes or keywords: LIMIT.
+    Limit,
+    /// The selected mailbox was deleted. The session ends.
+    MailboxGone,
+    /// The account is now served by another node. The session ends, and the client must reconnect.
+    Remote,
+    /// A temporary failure: UNAVAILABLE.
+    Unavailable,
+    /// An error of the server: SERVERBUG.
+    Internal,
+}
+
+/// A mailbox in a list.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct MailboxInfo {
+    /// Its identifier; `None` for a name that is subscribed but does not exist.
+    pub id: Option<MailboxId>,
+    /// The full name, with `/` as hierarchy delimiter.
+    pub name: Mailbox,
+    /// The special-use attributes (RFC 6154).
+    pub special_use: Vec<SpecialUse>,
+    /// The user subscribed to the name.
+    pub subscribed: bool,
+    /// Whether it is a `\Noselect` placeholder for its children.
+    pub no_select: bool,
+    /// Its counts, when they were asked for and it can be selected.
+    pub counts: Option<Counts>,
+}
+
+/// The counts of a mailbox (RFC 9051 §6.3.11).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Counts {
+    /// MESSAGES
+    pub messages: u32,
+    /// UNSEEN: messages without `\Seen`.
+    pub unseen: u32,
+    /// DELETED: messages with `\Deleted`.
+    pub deleted: u32,
+    /// SIZE in bytes.
+    pub size_bytes: u64,
+    /// DELETED-STORAGE in bytes: of those with `\Deleted` (RFC 9208 §4.1.4); 0 when it was not
+    /// asked for.
+    pub deleted_bytes: u64,
+    /// UIDNEXT
+    pub uid_next: Uid,
+    /// UIDVALIDITY
+    pub uid_validity: UidValidity,
+    /// HIGHESTMODSEQ
+    pub highest_modseq: ModSeq,
+}
+
+/// A mailbox that has been opened.
+#[derive(Clone, Debug)]
+pub struct Selected {
+    /// Its identifier.
+    pub id: MailboxId,
+    /// The full mailbox name.
+    pub name: Mailbox,
+    /// UIDVALIDITY
+    pub uid_validity: UidValidity,
+    /// UIDNEXT
+    pub uid_next: Uid,
+    /// HIGHESTMODSEQ at the time of the selection.
+    pub highest_modseq: ModSeq,
+    /// The UIDs of its messages. Shared: a session that never sees an expunge keeps no own copy.
+    pub uids: Arc<UidSet>,
+    /// The first message without `\Seen`; for IMAP4rev1 (RFC 3501 §7.1).
+    pub first_unseen: Option<Uid>,
+    /// The keywords that its messages have.
+    pub keywords: Vec<Keyword>,
+    /// Whether new keywords can be created: `\*` in PERMANENTFLAGS.
+    pub allows_new_keywords: bool,
+    /// Whether the mailbox is read-only even for SELECT.
+    pub read_only: bool,
+    /// The special-use attributes (RFC 6154).
+    pub special_use: Vec<SpecialUse>,
+}
+
+/// The data to fetch. Flags, MODSEQ, dates, size and identifiers are always returned.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
+pub struct FetchItems {
+    /// The structure, with envelope and header block.
+    pub structure: bool,
+    /// The whole message, where it fits the budget.
+    pub body: bool,
+    /// Only messages changed after this (RFC 7162 §3.1.4).
+    pub changed_since: Option<ModSeq>,
+}
+
+/// An opaque key with which the backend finds the blob of a fetched message.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct BlobKey(pub [u8; 32]);
+
+/// A message.
+#[derive(Clone, Debug)]
+pub struct Message {
+    /// UID
+    pub uid: Uid,
+    /// FLAGS
+    pub flags: Flags,
+    /// MODSEQ
+    pub modseq: ModSeq,
+    /// INTERNALDATE
+    pub internal_date: DateTime,
+    /// RFC822.SIZE in bytes.
+    pub size_bytes: u64,
+    /// EMAILID (RFC 8474 §5.1).
+    pub email_id: EmailId,
+    /// SAVEDATE (RFC 8514), seconds since 1970-01-01 UTC.
+    pub save_date: Option<i64>,
+    /// The MIME structure, if requested.
+    pub structure: Option<Arc<Structure>>,
+    /// The key for [`Request::Read`].
+    pub blob_key: BlobKey,
+    /// The whole message, if it was requested and fits the budget.
+    pub body: Option<Vec<Bytes>>,
+}
+
+/// The matches of a search whose highest mod-sequence is reported (RFC 7162 §3.1.5).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ModSeqScope {
+    /// No mod-sequence is reported.
+    None,
+    /// All matches.
+    All,
+    /// Only the first or last match, or both, as for MIN and MAX.
+    Ends {
+        /// Whether to include the first match.
+        first: bool,
+        /// Whether to include the last match.
+        last: bool,
+    },
+}
+
+/// The current flags of a message.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Changed {
+    /// The message.
+    pub uid: Uid,
+    /// All its flags.
+    pub flags: Flags,
+    /// The mod-sequence of the latest change.
+    pub modseq: ModSeq,
+}
+
+/// The changes to a mailbox since a mod-sequence.
+#[derive(Clone, Debug, Default)]
+pub struct Changes {
+    /// Known messages whose flags changed, by ascending mod-sequence, up to the limit.
+    pub changed: Vec<Changed>,
+    /// Known messages that were expunged.
+    pub vanished: UidSet,
+    /// New messages. Their UIDs are above all known ones.
+    pub arrived: UidSet,
+    /// The mod-sequence up to which this is complete.
+    pub through: ModSeq,
+    /// Whether further changes follow `through`.
+    pub more: bool,
+}
+
+/// The quota and usage of an account (RFC 9208 §5).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
+pub struct Quota {
+    /// The total size of the messages.
+    pub used_bytes: u64,
+    /// The storage limit; `None` if it is unlimited.
+    pub limit_bytes: Option<u64>,
+    /// The number of messages.
+    pub used_messages: u64,
+    /// The message limit; `None` if it is unlimited.
+    pub limit_messages: Option<u64>,
+}

@@ -1,0 +1,100 @@
+//! A client for a group of which this node has no replica.
+//!
+//! Proposals are forwarded to the leader. The caller supplies the replicas with
+//! [`RemoteGroup::set_replicas`], and the client follows leader hints in rejections. It cannot
+//! read.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use parking_lot::Mutex;
+use tokio::time::{Instant, sleep};
+
+use crate::error::Error;
+use crate::group::Limits;
+use crate::peers::PeerClient;
+use crate::peers::forward;
+use crate::{GroupId, NodeId, Proposal, Until};
+
+/// The delay before another round when no replica knew the leader.
+const LEADER_RETRY_INTERVAL: Duration = Duration::from_millis(50);
+
+/// A write-only handle to a group that has no replica on this node. It is cheap to clone.
+#[derive(Clone)]
+pub struct RemoteGroup(Arc<Inner>);
+
+struct Inner {
+    client: Arc<PeerClient>,
+    group: GroupId,
+    limits: Limits,
+    /// The replicas, with the presumed leader first.
+    nodes: Mutex<VecDeque<NodeId>>,
+}
+
+impl RemoteGroup {
+    pub(crate) fn new(client: Arc<PeerClient>, group: GroupId, limits: Limits) -> RemoteGroup {
+        RemoteGroup(Arc::new(Inner { client, group, limits, nodes: Mutex::default() }))
+    }
+
+    /// Returns the ID of the group.
+    #[must_use]
+    pub fn id(&self) -> GroupId {
+        self.0.group
+    }
+
+    /// Replaces the set of nodes that have a replica of the group.
+    pub fn set_replicas(&self, nodes: &[NodeId]) {
+        let mut known = self.0.nodes.lock();
+        known.retain(|node| nodes.contains(node));
+        let new: Vec<NodeId> = nodes.iter().copied().filter(|node| !known.contains(node)).collect();
+        known.extend(new);
+    }
+
+    /// Forwards a proposal to the leader, and returns once the leader has committed and applied it.
+    /// The wait for a leader is bounded.
+    ///
+    /// # Errors
+    /// As for [`crate::Group::propose`].
+    pub async fn propose(&self, proposal: Proposal) -> Result<Bytes, Error> {
+        let (bytes, limit) = (proposal.command.len(), self.0.limits.command_bytes_max);
+        if bytes > limit {
+            return Err(Error::TooLarge { bytes, limit });
+        }
+        let group = self.id();
+        let until = Instant::now() + self.0.limits.propose_wait;
+        loop {
+            // One round tries every replica, because only the last may know the leader.
+            let count = self.0.nodes.lock().len();
+            for _ in 0..=count {
+                let first = self.0.nodes.lock().front().copied();
+                let Some(to) = first else { break };
+                match forward::propose(&self.0.client, to, group, &proposal, Until::Done).await {
+                    Ok((_, response)) => return Ok(response),
+                    Err(Error::NotLeader { leader, .. }) => self.redirect(to, leader),
+                    Err(error) => return Err(error),
+                }
+            }
+            if Instant::now() >= until {
+                return Err(Error::NotLeader { group, leader: None });
+            }
+            sleep(LEADER_RETRY_INTERVAL).await;
+        }
+    }
+
+    /// Selects the next node to try: the hinted leader, or else the next replica.
+    fn redirect(&self, asked: NodeId, leader: Option<NodeId>) {
+        let mut nodes = self.0.nodes.lock();
+        if nodes.front() != Some(&asked) {
+            return;
+        }
+        match leader.filter(|leader| *leader != asked) {
+            Some(leader) => {
+                nodes.retain(|node| *node != leader);
+                nodes.push_front(leader);
+            }
+            None => nodes.rotate_left(1),
+        }
+    }
+}

@@ -1,0 +1,239 @@
+//! The on-disk layout of blobs. A blob is a whole message, stored once under the hash of its bytes
+//! and split into chunks.
+//!
+//! The `blob` column family maps `location ‖ chunk (u32 BE)` to at most [`CHUNK_BYTES`] raw bytes.
+//! The location is the hash, or a random value for a spooled blob ([`crate::SpoolWriter`]).
+//!
+//! All keys in `blob_ref` start with the hash:
+//!
+//! - `hash` → version and length (u64 BE), plus the location in version 2. This row exists for
+//!   every stored blob. Version 3 has no fields and marks a missing blob; see [`crate::missing`].
+//! - `hash ‖ scope (u32 BE)` → the number of references from a shard.
+//! - `hash ‖ 0xFFFFFFFE` → version and the time (u64 BE, ms) at which the blob last became a
+//!   candidate for garbage collection.
+//! - `hash ‖ 0xFFFFFFFF ‖ holder` → version. This row is a hold.
+
+use std::fmt;
+
+use bytes::Bytes;
+use rocksdb::WriteBatch;
+
+use crate::database::Database;
+use crate::error::Error;
+use crate::family::Family;
+
+/// The size of one chunk of a blob. Only the last chunk may be shorter.
+pub const CHUNK_BYTES: usize = 256 * 1024;
+/// The first reserved scope. The scopes of shards must be lower.
+pub const SCOPE_LIMIT: u32 = CANDIDATE_SCOPE;
+
+pub(crate) const CANDIDATE_SCOPE: u32 = 0xFFFF_FFFE;
+pub(crate) const HOLD_SCOPE: u32 = 0xFFFF_FFFF;
+const VERSION: u8 = 1;
+/// The version of a blob's row when its location differs from its hash.
+const VERSION_LOCATED: u8 = 2;
+/// The version of a blob's row when the blob must still be fetched.
+const VERSION_MISSING: u8 = 3;
+pub(crate) const MISSING_VALUE: [u8; 1] = [VERSION_MISSING];
+pub(crate) const HOLD_VALUE: [u8; 1] = [VERSION];
+
+/// The BLAKE3-256 hash of a blob, which identifies it.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
+pub struct BlobHash(pub [u8; 32]);
+
+impl BlobHash {
+    /// Hashes the concatenation of `pieces`.
+    #[must_use]
+    pub fn of(pieces: &[Bytes]) -> BlobHash {
+        let mut hasher = blake3::Hasher::new();
+        for piece in pieces {
+            hasher.update(piece);
+        }
+        BlobHash(hasher.finalize().into())
+    }
+
+    /// Copies a hash from a slice. Returns `None` unless the slice has 32 bytes.
+    #[must_use]
+    pub fn from_slice(bytes: &[u8]) -> Option<BlobHash> {
+        bytes.try_into().ok().map(BlobHash)
+    }
+}
+
+impl AsRef<[u8]> for BlobHash {
+    fn as_ref(&self) -> &[u8] {
+        &self.0
+    }
+}
+
+impl fmt::Display for BlobHash {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&hex::encode(self.0))
+    }
+}
+
+impl fmt::Debug for BlobHash {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "BlobHash({self})")
+    }
+}
+
+/// The key prefix of a blob's chunks.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+pub(crate) struct Location(pub(crate) [u8; 32]);
+
+impl From<BlobHash> for Location {
+    fn from(hash: BlobHash) -> Location {
+        Location(hash.0)
+    }
+}
+
+/// The length and location of a stored blob.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Stored {
+    pub(crate) len: u64,
+    pub(crate) location: Location,
+}
+
+impl Stored {
+    /// Encodes the row as version 1 if the location is the hash, and otherwise as version 2.
+    pub(crate) fn encode(&self, hash: &BlobHash) -> Vec<u8> {
+        if self.location == Location::from(*hash) {
+            return encode_u64(self.len).to_vec();
+        }
+        [&[VERSION_LOCATED], &self.len.to_be_bytes()[..], &self.location.0].concat()
+    }
+
+    fn decode(hash: &BlobHash, value: &[u8]) -> Option<Stored> {
+        if let Some(len) = decode_u64(value) {
+            return Some(Stored { len, location: Location::from(*hash) });
+        }
+        let (len, location) = value.strip_prefix(&[VERSION_LOCATED])?.split_first_chunk::<8>()?;
+        Some(Stored { len: u64::from_be_bytes(*len), location: Location(location.try_into().ok()?) })
+    }
+}
+
+/// The state of a hash in the store.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum BlobState {
+    /// The store has no record of the blob.
+    #[default]
+    Nothing,
+    /// The blob is not stored and must be fetched.
+    Missing,
+    Stored(Stored),
+}
+
+impl BlobState {
+    pub(crate) fn decode(hash: &BlobHash, value: &[u8]) -> Option<BlobState> {
+        if value == MISSING_VALUE {
+            return Some(BlobState::Missing);
+        }
+        Stored::decode(hash, value).map(BlobState::Stored)
+    }
+
+    pub(crate) fn find(database: &Database, hash: &BlobHash) -> Result<BlobState, Error> {
+        let found = database.db().get_pinned_cf(database.handle(Family::BlobRef), hash.0);
+        let row = found.map_err(|error| database.read_error(Family::BlobRef, error))?;
+        let unreadable = || Error::damaged(format!("blob {hash}"), "unreadable length");
+        row.map_or(Ok(BlobState::Nothing), |value| BlobState::decode(hash, &value).ok_or_else(unreadable))
+    }
+
+    pub(crate) fn stored(self) -> Option<Stored> {
+        match self {
+            BlobState::Stored(stored) => Some(stored),
+            BlobState::Nothing | BlobState::Missing => None,
+        }
+    }
+}
+
+pub(crate) fn chunk_key(location: &Location, chunk: u32) -> [u8; 36] {
+    join(&location.0, chunk)
+}
+
+/// Returns the key of the reference count of `scope`.
+pub(crate) fn ref_key(hash: &BlobHash, scope: u32) -> [u8; 36] {
+    join(&hash.0, scope)
+}
+
+pub(crate) fn candidate_key(hash: &BlobHash) -> [u8; 36] {
+    join(&hash.0, CANDIDATE_SCOPE)
+}
+
+pub(crate) fn hold_key(hash: &BlobHash, holder: &[u8]) -> Vec<u8> {
+    let mut key = Vec::with_capacity(36 + holder.len());
+    key.extend_from_slice(&join(&hash.0, HOLD_SCOPE));
+    key.extend_from_slice(holder);
+    key
+}
+
+fn join(name: &[u8; 32], number: u32) -> [u8; 36] {
+    let mut key = [0; 36];
+    let (left, right) = key.split_at_mut(32);
+    left.copy_from_slice(name);
+    right.copy_from_slice(&number.to_be_bytes());
+    key
+}
+
+/// Encodes a version byte and a number, as used for lengths and times in `blob_ref`.
+pub(crate) fn encode_u64(number: u64) -> [u8; 9] {
+    let mut value = [VERSION; 9];
+    let (_, right) = value.split_at_mut(1);
+    right.copy_from_slice(&number.to_be_bytes());
+    value
+}
+
+pub(crate) fn decode_u64(value: &[u8]) -> Option<u64> {
+    let (version, rest) = value.split_first()?;
+    (*version == VERSION).then_some(())?;
+    rest.try_into().ok().map(u64::from_be_bytes)
+}
+
+/// Returns the number of chunks in a blob of `len` bytes.
+pub(crate) fn chunks(len: u64) -> u32 {
+    u32::try_from(len.div_ceil(CHUNK_BYTES as u64)).unwrap_or(u32::MAX)
+}
+
+/// The maximum length of a blob, at which its chunk count still fits in a u32.
+pub(crate) const LEN_MAX: u64 = u32::MAX as u64 * CHUNK_BYTES as u64;
+
+/// Appends a blob's chunks and its row to a write batch. A chunk that lies within one piece is
+/// copied only once. Others are assembled in a buffer first.
+pub(crate) fn write(
+    database: &Database,
+    out: &mut WriteBatch,
+    hash: &BlobHash,
+    stored: &Stored,
+    pieces: &[Bytes],
+) -> Result<(), Error> {
+    if stored.len > LEN_MAX {
+        return Err(Error::Invalid { reason: "blob too long" });
+    }
+    let blob = database.handle(Family::Blob);
+    let (mut number, mut left) = (0_u32, offset(stored.len));
+    let mut joined: Vec<u8> = Vec::new();
+    for piece in pieces {
+        let mut rest: &[u8] = piece;
+        while !rest.is_empty() {
+            let wanted = left.min(CHUNK_BYTES);
+            let (now, later) = rest.split_at(rest.len().min(wanted - joined.len()));
+            rest = later;
+            let whole = joined.is_empty() && now.len() == wanted;
+            if !whole {
+                joined.reserve_exact(wanted - joined.len());
+                joined.extend_from_slice(now);
+            }
+            if whole || joined.len() == wanted {
+                out.put_cf(blob, chunk_key(&stored.location, number), if whole { now } else { &joined });
+                (number, left) = (number.saturating_add(1), left - wanted);
+                joined.clear();
+            }
+        }
+    }
+    out.put_cf(database.handle(Family::BlobRef), hash.0, stored.encode(hash));
+    Ok(())
+}
+
+/// Converts an offset into in-memory data to `usize`.
+pub(crate) fn offset(bytes: u64) -> usize {
+    usize::try_from(bytes).unwrap_or(usize::MAX)
+}

@@ -1,0 +1,175 @@
+//! The blob operations of [`Store`]: lookup, spooling, repair, garbage collection, verification and
+//! reference counts.
+
+use std::sync::Arc;
+
+use rocksdb::WriteBatch;
+
+use crate::batch::Batch;
+use crate::blob::{BlobHash, BlobState};
+use crate::error::Error;
+use crate::gc::{self, Collected};
+use crate::missing;
+use crate::new_blob::NewBlob;
+use crate::references::{self, Rebuilt};
+use crate::scrub::Scrub;
+use crate::spool::SpoolWriter;
+use crate::store::{Store, now_ms};
+use crate::stored::Blob;
+use crate::verify::{Progress, Report};
+
+impl Store {
+    /// Looks up a blob without reading its content. Returns `None` if it is not stored.
+    ///
+    /// # Errors
+    /// [`Error::Damaged`] if the blob's metadata cannot be read.
+    pub fn blob(&self, hash: &BlobHash) -> Result<Option<Blob>, Error> {
+        Blob::find(self.database(), hash)
+    }
+
+    /// Returns a handle to a blob whose length the caller knows, which saves a lookup. If the blob
+    /// is not stored, reading it fails with [`Error::Missing`].
+    #[must_use]
+    pub fn blob_with_len(&self, hash: BlobHash, len: u64) -> Blob {
+        Blob::with_hash(self.database(), hash, len)
+    }
+
+    /// Lists up to `limit` blobs that are referenced but must still be fetched
+    /// ([`crate::NewBlob::absent`]), with their lengths if known. The list is ordered by hash and
+    /// starts after `after`.
+    ///
+    /// # Errors
+    /// [`Error::Damaged`] if the list cannot be read.
+    pub fn missing(
+        &self,
+        after: Option<BlobHash>,
+        limit: usize,
+    ) -> Result<Vec<(BlobHash, Option<u64>)>, Error> {
+        missing::list(self.database(), after, limit)
+    }
+
+    /// Lists up to `limit` blobs that reads or [`Store::scrub`] have found corrupt since the store
+    /// was opened, with the reasons. The list is ordered by hash. Fix them with [`Store::repair`].
+    #[must_use]
+    pub fn damaged(&self, limit: usize) -> Vec<(BlobHash, Arc<str>)> {
+        let verification = self.database().verification();
+        let mut listed = Vec::new();
+        for (hash, reason) in verification.list() {
+            if listed.len() == limit {
+                break;
+            }
+            match BlobState::find(self.database(), &hash) {
+                Ok(BlobState::Stored(_)) => listed.push((hash, reason)),
+                // The blob was garbage-collected, or its metadata is corrupt too and cannot be
+                // repaired here.
+                _ => drop(verification.clear_damage(&hash)),
+            }
+        }
+        listed
+    }
+
+    /// Replaces a corrupt or missing blob with an intact copy, and blocks until that is durable.
+    /// References and holds are kept. A blob that has been garbage-collected is not written.
+    ///
+    /// # Errors
+    /// [`Error::Invalid`] if `blob` has no content or does not match its hash, or an error of
+    /// [`Store::commit`].
+    pub fn repair(&self, blob: NewBlob) -> Result<(), Error> {
+        let hash = blob.hash();
+        let mut batch = Batch::new();
+        batch.add_blob(blob.overwrite()?);
+        self.commit_and_wait(batch)?;
+        if self.database().verification().clear_damage(&hash) && self.blob(&hash)?.is_some() {
+            tracing::info!(blob = %hash, "repaired damaged blob");
+            metrics::counter!("estafette_storage_blobs_repaired_total").increment(1);
+        }
+        Ok(())
+    }
+
+    /// Starts a scrub, which verifies every blob against its hash. It resumes after the hash
+    /// `after`, if given.
+    #[must_use]
+    pub fn scrub(&self, after: Option<BlobHash>) -> Scrub {
+        Scrub::new(self.clone(), after)
+    }
+
+    /// Starts streaming a large blob to disk.
+    ///
+    /// # Errors
+    /// [`Error::Random`] if no random location can be generated.
+    pub fn spool(&self) -> Result<SpoolWriter, Error> {
+        SpoolWriter::new(Arc::clone(self.shared()))
+    }
+
+    /// Like [`Store::spool`], at a fixed location.
+    #[cfg(test)]
+    pub(crate) fn spool_at(&self, location: [u8; 32]) -> SpoolWriter {
+        SpoolWriter::at(location, Arc::clone(self.shared()))
+    }
+
+    /// Runs one round of garbage collection on up to `limit` candidates whose grace period has
+    /// passed. This call blocks.
+    ///
+    /// # Errors
+    /// [`Error::Full`] or [`Error::Failed`] if the deletions cannot be written, or
+    /// [`Error::Damaged`] if the metadata cannot be read.
+    pub fn collect_garbage(&self, limit: usize) -> Result<Collected, Error> {
+        let grace_ms = u64::try_from(self.settings().gc_grace.as_millis()).unwrap_or(u64::MAX);
+        self.collect_until(now_ms().saturating_sub(grace_ms), limit)
+    }
+
+    /// Runs [`crate::View::verify`] on the current state of the store.
+    ///
+    /// # Errors
+    /// As for [`crate::View::verify`].
+    pub fn verify(
+        &self,
+        references: impl IntoIterator<Item = Result<(u32, BlobHash), Error>>,
+        progress: &mut dyn FnMut(Progress),
+    ) -> Result<Report, Error> {
+        self.view().verify(references, progress)
+    }
+
+    /// Makes blobs candidates for garbage collection. Use it for those that [`crate::View::verify`]
+    /// reports as unreferenced.
+    ///
+    /// # Errors
+    /// [`Error::Full`] or [`Error::Failed`] if the write fails.
+    pub fn release_unreferenced(&self, hashes: &[BlobHash]) -> Result<(), Error> {
+        let mut out = WriteBatch::default();
+        for hash in hashes {
+            gc::write_candidate(self.database(), &mut out, hash, now_ms());
+        }
+        self.shared().write_unsynced(out)
+    }
+
+    /// Rebuilds the reference counts of a scope (a shard), and blocks until they are durable.
+    ///
+    /// `references` yields the hash and length for every reference in the scope's rows, in any
+    /// order. If it cannot yield them all, it must end with an error, or live blobs will be
+    /// garbage-collected. A blob that loses its last reference is collected later, and a referenced
+    /// blob that is not stored is recorded as missing ([`Store::missing`]).
+    ///
+    /// The caller must exclude other changes to the scope's references. The call is idempotent, so
+    /// it can be repeated after an error or a crash. It scans `blob_ref` once, syncs once per 1,024
+    /// corrected counts, and uses little memory.
+    ///
+    /// # Errors
+    /// An error from `references`, or [`Error::Full`], [`Error::Failed`], [`Error::Damaged`] or
+    /// [`Error::Closed`].
+    pub fn replace_references(
+        &self,
+        scope: u32,
+        references: impl IntoIterator<Item = Result<(BlobHash, u64), Error>>,
+    ) -> Result<Rebuilt, Error> {
+        references::replace(self.shared(), scope, references, |batch| self.commit_and_wait(batch))
+    }
+
+    /// Removes all references of a scope, when this node no longer has a replica of the shard.
+    ///
+    /// # Errors
+    /// As for [`Store::replace_references`].
+    pub fn drop_scope(&self, scope: u32) -> Result<Rebuilt, Error> {
+        self.replace_references(scope, [])
+    }
+}

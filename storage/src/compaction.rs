@@ -1,0 +1,303 @@
+//! Reclaims disk space by compacting blob files.
+//!
+//! RocksDB deletes a blob file once no SST file refers to it. Its own blob garbage collection also
+//! relocates the live blobs of the oldest files in every compaction. With large blobs and small SST
+//! files, that can rewrite half of the store for every few hundred megabytes of new mail. It is
+//! therefore disabled, and these jobs run on a separate thread instead:
+//!
+//! - [`Job::DropGarbage`] runs when space is scarce. It compacts the SST files that refer to
+//!   deleted blobs, so that dead blob files are removed. RocksDB would do that only after further
+//!   writes, which a full disk prevents.
+//! - [`Job::Relocate`] runs when a large share of all blob files is garbage. It moves the live
+//!   blobs out of some of the oldest files. In the long run it writes about 2.5 bytes per reclaimed
+//!   byte, or 9 when space is scarce, regardless of the store's size.
+//!
+//! Neither job starts without space for the SST files that it writes. No blobs are relocated while
+//! one is known to be corrupt, because a read error during compaction makes RocksDB stop all
+//! writes.
+
+use std::ops::Range;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::thread::{self, JoinHandle};
+use std::time::{Duration, Instant};
+
+use crate::blob::Location;
+use crate::committer::Shared;
+use crate::database::Database;
+use crate::family::Family;
+use crate::key::prefix_range;
+use crate::options::BLOB_FILE_BYTES;
+
+/// The amount of deleted data that justifies a compaction: one blob file.
+const DROP_GARBAGE_BYTES: u64 = BLOB_FILE_BYTES;
+/// The maximum number of individually tracked locations. Beyond it, the whole key space is
+/// compacted.
+const LOCATIONS_MAX: usize = 64;
+/// The minimum interval between jobs, so that clients which repeatedly abort large messages cannot
+/// keep the disk busy.
+const JOB_INTERVAL: Duration = Duration::from_secs(10);
+/// The interval between checks of the blob files.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// The percentage of garbage that triggers relocation. The next constant applies when space is
+/// scarce.
+const GARBAGE_PERCENT_MAX: u64 = 30;
+const GARBAGE_PERCENT_SCARCE_MAX: u64 = 10;
+/// The bytes of blob files that one job relocates. It is raised to a multiple of the size of the
+/// SST files, which each job rewrites.
+const RELOCATE_BYTES: u64 = 2 << 30;
+const RELOCATE_TABLE_FACTOR: u64 = 4;
+/// SST files are compacted in ranges of about this size. RocksDB still compacts level 0 as a whole.
+const PART_BYTES: u64 = 128 * 1024 * 1024;
+/// The most that RocksDB compacts at once (`max_compaction_bytes`). The next constant allows for
+/// the preceding memtable flush.
+const TABLES_AT_ONCE_BYTES: u64 = 1 << 30;
+const MEMORY_BYTES: u64 = 64 * 1024 * 1024;
+/// More live versions than this indicate a long-running reader, which would keep the old files from
+/// being deleted.
+const VERSIONS_MAX: u64 = 8;
+
+/// Tracks deleted blobs that may still occupy disk space, and schedules the compaction jobs.
+pub(crate) struct BlobCompactor {
+    removed_bytes: u64,
+    locations: Vec<Location>,
+    everywhere: bool,
+    next: Instant,
+    /// The running job, which returns whether it completed.
+    thread: Option<JoinHandle<bool>>,
+    ended: Arc<AtomicBool>,
+}
+
+impl BlobCompactor {
+    /// Deletions before this start are unknown, so assume that there is garbage anywhere.
+    pub(crate) fn new() -> BlobCompactor {
+        let (locations, next, ended) = (Vec::new(), Instant::now(), Arc::default());
+        BlobCompactor {
+            removed_bytes: DROP_GARBAGE_BYTES,
+            locations,
+            everywhere: true,
+            next,
+            thread: None,
+            ended,
+        }
+    }
+
+    /// Records that `bytes` were deleted at `location`.
+    pub(crate) fn removed(&mut self, location: Location, bytes: u64) {
+        self.removed_bytes = self.removed_bytes.saturating_add(bytes);
+        self.everywhere |= self.locations.len() == LOCATIONS_MAX;
+        if !self.everywhere {
+            self.locations.push(location);
+        }
+    }
+
+    /// Records a deletion of unknown size, which is assumed to justify a compaction.
+    pub(crate) fn removed_unknown(&mut self, location: Location) {
+        self.removed(location, DROP_GARBAGE_BYTES);
+    }
+
+    /// Returns whether enough was deleted to justify a compaction when space becomes scarce.
+    pub(crate) fn has_garbage(&self) -> bool {
+        self.removed_bytes >= DROP_GARBAGE_BYTES
+    }
+
+    /// Starts a job if one is due.
+    pub(crate) fn maintain(&mut self, shared: &Shared) {
+        let busy = self.thread.as_ref().is_some_and(|thread| !thread.is_finished());
+        if busy || Instant::now() < self.next {
+            return;
+        }
+        if self.thread.take().is_some_and(|thread| !thread.join().unwrap_or(false)) {
+            // The job did not complete, so cover the whole key space next time.
+            (self.removed_bytes, self.everywhere) = (self.removed_bytes.max(DROP_GARBAGE_BYTES), true);
+        }
+        self.next = Instant::now() + POLL_INTERVAL;
+        let scarce = shared.space.is_scarce();
+        let files = BlobFiles::of(&shared.database);
+        let spare_bytes = shared.space.spare_bytes().saturating_sub(files.space_for_tables());
+        let job = if self.has_garbage() && scarce && shared.space.free_bytes() > files.space_for_tables() {
+            tracing::info!(bytes = self.removed_bytes, "compacting to reclaim the space of deleted blobs");
+            Job::DropGarbage(self.take_ranges(&files))
+        } else if shared.database.verification().damaged_count() == 0
+            && let Some(share) = files.share_to_relocate(spare_bytes, scarce)
+        {
+            tracing::info!(share, "compacting partly used blob files to reclaim space");
+            Job::Relocate { share, parts: files.parts() }
+        } else {
+            return;
+        };
+        self.next = Instant::now() + JOB_INTERVAL;
+        let (database, ended) = (Arc::clone(&shared.database), Arc::clone(&self.ended));
+        let work = move || job.run(&database, &ended);
+        self.thread = thread::Builder::new().name("reclaim".into()).spawn(work).ok();
+    }
+
+    /// Returns the key ranges with deletions, and resets the tracking.
+    fn take_ranges(&mut self, files: &BlobFiles) -> Vec<Range<Vec<u8>>> {
+        let locations = std::mem::take(&mut self.locations);
+        self.removed_bytes = 0;
+        if std::mem::take(&mut self.everywhere) {
+            files.parts()
+        } else {
+            locations.iter().map(|location| prefix_range(&location.0)).collect()
+        }
+    }
+
+    /// Cancels any running job when the store closes.
+    pub(crate) fn end(mut self, database: &Database) {
+        self.ended.store(true, Ordering::Relaxed);
+        let Some(thread) = self.thread.take() else { return };
+        if !thread.is_finished() {
+            database.db().cancel_all_background_work(false);
+        }
+        let _ = thread.join();
+    }
+}
+
+/// A compaction job.
+pub(crate) enum Job {
+    /// Compacts these key ranges, which drops the references to deleted blobs.
+    DropGarbage(Vec<Range<Vec<u8>>>),
+    /// Relocates the live blobs of the oldest `share` of the blob files, one key range at a time.
+    Relocate { share: f64, parts: Vec<Range<Vec<u8>>> },
+}
+
+impl Job {
+    /// Runs the job, and returns whether it completed.
+    pub(crate) fn run(self, database: &Database, ended: &AtomicBool) -> bool {
+        let faults = || database.number(Family::Blob, "rocksdb.background-errors");
+        let before = faults();
+        // Flush first, because compaction does not see deletions in the memtable. The flush fails
+        // while RocksDB is out of space.
+        let written = database.flush(Family::Blob);
+        if let Err(error) = &written {
+            tracing::warn!(%error, "cannot flush blobs; compaction postponed");
+        }
+        written.is_ok() && self.rewrite(database, ended) && faults() == before
+    }
+
+    fn rewrite(self, database: &Database, ended: &AtomicBool) -> bool {
+        let (relocating, parts) = match &self {
+            Job::DropGarbage(ranges) => (None, ranges),
+            Job::Relocate { share, parts } => (Some(*share), parts),
+        };
+        if let Some(share) = relocating
+            && let Err(error) = database.set_blob_gc(Some(share))
+        {
+            tracing::warn!(%error, "cannot enable blob file compaction");
+            // The option may have taken effect despite the error.
+            let _ = database.set_blob_gc(None);
+            return false;
+        }
+        for part in parts.iter().take_while(|_| !ended.load(Ordering::Relaxed)) {
+            database.compact(Family::Blob, part, relocating.is_some());
+        }
+        if relocating.is_some()
+            && let Err(error) = database.set_blob_gc(None)
+        {
+            // The option took effect, but the options file could not be written.
+            tracing::debug!(%error, "cannot write the RocksDB options file");
+        }
+        !ended.load(Ordering::Relaxed)
+    }
+}
+
+/// Statistics of the blob files and of the SST files that refer to them.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct BlobFiles {
+    pub(crate) files: u64,
+    pub(crate) bytes: u64,
+    /// The bytes in blob files that no SST file refers to.
+    pub(crate) garbage_bytes: u64,
+    pub(crate) table_bytes: u64,
+    /// The number of live RocksDB versions.
+    pub(crate) versions: u64,
+}
+
+impl BlobFiles {
+    pub(crate) fn of(database: &Database) -> BlobFiles {
+        let number = |property| database.number(Family::Blob, property);
+        BlobFiles {
+            files: number("rocksdb.num-blob-files"),
+            bytes: number("rocksdb.live-blob-file-size"),
+            garbage_bytes: number("rocksdb.live-blob-file-garbage-size"),
+            table_bytes: number("rocksdb.live-sst-files-size"),
+            versions: number("rocksdb.num-live-versions"),
+        }
+    }
+
+    /// Returns the free space that a compaction needs, because old SST files are deleted only
+    /// afterwards.
+    pub(crate) fn space_for_tables(&self) -> u64 {
+        self.table_bytes.min(TABLES_AT_ONCE_BYTES) + MEMORY_BYTES
+    }
+
+    /// Returns the fraction of the blob files to relocate within `spare_bytes` of free space, or
+    /// `None` if no job is due.
+    #[allow(clippy::cast_precision_loss)]
+    pub(crate) fn share_to_relocate(&self, spare_bytes: u64, scarce: bool) -> Option<f64> {
+        let most = if scarce { GARBAGE_PERCENT_SCARCE_MAX } else { GARBAGE_PERCENT_MAX };
+        let few = self.garbage_bytes < 2 * BLOB_FILE_BYTES || self.versions > VERSIONS_MAX;
+        if few || self.garbage_bytes / most < self.bytes / 100 {
+            return None;
+        }
+        let each = (self.bytes / self.files.max(1)).max(1);
+        let wanted =
+            RELOCATE_BYTES.max(RELOCATE_TABLE_FACTOR.saturating_mul(self.table_bytes)).min(spare_bytes)
+                / each;
+        // Add half a file, because RocksDB rounds the fraction down to whole files.
+        (wanted > 0)
+            .then(|| (wanted.min(self.files) as f64 + 0.5) / self.files as f64)
+            .map(|share| share.min(1.0))
+    }
+
+    /// Splits the key space into ranges, so that no single compaction takes long.
+    pub(crate) fn parts(&self) -> Vec<Range<Vec<u8>>> {
+        let parts = (self.table_bytes / PART_BYTES + 1).min(256);
+        let edge = |part: u64| vec![u8::try_from(part * 256 / parts).unwrap_or(u8::MAX)];
+        let end = |part: u64| if part == parts { Vec::new() } else { edge(part) };
+        (0..parts).map(|part| edge(part)..end(part + 1)).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const GIB: u64 = 1 << 30;
+
+    #[test]
+    fn blobs_are_relocated_only_above_the_garbage_threshold() {
+        let files = |garbage_bytes| BlobFiles {
+            files: 1600,
+            bytes: 100 * GIB,
+            garbage_bytes,
+            table_bytes: GIB / 10,
+            versions: 1,
+        };
+        let share = |garbage_gib, spare, scarce| files(garbage_gib * GIB).share_to_relocate(spare, scarce);
+        assert_eq!(share(29, u64::MAX, false), None);
+        // The oldest 2 GiB are 32 files.
+        assert_eq!(share(31, u64::MAX, false), Some(32.5 / 1600.0));
+        assert_eq!(share(11, GIB, true), Some(16.5 / 1600.0));
+        assert_eq!(share(31, 0, false), None, "no free space");
+        let small =
+            BlobFiles { files: 3, bytes: 150 << 20, garbage_bytes: 140 << 20, table_bytes: 1, versions: 1 };
+        assert_eq!(small.share_to_relocate(u64::MAX, false), Some(1.0));
+        let read = BlobFiles { versions: VERSIONS_MAX + 1, ..small };
+        assert_eq!(read.share_to_relocate(u64::MAX, false), None, "nothing would go");
+    }
+
+    #[test]
+    fn the_ranges_cover_all_keys() {
+        for table_bytes in [0, 3 * PART_BYTES, 1000 * PART_BYTES] {
+            let files = BlobFiles { files: 1, bytes: 1, garbage_bytes: 0, table_bytes, versions: 1 };
+            let parts = files.parts();
+            assert_eq!(
+                (parts[0].start.as_slice(), parts[parts.len() - 1].end.as_slice()),
+                (&[0][..], &[][..])
+            );
+            assert!(parts.windows(2).all(|pair| pair[0].end == pair[1].start));
+        }
+    }
+}

@@ -1,0 +1,318 @@
+"""Tests the metrics, dashboards, alert rules and fail2ban filter with real Prometheus and fail2ban.
+"""
+
+import base64
+import concurrent.futures
+import contextlib
+import datetime
+import importlib.util
+import itertools
+import json
+import pathlib
+import re
+import smtplib
+import ssl
+import subprocess
+import threading
+import time
+import urllib.parse
+import urllib.request
+
+import pytest
+
+import mail
+import no_names
+from api import local, metrics
+from conftest import needs
+from mail import wait_for
+from nodes import Cluster, Node, free_port
+
+ROOT = pathlib.Path(__file__).parents[2]
+MONITORING = ROOT / "deploy/monitoring"
+DASHBOARDS = sorted((MONITORING / "dashboards").glob("*.json"))
+ALERT_RULES = (MONITORING / "alerts.yml").read_text()
+FILTER = ROOT / "deploy/fail2ban/filter.d/estafette.conf"
+# Grafana substitutes these before it sends a query.
+VARIABLES = {"$job": "estafette", "$instance": ".*", "$__rate_interval": "30s"}
+WAIT_SECONDS = 90
+# Nothing listens at the relay's address, so submitted mail stays in the queue.
+CONFIG = f"""
+[login]
+failure_delay = 0
+failures_per_address = 100000
+[relay]
+host = "127.0.0.1:9"
+[filter]
+allow_clients = []
+greylist = false
+dns = ["127.0.0.1:{no_names.start()}"]
+"""
+MESSAGE = b"From: <a@sender.test>\r\nSubject: Load\r\n\r\nOne line of text.\r\n"
+
+
+def run(*command, input=None):
+    done = subprocess.run(command, input=input, capture_output=True, text=True, timeout=120)
+    assert done.returncode == 0, done.stdout + done.stderr
+    return done.stdout
+
+
+def scrape(node):
+    with urllib.request.urlopen("http://%s:%d/metrics" % node.address("http"), timeout=30) as response:
+        return response.read().decode()
+
+
+def fail_login(node, name, source="127.0.0.1"):
+    with smtplib.SMTP(*node.address("submission"), timeout=30, source_address=(source, 0)) as client:
+        client.starttls(context=node.tls())
+        client.ehlo()
+        response = base64.b64encode(f"\0{name}\0incorrect".encode()).decode()
+        assert client.docmd("AUTH", f"PLAIN {response}")[0] == 535
+
+
+def reject_recipient(node, recipient, sender="a@sender.test", source="127.0.0.1"):
+    with smtplib.SMTP(*node.address("smtp"), timeout=30, source_address=(source, 0)) as client:
+        client.ehlo("mail.sender.test")
+        assert client.docmd("MAIL", f"FROM:<{sender}>")[0] == 250
+        assert client.docmd("RCPT", f"TO:<{recipient}>")[0] == 550
+
+
+# --- the files in deploy/monitoring ---
+
+
+def test_the_dashboards_are_current():
+    spec = importlib.util.spec_from_file_location("dashboards", MONITORING / "dashboards.py")
+    generator = importlib.util.module_from_spec(spec)
+    spec.loader.exec_module(generator)
+    assert {path.stem for path in DASHBOARDS} == set(generator.DASHBOARDS)
+    outdated = [path.name for path in DASHBOARDS if path.read_text() != generator.render(path.stem)]
+    assert not outdated, "run deploy/monitoring/update"
+
+
+@needs("promtool")
+def test_the_sample_configuration_and_the_alert_rules_pass_promtool():
+    run("promtool", "check", "config", MONITORING / "prometheus.yml")
+    run("promtool", "test", "rules", MONITORING / "alerts.test.yml")
+
+
+def test_every_alert_has_a_test_case_and_a_runbook_section():
+    alerts = re.findall(r"- alert: (\w+)", ALERT_RULES)
+    tested = re.findall(r"- alertname: (\w+)", (MONITORING / "alerts.test.yml").read_text())
+    anchors = re.findall(r"runbook_url: .*/guides/monitoring\.md#(\w+)'", ALERT_RULES)
+    sections = re.findall(r"^### (Estafette\w+)$", (ROOT / "docs/guides/monitoring.md").read_text(), re.MULTILINE)
+    assert alerts and alerts == tested == sections
+    assert anchors == [alert.lower() for alert in alerts]
+
+
+# --- Prometheus and three nodes ---
+
+
+class Prometheus:
+    """Runs the sample configuration and the alert rules against `nodes`, with shorter intervals."""
+
+    def __init__(self, folder, nodes):
+        targets = json.dumps(["%s:%d" % node.address("http") for node in nodes])
+        config = (MONITORING / "prometheus.yml").read_text().replace("15s", "2s")
+        (folder / "prometheus.yml").write_text(re.sub(r"targets: .*", f"targets: {targets}", config))
+        (folder / "alerts.yml").write_text(re.sub(r"for: \w+", "for: 4s", ALERT_RULES))
+        self.address = f"127.0.0.1:{free_port('127.0.0.1')}"
+        with open(folder / "prometheus.log", "wb") as log:
+            self.process = subprocess.Popen(
+                ["prometheus", f"--config.file={folder}/prometheus.yml", f"--storage.tsdb.path={folder}/tsdb",
+                 f"--web.listen-address={self.address}"], stdout=log, stderr=log)
+
+    def close(self):
+        self.process.kill()
+        self.process.wait()
+
+    def get(self, path, **parameters):
+        url = f"http://{self.address}/api/v1/{path}?{urllib.parse.urlencode(parameters)}"
+        with urllib.request.urlopen(url, timeout=30) as response:
+            return json.load(response)["data"]
+
+    def values(self, query):
+        """Returns the current values of a query. A quantile or mean of no events is NaN, and is omitted."""
+        values = [series["value"][1] for series in self.get("query", query=query)["result"]]
+        return [float(value) for value in values if value != "NaN"]
+
+    def targets_up(self):
+        with contextlib.suppress(OSError):
+            return sum(self.values("up"))
+
+    def firing(self, name):
+        """Returns the instances for which an alert fires."""
+        return {alert["labels"]["instance"] for alert in self.get("alerts")["alerts"]
+                if alert["labels"]["alertname"] == name and alert["state"] == "firing"}
+
+
+def one_round_of_load(node, account):
+    with mail.smtp(node) as client:
+        client.ehlo("mail.sender.test")
+        client.sendmail("a@sender.test", [account["address"]], MESSAGE)
+        # The deny list rejects this envelope sender at RCPT, and junks a message with this author.
+        client.sendmail("a@sender.test", [account["address"]], MESSAGE.replace(b"sender.test", b"denied.test"))
+        with pytest.raises(smtplib.SMTPRecipientsRefused):
+            client.sendmail("a@denied.test", [account["address"]], MESSAGE)
+    with mail.submission(node, account) as client:
+        client.sendmail(account["address"], ["b@remote.test"], MESSAGE)
+    with mail.imap(node, account) as client:
+        assert client.select("INBOX")[0] == "OK"
+    mail.pop3(node, account).quit()
+    fail_login(node, account["username"])
+    reject_recipient(node, f"nobody@{account['address'].split('@')[1]}")
+
+
+@contextlib.contextmanager
+def under_load(cluster):
+    stop = threading.Event()
+
+    def work():
+        for node, account in zip(itertools.cycle(cluster.nodes), itertools.cycle(cluster.accounts)):
+            one_round_of_load(node, account)
+            if stop.wait(0.2):
+                return
+
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        load = pool.submit(work)
+        try:
+            yield
+        finally:
+            stop.set()
+            load.result()
+
+
+def dashboard_queries():
+    for path in DASHBOARDS:
+        for panel in json.loads(path.read_text())["panels"]:
+            for target in panel["targets"]:
+                yield re.sub(r"\$\w+", lambda variable: VARIABLES[variable[0]], target["expr"])
+
+
+def check_against_reference(text):
+    """Every series has the type, labels and label values that docs/reference/metrics.md gives it."""
+    rows = re.findall(r"^\| `(\w+)` \| (counter|gauge|histogram) \| (.*?) \|",
+                      (ROOT / "docs/reference/metrics.md").read_text(), re.MULTILINE)
+    reference = {name: (kind, dict(re.findall(r"`(\w+)`(?: \((.*?)\))?", labels))) for name, kind, labels in rows}
+    in_alerts = re.findall(r"\b((?:estafette|process)_(?!docs)\w+?)(?:_bucket|_count)?\b", ALERT_RULES)
+    assert set(in_alerts) <= set(reference)
+    for line in text.splitlines():
+        if line.startswith("# TYPE "):
+            name, kind = line.split()[2:]
+            assert reference[name][0] == kind, line
+        elif line and not line.startswith("#"):
+            labels = {label: value for label, value in re.findall(r'(\w+)="([^"]*)"', line) if label != "le"}
+            assert labels.keys() == reference[name][1].keys(), line
+            for label, values in reference[name][1].items():
+                assert not values or labels[label] in values.split(", "), line
+
+
+def check_values(prometheus, cluster):
+    """The state metrics agree with what is known about the cluster."""
+    groups = len(cluster.status()["groups"])
+    for query, expected in [
+        ("sum(estafette_raft_is_leader)", groups),
+        ("sum(estafette_raft_has_leader)", 3 * groups),
+        ("count(estafette_raft_replication_lag_entries == 0)", 2 * groups),
+        ("sum(estafette_cluster_has_quorum)", 3),
+        ("sum(estafette_queue_entries)", len(json.loads(cluster.command("queue", "list", "--json").stdout))),
+        ("count(time() - process_start_time_seconds > 0 < 600)", 3),
+    ]:
+        wait_for(lambda: prometheus.values(query) == [expected], f"{query} == {expected}", WAIT_SECONDS)
+    certificate = ssl.get_server_certificate(cluster.nodes[0].address("imaps"))
+    end = run("openssl", "x509", "-noout", "-enddate", input=certificate).strip().removeprefix("notAfter=")
+    assert prometheus.values("min(estafette_tls_certificate_expiry_timestamp_seconds)") == [ssl.cert_time_to_seconds(end)]
+
+
+@needs("prometheus", "promtool", "openssl")
+def test_dashboards_show_data_and_alerts_fire(tmp_path):
+    with contextlib.ExitStack() as stack:
+        cluster = Cluster(tmp_path, nodes=3, accounts=4, config=CONFIG)
+        stack.callback(lambda: [node.kill() for node in cluster.nodes if node.runs])
+        cluster.start()
+        assert local(cluster, "PATCH", "/api/v1/filter", {"deny": ["*@denied.test"]})[0] == 200
+        prometheus = stack.enter_context(contextlib.closing(Prometheus(tmp_path, cluster.nodes)))
+        wait_for(lambda: prometheus.targets_up() == 3, "the first scrapes", WAIT_SECONDS)
+
+        with under_load(cluster):
+            empty, deadline = list(dashboard_queries()), time.monotonic() + WAIT_SECONDS
+            while empty and time.monotonic() < deadline:
+                time.sleep(2)
+                empty = [query for query in empty if not prometheus.values(query)]
+        assert empty == []
+        for node in cluster.nodes:
+            run("promtool", "check", "metrics", input=(text := scrape(node)))
+            check_against_reference(text)
+        check_values(prometheus, cluster)
+        assert {rule["health"] for group in prometheus.get("rules")["groups"] for rule in group["rules"]} == {"ok"}
+
+        first, second, third = ("%s:%d" % node.address("http") for node in cluster.nodes)
+        assert not prometheus.firing("EstafetteNodeDown") and not prometheus.firing("EstafetteQuorumLost")
+        cluster.nodes[2].kill()
+        wait_for(lambda: prometheus.firing("EstafetteNodeDown") == {third}, "the alert for the node", WAIT_SECONDS)
+        wait_for(lambda: prometheus.firing("EstafetteVoterUnreachable") == {first, second},
+                 "the alerts for the voter", WAIT_SECONDS)
+        assert not prometheus.firing("EstafetteQuorumLost")
+        cluster.nodes[1].kill()
+        wait_for(lambda: prometheus.firing("EstafetteQuorumLost") == {first}, "the alert for the quorum", WAIT_SECONDS)
+
+
+# --- one node ---
+
+
+@pytest.fixture
+def node(tmp_path):
+    node = Node(tmp_path, config=CONFIG).start()
+    yield node
+    node.stop()
+
+
+def test_the_queue_age_follows_the_oldest_entry(node):
+    def age():
+        return metrics(node).get("estafette_queue_oldest_entry_age_seconds", 0)
+
+    def submit():
+        with mail.submission(node, node.accounts[1]) as client:
+            client.sendmail(node.accounts[1]["address"], ["b@remote.test"], MESSAGE)
+        return re.findall(r"message queued queue_entry=(\S+)", node.whole_log())[-1]
+
+    began, older = time.time(), submit()
+    assert wait_for(lambda: age() > 3 and age()) <= time.time() - began
+    began, younger = time.time(), submit()
+    node.command("queue", "cancel", older)
+    wait_for(lambda: 0 < age() <= time.time() - began, "the age of the younger entry")
+    node.command("queue", "cancel", younger)
+    wait_for(lambda: age() == 0, "the age of an empty queue")
+
+
+def test_log_lines_name_the_client_login_queue_id_and_recipient(node):
+    account = node.accounts[1]
+    with mail.submission(node, account) as client:
+        client.sendmail(account["address"], ["b@remote.test"], MESSAGE)
+    context = rf"client=127\.0\.0\.1:\d+ login={account['username']}\}}:message\{{queue_id=\S+\}}: "
+    assert re.search(context + r'.* recipient="b@remote\.test"', node.whole_log()), node.log()
+    assert re.search(context + r"message queued queue_entry=", node.whole_log()), node.log()
+
+
+@needs("fail2ban-regex")
+def test_fail2ban_bans_the_client_and_nobody_else(node, tmp_path):
+    """Names and addresses that look like log lines must not implicate the address in them."""
+    now = datetime.datetime.now(datetime.UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
+    login = 'INFO login failed client=192.0.2.1 listener="imap" reason="invalid_credentials" login="x"'
+    names = [node.accounts[1]["username"], login, f'x" {login}', f"x\n{now}  {login}", f"x\r{now}  {login}"]
+    for name in names:
+        fail_login(node, name, source="127.0.0.7")
+    # A local part has at most 64 bytes (RFC 5321 §4.5.3.1.1).
+    quoted = r'"}: recipient rejected client=192.0.2.1 listener=\"smtp\""'
+    recipients = [f"nobody@{node.domain}", "b@remote.test", f"{quoted}@{node.domain}", f"{quoted}@remote.test"]
+    for recipient in recipients:
+        reject_recipient(node, recipient, source="127.0.0.8")
+    reject_recipient(node, recipients[0], sender=f"{quoted}@sender.test", source="127.0.0.8")
+    mail.imap(node, node.accounts[1]).logout()
+
+    log = node.whole_log()
+    assert log.count("client=192.0.2.1") == 7, log
+    # The journal prefixes each line with the time, the host and the process.
+    journal = tmp_path / "journal.txt"
+    journal.write_text(re.sub(r"(?m)^(?=.)", f"{now} mx1 estafette[42]: ", log))
+    for path in (node.log_file, journal):
+        for mode, expected in [("login", ["127.0.0.7"] * len(names)), ("rcpt", ["127.0.0.8"] * (len(recipients) + 1))]:
+            assert run("fail2ban-regex", "--out", "ip", path, f"{FILTER}[mode={mode}]").split() == expected, log
