@@ -1,4 +1,7 @@
 //! The column families of a node. The set is fixed; there is never one per group or account.
+//!
+//! The store also has an *internal* column family for its own bookkeeping, which is not a
+//! [`Family`].
 
 /// A RocksDB column family. Keys are ordered bytewise.
 ///

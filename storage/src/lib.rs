@@ -12,7 +12,8 @@
 //! - Corruption and truncation are reported, with their position, by [`Store::open`] or by the read
 //!   that meets them. Acknowledged writes are never lost silently.
 //! - A blob (a whole message) is stored once under its hash. It is kept while a reference or a hold
-//!   exists, and for a grace period afterwards.
+//!   exists, and for a grace period afterwards. A *reference* comes from a row, and is counted per
+//!   *scope* (a shard). A *hold* comes from a log entry that is not applied yet.
 //!
 //! # Examples
 //!
