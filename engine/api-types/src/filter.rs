@@ -313,7 +313,7 @@ pub struct QuarantinedMessage {
     pub status: Option<String>,
 }
 
-/// The form with which a sender releases a quarantined message: `POST /release/{bounce}`.
+/// The form with which a sender releases a quarantined message: `POST /release/{challenge}`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct ReleaseForm {
     /// The solution of the CAPTCHA. Case and white space are ignored.

@@ -8,7 +8,8 @@
 //! - A field of type `Option<Option<T>>` distinguishes an omitted value (`None`) from an explicit
 //!   `null` (`Some(None)`).
 //! - Values are plain strings and numbers. The server validates them, so this crate depends on no
-//!   other crate of the engine.//!
+//!   other crate of the engine.
+//!
 //! ```
 //! use estafette_api_types::PlanUpdate;
 //!

@@ -6,7 +6,8 @@
 //! Every change goes through [`Peers::change`], where the directory checks the caller's
 //! permissions. The `caller` module decides only what a caller may read. Responses never contain
 //! password hashes, and contain a password only when the request generated it. The API keeps no
-//! durable state.//!
+//! durable state.
+//!
 //! ```no_run
 //! use estafette_api::{Services, serve_local};
 //! use std::{path::Path, sync::Arc};

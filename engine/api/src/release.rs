@@ -1,5 +1,5 @@
-//! The public page `/release/{challenge_page}`, on which a sender solves a CAPTCHA to release a quarantined
-//! message.
+//! The public page `/release/{challenge}`, on which a sender solves a CAPTCHA to release a
+//! quarantined message.
 //!
 //! The solution is derived from the challenge's secret and the current time period, so every node
 //! can verify it without storing anything. Attempts are rate-limited. A release here does not train

@@ -70,7 +70,7 @@ pub enum AccountCommand {
     Disable(AccountArgument),
     /// Allow logins again
     Enable(AccountArgument),
-    /// Deny access to delegates
+    /// Deny access to delegates (no effect until delegation is implemented)
     Lock(AccountArgument),
     /// Allow access to delegates again
     Unlock(AccountArgument),

@@ -32,7 +32,7 @@ pub enum DomainCommand {
         #[arg(long, value_name = "NAME")]
         confirm: Option<String>,
     },
-    /// Reject all mail and logins for a domain
+    /// Defer all mail and refuse logins for a domain
     Suspend {
         /// The name of the domain
         name: String,

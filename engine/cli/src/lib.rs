@@ -3,7 +3,8 @@
 //!
 //! The program composes [`Command`], [`ClusterCommand`] and [`FilterCommand`] with its local
 //! commands into one command tree. Results go to standard output as tables and sentences, or as
-//! JSON with `--json`. Doc comments on commands and arguments are their `--help` text.//!
+//! JSON with `--json`. Doc comments on commands and arguments are their `--help` text.
+//!
 //! ```no_run
 //! use estafette_cli::{Command, Context, GlobalOptions};
 //!

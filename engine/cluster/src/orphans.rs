@@ -2,7 +2,7 @@
 //!
 //! An account is deleted from the directory first, and its rows are then removed in batches. So the
 //! rows of any account that the directory does not know must go. Likewise, a shard's migration
-//! state follows from the directory ([`estafette_mailstore::AccountLocator::settle`]).
+//! state follows from the directory ([`estafette_mailstore::AccountLocator::reconcile`]).
 //!
 //! The leader of a shard scans it after becoming leader, after the control group's leader changed,
 //! and hourly.

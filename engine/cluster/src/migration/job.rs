@@ -9,7 +9,7 @@
 //!
 //! Invariants:
 //! - The directory decides the outcome. Any node may then bring the shards in line with it
-//!   ([`estafette_mailstore::AccountLocator::settle`]).
+//!   ([`estafette_mailstore::AccountLocator::reconcile`]).
 //! - Each step follows from the stored state, so another node can continue the job. Two concurrent
 //!   jobs are harmless: batches are numbered, and a postponed migration gets a new id.
 //! - While both groups are available, an account is sealed for at most [`CUTOVER_TIMEOUT`]. Then it
