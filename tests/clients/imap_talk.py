@@ -112,6 +112,11 @@ class Talk:
         found = self.fetch(numbers, f"({item})", uid)
         return [message[item] for _, message in sorted(found.items()) if item in message]
 
+    def update(self):
+        """Reads the next response other than RECENT, which depends on a race between sessions."""
+        response = self.response()
+        return self.response() if response.endswith(b" RECENT\r\n") else response
+
     def search(self, command):
         """Returns the numbers in a SEARCH response."""
         (line,) = [line for line in self.ok(command) if line.startswith(b"* SEARCH")]

@@ -61,7 +61,7 @@ def test_what_a_session_did_is_seen_by_the_next_on_any_node(cluster, account):
         new.select("box")
         assert new.values("1", "FLAGS") == [[b"\\Flagged", b"mine"]]
         new.ok("UID MOVE 1 INBOX")
-    assert two.ok("NOOP") == [b"* 1 EXPUNGE"]
+    assert two.ok("NOOP") == [b"* 1 EXPUNGE", b"* 0 RECENT"]
     two.ok("UNSELECT")
     three.ok("UNSELECT")
     two.ok("RENAME box crate")
@@ -85,7 +85,7 @@ def test_an_idle_session_is_told_of_what_other_nodes_do(cluster, account):
             assert idle.response() == b"* %d EXISTS\r\n" % (before + 1)
             other.select("INBOX")
             other.ok(rf"STORE {before + 1} +FLAGS (\Seen)")
-            assert rb"* %d FETCH" % (before + 1) in (told := idle.response()) and rb"\Seen" in told
+            assert rb"* %d FETCH" % (before + 1) in (told := idle.update()) and rb"\Seen" in told
             other.ok(rf"STORE {before + 1} +FLAGS (\Deleted)")
             assert rb"\Deleted" in idle.response()
             other.ok("EXPUNGE")
@@ -123,7 +123,7 @@ def test_uids_are_given_once_whoever_appends(cluster, account):
     views = []
     for node in cluster.nodes:
         with Talk(node, account) as talk:
-            assert talk.select("INBOX")[0] == 240
+            assert talk.select("INBOX", "EXAMINE")[0] == 240
             views.append(talk.fetch("1:*", "(UID FLAGS RFC822.SIZE)"))
     assert views[0] == views[1] == views[2]
     assert {int(message["UID"]) for message in views[0].values()} >= set(uids)

@@ -104,7 +104,7 @@ def test_idle_sessions_go_on_and_are_told(cluster, account):
             deliver(node, account, text("after the move"))
             exists += 1
             for idle, _ in idles:
-                assert idle.response() == b"* %d EXISTS\r\n" % exists, (node.number, to)
+                assert idle.update() == b"* %d EXISTS\r\n" % exists, (node.number, to)
     for idle, tag in idles:
         idle.send(b"DONE\r\n")
         assert idle.finish(tag)[1].startswith(b"OK")

@@ -53,7 +53,7 @@ def is_wrong(answer):
 
 
 def is_limited(answer):
-    return answer.startswith((b"421 4.7.0", b"-ERR [LOGIN-DELAY]", b"l NO [LIMIT]"))
+    return answer.startswith((b"421 4.7.0", b"-ERR [SYS/TEMP] Too many login attempts", b"l NO [LIMIT]"))
 
 
 def test_no_login_without_tls(new_server):

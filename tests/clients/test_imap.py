@@ -66,7 +66,7 @@ def test_items_of_a_message(talk):
     assert (exists, codes["UIDVALIDITY"], codes["UIDNEXT"]) == (1, str(validity), str(uid + 1))
     items = "(UID FLAGS INTERNALDATE RFC822.SIZE ENVELOPE BODY.PEEK[HEADER.FIELDS (SUBJECT)] BODY.PEEK[1]<2.3> EMAILID)"
     message = talk.fetch("1", items)[1]
-    assert message["FLAGS"] == [b"\\Flagged", b"$Label1"]
+    assert message["FLAGS"] == [b"\\Flagged", b"$Label1", b"\\Recent"]
     assert message["INTERNALDATE"] == b" 1-Feb-2003 03:05:06 +0000"
     assert int(message["RFC822.SIZE"]) == len(TEXT)
     assert message["ENVELOPE"][1] == b"hello" and message["ENVELOPE"][-1] == b"<1@elsewhere.test>"
@@ -124,6 +124,7 @@ def test_idle_tells_at_once(server, account, talk, other):
     with mail.lmtp(server) as client:
         client.sendmail("a@elsewhere.test", [account["address"]], TEXT)
     assert other.response() == b"* 2 EXISTS\r\n"
+    assert other.response() == b"* 1 RECENT\r\n"
     assert time.monotonic() - began < SOON_SECONDS
     other.send(b"DONE\r\n")
     told, end = other.finish(tag)
@@ -180,7 +181,7 @@ def test_uidplus_and_move(talk, other):
     assert re.match(rb"OK \[COPYUID \d+ 2,4:5 1:3\]", end), end
     told, end = talk.command("MOVE 2:3 Archive")
     assert re.match(rb"\* OK \[COPYUID \d+ 2:3 4:5\]", told[0]), told
-    assert told[1:] == [b"* 3 EXPUNGE", b"* 2 EXPUNGE"] and end.startswith(b"OK")
+    assert told[1:] == [b"* 3 EXPUNGE", b"* 2 EXPUNGE", b"* 3 RECENT"] and end.startswith(b"OK")
     assert [line for line in other.ok("NOOP") if b"EXPUNGE" in line] == [b"* 3 EXPUNGE", b"* 2 EXPUNGE"]
     # UID EXPUNGE takes only its own.
     talk.ok(r"STORE 1:3 +FLAGS.SILENT (\Deleted)")
@@ -192,7 +193,8 @@ def test_uidplus_and_move(talk, other):
     talk.ok("MOVE 2 Archive")
     talk.select("Archive")
     moved = talk.fetch("6", "(FLAGS INTERNALDATE)")[6]
-    assert moved["FLAGS"] == [b"\\Flagged", b"$Old"] and moved["INTERNALDATE"] == b" 1-Feb-2003 04:05:06 +0000"
+    assert moved["FLAGS"] == [b"\\Flagged", b"$Old", b"\\Recent"]
+    assert moved["INTERNALDATE"] == b" 1-Feb-2003 04:05:06 +0000"
 
 
 def test_close_unselect_and_examine(talk):

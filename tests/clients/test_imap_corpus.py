@@ -211,7 +211,7 @@ def unexpected(found):
 
 
 def storable(paths):
-    """Difficult mail as it can be appended: there is no NUL in a message (RFC 9051 §9 CHAR8)."""
+    """Difficult mail without NUL, which ENVELOPE and BODYSTRUCTURE replace differently in Dovecot."""
     messages = [(path.name, crlf(path.read_bytes())) for path in paths]
     return [(name, message) for name, message in messages if message and b"\0" not in message]
 
@@ -277,8 +277,10 @@ def test_difficult_mail_comes_back_as_it_was_appended(server, difficult_mail):
 
 
 def assert_appended_unchanged(server, messages):
-    """APPEND keeps every byte, including bare CR and LF and a missing final line end."""
-    messages = [message for message in messages if message and b"\0" not in message]
+    """APPEND keeps every byte, including bare CR and a missing final line end. Only bare LF becomes
+    CRLF, and NUL is served as 0x80.
+    """
+    messages = [message for message in messages if message]
 
     def work(account, part):
         with Talk(server, account, timeout=120) as talk:
@@ -286,4 +288,5 @@ def assert_appended_unchanged(server, messages):
             talk.select("INBOX")
             return whole_messages(talk, len(part))
 
-    assert in_parts(server, messages, work) == messages
+    expected = [crlf(message).replace(b"\0", b"\x80") for message in messages]
+    assert in_parts(server, messages, work) == expected

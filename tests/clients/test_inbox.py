@@ -44,7 +44,7 @@ def test_who_looks_at_a_renamed_inbox_sees_its_messages_go(server, account):
         # Its node may hear of it a little later than the one that was asked.
         mail.wait_for(lambda: is_removed(pop, 1), "the removal, seen by POP3,")
         owner.append("INBOX", TEXT)
-        assert watcher.ok("NOOP") == [b"* 1 EXISTS"]
+        assert watcher.ok("NOOP") == [b"* 1 EXISTS", b"* 1 RECENT"]
         exists, now = watcher.select("INBOX")
         assert exists == 1
         assert [now[name] for name in ("UIDVALIDITY", "MAILBOXID")] == [codes["UIDVALIDITY"], codes["MAILBOXID"]]

@@ -65,6 +65,7 @@ TESTS = {
     "test_imap_corpus.py::test_the_corpus_comes_back_as_it_was_appended": "long",
     "test_imap_corpus.py::test_the_corpus_comes_back_as_it_was_delivered": "long",
     "test_imap_corpus.py::test_the_corpus_is_shown_as_dovecot_shows_it": "long",
+    "test_imap_state.py": "default three_nodes",
     "test_inbox.py": "default three_nodes",
     "test_inbox.py::test_a_large_inbox_is_renamed_whole": "full three_nodes",
     "test_large.py": "full serial",

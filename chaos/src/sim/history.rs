@@ -271,6 +271,7 @@ mod tests {
             expunged_modseq: ModSeq(0),
             expunge_floor: ModSeq(0),
             expunge_rows: 0,
+            first_recent: Uid::MIN,
         };
         let floor = Some(Reached { uid_next: 5, modseq: 7 });
         history.read_row(LIFE, at(), &row, floor);

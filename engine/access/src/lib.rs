@@ -98,6 +98,7 @@ impl Access {
             require_tls_for_auth: !self.auth.allows_plaintext(),
             login_timeout: self.pop3.login_timeout.get(),
             idle_timeout: self.pop3.idle_timeout.get(),
+            mark_seen: self.pop3.mark_seen,
             ..estafette_pop3::Config::default()
         };
         let name = if implicit_tls { "pop3s" } else { "pop3" };

@@ -63,7 +63,7 @@ pub(crate) struct Pop3Service {
 }
 
 impl Service<Session> for Pop3Service {
-    const REQUEST_KINDS: &'static [&'static str] = &["auth", "open", "read", "delete"];
+    const REQUEST_KINDS: &'static [&'static str] = &["auth", "open", "read", "delete", "seen"];
 
     fn request_kind(request: &Request) -> usize {
         match request {
@@ -71,6 +71,7 @@ impl Service<Session> for Pop3Service {
             Request::Open { .. } => 1,
             Request::Read { .. } => 2,
             Request::Delete { .. } => 3,
+            Request::MarkSeen { .. } => 4,
         }
     }
 
@@ -87,7 +88,9 @@ impl Service<Session> for Pop3Service {
                 Ok(None) => Response::Refused(Refusal::Failed(Failure::Permanent)),
                 Err(error) => Response::Refused(Refusal::Failed(failure(&error))),
             },
-            Request::Read { .. } | Request::Delete { .. } if self.maildrop.is_remote() => {
+            Request::Read { .. } | Request::Delete { .. } | Request::MarkSeen { .. }
+                if self.maildrop.is_remote() =>
+            {
                 Response::Failed(Failure::Temporary)
             }
             Request::Read { uid, range } => match self.maildrop.read(uid, range).await {
@@ -95,8 +98,12 @@ impl Service<Session> for Pop3Service {
                 Ok(None) => Response::Gone,
                 Err(error) => Response::Failed(failure(&error)),
             },
-            Request::Delete { uids } => match self.maildrop.delete(&uids).await {
+            Request::Delete { uids } => match self.maildrop.delete(uids).await {
                 Ok(()) => Response::Deleted,
+                Err(error) => Response::Failed(failure(&error)),
+            },
+            Request::MarkSeen { uids } => match self.maildrop.mark_seen(uids).await {
+                Ok(()) => Response::Marked,
                 Err(error) => Response::Failed(failure(&error)),
             },
         }
@@ -115,7 +122,7 @@ impl Pop3Service {
         match self.access.auth.login(self.name, authcid, password, self.peer.remote.ip()).await {
             Login::Accepted(account) => self.open_session(account.id).await,
             Login::InvalidCredentials | Login::Disabled => Response::Refused(Refusal::Credentials),
-            Login::RateLimited => Response::Refused(Refusal::LoginDelay),
+            Login::RateLimited => Response::Refused(Refusal::TooManyAttempts),
             Login::Unavailable => Response::Refused(Refusal::Failed(Failure::Temporary)),
         }
     }
@@ -138,8 +145,12 @@ impl Pop3Service {
     }
 }
 
-/// Logs an error of the mail store. POP3 has only one way to report it.
+/// Logs an error of the mail store, and returns what the client is told.
 fn failure(error: &Error) -> Failure {
+    if let Error::Refused(refusal) = error {
+        tracing::info!(%refusal, "POP3 command rejected");
+        return Failure::Permanent;
+    }
     match error.is_transient() {
         true => tracing::warn!(%error, "POP3 command failed temporarily"),
         false => tracing::error!(%error, "POP3 command failed"),

@@ -28,7 +28,7 @@ impl Default for ImapSettings {
     }
 }
 
-/// Limits of POP3.
+/// Limits and behaviour of POP3.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Pop3Settings {
@@ -36,11 +36,18 @@ pub struct Pop3Settings {
     pub login_timeout: TimeSpan,
     /// The inactivity timeout after login. RFC 1939 §3 requires at least 10 minutes.
     pub idle_timeout: TimeSpan,
+    /// Whether messages that were downloaded with RETR get the IMAP flag `\Seen` when the session
+    /// ends. Disable it for users who also read their mail by IMAP and want it to stay unread there.
+    pub mark_seen: bool,
 }
 
 impl Default for Pop3Settings {
     fn default() -> Self {
-        Pop3Settings { login_timeout: TimeSpan::minutes(1), idle_timeout: TimeSpan::minutes(10) }
+        Pop3Settings {
+            login_timeout: TimeSpan::minutes(1),
+            idle_timeout: TimeSpan::minutes(10),
+            mark_seen: true,
+        }
     }
 }
 

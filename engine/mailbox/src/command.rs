@@ -279,6 +279,36 @@ pub enum Action {
         /// The rate limits.
         limits: AutoReplyLimits,
     },
+    /// Like [`Action::Copy`], but rejected with [`Refusal::Expunged`] unless every message exists.
+    CopyAll {
+        /// The source mailbox.
+        from: MailboxId,
+        /// The destination mailbox, which may be the source.
+        to: MailboxId,
+        /// The messages.
+        #[serde(with = "uids")]
+        uids: UidSet,
+        /// The limit on the account's usage in bytes. The command is rejected if it would exceed it.
+        quota: Option<u64>,
+    },
+    /// Like [`Action::Move`], but rejected with [`Refusal::Expunged`] unless every message exists.
+    MoveAll {
+        /// The source mailbox.
+        from: MailboxId,
+        /// The destination mailbox, which may be the source.
+        to: MailboxId,
+        /// The messages.
+        #[serde(with = "uids")]
+        uids: UidSet,
+    },
+    /// Takes `\Recent` (RFC 3501 §2.3.2) for one session. No mod-sequence changes, and no other
+    /// session is notified. → [`Response::Claimed`].
+    ClaimRecent {
+        /// The mailbox.
+        mailbox: MailboxId,
+        /// The last message that the session knows.
+        through: Uid,
+    },
 }
 
 /// Identifies one auto-reply. All fields are hashes.
@@ -335,6 +365,10 @@ impl Action {
             Action::Seal { .. } | Action::Unseal { .. } | Action::Adopt { .. } | Action::Clear { .. } => true,
             // A retry is rejected, whatever the first response was.
             Action::Install { .. } => true,
+            // A retry claims nothing. That costs at most an advisory flag, whereas a request ID would
+            // store a row for every new message.
+            Action::ClaimRecent { .. } => true,
+            Action::CopyAll { .. } | Action::MoveAll { .. } => false,
             // A retry would fail the UNCHANGEDSINCE test.
             Action::Store { unchanged_since, .. } => unchanged_since.is_none(),
             // A retry would find nothing to report.
@@ -433,6 +467,11 @@ pub enum Response {
         #[serde(with = "uids")]
         rest: UidSet,
     },
+    /// `\Recent` was claimed.
+    Claimed {
+        /// The lowest UID that no session had claimed before.
+        first_recent: Uid,
+    },
 }
 
 /// The result for one message of an import.
@@ -497,6 +536,9 @@ pub enum Refusal {
     /// The address has reached its limit of auto-replies.
     #[error("the auto-reply limit for the address is reached")]
     AutoReplyLimit,
+    /// `NO [EXPUNGEISSUED]`: a command that needs all of its messages misses one.
+    #[error("some of the messages no longer exist")]
+    Expunged,
 }
 
 fn encode<T: Serialize>(version: u8, value: &T) -> Vec<u8> {

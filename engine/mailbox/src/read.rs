@@ -464,3 +464,18 @@ pub fn next_account<R: Read + ?Sized>(
     let unfinished = going || (waiting && state == AccountState::Live);
     Ok(Some(FoundAccount { at, state, unfinished }))
 }
+
+/// The number of messages that no session has claimed as `\Recent` (RFC 3501 §6.3.10). `row` must
+/// have been read from the snapshot `rows`.
+///
+/// # Errors
+/// [`Error`] if the store fails or a row is corrupt.
+pub fn recent_count<R: Read + ?Sized>(rows: &R, at: MailboxRef, row: &MailboxRow) -> Result<u32, Error> {
+    if row.first_recent == Uid::MIN {
+        return Ok(row.exists);
+    }
+    if row.first_recent >= row.uid_next {
+        return Ok(0);
+    }
+    Ok(block::existing(rows, at, row, &UidSet::range(row.first_recent, row.uid_next))?.len())
+}

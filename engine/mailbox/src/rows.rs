@@ -244,6 +244,9 @@ pub struct MailboxRow {
     pub expunge_floor: ModSeq,
     /// The number of expunge records.
     pub expunge_rows: u32,
+    /// The messages from this UID on are `\Recent` for the next session (RFC 3501 §2.3.2). It is at
+    /// most `uid_next`.
+    pub first_recent: Uid,
 }
 
 impl MailboxRow {
@@ -260,11 +263,14 @@ impl MailboxRow {
             expunged_modseq: ModSeq(0),
             expunge_floor: ModSeq(0),
             expunge_rows: 0,
+            first_recent: Uid::MIN,
         }
     }
 
     pub(crate) fn encode(&self) -> Vec<u8> {
-        Writer::new(1)
+        // The oldest sufficient version is used, so that replaying an old log yields the same rows.
+        let version = if self.first_recent == Uid::MIN { 1 } else { 2 };
+        let row = Writer::new(version)
             .number(self.uid_validity.0.get())
             .number(self.uid_next.value())
             .number(self.highest_modseq.0)
@@ -275,12 +281,13 @@ impl MailboxRow {
             .number(self.created_ms)
             .number(self.expunged_modseq.0)
             .number(self.expunge_floor.0)
-            .number(self.expunge_rows)
-            .done()
+            .number(self.expunge_rows);
+        if version == 1 { row.done() } else { row.number(self.first_recent.value()).done() }
     }
 
     pub(crate) fn decode(bytes: &[u8]) -> Option<MailboxRow> {
-        let mut reader = Reader::new(bytes, 1)?;
+        let version = bytes.first().copied().filter(|version| (1..=2).contains(version))?;
+        let mut reader = Reader::new(bytes, version)?;
         let row = MailboxRow {
             uid_validity: UidValidity(reader.short()?.try_into().ok()?),
             uid_next: Uid::new(reader.short()?)?,
@@ -293,6 +300,10 @@ impl MailboxRow {
             expunged_modseq: ModSeq(reader.number()?),
             expunge_floor: ModSeq(reader.number()?),
             expunge_rows: reader.short()?,
+            first_recent: match version {
+                1 => Uid::MIN,
+                _ => Uid::new(reader.short()?).filter(|uid| *uid > Uid::MIN)?,
+            },
         };
         reader.end(row)
     }
@@ -467,7 +478,7 @@ mod tests {
     }
 
     #[test]
-    fn mailboxes_of_version_one() {
+    fn mailboxes_of_versions_one_and_two() {
         let mailbox = MailboxRow {
             uid_validity: validity(1),
             uid_next: Uid::new(2).unwrap(),
@@ -480,12 +491,18 @@ mod tests {
             expunged_modseq: ModSeq(9),
             expunge_floor: ModSeq(10),
             expunge_rows: 11,
+            first_recent: Uid::MIN,
         };
         let bytes = [1, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11];
         assert_eq!(mailbox.encode(), bytes);
         assert_eq!(MailboxRow::decode(&bytes), Some(mailbox));
         assert_eq!(MailboxRow::decode(&bytes[..11]), None);
         assert_eq!(MailboxRow::decode(&[&bytes[..], &[0]].concat()), None);
+        let mailbox = MailboxRow { first_recent: Uid::new(2).unwrap(), ..mailbox };
+        let bytes = [2, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 2];
+        assert_eq!(mailbox.encode(), bytes);
+        assert_eq!(MailboxRow::decode(&bytes), Some(mailbox));
+        assert_eq!(MailboxRow::decode(&bytes[..12]), None);
     }
 
     #[test]

@@ -431,3 +431,47 @@ fn quarantined_messages_are_not_withdrawn() {
     }
     node.assert_consistent();
 }
+
+#[test]
+fn a_copy_or_move_of_all_messages_changes_nothing_if_one_is_gone() {
+    let mut node = Node::new();
+    node.fill(9);
+    node.run(Action::Expunge { mailbox: INBOX, uids: set(2, 2), only_deleted: false });
+    let (from, to) = (INBOX, MailboxId(2));
+    let both = |uids: UidSet| {
+        [Action::CopyAll { from, to, uids: uids.clone(), quota: None }, Action::MoveAll { from, to, uids }]
+    };
+    let before = rows(&node.store);
+    for action in [set(1, 3), set(1, 9), set(9, 10)].into_iter().flat_map(both) {
+        assert_eq!(node.run(action), Response::Refused(Refusal::Expunged));
+    }
+    assert_eq!(rows(&node.store), before);
+    for action in both(set(3, 9)) {
+        assert!(matches!(node.run(action), Response::Copied { from, .. } if from == set(3, 9)));
+    }
+    assert_eq!(read::uids(&node.store, node.inbox()).unwrap(), set(1, 1));
+    assert_eq!(read::uids(&node.store, AT.mailbox(to)).unwrap(), set(1, 14));
+    node.assert_consistent();
+}
+
+#[test]
+fn each_message_is_claimed_as_recent_once() {
+    let mut node = Node::new();
+    node.fill(5);
+    node.run(Action::Expunge { mailbox: INBOX, uids: set(4, 4), only_deleted: false });
+    let state = |node: &Node| {
+        let row = read::mailbox(&node.store, node.inbox()).unwrap().unwrap();
+        (read::recent_count(&node.store, node.inbox(), &row).unwrap(), row.highest_modseq)
+    };
+    let (recent, modseq) = state(&node);
+    assert_eq!(recent, 4);
+    // A stale claim moves nothing back, and no claim covers future messages.
+    for (through, first_recent, recent) in [(2, 1, 2), (1, 3, 2), (u32::MAX, 3, 0), (5, 6, 0)] {
+        let response = node.run(Action::ClaimRecent { mailbox: INBOX, through: Uid::new(through).unwrap() });
+        assert_eq!(response, Response::Claimed { first_recent: Uid::new(first_recent).unwrap() });
+        assert_eq!(state(&node), (recent, modseq));
+    }
+    node.run(delivery(1));
+    assert_eq!(state(&node).0, 1);
+    node.assert_consistent();
+}

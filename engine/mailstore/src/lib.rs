@@ -25,6 +25,7 @@
 
 mod blob_fetch;
 mod error;
+mod line_endings;
 mod locator;
 mod maildrop;
 mod proxy;
@@ -38,13 +39,14 @@ mod store;
 
 pub use blob_fetch::HEDGE_DELAY;
 pub use error::Error;
+pub use line_endings::LineEndings;
 pub use locator::{AccountLocator, locate, migration_id};
 pub use maildrop::MaildropSession;
 pub use proxy::PROXY_TIMEOUT;
 pub use queue_client::{NewQueueEntry, NewRecipient, PAGE_MAX, QueueClient, RECIPIENTS_MAX};
 pub use remote_query::{MailboxInfo, Usage};
 pub use session::{
-    AccountSession, BATCH_MESSAGES, Candidate, Changes, Copied, Counts, Depth, Detail, Expunged,
+    AccountSession, BATCH_MESSAGES, Candidate, Changes, Copied, CopyOptions, Counts, Depth, Detail, Expunged,
     FetchOptions, Fetched, FetchedMessage, Folder, Matches, Query, Quota, Selection, Snapshot, Stored,
 };
 pub use settings::Settings;

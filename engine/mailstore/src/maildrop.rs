@@ -1,10 +1,11 @@
 //! The INBOX as a POP3 maildrop (RFC 1939): a fixed list of messages that are read and then deleted.
 
+use crate::session::BATCH_MESSAGES;
 use crate::settings::GC_GRACE_MIN;
 use crate::{Error, MailStore};
 use bytes::Bytes;
 use estafette_mailbox::{
-    AccountRef, Action, COMMAND_MESSAGES_MAX, MailboxName, MailboxRef, Maildrop, Response, read,
+    AccountRef, Action, FlagChange, MailboxName, MailboxRef, Maildrop, Response, SystemFlags, read,
 };
 use estafette_storage::BlobHash;
 use estafette_types::{AccountId, Uid, UidSet, UidValidity};
@@ -151,18 +152,41 @@ impl MaildropSession {
     /// Expunges messages.
     ///
     /// # Errors
-    /// As [`MailStore::execute`].
-    pub async fn delete(&self, uids: &UidSet) -> Result<(), Error> {
-        let Some(inbox) = self.inbox else { return Ok(()) };
-        let all: Vec<Uid> = uids.iter().collect();
-        for part in all.chunks(COMMAND_MESSAGES_MAX) {
-            let uids = UidSet::from_runs(part.iter().map(|uid| (*uid, *uid)));
-            let action = Action::Expunge { mailbox: inbox.mailbox, uids, only_deleted: false };
-            let (_, answer) = self.mail.execute(inbox.owner(), action, Vec::new()).await?;
-            if let Response::Refused(refusal) = answer {
-                tracing::info!(%refusal, "POP3 deletion rejected");
+    /// [`Error::Refused`] if the account was deleted; as [`MailStore::execute`].
+    pub async fn delete(&self, mut uids: UidSet) -> Result<(), Error> {
+        let inbox = self.inbox.ok_or(Error::Unexpected)?;
+        while !uids.is_empty() {
+            let uids = uids.split_off_first(BATCH_MESSAGES);
+            self.execute(inbox, Action::Expunge { mailbox: inbox.mailbox, uids, only_deleted: false })
+                .await?;
+        }
+        Ok(())
+    }
+
+    /// Sets `\Seen`. Nothing is written for messages that have it already.
+    ///
+    /// # Errors
+    /// As [`MaildropSession::delete`].
+    pub async fn mark_seen(&self, mut uids: UidSet) -> Result<(), Error> {
+        let inbox = self.inbox.ok_or(Error::Unexpected)?;
+        while !uids.is_empty() {
+            let batch = uids.split_off_first(BATCH_MESSAGES);
+            let rows = read::messages_of(&self.mail.store, inbox, &batch.iter().collect::<Vec<_>>())?;
+            let seen = rows.iter().filter(|message| message.row.flags.has(SystemFlags::SEEN));
+            let uids = batch.difference(&seen.map(|message| message.uid).collect());
+            if !uids.is_empty() {
+                let (mailbox, change, flags) = (inbox.mailbox, FlagChange::Add, SystemFlags::SEEN.into());
+                self.execute(inbox, Action::Store { mailbox, uids, change, flags, unchanged_since: None })
+                    .await?;
             }
         }
         Ok(())
+    }
+
+    async fn execute(&self, inbox: MailboxRef, action: Action) -> Result<(), Error> {
+        match self.mail.execute(inbox.owner(), action, Vec::new()).await? {
+            (_, Response::Refused(refusal)) => Err(refusal.into()),
+            _ => Ok(()),
+        }
     }
 }

@@ -5,7 +5,8 @@
 //!
 //! The methods write to disk, so they must not run on a session thread.
 
-use crate::Error;
+use crate::line_endings::Converter;
+use crate::{Error, LineEndings};
 use bytes::Bytes;
 use estafette_mailbox::Structures;
 use estafette_mime::Scanner;
@@ -17,6 +18,7 @@ use estafette_storage::{SpoolWriter, Store};
 pub struct Spool {
     writer: SpoolWriter,
     scanner: Scanner,
+    converter: Option<Converter>,
 }
 
 impl Spool {
@@ -25,7 +27,12 @@ impl Spool {
     /// # Errors
     /// [`estafette_storage::Error::Random`] if no spool ID can be generated.
     pub fn new(store: &Store) -> Result<Spool, Error> {
-        Ok(Spool { writer: store.spool()?, scanner: Scanner::new() })
+        Ok(Spool { writer: store.spool()?, scanner: Scanner::new(), converter: None })
+    }
+
+    /// Sets the treatment of line endings in an empty spool. The default is [`LineEndings::Keep`].
+    pub(crate) fn with_line_endings(self, line_endings: LineEndings) -> Spool {
+        Spool { converter: (line_endings == LineEndings::Crlf).then(Converter::default), ..self }
     }
 
     /// Appends the next pieces of the message. This call blocks.
@@ -34,8 +41,13 @@ impl Spool {
     /// [`Error::Storage`] if the write fails; see [`Error::is_disk_full`].
     pub fn push(&mut self, pieces: &[Bytes]) -> Result<(), Error> {
         for piece in pieces {
-            self.scanner.feed(piece);
-            self.writer.push(piece)?;
+            match &mut self.converter {
+                Some(converter) => self.writer.push(&converter.convert(piece, &mut self.scanner))?,
+                None => {
+                    self.scanner.feed(piece);
+                    self.writer.push(piece)?;
+                }
+            }
         }
         Ok(())
     }

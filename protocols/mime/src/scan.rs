@@ -146,6 +146,18 @@ impl Scanner {
         self.keep(chunk);
     }
 
+    /// Whether the input so far ends inside the content of a part with `Content-Transfer-Encoding:
+    /// binary`, where CR and LF are data (RFC 2045 §2.9).
+    pub fn is_in_binary_content(&self) -> bool {
+        let is_binary = |part: &Part| {
+            part.kind == Kind::Single
+                && part.encoding.as_ref().is_some_and(|name| name.eq_ignore_ascii_case(b"binary"))
+        };
+        self.header.is_none()
+            && self.open.last().and_then(|open| self.parts.get(open.part)).is_some_and(is_binary)
+            && self.boundary_of(&self.line).is_none()
+    }
+
     /// Whether no header or boundary can follow, so that only lines remain to be counted.
     fn is_last(&self) -> bool {
         self.header.is_none() && self.boundaries.is_empty()

@@ -34,6 +34,8 @@ pub struct Config {
     pub auth_failures_max: u32,
     /// The number of malformed commands that ends the session.
     pub errors_max: u32,
+    /// Whether the messages that RETR has sent are marked as seen when the client ends the session.
+    pub mark_seen: bool,
 }
 
 impl Default for Config {
@@ -47,6 +49,7 @@ impl Default for Config {
             idle_timeout: Duration::from_secs(600),
             auth_failures_max: 3,
             errors_max: 20,
+            mark_seen: true,
         }
     }
 }

@@ -1,4 +1,4 @@
-//! A session's maildrop: the snapshot taken at login, and its DELE marks.
+//! A session's maildrop: the snapshot taken at login, its DELE marks and the retrieved messages.
 //!
 //! Each message costs four bytes, shared by the sessions of an account, plus one bit once any
 //! message is marked. Message numbers start at 1 and are stable within a session (RFC 1939 §5).
@@ -35,6 +35,8 @@ pub(crate) struct Maildrop {
     marked: u32,
     /// Bytes of the messages that are not marked.
     octets: u64,
+    /// The messages that RETR has sent completely, and that are yet to be marked as seen.
+    pub(crate) retrieved: UidSet,
 }
 
 impl Maildrop {
@@ -45,7 +47,15 @@ impl Maildrop {
             return None;
         }
         let octets = sizes.iter().map(|size| u64::from(*size)).sum();
-        Some(Maildrop { uid_validity, uids, sizes, marks: Vec::new(), marked: 0, octets })
+        Some(Maildrop {
+            uid_validity,
+            uids,
+            sizes,
+            marks: Vec::new(),
+            marked: 0,
+            octets,
+            retrieved: UidSet::new(),
+        })
     }
 
     /// The highest message number.
@@ -95,8 +105,9 @@ impl Maildrop {
         Ok(())
     }
 
-    /// Clears all marks.
+    /// Clears all marks. As in Dovecot, the retrieved messages then stay unseen too.
     pub(crate) fn reset(&mut self) {
+        self.retrieved = UidSet::new();
         self.marks = Vec::new();
         self.marked = 0;
         self.octets = self.sizes.iter().map(|size| u64::from(*size)).sum();

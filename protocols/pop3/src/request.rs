@@ -51,6 +51,11 @@ pub enum Request {
         /// The messages.
         uids: UidSet,
     },
+    /// Sets the IMAP flag `\Seen`. Returns [`Response::Marked`] or [`Response::Failed`].
+    MarkSeen {
+        /// The messages.
+        uids: UidSet,
+    },
 }
 
 /// A response of the backend. One that does not match the request is treated as a temporary
@@ -69,6 +74,8 @@ pub enum Response {
     Gone,
     /// All requested messages are deleted.
     Deleted,
+    /// All requested messages are marked as seen.
+    Marked,
     /// The request failed.
     Failed(Failure),
 }
@@ -80,8 +87,9 @@ pub enum Refusal {
     Credentials,
     /// The maildrop is locked by another session: `[IN-USE]` (RFC 2449 §8.1.2).
     InUse,
-    /// The previous login was too recent: `[LOGIN-DELAY]` (RFC 2449 §8.1.1).
-    LoginDelay,
+    /// Too many logins have failed: `[SYS/TEMP]` (RFC 3206 §4). `[LOGIN-DELAY]` would tell the client
+    /// that its password is right and that it polls too often (RFC 2449 §8.1.1).
+    TooManyAttempts,
     /// The backend failed.
     Failed(Failure),
 }

@@ -82,6 +82,10 @@ enum Pending {
     Delete {
         count: u32,
     },
+    /// The session ends next: by QUIT, or else without a response and without deleting.
+    MarkSeen {
+        quit: bool,
+    },
 }
 
 impl Session {
@@ -165,7 +169,7 @@ impl Session {
                     self.line(&line, out);
                 }
                 Some(Err(error)) => self.error(error, out),
-                None if self.half_closed => self.close(out),
+                None if self.half_closed => self.end(false, out),
                 None => return,
             }
         }
@@ -238,7 +242,7 @@ impl Session {
     fn command(&mut self, command: Command, out: &mut Out) {
         match (command, &self.state) {
             (Command::Capa, _) => self.capabilities(out),
-            (Command::Quit, _) => self.quit(out),
+            (Command::Quit, _) => self.end(true, out),
             (Command::Apop, State::Authorization(_)) => self.reply("-ERR APOP is not supported", out),
             (command, State::Authorization(_)) => self.authorization(command, out),
             (command, _) => self.transaction(command, out),
@@ -267,6 +271,21 @@ impl Session {
         text.push_str(&self.config.implementation);
         text.push_str("\r\n.\r\n");
         self.send(text, out);
+    }
+
+    /// Ends the session after QUIT or after the client's last command. All retrieved messages are
+    /// marked in one request, because each request is a replicated write.
+    fn end(&mut self, quit: bool, out: &mut Out) {
+        if let State::Transaction(maildrop) = &mut self.state {
+            let mut uids = std::mem::take(&mut maildrop.retrieved);
+            if quit && maildrop.marked() > 0 {
+                uids = uids.difference(&maildrop.marked_uids());
+            }
+            if !uids.is_empty() {
+                return self.request(Pending::MarkSeen { quit }, Request::MarkSeen { uids }, out);
+            }
+        }
+        if quit { self.quit(out) } else { self.close(out) }
     }
 
     fn quit(&mut self, out: &mut Out) {
@@ -337,6 +356,8 @@ impl Machine for Session {
             }
             Busy::Waiting(Pending::Read(reading)) => self.on_read_response(response, reading, out),
             Busy::Waiting(Pending::Delete { count }) => self.deleted(&response, count, out),
+            // POP3 cannot report this failure: -ERR to QUIT means that messages were not removed.
+            Busy::Waiting(Pending::MarkSeen { quit }) => self.end(quit, out),
             // No request is outstanding.
             busy => self.busy = busy,
         }

@@ -8,7 +8,8 @@ use estafette_imap::session::{Request, Response};
 use estafette_machine::SpoolHandle;
 use estafette_mailbox::Refusal;
 use estafette_mailstore::{
-    AccountSession, Copied, Detail, Error, FetchOptions, Fetched, Matches, Spool, Stored,
+    AccountSession, Copied, CopyOptions, Detail, Error, FetchOptions, Fetched, LineEndings, Matches, Spool,
+    Stored,
 };
 use estafette_storage::BlobHash;
 
@@ -43,21 +44,25 @@ pub(super) async fn execute(session: &mut AccountSession, request: Request) -> R
                 session.quota(name.as_ref()).await?;
             Response::Quota(Quota { used_bytes, limit_bytes, used_messages, limit_messages: None })
         }
-        Request::Select { name, .. } => {
+        Request::Select { name, claim_recent, .. } => {
             // A failed SELECT closes the previous mailbox too (RFC 9051 §6.3.2).
             session.unselect();
             let name = existing_name(&name)?;
             let shown = convert::name(&name).ok_or(Refusal::NoMailbox)?;
-            Response::Selected(Box::new(convert::selected(shown, session.select(&name).await?)))
+            let selection = session.select(&name).await?;
+            let recent = session.recent(selection.id, &selection.uids, claim_recent).await?;
+            Response::Selected(Box::new(convert::selected(shown, selection, recent)))
         }
-        Request::Spool { spool_handle, size, pieces } => {
-            Response::Spooled(SpoolHandle::new(session.spool(spool(spool_handle)?, size, pieces).await?))
+        Request::Spool { spool_handle, size, pieces, binary } => {
+            let spool = session.spool(spool(spool_handle)?, size, pieces, line_endings(binary)).await?;
+            Response::Spooled(SpoolHandle::new(spool))
         }
-        Request::Append { name, flags, date, spool_handle, body } => {
+        Request::Append { name, flags, date, spool_handle, body, binary } => {
             // Keywords that are too long for the store are dropped.
             let ((flags, _), date_ms) = (convert::flags(&flags), date.map(convert::date_ms));
+            let (name, spool) = (existing_name(&name)?, spool(spool_handle)?);
             let (uid_validity, uid) =
-                session.append(&existing_name(&name)?, flags, date_ms, spool(spool_handle)?, body).await?;
+                session.append(&name, flags, date_ms, spool, body, line_endings(binary)).await?;
             Response::Appended { uid_validity, uid }
         }
         other => execute_selected(session, other).await?,
@@ -94,10 +99,14 @@ async fn execute_selected(session: &mut AccountSession, request: Request) -> Res
                 modseq,
             }
         }
-        Request::Copy { mailbox, uids, to, remove } => {
-            let Copied { uid_validity, source, target, modseq } =
-                session.copy(mailbox, &uids, &existing_name(&to)?, remove).await?;
-            Response::Copied { uid_validity, source, target, modseq }
+        Request::Copy { mailbox, uids, to, remove, require_all } => {
+            let Copied { uid_validity, source, target, modseq, interrupted } = session
+                .copy(mailbox, &uids, &existing_name(&to)?, CopyOptions { remove, require_all })
+                .await?;
+            Response::Copied { uid_validity, source, target, modseq, interrupted }
+        }
+        Request::Recent { mailbox, uids, claim } => {
+            Response::Recent(session.recent(mailbox, &uids, claim).await?)
         }
         Request::Expunge { mailbox, uids } => {
             let expunged = session.expunge(mailbox, &uids).await?;
@@ -118,6 +127,10 @@ async fn execute_selected(session: &mut AccountSession, request: Request) -> Res
         }
         _ => return Err(Error::Unexpected),
     })
+}
+
+fn line_endings(binary: bool) -> LineEndings {
+    if binary { LineEndings::Keep } else { LineEndings::Crlf }
 }
 
 fn detail(deleted_bytes: bool) -> Detail {

@@ -8,7 +8,7 @@ use estafette_imap::session::{Flags, SystemFlags};
 use estafette_mailbox::read::Message as Row;
 use estafette_mailbox::{FlagChange, KEYWORDS_MAX, KeywordTable, MailboxName, Refusal};
 use estafette_mailstore::{FetchedMessage, Folder, Selection};
-use estafette_types::MailboxId;
+use estafette_types::{MailboxId, UidSet};
 
 /// Pairs each system flag of the mail store with that of the session.
 const FLAGS: [(estafette_mailbox::SystemFlags, SystemFlags); 5] = [
@@ -81,6 +81,7 @@ pub(super) fn counts(counts: &estafette_mailstore::Counts) -> Counts {
     let row = &counts.row;
     Counts {
         messages: row.exists,
+        recent: counts.recent,
         unseen: row.unseen,
         deleted: row.deleted,
         size_bytes: row.bytes,
@@ -91,7 +92,7 @@ pub(super) fn counts(counts: &estafette_mailstore::Counts) -> Counts {
     }
 }
 
-pub(super) fn selected(name: Mailbox, selection: Selection) -> Selected {
+pub(super) fn selected(name: Mailbox, selection: Selection, recent: UidSet) -> Selected {
     let Selection { id, row, uids, keywords, special_use: used_for } = selection;
     Selected {
         id,
@@ -102,6 +103,7 @@ pub(super) fn selected(name: Mailbox, selection: Selection) -> Selected {
         // Reported only where the counters tell it; the response is optional (RFC 3501 §7.1).
         first_unseen: uids.first().filter(|_| row.unseen == row.exists),
         uids,
+        recent,
         allows_new_keywords: keywords.all().len() < KEYWORDS_MAX,
         keywords: keywords.all().iter().filter_map(keyword).collect(),
         read_only: false,
@@ -118,6 +120,7 @@ pub(super) fn refusal(refusal: Refusal) -> Failure {
         | Refusal::NotMigrating
         | Refusal::BadRow
         | Refusal::AutoReplyLimit => Failure::Unavailable,
+        Refusal::Expunged => Failure::ExpungeIssued,
         Refusal::NoMailbox => Failure::NonExistent,
         Refusal::Exists => Failure::AlreadyExists,
         Refusal::HasChildren => Failure::HasChildren,

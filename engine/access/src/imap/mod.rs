@@ -95,6 +95,7 @@ impl Service<Session> for ImapService {
         "changes",
         "quota",
         "part",
+        "recent",
     ];
 
     fn request_kind(request: &Request) -> usize {
@@ -117,6 +118,7 @@ impl Service<Session> for ImapService {
             Request::Changes { .. } => 15,
             Request::Quota { .. } => 16,
             Request::Spool { .. } => 17,
+            Request::Recent { .. } => 18,
         }
     }
 
@@ -158,6 +160,9 @@ fn repeatable(request: &Request) -> Option<Request> {
             items: *items,
             budget_bytes: *budget_bytes,
         }),
+        Request::Recent { mailbox, uids, claim } => {
+            Some(Request::Recent { mailbox: *mailbox, uids: uids.clone(), claim: *claim })
+        }
         Request::Read { ranges } => Some(Request::Read { ranges: ranges.clone() }),
         Request::Changes { mailbox, since, known, limit, linearizable } => Some(Request::Changes {
             mailbox: *mailbox,

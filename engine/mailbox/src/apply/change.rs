@@ -1,4 +1,5 @@
-//! Commands that change or remove messages: Store, Expunge, and the removal half of Move.
+//! Commands that change or remove messages: Store, ClaimRecent, Expunge, and the removal half
+//! of Move.
 
 use super::{Abort, Applier, BlobRefs, Open};
 use crate::block::{self, blocks};
@@ -6,8 +7,8 @@ use crate::command::{FlagChange, Refusal, Response};
 use crate::flags::{Flags, KeywordSet, SystemFlags};
 use crate::key::{Kind, parse};
 use crate::read::{self, Message, damaged};
-use crate::rows::MessageRow;
-use estafette_types::{MailboxId, ModSeq, UidSet};
+use crate::rows::{MailboxRow, MessageRow};
+use estafette_types::{MailboxId, ModSeq, Uid, UidSet};
 
 /// The maximum number of expunge records per mailbox. The oldest ones are dropped beyond it.
 pub const EXPUNGE_ROWS_MAX: u32 = 4096;
@@ -65,7 +66,16 @@ impl Applier<'_> {
         Ok(Response::Stored { modseq, changed: changed.into_iter().collect(), modified })
     }
 
-    fn rewrite(&mut self, open: &mut Open, uid: estafette_types::Uid, old: &MessageRow, new: MessageRow) {
+    pub(super) fn claim_recent(&mut self, mailbox: MailboxId, through: Uid) -> Result<Response, Abort> {
+        let Open { at, row, .. } = self.open(mailbox)?;
+        let next = Uid::new(through.value().saturating_add(1)).unwrap_or(Uid::MAX).min(row.uid_next);
+        if next > row.first_recent {
+            self.put(at.key(Kind::Mailbox, &[]), MailboxRow { first_recent: next, ..row }.encode());
+        }
+        Ok(Response::Claimed { first_recent: row.first_recent })
+    }
+
+    fn rewrite(&mut self, open: &mut Open, uid: Uid, old: &MessageRow, new: MessageRow) {
         self.tx.rewrites_row();
         self.put(open.at.message(uid), new.encode());
         if old.is_changed() {

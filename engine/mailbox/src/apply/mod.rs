@@ -190,6 +190,15 @@ impl<'a> Applier<'a> {
             Action::Import { name, messages, quota } => self.import(name, messages, *quota),
             Action::Copy { from, to, uids, quota } => self.copy(*from, *to, uids, *quota),
             Action::Move { from, to, uids } => self.move_(*from, *to, uids),
+            Action::CopyAll { from, to, uids, quota } => {
+                self.require_all(*from, uids)?;
+                self.copy(*from, *to, uids, *quota)
+            }
+            Action::MoveAll { from, to, uids } => {
+                self.require_all(*from, uids)?;
+                self.move_(*from, *to, uids)
+            }
+            Action::ClaimRecent { mailbox, through } => self.claim_recent(*mailbox, *through),
             Action::Store { mailbox, uids, change, flags, unchanged_since } => {
                 self.store(*mailbox, uids, *change, flags, *unchanged_since)
             }
@@ -264,6 +273,13 @@ impl<'a> Applier<'a> {
         let new = table.all().len() > known;
         open.new_keywords |= new;
         Ok((set, room))
+    }
+
+    /// Rejects a set that names a message which does not exist.
+    fn require_all(&mut self, mailbox: MailboxId, uids: &UidSet) -> Result<(), Abort> {
+        let open = self.open(mailbox)?;
+        let found = block::existing(&*self.tx, open.at, &open.row, uids)?;
+        if found.len() < uids.len() { Err(Refusal::Expunged.into()) } else { Ok(()) }
     }
 
     /// Loads the existing messages of a set. Rejects a set that is too large for one command.

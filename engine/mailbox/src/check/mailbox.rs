@@ -179,6 +179,9 @@ impl MailboxCheck {
         if !named {
             report.problem(&key, "the mailbox has no name");
         }
+        if row.first_recent > row.uid_next {
+            report.problem(&key, "the first \\Recent UID is above UIDNEXT");
+        }
         report.equal(&key, "UIDs in blocks", u64::from(self.blocks.len()), self.messages);
         report.equal(&key, "EXISTS", u64::from(row.exists), self.messages);
         report.equal(&key, "bytes", row.bytes, self.bytes);

@@ -128,6 +128,10 @@ impl Account {
                 Ok(Response::Done)
             }
             Action::SetSpecialUse { name, special_use } => self.set_use(name.as_str(), *special_use),
+            // Tested in `tests/rules.rs`.
+            Action::CopyAll { .. } | Action::MoveAll { .. } | Action::ClaimRecent { .. } => {
+                Err(Refusal::Expunged)
+            }
             // Tested in `src/apply/auto_reply.rs`.
             Action::AutoReply { .. } => Err(Refusal::AutoReplyLimit),
             // Tested in `tests/migration.rs`.

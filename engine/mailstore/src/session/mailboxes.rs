@@ -40,6 +40,8 @@ pub struct Counts {
     pub row: MailboxRow,
     /// The size of the messages with `\Deleted`; 0 below [`Detail::DeletedBytes`].
     pub deleted_bytes: u64,
+    /// The number of messages that are `\Recent` for the next session.
+    pub recent: u32,
 }
 
 /// The usage and limit of an account (RFC 9208).
@@ -178,6 +180,6 @@ impl Snapshot<'_> {
             all if all == row.exists => row.bytes,
             _ => self.size_of(at, &self.deleted(at)?, u64::MAX)?,
         };
-        Ok(Counts { row, deleted_bytes })
+        Ok(Counts { row, deleted_bytes, recent: read::recent_count(&self.view, at, &row)? })
     }
 }

@@ -1,7 +1,7 @@
 //! [`AccountSession`]: what a logged-in client does with its mailboxes, whatever its protocol.
 //!
 //! `mailboxes` manages folders, `selected` watches one of them, `fetch` reads messages, `write` changes
-//! them and `search` finds them.
+//! them, `copy` copies and moves them, `search` finds them and `recent` assigns `\Recent`.
 //!
 //! Invariants:
 //! - Each read is served from one snapshot, or from rows that never change.
@@ -9,20 +9,23 @@
 //! - A session keeps no messages and no sequence numbers, so an idle one takes a few hundred bytes.
 
 mod candidate;
+mod copy;
 mod fetch;
 mod mailboxes;
+mod recent;
 mod search;
 mod selected;
 mod snapshot;
 mod write;
 
 pub use candidate::Candidate;
+pub use copy::{Copied, CopyOptions};
 pub use fetch::{FetchOptions, Fetched, FetchedMessage};
 pub use mailboxes::{Counts, Detail, Folder, Quota};
 pub use search::{Depth, Matches, Query};
 pub use selected::{Changes, Selection};
 pub use snapshot::Snapshot;
-pub use write::{Copied, Expunged, Stored};
+pub use write::{Expunged, Stored};
 
 use crate::{Error, MailStore};
 use estafette_mailbox::{

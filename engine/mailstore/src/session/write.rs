@@ -1,12 +1,12 @@
-//! Appends, flags, copies, moves and expunges messages. Large sets are split into several commands.
+//! Appends, flags and expunges messages. Large sets are split into several commands.
 
 use super::snapshot::require_present;
 use super::{AccountSession, BATCH_MESSAGES, INLINE_BYTES_MAX, Snapshot, blocking};
-use crate::{Error, Spool};
+use crate::{Error, LineEndings, Spool};
 use bytes::Bytes;
 use estafette_mailbox::read::{self, Message};
 use estafette_mailbox::{
-    Action, FlagChange, Flags, KeywordTable, MailboxName, MailboxRef, NewMessage, Refusal, Response,
+    Action, FlagChange, Flags, KeywordTable, MailboxName, NewMessage, Refusal, Response,
 };
 use estafette_raft::NewBlob;
 use estafette_types::{MailboxId, ModSeq, Uid, UidSet, UidValidity};
@@ -27,19 +27,6 @@ pub struct Stored {
     pub modseq: ModSeq,
 }
 
-/// The result of [`AccountSession::copy`] (RFC 4315 §3).
-#[derive(Debug)]
-pub struct Copied {
-    /// The UIDVALIDITY of the target mailbox.
-    pub uid_validity: UidValidity,
-    /// The UIDs in the source mailbox.
-    pub source: UidSet,
-    /// The new UIDs, in the same order.
-    pub target: UidSet,
-    /// The highest mod-sequence of the source mailbox afterwards.
-    pub modseq: ModSeq,
-}
-
 /// The result of [`AccountSession::expunge`].
 #[derive(Debug)]
 pub struct Expunged {
@@ -54,13 +41,19 @@ impl AccountSession {
     ///
     /// # Errors
     /// [`Error::is_disk_full`], [`Refusal::OverQuota`].
-    pub async fn spool(&self, spool: Option<Spool>, size: u64, pieces: Vec<Bytes>) -> Result<Spool, Error> {
+    pub async fn spool(
+        &self,
+        spool: Option<Spool>,
+        size: u64,
+        pieces: Vec<Bytes>,
+        line_endings: LineEndings,
+    ) -> Result<Spool, Error> {
         self.require_disk_space()?;
         let mut spool = match spool {
             Some(spool) => spool,
             None => {
                 self.check_quota(size)?;
-                Spool::new(&self.mail.store)?
+                Spool::new(&self.mail.store)?.with_line_endings(line_endings)
             }
         };
         blocking(move || spool.push(&pieces).map(|()| spool)).await
@@ -78,14 +71,22 @@ impl AccountSession {
         date_ms: Option<i64>,
         spool: Option<Spool>,
         pieces: Vec<Bytes>,
+        line_endings: LineEndings,
     ) -> Result<(UidValidity, Uid), Error> {
         let at = self.target(name).await?;
         self.require_disk_space()?;
-        let bytes: usize = pieces.iter().map(Bytes::len).sum();
+        let is_large = pieces.iter().map(Bytes::len).sum::<usize>() as u64 > INLINE_BYTES_MAX;
+        let spool = match spool {
+            // Conversion can double the size, and so exceed what a log entry should carry.
+            None if is_large && line_endings.may_change(&pieces) => {
+                Some(Spool::new(&self.mail.store)?.with_line_endings(line_endings))
+            }
+            spool => spool,
+        };
         let blob = match spool {
             Some(mut spool) => blocking(move || spool.push(&pieces).and_then(|()| spool.finish())).await?,
-            None if bytes as u64 > INLINE_BYTES_MAX => blocking(move || Ok(NewBlob::of(pieces))).await?,
-            None => NewBlob::of(pieces),
+            None if is_large => blocking(move || Ok(NewBlob::of(pieces))).await?,
+            None => NewBlob::of(line_endings.apply(pieces)),
         };
         if blob.is_spooled() {
             self.check_quota(blob.len())?;
@@ -153,77 +154,6 @@ impl AccountSession {
         Ok(Stored { messages, keywords, modified, own_modseq, modseq })
     }
 
-    /// Copies messages, or moves them if `remove` is set. A failed copy is undone (RFC 9051 §6.4.7). A
-    /// move that fails halfway returns the messages that were moved.
-    ///
-    /// # Errors
-    /// [`Refusal::NoMailbox`] for the target, [`Refusal::OverQuota`], [`Error::MailboxGone`].
-    pub async fn copy(
-        &mut self,
-        mailbox: MailboxId,
-        uids: &UidSet,
-        name: &MailboxName,
-        remove: bool,
-    ) -> Result<Copied, Error> {
-        self.target(name).await?;
-        let from = self.mailbox(mailbox);
-        let (to, mut rest, mut copied) = self.plan_copy(from, uids, name, remove)?;
-        while !rest.is_empty() {
-            let uids = rest.split_off_first(BATCH_MESSAGES);
-            let action = match remove {
-                true => Action::Move { from: mailbox, to: to.mailbox, uids },
-                false => {
-                    Action::Copy { from: mailbox, to: to.mailbox, uids, quota: self.mail.quota(to.account) }
-                }
-            };
-            match self.execute(action, Vec::new()).await {
-                Ok(Response::Copied { from, to, source_modseq, .. }) => {
-                    copied.source = copied.source.union(&from);
-                    copied.target = copied.target.union(&to);
-                    copied.modseq = source_modseq;
-                }
-                Ok(_) => return Err(Error::Unexpected),
-                Err(error) if remove && !copied.source.is_empty() => {
-                    tracing::warn!(%error, "move failed after some messages");
-                    break;
-                }
-                Err(error) => {
-                    self.remove(to.mailbox, copied.target, false).await?;
-                    return Err(error);
-                }
-            }
-        }
-        if let Some(observer) = self.mail.observer() {
-            observer.moved(from, to, &copied.target);
-        }
-        Ok(copied)
-    }
-
-    /// Returns the target, the messages that exist and an empty result. A copy of several commands is
-    /// checked against the quota first, so that it seldom has to be undone.
-    fn plan_copy(
-        &self,
-        from: MailboxRef,
-        uids: &UidSet,
-        name: &MailboxName,
-        remove: bool,
-    ) -> Result<(MailboxRef, UidSet, Copied), Error> {
-        let snapshot = Snapshot::now(&self.mail);
-        let row = snapshot.mailbox(from)?;
-        let (to, target) = snapshot.named(from.owner(), name)?;
-        let existing = uids.intersection(&*snapshot.uids(from, &row)?);
-        if let (false, true, Some(quota)) =
-            (remove, existing.len() > BATCH_MESSAGES, self.mail.quota(from.account))
-        {
-            let (used, _) = read::usage(&snapshot.view, from.owner())?;
-            if used.saturating_add(snapshot.size_of(from, &existing, quota)?) > quota {
-                return Err(Refusal::OverQuota.into());
-            }
-        }
-        let (uid_validity, modseq) = (target.uid_validity, row.highest_modseq);
-        Ok((to, existing, Copied { uid_validity, source: UidSet::new(), target: UidSet::new(), modseq }))
-    }
-
     /// Removes those of `uids` that have `\Deleted` (RFC 9051 §6.4.3).
     ///
     /// # Errors
@@ -239,7 +169,7 @@ impl AccountSession {
         Ok(Expunged { modseq: removed.modseq.max(before), ..removed })
     }
 
-    async fn remove(
+    pub(super) async fn remove(
         &mut self,
         mailbox: MailboxId,
         mut rest: UidSet,

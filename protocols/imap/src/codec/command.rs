@@ -352,7 +352,7 @@ pub struct AppendMessage {
     pub parts: Option<Parts>,
     /// Sent as `UTF8 (~{n}…)` (RFC 6855 §4): its header may be UTF-8.
     pub utf8: bool,
-    /// Sent as a `literal8`: it may have NUL (RFC 3516 §4.4).
+    /// Sent as a `literal8`: it is stored byte for byte (RFC 3516 §4.4).
     pub binary: bool,
 }
 

@@ -12,7 +12,7 @@ pub enum Fault {
     /// CR that is not followed by LF, outside a literal.
     #[error("Bare CR is not allowed")]
     BareCarriageReturn,
-    /// NUL outside a `literal8`.
+    /// NUL outside a `literal8` and outside an APPEND message.
     #[error("NUL is not allowed here")]
     Nul,
     /// A line over [`super::framer::Limits::line`].

@@ -153,13 +153,24 @@ impl Encoder {
         }
     }
 
-    /// Always writes a literal: clients expect one, and the content need not be scanned.
+    /// Always writes a literal: clients expect one.
     fn body(&mut self, body: Option<Rope>, literal8: bool) {
         let Some(body) = body else { return self.print(format_args!(" NIL")) };
         let tilde = if literal8 { "~" } else { "" };
         self.print(format_args!(" {tilde}{{{}}}\r\n", body.len()));
-        self.out.append(body);
+        for piece in body.into_pieces() {
+            self.out.share(if literal8 { piece } else { without_nul(piece) });
+        }
     }
+}
+
+/// Replaces NUL, which only a `literal8` can carry (RFC 9051 §9, CHAR8), with 0x80 as Dovecot does.
+/// Sizes and offsets stay valid. Content without NUL is not copied.
+pub(crate) fn without_nul(content: Bytes) -> Bytes {
+    if memchr::memchr(0, &content).is_none() {
+        return content;
+    }
+    content.iter().map(|byte| if *byte == 0 { 0x80 } else { *byte }).collect()
 }
 
 impl From<Bytes> for Rope {

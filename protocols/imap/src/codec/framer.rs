@@ -4,7 +4,8 @@
 //! `~{n+}` is followed by n bytes and another line. Only the framer interprets CR and LF:
 //! - A line ends with CRLF. A bare LF also ends it, but the command is rejected. If that line
 //!   announces a literal, the connection is closed, because the framing is ambiguous.
-//! - A bare CR, a NUL in a line, or a NUL in a literal other than `literal8` rejects the command.
+//! - A bare CR, a NUL in a line, or a NUL in a literal other than `literal8` or an APPEND message
+//!   rejects the command.
 //!
 //! The rest of a rejected command is read and discarded, up to [`Limits::discard`] bytes, and its
 //! synchronizing literals get no continuation request. Time is linear in the input however it is
@@ -38,7 +39,7 @@ pub struct Framer {
 #[derive(Debug)]
 enum State {
     Line,
-    Literal { left: u64, size: u64, literal: Literal },
+    Literal { left: u64, size: u64, allows_nul: bool, literal: Literal },
     Discard { left: u64 },
 }
 
@@ -259,11 +260,13 @@ impl Framer {
         let counter = if message { &mut self.draft.appended } else { &mut self.draft.bytes };
         *counter = counter.saturating_add(size);
         self.draft.literals += 1;
+        // The literal8 in `UTF8 (~{n}` is text (RFC 6855 §4).
+        let binary = literal8 && !before.ends_with(b"(");
         self.draft.pieces.push(Piece::Line(before));
         let parted = message && size >= self.limits.part_from && size > PART_BYTES as u64;
-        let parts = parted.then_some(Parts { bytes: 0, nul: false });
-        self.state =
-            State::Literal { left: size, size, literal: Literal { body: Rope::new(), parts, literal8 } };
+        let parts = parted.then_some(Parts { bytes: 0, binary });
+        let literal = Literal { body: Rope::new(), parts, literal8 };
+        self.state = State::Literal { left: size, size, allows_nul: literal8 || message, literal };
         if non_sync { None } else { Some(Framed::Continue(Announced { size, message })) }
     }
 
@@ -283,12 +286,11 @@ impl Framer {
     }
 
     fn on_literal(&mut self, input: &mut BytesMut) -> Option<Framed> {
-        let State::Literal { left, literal, size } = &mut self.state else { return None };
+        let State::Literal { left, literal, size, allows_nul } = &mut self.state else { return None };
         let bytes = input.split_to(at_most(*left, input.len())).freeze();
         *left -= bytes.len() as u64;
         let left = *left;
-        let nul = memchr::memchr(0, &bytes).is_some();
-        if nul && !literal.literal8 {
+        if !*allows_nul && memchr::memchr(0, &bytes).is_some() {
             self.draft.discard(literal.body.len() + bytes.len());
             self.draft.refuse(Fault::Nul);
             self.state = State::Discard { left };
@@ -298,7 +300,6 @@ impl Framer {
         if left > 0 {
             let due = literal.body.len() >= PART_BYTES;
             let Some(parts) = literal.parts.as_mut() else { return Some(Framed::Incomplete) };
-            parts.nul |= nul;
             if !due {
                 return Some(Framed::Incomplete);
             }
@@ -307,6 +308,7 @@ impl Framer {
             return Some(Framed::Part {
                 first,
                 size,
+                binary: parts.binary,
                 pieces: std::mem::take(&mut literal.body).into_pieces(),
             });
         }

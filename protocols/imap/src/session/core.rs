@@ -190,6 +190,7 @@ pub(crate) fn failure_outcome(failure: Failure, target: bool) -> Outcome {
         Failure::OverQuota => (Code::OverQuota, "Quota exceeded"),
         Failure::TooBig => (Code::TooBig, "Message too big"),
         Failure::Limit => (Code::Limit, "Server limit reached"),
+        Failure::ExpungeIssued => (Code::ExpungeIssued, "Some of the requested messages no longer exist"),
         Failure::MailboxGone => (Code::NonExistent, "Mailbox was deleted"),
         Failure::Remote => (Code::Unavailable, "Account moved to another server"),
         Failure::Unavailable => (Code::Unavailable, "Temporary failure, try again later"),
@@ -295,6 +296,11 @@ impl Core {
         }
     }
 
+    /// Whether a message is shown with `\Recent`, which IMAP4rev2 does not have.
+    pub(crate) fn is_recent(&self, uid: Uid) -> bool {
+        !self.enabled.rev2 && self.view.as_ref().is_some_and(|view| view.recent().contains(uid))
+    }
+
     /// Sends a flag update: `* n FETCH (UID … FLAGS … MODSEQ …)`.
     pub(crate) fn send_flag_update(&mut self, changed: &super::request::Changed, uid: bool, flags: bool) {
         if flags {
@@ -303,12 +309,13 @@ impl Core {
         let Some(number) = self.view.as_ref().and_then(|view| view.uids().sequence_of(changed.uid)) else {
             return;
         };
+        let recent = self.is_recent(changed.uid);
         let mut line = self.encoder.fetch(number);
         if uid {
             line.uid(changed.uid);
         }
         if flags {
-            line.flags(changed.flags.names(), false);
+            line.flags(changed.flags.names(), recent);
         }
         if self.enabled.condstore {
             line.mod_seq(changed.modseq);

@@ -159,10 +159,10 @@ impl Session {
                     self.core.encoder.continuation("OK");
                     self.flush(out);
                 }
-                Framed::Part { first, size, pieces } => {
+                Framed::Part { first, size, binary, pieces } => {
                     let spool_handle = if first { None } else { self.core.spool_handles.pop() };
                     return Some(Next::Request(
-                        Request::Spool { spool_handle, size, pieces },
+                        Request::Spool { spool_handle, size, pieces, binary },
                         Pending::Spool,
                     ));
                 }
@@ -207,7 +207,13 @@ impl Session {
         loop {
             next = match next {
                 Next::Finish(finished) => self.finish(finished),
-                Next::Done(Finished { tag, outcome, .. }) => {
+                Next::Done(Finished { tag, mut outcome, expunges, .. }) => {
+                    // Tell the client that NOOP would report expunges (RFC 5530 §3).
+                    let withheld =
+                        !expunges && self.core.view.as_ref().is_some_and(|view| view.has_expunged());
+                    if withheld && outcome.condition == Condition::Ok {
+                        outcome.code.get_or_insert(Code::ExpungeIssued);
+                    }
                     self.core.encoder.tagged(&tag, outcome.condition, outcome.code.as_ref(), &outcome.text);
                     Next::Completed(outcome.condition)
                 }

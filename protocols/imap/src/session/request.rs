@@ -89,6 +89,8 @@ pub enum Request {
         name: Mailbox,
         /// True for EXAMINE.
         read_only: bool,
+        /// Whether [`Selected::recent`] is claimed, as by [`Request::Recent`].
+        claim_recent: bool,
     },
     /// Spools a part of a large APPEND message that is still arriving. Returns
     /// [`Response::Spooled`]. After a failure, the rest of the message is discarded.
@@ -99,6 +101,8 @@ pub enum Request {
         size: u64,
         /// The next bytes.
         pieces: Vec<Bytes>,
+        /// As in [`Request::Append`].
+        binary: bool,
     },
     /// Appends a message. Returns [`Response::Appended`].
     Append {
@@ -112,6 +116,8 @@ pub enum Request {
         spool_handle: Option<SpoolHandle>,
         /// The message, or the remainder after the spooled parts.
         body: Vec<Bytes>,
+        /// Whether the message is stored byte for byte (RFC 3516 §4.4). Otherwise bare LF becomes CRLF.
+        binary: bool,
     },
     /// Reads messages in ascending UID order. Returns [`Response::Fetched`].
     Fetch {
@@ -148,8 +154,11 @@ pub enum Request {
     Copy {
         /// The selected mailbox.
         mailbox: MailboxId,
-        /// The messages. Expunged ones are ignored.
+        /// The messages.
         uids: UidSet,
+        /// Whether an expunged message fails the request with [`Failure::ExpungeIssued`] and leaves
+        /// both mailboxes unchanged. Otherwise it is ignored.
+        require_all: bool,
         /// The destination mailbox.
         to: Mailbox,
         /// True for MOVE, which expunges the originals in the same step (RFC 9051 §6.4.8).
@@ -186,6 +195,16 @@ pub enum Request {
         /// Whether to include changes that this node has not applied yet, because the client is
         /// polling. Fails with [`Failure::Unavailable`] if that is impossible.
         linearizable: bool,
+    },
+    /// Finds the messages that are `\Recent` in this session (RFC 3501 §2.3.2). Returns
+    /// [`Response::Recent`].
+    Recent {
+        /// The selected mailbox.
+        mailbox: MailboxId,
+        /// The messages that the client has just learned of.
+        uids: UidSet,
+        /// Whether they cease to be recent for other sessions.
+        claim: bool,
     },
     /// Reads the account's quota and usage. Returns [`Response::Quota`].
     Quota {
@@ -255,6 +274,8 @@ pub enum Response {
         target: UidSet,
         /// The current highest mod-sequence of the source mailbox.
         modseq: ModSeq,
+        /// Whether a move failed after these messages (RFC 6851 §3.3).
+        interrupted: bool,
     },
     /// Messages were removed.
     Expunged {
@@ -274,6 +295,8 @@ pub enum Response {
     },
     /// The changes to the mailbox.
     Changed(Changes),
+    /// The messages that are `\Recent` in this session.
+    Recent(UidSet),
     /// The quota and usage.
     Quota(Quota),
     /// The request failed.
@@ -314,6 +337,8 @@ pub enum Failure {
     TooBig,
     /// A limit of the server, as the number of mailboxes or keywords: LIMIT.
     Limit,
+    /// Another session has expunged one of the messages: EXPUNGEISSUED.
+    ExpungeIssued,
     /// The selected mailbox was deleted. The session ends.
     MailboxGone,
     /// The account is now served by another node. The session ends, and the client must reconnect.
@@ -346,6 +371,8 @@ pub struct MailboxInfo {
 pub struct Counts {
     /// MESSAGES
     pub messages: u32,
+    /// RECENT: messages that no session has claimed.
+    pub recent: u32,
     /// UNSEEN: messages without `\Seen`.
     pub unseen: u32,
     /// DELETED: messages with `\Deleted`.
@@ -378,6 +405,8 @@ pub struct Selected {
     pub highest_modseq: ModSeq,
     /// The UIDs of its messages. Shared: a session that never sees an expunge keeps no own copy.
     pub uids: Arc<UidSet>,
+    /// The messages that are `\Recent` in this session (RFC 3501 §2.3.2).
+    pub recent: UidSet,
     /// The first message without `\Seen`; for IMAP4rev1 (RFC 3501 §7.1).
     pub first_unseen: Option<Uid>,
     /// The keywords that its messages have.

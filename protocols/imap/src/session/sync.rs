@@ -2,6 +2,7 @@
 //!
 //! Flag updates come first, then EXPUNGE in descending order, then EXISTS, so that each sequence
 //! number is valid when the client reads it. Long updates are sent in batches with backpressure.
+//! RECENT comes last, so that EXISTS does not wait for the write that claims `\Recent`.
 
 use super::commands::Pending;
 use super::core::{Core, Finished, Next, SyncMode, failure_outcome};
@@ -101,6 +102,29 @@ impl Sync {
         }
         if let Some(count) = view.take_exists() {
             core.encoder.exists(count);
+        }
+        let uids = view.take_arrived();
+        if core.enabled.rev2 {
+            return self.complete();
+        }
+        if uids.is_empty() {
+            return self.send_recent(core);
+        }
+        let request = Request::Recent { mailbox: view.id, uids, claim: !view.read_only };
+        Next::Request(request, Pending::Recent(self))
+    }
+
+    /// Handles the response to [`Request::Recent`]. A failure costs only the flag.
+    pub(crate) fn on_recent(self, core: &mut Core, response: &Response) -> Next {
+        if let (Some(view), Response::Recent(uids)) = (&mut core.view, response) {
+            view.add_recent(uids);
+        }
+        self.send_recent(core)
+    }
+
+    fn send_recent(self, core: &mut Core) -> Next {
+        if let Some(count) = core.view.as_mut().and_then(|view| view.take_recent_count()) {
+            core.encoder.recent(count);
         }
         self.complete()
     }

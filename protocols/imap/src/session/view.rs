@@ -29,6 +29,12 @@ pub(crate) struct View {
     uids: Arc<UidSet>,
     /// Expunged messages that the client has not been informed of.
     gone: UidSet,
+    /// The messages that are `\Recent` in this session.
+    recent: UidSet,
+    /// Whether `recent` has changed since the last RECENT response.
+    recent_changed: bool,
+    /// New messages for which the backend has yet to decide `\Recent`.
+    arrived: UidSet,
     /// How many messages the client knows of.
     exists: u32,
     /// The mod-sequence up to which all changes are applied.
@@ -52,6 +58,9 @@ impl View {
             exists: selected.uids.len(),
             uids: selected.uids.clone(),
             gone: UidSet::new(),
+            recent: selected.recent.clone(),
+            recent_changed: false,
+            arrived: UidSet::new(),
             synced_modseq: selected.highest_modseq,
             latest: selected.highest_modseq,
             own: Vec::new(),
@@ -142,6 +151,7 @@ impl View {
         self.gone = self.gone.union(&changes.vanished.intersection(&self.uids));
         if !changes.arrived.is_empty() {
             self.uids = Arc::new(self.uids.union(&changes.arrived));
+            self.arrived = self.arrived.union(&changes.arrived);
         }
         changed
     }
@@ -150,6 +160,27 @@ impl View {
     pub(crate) fn take_exists(&mut self) -> Option<u32> {
         let now = self.uids.len();
         (now != std::mem::replace(&mut self.exists, now)).then_some(now)
+    }
+
+    /// The messages that are `\Recent` in this session (RFC 3501 §2.3.2).
+    pub(crate) fn recent(&self) -> &UidSet {
+        &self.recent
+    }
+
+    /// Returns the messages that have arrived since the last call.
+    pub(crate) fn take_arrived(&mut self) -> UidSet {
+        std::mem::take(&mut self.arrived)
+    }
+
+    /// Records new messages as `\Recent`.
+    pub(crate) fn add_recent(&mut self, uids: &UidSet) {
+        self.recent_changed |= !uids.is_empty();
+        self.recent = self.recent.union(&uids.intersection(&self.uids));
+    }
+
+    /// Returns the count for a RECENT response if one is due.
+    pub(crate) fn take_recent_count(&mut self) -> Option<u32> {
+        std::mem::take(&mut self.recent_changed).then_some(self.recent.len())
     }
 
     /// Whether EXPUNGE responses are pending.
@@ -166,6 +197,9 @@ impl View {
         let mut numbers: Vec<u32> = leaving.iter().filter_map(|uid| self.uids.sequence_of(uid)).collect();
         numbers.reverse();
         self.uids = Arc::new(self.uids.difference(&leaving));
+        let recent = self.recent.difference(&leaving);
+        self.recent_changed |= recent.len() < self.recent.len();
+        self.recent = recent;
         self.exists = self.exists.saturating_sub(leaving.len());
         numbers
     }
@@ -194,6 +228,7 @@ mod tests {
             uid_next: uid(100),
             highest_modseq: ModSeq(10),
             uids: Arc::new(set(uids)),
+            recent: UidSet::new(),
             first_unseen: None,
             keywords: Vec::new(),
             allows_new_keywords: true,

@@ -129,8 +129,8 @@ impl Session {
             Response::Refused(Refusal::InUse) => {
                 "-ERR [IN-USE] Mailbox is locked by another session".to_owned()
             }
-            Response::Refused(Refusal::LoginDelay) => {
-                "-ERR [LOGIN-DELAY] Too many login attempts, try again later".to_owned()
+            Response::Refused(Refusal::TooManyAttempts) => {
+                "-ERR [SYS/TEMP] Too many login attempts, try again later".to_owned()
             }
             Response::Refused(Refusal::Failed(failure)) | Response::Failed(failure) => {
                 format!("-ERR {} Login failed due to a server error", code(*failure))

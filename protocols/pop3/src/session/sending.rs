@@ -132,6 +132,12 @@ impl Session {
         let ended = read < READ_RANGE_BYTES || (size < u64::from(u32::MAX) && reading.offset >= size);
         if ended || reading.stuffing.is_complete() {
             reading.stuffing.end(&mut to_send);
+            if let State::Transaction(maildrop) = &mut self.state
+                && reading.whole
+                && self.config.mark_seen
+            {
+                maildrop.retrieved.insert(reading.message.uid);
+            }
         } else {
             self.busy = Busy::Sending(reading);
         }

@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 struct Backend {
     messages: BTreeMap<u32, Bytes>,
     deleted: Vec<UidSet>,
+    seen: Vec<Vec<u32>>,
     delete_fails: bool,
     open_fails: Option<Refusal>,
     /// Messages disappear after so many reads.
@@ -64,6 +65,10 @@ impl Backend {
                 Response::Deleted
             }
             Request::Delete { .. } => Response::Failed(Failure::Permanent),
+            Request::MarkSeen { uids } => {
+                self.seen.push(uids.iter().map(Uid::value).collect());
+                Response::Marked
+            }
         }
     }
 }
@@ -586,4 +591,23 @@ proptest! {
         client.step(|session, out| if !session.is_closed() { session.closed(Now::default(), out) });
         prop_assert!(client.closed);
     }
+}
+
+#[test]
+fn retrieved_messages_are_marked_as_seen_in_one_request() {
+    let seen = |mark_seen: bool, commands: &str| {
+        let config = Config { require_tls_for_auth: false, mark_seen, ..Config::default() };
+        let mut client = Client::new(config, Backend::with(&[&b"A: b\r\n\r\nc\r\n"[..]; 4]));
+        client.reply(&format!("USER mrose\r\nPASS tan staaf\r\n{commands}"));
+        if !client.closed {
+            client.step(|session, out| session.closed(Now::default(), out));
+        }
+        assert!(client.closed);
+        (client.backend.seen, client.backend.deleted.len())
+    };
+    let commands = "RETR 4\r\nTOP 2 9\r\nRETR 1\r\nRETR 3\r\nDELE 3\r\n";
+    assert_eq!(seen(true, &format!("{commands}QUIT\r\n")), (vec![vec![10, 40]], 1));
+    assert_eq!(seen(true, commands), (vec![vec![10, 30, 40]], 0));
+    assert_eq!(seen(true, &format!("{commands}RSET\r\nQUIT\r\n")), (vec![], 0));
+    assert_eq!(seen(false, &format!("{commands}QUIT\r\n")), (vec![], 1));
 }

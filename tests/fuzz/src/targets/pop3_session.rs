@@ -49,6 +49,7 @@ impl Backend<Session> for Maildrop {
                 let middle = start + (end - start) / 2;
                 Response::Data(vec![text.slice(start..middle), text.slice(middle..end)])
             }
+            Request::MarkSeen { .. } => Response::Marked,
             Request::Delete { .. } if self.delete_fails => Response::Failed(Failure::Permanent),
             Request::Delete { uids } => {
                 self.messages.retain(|uid, _| !Uid::new(*uid).is_some_and(|uid| uids.contains(uid)));

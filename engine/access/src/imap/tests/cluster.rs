@@ -20,7 +20,14 @@ fn status(name: &str) -> Request {
 
 fn append(name: &str) -> Request {
     let body = vec![Bytes::from_static(b"Subject: x\r\n\r\nx\r\n")];
-    Request::Append { name: mailbox(name), flags: deleted(), date: None, spool_handle: None, body }
+    Request::Append {
+        name: mailbox(name),
+        flags: deleted(),
+        date: None,
+        spool_handle: None,
+        body,
+        binary: false,
+    }
 }
 
 fn changes(selected: &Selected, linearizable: bool) -> Request {
@@ -53,7 +60,7 @@ async fn a_partitioned_node_fails_fast_but_serves_the_selected_mailbox() {
     assert_eq!(client.fetch(set(&[1]), FetchItems::default(), 1000).await.0.len(), 1);
     assert_eq!(*faults.barriers.lock(), asked, "reads of the selected mailbox need no read barrier");
     // It closes the mailbox that was open (RFC 9051 §6.3.2).
-    let select = Request::Select { name: mailbox("INBOX"), read_only: true };
+    let select = Request::Select { name: mailbox("INBOX"), read_only: true, claim_recent: false };
     assert_eq!(client.failure(select).await, Failure::Unavailable);
     *faults.partitioned.lock() = false;
     client.select("INBOX").await;
@@ -88,7 +95,7 @@ async fn writes_acknowledged_by_other_nodes_are_visible() {
     assert!(matches!(client.request(append("new")).await, Response::Appended { .. }));
     on_other_node(Request::Create { name: mailbox("newer"), special_use: Vec::new() });
     let (to, uids) = (mailbox("newer"), set(&[1]));
-    let copy = Request::Copy { mailbox: selected.id, uids, to, remove: false };
+    let copy = Request::Copy { mailbox: selected.id, uids, to, remove: false, require_all: false };
     assert!(matches!(client.request(copy).await, Response::Copied { .. }));
     // A mailbox that does not exist on any node.
     assert_eq!(client.failure(append("newest")).await, Failure::NonExistent);
@@ -109,7 +116,7 @@ async fn retried_commands_take_effect_once() {
     for (remove, target) in [(false, 1), (true, 2)] {
         inject_failures();
         let (to, uids, mailbox) = (mailbox("Sent"), set(&[1]), selected.id);
-        let response = client.request(Request::Copy { mailbox, uids, to, remove }).await;
+        let response = client.request(Request::Copy { mailbox, uids, to, remove, require_all: false }).await;
         let Response::Copied { source, target: there, .. } = response else { panic!("{response:?}") };
         assert_eq!((source, there), (set(&[1]), set(&[target])));
     }

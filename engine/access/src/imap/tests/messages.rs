@@ -16,8 +16,14 @@ async fn an_appended_message_is_fetched_unchanged() {
     let date = Some(DateTime { unix_seconds: 1_000_000_000, zone_minutes: 120 });
     let flags = Flags::from_list([Flag::Flagged, Flag::Keyword(Keyword::new("$Label1").unwrap())]);
     let body: Vec<Bytes> = text.as_bytes().chunks(7).map(Bytes::copy_from_slice).collect();
-    let request =
-        Request::Append { name: mailbox("inbox"), flags: flags.clone(), date, spool_handle: None, body };
+    let request = Request::Append {
+        name: mailbox("inbox"),
+        flags: flags.clone(),
+        date,
+        spool_handle: None,
+        body,
+        binary: false,
+    };
     assert!(matches!(client.request(request).await, Response::Appended { uid, .. } if uid.value() == 1));
     let selected = client.select("INBOX").await;
     assert_eq!((selected.uids.len(), selected.first_unseen), (1, Some(uid(1))));
@@ -50,12 +56,18 @@ async fn only_requested_ranges_of_a_large_message_are_read() {
     let pieces: Vec<Bytes> = text.as_bytes().chunks(300_000).map(Bytes::copy_from_slice).collect();
     let (last, first) = pieces.split_last().unwrap();
     for piece in first {
-        let request = Request::Spool { spool_handle, size: text.len() as u64, pieces: vec![piece.clone()] };
+        let request = Request::Spool {
+            spool_handle,
+            size: text.len() as u64,
+            pieces: vec![piece.clone()],
+            binary: false,
+        };
         let Response::Spooled(kept) = client.request(request).await else { panic!() };
         spool_handle = Some(kept);
     }
     let (name, flags) = (mailbox("inbox"), Flags::default());
-    let request = Request::Append { name, flags, date: None, spool_handle, body: vec![last.clone()] };
+    let request =
+        Request::Append { name, flags, date: None, spool_handle, body: vec![last.clone()], binary: false };
     assert!(matches!(client.request(request).await, Response::Appended { .. }));
     client.select("INBOX").await;
     let key = client.fetch(set(&[1]), FetchItems::default(), 0).await.0[0].blob_key;
@@ -176,7 +188,8 @@ async fn large_sets_are_copied_moved_and_expunged_in_parts() {
     let total = client.select("INBOX").await.uids.len();
     assert_eq!(total, 2 * WORK);
     let from = client.id();
-    let copy = |uids, to, remove| Request::Copy { mailbox: from, uids, to: mailbox(to), remove };
+    let copy =
+        |uids, to, remove| Request::Copy { mailbox: from, uids, to: mailbox(to), remove, require_all: false };
     assert_eq!(client.failure(copy(range(1, 9), "nowhere", false)).await, Failure::NonExistent);
     let Response::Copied { source, target, .. } = client.request(copy(range(1, 9999), "Sent", false)).await
     else {
@@ -210,8 +223,14 @@ async fn a_full_disk_rejects_appends_but_serves_reads() {
     let mut client = fixture.session();
     assert!(client.select("INBOX").await.uids.is_empty());
     let body = vec![Bytes::from_static(b"x")];
-    let request =
-        Request::Append { name: mailbox("INBOX"), flags: seen(), date: None, spool_handle: None, body };
+    let request = Request::Append {
+        name: mailbox("INBOX"),
+        flags: seen(),
+        date: None,
+        spool_handle: None,
+        body,
+        binary: false,
+    };
     assert_eq!(client.failure(request).await, Failure::Unavailable);
     fixture.end().await;
 }

@@ -302,3 +302,15 @@ async fn a_purge_follows_its_account() {
     scheduler.abort_all();
     fixture.end().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn pop3_reports_a_rejected_deletion() {
+    let (fixture, at) = Fixture::with_two_shards().await;
+    fixture.session_of(at).append("INBOX", Flags::default(), "x").await;
+    let mut maildrop = estafette_mailstore::MaildropSession::new(Arc::clone(&fixture.mail));
+    maildrop.open(at.account).await.unwrap().unwrap();
+    fixture.mail.execute(at, Action::DeleteAccount, Vec::new()).await.unwrap();
+    let outcome = maildrop.delete(set(&[1])).await;
+    assert!(matches!(outcome, Err(estafette_mailstore::Error::Refused(_))), "{outcome:?}");
+    fixture.end().await;
+}

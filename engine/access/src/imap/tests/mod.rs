@@ -117,7 +117,10 @@ impl Client {
     }
 
     async fn select(&mut self, name: &str) -> Selected {
-        match self.request(Request::Select { name: mailbox(name), read_only: false }).await {
+        match self
+            .request(Request::Select { name: mailbox(name), read_only: false, claim_recent: false })
+            .await
+        {
             Response::Selected(selected) => *selected,
             other => panic!("{other:?}"),
         }
@@ -126,7 +129,14 @@ impl Client {
     async fn append(&mut self, name: &str, flags: Flags, body: &str) -> Uid {
         let body = vec![Bytes::copy_from_slice(body.as_bytes())];
         match self
-            .request(Request::Append { name: mailbox(name), flags, date: None, spool_handle: None, body })
+            .request(Request::Append {
+                name: mailbox(name),
+                flags,
+                date: None,
+                spool_handle: None,
+                body,
+                binary: false,
+            })
             .await
         {
             Response::Appended { uid, .. } => uid,

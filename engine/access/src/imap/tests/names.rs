@@ -79,6 +79,7 @@ async fn invalid_requests_fail_with_their_reason() {
         date: None,
         spool_handle: None,
         body: vec![Bytes::from_static(b"x")],
+        binary: false,
     };
     let cases = [
         (create("a/b"), Failure::AlreadyExists),
@@ -95,7 +96,10 @@ async fn invalid_requests_fail_with_their_reason() {
         (junk, Failure::UseAttribute),
         (all, Failure::UseAttribute),
         (Request::Status { name: mailbox("nowhere"), deleted_bytes: false }, Failure::NonExistent),
-        (Request::Select { name: mailbox("nowhere"), read_only: true }, Failure::NonExistent),
+        (
+            Request::Select { name: mailbox("nowhere"), read_only: true, claim_recent: false },
+            Failure::NonExistent,
+        ),
         (Request::Quota { of_mailbox: Some(mailbox("nowhere")) }, Failure::NonExistent),
         (nowhere, Failure::NonExistent),
     ];
@@ -106,7 +110,7 @@ async fn invalid_requests_fail_with_their_reason() {
     client.done(delete("a")).await;
     assert_eq!(client.failure(delete("a")).await, Failure::HasChildren);
     assert_eq!(
-        client.failure(Request::Select { name: mailbox("a"), read_only: true }).await,
+        client.failure(Request::Select { name: mailbox("a"), read_only: true, claim_recent: false }).await,
         Failure::NonExistent
     );
     fixture.end().await;

@@ -74,8 +74,8 @@ pub struct Literal {
 pub struct Parts {
     /// Bytes of all parts.
     pub bytes: u64,
-    /// Whether any part contains NUL.
-    pub nul: bool,
+    /// Whether the literal is binary content (RFC 3516 §4.4).
+    pub binary: bool,
 }
 
 /// A part of a command.
@@ -120,6 +120,8 @@ pub enum Framed {
         first: bool,
         /// Bytes of the whole literal.
         size: u64,
+        /// Whether the literal is binary content (RFC 3516 §4.4).
+        binary: bool,
         /// The next bytes.
         pieces: Vec<Bytes>,
     },

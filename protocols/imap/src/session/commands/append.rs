@@ -26,10 +26,6 @@ pub(super) fn start(core: &mut Core, tag: Tag, what: Append) -> Next {
     if utf8 && !core.enabled.utf8 {
         return Outcome::bad("Enable UTF8=ACCEPT first").of(tag);
     }
-    let nul = || parts.is_some_and(|parts| parts.nul) || message.pieces().any(|piece| piece.contains(&0));
-    if binary && nul() {
-        return Outcome::no(Some(Code::UnknownCte), "Cannot save a message that contains NUL bytes").of(tag);
-    }
     let before = parts.map_or(0, |parts| parts.bytes);
     if before == 0 && message.is_empty() {
         return Outcome::no(None, "Cannot save a zero byte message").of(tag);
@@ -44,7 +40,7 @@ pub(super) fn start(core: &mut Core, tag: Tag, what: Append) -> Next {
     }
     let (name, flags, body) = (mailbox.clone(), Flags::from_list(flags), message.into_pieces());
     Next::Request(
-        Request::Append { name, flags, date, spool_handle, body },
+        Request::Append { name, flags, date, spool_handle, body, binary },
         Pending::Append(Appending { tag, mailbox }),
     )
 }

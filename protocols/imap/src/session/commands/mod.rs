@@ -142,6 +142,8 @@ pub(crate) enum Pending {
     /// Spooling a part of a message whose command is still being read.
     Spool,
     Quota(quota::Reading),
+    /// The last step of a synchronization that found new messages.
+    Recent(Sync),
     Rename(rename::Renaming),
     Search(search::Searching),
     Select(select::Selecting),
@@ -169,6 +171,7 @@ impl Pending {
             Pending::Lsub(open) => open.on_response(core, response),
             Pending::Spool => append::on_spooled(core, response),
             Pending::Quota(open) => open.on_response(core, response),
+            Pending::Recent(open) => open.on_recent(core, &response),
             Pending::Rename(open) => open.on_response(core, &response),
             Pending::Search(open) => open.on_response(core, response),
             Pending::Select(open) => open.on_response(core, response),

@@ -119,9 +119,15 @@ fn criterion(view: &View, now: i64, key: SearchKey) -> Result<Criterion, NoSuchM
     let header =
         |name: &str, text: &str| Criterion::Header { name: name.to_owned(), text: Folded::new(text) };
     Ok(match key {
-        SearchKey::All | SearchKey::Old | SearchKey::SaveDateSupported => Criterion::Anything,
-        // No message is ever `\Recent` here, and none has a THREADID.
-        SearchKey::New | SearchKey::Recent | SearchKey::ThreadId(_) => Criterion::Never,
+        SearchKey::All | SearchKey::SaveDateSupported => Criterion::Anything,
+        SearchKey::Recent => Criterion::Uids(view.recent().clone()),
+        SearchKey::Old => Criterion::Uids(view.uids().difference(view.recent())),
+        SearchKey::New => Criterion::all_of(vec![
+            Criterion::Uids(view.recent().clone()),
+            Criterion::Flags(SystemFlags::SEEN).negated(),
+        ]),
+        // No message has a THREADID.
+        SearchKey::ThreadId(_) => Criterion::Never,
         SearchKey::And(keys) => Criterion::all_of(each(keys)?),
         SearchKey::Or(keys) => Criterion::any_of(each(keys)?),
         SearchKey::Not(key) => criterion(view, now, *key)?.negated(),

@@ -28,7 +28,9 @@ pub(super) fn start(core: &mut Core, tag: Tag, what: Select, read_only: bool) ->
         core.enable_condstore();
     }
     let given = what.mailbox;
-    let request = Request::Select { name: given.normalized(), read_only };
+    // IMAP4rev2 has no `\Recent`, so its sessions leave the flag to IMAP4rev1 clients.
+    let claim_recent = !read_only && !core.enabled.rev2;
+    let request = Request::Select { name: given.normalized(), read_only, claim_recent };
     Next::Request(request, Pending::Select(Selecting { tag, given, read_only }))
 }
 
@@ -53,7 +55,7 @@ fn send(core: &mut Core, selected: &Selected, given: Mailbox) {
     let encoder = &mut core.encoder;
     encoder.exists(selected.uids.len());
     if !rev2 {
-        encoder.recent(0);
+        encoder.recent(selected.recent.len());
         if let Some(number) = selected.first_unseen.and_then(|uid| selected.uids.sequence_of(uid)) {
             encoder.untagged(Condition::Ok, Some(&Code::Unseen(number)), "First unseen message");
         }

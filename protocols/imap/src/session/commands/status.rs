@@ -42,9 +42,12 @@ impl Reading {
 
 /// `* STATUS mailbox (…)`
 pub(super) fn send(core: &mut Core, mailbox: &Mailbox, items: &[StatusItem], id: MailboxId, counts: &Counts) {
+    // The messages that this session has claimed are still recent for it.
+    let claimed = core.view.as_ref().filter(|view| view.id == id && !view.read_only && !core.enabled.rev2);
+    let recent = counts.recent.saturating_add(claimed.map_or(0, |view| view.recent().len()));
     let value = |item: StatusItem| match item {
         StatusItem::Messages => StatusValue::Number(counts.messages.into()),
-        StatusItem::Recent => StatusValue::Number(0),
+        StatusItem::Recent => StatusValue::Number(recent.min(counts.messages).into()),
         StatusItem::UidNext => StatusValue::Number(counts.uid_next.value().into()),
         StatusItem::UidValidity => StatusValue::Number(counts.uid_validity.0.get().into()),
         StatusItem::Unseen => StatusValue::Number(counts.unseen.into()),

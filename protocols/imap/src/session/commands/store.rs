@@ -95,7 +95,8 @@ impl Storing {
             Some(view) if !self.by_uid => sequence_numbers(view, &self.modified),
             _ => uid_numbers(&self.modified),
         };
-        let gone = self.missing && !self.by_uid;
+        // A silent STORE owes no FETCH response for an expunged message (RFC 2180 §4.2.1).
+        let gone = self.missing && !self.by_uid && !self.silent;
         let outcome = match (gone, modified.is_empty()) {
             (true, true) => {
                 Outcome::no(Some(Code::ExpungeIssued), "Some of the requested messages no longer exist")

@@ -34,6 +34,8 @@ pub(in crate::session) struct Folder {
     id: u32,
     modseq: u64,
     next: u32,
+    /// The first unclaimed UID. While it is `None`, no message is `\Recent`.
+    pub(in crate::session) first_recent: Option<u32>,
     pub(in crate::session) mails: BTreeMap<u32, Mail>,
     special_use: Vec<SpecialUse>,
     no_select: bool,
@@ -70,6 +72,18 @@ impl Folder {
         self.mails.keys().map(|value| uid(*value)).collect()
     }
 
+    fn unclaimed(&self, uids: &UidSet) -> UidSet {
+        uids.iter().filter(|uid| self.first_recent.is_some_and(|first| uid.value() >= first)).collect()
+    }
+
+    fn recent(&mut self, uids: &UidSet, claim: bool) -> UidSet {
+        let recent = self.unclaimed(uids);
+        if let Some(last) = recent.last().filter(|_| claim) {
+            self.first_recent = Some(last.value() + 1);
+        }
+        recent
+    }
+
     fn counts(&self) -> Counts {
         let with = |flag| self.mails.values().filter(|mail| mail.flags.system.has(flag)).count() as u32;
         let size = |mails: &dyn Fn(&&Mail) -> bool| {
@@ -77,6 +91,7 @@ impl Folder {
         };
         Counts {
             messages: self.mails.len() as u32,
+            recent: self.unclaimed(&self.uids()).len(),
             unseen: self.mails.len() as u32 - with(SystemFlags::SEEN),
             deleted: with(SystemFlags::DELETED),
             size_bytes: size(&|_| true),
@@ -158,8 +173,8 @@ impl Backend {
                 Some(folder) => Response::Status(MailboxId(folder.id), folder.counts()),
                 None => Response::Failed(Failure::NonExistent),
             },
-            Request::Select { name, read_only } => self.select(&name, read_only),
-            Request::Spool { spool_handle, size, pieces } => {
+            Request::Select { name, read_only, claim_recent } => self.select(&name, read_only, claim_recent),
+            Request::Spool { spool_handle, size, pieces, .. } => {
                 let mut kept =
                     spool_handle.map_or_else(Default::default, |kept| *kept.open::<Kept>().unwrap());
                 kept.text.extend_from_slice(&pieces.concat());
@@ -167,7 +182,7 @@ impl Backend {
                 assert!(pieces.concat().len() >= PART_BYTES && (kept.text.len() as u64) < size);
                 Response::Spooled(SpoolHandle::new(kept))
             }
-            Request::Append { name, flags, date, spool_handle, mut body } => {
+            Request::Append { name, flags, date, spool_handle, mut body, .. } => {
                 if let Some(kept) = spool_handle.and_then(SpoolHandle::open::<Kept>) {
                     body.insert(0, kept.text.into());
                 }
@@ -188,6 +203,7 @@ impl Backend {
         | Request::Store { mailbox, .. }
         | Request::Copy { mailbox, .. }
         | Request::Expunge { mailbox, .. }
+        | Request::Recent { mailbox, .. }
         | Request::Search { mailbox, .. } = &request
             && !self.folders.values().any(|folder| folder.id == mailbox.0)
         {
@@ -210,7 +226,12 @@ impl Backend {
             Request::Store { mailbox, uids, how, flags, unchanged_since } => {
                 self.store(mailbox, &uids, how, &flags, unchanged_since)
             }
-            Request::Copy { mailbox, uids, to, remove } => self.copy(mailbox, &uids, to.as_str(), remove),
+            Request::Copy { mailbox, uids, require_all, to, remove } => {
+                self.copy(mailbox, &uids, require_all, to.as_str(), remove)
+            }
+            Request::Recent { mailbox, uids, claim } => {
+                Response::Recent(self.by_id(mailbox).recent(&uids, claim))
+            }
             Request::Expunge { mailbox, uids } => {
                 let folder = self.by_id(mailbox);
                 let deleted = |value: &u32, mail: &Mail| {
@@ -303,10 +324,11 @@ impl Backend {
         }
     }
 
-    fn select(&self, name: &Mailbox, read_only: bool) -> Response {
-        let Some(folder) = self.folders.get(name.as_str()) else {
+    fn select(&mut self, name: &Mailbox, read_only: bool, claim_recent: bool) -> Response {
+        let Some(folder) = self.folders.get_mut(name.as_str()) else {
             return Response::Failed(Failure::NonExistent);
         };
+        let recent = folder.recent(&folder.uids(), claim_recent);
         let unseen = folder.mails.iter().find(|(_, mail)| !mail.flags.system.has(SystemFlags::SEEN));
         Response::Selected(Box::new(Selected {
             id: MailboxId(folder.id),
@@ -315,6 +337,7 @@ impl Backend {
             uid_next: uid(folder.next),
             highest_modseq: ModSeq(folder.modseq),
             uids: Arc::new(folder.uids()),
+            recent,
             first_unseen: unseen.map(|(value, _)| uid(*value)),
             keywords: Vec::new(),
             allows_new_keywords: true,
@@ -395,9 +418,19 @@ impl Backend {
         Response::Stored { messages, modified, own_modseq, modseq }
     }
 
-    fn copy(&mut self, mailbox: MailboxId, uids: &UidSet, to: &str, remove: bool) -> Response {
+    fn copy(
+        &mut self,
+        mailbox: MailboxId,
+        uids: &UidSet,
+        require_all: bool,
+        to: &str,
+        remove: bool,
+    ) -> Response {
         if !self.folders.contains_key(to) {
             return Response::Failed(Failure::NonExistent);
+        }
+        if require_all && !uids.difference(&self.by_id(mailbox).uids()).is_empty() {
+            return Response::Failed(Failure::ExpungeIssued);
         }
         let (mut source, mut target) = (UidSet::new(), UidSet::new());
         for of in uids.iter() {
@@ -416,7 +449,7 @@ impl Backend {
             folder.mails.retain(|value, _| !source.contains(uid(*value)));
             folder.modseq += 1;
         }
-        Response::Copied { uid_validity, source, target, modseq: ModSeq(folder.modseq) }
+        Response::Copied { uid_validity, source, target, modseq: ModSeq(folder.modseq), interrupted: false }
     }
 
     fn changes(&mut self, mailbox: MailboxId, since: ModSeq, known: &UidSet, limit: u32) -> Response {

@@ -242,7 +242,7 @@ fn append_adds() {
     assert_eq!(client.text(), "c OK [APPENDUID 1002 1] APPEND completed\r\n");
     assert!(client.run("d APPEND nowhere {1+}\r\nx").starts_with("d NO [TRYCREATE]"));
     assert!(client.run("d APPEND INBOX {0+}\r\n").starts_with("d NO "));
-    assert!(client.run("d APPEND INBOX ~{3+}\r\na\0b").starts_with("d NO [UNKNOWN-CTE]"));
+    assert!(client.run("d APPEND Drafts ~{3+}\r\na\0b").starts_with("d OK [APPENDUID"));
     assert!(client.run("d APPEND INBOX UTF8 (~{1+}\r\nx)").starts_with("d BAD"));
     assert!(client.run("d APPEND INBOX {1+}\r\nx {1+}\r\ny").starts_with("d BAD"));
     assert!(client.run("d APPEND INBOX {2000000}").starts_with("d NO [TOOBIG]"));

@@ -86,21 +86,14 @@ fn a_rejected_message_is_discarded_to_its_end() {
 fn faults_after_the_first_part_leave_nothing() {
     let world = world(&[]);
     let mut client = selected(&world);
-    let mut text = text(3).into_bytes();
-    let at = 2 * PART_BYTES + 100_000;
-    text[at] = 0;
-    let input = |kind: &str| {
-        [format!("a APPEND INBOX {kind}{{{}+}}\r\n", text.len()).as_bytes(), &text, b"\r\n"].concat()
-    };
-    let output = send(&mut client, &input(""));
+    let text = text(3).into_bytes();
+    // A NUL in the line after the message.
+    let input = [format!("a APPEND INBOX {{{}+}}\r\n", text.len()).as_bytes(), &text, b"\0\r\n"].concat();
+    let output = send(&mut client, &input);
     assert!(output.starts_with("a BAD NUL"), "{output}");
     assert_no_spool_leak(&world);
     assert!(parts_spooled(&world) > 0);
-    let output = send(&mut client, &input("~"));
-    assert!(output.starts_with("a NO [UNKNOWN-CTE]"), "{output}");
-    assert_no_spool_leak(&world);
     // Two messages: each in parts, and neither taken.
-    text[at] = b'x';
     let announced = |before: &str| format!("{before} {{{}+}}\r\n", text.len()).into_bytes();
     let half = vec![b'x'; 490_000];
     let first = format!("a APPEND INBOX {{{}+}}\r\n", half.len()).into_bytes();

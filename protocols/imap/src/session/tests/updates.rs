@@ -11,8 +11,11 @@ fn sequence_numbers_are_stable_under_concurrent_changes() {
     world.borrow_mut().deliver("INBOX", b"5");
     two.notify();
     // No EXPUNGE is sent during commands that use sequence numbers (RFC 9051 §7.5.1).
-    assert_eq!(two.run("a FETCH 3 UID"), "* 3 FETCH (UID 3)\r\n* 5 EXISTS\r\na OK FETCH completed\r\n");
-    assert_eq!(two.run("a SEARCH ALL"), "* SEARCH 1 3 4 5\r\na OK SEARCH completed\r\n");
+    assert_eq!(
+        two.run("a FETCH 3 UID"),
+        "* 3 FETCH (UID 3)\r\n* 5 EXISTS\r\na OK [EXPUNGEISSUED] FETCH completed\r\n"
+    );
+    assert_eq!(two.run("a SEARCH ALL"), "* SEARCH 1 3 4 5\r\na OK [EXPUNGEISSUED] SEARCH completed\r\n");
     assert_eq!(
         two.run("a STORE 2:3 +FLAGS (\\Seen)"),
         "* 3 FETCH (FLAGS (\\Seen))\r\na NO [EXPUNGEISSUED] Some of the requested messages no longer exist\r\n"
@@ -21,6 +24,7 @@ fn sequence_numbers_are_stable_under_concurrent_changes() {
         two.run("a FETCH 2:3 UID"),
         "* 3 FETCH (UID 3)\r\na NO [EXPUNGEISSUED] Some of the requested messages no longer exist\r\n"
     );
+    assert_eq!(two.run("a STORE 2:3 +FLAGS.SILENT (\\Seen)"), "a OK [EXPUNGEISSUED] STORE completed\r\n");
     // UID commands allow it.
     assert_eq!(
         two.run("a UID FETCH 3 FLAGS"),
@@ -164,4 +168,37 @@ fn unavailable_changes_do_not_fail_other_commands() {
     assert!(output.starts_with("+ "), "{output}");
     assert_eq!(client.run("DONE"), "a OK IDLE completed\r\n");
     assert_eq!(client.run("a NOOP"), "* 1 EXISTS\r\na OK NOOP completed\r\n");
+}
+
+#[test]
+fn an_expunged_message_fails_a_whole_copy_or_move() {
+    for verb in ["COPY", "MOVE"] {
+        let world = world(&[b"1", b"2", b"3"]);
+        let mut client = Client::selected(&world, "INBOX");
+        Client::selected(&world, "INBOX").run("a STORE 2 +FLAGS (\\Deleted)\r\nb EXPUNGE");
+        assert_eq!(
+            client.run(&format!("a {verb} 1:3 Drafts")),
+            "* 2 EXPUNGE\r\na NO [EXPUNGEISSUED] Some of the requested messages no longer exist\r\n"
+        );
+        assert_eq!(world.borrow().folders["Drafts"].mails.len(), 0);
+        assert!(client.run(&format!("a {verb} 1:2 Drafts")).contains(" 1,3 1:2] "));
+    }
+}
+
+#[test]
+fn a_message_is_recent_in_the_first_session_that_can_write() {
+    let world = world(&[b"1"]);
+    world.borrow_mut().folder("INBOX").first_recent = Some(1);
+    let mut reader = Client::selected(&world, "Drafts");
+    assert!(reader.run("a EXAMINE INBOX").contains("* 1 RECENT\r\n"));
+    let mut first = Client::selected(&world, "INBOX");
+    let mut second = Client::selected(&world, "INBOX");
+    world.borrow_mut().deliver("INBOX", b"2");
+    assert_eq!(reader.run("a NOOP"), "* 2 EXISTS\r\n* 2 RECENT\r\na OK NOOP completed\r\n");
+    assert_eq!(second.run("a NOOP"), "* 2 EXISTS\r\n* 1 RECENT\r\na OK NOOP completed\r\n");
+    assert_eq!(first.run("a NOOP"), "* 2 EXISTS\r\na OK NOOP completed\r\n");
+    let flags = "* 1 FETCH (FLAGS (\\Recent))\r\n* 2 FETCH (FLAGS ())\r\n";
+    assert!(first.run("a FETCH 1:2 FLAGS").starts_with(flags));
+    assert!(first.run("a STORE 1 FLAGS (\\Deleted)").starts_with("* 1 FETCH (FLAGS (\\Deleted \\Recent))"));
+    assert_eq!(first.run("a EXPUNGE"), "* 1 EXPUNGE\r\n* 0 RECENT\r\na OK EXPUNGE completed\r\n");
 }

@@ -16,6 +16,7 @@ use super::super::request::{BlobKey, Changed, FetchItems, Message, Request, Resp
 use super::Pending;
 use crate::codec::command::{Fetch, StoreAction, Tag};
 use crate::codec::fetch::FetchAttribute;
+use crate::codec::fetch_encode::without_nul;
 use crate::codec::response::Code;
 use bytes::Bytes;
 use estafette_types::{EmailId, Uid, UidSet};
@@ -79,8 +80,10 @@ enum Outstanding {
     Seen(Vec<Message>),
     /// The byte ranges of the messages to be sent next.
     Parts(Vec<(Ready, Vec<Range<u64>>)>),
-    /// The next bytes of the stream.
-    Stream,
+    /// The next bytes of the stream, which may contain NUL only in a `literal8`.
+    Stream {
+        literal8: bool,
+    },
 }
 
 pub(super) fn start(core: &mut Core, tag: Tag, what: Fetch) -> Next {
@@ -136,7 +139,7 @@ impl Fetching {
         while let Some(piece) = self.stream.pop_front() {
             match piece {
                 Piece::Ready(bytes) => core.send(bytes),
-                Piece::Raw(body, range) => return self.request_stream(body, range),
+                Piece::Raw { blob, range, literal8 } => return self.request_stream(blob, range, literal8),
             }
         }
         if !self.ready.is_empty() {
@@ -172,12 +175,14 @@ impl Fetching {
             }
             (Outstanding::Seen(messages), response) => self.marked(core, messages, response),
             (Outstanding::Parts(messages), Response::Read(parts)) => self.send_parts(core, messages, parts),
-            (Outstanding::Stream, Response::Read(parts)) => {
-                parts.into_iter().flatten().for_each(|bytes| core.send(bytes));
+            (Outstanding::Stream { literal8 }, Response::Read(parts)) => {
+                for bytes in parts.into_iter().flatten() {
+                    core.send(if literal8 { bytes } else { without_nul(bytes) });
+                }
                 Next::Drain(Pending::Fetch(self))
             }
             // The length of the literal was already sent, so the response cannot be completed.
-            (Outstanding::Stream, _) => Next::Abort,
+            (Outstanding::Stream { .. }, _) => Next::Abort,
             (_, other) => refused(self.tag, &other),
         }
     }
@@ -275,15 +280,15 @@ impl Fetching {
     }
 
     /// Asks for the next bytes of the stream, no more than the budget.
-    fn request_stream(mut self: Box<Self>, body: BlobKey, range: Range<u64>) -> Next {
+    fn request_stream(mut self: Box<Self>, blob: BlobKey, range: Range<u64>, literal8: bool) -> Next {
         // Align reads to multiples of the budget, so that no stored chunk is read twice.
         let budget = self.plan.budget_bytes;
         let end = range.end.min((range.start / budget).saturating_add(1).saturating_mul(budget));
         if end < range.end {
-            self.stream.push_front(Piece::Raw(body, end..range.end));
+            self.stream.push_front(Piece::Raw { blob, range: end..range.end, literal8 });
         }
-        self.outstanding = Outstanding::Stream;
-        Next::Request(Request::Read { ranges: vec![(body, range.start..end)] }, Pending::Fetch(self))
+        self.outstanding = Outstanding::Stream { literal8 };
+        Next::Request(Request::Read { ranges: vec![(blob, range.start..end)] }, Pending::Fetch(self))
     }
 
     fn complete(self) -> Next {

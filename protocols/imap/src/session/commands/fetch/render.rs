@@ -22,8 +22,8 @@ const END: &[u8] = b")\r\n";
 pub(super) enum Piece {
     /// Encoded bytes.
     Ready(Bytes),
-    /// A range of a blob that must be read first.
-    Raw(BlobKey, Range<u64>),
+    /// A range of a blob that must be read first. `literal8` says whether it may contain NUL.
+    Raw { blob: BlobKey, range: Range<u64>, literal8: bool },
 }
 
 /// A streamed item: its name and its byte range.
@@ -44,7 +44,7 @@ pub(super) fn response(core: &mut Core, plan: &Plan, source: &Source<'_>, newly_
     let Some(number) = core.view.as_ref().and_then(|view| view.uids().sequence_of(message.uid)) else {
         return Rest::default();
     };
-    let condstore = core.enabled.condstore;
+    let (condstore, recent) = (core.enabled.condstore, core.is_recent(message.uid));
     let mut line = core.encoder.fetch(number);
     let mut streamed: Vec<Streamed> = Vec::new();
     let mut undecodable = false;
@@ -52,7 +52,7 @@ pub(super) fn response(core: &mut Core, plan: &Plan, source: &Source<'_>, newly_
         line.uid(message.uid);
     }
     if newly_seen && !plan.attributes.contains(&FetchAttribute::Flags) {
-        line.flags(message.flags.names(), false);
+        line.flags(message.flags.names(), recent);
         if condstore && !plan.attributes.contains(&FetchAttribute::ModSeq) {
             line.mod_seq(message.modseq);
         }
@@ -71,7 +71,7 @@ pub(super) fn response(core: &mut Core, plan: &Plan, source: &Source<'_>, newly_
                 (_, content) => bytes_item(&mut line, attribute, content),
             }
         } else {
-            plain_item(&mut line, attribute, source);
+            plain_item(&mut line, attribute, source, recent);
         }
     }
     Rest { streamed: finish(line, message.blob_key, streamed), undecodable }
@@ -85,19 +85,24 @@ fn finish(line: FetchWriter<'_>, body: BlobKey, streamed: Vec<Streamed>) -> VecD
         return VecDeque::new();
     };
     line.announce(&announced(&head, &range));
-    let mut pieces = VecDeque::from([Piece::Raw(body, range)]);
+    let raw = |head: &str, range| Piece::Raw { blob: body, range, literal8: is_literal8(head) };
+    let mut pieces = VecDeque::from([raw(&head, range)]);
     for (head, range) in items {
         pieces.push_back(Piece::Ready(format!(" {}", announced(&head, &range)).into()));
-        pieces.push_back(Piece::Raw(body, range));
+        pieces.push_back(raw(&head, range));
     }
     pieces.push_back(Piece::Ready(Bytes::from_static(END)));
     pieces
 }
 
+/// Streamed content has not been scanned for NUL, so BINARY always uses a literal8.
+fn is_literal8(head: &str) -> bool {
+    head.starts_with("BINARY")
+}
+
 /// The name and literal announcement of a streamed item.
 fn announced(head: &str, range: &Range<u64>) -> String {
-    // The content has not been scanned for NUL, so BINARY uses a literal8.
-    let tilde = if head.starts_with("BINARY") { "~" } else { "" };
+    let tilde = if is_literal8(head) { "~" } else { "" };
     format!("{head} {tilde}{{{}}}\r\n", range.end - range.start)
 }
 
@@ -148,10 +153,10 @@ fn size_item(line: &mut FetchWriter<'_>, attribute: &FetchAttribute, bytes: u64)
 }
 
 /// Writes an item that contains metadata.
-fn plain_item(line: &mut FetchWriter<'_>, attribute: &FetchAttribute, source: &Source<'_>) {
+fn plain_item(line: &mut FetchWriter<'_>, attribute: &FetchAttribute, source: &Source<'_>, recent: bool) {
     let message = source.message;
     match attribute {
-        FetchAttribute::Flags => line.flags(message.flags.names(), false),
+        FetchAttribute::Flags => line.flags(message.flags.names(), recent),
         FetchAttribute::Uid => line.uid(message.uid),
         FetchAttribute::InternalDate => line.internal_date(message.internal_date),
         FetchAttribute::Rfc822Size => line.size(message.size_bytes),
