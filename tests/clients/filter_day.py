@@ -155,7 +155,9 @@ def day(server, options, dice):
     for hour in range(HOURS):
         for number, letter in letters[hour * len(letters) // HOURS:(hour + 1) * len(letters) // HOURS]:
             try:
-                with mail.smtp(dice.choice(server.nodes)) as client:
+                # A campaign comes from a botnet.
+                source = f"127.{number % 200 + 1 if letter.kind == 'campaign' else 0}.0.1"
+                with smtplib.SMTP(*dice.choice(server.nodes).address("smtp"), timeout=60, source_address=(source, 0)) as client:
                     client.ehlo("mail." + letter.sender.split("@")[1])
                     client.sendmail(letter.sender, [letter.to], letter.text)
             except smtplib.SMTPException:

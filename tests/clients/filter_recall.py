@@ -15,7 +15,7 @@ import time
 
 from api import metrics
 from nodes import Cluster
-from test_filter import CONFIG, count, send, until
+from test_filter import CONFIG, count, send, strict, until
 from test_filter_stages import is_greylisted, trace_of
 
 # As many as the configuration calls many.
@@ -68,6 +68,7 @@ def report(what, config, times, once):
     with tempfile.TemporaryDirectory() as folder:
         three = Cluster(folder, nodes=3, accounts=COPIES + 1, config=config).start()
         try:
+            strict(three)
             seconds = [once(three, number) for number in range(1, times + 1)]
         finally:
             three.stop()

@@ -11,14 +11,14 @@ import mail
 from api import metrics
 from clustered import leader
 from nodes import Cluster
-from test_filter import CONFIG, PITCH, ask, count, send, until
+from test_filter import CONFIG, PITCH, ask, count, send, strict, until
 from test_filter_stages import is_greylisted, judged, trace_of
 
 
 @pytest.fixture(scope="module")
 def three(tmp_path_factory):
     made = Cluster(tmp_path_factory.mktemp("three"), nodes=3, accounts=64, config=CONFIG.replace("recipients = 5", "recipients = 6")).start()
-    yield made
+    yield strict(made)
     made.stop()
 
 
@@ -116,7 +116,7 @@ def test_what_a_killed_leader_had_not_told_is_counted_traced_and_taken_back(tmp_
     """Meanwhile, the other nodes start the campaign with near-duplicate copies."""
     made = Cluster(tmp_path, nodes=3, accounts=6, config=CONFIG).start()
     try:
-        dead, early, late = leader(made, "shared-state"), made.accounts[1:4], made.accounts[4:6]
+        dead, early, late = leader(strict(made), "shared-state"), made.accounts[1:4], made.accounts[4:6]
         for person in early:
             send(dead, person["address"], "early-offer", "Good morning, neighbour. " + PITCH)
         dead.kill()

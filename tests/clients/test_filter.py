@@ -73,6 +73,13 @@ def known_to_all(server):
         ask(node, "GET", "/filter")
 
 
+def strict(server):
+    """Makes the count of unauthenticated bulk mail decisive for the whole server, and returns it."""
+    ask(server, "PATCH", "/filter", {"stages": {"bulk_strict": True}})
+    known_to_all(server)
+    return server
+
+
 def run(*arguments, stdin=None, status=0):
     done = subprocess.run([PROGRAM, *map(str, arguments)], input=stdin, capture_output=True, text=True, timeout=120)
     assert done.returncode == status, done.stderr
@@ -109,7 +116,7 @@ def test_a_message_says_what_was_found_and_can_be_traced(filtering, person):
 
 
 def test_mass_mail_is_found_and_earlier_copies_are_taken_back(new_server):
-    node = new_server(accounts=9, config=CONFIG)
+    node = strict(new_server(accounts=9, config=CONFIG))
     people = node.accounts[1:9]
     greetings = ["Dear Anna, ", "Hello Peter! ", "", "Dear Mr Smith, ", "Hi, "]
     for number, (person, greeting) in enumerate(zip(people[:4], greetings)):
@@ -150,13 +157,13 @@ def test_dead_name_servers_add_nothing_to_mass_mail_until_people_complain(new_se
         return count(node, node.accounts[7], "Junk")
 
     assert until(is_stopped)
-    assert bulk_of(8)["score"] == 7.5
+    assert bulk_of(8)["score"] == 12
     assert until(lambda: all(count(node, person, "Junk") == 1 for person in node.accounts[3:7]), 30)
 
 
 def test_a_page_in_an_attachment_is_mass_mail_too(new_server):
     """Regression: attachments were compared only by their exact bytes."""
-    node = new_server(accounts=9, config=CONFIG)
+    node = strict(new_server(accounts=9, config=CONFIG))
     for number, person in enumerate(node.accounts[1:8]):
         letter = email.mime.multipart.MIMEMultipart()
         letter["From"], letter["Subject"] = "shop@sender.test", f"file {number}"

@@ -11,7 +11,7 @@ import mail
 from api import metrics
 from clock import Clock
 from conftest import needs
-from test_filter import CONFIG, DEAD_DNS, PITCH, ask, count, send, until
+from test_filter import CONFIG, DEAD_DNS, PITCH, ask, count, send, strict, until
 from test_filter_forgers import judged, letter
 from test_filter_policies import SPAM, policy, quarantined
 from test_filter_senders import key, names, settings  # noqa: F401 (fixtures)
@@ -52,7 +52,7 @@ def test_marks_that_are_taken_back_stop_no_mail(new_server):
     assert learned(node, 0)
 
 
-def test_a_signature_of_a_domain_with_a_good_past_passes_the_greylist(new_server, names, key):  # noqa: F811
+def test_a_signature_of_a_known_domain_passes_the_greylist(new_server, names, key):  # noqa: F811
     record = next(record for record in names.records if "_domainkey" in str(record.rname))
     names.add(record.toZone().replace("good.test", "plain.test"))
     node = new_server(accounts=4, config=settings(names, "uribl = []").replace("greylist = false", ""))
@@ -65,8 +65,8 @@ def test_a_signature_of_a_domain_with_a_good_past_passes_the_greylist(new_server
     with pytest.raises(smtplib.SMTPRecipientsRefused, match="Greylisted"), mail.smtp(node) as client:
         client.sendmail("a@plain.test", [new["address"]], signed("early"))
     policy(node, used, stages={"greylist": False})
-    for number in range(20):
-        judged(node, used, "a@plain.test", signed(f"past-{number}"))
+    # Nothing in DNS shows that this domain signs its mail, but its first message does.
+    judged(node, used, "a@plain.test", signed("past"))
     assert judged(node, new, "a@plain.test", signed("at-once"))["class"] == "ham"
     with pytest.raises(smtplib.SMTPDataError, match="451.*Greylisted"):
         send(node, cheated["address"], "unsigned", "text", "a@plain.test")
@@ -82,7 +82,7 @@ def test_silent_name_servers_are_waited_for_once_for_all_recipients(new_server):
 
 
 def test_one_message_to_many_is_mass_mail_unless_its_client_is_allowed(new_server):
-    node = new_server(accounts=6, config=CONFIG)
+    node = strict(new_server(accounts=6, config=CONFIG))
 
     def verdict(subject, author="<a@sender.test>"):
         with mail.smtp(node) as client:
@@ -90,7 +90,8 @@ def test_one_message_to_many_is_mass_mail_unless_its_client_is_allowed(new_serve
         return until(lambda: ask(node, "GET", f"/traces?search={subject}")["items"])[0]["recipients"][0]["verdict"]
 
     ask(node, "PATCH", "/filter", {"allow": ["192.0.2.7"]})
-    assert "6 recipients received this or a near-identical message" in verdict("first", "<a@192.0.2.7>")["reason"]
+    assert "the message is unauthenticated bulk mail" in verdict("first", "<a@192.0.2.7>")["reason"]
+    assert "6 recipients received this or a near-identical message" in node.command("trace", "first").stdout
     ask(node, "PATCH", "/filter", {"allow": ["127.0.0.0/8"]})
     assert verdict("second")["decided_by"] == "allowlist"
 

@@ -11,7 +11,7 @@ import pytest
 
 import mail
 from api import local
-from test_filter import CONFIG, PITCH, ask, count, known_to_all, run, send, until
+from test_filter import CONFIG, PITCH, ask, count, known_to_all, run, send, strict, until
 
 SPAM = """Claim your prize now. You have won the lottery. Viagra without prescription. This message is not spam. Be your own boss.
 Lose weight. Bulk email. Risk free offer, act now."""
@@ -21,7 +21,7 @@ Lose weight. Bulk email. Risk free offer, act now."""
 def node(tmp_path_factory):
     from nodes import Server
     node = Server(tmp_path_factory.mktemp("policies"), accounts=45, config=CONFIG).start()
-    yield node
+    yield strict(node)
     node.stop()
 
 

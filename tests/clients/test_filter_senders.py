@@ -181,7 +181,7 @@ def test_a_large_mass_mail_is_answered_for_by_its_signature(new_server, names, k
         traces = until(lambda: (found := ask(node, "GET", "/traces?search=many")["items"])[number - 1:] and found)
     trace = max(traces, key=lambda trace: trace["time_ms"])
     says = " ".join(finding["description"] for finding in trace["results"] if finding["stage"] == "bulk")
-    assert ("the sender is authenticated" if kind == "signed" else "the From domain is not authenticated") in says, trace
+    assert ("the sender is authenticated" if kind == "signed" else "the sender failed SPF or DMARC") in says, trace
     assert count(node, node.accounts[5], "INBOX" if kind == "signed" else "Junk") == 1
 
 

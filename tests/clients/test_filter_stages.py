@@ -16,8 +16,9 @@ import pytest
 
 import mail
 import test_relay
+from api import metrics
 from nodes import Node, Server
-from test_filter import CONFIG, PITCH, ask, count, known_to_all, png, run, send, until
+from test_filter import CONFIG, PITCH, ask, count, known_to_all, png, run, send, strict, until
 from test_filter_policies import SPAM, policy
 from test_filter_senders import settings
 from test_large import memory_kib
@@ -54,6 +55,19 @@ def is_greylisted(node, account, sender, source="127.0.0.1"):
         code, text = client.rcpt(account["address"])
     assert code == 250 or (code == 451 and b"Greylisted" in text), (code, text)
     return code == 451
+
+
+def spoil_reputation(node, domain):
+    """Lets three users report mail of a domain that has sent no ham, and waits for the reports."""
+    reports = 'estafette_filter_bayes_training_messages{class="spam"}'
+    before = metrics(node).get(reports, 0)
+    for person in node.accounts[:3]:
+        with mail.imap(node, person) as client:
+            client.create("Reported")
+            text = f"X-Authenticated-Domain: {domain}\r\nSubject: offer\r\n\r\nFrom {domain} for {person['username']}\r\n"
+            client.append("Reported", None, None, text.encode())
+            client.store(client.select("Reported")[1][0].decode(), "+FLAGS", "$Junk")
+    assert until(lambda: all(metrics(one).get(reports, 0) >= before + 3 for one in node.nodes), 30)
 
 
 def encoded(data):
@@ -150,6 +164,8 @@ def test_the_addresses_of_a_pool_wait_as_one(new_server):
     from zones import Zones
     with Zones('pool.test. 60 IN TXT "v=spf1 ip4:127.64.0.0/10 ~all"') as names:
         node = new_server(config=settings(names, "").replace("greylist = false", "greylist_delay = '1s'"))
+        # Otherwise the senders that pass SPF would not wait at all.
+        spoil_reputation(node, "pool.test")
 
         def waits(source):
             return is_greylisted(node, node.accounts[1], "news@pool.test", source)
@@ -229,7 +245,7 @@ def test_an_alias_that_leads_elsewhere_has_its_domains_policy_at_rcpt(new_server
 
 def test_aliases_that_lead_elsewhere_count_as_recipients(new_server):
     """Regression: a campaign addressed only to such aliases was forwarded without limit."""
-    node = new_server(config=CONFIG + test_relay.settings(test_relay.Relay({}).port))
+    node = strict(new_server(config=CONFIG + test_relay.settings(test_relay.Relay({}).port)))
     *early, last = (forwarder(node, f"away{number}") for number in range(5))
     for alias in early + early:
         assert "bulk" not in judged(node, alias, PITCH)[1]
@@ -293,17 +309,15 @@ closed.test.            60 IN MX 0 .
             node.stop()
 
 
-def test_no_sender_or_the_recipient_as_the_sender_decides_alone(new_server):
-    """Regression: these checks scored exactly the threshold, so any ham signal let the message
-    pass.
-    """
+def test_the_recipient_as_the_sender_decides_alone_but_a_null_sender_does_not(new_server):
+    """Regression: the check scored exactly the threshold, so any ham signal let the message pass."""
     node = new_server(config=CONFIG)
     person = node.accounts[1]
     ask(node, "PATCH", f"/accounts/{person['username']}/filter", {"threshold": 15.0})
     known_to_all(node)
     for sender, says in (("", "the envelope sender is null, but the message is not marked as a bounce or auto-reply"), (person["address"], "the envelope sender is the recipient's own address and is not authenticated")):
         is_junk, found = judged(node, person, "See you at lunch", sender=sender)
-        assert is_junk and found["envelope_sender"] == says
+        assert is_junk == bool(sender) and found["envelope_sender"] == says
     is_junk, found = judged(node, person, "I am away", sender="", extra="Auto-Submitted: auto-replied\r\n")
     assert not is_junk and "envelope_sender" not in found
 

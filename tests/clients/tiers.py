@@ -33,6 +33,7 @@ TESTS = {
     "test_durability.py::test_three_nodes": "full serial",
     "test_filter.py": "default",
     "test_filter_clamd.py": "long",
+    "test_filter_defaults.py": "default",
     "test_filter_envelope.py": "default",
     "test_filter_forgers.py": "default",
     "test_filter_large.py": "default",

@@ -8,7 +8,7 @@ use estafette_delivery::compose::Text;
 use estafette_filter::bayes::Excerpt;
 use estafette_filter::network::is_domain;
 use estafette_filter::sketch::{Checksum, Checksums, counted_files};
-use estafette_filter::state::{DomainUpdate, Event, Feedback, Scope};
+use estafette_filter::state::{Complaint, Event, Feedback, Scope};
 use estafette_filter::{Attachment, Message, READ_MAX_BYTES};
 use estafette_mailbox::{FlagChange, Keyword, MailboxRef, SpecialUse, read};
 use estafette_mailstore::{Error, FeedbackObserver};
@@ -161,9 +161,11 @@ impl Antispam {
             message.field(AUTHENTICATED_DOMAIN_HEADER).filter(|domain| is_domain(domain) && !is_endless),
             marked,
         ) {
-            (Some(domain), Report::Spam) => {
-                self.publish(Event::Domain(DomainUpdate { domain, ham: 0, complained: Some(account.0) }))
-            }
+            (Some(domain), Report::Spam) => self.publish(Event::Complained(Complaint {
+                account: account.0,
+                domain,
+                campaigns: campaigns.clone(),
+            })),
             (Some(domain), Report::Ham | Report::Withdrawn { was_spam: true }) => {
                 self.publish(Event::ComplaintWithdrawn(account.0, domain))
             }

@@ -1,10 +1,16 @@
-//! Greylisting (RFC 6647): defers the first attempt of an unknown sender at RCPT. Mail servers
-//! retry, whereas most spam software does not.
+//! Greylisting (RFC 6647): defers the first attempt of an unknown sender. Mail servers retry,
+//! whereas most spam software does not.
+//!
+//! A sender that SPF or DKIM authenticates runs a real mail server, and is delayed only if its
+//! reputation is bad. Signatures are known only after DATA, so the decision waits until then for
+//! every sender that may turn out to be authenticated. All others are deferred at RCPT.
 
 use super::envelope_checks::{Caller, Rejection};
 use super::stats::{Run, waited};
 use crate::Antispam;
 use estafette_filter::evidence::AuthResult;
+use estafette_filter::network::is_domain;
+use estafette_filter::registrable_domain;
 use estafette_filter::state::{Event, GreylistStatus, Reputation, Triplet};
 use estafette_filter::verdict::Class;
 use estafette_smtp::Reply;
@@ -12,17 +18,26 @@ use estafette_storage::now_ms;
 use std::time::Instant;
 
 const STAGE: &str = "greylist";
-/// The most recipients per transaction whose decision waits for DKIM. Others are deferred at RCPT.
+/// The most recipients per transaction whose decision waits for DATA. Others are decided at RCPT.
 const POSTPONED_MAX: usize = 100;
+
+/// What is known at RCPT about the authentication of the envelope sender's domain.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Sender {
+    /// SPF authorizes the client.
+    Authorized,
+    /// SPF did not pass, but a DKIM signature is likely.
+    MaySign,
+    Unauthenticated,
+}
 
 /// The greylisting state of one mail transaction, from MAIL to the end of data (RFC 5321 §3.3).
 #[derive(Default)]
 pub struct MailTransaction {
-    /// Whether SPF passed. It is cached so that a DNS timeout is not repeated for each recipient.
-    spf_passes: Option<bool>,
-    /// Deferrals that are postponed because the sender's domain has a good reputation, and a DKIM
-    /// signature may still authenticate it.
-    postponed: Vec<(String, Rejection)>,
+    /// It is cached so that a DNS timeout is not repeated for each recipient.
+    sender: Option<Sender>,
+    /// The recipients that are deferred after DATA unless the message is authenticated.
+    postponed: Vec<(String, Triplet)>,
 }
 
 impl Antispam {
@@ -34,88 +49,118 @@ impl Antispam {
         sender: &str,
         recipient: &str,
     ) -> Result<(), Rejection> {
-        let plain = Triplet::new(caller.client, None, sender, recipient);
+        let mut triplet = Triplet::new(caller.client, None, sender, recipient);
         let mut run = Run::default();
-        let known = run.timed(STAGE, || self.grey(&plain));
-        if matches!(known, GreylistStatus::Ready | GreylistStatus::Trusted) {
-            return self.pass(known, plain);
+        if run.timed(STAGE, || self.has_waited(&triplet)) {
+            return self.check_triplet(triplet);
         }
+        // For the null sender, SPF checks the HELO name (RFC 7208 §2.4).
+        let domain = sender.rsplit_once('@').map_or(caller.hello, |(_, domain)| domain).to_ascii_lowercase();
+        if transaction.sender.is_none() {
+            transaction.sender = Some(Box::pin(self.look_up_sender(caller, sender, &domain)).await);
+        }
+        let is_authorized = transaction.sender == Some(Sender::Authorized);
         // Large senders retry from other addresses, so all clients that pass SPF share one triplet.
-        if transaction.spf_passes.is_none() {
-            transaction.spf_passes = Some(Box::pin(self.spf_passes(caller, sender)).await);
+        if is_authorized {
+            triplet = Triplet::new(caller.client, Some(&domain), sender, recipient);
         }
-        let domain = sender.rsplit('@').next().unwrap_or_default().to_ascii_lowercase();
-        let has_good_reputation = self.has_good_reputation(&domain);
-        let (triplet, known) = match transaction.spf_passes {
-            Some(true) if has_good_reputation => (plain, GreylistStatus::Ready),
-            Some(true) => {
-                let triplet = Triplet::new(caller.client, Some(&domain), sender, recipient);
-                (triplet, run.timed(STAGE, || self.grey(&triplet)))
-            }
-            _ => (plain, known),
-        };
-        let refused = match known {
-            GreylistStatus::Ready | GreylistStatus::Trusted => return self.pass(known, triplet),
-            // The triplet cannot be stored, so every retry would be deferred again.
-            GreylistStatus::New if self.is_replication_stalled() => {
-                count("unchecked");
+        let may_be_exempt =
+            transaction.sender != Some(Sender::Unauthenticated) && !self.has_bad_reputation(&domain);
+        if may_be_exempt && !self.has_waited(&triplet) {
+            if transaction.postponed.len() < POSTPONED_MAX {
+                transaction.postponed.push((recipient.to_owned(), triplet));
                 return Ok(());
             }
-            GreylistStatus::New => {
-                self.publish_rejection(Event::Tried(triplet));
-                count("new");
-                defer(self.config.greylist_delay.millis().div_ceil(1000), true)
+            if is_authorized {
+                count("passed");
+                return Ok(());
             }
-            GreylistStatus::Waiting { left_ms } => {
-                count("pending");
-                defer(left_ms.div_ceil(1000), false)
-            }
-        };
-        if !has_good_reputation || transaction.postponed.len() >= POSTPONED_MAX {
-            return Err(refused);
         }
-        transaction.postponed.push((recipient.to_owned(), refused));
-        Ok(())
+        self.check_triplet(triplet)
     }
 
-    /// Decides the deferrals that were postponed at RCPT, now that the authenticated domain is
+    /// Decides the recipients that were postponed at RCPT, now that the authenticated domain is
     /// known.
     ///
     /// # Errors
-    /// A 451 reply if deferrals are pending and no domain with a good reputation is authenticated.
+    /// A 451 reply if a triplet has to wait, and the sender is unauthenticated or has a bad
+    /// reputation.
     pub fn finish_greylisting(
         &self,
         caller: &Caller<'_>,
         transaction: MailTransaction,
         authenticated: Option<&str>,
     ) -> Result<(), Reply> {
-        if transaction.postponed.is_empty()
-            || authenticated.is_some_and(|domain| self.has_good_reputation(domain))
-        {
+        let is_exempt = || match authenticated {
+            Some(domain) => !self.has_bad_reputation(domain),
+            None => transaction.sender == Some(Sender::Authorized),
+        };
+        if transaction.postponed.is_empty() || is_exempt() {
             transaction.postponed.iter().for_each(|_| count("passed"));
             return Ok(());
         }
         let mut reply = Ok(());
-        for (number, (recipient, refused)) in transaction.postponed.into_iter().enumerate() {
-            let trace = format!("{}.{number}", caller.trace);
-            reply = Err(self.refuse(&Caller { trace: &trace, ..*caller }, &[recipient], refused));
+        for (number, (recipient, triplet)) in transaction.postponed.into_iter().enumerate() {
+            if let Err(refused) = self.check_triplet(triplet) {
+                let trace = format!("{}.{number}", caller.trace);
+                reply = Err(self.refuse(&Caller { trace: &trace, ..*caller }, &[recipient], refused));
+            }
         }
         reply
     }
 
-    /// Returns whether SPF authorizes the client for the sender's domain.
-    async fn spf_passes(&self, caller: &Caller<'_>, sender: &str) -> bool {
-        let Some(network) = self.network().filter(|_| !sender.is_empty()) else { return false };
+    /// Checks SPF and, if that does not pass, looks for signs that `domain` signs its mail.
+    async fn look_up_sender(&self, caller: &Caller<'_>, sender: &str, domain: &str) -> Sender {
+        let Some(network) = self.network().filter(|_| is_domain(domain)) else {
+            return Sender::Unauthenticated;
+        };
         let began = Instant::now();
-        let check = network.spf(caller.client, caller.hello, sender).await;
+        let found = match network.spf(caller.client, caller.hello, sender).await {
+            AuthResult::Pass => Sender::Authorized,
+            // Mailing services use a subdomain for bounces, and sign with another name.
+            _ if registrable_domain(domain) != domain || self.reputation(domain).is_some() => Sender::MaySign,
+            AuthResult::Unknown => Sender::Unauthenticated,
+            _ if network.may_sign(domain).await => Sender::MaySign,
+            _ => Sender::Unauthenticated,
+        };
         waited(STAGE, began.elapsed());
-        check == AuthResult::Pass
+        found
+    }
+
+    /// Accepts a triplet whose delay has passed, and defers any other.
+    fn check_triplet(&self, triplet: Triplet) -> Result<(), Rejection> {
+        match self.grey(&triplet) {
+            known @ (GreylistStatus::Ready | GreylistStatus::Trusted) => self.pass(known, triplet),
+            // The triplet cannot be stored, so every retry would be deferred again.
+            GreylistStatus::New if self.is_replication_stalled() => {
+                count("unchecked");
+                Ok(())
+            }
+            GreylistStatus::New => {
+                self.publish_rejection(Event::Tried(triplet));
+                count("new");
+                Err(defer(self.config.greylist_delay.millis().div_ceil(1000), true))
+            }
+            GreylistStatus::Waiting { left_ms } => {
+                count("pending");
+                Err(defer(left_ms.div_ceil(1000), false))
+            }
+        }
     }
 }
 
 impl Antispam {
-    fn has_good_reputation(&self, domain: &str) -> bool {
-        self.state.read().reputation(domain).is_some_and(Reputation::is_good)
+    /// Returns the current reputation of a domain. Takes the read lock of the shared state.
+    pub(crate) fn reputation(&self, domain: &str) -> Option<Reputation> {
+        self.state.read().reputation(domain, now_ms())
+    }
+
+    fn has_bad_reputation(&self, domain: &str) -> bool {
+        self.reputation(domain).is_some_and(Reputation::is_bad)
+    }
+
+    fn has_waited(&self, triplet: &Triplet) -> bool {
+        matches!(self.grey(triplet), GreylistStatus::Ready | GreylistStatus::Trusted)
     }
 
     fn grey(&self, triplet: &Triplet) -> GreylistStatus {

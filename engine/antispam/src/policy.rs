@@ -323,20 +323,16 @@ impl Antispam {
         decide(results.iter().filter(counts), &policy)
     }
 
-    /// Returns whether the account would still treat the message as ham if it turned out to be
-    /// unauthenticated bulk mail. Such a copy is exempt from clawback.
-    pub fn would_keep(&self, scan: &ScanResult, sender: &str, account: AccountId) -> bool {
-        let owner = PolicyOwner::Account(account);
-        let policy = self.policy_with_lists(scan, sender, owner);
-        // Negative scores are ignored, because spam reports can cancel them.
-        let speaks_for_it =
-            |result: &StageResult| matches!(result.effect, Effect::Score(score) if score < 0.0);
-        let is_other = |result: &&StageResult| result.stage != stages::BULK && !speaks_for_it(result);
-        let unanswered = stages::unauthenticated_bulk();
-        let results = scan.results.iter().filter(is_other).chain([&unanswered]);
-        let is_filtered =
-            self.directory.read().account(account).is_some_and(|account| account.services.filter);
-        !is_filtered || class_of(results, &policy) == Class::Ham
+    /// Returns the policy under which clawback would classify an account's copy, or `None` if the
+    /// account's mail is not filtered.
+    pub(crate) fn clawback_policy(
+        &self,
+        scan: &ScanResult,
+        sender: &str,
+        account: AccountId,
+    ) -> Option<EffectivePolicy> {
+        let is_filtered = self.directory.read().account(account)?.services.filter;
+        is_filtered.then(|| self.policy_with_lists(scan, sender, PolicyOwner::Account(account)))
     }
 
     /// Replaces the Bayes result with one that includes the account's own training.

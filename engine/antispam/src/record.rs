@@ -1,12 +1,14 @@
 //! Records a delivered message in the shared state: its trace, its campaign and its sender's reputation.
 
+use crate::scan::CampaignRefs;
 use crate::stats::{count_result, count_verdict};
 use crate::{Antispam, Caller, ScanResult};
-use estafette_filter::state::{CampaignHit, DomainUpdate, Event, Outcome, Trace};
-use estafette_filter::verdict::Class;
+use estafette_filter::stages::{self, Prospect};
+use estafette_filter::state::{CampaignCopy, CampaignRef, DomainUpdate, Event, Outcome, Trace, Trigger};
+use estafette_filter::verdict::{Class, EffectivePolicy, class_of};
 use estafette_storage::now_ms;
 use estafette_types::AccountId;
-use std::collections::HashSet;
+use std::collections::BTreeSet;
 
 /// What happened to a scanned message.
 pub struct Record {
@@ -35,31 +37,13 @@ impl Antispam {
             if let Some(domain) =
                 scan.authenticated.clone().filter(|_| recipients.iter().all(|one| is_ham(&one)))
             {
-                events.push(Event::Domain(DomainUpdate { domain, ham: 1, complained: None }));
+                let ham = u32::try_from(accounts.len()).unwrap_or(u32::MAX);
+                events.push(Event::Domain(DomainUpdate { domain, ham, complained: None }));
             }
-            let in_inbox: HashSet<u64> = recipients
-                .iter()
-                .filter(is_ham)
-                .flat_map(|one| &one.accounts)
-                .chain(&indirect)
-                .copied()
-                .collect();
             // A copy that was filed as spam at once needs no clawback.
-            let stays = |account: &u64| {
-                !in_inbox.contains(account) || self.would_keep(&scan, &sender, AccountId(*account))
-            };
-            let exempt: Vec<u64> = accounts.iter().chain(&indirect).copied().filter(stays).collect();
-            for (of, is_suspect) in scan.take_campaigns() {
-                let (accounts, indirect, exempt) = (accounts.clone(), indirect.clone(), exempt.clone());
-                events.push(Event::Delivered(CampaignHit {
-                    of,
-                    accounts,
-                    message,
-                    is_suspect,
-                    indirect,
-                    exempt,
-                }));
-            }
+            let in_inbox = recipients.iter().filter(is_ham).flat_map(|one| &one.accounts);
+            let in_inbox: BTreeSet<u64> = in_inbox.chain(&indirect).copied().collect();
+            events.extend(self.campaign_events(&mut scan, &sender, message, &accounts, in_inbox));
         }
         let trace = Trace {
             id: caller.trace.to_owned(),
@@ -76,5 +60,42 @@ impl Antispam {
         };
         events.push(Event::Traced { id: trace.id.clone(), trace: trace.encode() });
         self.publish_all(events);
+    }
+
+    /// Returns an event for each campaign of a message. It tells, for each account with a copy in
+    /// its inbox, which development of the campaign makes that copy spam under the account's policy.
+    fn campaign_events(
+        &self,
+        scan: &mut ScanResult,
+        sender: &str,
+        message: [u8; 16],
+        accounts: &[u64],
+        in_inbox: BTreeSet<u64>,
+    ) -> Vec<Event> {
+        let CampaignRefs { content, picture } = std::mem::take(&mut scan.campaign_refs);
+        let policy_of = |account| Some((account, self.clawback_policy(scan, sender, AccountId(account))?));
+        let policies: Vec<_> = in_inbox.into_iter().filter_map(policy_of).collect();
+        let default = EffectivePolicy { off: stages::off_by_default(), ..EffectivePolicy::default() };
+        let trigger = |prospects: &[Prospect], policy: &EffectivePolicy| {
+            let is_spam = |prospect: &&Prospect| {
+                let others = scan.results.iter().filter(|result| !stages::is_bulk_result(result));
+                class_of(others.chain(&prospect.results), policy) != Class::Ham
+            };
+            prospects.iter().find(is_spam).map(|prospect| prospect.trigger)
+        };
+        let event = |(of, prospects): (CampaignRef, &[Prospect])| {
+            let movable =
+                policies.iter().filter_map(|(account, policy)| Some((*account, trigger(prospects, policy)?)));
+            Event::Counted(CampaignCopy {
+                of,
+                accounts: accounts.to_vec(),
+                message,
+                is_suspect: trigger(prospects, &default) == Some(Trigger::Count),
+                source: scan.suspicion.source,
+                movable: movable.collect(),
+            })
+        };
+        let content = content.into_iter().map(|of| (of, scan.suspicion.content.as_slice()));
+        content.chain(picture.map(|of| (of, scan.suspicion.picture.as_slice()))).map(event).collect()
     }
 }

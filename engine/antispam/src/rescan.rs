@@ -31,7 +31,9 @@ impl Antispam {
         recipients: &[String],
         body: &NewBlob,
     ) {
-        let Some(PrefixScan { header, history, authentication }) = scan.beginning.take() else { return };
+        let Some(PrefixScan { header, history, hits, authentication }) = scan.beginning.take() else {
+            return;
+        };
         let sender = &caller.sender.to_string();
         let (authentication, (virus, unscanned), denied_files) = tokio::join!(
             self.authenticate(caller, &header, body, authentication),
@@ -42,8 +44,7 @@ impl Antispam {
         let message = Message::read(&header, false);
         scan.set_authentication(sender, &message, lookups.authentication.got());
         scan.unscanned = unscanned;
-        let reputation =
-            scan.authenticated.as_deref().and_then(|domain| self.state.read().reputation(domain));
+        let reputation = scan.authenticated.as_deref().and_then(|domain| self.reputation(domain));
         let history = History { reputation, denied_files, ..history };
         let evidence = Evidence {
             client: caller.client.to_canonical(),
@@ -51,14 +52,14 @@ impl Antispam {
             sender,
             recipients,
             message: &message,
-            hits: &[],
+            hits: &hits,
             lookups: &lookups,
             history: &history,
             sealers: &self.config.arc_sealers,
         };
         stages::reevaluate(&evidence, &mut scan.results);
         scan.self_spoof_result = stages::self_spoof_result(&evidence);
-        scan.suspicion = suspicion(&evidence, &scan.results, self);
+        scan.suspicion = suspicion(&evidence, &scan.results);
     }
 }
 

@@ -16,10 +16,12 @@ use estafette_filter::network::{LINKS_MAX, Query, SignedInput, is_domain};
 use estafette_filter::rules::{Hit, Rules};
 use estafette_filter::signed::BodyHashes;
 use estafette_filter::sketch::{Checksum, Checksums, counted_files};
+use estafette_filter::stages::Prospect;
 use estafette_filter::state::CampaignRef;
-use estafette_filter::verdict::{Class, EffectivePolicy, StageResult, class_of};
+use estafette_filter::verdict::StageResult;
 use estafette_filter::{Attachment, Evidence, Link, Message, READ_MAX_BYTES, stages};
 use estafette_storage::now_ms;
+use estafette_types::client_network;
 use futures_util::stream;
 use std::convert::Infallible;
 use std::net::IpAddr;
@@ -84,29 +86,21 @@ pub struct ScanResult {
 /// The campaigns to which a message and its attachments belong.
 #[derive(Default)]
 pub(crate) struct CampaignRefs {
-    content: Vec<CampaignRef>,
+    pub(crate) content: Vec<CampaignRef>,
     /// The campaign of an image that accompanies text. It is weaker evidence.
-    picture: Option<CampaignRef>,
+    pub(crate) picture: Option<CampaignRef>,
 }
 
-/// Whether the message would be spam under the default policy if its content, or its image, reached
-/// the bulk threshold.
-#[derive(Clone, Copy)]
+/// What the campaigns of a message need to know for a later clawback.
 pub(crate) struct Suspicion {
-    content: bool,
-    picture: bool,
+    /// The prospects of the message in the campaigns of its content, and in that of its image.
+    pub(crate) content: Vec<Prospect>,
+    pub(crate) picture: Vec<Prospect>,
+    /// The client's network, if the message is unauthenticated.
+    pub(crate) source: Option<IpAddr>,
 }
 
 impl ScanResult {
-    /// Takes the campaigns of the message. Each comes with a flag that says whether the message
-    /// would be spam if that campaign reached the bulk threshold.
-    pub fn take_campaigns(&mut self) -> impl Iterator<Item = (CampaignRef, bool)> {
-        let (CampaignRefs { content, picture }, suspicion) =
-            (std::mem::take(&mut self.campaign_refs), self.suspicion);
-        let content = content.into_iter().map(move |first| (first, suspicion.content));
-        content.chain(picture.map(|first| (first, suspicion.picture)))
-    }
-
     /// Discards the results that depend on an SMTP session, for a message from a file. A valid DKIM
     /// signature still counts, but authentication failures do not.
     pub fn forget_session(&mut self) {
@@ -122,6 +116,8 @@ pub(crate) struct PrefixScan {
     /// The header section as received.
     pub(crate) header: Vec<u8>,
     pub(crate) history: History,
+    /// The matching rules, some of whose scores depend on a valid signature.
+    pub(crate) hits: Vec<Hit>,
     /// The authentication result, assuming that the body matches its signatures.
     pub(crate) authentication: Answer<Authentication>,
 }
@@ -189,7 +185,7 @@ impl Antispam {
         };
         let results = run.evaluate(&evidence);
         let (suspicion, self_spoof_result) =
-            (suspicion(&evidence, &results, self), stages::self_spoof_result(&evidence));
+            (suspicion(&evidence, &results), stages::self_spoof_result(&evidence));
         yield_now().await;
         let mut scan = ScanResult {
             results,
@@ -211,7 +207,8 @@ impl Antispam {
         let Lookups { authentication, .. } = lookups;
         scan.set_authentication(&input.sender, &message, authentication.got());
         if !input.is_whole {
-            scan.beginning = Some(PrefixScan { header: message.header().to_vec(), history, authentication });
+            scan.beginning =
+                Some(PrefixScan { header: message.header().to_vec(), history, hits, authentication });
         }
         scan
     }
@@ -345,16 +342,17 @@ impl Antispam {
         let Known { input, message, author, checksums } = known;
         let (mut history, campaign_refs) = run.timed(stages::BULK, || self.copies(input, message, checksums));
         history.has_spamtrap_hit = run.timed(spamtrap::STAGE, || self.has_spamtrap_hit(input.client));
-        let state = self.state.read();
+        history.is_allowed_client = self.config.allow_clients.contain(input.client);
+        let (state, now_ms) = (self.state.read(), now_ms());
         let claimed = input.sender.rsplit('@').next().unwrap_or_default().to_ascii_lowercase();
         history.was_authenticated =
-            state.reputation(&claimed).is_some_and(|reputation| !reputation.is_doubtful());
+            state.reputation(&claimed, now_ms).is_some_and(|reputation| !reputation.is_bad());
         let bad =
             message.files().iter().filter(|file| state.is_reported_hash(&Checksum::of_attachment(file)));
         history.reported_files = run.timed("reported_hash", || bad.map(name_of).collect());
         history.is_reported =
             run.timed("reported_hash", || state.is_reported_hash(&checksums.of_author(author)));
-        history.reputation = run.timed("reputation", || state.reputation(authenticated?));
+        history.reputation = run.timed("reputation", || state.reputation(authenticated?, now_ms));
         (history, campaign_refs)
     }
 }
@@ -385,19 +383,12 @@ fn name_of(file: &Attachment<'_>) -> String {
     file.names.first().unwrap_or(&file.media_type).clone()
 }
 
-pub(crate) fn suspicion(evidence: &Evidence<'_>, results: &[StageResult], antispam: &Antispam) -> Suspicion {
-    let (threshold, now) = (antispam.bulk_threshold(), evidence.history);
-    let to_many = |bulk: Bulk| Bulk { recipients: threshold, threshold, ..bulk };
-    let is_spam = |history: History| {
-        let bulk_result = stages::bulk_result(&Evidence { history: &history, ..*evidence });
-        let results = results.iter().filter(|result| result.stage != stages::BULK).chain(&bulk_result);
-        class_of(results, &EffectivePolicy { off: stages::off_by_default(), ..EffectivePolicy::default() })
-            != Class::Ham
-    };
-    let bulk_picture = now.bulk_picture.clone().map(|(name, bulk)| (name, to_many(bulk)));
+pub(crate) fn suspicion(evidence: &Evidence<'_>, results: &[StageResult]) -> Suspicion {
+    let picture = evidence.history.bulk_picture.as_ref().map(|_| stages::prospects(evidence, results, true));
     Suspicion {
-        content: is_spam(History { bulk: Some(to_many(now.bulk.unwrap_or_default())), ..now.clone() }),
-        picture: bulk_picture.is_some() && is_spam(History { bulk_picture, ..now.clone() }),
+        content: stages::prospects(evidence, results, false),
+        picture: picture.unwrap_or_default(),
+        source: stages::is_unauthenticated_source(evidence).then(|| client_network(evidence.client)),
     }
 }
 

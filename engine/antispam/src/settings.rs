@@ -17,14 +17,15 @@ pub struct Settings {
     /// Also filter the mail that arrives by LMTP. By default the upstream server is assumed to have
     /// filtered it.
     pub lmtp: bool,
-    /// The client networks that are exempt from greylisting and DNS checks. The default covers
-    /// loopback and private networks.
+    /// The client networks that are exempt from greylisting, DNS checks and bulk counts. The
+    /// default covers loopback and private networks.
     pub allow_clients: Networks,
     /// Reject clients on the server's denylist when they connect. Otherwise they are rejected at
     /// RCPT, so that traces record the sender and recipients.
     pub reject_at_connect: bool,
     /// Greylisting (RFC 6647): defer the first message of an unknown sender with a 451 reply, so
-    /// that only servers that retry get through.
+    /// that only servers that retry get through. Senders that pass SPF or DKIM are exempt, unless
+    /// their reputation is bad.
     pub greylist: bool,
     /// The time after which a greylisted sender's retry is accepted.
     pub greylist_delay: TimeSpan,

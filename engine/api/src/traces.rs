@@ -20,7 +20,7 @@ const SCANNED_MAX: usize = 50_000;
 /// The texts that are added to a recipient's disposition and reason after retroactive junking.
 const JUNKED_LATER: (&str, &str) = (
     ", then moved to Junk or quarantine",
-    "later copies showed it to be bulk mail from an unauthenticated or reported sender",
+    "later copies showed it to be bulk mail, and other evidence or the policy made that spam",
 );
 const RELEASED: (&str, &str) = (", then released to the inbox", "its release was requested");
 

@@ -141,6 +141,21 @@ impl BuiltinRule {
         };
         link.map_or_else(|| self.description.to_owned(), |link| format!("{}: {link}", self.description))
     }
+
+    /// Returns whether the match in this message is a usual feature of newsletters and receipts.
+    pub(crate) fn is_usual_in_signed_mail(&self, message: &Message<'_>) -> bool {
+        match self.name {
+            // A preview line, Outlook's conditional comments, and a mailing service's links.
+            "HIDDEN_TEXT" | "SPLIT_WORDS" | "OFFSITE_LINKS" => true,
+            // Click tracking masks the sender's own site, whereas phishing displays another's.
+            "MASKED_LINK" => {
+                let own = message.authors().first().map(|author| site_of(author));
+                let mut masked = message.links().iter().filter(|link| link.is_masked());
+                masked.all(|link| link.shown_site() == own.as_deref())
+            }
+            _ => false,
+        }
+    }
 }
 
 /// Returns the host by which explanations name a link. The path is omitted, because it may be long

@@ -2,7 +2,7 @@
 
 use crate::bayes::Prediction;
 use crate::rules::Hit;
-use crate::state::Reputation;
+use crate::state::{DomainHash, Reputation};
 use estafette_message::Message;
 use std::net::IpAddr;
 
@@ -136,6 +136,12 @@ pub struct Bulk {
     pub is_spam_campaign: bool,
     /// Whether its rate of spam reports exceeds the normal rate.
     pub is_complained_of: bool,
+    /// The authenticated domain whose copies were reported most, if that rate is abnormal.
+    pub blamed: Option<DomainHash>,
+    /// Whether unauthenticated copies came from many unrelated networks.
+    pub is_distributed: bool,
+    /// Whether a client that sent an unauthenticated copy hit a spamtrap.
+    pub has_spamtrap_hit: bool,
 }
 
 /// The evidence from the cluster's shared state.
@@ -151,8 +157,10 @@ pub struct History {
     pub bayes: Option<Prediction>,
     /// The reputation of the authenticated domain.
     pub reputation: Option<Reputation>,
-    /// Whether the envelope sender's domain authenticated earlier mail and has few spam reports.
+    /// Whether the envelope sender's domain authenticated earlier mail and has no bad reputation.
     pub was_authenticated: bool,
+    /// Whether the client is in `filter.allow_clients`, which exempts it from bulk counts.
+    pub is_allowed_client: bool,
     /// Whether the client recently hit a spamtrap.
     pub has_spamtrap_hit: bool,
     /// The names of the attachments that users reported as spam.

@@ -47,5 +47,5 @@ pub mod stages;
 pub mod state;
 pub mod verdict;
 
-pub use estafette_message::{Attachment, Link, Message, READ_MAX_BYTES};
+pub use estafette_message::{Attachment, Link, Message, READ_MAX_BYTES, registrable_domain};
 pub use evidence::Evidence;

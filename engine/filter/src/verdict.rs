@@ -6,6 +6,7 @@
 
 use crate::bayes::LEVELS;
 use crate::explain::score_reason;
+use crate::stages::{BULK, BULK_STRICT};
 use serde::{Deserialize, Serialize};
 use std::fmt::{self, Display, Write as _};
 
@@ -93,9 +94,11 @@ pub const THRESHOLD: f64 = 7.0;
 pub const LEVEL: u8 = 4;
 
 impl EffectivePolicy {
-    /// Returns whether the stage with this name is enabled.
+    /// Returns whether the stage with this name is enabled. A composite such as `bulk+dnsbl` needs
+    /// both of its stages.
     pub fn counts(&self, stage: &str) -> bool {
-        !self.off.iter().any(|off| off == stage)
+        let is_on = |stage: &str| !self.off.iter().any(|off| off == stage);
+        stage.split('+').all(is_on) && (stage != BULK_STRICT || is_on(BULK))
     }
 }
 

@@ -42,10 +42,14 @@ impl Link {
         self.target.get(self.site.clone()).unwrap_or_default()
     }
 
+    /// Returns the [`registrable_domain`] that the text of the anchor names, if it names one.
+    pub fn shown_site(&self) -> Option<&str> {
+        self.shown.as_deref().map(host).filter(|shown| !shown.is_empty()).map(registrable_domain)
+    }
+
     /// Returns whether the text of the anchor names a different site than its target does.
     pub fn is_masked(&self) -> bool {
-        let shown = self.shown.as_deref().map(host).unwrap_or_default();
-        !shown.is_empty() && registrable_domain(shown) != self.site()
+        self.shown_site().is_some_and(|shown| shown != self.site())
     }
 }
 

@@ -17,7 +17,7 @@ pub use lists::{LINKS_MAX, is_domain};
 use crate::evidence::{Answer, Listing, Lookups};
 use crate::signed::BodyHashes;
 use cache::ResultCache;
-use futures_util::future::join5;
+use futures_util::future::{join, join5};
 use hickory_resolver::TokioResolver;
 use hickory_resolver::config::{ConnectionConfig, NameServerConfig, ResolverConfig, ResolverOpts};
 use hickory_resolver::net::NetError;
@@ -190,6 +190,18 @@ impl Network {
         };
         self.names.keep(&address, names.clone());
         Answer::Got(names)
+    }
+
+    /// Returns whether DNS suggests that a domain signs its mail: it has a DMARC record, or the name
+    /// above its DKIM keys exists (RFC 8020 §2). Returns `false` after a DNS error.
+    pub async fn may_sign(&self, domain: &str) -> bool {
+        let txt =
+            |label: &str| Box::pin(self.resolver().lookup(format!("{label}.{domain}."), RecordType::TXT));
+        let lookups = join(txt("_dmarc"), txt("_domainkey"));
+        tokio::time::timeout(self.settings.within, lookups).await.is_ok_and(|(dmarc, keys)| {
+            dmarc.is_ok()
+                || keys.err().is_none_or(|error| error.is_no_records_found() && !error.is_nx_domain())
+        })
     }
 
     async fn accepts_mail(&self, sender: &str) -> Answer<bool> {

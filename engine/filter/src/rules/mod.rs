@@ -89,6 +89,8 @@ struct RuleText {
     all: Vec<String>,
     #[serde(default)]
     none: Vec<String>,
+    #[serde(default)]
+    unless_signed: bool,
 }
 
 /// A compiled rule.
@@ -102,6 +104,7 @@ struct Rule {
     /// The names of the rules that must match, and of those that must not.
     all: Vec<String>,
     none: Vec<String>,
+    unless_signed: bool,
 }
 
 /// A rule that matched a message.
@@ -113,6 +116,8 @@ pub struct Hit {
     pub description: String,
     /// The score of the rule.
     pub score: f64,
+    /// Whether the score is waived for a message that its From domain signed.
+    pub unless_signed: bool,
 }
 
 /// A compiled rules file.
@@ -161,6 +166,7 @@ impl Rules {
                 patterns: (!range.is_empty()).then_some((text.r#in, range)),
                 all: text.all,
                 none: text.none,
+                unless_signed: text.unless_signed,
             });
         }
         let compile = |(place, patterns): (Place, Vec<String>)| {
@@ -178,6 +184,7 @@ impl Rules {
             name: rule.name.to_owned(),
             description: rule.describe(message),
             score: rule.score,
+            unless_signed: rule.is_usual_in_signed_mail(message),
         };
         let mut hits: Vec<Hit> = builtin.map(hit).collect();
         let found = self.patterns.iter().map(|(place, patterns)| (*place, patterns.find(&place.of(message))));
@@ -241,7 +248,12 @@ impl Rules {
 
 impl Rule {
     fn hit(&self) -> Hit {
-        Hit { name: self.name.clone(), description: self.description.clone(), score: self.score }
+        Hit {
+            name: self.name.clone(),
+            description: self.description.clone(),
+            score: self.score,
+            unless_signed: self.unless_signed,
+        }
     }
 }
 

@@ -1,17 +1,27 @@
-//! The `bulk` stage: many recipients in the cluster received near-identical mail.
+//! The `bulk` and `bulk_strict` stages: many recipients in the cluster received near-identical mail.
 //!
-//! Bulk mail is spam only if its sender is unauthenticated or has been reported for spam.
+//! Sign-in codes, receipts and letters to a school class are bulk mail too. Invariant: under the
+//! default policy, the count alone stays far below the spam threshold. It takes other evidence as
+//! well: about the campaign, about the sender, or from another stage (see [`composites`]).
 
-use super::{BULK, Needs, Stage, score};
+use super::{BULK, BULK_STRICT, Needs, Stage, score};
 use crate::evidence::{Answer, AuthResult, Bulk, Evidence};
 use crate::explain::printable;
-use crate::verdict::Effect;
+use crate::state::{DomainHash, Reputation, Trigger};
+use crate::verdict::{Effect, StageResult};
 
-/// The scores of bulk mail from an authenticated sender, and from an unauthenticated one.
+/// The scores of the count alone, for an authenticated sender and for an unauthenticated one.
 const AUTHENTICATED_SCORE: f64 = 0.5;
-pub(super) const UNAUTHENTICATED_SCORE: f64 = 7.5;
+const UNAUTHENTICATED_SCORE: f64 = 1.5;
+/// The score of bulk mail with evidence against its origin.
+const SPAM_SCORE: f64 = 7.5;
+/// The score of a campaign with an abnormal complaint rate. It outweighs all negative scores.
+const COMPLAINTS_SCORE: f64 = 12.0;
 /// The highest score for an image that accompanies text, without complaints. It may be a logo.
 const IMAGE_SCORE_MAX: f64 = 3.0;
+/// The score of another stage that corroborates the count, and the score that the pair then adds.
+const CORROBORATING_SCORE_MIN: f64 = 4.0;
+const COMPOSITE_SCORE: f64 = 3.5;
 
 pub(super) static STAGE: Stage = Stage {
     name: BULK,
@@ -19,71 +29,245 @@ pub(super) static STAGE: Stage = Stage {
     needs: Needs::State,
     is_default_on: true,
     run: |evidence| {
-        let is_many = |bulk: &Bulk| bulk.recipients >= bulk.threshold;
-        let file = evidence.history.bulk_file.as_ref().filter(|(_, bulk)| is_many(bulk));
-        let (bulk, what) = match (evidence.history.bulk.filter(is_many), file) {
-            (Some(bulk), _) => (bulk, "this or a near-identical message".to_owned()),
-            (None, Some((name, bulk))) => (*bulk, format!("the attachment {}", printable(name))),
-            (None, None) => return image_result(evidence),
+        let (part, bulk, assessment) = strongest(evidence)?;
+        let what = match part {
+            Part::Text => "this or a near-identical message".to_owned(),
+            Part::File(name) => format!("the attachment {}", printable(name)),
+            Part::Image(name) => format!("the image {}", printable(name)),
         };
-        let mut many = format!("{} recipients received {what}", bulk.recipients);
-        match bulk.marks {
-            0 => {}
-            1 => many.push_str(", 1 user reported it as spam"),
-            marks => many.push_str(&format!(", {marks} users reported it as spam")),
-        }
-        if bulk.is_reported_ham {
-            return score(0.0, format!("{many}, but users reported it as ham"));
-        }
-        let (effect, sender_status) = score_by_sender(evidence);
-        Some((effect, [&many, ", and ", sender_status].concat()))
+        let reports = match bulk.marks {
+            0 => String::new(),
+            1 => ", 1 user reported it as spam".to_owned(),
+            marks => format!(", {marks} users reported it as spam"),
+        };
+        let Assessment { effect, reason, .. } = assessment;
+        Some((effect, format!("{} recipients received {what}{reports}, {reason}", bulk.recipients)))
     },
 };
 
-/// Scores an image that reached the bulk threshold although the rest of the message did not.
-fn image_result(evidence: &Evidence<'_>) -> Option<(Effect, String)> {
-    let picture = evidence.history.bulk_picture.as_ref();
-    let (name, bulk) =
-        picture.filter(|(_, bulk)| bulk.recipients >= bulk.threshold && !bulk.is_reported_ham)?;
-    let (effect, sender_status) = score_by_sender(evidence);
-    let description =
-        format!("{} recipients received the image {}, and {sender_status}", bulk.recipients, printable(name));
-    match effect {
-        Effect::Score(added) if !bulk.is_complained_of => score(added.min(IMAGE_SCORE_MAX), description),
-        effect => Some((effect, description)),
+pub(super) static STRICT: Stage = Stage {
+    name: BULK_STRICT,
+    description: "treats unauthenticated bulk mail as spam without further evidence",
+    needs: Needs::State,
+    is_default_on: false,
+    run: |evidence| {
+        strongest(evidence).filter(|(.., assessment)| assessment.is_strict)?;
+        score(
+            SPAM_SCORE - UNAUTHENTICATED_SCORE,
+            "the message is unauthenticated bulk mail, which is spam if the policy enables bulk_strict",
+        )
+    },
+};
+
+/// The part of a message that belongs to a campaign, with its file name.
+#[derive(Clone, Copy)]
+enum Part<'a> {
+    Text,
+    File(&'a str),
+    Image(&'a str),
+}
+
+/// The meaning of a campaign that has reached the bulk threshold, for one message.
+struct Assessment {
+    effect: Effect,
+    /// The clause that follows the count in the description.
+    reason: &'static str,
+    /// Whether `bulk_strict` applies.
+    is_strict: bool,
+}
+
+impl Assessment {
+    fn new(score: f64, reason: &'static str) -> Assessment {
+        Assessment { effect: Effect::Score(score), reason, is_strict: false }
+    }
+
+    fn failed(reason: &'static str) -> Assessment {
+        Assessment { effect: Effect::Failed, reason, is_strict: false }
     }
 }
 
-/// Scores bulk mail by its sender's authentication. A DNS error alone adds no score.
-fn score_by_sender(evidence: &Evidence<'_>) -> (Effect, &'static str) {
-    let (against, history) = (Effect::Score(UNAUTHENTICATED_SCORE), evidence.history);
-    let (spf, dkim, dmarc) = match &evidence.lookups.authentication {
-        Answer::Got(found) => (found.spf, found.dkim, found.dmarc),
-        Answer::Failed(_) => (AuthResult::Unknown, AuthResult::Unknown, AuthResult::Unknown),
-        Answer::NotAsked => (AuthResult::None, AuthResult::None, AuthResult::None),
+fn value(effect: &Effect) -> f64 {
+    if let Effect::Score(score) = effect { *score } else { 0.0 }
+}
+
+/// Returns the campaign with the highest score among those that have reached the threshold.
+fn strongest<'a>(evidence: &Evidence<'a>) -> Option<(Part<'a>, &'a Bulk, Assessment)> {
+    let history = evidence.history;
+    let text = history.bulk.iter().map(|bulk| (Part::Text, bulk));
+    let file = history.bulk_file.iter().map(|(name, bulk)| (Part::File(name), bulk));
+    let image = history.bulk_picture.iter().map(|(name, bulk)| (Part::Image(name), bulk));
+    // Of equal scores the last one wins, so the text comes last.
+    let reached = image.chain(file).chain(text).filter(|(_, bulk)| bulk.recipients >= bulk.threshold);
+    reached
+        .map(|(part, bulk)| (part, bulk, assess(evidence, bulk, matches!(part, Part::Image(_)))))
+        .max_by(|(.., a), (.., b)| value(&a.effect).total_cmp(&value(&b.effect)))
+}
+
+/// What SPF, DKIM and DMARC say about the sender.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Sender {
+    Authenticated,
+    /// Nothing passed, and SPF or DMARC failed.
+    Failed,
+    /// Nothing passed and nothing failed, as for a domain that publishes no records.
+    Unauthenticated,
+    /// A DNS error prevented authentication.
+    Unknown,
+}
+
+fn sender_of(evidence: &Evidence<'_>) -> Sender {
+    let found = match &evidence.lookups.authentication {
+        Answer::Got(found) => found,
+        Answer::Failed(_) => return Sender::Unknown,
+        Answer::NotAsked => return Sender::Unauthenticated,
     };
-    let may_be_signed = dkim == AuthResult::Unknown && evidence.message.has("dkim-signature");
-    let is_open = spf == AuthResult::Unknown || (may_be_signed && spf != AuthResult::Fail);
-    let campaigns = || history.bulk.iter().chain(history.bulk_file.iter().map(|(_, bulk)| bulk));
-    match () {
-        () if [spf, dkim, dmarc].contains(&AuthResult::Pass) => match history.reputation {
-            Some(reputation) if reputation.is_doubtful() => {
-                (against, "users have reported the sender's domain for spam")
-            }
-            _ => (Effect::Score(AUTHENTICATED_SCORE), "the sender is authenticated"),
-        },
-        () if dmarc == AuthResult::Fail => (against, "the From domain is not authenticated"),
-        () if !is_open => (against, "the sender is not authenticated"),
-        // A spammer can deliberately use a domain whose name servers time out.
-        () if campaigns().any(|bulk| bulk.is_complained_of) => {
-            (against, "the spam reports count because a DNS error prevented authentication")
-        }
-        () if spf == AuthResult::Unknown && history.was_authenticated => {
-            (Effect::Failed, "a DNS error prevented authentication of a previously authenticated domain")
-        }
-        () if campaigns().any(|bulk| bulk.is_spam_campaign) => {
-            (against, "other copies were spam while a DNS error prevented authentication of this one")
-        }
-        () => (Effect::Failed, "a DNS error prevented authentication of the sender"),
+    let is_sealed = found.arc == AuthResult::Pass
+        && found.sealer.as_ref().is_some_and(|sealer| evidence.sealers.contains(sealer));
+    let may_be_signed = found.dkim == AuthResult::Unknown && evidence.message.has("dkim-signature");
+    if is_sealed || [found.spf, found.dkim, found.dmarc].contains(&AuthResult::Pass) {
+        Sender::Authenticated
+    } else if [found.spf, found.dmarc].contains(&AuthResult::Fail) {
+        Sender::Failed
+    } else if found.spf == AuthResult::Unknown || may_be_signed {
+        Sender::Unknown
+    } else {
+        Sender::Unauthenticated
     }
+}
+
+/// Returns the authenticated domain if its reputation is good.
+fn reputable_domain(evidence: &Evidence<'_>) -> Option<DomainHash> {
+    evidence.history.reputation.filter(|reputation| reputation.is_good())?;
+    evidence.lookups.authentication.got()?.domain().map(DomainHash::of)
+}
+
+/// Scores a campaign that has reached the bulk threshold.
+fn assess(evidence: &Evidence<'_>, bulk: &Bulk, is_image: bool) -> Assessment {
+    if bulk.is_reported_ham {
+        return Assessment::new(0.0, "but users reported it as ham");
+    }
+    let (sender, is_allowed) = (sender_of(evidence), evidence.history.is_allowed_client);
+    // A company has one logo in its promotions and in its sign-in codes.
+    let is_logo = is_image && (is_allowed || sender == Sender::Authenticated);
+    // Phishing copies the text of genuine mail, which must not suffer from the reports.
+    let is_imitated = || reputable_domain(evidence).is_some_and(|domain| bulk.blamed != Some(domain));
+    if bulk.is_complained_of && !is_logo && !is_imitated() {
+        return Assessment::new(COMPLAINTS_SCORE, "and that complaint rate is abnormal");
+    }
+    if is_allowed {
+        return Assessment::new(0.0, "but the client is exempt by filter.allow_clients");
+    }
+    let assessment = by_origin(evidence, bulk, sender);
+    match assessment.effect {
+        Effect::Score(score) if is_image => Assessment::new(score.min(IMAGE_SCORE_MAX), assessment.reason),
+        _ => assessment,
+    }
+}
+
+/// Scores bulk mail by its sender and by the clients of its copies. A DNS error alone adds no score.
+fn by_origin(evidence: &Evidence<'_>, bulk: &Bulk, sender: Sender) -> Assessment {
+    let (history, spam) = (evidence.history, |reason| Assessment::new(SPAM_SCORE, reason));
+    match sender {
+        Sender::Authenticated if history.reputation.is_some_and(Reputation::is_bad_across_campaigns) => {
+            spam("and users reported several campaigns of the sender's domain as spam")
+        }
+        Sender::Authenticated => Assessment::new(AUTHENTICATED_SCORE, "and the sender is authenticated"),
+        Sender::Failed => spam("and the sender failed SPF or DMARC"),
+        Sender::Unauthenticated if bulk.is_distributed => {
+            spam("and unauthenticated copies came from many unrelated networks")
+        }
+        Sender::Unauthenticated if bulk.has_spamtrap_hit => {
+            spam("and a client that sent unauthenticated copies hit a spamtrap")
+        }
+        Sender::Unauthenticated => Assessment {
+            is_strict: true,
+            ..Assessment::new(UNAUTHENTICATED_SCORE, "and the sender is not authenticated")
+        },
+        Sender::Unknown if history.was_authenticated && is_spf_unknown(evidence) => Assessment::failed(
+            "and a DNS error prevented authentication of a previously authenticated domain",
+        ),
+        // A spammer can deliberately use a domain whose name servers time out.
+        Sender::Unknown if bulk.is_spam_campaign => {
+            spam("and other copies were spam while a DNS error prevented authentication of this one")
+        }
+        Sender::Unknown => Assessment::failed("and a DNS error prevented authentication of the sender"),
+    }
+}
+
+fn is_spf_unknown(evidence: &Evidence<'_>) -> bool {
+    evidence.lookups.authentication.got().is_none_or(|found| found.spf == AuthResult::Unknown)
+}
+
+/// Returns the results for a count that another stage corroborates. Each is named after both stages,
+/// as in `bulk+dnsbl`, and counts only under a policy that enables both.
+///
+/// Content corroborates only unauthenticated mail, because genuine advertising matches many rules.
+pub(super) fn composites(bulk: &Effect, results: &[StageResult]) -> Vec<StageResult> {
+    if !(AUTHENTICATED_SCORE..SPAM_SCORE).contains(&value(bulk)) {
+        return Vec::new();
+    }
+    let composite = |result: &StageResult| {
+        let description = match result.stage.as_str() {
+            "dnsbl" => "the blocklisted client sends bulk mail",
+            "uribl" => "the blocklisted domain is linked in bulk mail",
+            _ if value(bulk) <= AUTHENTICATED_SCORE => return None,
+            "rules" => "the scoring rules match in bulk mail",
+            "ocr" => "the text of the image matches scoring rules in bulk mail",
+            _ => return None,
+        };
+        Some(StageResult {
+            stage: format!("{BULK}+{}", result.stage),
+            effect: Effect::Score(COMPOSITE_SCORE),
+            description: description.to_owned(),
+        })
+    };
+    let strong = results.iter().filter(|result| value(&result.effect) >= CORROBORATING_SCORE_MIN);
+    strong.filter_map(composite).collect()
+}
+
+/// The results that bulk detection would give a message if a [`Trigger`] fired later.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Prospect {
+    /// The development of the campaign.
+    pub trigger: Trigger,
+    /// The results that would replace those for which [`is_bulk_result`] holds. They have no
+    /// descriptions.
+    pub results: Vec<StageResult>,
+}
+
+/// Returns the prospects of a message with these `results`, the weakest trigger first. `is_image`
+/// selects the campaign of an image that accompanies the text.
+pub fn prospects(evidence: &Evidence<'_>, results: &[StageResult], is_image: bool) -> Vec<Prospect> {
+    let (count, blamed) = (Bulk::default(), reputable_domain(evidence));
+    let developments = [
+        (Trigger::Count, count),
+        (Trigger::Origin, Bulk { is_distributed: true, is_spam_campaign: true, ..count }),
+        (
+            blamed.map_or(Trigger::Complaints, Trigger::ComplaintsAbout),
+            Bulk { is_complained_of: true, blamed, ..count },
+        ),
+    ];
+    let result =
+        |stage: &str, effect| StageResult { stage: stage.to_owned(), effect, description: String::new() };
+    let prospect = |(trigger, bulk): (Trigger, Bulk)| {
+        let Assessment { effect, is_strict, .. } = assess(evidence, &bulk, is_image);
+        let mut results = composites(&effect, results);
+        results.push(result(BULK, effect));
+        if is_strict {
+            results.push(result(BULK_STRICT, Effect::Score(SPAM_SCORE - UNAUTHENTICATED_SCORE)));
+        }
+        Prospect { trigger, results }
+    };
+    developments.into_iter().map(prospect).collect()
+}
+
+/// Returns whether a result comes from `bulk`, `bulk_strict` or a composite of `bulk`.
+pub fn is_bulk_result(result: &StageResult) -> bool {
+    result.stage.starts_with(BULK)
+}
+
+/// Returns whether the client counts as an unauthenticated source of the message's campaigns.
+pub fn is_unauthenticated_source(evidence: &Evidence<'_>) -> bool {
+    !evidence.history.is_allowed_client
+        && matches!(sender_of(evidence), Sender::Failed | Sender::Unauthenticated)
 }

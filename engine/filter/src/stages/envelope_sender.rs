@@ -16,22 +16,7 @@ pub(super) static STAGE: Stage = Stage {
     run: |evidence| {
         let sender = evidence.sender;
         if sender.is_empty() {
-            let author = evidence.message.field("from").unwrap_or_default().to_ascii_lowercase();
-            let is_program = ["mailer-daemon", "postmaster"].iter().any(|name| author.contains(name));
-            let is_bounce = is_program
-                || ["multipart/report", "auto-", "delivery-status"].iter().any(|mark| {
-                    let fields = ["content-type", "auto-submitted"]
-                        .iter()
-                        .filter_map(|name| evidence.message.field(name));
-                    fields.into_iter().any(|value| value.to_ascii_lowercase().contains(mark))
-                });
-            return (!is_bounce).then(|| {
-                (
-                    Effect::Deny,
-                    "the envelope sender is null, but the message is not marked as a bounce or auto-reply"
-                        .to_owned(),
-                )
-            });
+            return super::null_sender::result(evidence.message);
         }
         if !evidence.recipients.iter().any(|recipient| recipient.eq_ignore_ascii_case(sender)) {
             return None;

@@ -15,6 +15,7 @@ mod dnsbl;
 mod envelope_sender;
 mod helo;
 mod malformed;
+mod null_sender;
 mod ocr;
 mod rdns;
 mod reported_hash;
@@ -25,6 +26,8 @@ mod sender_mx;
 mod spamtrap;
 mod truncated;
 mod uribl;
+
+pub use bulk::{Prospect, is_bulk_result, is_unauthenticated_source, prospects};
 
 use crate::bayes::Prediction;
 use crate::evidence::Evidence;
@@ -71,7 +74,7 @@ impl Stage {
 }
 
 /// All stages that run after DATA. If several decide the verdict alone, the first one wins.
-pub static STAGES: [&Stage; 21] = [
+pub static STAGES: [&Stage; 22] = [
     &antivirus::STAGE,
     &antivirus::ATTACHMENT_HASH,
     &spamtrap::STAGE,
@@ -80,6 +83,7 @@ pub static STAGES: [&Stage; 21] = [
     &reputation::STAGE,
     &reported_hash::STAGE,
     &bulk::STAGE,
+    &bulk::STRICT,
     &bayes::STAGE,
     &dnsbl::STAGE,
     &uribl::STAGE,
@@ -97,6 +101,8 @@ pub static STAGES: [&Stage; 21] = [
 
 /// The name of the bulk mail stage.
 pub const BULK: &str = "bulk";
+/// The name of the stage by which a policy makes the count alone decisive. It depends on [`BULK`].
+pub const BULK_STRICT: &str = "bulk_strict";
 
 /// The names and summaries of the stages that run at RCPT or per recipient. Policies enable and
 /// disable them like the others, except for the denylist.
@@ -138,31 +144,38 @@ pub fn evaluate(evidence: &Evidence<'_>) -> Vec<StageResult> {
 pub fn evaluate_timed(evidence: &Evidence<'_>, mut done: impl FnMut()) -> Vec<StageResult> {
     let mut results = Vec::with_capacity(STAGES.len() / 2);
     results.extend(STAGES.iter().map(|stage| stage.result(evidence)).inspect(|_| done()).flatten());
+    add_composites(&mut results);
     results
+}
+
+/// Appends the results that combine the `bulk` stage with another one.
+fn add_composites(results: &mut Vec<StageResult>) {
+    let bulk = results.iter().find(|result| result.stage == BULK);
+    let composites = bulk.map(|bulk| bulk::composites(&bulk.effect, results)).unwrap_or_default();
+    results.extend(composites);
 }
 
 /// The stages that depend on the whole message or on its signatures. They are repeated after a
 /// prefix scan.
-const WHOLE_MESSAGE_STAGES: [&Stage; 7] = [
+const WHOLE_MESSAGE_STAGES: [&Stage; 9] = [
     &antivirus::STAGE,
     &antivirus::ATTACHMENT_HASH,
     &authentication::STAGE,
     &authentication::DMARC,
     &reputation::STAGE,
     &bulk::STAGE,
+    &bulk::STRICT,
+    &rules::STAGE,
     &envelope_sender::STAGE,
 ];
 
 /// Replaces the results of a prefix scan that depend on the whole message.
 pub fn reevaluate(evidence: &Evidence<'_>, results: &mut Vec<StageResult>) {
+    results.retain(|result| !is_bulk_result(result));
     results.retain(|result| WHOLE_MESSAGE_STAGES.iter().all(|stage| stage.name != result.stage));
     results.extend(WHOLE_MESSAGE_STAGES.iter().filter_map(|stage| stage.result(evidence)));
     results.sort_by_key(|result| STAGES.iter().position(|stage| stage.name == result.stage));
-}
-
-/// Runs only the `bulk` stage, the one result that changes with the number of recipients.
-pub fn bulk_result(evidence: &Evidence<'_>) -> Option<StageResult> {
-    bulk::STAGE.result(evidence)
+    add_composites(results);
 }
 
 /// Returns the `envelope_sender` result for the recipient whose own address was spoofed as the
@@ -172,15 +185,6 @@ pub fn self_spoof_result(evidence: &Evidence<'_>) -> Option<StageResult> {
     let found =
         envelope_sender::STAGE.result(&Evidence { recipients: std::slice::from_ref(own), ..*evidence });
     found.filter(|result| result.effect == Effect::Deny)
-}
-
-/// Returns the result of the `bulk` stage for unauthenticated bulk mail, without a description.
-pub fn unauthenticated_bulk() -> StageResult {
-    StageResult {
-        stage: BULK.to_owned(),
-        effect: Effect::Score(bulk::UNAUTHENTICATED_SCORE),
-        description: String::new(),
-    }
 }
 
 /// Returns the raw score and the description of the `bayes` stage for a prediction.
@@ -216,7 +220,11 @@ mod tests {
             auth_results: String::new(),
         };
         let bulk = Some(Bulk { recipients: 30, threshold: 30, ..Bulk::default() });
-        let reputation = (dkim == AuthResult::Pass).then_some(Reputation { ham: 1000, complaints: 0 });
+        let reputation = (dkim == AuthResult::Pass).then_some(Reputation {
+            ham: 1000,
+            is_established: true,
+            ..Reputation::default()
+        });
         reevaluate(
             &Evidence {
                 client: std::net::IpAddr::from([192, 0, 2, 1]),

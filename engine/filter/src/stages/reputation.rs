@@ -3,10 +3,6 @@
 use super::{Needs, Stage, score};
 use crate::state::Reputation;
 
-/// A bad reputation needs this many complaints, and more than one per so many ham messages.
-const COMPLAINTS_MIN: u32 = 3;
-const HAM_PER_COMPLAINT_MIN: u32 = 5;
-
 pub(super) static STAGE: Stage = Stage {
     name: "reputation",
     description: "scores the authenticated domain by its history of ham and spam reports",
@@ -14,14 +10,12 @@ pub(super) static STAGE: Stage = Stage {
     is_default_on: true,
     run: |evidence| {
         let reputation = evidence.history.reputation?;
-        let Reputation { ham, complaints } = reputation;
+        let Reputation { ham, complaints, .. } = reputation;
         let domain = evidence.lookups.authentication.got().and_then(|found| found.domain());
         let domain = domain.unwrap_or("the sender's domain");
         if reputation.is_good() {
-            return score(-1.5, format!("{domain} has a good reputation from {ham} earlier ham messages"));
-        }
-        let is_bad = complaints >= COMPLAINTS_MIN && complaints.saturating_mul(HAM_PER_COMPLAINT_MIN) > ham;
-        if is_bad {
+            score(-1.5, format!("{domain} has a good reputation from {ham} earlier ham messages"))
+        } else if reputation.is_bad() {
             score(2.0, format!("{complaints} users reported mail from {domain} as spam"))
         } else {
             None

@@ -18,10 +18,10 @@ mod trace_batches;
 mod traces;
 mod training;
 
-pub use campaign::{CampaignHit, CampaignRef, Clawback};
+pub use campaign::{CampaignCopy, CampaignHit, CampaignRef, Clawback, DomainHash, Trigger};
 pub use challenges::{Challenge, ChallengeTable};
 pub use greylist::{GreylistStatus, Triplet};
-pub use reputation::{ContactHash, DomainUpdate, Reputation};
+pub use reputation::{Complaint, ContactHash, DomainUpdate, Reputation};
 pub use rows::{Rows, Scan, Visit, key_range};
 pub use traces::{Outcome, Trace, TraceKey};
 pub use training::{Feedback, Personal, Scope};
@@ -55,7 +55,7 @@ pub enum Event {
     MailSent(ContactHash),
     /// The reputation of an authenticated domain changed.
     Domain(DomainUpdate),
-    /// A message was delivered, and counts towards a campaign.
+    /// A message was delivered, and counts towards a campaign. Superseded by [`Event::Counted`].
     Delivered(CampaignHit),
     /// Clawback processed all copies of a campaign. Superseded by [`Event::ClawbackDone`].
     Settled(u64),
@@ -91,6 +91,10 @@ pub enum Event {
         /// The segment's identifier on that node.
         name: u64,
     },
+    /// A message was delivered, and counts towards a campaign.
+    Counted(CampaignCopy),
+    /// A user reported a message of an authenticated domain as spam.
+    Complained(Complaint),
 }
 
 /// The settings that affect the state. Each batch carries them, so all nodes apply the same values.
@@ -198,10 +202,18 @@ impl FilterState {
                 }
                 Event::Tried(triplet) => self.grey.tried(time_ms, triplet, &limits, rows),
                 Event::Passed(triplet) => self.grey.passed(time_ms, triplet, rows),
-                Event::SpamtrapHit(client) => self.reputation.record_spamtrap_hit(time_ms, client, rows),
+                Event::SpamtrapHit(client) => {
+                    self.reputation.record_spamtrap_hit(time_ms, client, rows);
+                    self.campaigns.record_spamtrap_hit(time_ms, client, &limits);
+                }
                 Event::MailSent(contact) => self.reputation.wrote(time_ms, contact, rows),
                 Event::Domain(event) => self.reputation.domain(time_ms, event, rows),
-                Event::Delivered(copy) => self.campaigns.record_hit(time_ms, copy, &limits),
+                Event::Delivered(hit) => self.counted(time_ms, hit.into(), &limits),
+                Event::Counted(copy) => self.counted(time_ms, copy, &limits),
+                Event::Complained(complaint) => {
+                    self.campaigns.blame(time_ms, &complaint, &limits);
+                    self.reputation.complain(time_ms, complaint, rows);
+                }
                 Event::Moved(copies) => traces::moved(time_ms, copies, rows),
                 Event::Settled(campaign) => self.campaigns.settled(campaign, |_| true),
                 Event::ClawbackDone(Clawback { campaign, copies }) => {
@@ -220,6 +232,12 @@ impl FilterState {
             }
         }
         self.campaigns.write(time_ms, rows);
+    }
+
+    fn counted(&mut self, time_ms: u64, copy: CampaignCopy, limits: &Limits) {
+        let has_spamtrap_hit =
+            copy.source.is_some_and(|client| self.has_spamtrap_hit(client, time_ms, DAY_MS));
+        self.campaigns.record_copy(time_ms, copy, has_spamtrap_hit, limits);
     }
 
     fn marked(&mut self, time_ms: u64, mark: Feedback, limits: &Limits, rows: &mut dyn Rows) {
@@ -285,9 +303,9 @@ impl FilterState {
         self.reputation.has_written(contact)
     }
 
-    /// Returns the reputation of a domain, if it has one.
-    pub fn reputation(&self, domain: &str) -> Option<Reputation> {
-        self.reputation.reputation(domain)
+    /// Returns the reputation of a domain at the time `now_ms`, if it has one.
+    pub fn reputation(&self, domain: &str, now_ms: u64) -> Option<Reputation> {
+        self.reputation.reputation(domain, now_ms)
     }
 
     /// Returns whether a checksum has at least three spam reports, and three for each ham report.

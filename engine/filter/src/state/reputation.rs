@@ -1,6 +1,6 @@
 //! The auto-allowlist, spamtrap hits, and the reputation of domains and attachments.
 
-use super::rows::{Kind, Rows, Scan, decode, encode, period, period_and_name};
+use super::rows::{Kind, Rows, Scan, decode, encode, or_default, period, period_and_name};
 use super::{DAY_MS, StateError};
 use crate::sketch::Checksum;
 use serde::{Deserialize, Serialize};
@@ -39,42 +39,81 @@ impl ContactHash {
 pub struct DomainUpdate {
     /// The authenticated domain.
     pub domain: String,
-    /// The number of messages that were delivered as ham.
+    /// The number of messages that were delivered as ham, counted per recipient.
     pub ham: u32,
-    /// The account that reported a message as spam.
+    /// The account that reported a message as spam. Superseded by [`Complaint`].
     pub complained: Option<u64>,
 }
 
-/// The number of ham messages that a good reputation requires.
+/// A spam report on a message of an authenticated domain.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Complaint {
+    /// The ID of the reporting account.
+    pub account: u64,
+    /// The authenticated domain.
+    pub domain: String,
+    /// The current campaigns of the message's attachments, and last that of its text.
+    pub campaigns: Vec<u64>,
+}
+
+/// A domain is established this long after it delivered so many ham messages. Its recipients have
+/// had the time to complain by then.
+const PROBATION_MS: u64 = 3 * DAY_MS;
 const HAM_MIN: u32 = 20;
 /// A good reputation allows one complaint per so many ham messages.
-const HAM_PER_COMPLAINT: u32 = 50;
+const HAM_PER_COMPLAINT_GOOD: u32 = 50;
+/// A bad reputation needs this many complaints, and more than one per so many ham messages.
+const COMPLAINTS_MIN: u32 = 3;
+const HAM_PER_COMPLAINT_BAD: u32 = 10;
+/// The number of reported campaigns from which on a bad reputation counts against further ones.
+const CAMPAIGNS_MIN: usize = 3;
+/// The most reported campaigns that are tracked per domain.
+const CAMPAIGNS_MAX: usize = 8;
 
 /// The history of an authenticated domain.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Reputation {
-    /// The number of messages that were delivered as ham.
+    /// The number of messages that were delivered as ham, counted per recipient.
     pub ham: u32,
     /// The number of distinct users who reported its mail as spam.
     pub complaints: u32,
+    /// The number of distinct campaigns that they reported, up to 8.
+    pub reported_campaigns: usize,
+    /// Whether its first 20 ham messages are at least three days old.
+    pub is_established: bool,
 }
 
 impl Reputation {
-    /// Returns whether there are at least two complaints, and more than one per 50 ham messages.
-    pub fn is_doubtful(self) -> bool {
-        self.complaints.saturating_mul(HAM_PER_COMPLAINT) > self.ham.max(HAM_PER_COMPLAINT)
+    /// Returns whether the domain is established, with at most one complaint per 50 ham messages.
+    pub fn is_good(self) -> bool {
+        self.is_established && self.complaints.saturating_mul(HAM_PER_COMPLAINT_GOOD) <= self.ham
     }
 
-    /// Returns whether there are at least 20 ham messages, and at most one complaint per 50.
-    pub fn is_good(self) -> bool {
-        self.ham >= HAM_MIN && self.complaints.saturating_mul(HAM_PER_COMPLAINT) <= self.ham
+    /// Returns whether there are at least three complaints, and more than one per 10 ham messages.
+    pub fn is_bad(self) -> bool {
+        self.complaints >= COMPLAINTS_MIN && self.complaints.saturating_mul(HAM_PER_COMPLAINT_BAD) > self.ham
+    }
+
+    /// Returns whether the reputation is bad, and the complaints concern at least three campaigns.
+    pub fn is_bad_across_campaigns(self) -> bool {
+        self.is_bad() && self.reported_campaigns >= CAMPAIGNS_MIN
     }
 }
 
-#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 struct Tally {
     ham: u32,
     bad: u32,
+    #[serde(deserialize_with = "or_default")]
+    details: Details,
+}
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+struct Details {
+    /// The time at which the ham count reached [`HAM_MIN`].
+    probation_from_ms: Option<u64>,
+    /// The reported campaigns, each with its first reporter. `None` stands for all expired ones.
+    reported: Vec<(Option<u64>, u64)>,
 }
 
 /// The users who reported messages with an attachment.
@@ -129,11 +168,31 @@ impl ReputationTable {
         entry.0 = period(time_ms, PERIOD_MS);
         entry.1.ham = entry.1.ham.saturating_add(event.ham);
         entry.1.bad = entry.1.bad.saturating_add(u32::from(is_new));
+        if entry.1.ham >= HAM_MIN {
+            entry.1.details.probation_from_ms.get_or_insert(time_ms);
+        }
         rows.put(Kind::Domain.key(&[event.domain.as_bytes()]), encode(&*entry));
     }
 
-    pub(super) fn reputation(&self, domain: &str) -> Option<Reputation> {
-        self.domains.get(domain).map(|(_, tally)| Reputation { ham: tally.ham, complaints: tally.bad })
+    pub(super) fn complain(&mut self, time_ms: u64, complaint: Complaint, rows: &mut dyn Rows) {
+        let Complaint { account, domain, campaigns } = complaint;
+        let campaign = campaigns.last().copied();
+        let reported = &mut self.domains.entry(domain.clone()).or_default().1.details.reported;
+        if reported.len() < CAMPAIGNS_MAX && reported.iter().all(|(known, _)| *known != campaign) {
+            reported.push((campaign, account));
+        }
+        self.domain(time_ms, DomainUpdate { domain, ham: 0, complained: Some(account) }, rows);
+    }
+
+    pub(super) fn reputation(&self, domain: &str, now_ms: u64) -> Option<Reputation> {
+        let (_, Tally { ham, bad, details }) = self.domains.get(domain)?;
+        let is_over = |from_ms: u64| now_ms.saturating_sub(from_ms) >= PROBATION_MS;
+        Some(Reputation {
+            ham: *ham,
+            complaints: *bad,
+            reported_campaigns: details.reported.len(),
+            is_established: details.probation_from_ms.is_some_and(is_over),
+        })
     }
 
     /// Records a report on these checksums. Only each user's latest report counts.
@@ -176,6 +235,7 @@ impl ReputationTable {
         rows.delete(Kind::Written.key(&[&period.to_be_bytes(), &complaint.0]));
         if let Some(entry) = self.domains.get_mut(domain) {
             entry.1.bad = entry.1.bad.saturating_sub(1);
+            entry.1.details.reported.retain(|(_, by)| *by != account);
             rows.put(Kind::Domain.key(&[domain.as_bytes()]), encode(&*entry));
         }
     }

@@ -1,8 +1,8 @@
 //! The row format of the shared state. A key starts with a kind byte, and a value with a version.
 
 use super::StateError;
-use serde::Serialize;
 use serde::de::DeserializeOwned;
+use serde::{Deserialize, Deserializer, Serialize};
 use std::ops::Range;
 
 /// The current format version of values.
@@ -86,6 +86,13 @@ pub(super) fn decode<T: DeserializeOwned>(key: &[u8], value: &[u8]) -> Result<T,
         return Err(bad());
     }
     postcard::from_bytes(rest).map_err(|_| bad())
+}
+
+/// Deserializes the last field of a row, or returns its default for an older row that lacks it.
+pub(super) fn or_default<'a, D: Deserializer<'a>, T: Deserialize<'a> + Default>(
+    deserializer: D,
+) -> Result<T, D::Error> {
+    Ok(T::deserialize(deserializer).unwrap_or_default())
 }
 
 /// Splits a key into the period and the name that follow its kind byte.

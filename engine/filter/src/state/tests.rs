@@ -6,6 +6,8 @@ use estafette_message::Message;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+mod bulk;
+
 const NOW: u64 = 1_800_000_000_000;
 
 #[derive(Default)]
@@ -241,7 +243,10 @@ fn contacts_reputation_and_spamtrap_hits_persist_and_expire() {
             state.has_written(&ContactHash::new(1, "a@X.example"))
                 && !state.has_written(&ContactHash::new(2, "a@x.example"))
         );
-        assert_eq!(state.reputation("x.example"), Some(Reputation { ham: 6, complaints: 2 }));
+        assert_eq!(
+            state.reputation("x.example", NOW),
+            Some(Reputation { ham: 6, complaints: 2, ..Reputation::default() })
+        );
     }
     bench.time_ms = 400 * DAY_MS;
     bench.apply(Vec::new());
@@ -394,8 +399,10 @@ fn complaints_claw_back_authenticated_copies() {
     };
     bench.apply((1..=7).map(|account| came(account, false)).collect());
     let campaign = campaign_of(&bench.state, PITCH).map(|(campaign, _)| campaign);
-    bench.apply((1..=3).map(|by| mark_of(by, true, campaign, None)).collect());
+    bench.apply((1..=2).map(|by| mark_of(by, true, campaign, None)).collect());
     assert!(bench.state.campaigns().clawbacks().is_empty());
+    bench.apply(vec![mark_of(3, true, campaign, None)]);
+    assert_eq!(accounts_to_move(&bench), [1, 2, 4, 5, 6, 7], "without waiting for another copy");
     bench.apply(vec![came(8, true)]);
     let clawbacks = bench.state.campaigns().clawbacks();
     let moved: Vec<u64> = clawbacks.iter().flat_map(|one| &one.copies).map(|(account, _)| *account).collect();
@@ -438,7 +445,8 @@ fn count_rows_without_the_last_field_are_read() {
     let mut bench = Bench::default();
     bench.apply((1..=5).map(|number| copy(PITCH, number.into(), number)).collect());
     let (_, row) = bench.rows.0.range_mut(rows::Kind::Count.range()).next().unwrap();
-    assert_eq!(row.pop(), Some(0));
+    // The empty list of unsuspected copies, and the signals of a campaign that is bulk mail.
+    assert_eq!(row.split_off(row.len() - 7), [0, 1, 0, 0, 0, 0, 0]);
     assert_eq!(accounts_to_move(&bench), [1, 2, 3, 4, 5]);
 }
 
@@ -480,7 +488,10 @@ fn a_complaint_can_be_withdrawn_once() {
     );
     bench.apply([1, 1, 9].map(|by| Event::ComplaintWithdrawn(by, domain())).into());
     for state in [&bench.state, &bench.again()] {
-        assert_eq!(state.reputation("x.example"), Some(Reputation { ham: 0, complaints: 2 }));
+        assert_eq!(
+            state.reputation("x.example", NOW),
+            Some(Reputation { complaints: 2, ..Reputation::default() })
+        );
     }
 }
 
@@ -493,7 +504,7 @@ fn a_repeated_segment_is_applied_once() {
         bench.apply(vec![Event::Segment { node, name }, trace.clone(), ham.clone()]);
         (bench.state, bench.time_ms) = (bench.again(), bench.time_ms + 1);
     }
-    assert_eq!(bench.state.reputation("a.example").map(|reputation| reputation.ham), Some(3));
+    assert_eq!(bench.state.reputation("a.example", NOW).map(|reputation| reputation.ham), Some(3));
     assert_eq!(bench.rows.0.range(TraceKey::days(NOW, NOW)).count(), 3);
 }
 

@@ -4,16 +4,21 @@
 //! the first copies at the same time. A new campaign is therefore compared with those created just
 //! before it in the log, in a way that is deterministic on all nodes.
 
+mod signals;
 mod stored;
 
-use super::Limits;
+pub use signals::{DomainHash, Trigger};
+
 use super::duplicates::RecentCampaigns;
-use super::rows::Rows;
+use super::rows::{Rows, or_default};
+use super::{Complaint, Limits, Scope};
 use crate::evidence::Bulk;
 use crate::sketch::{Campaigns, Checksums, Found};
 use foldhash::fast::RandomState;
-use serde::{Deserialize, Deserializer, Serialize};
+use serde::{Deserialize, Serialize};
+use signals::Signals;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::net::IpAddr;
 use stored::Stored;
 
 /// The most campaigns that one batch expires.
@@ -35,6 +40,33 @@ const COMPLAINTS_MIN: usize = 3;
 const RECIPIENTS_FOR_COMPLAINT: usize = 50;
 
 /// The delivery of a message that belongs to a campaign.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct CampaignCopy {
+    /// The campaign.
+    pub of: CampaignRef,
+    /// The accounts that count as recipients.
+    pub accounts: Vec<u64>,
+    /// The delivery ID, by which mailboxes identify the copies.
+    pub message: [u8; 16],
+    /// Whether the default policy makes the message spam once the campaign is bulk mail.
+    pub is_suspect: bool,
+    /// The client's IPv4 address or IPv6 /64, if the message is unauthenticated.
+    pub source: Option<IpAddr>,
+    /// The accounts whose copies are subject to clawback, each with the trigger that moves it.
+    pub movable: Vec<(u64, Trigger)>,
+}
+
+impl From<CampaignHit> for CampaignCopy {
+    fn from(hit: CampaignHit) -> CampaignCopy {
+        let CampaignHit { of, accounts, message, is_suspect, indirect, exempt } = hit;
+        let trigger = if is_suspect { Trigger::Count } else { Trigger::Complaints };
+        let movable = accounts.iter().chain(&indirect).filter(|account| !exempt.contains(account));
+        let movable = movable.map(|account| (*account, trigger)).collect();
+        CampaignCopy { of, accounts, message, is_suspect, source: None, movable }
+    }
+}
+
+/// The form of [`CampaignCopy`] in the logs of earlier releases.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct CampaignHit {
     /// The campaign.
@@ -75,7 +107,7 @@ struct Count {
     last_ms: u64,
     /// The time of each account's latest copy.
     recipients: BTreeMap<u64, u64>,
-    /// The copies that clawback would move.
+    /// The copies that clawback moves once the campaign is bulk mail.
     copies: Vec<(u64, [u8; 16])>,
     messages: u32,
     suspects: u32,
@@ -84,15 +116,12 @@ struct Count {
     is_spam_campaign: bool,
     /// The accounts that reported a copy as spam.
     spam_reporters: BTreeSet<u64>,
-    /// Copies that bulk detection alone would not make spam, usually authenticated ones. Only spam
-    /// reports can move them, so that an imitation of their text cannot.
-    #[serde(deserialize_with = "or_none")]
+    /// The copies that wait for [`Trigger::Complaints`], usually authenticated ones.
+    #[serde(deserialize_with = "or_default")]
     unsuspected: Vec<(u64, [u8; 16])>,
-}
-
-/// Defaults a trailing field that older rows lack.
-fn or_none<'a, D: Deserializer<'a>, T: Deserialize<'a>>(deserializer: D) -> Result<Vec<T>, D::Error> {
-    Ok(Vec::deserialize(deserializer).unwrap_or_default())
+    /// Stored at the end of the row, so that older rows stay readable.
+    #[serde(skip)]
+    signals: Signals,
 }
 
 impl Count {
@@ -125,7 +154,47 @@ impl Count {
     }
 
     fn is_unsettled(&self) -> bool {
-        self.is_spam_campaign && !self.copies.is_empty()
+        (self.signals.is_bulk || self.is_spam_campaign) && !self.copies.is_empty()
+    }
+
+    /// Once this holds, it holds for good, so that a reloaded table has the same index.
+    fn has_several_copies(&self) -> bool {
+        self.messages > 1 || self.recipients.len() > 1
+    }
+
+    fn blamed(&self) -> Option<DomainHash> {
+        self.is_complained_of().then(|| self.signals.blamed(&self.spam_reporters)).flatten()
+    }
+
+    /// Keeps a delivered copy until its trigger fires, if there is room.
+    fn keep(&mut self, account: u64, message: [u8; 16], trigger: Trigger) {
+        let most = if self.signals.is_bulk { COPIES_MAX } else { RECIPIENTS_MAX };
+        match trigger {
+            Trigger::Count if self.copies.len() < most => self.copies.push((account, message)),
+            Trigger::Complaints if self.unsuspected.len() < RECIPIENTS_MAX => {
+                self.unsuspected.push((account, message));
+            }
+            Trigger::Origin | Trigger::ComplaintsAbout(_) if self.signals.waiting.len() < RECIPIENTS_MAX => {
+                self.signals.waiting.push((account, message, trigger));
+            }
+            _ => {}
+        }
+    }
+
+    /// Hands the copies whose trigger has fired to clawback.
+    fn fire_triggers(&mut self, has_bad_origin: bool) {
+        let (is_complained_of, blamed) = (self.is_complained_of(), self.blamed());
+        if !(has_bad_origin || is_complained_of) || self.copies.len() >= COPIES_MAX {
+            return;
+        }
+        if is_complained_of {
+            self.copies.append(&mut self.unsuspected);
+        }
+        let fired = self.signals.waiting.extract_if(.., |(.., trigger)| match trigger {
+            Trigger::ComplaintsAbout(domain) => blamed == Some(*domain),
+            _ => true,
+        });
+        self.copies.extend(fired.map(|(account, message, _)| (account, message)));
     }
 }
 
@@ -149,6 +218,8 @@ pub struct CampaignTable {
     by_age: BTreeSet<(u64, u64)>,
     duplicates: RecentCampaigns,
     unsettled: BTreeSet<u64>,
+    /// The unauthenticated clients of the campaigns with several recipients, for spamtrap hits.
+    by_source: BTreeSet<(IpAddr, u64)>,
     /// The campaigns to write at the end of the batch.
     changed: BTreeSet<u64>,
     /// The creation times of the cohorts to write at the end of the batch.
@@ -185,6 +256,9 @@ impl CampaignTable {
             is_reported_ham: count.is_reported_ham(),
             is_spam_campaign: count.is_spam_campaign,
             is_complained_of: count.is_complained_of(),
+            blamed: count.blamed(),
+            is_distributed: count.signals.is_distributed(),
+            has_spamtrap_hit: count.signals.has_spamtrap_hit,
         };
         Some((campaign, bulk))
     }
@@ -208,7 +282,14 @@ impl CampaignTable {
         self.unsettled.iter().filter_map(of).collect()
     }
 
-    pub(super) fn record_hit(&mut self, time_ms: u64, copy: CampaignHit, limits: &Limits) {
+    /// Counts a copy. `has_spamtrap_hit` refers to its source.
+    pub(super) fn record_copy(
+        &mut self,
+        time_ms: u64,
+        copy: CampaignCopy,
+        has_spamtrap_hit: bool,
+        limits: &Limits,
+    ) {
         let campaign = match copy.of {
             CampaignRef::Known(campaign) if self.kept.contains_key(&campaign) => campaign,
             CampaignRef::Known(_) => return,
@@ -230,36 +311,68 @@ impl CampaignTable {
                 count.recipients.insert(*account, time_ms);
             }
         }
-        let most = if count.is_spam_campaign && copy.is_suspect { COPIES_MAX } else { RECIPIENTS_MAX };
-        let kept = if copy.is_suspect { &mut count.copies } else { &mut count.unsuspected };
-        let movable =
-            copy.accounts.into_iter().chain(copy.indirect).filter(|account| !copy.exempt.contains(account));
-        kept.extend(movable.take(most.saturating_sub(kept.len())).map(|account| (account, copy.message)));
-        self.reclassify(time_ms, campaign, copy.is_suspect, limits);
+        // Otherwise a campaign that never ends, such as sign-in codes, would accumulate complaints.
+        count.signals.expire_reports(since_ms, &mut count.spam_reporters);
+        count.signals.has_spamtrap_hit |= has_spamtrap_hit;
+        if let Some(client) = copy.source {
+            count.signals.add_source(client);
+        }
+        if count.has_several_copies() {
+            self.by_source.extend(count.signals.sources().map(|client| (client, campaign)));
+        }
+        for (account, trigger) in copy.movable {
+            count.keep(account, copy.message, trigger);
+        }
+        self.reclassify(time_ms, campaign, limits);
+    }
+
+    /// Records a spamtrap hit against the campaigns that the client sent without authentication.
+    pub(super) fn record_spamtrap_hit(&mut self, time_ms: u64, client: IpAddr, limits: &Limits) {
+        let sent = self.by_source.range((client, 0)..=(client, u64::MAX));
+        let sent: Vec<u64> = sent.map(|(_, campaign)| *campaign).collect();
+        for campaign in sent {
+            if let Some(Kept { count, .. }) = self.kept.get_mut(&campaign)
+                && !std::mem::replace(&mut count.signals.has_spamtrap_hit, true)
+            {
+                self.reclassify(time_ms, campaign, limits);
+            }
+        }
     }
 
     /// Records a spam report.
     pub(super) fn marked(&mut self, time_ms: u64, campaign: u64, by: u64, limits: &Limits) {
         let Some(Kept { count, .. }) = self.kept.get_mut(&campaign) else { return };
         count.ham_reporters.remove(&by);
+        count.signals.add_report(time_ms, by, None);
         self.changed.insert(campaign);
         if count.spam_reporters.len() < REPORTERS_MAX && count.spam_reporters.insert(by) {
-            self.reclassify(time_ms, campaign, false, limits);
+            self.reclassify(time_ms, campaign, limits);
         }
     }
 
-    /// Reclassifies a campaign. `is_suspect` refers to the copy that has just arrived.
-    fn reclassify(&mut self, time_ms: u64, campaign: u64, is_suspect: bool, limits: &Limits) {
+    /// Records which domain sent a copy that a user reports. [`CampaignTable::marked`] counts it.
+    pub(super) fn blame(&mut self, time_ms: u64, complaint: &Complaint, limits: &Limits) {
+        let (by, domain) = (Scope::Account(complaint.account).number(), DomainHash::of(&complaint.domain));
+        for campaign in &complaint.campaigns {
+            let Some(Kept { count, .. }) = self.kept.get_mut(campaign) else { continue };
+            count.signals.add_report(time_ms, by, Some(domain));
+            self.reclassify(time_ms, *campaign, limits);
+        }
+    }
+
+    /// Decides anew whether a campaign is spam, and which of its copies are to be moved.
+    fn reclassify(&mut self, time_ms: u64, campaign: u64, limits: &Limits) {
         let Some(Kept { count, .. }) = self.kept.get_mut(&campaign) else { return };
         let since_ms = time_ms.saturating_sub(limits.bulk_window_ms);
-        let is_bulk = count.recipients_since(since_ms) >= count.threshold(limits);
-        let has_lost_credit = is_suspect && count.is_complained_of();
-        let is_unauthenticated = has_lost_credit || count.suspects.saturating_mul(2) >= count.messages;
-        let is_spam = is_bulk && (is_unauthenticated || count.is_spam_campaign);
         // A pending clawback continues even if the count has dropped below the threshold.
-        count.is_spam_campaign = !count.is_reported_ham() && (is_spam || count.is_unsettled());
-        if count.is_spam_campaign && has_lost_credit && count.copies.len() < COPIES_MAX {
-            count.copies.splice(..0, count.unsuspected.drain(..));
+        let is_bulk = !count.is_reported_ham()
+            && (count.is_unsettled() || count.recipients_since(since_ms) >= count.threshold(limits));
+        let has_bad_origin = count.signals.has_spamtrap_hit || count.signals.is_distributed();
+        let is_mostly_suspect = count.suspects.saturating_mul(2) >= count.messages;
+        count.signals.is_bulk = is_bulk;
+        count.is_spam_campaign = is_bulk && (count.is_spam_campaign || has_bad_origin || is_mostly_suspect);
+        if is_bulk {
+            count.fire_triggers(has_bad_origin);
         }
         self.mark_changed(campaign);
     }
@@ -295,6 +408,9 @@ impl CampaignTable {
         if count.is_unsettled() {
             self.unsettled.insert(campaign);
         }
+        if count.has_several_copies() {
+            self.by_source.extend(count.signals.sources().map(|client| (client, campaign)));
+        }
         self.kept.insert(campaign, Kept { place: self.next_place, count, stored });
     }
 
@@ -302,6 +418,9 @@ impl CampaignTable {
         let Some(kept) = self.kept.remove(&campaign) else { return };
         self.by_age.remove(&(kept.count.last_ms, campaign));
         self.unsettled.remove(&campaign);
+        for client in kept.count.signals.sources() {
+            self.by_source.remove(&(client, campaign));
+        }
         self.places.remove(&kept.place);
         self.index.remove(kept.place);
         self.duplicates.remove((kept.count.first_ms, campaign));

@@ -7,10 +7,11 @@
 //! Invariants: a campaign's own rows override its cohort entry. No cohort contains an expired
 //! campaign. The layout depends on the log alone, and loading the rows reproduces it.
 
-use super::{CampaignTable, Count, Kept, number};
+use super::{CampaignTable, Count, Kept, Signals, number};
 use crate::sketch::Checksums;
 use crate::state::StateError;
-use crate::state::rows::{Kind, Rows, Scan, decode, encode};
+use crate::state::rows::{Kind, Rows, Scan, decode, encode, or_default};
+use serde::Deserialize;
 use std::collections::HashMap;
 
 /// The most campaigns per cohort, and entries per member. They keep a row below 1 MiB.
@@ -30,6 +31,11 @@ pub(super) enum Stored {
     Alone,
 }
 
+/// A row's campaign or campaigns, followed by their [`Signals`], which older rows lack.
+#[derive(Deserialize)]
+#[serde(bound = "T: Deserialize<'de>, S: Deserialize<'de> + Default")]
+struct Row<T, S>(T, #[serde(deserialize_with = "or_default")] S);
+
 impl CampaignTable {
     /// Writes the changes of the batch that was applied at `time_ms`.
     pub(in crate::state) fn write(&mut self, time_ms: u64, rows: &mut dyn Rows) {
@@ -47,7 +53,7 @@ impl CampaignTable {
             {
                 rows.put(key(Kind::Campaign, campaign), encode(checksums));
             }
-            rows.put(key(Kind::Count, campaign), encode(count));
+            rows.put(key(Kind::Count, campaign), encode(&(&*count, &count.signals)));
         }
         for time_ms in std::mem::take(&mut self.changed_cohorts) {
             let key = Kind::Campaign.key(&[&time_ms.to_be_bytes(), &[COHORT]]);
@@ -56,7 +62,10 @@ impl CampaignTable {
                 .filter_map(|kept| Some((self.index.checksums(kept.place)?, &kept.count)));
             match members.collect::<Vec<_>>() {
                 members if members.is_empty() => rows.delete(key),
-                members => rows.put(key, encode(&members)),
+                members => {
+                    let signals: Vec<_> = members.iter().map(|(_, count)| &count.signals).collect();
+                    rows.put(key, encode(&(&members, signals)));
+                }
             }
         }
     }
@@ -83,7 +92,8 @@ impl CampaignTable {
             number.ok_or_else(|| StateError::Row(key.to_vec()))
         };
         scan(Kind::Count.range(), &mut |key, value| {
-            counts.insert(campaign(key)?, decode(key, value)?);
+            let Row::<Count, Signals>(count, signals) = decode(key, value)?;
+            counts.insert(campaign(key)?, Count { signals, ..count });
             Ok(())
         })?;
         let mut table = CampaignTable::default();
@@ -94,7 +104,10 @@ impl CampaignTable {
                 table.enter(campaign, decode(key, value)?, count, Stored::Alone);
                 return Ok(());
             }
-            for (checksums, count) in decode::<Vec<(Checksums, Count)>>(key, value)? {
+            let Row::<Vec<(Checksums, Count)>, Vec<Signals>>(members, signals) = decode(key, value)?;
+            let mut signals = signals.into_iter();
+            for (checksums, count) in members {
+                let count = Count { signals: signals.next().unwrap_or_default(), ..count };
                 let campaign = number(&checksums);
                 if !counts.contains_key(&campaign) && !table.kept.contains_key(&campaign) {
                     table.enter(campaign, checksums, count, Stored::InCohort);
@@ -109,7 +122,7 @@ impl CampaignTable {
 impl Count {
     fn entries(&self) -> usize {
         let marks = self.ham_reporters.len() + self.spam_reporters.len();
-        self.recipients.len() + self.copies.len() + self.unsuspected.len() + marks
+        self.recipients.len() + self.copies.len() + self.unsuspected.len() + marks + self.signals.entries()
     }
 }
 
