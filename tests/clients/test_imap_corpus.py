@@ -154,6 +154,22 @@ def responses(output):
     return found
 
 
+# Dovecot shows this empty part in a multipart without parts. Estafette gives it the multipart's body.
+PLACEHOLDER = [b"text", b"plain", [b"charset", b"us-ascii"], b"NIL", b"NIL", b"7bit", b"0", b"0"] + [b"NIL"] * 4
+
+
+def without_implied_text(ours, message):
+    """Empties the part that Estafette implies in a multipart whose boundary starts no part."""
+    if not isinstance(ours, list):
+        return ours
+    if len(ours) == 6 and isinstance(ours[0], list) and ours[0][:2] == PLACEHOLDER[:2] and isinstance(ours[1], bytes):
+        parameters = ours[2] if isinstance(ours[2], list) else []
+        boundaries = [value for name, value in zip(parameters[::2], parameters[1::2]) if name.lower() == b"boundary"]
+        if not any(re.search(rb"\n--%s(?!--)" % re.escape(boundary), message) for boundary in boundaries):
+            return [PLACEHOLDER] + ours[1:]
+    return [without_implied_text(item, message) for item in ours]
+
+
 def first_difference(ours, theirs, path=""):
     if isinstance(ours, list) and isinstance(theirs, list):
         for number, (one, other) in enumerate(zip(ours, theirs)):
@@ -172,8 +188,10 @@ def differences(server, messages):
         ours = by_estafette(server, list(bodies))
         theirs = theirs.result()
     found = []
-    for name, one, other in zip(names, ours, theirs):
+    for name, body, one, other in zip(names, bodies, ours, theirs):
         for item, mine, its in zip(ITEMS, one, other):
+            if item == "BODYSTRUCTURE" and mine != its:
+                mine = without_implied_text(mine, body)
             if difference := first_difference(mine, its):
                 found.append((name, item, *difference))
     return found

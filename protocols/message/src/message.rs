@@ -53,9 +53,11 @@ impl<'a> Message<'a> {
         message.subject = message.field("subject").unwrap_or_default();
         let unused_alternatives = unused_alternatives(&structure);
         let mut text_budget = TEXT_MAX_BYTES;
-        for (index, part) in structure.parts().iter().enumerate() {
-            let Some((_, body)) = slice(seen, part).filter(|_| part.kind == Kind::Single) else { continue };
-            if is_text(part) {
+        for (index, part) in structure.part_refs().enumerate() {
+            let (is_undivided, part) = (part.is_undivided(), part.part());
+            let is_leaf = part.kind == Kind::Single || is_undivided;
+            let Some((_, body)) = slice(seen, part).filter(|_| is_leaf) else { continue };
+            if is_undivided || is_text(part) {
                 let is_shown = !unused_alternatives.iter().any(|range| range.contains(&index));
                 message.read_text(part, body, is_shown, &mut text_budget);
             } else {
@@ -282,6 +284,12 @@ mod tests {
     fn html_entities_read_like_the_characters_they_name() {
         let message = Message::read(b"Content-Type: text/html\r\n\r\nVotre bo&icirc;te", true);
         assert_eq!(message.shown().collect::<Vec<_>>(), ["Votre boîte"]);
+    }
+
+    #[test]
+    fn a_multipart_without_parts_is_read_as_imap_shows_it() {
+        let message = Message::read(b"Content-Type: multipart/mixed; boundary=b\r\n\r\nsome text", true);
+        assert_eq!(message.shown().collect::<Vec<_>>(), ["some text"]);
     }
 
     #[test]

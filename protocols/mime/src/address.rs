@@ -22,12 +22,16 @@ pub(crate) fn address_list(value: &[u8], limit: usize) -> Vec<EnvelopeAddress> {
 /// Returns at most `limit` addresses of a header value as `local@domain`. Display names, group
 /// names and malformed addresses are omitted.
 pub fn addresses(value: &[u8], limit: usize) -> Vec<String> {
-    let address = |found: EnvelopeAddress| {
-        let (mailbox, host) = (found.mailbox?, found.host?);
+    address_list(&crate::unfolded(value), limit).iter().filter_map(EnvelopeAddress::addr_spec).collect()
+}
+
+impl EnvelopeAddress {
+    /// Returns `local@domain` without quoting; `None` for a group marker or a malformed address.
+    pub fn addr_spec(&self) -> Option<String> {
+        let (mailbox, host) = (self.mailbox.as_ref()?, self.host.as_ref()?);
         let is_whole = mailbox != "MISSING_MAILBOX" && host != "MISSING_DOMAIN" && host != "SYNTAX_ERROR";
-        is_whole.then(|| format!("{}@{}", String::from_utf8_lossy(&mailbox), String::from_utf8_lossy(&host)))
-    };
-    address_list(&crate::unfolded(value), limit).into_iter().filter_map(address).collect()
+        is_whole.then(|| format!("{}@{}", String::from_utf8_lossy(mailbox), String::from_utf8_lossy(host)))
+    }
 }
 
 struct List<'a> {

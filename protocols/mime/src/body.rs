@@ -2,7 +2,7 @@
 //! and the caller limits the size of the output.
 
 use crate::Part;
-use crate::words::{encoding_of, hex, plain};
+use crate::words::{decode_unlabelled, encoding_of, hex};
 use encoding_rs::{CoderResult, Decoder, Encoding, UTF_16BE, UTF_16LE};
 use std::borrow::Cow;
 use std::sync::LazyLock;
@@ -367,7 +367,8 @@ impl Text {
                             gathered.truncate(error.valid_up_to());
                         }
                     }
-                    let text = named.map_or_else(|| plain(gathered), |named| utf_16(gathered, named));
+                    let text =
+                        named.map_or_else(|| decode_unlabelled(gathered), |named| utf_16(gathered, named));
                     self.out.push_str(&text);
                     cut(&mut self.out, self.limit);
                 }

@@ -38,9 +38,11 @@ pub use body::{BodyDecoder, Decoded, decode_body, decode_page, decode_text, is_g
 pub use codec::DecodeError;
 pub use envelope::{Envelope, EnvelopeAddress};
 pub use fields::{Field, Fields, Select, field_values, fields, select_fields, unfolded};
-pub use part::{Disposition, HeaderBlock, Kind, PRINTED_MAX_BYTES, Parameter, Part, PartRef, Structure};
+pub use part::{
+    Disposition, Global, HeaderBlock, Kind, PRINTED_MAX_BYTES, Parameter, Part, PartRef, Structure,
+};
 pub use scan::Scanner;
-pub use words::decode_words;
+pub use words::{decode_unlabelled, decode_words};
 
 /// The maximum number of parts in a structure. The rest of the message belongs to the last part.
 pub const PARTS_MAX: usize = 10_000;

@@ -44,9 +44,18 @@ pub enum HeaderBlock {
 pub enum Kind {
     /// A leaf part, such as text or an image.
     Single,
-    /// A `multipart/*` part. If it has no children, IMAP reports one empty `text/plain` part.
+    /// A `multipart/*` part. It can lack children; see [`PartRef::is_undivided`].
     Multipart,
     /// A `message/rfc822` or `message/global` part. Its only child is the encapsulated message.
+    Message,
+}
+
+/// How a reader treats `message/global` parts (RFC 6532 §3.7).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Global {
+    /// As a leaf, like any attachment. IMAP4rev1 requires this (RFC 3501 §9, `media-message`).
+    Opaque,
+    /// As an encapsulated message, like `message/rfc822`. IMAP4rev2 requires this (RFC 9051 §9).
     Message,
 }
 
@@ -172,6 +181,17 @@ impl<'a> PartRef<'a> {
         self.children().next().filter(|_| self.part.kind == Kind::Message)
     }
 
+    /// Like [`PartRef::message`], but `None` for a `message/global` part that is opaque.
+    pub fn message_with(&self, global: Global) -> Option<PartRef<'a>> {
+        self.message().filter(|_| global == Global::Message || !self.subtype.eq_ignore_ascii_case(b"global"))
+    }
+
+    /// Whether this is a multipart without parts, usually because its boundary never occurs.
+    /// Readers treat its whole body as one `text/plain` part, so that no text is hidden.
+    pub fn is_undivided(&self) -> bool {
+        self.kind == Kind::Multipart && self.children().next().is_none()
+    }
+
     /// Returns the direct children in order.
     pub fn children(&self) -> impl Iterator<Item = PartRef<'a>> + use<'a> {
         let (structure, end) = (self.structure, self.part.subtree_end);
@@ -188,6 +208,11 @@ impl Structure {
     /// All parts in the order of their headers.
     pub fn parts(&self) -> &[Part] {
         &self.parts
+    }
+
+    /// Like [`Structure::parts`], but each part can navigate the structure.
+    pub fn part_refs(&self) -> impl Iterator<Item = PartRef<'_>> {
+        self.parts.iter().zip(0..).map(|(part, index)| PartRef { structure: self, part, index })
     }
 
     /// Returns the part at `index` in [`Structure::parts`].
@@ -216,6 +241,11 @@ impl Structure {
     /// message. Part 1 of a message that is not multipart is its body. Numbering continues into
     /// encapsulated messages, whose header and text are available through [`PartRef::message`].
     pub fn section(&self, numbers: &[u32]) -> Option<PartRef<'_>> {
+        self.section_with(numbers, Global::Message)
+    }
+
+    /// Like [`Structure::section`], but numbering stops at `message/global` parts that are opaque.
+    pub fn section_with(&self, numbers: &[u32], global: Global) -> Option<PartRef<'_>> {
         let mut part = self.root()?;
         // The multipart or message that the next number refers to.
         let mut within = Some(part);
@@ -229,7 +259,7 @@ impl Structure {
             };
             within = match part.kind {
                 Kind::Multipart => Some(part),
-                Kind::Message => part.message(),
+                Kind::Message => part.message_with(global),
                 Kind::Single => None,
             };
         }

@@ -50,7 +50,7 @@ fn decoded(value: &[u8], limit: usize) -> String {
             flush(&mut pending, &mut out);
         }
         if !adjacent {
-            out.push_str(&plain(between));
+            out.push_str(&decode_unlabelled(between));
         }
         let (_, bytes) = pending.get_or_insert_with(|| (encoding, Vec::new()));
         decode_word(&word, bytes);
@@ -58,7 +58,7 @@ fn decoded(value: &[u8], limit: usize) -> String {
         plain_start = end;
     }
     flush(&mut pending, &mut out);
-    out.push_str(&plain(value.get(plain_start..).unwrap_or_default()));
+    out.push_str(&decode_unlabelled(value.get(plain_start..).unwrap_or_default()));
     crate::body::cut(&mut out, limit);
     out
 }
@@ -74,7 +74,7 @@ pub(crate) fn decode_extended(value: &[u8], limit: usize) -> String {
     let bytes = unescaped(escaped);
     let mut text = match charset {
         Some(charset) => charset.decode_without_bom_handling(&bytes).0,
-        None => plain(&bytes),
+        None => decode_unlabelled(&bytes),
     }
     .into_owned();
     crate::body::cut(&mut text, limit);
@@ -112,7 +112,7 @@ pub(crate) fn encoding_of(label: &[u8]) -> Option<&'static Encoding> {
 }
 
 /// Decodes bytes without a declared charset as UTF-8 if valid, and as Windows-1252 otherwise.
-pub(crate) fn plain(bytes: &[u8]) -> Cow<'_, str> {
+pub fn decode_unlabelled(bytes: &[u8]) -> Cow<'_, str> {
     match std::str::from_utf8(bytes) {
         Ok(text) => text.into(),
         Err(_) => encoding_rs::WINDOWS_1252.decode_without_bom_handling(bytes).0,

@@ -45,15 +45,20 @@ pub enum Step {
 }
 
 impl Exchange {
+    /// Creates an exchange that waits for the client's first response.
+    pub fn new(mechanism: Mechanism) -> Exchange {
+        Exchange(match mechanism {
+            Mechanism::Plain => Awaiting::PlainMessage,
+            Mechanism::Login => Awaiting::LoginName,
+        })
+    }
+
     /// Starts an exchange. `initial_response` is the command's optional argument, still in base64.
     ///
     /// # Errors
     /// Any [`Error`], if the initial response is `*`, is not base64, or is malformed.
     pub fn start(mechanism: Mechanism, initial_response: Option<&[u8]>) -> Result<Step, Error> {
-        let exchange = Exchange(match mechanism {
-            Mechanism::Plain => Awaiting::PlainMessage,
-            Mechanism::Login => Awaiting::LoginName,
-        });
+        let exchange = Exchange::new(mechanism);
         match initial_response {
             None => Ok(Step::Challenge(exchange)),
             Some(argument) => exchange.advance(&decode_initial_response(argument)?),
@@ -78,7 +83,11 @@ impl Exchange {
         self.advance(&decode_response(line)?)
     }
 
-    fn advance(self, response: &[u8]) -> Result<Step, Error> {
+    /// Processes a response whose base64 is already decoded.
+    ///
+    /// # Errors
+    /// [`Error::Malformed`] if the response does not follow the mechanism's grammar.
+    pub fn advance(self, response: &[u8]) -> Result<Step, Error> {
         let text = || str::from_utf8(response).map_err(|_| Error::Malformed);
         Ok(match self.0 {
             Awaiting::PlainMessage => Step::Verify(Mechanism::Plain, Credentials::from_plain(response)?),

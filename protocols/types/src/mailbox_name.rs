@@ -16,7 +16,7 @@ pub const LEVEL_MAX_BYTES: usize = 255;
 /// The maximum depth of a name.
 pub const LEVELS_MAX: usize = 32;
 
-/// The hidden mailboxes start with `#`, which is rejected in names from clients.
+/// The hidden mailboxes. Clients cannot use these names as a first level.
 const QUARANTINE: &str = "#quarantine";
 const FILES: &str = "#files";
 
@@ -34,9 +34,12 @@ pub enum NameError {
     /// The name exceeds [`NAME_MAX_BYTES`], [`LEVEL_MAX_BYTES`] or [`LEVELS_MAX`].
     #[error("the mailbox name is too long or too deep")]
     TooLong,
-    /// The name contains a control character, `*` or `%`, or starts with `#`.
+    /// The name contains a control character, a line separator or a byte order mark.
     #[error("the mailbox name has a character that is not allowed")]
     Character,
+    /// The first level is the name of a hidden mailbox.
+    #[error("the mailbox name is reserved by the server")]
+    Reserved,
 }
 
 impl MailboxName {
@@ -51,9 +54,12 @@ impl MailboxName {
         }
         let text = text.strip_suffix(SEPARATOR).unwrap_or(text);
         let name: String = if is_nfc(text) { text.to_owned() } else { text.nfc().collect() };
-        let bad = |c: char| c.is_control() || matches!(c, '*' | '%' | '\u{2028}' | '\u{2029}' | '\u{FEFF}');
-        if name.starts_with('#') || name.chars().any(bad) {
+        let bad = |c: char| c.is_control() || matches!(c, '\u{2028}' | '\u{2029}' | '\u{FEFF}');
+        if name.chars().any(bad) {
             return Err(NameError::Character);
+        }
+        if matches!(name.split(SEPARATOR).next(), Some(QUARANTINE | FILES)) {
+            return Err(NameError::Reserved);
         }
         if name.split(SEPARATOR).any(str::is_empty) {
             return Err(NameError::Empty);
@@ -167,6 +173,7 @@ mod tests {
         assert_eq!(canonical("a/Inbox"), "a/Inbox");
         assert_eq!(canonical("Entwu\u{308}rfe/"), "Entwürfe");
         assert_eq!(canonical("a b/.. &~"), "a b/.. &~");
+        assert_eq!(canonical("#1/100% done/5*"), "#1/100% done/5*");
     }
 
     #[test]
@@ -174,7 +181,10 @@ mod tests {
         for text in ["", "/", "/a", "a//b", "a//"] {
             assert_eq!(MailboxName::parse(text), Err(NameError::Empty), "{text}");
         }
-        for text in ["#news", "a*", "a%b", "a\0", "a\r\nb", "a\u{85}"] {
+        for text in ["#quarantine", "#quarantine/", "#files/a"] {
+            assert_eq!(MailboxName::parse(text), Err(NameError::Reserved), "{text}");
+        }
+        for text in ["a\0", "a\r\nb", "a\u{85}"] {
             assert_eq!(MailboxName::parse(text), Err(NameError::Character), "{text:?}");
         }
         for text in ["a".repeat(256), "a/".repeat(33), "abc/".repeat(300)] {

@@ -8,7 +8,7 @@ use crate::Error;
 use bytes::Bytes;
 use estafette_mailbox::KeywordTable;
 use estafette_mailbox::read::Message;
-use estafette_mime::{HeaderBlock, Kind, Part, Structure, decode_text, decode_words, fields};
+use estafette_mime::{HeaderBlock, Kind, Part, PartRef, Structure, decode_text, decode_words, fields};
 use estafette_storage::Blob;
 use std::ops::Range;
 use std::sync::Arc;
@@ -140,8 +140,18 @@ fn give_fields(block: &[u8], found: &mut dyn FnMut(&str) -> bool) -> bool {
     })
 }
 
-fn is_text(part: &Part) -> bool {
-    part.kind == Kind::Single && part.media_type.eq_ignore_ascii_case(b"text")
+/// Whether the body of a part is searched as text. That includes reports such as
+/// `message/delivery-status`, and attached messages whose transfer encoding hides their parts.
+fn is_text(part: PartRef<'_>) -> bool {
+    let is_any =
+        |value: &[u8], names: [&str; 2]| names.iter().any(|name| value.eq_ignore_ascii_case(name.as_bytes()));
+    match part.kind {
+        Kind::Single => is_any(&part.media_type, ["text", "message"]),
+        Kind::Multipart => part.is_undivided(),
+        Kind::Message => {
+            part.encoding.as_deref().is_some_and(|name| is_any(name, ["base64", "quoted-printable"]))
+        }
+    }
 }
 
 impl Candidate<'_> {
@@ -180,12 +190,12 @@ impl Candidate<'_> {
     /// [`Error::Storage`] if the blob is missing or damaged.
     pub fn body(&mut self, found: &mut dyn FnMut(&str) -> bool) -> Result<bool, Error> {
         let structure = self.structure()?;
-        for (index, part) in structure.parts().iter().enumerate() {
-            if is_text(part) && found(&self.text(part)?) {
+        for part in structure.part_refs() {
+            if is_text(part) && found(&self.text(&part)?) {
                 return Ok(true);
             }
-            if index > 0 && part.envelope.is_some() {
-                let block = self.part_header(part)?;
+            if part.index() > 0 && part.envelope.is_some() {
+                let block = self.part_header(&part)?;
                 if give_fields(&block, found) {
                     return Ok(true);
                 }

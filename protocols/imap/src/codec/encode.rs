@@ -14,8 +14,6 @@ use super::response::{Code, Condition, ESearch, ListEntry, QuotaResource, Status
 use super::rope::Rope;
 use super::sequence::NumberSet;
 use super::utf7;
-use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use estafette_types::ModSeq;
 use std::fmt::{Arguments, Write};
@@ -136,8 +134,8 @@ impl Encoder {
     }
 
     /// `continue-req = "+" SP base64 CRLF`: a challenge of AUTHENTICATE; empty gives `+ `.
-    pub fn challenge(&mut self, challenge: &[u8]) {
-        self.print(format_args!("+ {}\r\n", STANDARD.encode(challenge)));
+    pub fn challenge(&mut self, base64: &str) {
+        self.print(format_args!("+ {base64}\r\n"));
     }
 
     /// `* CAPABILITY IMAP4rev2 …`
@@ -306,13 +304,16 @@ impl Encoder {
             number("MIN", found.min.map(u64::from)),
             number("MAX", found.max.map(u64::from)),
             number("COUNT", found.count),
-            number("MODSEQ", found.mod_seq.map(|mod_seq| mod_seq.0)),
         ];
         for (name, value) in parts.into_iter().flatten() {
             self.print(format_args!(" {name} {value}"));
         }
         if let Some(all) = found.all.as_ref().filter(|all| !all.is_empty()) {
             self.print(format_args!(" ALL {all}"));
+        }
+        // The order is free, but the examples of RFC 4731 §3.2 and other servers put MODSEQ last.
+        if let Some(mod_seq) = found.mod_seq {
+            self.print(format_args!(" MODSEQ {mod_seq}"));
         }
         self.raw("\r\n");
     }

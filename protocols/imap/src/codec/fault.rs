@@ -55,9 +55,6 @@ pub enum Fault {
     /// Invalid UTF-8.
     #[error("Invalid UTF-8")]
     Utf8,
-    /// 8-bit bytes before UTF8=ACCEPT or IMAP4rev2 is enabled.
-    #[error("8-bit text needs UTF8=ACCEPT or IMAP4rev2")]
-    EightBit,
     /// An invalid mailbox name.
     #[error("Invalid mailbox name")]
     Mailbox,

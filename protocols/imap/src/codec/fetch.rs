@@ -90,7 +90,7 @@ pub struct BinaryFetch {
 pub struct Partial {
     /// The first byte, from 0.
     pub offset: u64,
-    /// How many bytes at most; not 0.
+    /// How many bytes at most.
     pub length: u64,
 }
 

@@ -13,7 +13,7 @@ pub struct List {
     pub selection: ListSelection,
     /// The reference name, in UTF-8, put before each pattern; often empty.
     pub reference: String,
-    /// The patterns, in UTF-8, 1 to [`PATTERNS_MAX`]; see [`super::pattern`].
+    /// The patterns, in UTF-8, at most [`PATTERNS_MAX`]; see [`super::pattern`].
     pub patterns: Vec<String>,
     /// The return options.
     pub returns: ListReturn,

@@ -28,7 +28,7 @@ pub mod utf7;
 /// How names and strings are written in both directions.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Dialect {
-    /// Plain IMAP4rev1: names in modified UTF-7, quoted strings in ASCII.
+    /// Plain IMAP4rev1: names in modified UTF-7, and only ASCII in the quoted strings of responses.
     #[default]
     Ascii,
     /// After `ENABLE IMAP4rev2` or `ENABLE UTF8=ACCEPT`: names and quoted strings in UTF-8.

@@ -2,12 +2,13 @@
 //!
 //! Recursion is bounded by [`estafette_mime::NESTING_MAX`]. Where the grammar leaves a choice, what
 //! is printed is what Dovecot prints: `charset us-ascii` for text without a charset, `7bit` for a
-//! part without an encoding, one empty `text/plain` in a multipart without parts.
+//! part without an encoding. Unlike Dovecot, the one `text/plain` part that stands in for the missing
+//! parts of a multipart is not empty, but covers the multipart's body.
 
 use super::encode::Encoder;
 use super::fetch_encode::FetchWriter;
 use bytes::Bytes;
-use estafette_mime::{Envelope, EnvelopeAddress, Kind, Parameter, PartRef, Structure};
+use estafette_mime::{Envelope, EnvelopeAddress, Global, Kind, Parameter, PartRef, Structure};
 
 impl FetchWriter<'_> {
     /// `ENVELOPE (…)`. The encoding is cached in the structure if it is the same in every dialect.
@@ -25,18 +26,18 @@ impl FetchWriter<'_> {
     }
 
     /// `BODY (…)`: the structure without extension data.
-    pub fn body(&mut self, structure: &Structure) {
+    pub fn body(&mut self, structure: &Structure, global: Global) {
         let encoder = self.item("BODY ");
         if let Some(root) = structure.root() {
-            encoder.part(root, false);
+            encoder.part(root, false, global);
         }
     }
 
     /// `BODYSTRUCTURE (…)`
-    pub fn body_structure(&mut self, structure: &Structure) {
+    pub fn body_structure(&mut self, structure: &Structure, global: Global) {
         let encoder = self.item("BODYSTRUCTURE ");
         if let Some(root) = structure.root() {
-            encoder.part(root, true);
+            encoder.part(root, true, global);
         }
     }
 }
@@ -86,28 +87,23 @@ impl Encoder {
     }
 
     /// `body = "(" (body-type-1part / body-type-mpart) ")"`
-    fn part(&mut self, part: PartRef<'_>, extended: bool) {
+    fn part(&mut self, part: PartRef<'_>, extended: bool, global: Global) {
         self.raw("(");
         if part.kind == Kind::Multipart {
-            self.multipart(part, extended);
+            self.multipart(part, extended, global);
         } else {
-            self.single(part, extended);
+            self.single(part, extended, global);
         }
         self.raw(")");
     }
 
     /// `body-type-mpart = 1*body SP media-subtype [SP body-ext-mpart]`
-    fn multipart(&mut self, part: PartRef<'_>, extended: bool) {
-        let mut childless = true;
+    fn multipart(&mut self, part: PartRef<'_>, extended: bool, global: Global) {
         for child in part.children() {
-            childless = false;
-            self.part(child, extended);
+            self.part(child, extended, global);
         }
-        if childless {
-            let extension = if extended { " NIL NIL NIL NIL" } else { "" };
-            self.print(format_args!(
-                "(\"text\" \"plain\" (\"charset\" \"us-ascii\") NIL NIL \"7bit\" 0 0{extension})"
-            ));
+        if part.is_undivided() {
+            self.implied_text(part, extended);
         }
         self.raw(" ");
         self.string(&part.subtype);
@@ -118,8 +114,19 @@ impl Encoder {
         }
     }
 
+    /// The body of a multipart without parts, as `text/plain` in the multipart's charset and
+    /// transfer encoding.
+    fn implied_text(&mut self, part: PartRef<'_>, extended: bool) {
+        self.raw("(\"text\" \"plain\" (\"charset\" ");
+        self.string(part.parameter("charset").map_or(b"us-ascii".as_slice(), |charset| charset));
+        self.raw(") NIL NIL ");
+        self.string(part.encoding.as_deref().unwrap_or(b"7bit"));
+        let extension = if extended { " NIL NIL NIL NIL" } else { "" };
+        self.print(format_args!(" {} {}{extension})", part.octets(), part.lines));
+    }
+
     /// `body-type-1part = (body-type-basic / body-type-msg / body-type-text) [SP body-ext-1part]`
-    fn single(&mut self, part: PartRef<'_>, extended: bool) {
+    fn single(&mut self, part: PartRef<'_>, extended: bool, global: Global) {
         let text = part.media_type.eq_ignore_ascii_case(b"text");
         self.string(&part.media_type);
         self.raw(" ");
@@ -133,14 +140,15 @@ impl Encoder {
         self.raw(" ");
         self.string(part.encoding.as_deref().unwrap_or(b"7bit"));
         self.print(format_args!(" {}", part.octets()));
-        if let Some(message) = part.message() {
+        let message = part.message_with(global);
+        if let Some(message) = message {
             self.raw(" ");
             let empty = Envelope::default();
             self.envelope(message.envelope.as_deref().unwrap_or(&empty));
             self.raw(" ");
-            self.part(message, extended);
+            self.part(message, extended, global);
         }
-        if text || part.kind == Kind::Message {
+        if text || message.is_some() {
             self.print(format_args!(" {}", part.lines));
         }
         if extended {
@@ -238,7 +246,7 @@ mod tests {
     fn structures() {
         let plain = b"Subject: x\r\n\r\none\r\ntwo\r\n";
         assert_eq!(
-            printed(plain, Dialect::Ascii, |w, s| w.body(s)),
+            printed(plain, Dialect::Ascii, |w, s| w.body(s, Global::Opaque)),
             "BODY (\"text\" \"plain\" (\"charset\" \"us-ascii\") NIL NIL \"7bit\" 10 2)"
         );
         let mixed = b"Content-Type: multipart/mixed; boundary=b\r\nContent-Language: de, en\r\n\r\n--b\r\n\
@@ -246,7 +254,7 @@ mod tests {
             Content-Transfer-Encoding: base64\r\nContent-ID: <i@x>\r\n\r\nAAAA\r\n--b\r\n\
             Content-Type: message/rfc822\r\n\r\nSubject: in\r\n\r\nhi\r\n--b--\r\n";
         assert_eq!(
-            printed(mixed, Dialect::Ascii, |w, s| w.body_structure(s)),
+            printed(mixed, Dialect::Ascii, |w, s| w.body_structure(s, Global::Opaque)),
             "BODYSTRUCTURE ((\"image\" \"png\" (\"name\" \"a b\") \"<i@x>\" NIL \"base64\" 4 NIL (\"attachment\" \
              (\"filename\" \"x.png\")) NIL NIL)(\"message\" \"rfc822\" NIL NIL NIL \"7bit\" 17 \
              (NIL \"in\" NIL NIL NIL NIL NIL NIL NIL NIL) (\"text\" \"plain\" (\"charset\" \"us-ascii\") NIL NIL \
@@ -254,8 +262,8 @@ mod tests {
         );
         let empty = b"Content-Type: multipart/mixed; boundary=b\r\n\r\nnothing\r\n";
         assert_eq!(
-            printed(empty, Dialect::Ascii, |w, s| w.body(s)),
-            "BODY ((\"text\" \"plain\" (\"charset\" \"us-ascii\") NIL NIL \"7bit\" 0 0) \"mixed\")"
+            printed(empty, Dialect::Ascii, |w, s| w.body(s, Global::Opaque)),
+            "BODY ((\"text\" \"plain\" (\"charset\" \"us-ascii\") NIL NIL \"7bit\" 9 1) \"mixed\")"
         );
     }
 }

@@ -18,6 +18,7 @@ use crate::codec::response::{Code, Condition};
 use crate::codec::sequence::NumberSet;
 use bytes::Bytes;
 use estafette_machine::{Now, SpoolHandle, Tls};
+use estafette_sasl::Exchange;
 use estafette_types::{ModSeq, Uid, UidSet};
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -77,7 +78,7 @@ pub(crate) enum Next {
     /// Send a request to the backend.
     Request(Request, Pending),
     /// Send the challenge and read one line (AUTHENTICATE).
-    Challenge(Tag),
+    Challenge(Tag, Exchange),
     /// Wait for changes and for DONE.
     Idle(Tag),
     /// Continue when the output has drained.

@@ -8,12 +8,48 @@ use super::flags::{Flags, SystemFlags};
 use crate::codec::date::{Date, DateTime};
 use crate::codec::flag::Keyword;
 use crate::codec::search::When;
+use estafette_mime::{Envelope, EnvelopeAddress, decode_words};
 use estafette_types::{EmailId, ModSeq, Uid, UidSet};
 use std::borrow::Cow;
 use unicode_normalization::UnicodeNormalization;
 
 /// Needles up to this length use a naive search. Longer ones use a linear-time search.
 const PLAIN_MAX_BYTES: usize = 64;
+
+/// The number of bytes of a display name that are searched in normalized form.
+const NAME_MAX_BYTES: usize = 1024;
+
+/// A header that lists addresses and has its own search key.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum AddressField {
+    /// `From`
+    From,
+    /// `To`
+    To,
+    /// `Cc`
+    Cc,
+    /// `Bcc`
+    Bcc,
+}
+
+impl AddressField {
+    /// Whether `text` occurs in the header as written, or in one of its addresses.
+    fn contains<S: SearchSubject + ?Sized>(self, text: &Folded, of: &mut S) -> Result<bool, S::Error> {
+        let (name, list): (_, fn(&Envelope) -> &[EnvelopeAddress]) = match self {
+            AddressField::From => ("From", |envelope| &envelope.from),
+            AddressField::To => ("To", |envelope| &envelope.to),
+            AddressField::Cc => ("Cc", |envelope| &envelope.cc),
+            AddressField::Bcc => ("Bcc", |envelope| &envelope.bcc),
+        };
+        if of.header(name, &mut |value| text.is_in_header(value))? {
+            return Ok(true);
+        }
+        // Normalizing changes only the punctuation, so most searches need not pay for it.
+        Ok(text.0.contains(['<', '>', '@', '"'])
+            && of
+                .envelope(&mut |envelope| list(envelope).iter().any(|address| text.is_in_address(address)))?)
+    }
+}
 
 /// A condition on a message.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -41,6 +77,9 @@ pub enum Criterion {
         /// The text to find in the decoded value.
         text: Folded,
     },
+    /// The header contains the text, or one of its addresses does when it is written as
+    /// `Name <local@domain>` or `"Name" <local@domain>`.
+    Address(AddressField, Folded),
     /// The decoded body contains the text.
     Body(Folded),
     /// The headers or the decoded body contain the text.
@@ -68,8 +107,8 @@ pub enum Criterion {
     EmailId(EmailId),
 }
 
-/// Text normalized for case-insensitive matching: NFKD and lower case, which approximates
-/// `i;unicode-casemap` (RFC 5051).
+/// Text normalized for case-insensitive matching: NFKD and full case folding. It matches whatever
+/// `i;unicode-casemap` (RFC 5051) matches, and also `ß` with `ss`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Folded(String);
 
@@ -92,6 +131,21 @@ impl Folded {
         self.0.is_empty() || fold(text).contains(&self.0)
     }
 
+    /// Like [`Folded::is_in`], but a run of white space in `value` also matches a single space.
+    /// Folding leaves such runs in headers, and clients do not show them.
+    fn is_in_header(&self, value: &str) -> bool {
+        let has_runs = || self.0.contains(' ') && (value.contains('\t') || value.contains("  "));
+        self.is_in(value)
+            || (has_runs() && self.is_in(&value.split_ascii_whitespace().collect::<Vec<_>>().join(" ")))
+    }
+
+    fn is_in_address(&self, address: &EnvelopeAddress) -> bool {
+        let Some(addr_spec) = address.addr_spec() else { return false };
+        let Some(name) = &address.name else { return self.is_in(&format!("<{addr_spec}>")) };
+        let name = decode_words(name, NAME_MAX_BYTES);
+        self.is_in(&format!("{name} <{addr_spec}>")) || self.is_in(&format!("\"{name}\" <{addr_spec}>"))
+    }
+
     /// The fast path for ASCII, which avoids a copy. The worst case is the product of both lengths.
     fn is_in_ascii(&self, text: &[u8]) -> bool {
         let wanted = self.0.as_bytes();
@@ -108,7 +162,17 @@ impl Folded {
 /// The folded form of a text.
 pub fn fold(text: &str) -> Cow<'_, str> {
     if !text.is_ascii() {
-        return text.nfkd().flat_map(char::to_lowercase).collect::<String>().into();
+        let mut folded = String::with_capacity(text.len());
+        for c in text.nfkd() {
+            if c.is_ascii() {
+                folded.push(c.to_ascii_lowercase());
+            } else {
+                // Upper case merges letters that have several lower-case forms, such as sigma.
+                folded.extend(c.to_lowercase().flat_map(char::to_uppercase).flat_map(char::to_lowercase));
+            }
+        }
+        // The Turkish capital İ decomposes into I and a dot, but its lower case is a plain i.
+        return folded.replace("i\u{307}", "i").into();
     }
     if text.bytes().any(|byte| byte.is_ascii_uppercase()) {
         text.to_ascii_lowercase().into()
@@ -157,6 +221,11 @@ pub trait SearchSubject {
     /// # Errors
     /// Fails if the message cannot be read.
     fn header(&mut self, name: &str, found: &mut dyn FnMut(&str) -> bool) -> Result<bool, Self::Error>;
+    /// Passes the envelope to `found`, and returns its result.
+    ///
+    /// # Errors
+    /// Fails if the message cannot be read.
+    fn envelope(&mut self, found: &mut dyn FnMut(&Envelope) -> bool) -> Result<bool, Self::Error>;
     /// Passes each decoded header of the message and its parts to `found`, until that returns true.
     ///
     /// # Errors
@@ -198,7 +267,7 @@ impl Criterion {
                 all.iter().map(Criterion::depth).max().unwrap_or(SearchDepth::Row)
             }
             Criterion::Not(one) => one.depth(),
-            Criterion::Header { .. } | Criterion::Sent(..) => SearchDepth::Header,
+            Criterion::Header { .. } | Criterion::Address(..) | Criterion::Sent(..) => SearchDepth::Header,
             Criterion::Body(_) | Criterion::Text(_) => SearchDepth::Body,
             _ => SearchDepth::Row,
         }
@@ -248,11 +317,12 @@ impl Criterion {
                 false
             }
             Criterion::Not(one) => !one.matches(of)?,
-            Criterion::Header { name, text } => of.header(name, &mut |value| text.is_in(value))?,
+            Criterion::Header { name, text } => of.header(name, &mut |value| text.is_in_header(value))?,
+            Criterion::Address(field, text) => field.contains(text, of)?,
             Criterion::Sent(when, date) => of.sent_day()?.is_some_and(|day| when.holds(day, *date)),
             Criterion::Body(text) => of.body(&mut |part| text.is_in(part))?,
             Criterion::Text(text) => {
-                of.headers(&mut |field| text.is_in(field))? || of.body(&mut |part| text.is_in(part))?
+                of.headers(&mut |field| text.is_in_header(field))? || of.body(&mut |part| text.is_in(part))?
             }
             row => row.matches_row(of),
         })
@@ -327,6 +397,9 @@ mod tests {
         fn header(&mut self, name: &str, found: &mut dyn FnMut(&str) -> bool) -> Result<bool, Infallible> {
             Ok(name.eq_ignore_ascii_case("subject") && self.subject.is_some_and(found))
         }
+        fn envelope(&mut self, found: &mut dyn FnMut(&Envelope) -> bool) -> Result<bool, Infallible> {
+            Ok(found(&Envelope::default()))
+        }
         fn headers(&mut self, found: &mut dyn FnMut(&str) -> bool) -> Result<bool, Infallible> {
             Ok(self.subject.is_some_and(found))
         }
@@ -360,6 +433,18 @@ mod tests {
         assert!(holds(&Criterion::Text(Folded::new("köln"))));
         assert!(holds(&Criterion::Text(Folded::new("HELLO"))));
         assert!(!holds(&Criterion::Body(Folded::new("köln"))));
+    }
+
+    #[test]
+    fn all_cases_of_a_letter_fold_alike() {
+        for (one, other) in
+            [("ΟΔΟΣ", "οδος"), ("STRASSE", "straße"), ("ẞ", "ß"), ("İZMİR", "izmir"), ("ILIK", "ılık")]
+        {
+            assert_eq!(fold(one), fold(other));
+        }
+        for c in '\0'..='\u{2fff}' {
+            assert_eq!(fold(&c.to_uppercase().to_string()), fold(&c.to_lowercase().to_string()), "{c}");
+        }
     }
 
     #[test]

@@ -41,6 +41,7 @@ use crate::codec::parse;
 use crate::codec::response::{Code, Condition};
 use bytes::BytesMut;
 use estafette_machine::{Action, Actions, Machine, Now, Tls};
+use estafette_sasl::Exchange;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -66,7 +67,7 @@ enum Wait {
     /// A command.
     Command,
     /// The client's SASL response.
-    Challenge(Tag),
+    Challenge(Tag, Exchange),
     /// A change notification, or DONE.
     Idle(Tag),
     /// A response of the backend.
@@ -122,9 +123,9 @@ impl Session {
                 self.wait = Wait::Command;
                 self.read_command(input, out)
             }
-            Wait::Challenge(tag) => match self.framer.line(input) {
-                Line::Line(line) => Some(commands::on_sasl_response(&mut self.core, tag, &line)),
-                other => self.no_line(other, tag, Wait::Challenge),
+            Wait::Challenge(tag, exchange) => match self.framer.line(input) {
+                Line::Line(line) => Some(commands::on_sasl_response(&mut self.core, tag, exchange, &line)),
+                other => self.no_line(other, tag, |tag| Wait::Challenge(tag, exchange)),
             },
             Wait::Idle(tag) => match self.framer.line(input) {
                 Line::Line(line) => {
@@ -140,7 +141,7 @@ impl Session {
         }
     }
 
-    fn no_line(&mut self, line: Line, tag: Tag, wait: fn(Tag) -> Wait) -> Option<Next> {
+    fn no_line(&mut self, line: Line, tag: Tag, wait: impl FnOnce(Tag) -> Wait) -> Option<Next> {
         match line {
             Line::Refused(fault) => Some(self.refused(&CommandError { tag: Some(tag), fault })),
             Line::Fatal(fault) => Some(self.fatal(&CommandError { tag: Some(tag), fault })),
@@ -282,11 +283,11 @@ impl Session {
 
     fn wait_or_close(&mut self, next: Next, out: &mut Actions<Request>) {
         match next {
-            Next::Challenge(tag) => {
-                self.core.encoder.challenge(b"");
+            Next::Challenge(tag, exchange) => {
+                self.core.encoder.challenge(exchange.challenge());
                 self.flush(out);
                 self.arm_if_half_closed(out);
-                self.wait = Wait::Challenge(tag);
+                self.wait = Wait::Challenge(tag, exchange);
             }
             Next::Idle(tag) if !self.stopping => {
                 self.flush(out);
@@ -414,7 +415,7 @@ impl Machine for Session {
         let left = self.time_left(now);
         match self.take_wait() {
             Wait::Closed => {}
-            Wait::Command | Wait::Challenge(_) | Wait::Idle(_) if self.half_closed => self.close(out),
+            Wait::Command | Wait::Challenge(..) | Wait::Idle(_) if self.half_closed => self.close(out),
             Wait::Engine(open) => {
                 // Waiting for the backend is not client inactivity.
                 self.wait = Wait::Engine(open);

@@ -6,7 +6,7 @@
 use super::core::DELIMITER;
 use super::request::MailboxInfo;
 use crate::codec::pattern::Pattern;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// A node of the hierarchy.
 #[derive(Debug, Default)]
@@ -44,6 +44,15 @@ impl<'a> Names<'a> {
             }
         }
         Names { nodes }
+    }
+
+    /// The ancestors of the chosen names that match none of the patterns.
+    pub(crate) fn above_unmatched(&self, patterns: &[Pattern]) -> BTreeSet<&'a str> {
+        let chosen = self.nodes.iter().filter(|(_, node)| node.chosen).map(|(name, _)| *name);
+        let unmatched = chosen.filter(|name| !patterns.iter().any(|one| one.matches(name)));
+        unmatched
+            .flat_map(|name| name.match_indices(DELIMITER).filter_map(|(end, _)| name.get(..end)))
+            .collect()
     }
 
     /// The names that match any of the patterns, each once.

@@ -21,7 +21,7 @@ use std::sync::Arc;
 /// The authentication mechanism.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mechanism {
-    /// The LOGIN command (RFC 9051 §6.2.3).
+    /// The LOGIN command (RFC 9051 §6.2.3), or AUTHENTICATE LOGIN.
     Login,
     /// AUTHENTICATE PLAIN (RFC 4616).
     Plain,

@@ -80,22 +80,21 @@ impl View {
 
     /// Resolves a set to UIDs. Every sequence number must exist; `$` never fails (RFC 5182 §2.1).
     pub(crate) fn resolve(&self, set: &SequenceSet, by_uid: bool) -> Result<UidSet, NoSuchMessage> {
-        let uids = &*self.uids;
-        if by_uid {
-            let Some(numbers) = set.resolve(uids.last().map_or(0, Uid::value)) else {
-                return Ok(self.saved());
-            };
-            let ranges = numbers.ranges().iter();
-            let runs = ranges.filter_map(|(from, to)| Some((Uid::new(*from)?, Uid::new(*to)?)));
-            return Ok(UidSet::from_runs(runs).intersection(uids));
-        }
-        if set.exceeds(uids.len()) {
+        if !by_uid && set.exceeds(self.uids.len()) {
             return Err(NoSuchMessage);
         }
-        let Some(numbers) = set.resolve(uids.len()) else { return Ok(self.saved()) };
-        let ranges = numbers.ranges().iter();
-        let runs = ranges.filter_map(|(from, to)| Some((uids.uid_at(*from)?, uids.uid_at(*to)?)));
-        Ok(UidSet::from_runs(runs).intersection(uids))
+        Ok(self.resolve_existing(set, by_uid))
+    }
+
+    /// Resolves a set to UIDs, and ignores numbers that no message has.
+    pub(crate) fn resolve_existing(&self, set: &SequenceSet, by_uid: bool) -> UidSet {
+        let uids = &*self.uids;
+        let last = if by_uid { uids.last().map_or(0, Uid::value) } else { uids.len() };
+        let Some(numbers) = set.resolve(last) else { return self.saved() };
+        let uid = |number| if by_uid { Uid::new(number) } else { uids.uid_at(number) };
+        let ranges = numbers.ranges().iter().filter(|(from, _)| *from <= last);
+        let runs = ranges.filter_map(|(from, to)| Some((uid(*from)?, uid(last.min(*to))?)));
+        UidSet::from_runs(runs).intersection(uids)
     }
 
     fn saved(&self) -> UidSet {

@@ -6,7 +6,8 @@ use crate::{Rng, bounded, head, wire};
 use estafette_imap::codec::Dialect;
 use estafette_imap::codec::encode::Encoder;
 use estafette_mime::{
-    HeaderBlock, Kind, Select, Structure, decode_body, decode_text, decode_words, fields, select_fields,
+    Global, HeaderBlock, Kind, Select, Structure, decode_body, decode_text, decode_words, fields,
+    select_fields,
 };
 
 fn within(message: &[u8], start: u64, end: u64) -> &[u8] {
@@ -73,11 +74,11 @@ fn check_header(message: &[u8], structure: &Structure) {
 }
 
 fn check_print(structure: &Structure) {
-    for dialect in [Dialect::Ascii, Dialect::Utf8] {
+    for (dialect, global) in [(Dialect::Ascii, Global::Opaque), (Dialect::Utf8, Global::Message)] {
         let mut encoder = Encoder::new(dialect);
         let mut fetch = encoder.fetch(1);
-        fetch.body_structure(structure);
-        fetch.body(structure);
+        fetch.body_structure(structure, global);
+        fetch.body(structure, global);
         fetch.envelope(structure);
         fetch.finish();
         assert_eq!(wire::imap_responses(&encoder.into_pieces().concat()).len(), 1);

@@ -7,6 +7,7 @@ use estafette_imap::codec::date::DateTime;
 use estafette_imap::session::{Criterion, Flags, SearchDepth, SearchSubject, SystemFlags};
 use estafette_mailbox::MailboxRef;
 use estafette_mailstore::{Candidate, Depth, Error, Query, Snapshot};
+use estafette_mime::Envelope;
 use estafette_types::{EmailId, ModSeq, Uid, UidSet};
 
 /// Up to this many candidates, reading their rows is cheaper than reading a set of the whole mailbox.
@@ -81,6 +82,10 @@ impl SearchSubject for ImapCandidate<'_, '_> {
 
     fn header(&mut self, name: &str, found: &mut dyn FnMut(&str) -> bool) -> Result<bool, Error> {
         self.candidate.header(name, found)
+    }
+
+    fn envelope(&mut self, found: &mut dyn FnMut(&Envelope) -> bool) -> Result<bool, Error> {
+        Ok(self.candidate.structure()?.envelope().is_some_and(found))
     }
 
     fn headers(&mut self, found: &mut dyn FnMut(&str) -> bool) -> Result<bool, Error> {

@@ -84,7 +84,7 @@ async fn invalid_requests_fail_with_their_reason() {
     let cases = [
         (create("a/b"), Failure::AlreadyExists),
         (create("a//b"), Failure::Cannot),
-        (create("#news"), Failure::Cannot),
+        (create("#quarantine/news"), Failure::Cannot),
         (create(&"x".repeat(300)), Failure::Cannot),
         (delete("INBOX"), Failure::Cannot),
         (delete("nowhere"), Failure::NonExistent),

@@ -9,7 +9,7 @@ use super::super::parse;
 use super::super::response::MailboxAttribute;
 use super::*;
 use bytes::BytesMut;
-use estafette_mime::Structure;
+use estafette_mime::{Global, Structure};
 use estafette_types::Uid;
 use imap_codec::ResponseCodec;
 use imap_codec::decode::Decoder;
@@ -46,7 +46,7 @@ fn imap_codec_parses_responses() {
     check(|e| {
         e.capability(&["IMAP4rev1".into(), "IDLE".into(), "APPENDLIMIT=5".into(), "AUTH=PLAIN".into()]);
         e.continuation("go on");
-        e.challenge(b"Password:");
+        e.challenge("UGFzc3dvcmQ6");
         e.flags(&[Flag::Seen, Flag::parse("$x").unwrap()]);
         e.exists(3);
         e.recent(0);
@@ -83,8 +83,8 @@ fn imap_codec_parses_fetch_responses() {
         fetch.size(9);
         fetch.mod_seq(ModSeq(4));
         fetch.envelope(&structure);
-        fetch.body(&structure);
-        fetch.body_structure(&structure);
+        fetch.body(&structure, Global::Opaque);
+        fetch.body_structure(&structure, Global::Opaque);
         fetch.rfc822("RFC822.HEADER", Some(Rope::from(&b"a: b\r\n\r\n"[..])));
         let text = Some(SectionText::HeaderFields(vec!["Date".into(), "To".into()]));
         fetch.section(&Section { text, ..Section::default() }, None, Some(Rope::from(&b"x"[..])));

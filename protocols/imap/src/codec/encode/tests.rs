@@ -53,8 +53,8 @@ fn conditions_and_codes() {
     assert_eq!(ascii(|e| e.untagged(Condition::Bye, None, "a\r\nb é\0")), "* BYE a??b ??\r\n");
     assert_eq!(ascii(|e| e.untagged(Condition::No, None, "")), "* NO -\r\n");
     assert_eq!(ascii(|e| e.untagged(Condition::Ok, None, "[x] y")), "* OK -[x] y\r\n");
-    assert_eq!(ascii(|e| e.challenge(b"")), "+ \r\n");
-    assert_eq!(ascii(|e| e.challenge(b"Password:")), "+ UGFzc3dvcmQ6\r\n");
+    assert_eq!(ascii(|e| e.challenge("")), "+ \r\n");
+    assert_eq!(ascii(|e| e.challenge("UGFzc3dvcmQ6")), "+ UGFzc3dvcmQ6\r\n");
 }
 
 #[test]
@@ -135,7 +135,7 @@ fn data_responses() {
     for (line, expected) in [
         (
             ascii(|e| e.esearch(&tag, true, &found)),
-            "* ESEARCH (TAG \"A1\") UID MIN 2 MAX 11 COUNT 3 MODSEQ 9 ALL 2,10:11",
+            "* ESEARCH (TAG \"A1\") UID MIN 2 MAX 11 COUNT 3 ALL 2,10:11 MODSEQ 9",
         ),
         (ascii(|e| e.esearch(&tag, false, &ESearch::default())), "* ESEARCH (TAG \"A1\")"),
         (ascii(|e| e.search([2, 84], Some(ModSeq(5)))), "* SEARCH 2 84 (MODSEQ 5)"),

@@ -28,15 +28,16 @@ pub struct Limits {
 }
 
 impl Limits {
-    /// The limits before authentication.
+    /// The limits before authentication. They admit the largest ID command of RFC 2971 §3.3: 30
+    /// fields with values of 1,024 bytes, as quoted strings or as literals.
     pub const BEFORE_LOGIN: Limits = Limits {
-        line: 8 * 1024,
+        line: 40 * 1024,
         command: 64 * 1024,
         literal: 8 * 1024,
         append: 8 * 1024,
         part_from: u64::MAX,
         non_sync: u64::MAX,
-        literals: 16,
+        literals: 64,
         discard: 1024 * 1024,
     };
 

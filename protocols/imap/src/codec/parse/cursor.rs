@@ -11,6 +11,8 @@ pub(super) type Parsed<T> = Result<T, Fault>;
 
 /// A place in a frame.
 pub(super) struct Cursor<'a> {
+    /// The whole line.
+    whole: &'a [u8],
     /// What is left of the line.
     line: &'a [u8],
     /// The pieces after the line.
@@ -20,14 +22,14 @@ pub(super) struct Cursor<'a> {
 
 impl<'a> Cursor<'a> {
     pub(super) fn new(frame: &'a Frame, dialect: Dialect) -> Cursor<'a> {
-        let mut cursor = Cursor { line: &[], rest: &frame.pieces, dialect };
+        let mut cursor = Cursor { whole: &[], line: &[], rest: &frame.pieces, dialect };
         cursor.next_line();
         cursor
     }
 
     fn next_line(&mut self) {
         if let Some((Piece::Line(line), rest)) = self.rest.split_first() {
-            (self.line, self.rest) = (line, rest);
+            (self.whole, self.line, self.rest) = (line, line, rest);
         }
     }
 
@@ -58,21 +60,49 @@ impl<'a> Cursor<'a> {
         if self.eat(byte) { Ok(()) } else { Err(Fault::Expected(name)) }
     }
 
-    pub(super) fn space(&mut self) -> Parsed<()> {
-        self.expect(b' ', "a space")
+    /// Takes the word, in any case, and the spaces after it, when they come next.
+    pub(super) fn eat_word(&mut self, word: &str) -> bool {
+        self.line.get(word.len()) == Some(&b' ') && self.eat_text(word) && self.skip_spaces()
     }
 
+    /// Takes any number of spaces, and returns whether there was one.
+    fn skip_spaces(&mut self) -> bool {
+        !self.run(|b| b == b' ').is_empty()
+    }
+
+    /// Expects the separator of two arguments: one or more spaces. They may be missing after `)`,
+    /// and between a quoted string and `(`.
+    pub(super) fn space(&mut self) -> Parsed<()> {
+        let before = self.whole.iter().rev().nth(self.line.len());
+        let delimited = matches!((before, self.peek()), (Some(b')'), _) | (Some(b'"'), Some(b'(')));
+        if self.skip_spaces() || delimited { Ok(()) } else { Err(Fault::Expected("a space")) }
+    }
+
+    /// Expects `(`, and takes the spaces after it.
     pub(super) fn open(&mut self) -> Parsed<()> {
-        self.expect(b'(', "'('")
+        self.expect(b'(', "'('")?;
+        self.skip_spaces();
+        Ok(())
+    }
+
+    /// Takes `)` and the spaces before it, when they come next.
+    pub(super) fn closes(&mut self) -> bool {
+        let line = self.line;
+        self.skip_spaces();
+        let found = self.eat(b')');
+        if !found {
+            self.line = line;
+        }
+        found
     }
 
     pub(super) fn close(&mut self) -> Parsed<()> {
-        self.expect(b')', "')'")
+        if self.closes() { Ok(()) } else { Err(Fault::Expected("')'")) }
     }
 
     /// Expects the end of the command. Trailing spaces, which some clients send, are accepted.
     pub(super) fn end(&mut self) -> Parsed<()> {
-        while self.eat(b' ') {}
+        self.skip_spaces();
         if self.line.is_empty() && self.rest.is_empty() {
             Ok(())
         } else {
@@ -101,6 +131,16 @@ impl<'a> Cursor<'a> {
 
     pub(super) fn atom(&mut self, name: &'static str) -> Parsed<&'a str> {
         self.word(chars::is_atom, name)
+    }
+
+    /// Reads a value that a client may have put in quotes needlessly.
+    pub(super) fn maybe_quoted<T>(&mut self, value: impl FnOnce(&mut Self) -> Parsed<T>) -> Parsed<T> {
+        let quoted = self.eat(b'"');
+        let value = value(self)?;
+        if quoted {
+            self.expect(b'"', "'\"'")?;
+        }
+        Ok(value)
     }
 
     /// `number64`. Leading zeros are accepted.
@@ -134,27 +174,20 @@ impl<'a> Cursor<'a> {
         }
     }
 
-    /// `string = quoted / literal`, its bytes. 8-bit bytes between quotes must be UTF-8, and are an
-    /// error in the ASCII dialect unless `lenient`.
-    fn string_bytes(&mut self, lenient: bool) -> Parsed<Cow<'a, [u8]>> {
-        if !self.eat(b'"') {
-            let literal = self.literal().filter(|literal| !literal.literal8);
-            let body = &literal.ok_or(Fault::Expected("a string"))?.body;
-            let mut pieces = body.pieces();
-            return Ok(match (pieces.next(), pieces.next()) {
-                (None, _) => Cow::Borrowed(&[]),
-                (Some(piece), None) => Cow::Borrowed(piece),
-                _ => Cow::Owned(body.to_bytes().to_vec()),
-            });
+    /// `string = quoted / literal`, its bytes. Both may have 8-bit bytes in any dialect; the caller
+    /// decides on their charset.
+    pub(super) fn string(&mut self) -> Parsed<Cow<'a, [u8]>> {
+        if self.eat(b'"') {
+            return self.quoted();
         }
-        let text = self.quoted()?;
-        if !lenient && !text.is_ascii() {
-            if self.dialect == Dialect::Ascii {
-                return Err(Fault::EightBit);
-            }
-            std::str::from_utf8(&text).map_err(|_| Fault::Utf8)?;
-        }
-        Ok(text)
+        let literal = self.literal().filter(|literal| !literal.literal8);
+        let body = &literal.ok_or(Fault::Expected("a string"))?.body;
+        let mut pieces = body.pieces();
+        Ok(match (pieces.next(), pieces.next()) {
+            (None, _) => Cow::Borrowed(&[]),
+            (Some(piece), None) => Cow::Borrowed(piece),
+            _ => Cow::Owned(body.to_bytes().to_vec()),
+        })
     }
 
     /// `quoted`, after its first quote.
@@ -183,28 +216,11 @@ impl<'a> Cursor<'a> {
         }
     }
 
-    /// `string`
-    pub(super) fn string(&mut self) -> Parsed<Cow<'a, [u8]>> {
-        self.string_bytes(false)
-    }
-
-    /// `astring = 1*ASTRING-CHAR / string`
+    /// `astring = 1*ASTRING-CHAR / string`. Clients also leave `%`, `*` and `\` unquoted, which is
+    /// unambiguous. Wildcards are special only in the patterns of LIST and LSUB.
     pub(super) fn astring(&mut self) -> Parsed<Cow<'a, [u8]>> {
-        self.string_or(chars::is_astring)
-    }
-
-    /// A string, or a run of bytes of a class.
-    pub(super) fn string_or(&mut self, class: impl Fn(u8) -> bool) -> Parsed<Cow<'a, [u8]>> {
-        match self.run(class) {
+        match self.run(|b| chars::is_list(b) || b == b'\\') {
             "" => self.string(),
-            word => Ok(Cow::Borrowed(word.as_bytes())),
-        }
-    }
-
-    /// `astring` that may have 8-bit bytes in any dialect: a user name or a password.
-    pub(super) fn astring_lenient(&mut self) -> Parsed<Cow<'a, [u8]>> {
-        match self.run(chars::is_astring) {
-            "" => self.string_bytes(true),
             word => Ok(Cow::Borrowed(word.as_bytes())),
         }
     }
@@ -224,7 +240,7 @@ impl<'a> Cursor<'a> {
     ) -> Parsed<Vec<T>> {
         self.open()?;
         let mut items = Vec::new();
-        if empty && self.eat(b')') {
+        if empty && self.closes() {
             return Ok(items);
         }
         loop {
@@ -232,7 +248,7 @@ impl<'a> Cursor<'a> {
                 return Err(Fault::TooMany(what));
             }
             items.push(item(self)?);
-            if self.eat(b')') {
+            if self.closes() {
                 return Ok(items);
             }
             self.space()?;

@@ -39,19 +39,12 @@ fn name(bytes: &[u8], dialect: Dialect) -> Parsed<String> {
     name.ok_or(Fault::Mailbox)
 }
 
-/// `list-mailbox = 1*list-char / string`
+/// `list-mailbox = 1*list-char / string`, or a reference name. One that is not valid modified
+/// UTF-7, such as `R&*`, is read as UTF-8, because a wildcard can cut a shift sequence short.
 fn pattern(cursor: &mut Cursor<'_>) -> Parsed<String> {
-    let bytes = cursor.string_or(chars::is_list)?;
-    name(&bytes, cursor.dialect).and_then(short)
-}
-
-fn reference(cursor: &mut Cursor<'_>) -> Parsed<String> {
     let bytes = cursor.astring()?;
-    name(&bytes, cursor.dialect).and_then(short)
-}
-
-fn short(name: String) -> Parsed<String> {
-    if name.len() <= MAILBOX_MAX { Ok(name) } else { Err(Fault::Mailbox) }
+    let pattern = name(&bytes, cursor.dialect).or_else(|_| name(&bytes, Dialect::Utf8))?;
+    if pattern.len() <= MAILBOX_MAX { Ok(pattern) } else { Err(Fault::Mailbox) }
 }
 
 /// `select = "SELECT" SP mailbox [SP "(" select-param *(SP select-param) ")"]`
@@ -59,7 +52,7 @@ pub(super) fn select(cursor: &mut Cursor<'_>) -> Parsed<Select> {
     let mut select = Select { mailbox: argument(cursor)?, condstore: false, qresync: None };
     if cursor.more() {
         cursor.space()?;
-        cursor.list(OPTIONS_MAX, "parameters", false, |cursor| {
+        cursor.list(OPTIONS_MAX, "parameters", true, |cursor| {
             match cursor.atom("a parameter")?.to_ascii_uppercase().as_str() {
                 "CONDSTORE" => select.condstore = true,
                 "QRESYNC" => select.qresync = Some(qresync(cursor)?),
@@ -100,8 +93,8 @@ pub(super) fn create(cursor: &mut Cursor<'_>) -> Parsed<Create> {
     let mut create = Create { mailbox: argument(cursor)?, special_use: Vec::new() };
     if cursor.more() {
         cursor.space()?;
-        cursor.list(1, "parameters", false, |cursor| {
-            if !cursor.eat_text("USE ") {
+        cursor.list(1, "parameters", true, |cursor| {
+            if !cursor.eat_word("USE") {
                 return Err(Fault::Expected("USE"));
             }
             create.special_use = cursor.list(OPTIONS_MAX, "special-use attributes", true, |cursor| {
@@ -136,7 +129,7 @@ fn status_items(cursor: &mut Cursor<'_>) -> Parsed<Vec<StatusItem>> {
 /// `lsub = "LSUB" SP mailbox SP list-mailbox`
 pub(super) fn lsub(cursor: &mut Cursor<'_>) -> Parsed<CommandBody> {
     cursor.space()?;
-    let reference = reference(cursor)?;
+    let reference = pattern(cursor)?;
     cursor.space()?;
     Ok(CommandBody::Lsub { reference, pattern: pattern(cursor)? })
 }
@@ -150,17 +143,18 @@ pub(super) fn list(cursor: &mut Cursor<'_>) -> Parsed<List> {
         list.selection = selection(cursor)?;
         cursor.space()?;
     }
-    list.reference = reference(cursor)?;
+    list.reference = pattern(cursor)?;
     cursor.space()?;
     if cursor.peek() == Some(b'(') {
         list.extended = true;
-        list.patterns = cursor.list(PATTERNS_MAX, "patterns", false, pattern)?;
+        list.patterns = cursor.list(PATTERNS_MAX, "patterns", true, pattern)?;
     } else {
         list.patterns.push(pattern(cursor)?);
     }
     if cursor.more() {
         list.extended = true;
-        if !cursor.eat_text(" RETURN ") {
+        cursor.space()?;
+        if !cursor.eat_word("RETURN") {
             return Err(Fault::Expected("RETURN"));
         }
         list.returns = returns(cursor)?;

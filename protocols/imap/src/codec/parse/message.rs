@@ -36,7 +36,8 @@ pub(super) fn sequence_set(cursor: &mut Cursor<'_>) -> Parsed<SequenceSet> {
         let from = sequence_number(cursor)?;
         let to = if cursor.eat(b':') { sequence_number(cursor)? } else { from };
         ranges.push(SequenceRange { from, to });
-        if !cursor.eat(b',') {
+        // Scripts that join numbers often leave a comma at the end.
+        if !cursor.eat(b',') || matches!(cursor.peek(), None | Some(b' ' | b')')) {
             return Ok(SequenceSet::Ranges(ranges));
         }
     }
@@ -107,7 +108,7 @@ fn fetch_macro(cursor: &mut Cursor<'_>) -> Option<Vec<FetchAttribute>> {
 
 /// `"(" "CHANGEDSINCE" SP mod-sequence-value [SP "VANISHED"] ")"` (RFC 7162 §7)
 fn fetch_modifiers(cursor: &mut Cursor<'_>, fetch: &mut Fetch) -> Parsed<()> {
-    cursor.list(MODIFIERS_MAX, "modifiers", false, |cursor| {
+    cursor.list(MODIFIERS_MAX, "modifiers", true, |cursor| {
         match cursor.atom("a modifier")?.to_ascii_uppercase().as_str() {
             "CHANGEDSINCE" => {
                 cursor.space()?;
@@ -210,16 +211,15 @@ fn field_names(cursor: &mut Cursor<'_>) -> Parsed<Vec<String>> {
     cursor.list(FIELDS_MAX, "fields", false, Cursor::text)
 }
 
-/// `["<" number64 "." nz-number64 ">"]`
+/// `["<" number64 "." nz-number64 ">"]`. Without a length, the range extends to the end.
 fn partial(cursor: &mut Cursor<'_>) -> Parsed<Option<Partial>> {
     if !cursor.eat(b'<') {
         return Ok(None);
     }
     let offset = cursor.number64()?;
-    cursor.expect(b'.', "'.'")?;
-    let length = cursor.number64()?;
+    let length = if cursor.eat(b'.') { cursor.number64()? } else { u64::MAX };
     cursor.expect(b'>', "'>'")?;
-    if length == 0 { Err(Fault::Expected("a non-zero number")) } else { Ok(Some(Partial { offset, length })) }
+    Ok(Some(Partial { offset, length }))
 }
 
 /// `SP sequence-set [SP "(" modifiers ")"] SP ["+" / "-"] "FLAGS" [".SILENT"] SP flags`
@@ -230,7 +230,7 @@ pub(super) fn store(uid: bool, cursor: &mut Cursor<'_>) -> Parsed<Store> {
     let mut unchanged_since = None;
     if cursor.peek() == Some(b'(') {
         cursor.list(MODIFIERS_MAX, "modifiers", false, |cursor| {
-            if !cursor.eat_text("UNCHANGEDSINCE ") {
+            if !cursor.eat_word("UNCHANGEDSINCE") {
                 return Err(Fault::Expected("UNCHANGEDSINCE"));
             }
             unchanged_since = Some(cursor.mod_seq()?);
@@ -315,7 +315,9 @@ fn append_message(cursor: &mut Cursor<'_>) -> Parsed<AppendMessage> {
     if cursor.peek() == Some(b'"') {
         let text = cursor.string()?;
         let text = std::str::from_utf8(&text).map_err(|_| Fault::Utf8)?;
-        date = Some(DateTime::parse(text).ok_or(Fault::Expected("a date and time"))?);
+        let in_utc = [" GMT", " UTC", " UT"].iter().find_map(|zone| text.strip_suffix(zone));
+        let text = in_utc.map_or_else(|| text.to_owned(), |local| format!("{local} +0000"));
+        date = Some(DateTime::parse(&text).ok_or(Fault::Expected("a date and time"))?);
         cursor.space()?;
     }
     let utf8 = cursor.eat_text("UTF8 (");

@@ -1,7 +1,8 @@
 //! Parses frames into commands (RFC 9051 §9).
 //!
-//! The parser never panics, runs in linear time, and limits nesting and counts. It is strict,
-//! except that it accepts trailing spaces.
+//! The parser never panics, runs in linear time, and limits nesting and counts. Like Dovecot, it
+//! accepts deviations that have only one meaning: extra spaces, needless or missing quotes, empty
+//! option lists and 8-bit quoted strings. It never ignores an argument.
 
 mod cursor;
 mod mailbox;
@@ -17,8 +18,8 @@ use bytes::Bytes;
 use cursor::{Cursor, Parsed};
 use estafette_sasl as sasl;
 
-/// How many fields an ID command may have (RFC 2971 §3.3).
-pub const ID_FIELDS_MAX: usize = 30;
+/// How many fields an ID command may have. RFC 2971 §3.3 asks clients for at most 30.
+pub const ID_FIELDS_MAX: usize = 100;
 /// How many capabilities one ENABLE may name.
 pub const ENABLE_MAX: usize = 30;
 /// How many resources one SETQUOTA may name.
@@ -64,7 +65,8 @@ fn tag(cursor: &mut Cursor<'_>) -> Parsed<Tag> {
 }
 
 fn tagged(cursor: &mut Cursor<'_>) -> Parsed<CommandBody> {
-    cursor.space()?;
+    // The framer recognizes APPEND only after exactly one space.
+    cursor.expect(b' ', "a space")?;
     let verb = cursor.atom("a command")?.to_ascii_uppercase();
     let body = if verb == "UID" {
         cursor.space()?;
@@ -143,6 +145,9 @@ fn argument(cursor: &mut Cursor<'_>) -> Parsed<String> {
 
 /// `id-params-list = "(" [string SP nstring *(SP string SP nstring)] ")" / nil` (RFC 2971 §4)
 fn id(cursor: &mut Cursor<'_>) -> Parsed<CommandBody> {
+    if !cursor.more() {
+        return Ok(CommandBody::Id(Vec::new()));
+    }
     cursor.space()?;
     if cursor.eat_text("NIL") {
         return Ok(CommandBody::Id(Vec::new()));
@@ -150,8 +155,8 @@ fn id(cursor: &mut Cursor<'_>) -> Parsed<CommandBody> {
     let lossy = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
     let fields = cursor.list(ID_FIELDS_MAX, "fields", true, |cursor| {
         let name = lossy(&cursor.string()?);
-        cursor.space()?;
-        let value = if cursor.eat_text("NIL") { None } else { Some(lossy(&cursor.string()?)) };
+        let missing = cursor.space().is_err() || cursor.peek() == Some(b')');
+        let value = if missing || cursor.eat_text("NIL") { None } else { Some(lossy(&cursor.string()?)) };
         Ok((name, value))
     })?;
     Ok(CommandBody::Id(fields))
@@ -173,9 +178,9 @@ fn authenticate(cursor: &mut Cursor<'_>) -> Parsed<CommandBody> {
 /// `login = "LOGIN" SP userid SP password`
 fn login(cursor: &mut Cursor<'_>) -> Parsed<CommandBody> {
     cursor.space()?;
-    let username = Bytes::copy_from_slice(&cursor.astring_lenient()?);
+    let username = Bytes::copy_from_slice(&cursor.astring()?);
     cursor.space()?;
-    let password = Secret(Bytes::copy_from_slice(&cursor.astring_lenient()?));
+    let password = Secret(Bytes::copy_from_slice(&cursor.astring()?));
     Ok(CommandBody::Login { username, password })
 }
 

@@ -8,24 +8,26 @@ use crate::codec::flag::Keyword;
 use crate::codec::search::{
     EnvelopeField, SEARCH_DEPTH_MAX, SEARCH_KEYS_MAX, Search, SearchFlag, SearchKey, SearchReturn, When,
 };
+use encoding_rs::Encoding;
 
 /// `[SP "RETURN" SP "(" options ")"] SP ["CHARSET" SP charset SP] search-key *(SP search-key)`
 pub(super) fn search(cursor: &mut Cursor<'_>) -> Parsed<Search> {
-    let mut returns = None;
-    if cursor.eat_text(" RETURN ") {
-        returns = Some(return_options(cursor)?);
-    }
     cursor.space()?;
-    let has_charset = cursor.eat_text("CHARSET ");
+    let mut returns = None;
+    if cursor.eat_word("RETURN") {
+        returns = Some(return_options(cursor)?);
+        cursor.space()?;
+    }
+    let has_charset = cursor.eat_word("CHARSET");
+    let mut charset = None;
     if has_charset {
-        let charset = cursor.astring()?;
-        let known = charset.eq_ignore_ascii_case(b"US-ASCII") || charset.eq_ignore_ascii_case(b"UTF-8");
-        if !known {
-            return Err(Fault::Charset);
+        let label = cursor.astring()?;
+        if !label.eq_ignore_ascii_case(b"US-ASCII") {
+            charset = Some(Encoding::for_label_no_replacement(&label).ok_or(Fault::Charset)?);
         }
         cursor.space()?;
     }
-    let mut keys = Keys { cursor, count: 0 };
+    let mut keys = Keys { cursor, charset, count: 0 };
     let mut all = vec![keys.key(0)?];
     while keys.cursor.more() {
         keys.cursor.space()?;
@@ -63,6 +65,8 @@ fn return_options(cursor: &mut Cursor<'_>) -> Parsed<SearchReturn> {
 
 struct Keys<'c, 'a> {
     cursor: &'c mut Cursor<'a>,
+    /// The declared charset of the strings, unless it is US-ASCII.
+    charset: Option<&'static Encoding>,
     count: usize,
 }
 
@@ -72,12 +76,12 @@ impl Keys<'_, '_> {
             return Err(Fault::TooMany("levels of search keys"));
         }
         let mut negated = false;
-        while self.operator("NOT ")? {
+        while self.operator("NOT")? {
             negated = !negated;
         }
-        let key = if self.cursor.eat(b'(') {
+        let key = if self.cursor.peek() == Some(b'(') {
             self.list(depth)?
-        } else if self.operator("OR ")? {
+        } else if self.operator("OR")? {
             self.or(depth)?
         } else {
             self.count()?;
@@ -87,7 +91,7 @@ impl Keys<'_, '_> {
     }
 
     fn operator(&mut self, text: &str) -> Parsed<bool> {
-        if self.cursor.eat_text(text) { self.count().map(|()| true) } else { Ok(false) }
+        if self.cursor.eat_word(text) { self.count().map(|()| true) } else { Ok(false) }
     }
 
     fn count(&mut self) -> Parsed<()> {
@@ -96,8 +100,9 @@ impl Keys<'_, '_> {
     }
 
     fn list(&mut self, depth: usize) -> Parsed<SearchKey> {
+        self.cursor.open()?;
         let mut keys = vec![self.key(depth + 1)?];
-        while !self.cursor.eat(b')') {
+        while !self.cursor.closes() {
             self.cursor.space()?;
             keys.push(self.key(depth + 1)?);
         }
@@ -110,7 +115,7 @@ impl Keys<'_, '_> {
         let mut keys = Vec::new();
         let mut wanted = 2usize;
         loop {
-            if self.operator("OR ")? {
+            if self.operator("OR")? {
                 wanted += 1;
                 continue;
             }
@@ -152,11 +157,11 @@ impl Keys<'_, '_> {
             "BODY" => SearchKey::Body(self.text()?),
             "TEXT" => SearchKey::Text(self.text()?),
             "HEADER" => SearchKey::Header(self.text()?, self.text()?),
-            "KEYWORD" => SearchKey::Keyword(self.keyword()?),
-            "UNKEYWORD" => SearchKey::Not(Box::new(SearchKey::Keyword(self.keyword()?))),
+            "KEYWORD" => self.keyword()?,
+            "UNKEYWORD" => SearchKey::Not(Box::new(self.keyword()?)),
             "UID" => {
                 self.cursor.space()?;
-                SearchKey::Uid(sequence_set(self.cursor)?)
+                SearchKey::Uid(self.cursor.maybe_quoted(sequence_set)?)
             }
             "LARGER" => SearchKey::Larger(self.number()?),
             "SMALLER" => SearchKey::Smaller(self.number()?),
@@ -184,27 +189,35 @@ impl Keys<'_, '_> {
         };
         // `date = date-text / DQUOTE date-text DQUOTE`
         let text = self.text()?;
-        Ok(Some(make(when, Date::parse(&text).ok_or(Fault::Expected("a date"))?)))
+        Ok(Some(make(when, Date::parse(text.trim_start_matches(' ')).ok_or(Fault::Expected("a date"))?)))
     }
 
-    /// `SP astring`, in UTF-8.
+    /// `SP astring`, converted to UTF-8. Without a charset, text that is not UTF-8 is read as
+    /// Windows-1252, because JavaMail sends Latin-1 even after it has enabled UTF8=ACCEPT.
     fn text(&mut self) -> Parsed<String> {
         self.cursor.space()?;
-        self.cursor.text()
+        let bytes = self.cursor.astring()?;
+        let text = match self.charset {
+            Some(charset) => charset.decode_without_bom_handling_and_without_replacement(&bytes),
+            None => Some(estafette_mime::decode_unlabelled(&bytes)),
+        };
+        Ok(text.ok_or(Fault::Expected("text in the given charset"))?.into_owned())
     }
 
-    fn keyword(&mut self) -> Parsed<Keyword> {
-        Keyword::new(&self.text()?).ok_or(Fault::Expected("a keyword"))
+    /// No message has a keyword that cannot be stored.
+    fn keyword(&mut self) -> Parsed<SearchKey> {
+        let none = || SearchKey::Not(Box::new(SearchKey::All));
+        Ok(Keyword::new(&self.text()?).map_or_else(none, SearchKey::Keyword))
     }
 
     fn number(&mut self) -> Parsed<u64> {
         self.cursor.space()?;
-        self.cursor.number64()
+        self.cursor.maybe_quoted(Cursor::number64)
     }
 
     fn interval(&mut self) -> Parsed<u32> {
         self.cursor.space()?;
-        self.cursor.nz_number().map(|seconds| seconds.get())
+        self.cursor.maybe_quoted(Cursor::nz_number).map(|seconds| seconds.get())
     }
 
     /// `["/flags/…" SP ("all" / "priv" / "shared") SP] mod-sequence-valzer`

@@ -1,4 +1,4 @@
-//! AUTHENTICATE (RFC 9051 §6.2.2) with PLAIN (RFC 4616) and an initial response (RFC 4959).
+//! AUTHENTICATE (RFC 9051 §6.2.2) with PLAIN (RFC 4616), LOGIN and an initial response (RFC 4959).
 
 use super::super::core::{Core, Next, Outcome};
 use super::super::request::Mechanism;
@@ -6,12 +6,12 @@ use super::login;
 use crate::codec::command::{Authenticate, Secret, Tag};
 use crate::codec::parse;
 use crate::codec::response::Code;
-use estafette_sasl::Credentials;
+use estafette_sasl::{self as sasl, Credentials, Exchange, Step};
 
 pub(super) fn start(core: &mut Core, tag: Tag, what: Authenticate) -> Next {
-    if what.mechanism != "PLAIN" {
+    let Some(exchange) = sasl::Mechanism::from_name(&what.mechanism).map(Exchange::new) else {
         return Outcome::no(Some(Code::Cannot), "Unsupported authentication mechanism").of(tag);
-    }
+    };
     if !core.may_log_in() {
         return Outcome::no(
             Some(Code::PrivacyRequired),
@@ -20,23 +20,30 @@ pub(super) fn start(core: &mut Core, tag: Tag, what: Authenticate) -> Next {
         .of(tag);
     }
     match what.initial_response {
-        Some(Secret(message)) => plain(core, tag, &message),
-        None => Next::Challenge(tag),
+        Some(Secret(message)) => advance(core, tag, exchange, &message),
+        None => Next::Challenge(tag, exchange),
     }
 }
 
 /// Handles the client's SASL response.
-pub(super) fn on_sasl_response(core: &mut Core, tag: Tag, line: &[u8]) -> Next {
+pub(super) fn on_sasl_response(core: &mut Core, tag: Tag, exchange: Exchange, line: &[u8]) -> Next {
     match parse::authenticate_response(line) {
-        Ok(Some(Secret(message))) => plain(core, tag, &message),
+        Ok(Some(Secret(message))) => advance(core, tag, exchange, &message),
         Ok(None) => Outcome::bad("Authentication aborted by client").of(tag),
         Err(_) => Outcome::bad("Invalid base64").of(tag),
     }
 }
 
-fn plain(core: &mut Core, tag: Tag, message: &[u8]) -> Next {
-    let Ok(Credentials { authzid, authcid, password }) = Credentials::from_plain(message) else {
-        return Outcome::bad("Invalid SASL PLAIN response").of(tag);
-    };
-    login::verify(core, tag, Mechanism::Plain, &authzid, &authcid, Secret(password.0.into()))
+fn advance(core: &mut Core, tag: Tag, exchange: Exchange, message: &[u8]) -> Next {
+    match exchange.advance(message) {
+        Ok(Step::Challenge(exchange)) => Next::Challenge(tag, exchange),
+        Ok(Step::Verify(mechanism, Credentials { authzid, authcid, password })) => {
+            let mechanism = match mechanism {
+                sasl::Mechanism::Plain => Mechanism::Plain,
+                sasl::Mechanism::Login => Mechanism::Login,
+            };
+            login::verify(core, tag, mechanism, &authzid, &authcid, Secret(password.0.into()))
+        }
+        Err(_) => Outcome::bad("Invalid SASL response").of(tag),
+    }
 }

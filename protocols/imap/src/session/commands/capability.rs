@@ -3,11 +3,15 @@
 use super::super::core::{Core, Next, Outcome};
 use crate::codec::command::Tag;
 
-/// The capabilities in every state.
-const ALWAYS: [&str; 6] = ["IMAP4rev1", "IMAP4rev2", "LITERAL+", "SASL-IR", "ID", "ENABLE"];
-
-/// The capabilities that are advertised only after authentication (RFC 9051 §6.2.3).
-const LOGGED_IN: [&str; 21] = [
+/// The capabilities in every state. Some clients read them only before login. One that misses MOVE
+/// or UIDPLUS falls back to a plain EXPUNGE, which also removes other `\Deleted` messages.
+const ALWAYS: &[&str] = &[
+    "IMAP4rev1",
+    "IMAP4rev2",
+    "LITERAL+",
+    "SASL-IR",
+    "ID",
+    "ENABLE",
     "IDLE",
     "NAMESPACE",
     "UNSELECT",
@@ -35,14 +39,14 @@ const LOGGED_IN: [&str; 21] = [
 pub(in super::super) fn names(core: &Core) -> Vec<String> {
     let mut names: Vec<String> = ALWAYS.iter().map(|name| (*name).to_owned()).collect();
     if core.account.is_some() {
-        names.extend(LOGGED_IN.iter().map(|name| (*name).to_owned()));
         names.push(format!("APPENDLIMIT={}", core.append_limit()));
         return names;
     }
     if core.can_start_tls() {
         names.push("STARTTLS".to_owned());
     }
-    names.push(if core.may_log_in() { "AUTH=PLAIN" } else { "LOGINDISABLED" }.to_owned());
+    let login: &[&str] = if core.may_log_in() { &["AUTH=PLAIN", "AUTH=LOGIN"] } else { &["LOGINDISABLED"] };
+    names.extend(login.iter().map(|name| (*name).to_owned()));
     names
 }
 

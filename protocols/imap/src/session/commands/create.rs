@@ -37,8 +37,7 @@ impl Creating {
     }
 }
 
-/// True for a name that a new mailbox may have: no empty level, no wildcards (RFC 9051 §5.1).
+/// True for a name that a new mailbox may have: one without an empty level.
 pub(super) fn valid_new_name(name: &Mailbox) -> bool {
-    let name = name.as_str();
-    !name.split(DELIMITER).any(str::is_empty) && !name.contains(['%', '*'])
+    !name.as_str().split(DELIMITER).any(str::is_empty)
 }

@@ -79,11 +79,11 @@ impl Listing {
         });
         let pattern = |pattern: &String| Pattern::new(&self.what.reference, pattern, DELIMITER);
         let patterns: Vec<Pattern> = self.what.patterns.iter().map(pattern).collect();
+        // RECURSIVEMATCH adds a parent only for a descendant that is not listed (RFC 5258 §3.5).
+        let parents = selection.recursive_match.then(|| names.above_unmatched(&patterns));
         for (name, node) in names.matching(&patterns) {
-            let own = selected(selection, node);
-            let below = selection.recursive_match && node.chosen_below;
-            if own || below {
-                self.send(core, name, node, below);
+            if selected(selection, node) || parents.as_ref().is_some_and(|parents| parents.contains(name)) {
+                self.send(core, name, node, selection.recursive_match && node.chosen_below);
             }
         }
         Outcome::ok("LIST completed").of(self.tag)

@@ -36,6 +36,7 @@ use super::core::{Core, Finished, Next, Outcome, refused};
 use super::request::Response;
 use super::sync::Sync;
 use crate::codec::command::{Command, CommandBody, Tag};
+use estafette_sasl::Exchange;
 
 /// The states in which a command is allowed (RFC 9051 §3).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -122,8 +123,8 @@ fn start_authenticated(core: &mut Core, tag: Tag, body: CommandBody) -> Next {
 }
 
 /// The next line of AUTHENTICATE.
-pub(super) fn on_sasl_response(core: &mut Core, tag: Tag, line: &[u8]) -> Next {
-    authenticate::on_sasl_response(core, tag, line)
+pub(super) fn on_sasl_response(core: &mut Core, tag: Tag, exchange: Exchange, line: &[u8]) -> Next {
+    authenticate::on_sasl_response(core, tag, exchange, line)
 }
 
 /// The state of a command that waits for the backend or for the client to read.

@@ -3,10 +3,10 @@
 //! sequence numbers and UIDs.
 
 use super::super::core::{Core, Next, Outcome, refused, sequence_numbers, uid_numbers};
-use super::super::criteria::{Criterion, Folded};
+use super::super::criteria::{AddressField, Criterion, Folded};
 use super::super::flags::SystemFlags;
 use super::super::request::{ModSeqScope, Request, Response};
-use super::super::view::{NoSuchMessage, View};
+use super::super::view::View;
 use super::{Pending, fetch};
 use crate::codec::command::Tag;
 use crate::codec::response::{Code, ESearch};
@@ -34,9 +34,7 @@ pub(super) fn start(core: &mut Core, tag: Tag, by_uid: bool, search: Search) -> 
     }
     let now = core.unix_seconds();
     let Some(view) = &mut core.view else { return Outcome::bad("No mailbox selected").of(tag) };
-    let Ok(criterion) = criterion(view, now, search.key) else {
-        return Outcome::bad("Invalid message sequence number").of(tag);
-    };
+    let criterion = criterion(view, now, search.key);
     if search.returns.is_some_and(|returns| returns.save) {
         // Should the search fail, nothing is saved (RFC 5182 §2.1).
         view.saved = UidSet::new();
@@ -112,13 +110,12 @@ fn summary(returns: SearchReturn, numbers: NumberSet, mod_seq: Option<ModSeq>) -
 }
 
 /// The key with its sets resolved. Recursion is as deep as the parser lets keys nest.
-fn criterion(view: &View, now: i64, key: SearchKey) -> Result<Criterion, NoSuchMessage> {
-    let each = |keys: Vec<SearchKey>| {
-        keys.into_iter().map(|key| criterion(view, now, key)).collect::<Result<Vec<_>, _>>()
-    };
+fn criterion(view: &View, now: i64, key: SearchKey) -> Criterion {
+    let each =
+        |keys: Vec<SearchKey>| keys.into_iter().map(|key| criterion(view, now, key)).collect::<Vec<_>>();
     let header =
         |name: &str, text: &str| Criterion::Header { name: name.to_owned(), text: Folded::new(text) };
-    Ok(match key {
+    match key {
         SearchKey::All | SearchKey::SaveDateSupported => Criterion::Anything,
         SearchKey::Recent => Criterion::Uids(view.recent().clone()),
         SearchKey::Old => Criterion::Uids(view.uids().difference(view.recent())),
@@ -128,11 +125,11 @@ fn criterion(view: &View, now: i64, key: SearchKey) -> Result<Criterion, NoSuchM
         ]),
         // No message has a THREADID.
         SearchKey::ThreadId(_) => Criterion::Never,
-        SearchKey::And(keys) => Criterion::all_of(each(keys)?),
-        SearchKey::Or(keys) => Criterion::any_of(each(keys)?),
-        SearchKey::Not(key) => criterion(view, now, *key)?.negated(),
-        SearchKey::Sequence(set) => Criterion::Uids(view.resolve(&set, false)?),
-        SearchKey::Uid(set) => Criterion::Uids(view.resolve(&set, true)?),
+        SearchKey::And(keys) => Criterion::all_of(each(keys)),
+        SearchKey::Or(keys) => Criterion::any_of(each(keys)),
+        SearchKey::Not(key) => criterion(view, now, *key).negated(),
+        SearchKey::Sequence(set) => Criterion::Uids(view.resolve_existing(&set, false)),
+        SearchKey::Uid(set) => Criterion::Uids(view.resolve_existing(&set, true)),
         SearchKey::Flag(flag) => Criterion::Flags(match flag {
             SearchFlag::Answered => SystemFlags::ANSWERED,
             SearchFlag::Deleted => SystemFlags::DELETED,
@@ -142,13 +139,14 @@ fn criterion(view: &View, now: i64, key: SearchKey) -> Result<Criterion, NoSuchM
         }),
         SearchKey::Keyword(keyword) => Criterion::Keyword(keyword),
         SearchKey::Envelope(field, text) => match field {
-            EnvelopeField::Bcc => header("Bcc", &text),
-            EnvelopeField::Cc => header("Cc", &text),
-            EnvelopeField::From => header("From", &text),
-            EnvelopeField::To => header("To", &text),
+            EnvelopeField::Bcc => Criterion::Address(AddressField::Bcc, Folded::new(&text)),
+            EnvelopeField::Cc => Criterion::Address(AddressField::Cc, Folded::new(&text)),
+            EnvelopeField::From => Criterion::Address(AddressField::From, Folded::new(&text)),
+            EnvelopeField::To => Criterion::Address(AddressField::To, Folded::new(&text)),
             EnvelopeField::Subject => header("Subject", &text),
         },
         SearchKey::Header(name, text) => header(&name, &text),
+        SearchKey::Body(text) | SearchKey::Text(text) if text.is_empty() => Criterion::Anything,
         SearchKey::Body(text) => Criterion::Body(Folded::new(&text)),
         SearchKey::Text(text) => Criterion::Text(Folded::new(&text)),
         SearchKey::Internal(when, date) => Criterion::Internal(when, date),
@@ -164,5 +162,5 @@ fn criterion(view: &View, now: i64, key: SearchKey) -> Result<Criterion, NoSuchM
         }
         SearchKey::ModSeq(modseq) => Criterion::ModSeqFrom(modseq),
         SearchKey::EmailId(id) => fetch::parse_email_id(&id).map_or(Criterion::Never, Criterion::EmailId),
-    })
+    }
 }

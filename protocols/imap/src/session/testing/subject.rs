@@ -3,7 +3,7 @@
 use super::backend::Mail;
 use crate::codec::date::DateTime;
 use crate::session::{Flags, SearchSubject};
-use estafette_mime::{HeaderBlock, decode_words, fields};
+use estafette_mime::{Envelope, HeaderBlock, decode_words, fields};
 use estafette_types::{EmailId, ModSeq, Uid};
 use std::convert::Infallible;
 
@@ -38,6 +38,9 @@ impl SearchSubject for Subject<'_> {
     fn header(&mut self, name: &str, found: &mut dyn FnMut(&str) -> bool) -> Result<bool, Infallible> {
         let HeaderBlock::Kept(block) = self.1.structure.header() else { return Ok(false) };
         Ok(fields(block).filter(|one| one.is(name)).any(|one| found(&decode_words(one.value(), 10_000))))
+    }
+    fn envelope(&mut self, found: &mut dyn FnMut(&Envelope) -> bool) -> Result<bool, Infallible> {
+        Ok(self.1.structure.envelope().is_some_and(found))
     }
     fn headers(&mut self, found: &mut dyn FnMut(&str) -> bool) -> Result<bool, Infallible> {
         let HeaderBlock::Kept(block) = self.1.structure.header() else { return Ok(false) };

@@ -13,6 +13,7 @@ fn login_requires_tls() {
     assert!(greeting.contains(" STARTTLS LOGINDISABLED]"), "{greeting}");
     assert!(client.run("a LOGIN user secret").starts_with("a NO [PRIVACYREQUIRED]"));
     assert!(client.run("a AUTHENTICATE PLAIN AHVzZXIAc2VjcmV0").starts_with("a NO [PRIVACYREQUIRED]"));
+    assert!(client.run("a AUTHENTICATE LOGIN").starts_with("a NO [PRIVACYREQUIRED]"));
     assert!(world.borrow().requested.is_empty());
     assert!(client.run("b SELECT INBOX").starts_with("b BAD Not authenticated"));
 }
@@ -26,7 +27,10 @@ fn starttls_discards_pipelined_plaintext() {
     client.secured();
     assert_eq!(client.text(), "");
     let capabilities = client.run("c CAPABILITY");
-    assert!(capabilities.contains(" AUTH=PLAIN\r\n") && !capabilities.contains("STARTTLS"), "{capabilities}");
+    assert!(
+        capabilities.contains(" AUTH=PLAIN AUTH=LOGIN\r\n") && !capabilities.contains("STARTTLS"),
+        "{capabilities}"
+    );
     assert!(client.run("d STARTTLS").starts_with("d BAD"));
     assert!(client.run("e LOGIN user secret").starts_with("e OK [CAPABILITY IMAP4rev1 IMAP4rev2 "));
 }
@@ -46,6 +50,9 @@ fn the_ways_to_log_in() {
         ("a AUTHENTICATE PLAIN\r\n!!", "+ \r\na BAD Invalid base64"),
         ("a AUTHENTICATE PLAIN dXNlcg==", "a BAD "),
         ("a AUTHENTICATE PLAIN =", "a BAD "),
+        ("a AUTHENTICATE LOGIN\r\ndXNlcg==\r\nc2VjcmV0", "+ VXNlcm5hbWU6\r\n+ UGFzc3dvcmQ6\r\na OK "),
+        ("a AUTHENTICATE LOGIN dXNlcg==\r\neA==", "+ UGFzc3dvcmQ6\r\na NO [AUTHENTICATIONFAILED] "),
+        ("a AUTHENTICATE LOGIN dXNlcg==\r\n*", "+ UGFzc3dvcmQ6\r\na BAD Authentication aborted"),
         ("a AUTHENTICATE CRAM-MD5", "a NO "),
     ] {
         let mut client = Client::connect(&world(&[]), config.clone());

@@ -55,7 +55,7 @@ fn names_are_made_renamed_and_deleted() {
     assert_eq!(client.run("a CREATE owatagusiam/"), "a OK [MAILBOXID (F3)] CREATE completed\r\n");
     assert!(client.run("a CREATE owatagusiam").starts_with("a NO [ALREADYEXISTS]"));
     assert!(client.run("a CREATE Sent (USE (\\Sent))").starts_with("a OK"));
-    for bad in ["a//b", "/a", "\"a*\"", "\"\"", "\"%\"", "/"] {
+    for bad in ["a//b", "/a", "\"\"", "/"] {
         assert!(client.run(&format!("a CREATE {bad}")).starts_with("a NO [CANNOT]"), "{bad}");
     }
     assert!(client.run("a CREATE inbox").starts_with("a NO [ALREADYEXISTS]"));

@@ -26,6 +26,10 @@ fn criteria_are_found() {
         ("TEXT longer", " 3"),
         ("OR FROM smith FLAGGED", " 1 2"),
         ("2:3 NOT FLAGGED", " 3"),
+        ("7", ""),
+        ("2:9", " 2 3"),
+        ("9:*", " 3"),
+        ("FROM \"\\\"Smith\\\" <s@\"", " 1"),
         ("UID 3:*", " 3"),
         ("UID 90:*", " 3"),
         ("HEADER Subject \"\"", " 1 2"),
@@ -47,8 +51,7 @@ fn criteria_are_found() {
     assert!(output.starts_with("a OK") || output.starts_with("* SEARCH\r\n"), "{output}");
     let output = client.run("a SEARCH CHARSET UTF-8 SUBJECT {7+}\r\nGRÜßE");
     assert!(output.starts_with("* SEARCH 2\r\n"), "{output}");
-    assert!(client.run("a SEARCH CHARSET KOI8-R TEXT x").starts_with("a NO [BADCHARSET (US-ASCII UTF-8)]"));
-    assert!(client.run("a SEARCH 7").starts_with("a BAD"));
+    assert!(client.run("a SEARCH CHARSET X-NONE TEXT x").starts_with("a NO [BADCHARSET (US-ASCII UTF-8)]"));
 }
 
 #[test]

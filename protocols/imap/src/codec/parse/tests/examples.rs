@@ -101,8 +101,12 @@ fn id_and_enable() {
         id("(\"name\" \"sodr\" \"os\" NIL)"),
         Ok(CommandBody::Id(vec![field("name", Some("sodr")), field("os", None)]))
     );
-    assert!(id("(\"name\")").is_err());
-    assert_eq!(id(&format!("({})", vec!["\"a\" \"b\""; 31].join(" "))), Err(Fault::TooMany("fields")));
+    assert_eq!(id("(\"name\" )"), Ok(CommandBody::Id(vec![field("name", None)])));
+    assert!(id("(\"name\"").is_err() && id("(\"name\"\"x\" (").is_err());
+    assert_eq!(
+        id(&format!("({})", vec!["\"a\" \"b\""; ID_FIELDS_MAX + 1].join(" "))),
+        Err(Fault::TooMany("fields"))
+    );
     assert_eq!(
         parse("ENABLE imap4rev2 CONDSTORE qresync UTF8=ACCEPT x-good-idea"),
         Ok(CommandBody::Enable(vec![
@@ -125,11 +129,11 @@ fn names_follow_the_dialect() {
     };
     assert_eq!(name(b"&U,BTFw-/x", Dialect::Ascii).as_deref(), Ok("台北/x"));
     assert_eq!(name(b"&U,BTFw-", Dialect::Utf8).as_deref(), Ok("&U,BTFw-"));
-    assert_eq!(name("\"台北\"".as_bytes(), Dialect::Ascii), Err(Fault::EightBit));
+    assert_eq!(name("\"台北\"".as_bytes(), Dialect::Ascii), Err(Fault::Mailbox));
     assert_eq!(name("\"台北\"".as_bytes(), Dialect::Utf8).as_deref(), Ok("台北"));
     assert_eq!(name("{6}\r\n台北".as_bytes(), Dialect::Utf8).as_deref(), Ok("台北"));
     assert_eq!(name("{6}\r\n台北".as_bytes(), Dialect::Ascii), Err(Fault::Mailbox));
-    assert_eq!(name(b"\"\xff\"", Dialect::Utf8), Err(Fault::Utf8));
+    assert_eq!(name(b"\"\xff\"", Dialect::Utf8), Err(Fault::Mailbox));
     assert_eq!(name(b"{1}\r\n\xff", Dialect::Utf8), Err(Fault::Mailbox));
     assert_eq!(name(b"A&B", Dialect::Ascii), Err(Fault::Mailbox));
     assert_eq!(name(b"\"a\tb\"", Dialect::Utf8), Err(Fault::Mailbox));
@@ -164,7 +168,7 @@ fn selects_with_parameters() {
         );
     }
     for bad in [
-        "()",
+        "(",
         "(FOO)",
         "(QRESYNC)",
         "(QRESYNC (0 1))",
@@ -228,7 +232,7 @@ fn lists() {
         "(RECURSIVEMATCH) \"\" *",
         "(RECURSIVEMATCH REMOTE) \"\" *",
         "(X) \"\" *",
-        "\"\" ()",
+        "\"\" (",
         "\"\" * RETURN",
         "\"\" * RETURN (X)",
         "\"\"",

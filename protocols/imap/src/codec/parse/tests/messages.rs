@@ -95,8 +95,8 @@ fn invalid_fetches_and_modifiers() {
         "BODY[1.FOO]",
         "BODY[",
         "BODY.PEEK",
-        "BODY[]<0>",
-        "BODY[]<0.0>",
+        "BODY[]<0.>",
+        "BODY[]<.1>",
         "BODY[HEADER.FIELDS ()]",
         "BODY[HEADER.FIELDS]",
         "BINARY[1.]",
@@ -145,7 +145,7 @@ fn stores_and_copies() {
         "1 ++FLAGS (a)",
         "1 (FOO 1) FLAGS (a)",
         "0 FLAGS (a)",
-        "1, FLAGS (a)",
+        "1,,2 FLAGS (a)",
         "1:2:3 FLAGS (a)",
         "4294967296 FLAGS (a)",
     ] {
@@ -223,8 +223,8 @@ fn searches() {
         ]))
     );
     assert_eq!(key("CHARSET UTF-8 TEXT {6}\r\nПри"), Ok(K::Text("При".into())));
-    assert_eq!(key("CHARSET KOI8-R ALL"), Err(Fault::Charset));
-    assert_eq!(key("TEXT {1}\r\n\u{e9}").map(|_| ()), Err(Fault::Utf8));
+    assert_eq!(key("CHARSET X-NONE ALL"), Err(Fault::Charset));
+    assert_eq!(key("CHARSET UTF-8 TEXT {1}\r\n\u{e9}"), Err(Fault::Expected("text in the given charset")));
     assert_eq!(key("(ALL)"), Ok(K::All));
     assert_eq!(key("NOT NOT NOT SEEN"), Ok(not(flag(SearchFlag::Seen))));
     assert_eq!(key("UNSEEN"), Ok(not(flag(SearchFlag::Seen))));
@@ -281,7 +281,7 @@ fn return_options_and_invalid_searches() {
         "(ALL",
         "MODSEQ \"x\" foo 1",
         "EMAILID a.b",
-        "KEYWORD \"a b\"",
+        "LARGER \"1",
     ] {
         assert!(key(bad).is_err(), "{bad}");
     }

@@ -2,6 +2,7 @@ mod examples;
 mod hostile;
 mod messages;
 mod second_opinion;
+mod sloppy;
 
 use super::*;
 use crate::codec::framer::{Framed, Framer, Limits};

@@ -19,6 +19,7 @@ use crate::codec::fetch::FetchAttribute;
 use crate::codec::fetch_encode::without_nul;
 use crate::codec::response::Code;
 use bytes::Bytes;
+use estafette_mime::Global;
 use estafette_types::{EmailId, Uid, UidSet};
 use std::collections::{HashMap, VecDeque};
 use std::ops::Range;
@@ -40,6 +41,8 @@ struct Plan {
     attributes: Vec<FetchAttribute>,
     items: FetchItems,
     marks_seen: bool,
+    /// Decides both BODYSTRUCTURE and the section numbers, which must agree.
+    global: Global,
     budget_bytes: u64,
     decode_bytes_max: u64,
 }
@@ -109,6 +112,7 @@ pub(super) fn start(core: &mut Core, tag: Tag, what: Fetch) -> Next {
             changed_since: what.changed_since,
         },
         marks_seen: !view.read_only && attributes.iter().any(FetchAttribute::marks_seen),
+        global: if core.enabled.rev2 { Global::Message } else { Global::Opaque },
         budget_bytes: core.config.fetch_budget_bytes.max(1),
         decode_bytes_max: core.config.decode_bytes_max,
         attributes,

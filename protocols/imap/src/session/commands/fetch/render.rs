@@ -71,7 +71,7 @@ pub(super) fn response(core: &mut Core, plan: &Plan, source: &Source<'_>, newly_
                 (_, content) => bytes_item(&mut line, attribute, content),
             }
         } else {
-            plain_item(&mut line, attribute, source, recent);
+            plain_item(&mut line, plan, attribute, source, recent);
         }
     }
     Rest { streamed: finish(line, message.blob_key, streamed), undecodable }
@@ -153,7 +153,13 @@ fn size_item(line: &mut FetchWriter<'_>, attribute: &FetchAttribute, bytes: u64)
 }
 
 /// Writes an item that contains metadata.
-fn plain_item(line: &mut FetchWriter<'_>, attribute: &FetchAttribute, source: &Source<'_>, recent: bool) {
+fn plain_item(
+    line: &mut FetchWriter<'_>,
+    plan: &Plan,
+    attribute: &FetchAttribute,
+    source: &Source<'_>,
+    recent: bool,
+) {
     let message = source.message;
     match attribute {
         FetchAttribute::Flags => line.flags(message.flags.names(), recent),
@@ -165,9 +171,11 @@ fn plain_item(line: &mut FetchWriter<'_>, attribute: &FetchAttribute, source: &S
         FetchAttribute::ThreadId => line.thread_id(None),
         FetchAttribute::SaveDate => line.save_date(message.save_date.map(DateTime::utc)),
         FetchAttribute::Envelope => message.structure.iter().for_each(|structure| line.envelope(structure)),
-        FetchAttribute::Body => message.structure.iter().for_each(|structure| line.body(structure)),
+        FetchAttribute::Body => {
+            message.structure.iter().for_each(|structure| line.body(structure, plan.global))
+        }
         FetchAttribute::BodyStructure => {
-            message.structure.iter().for_each(|structure| line.body_structure(structure));
+            message.structure.iter().for_each(|structure| line.body_structure(structure, plan.global));
         }
         _ => {}
     }

@@ -6,7 +6,9 @@ use super::Plan;
 use crate::codec::fetch::{FetchAttribute, Part, Partial, Section, SectionText};
 use crate::codec::rope::Rope;
 use bytes::Bytes;
-use estafette_mime::{HeaderBlock, Part as MimePart, PartRef, Select, Structure, decode_body, select_fields};
+use estafette_mime::{
+    Global, HeaderBlock, Part as MimePart, PartRef, Select, Structure, decode_body, select_fields,
+};
 use std::ops::Range;
 
 /// The location of a section's content.
@@ -61,30 +63,31 @@ pub(super) fn locate(
 ) -> Option<(Located, Option<Partial>)> {
     let text = |text| Section { part: Part::default(), text: Some(text) };
     Some(match attribute {
-        FetchAttribute::Rfc822 => (section(message, &Section::default()), None),
-        FetchAttribute::Rfc822Header => (section(message, &text(SectionText::Header)), None),
-        FetchAttribute::Rfc822Text => (section(message, &text(SectionText::Text)), None),
-        FetchAttribute::Section(fetch) => (section(message, &fetch.section), fetch.partial),
+        FetchAttribute::Rfc822 => (section(plan, message, &Section::default()), None),
+        FetchAttribute::Rfc822Header => (section(plan, message, &text(SectionText::Header)), None),
+        FetchAttribute::Rfc822Text => (section(plan, message, &text(SectionText::Text)), None),
+        FetchAttribute::Section(fetch) => (section(plan, message, &fetch.section), fetch.partial),
         FetchAttribute::Binary(fetch) => (binary(plan, message, &fetch.part), fetch.partial),
         FetchAttribute::BinarySize(part) => (binary(plan, message, part), None),
         _ => return None,
     })
 }
 
-fn section(message: &Message, section: &Section) -> Located {
+fn section(plan: &Plan, message: &Message, section: &Section) -> Located {
     if *section == Section::default() {
         return Located::Raw(0..message.size_bytes);
     }
     let structure = message.structure.as_deref();
-    structure.and_then(|structure| in_structure(structure, section)).unwrap_or(Located::Nothing)
+    structure.and_then(|structure| in_structure(structure, section, plan.global)).unwrap_or(Located::Nothing)
 }
 
-fn in_structure(structure: &Structure, section: &Section) -> Option<Located> {
-    let part = find(structure, &section.part)?;
+fn in_structure(structure: &Structure, section: &Section, global: Global) -> Option<Located> {
+    let (part, implied) = find(structure, &section.part, global)?;
     let Some(text) = &section.text else { return Some(Located::Raw(part.body_range())) };
     // HEADER and TEXT are of the message itself, or of a part that is a message.
-    let message = || if section.part.is_root() { Some(part) } else { part.message() };
+    let message = || if section.part.is_root() { Some(part) } else { part.message_with(global) };
     Some(match text {
+        SectionText::Mime if implied => Located::Raw(part.body_start..part.body_start),
         SectionText::Mime => Located::Raw(part.header_range()),
         SectionText::Header => Located::Raw(message()?.header_range()),
         SectionText::Text => Located::Raw(message()?.body_range()),
@@ -97,15 +100,25 @@ fn in_structure(structure: &Structure, section: &Section) -> Option<Located> {
     })
 }
 
-fn find<'a>(structure: &'a Structure, part: &Part) -> Option<PartRef<'a>> {
-    structure.section(&part.numbers().collect::<Vec<u32>>())
+/// Finds a part. Part 1 of a multipart without parts is implied: it has the multipart's body and no
+/// header. The result is then the multipart and `true`.
+fn find<'a>(structure: &'a Structure, part: &Part, global: Global) -> Option<(PartRef<'a>, bool)> {
+    let numbers: Vec<u32> = part.numbers().collect();
+    if let Some(part) = structure.section_with(&numbers, global) {
+        return Some((part, false));
+    }
+    let parent = structure.section_with(numbers.strip_suffix(&[1])?, global)?;
+    let multipart = parent.message_with(global).unwrap_or(parent);
+    multipart.is_undivided().then_some((multipart, true))
 }
 
 fn binary(plan: &Plan, message: &Message, part: &Part) -> Located {
     if part.is_root() {
         return Located::Raw(0..message.size_bytes);
     }
-    let Some(part) = message.structure.as_deref().and_then(|structure| find(structure, part)) else {
+    let Some((part, _)) =
+        message.structure.as_deref().and_then(|structure| find(structure, part, plan.global))
+    else {
         return Located::Nothing;
     };
     match encoding(&part) {
