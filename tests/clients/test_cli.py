@@ -183,7 +183,7 @@ def test_audit_status_operators(server, run, domain):
     assert names >= {"control", "shared-state"} and any(name.startswith("shard ") for name in names)
     assert all(group["running"] for group in status["groups"])
     assert NODES > 1 or all(group["is_leader"] for group in status["groups"])
-    assert "shard " in server.command("status").stdout
+    assert "shard-0" in server.command("status").stdout
     made = run("operator", "create", "boss", "--name", "The Boss")
     assert {operator["username"] for operator in run("operator", "list")} >= {"admin", "boss"}
     assert network(server, ("boss", made["password"]), "GET", "/api/v1/status")[0] == 200

@@ -26,6 +26,8 @@ const IDLE_KIB: f64 = 4.0;
 const IDLE_TLS_KIB: f64 = 24.0;
 /// The login rate, as a multiple of Dovecot's.
 const LOGINS: f64 = 20.0;
+/// The lowest rate that is no regression, as a fraction of the baseline's.
+const BASELINE: f64 = 0.9;
 
 fn deliveries(protocol: Protocol, sessions: usize) -> Work {
     Work::Ingest { protocol, sessions, size: SMALL_BYTES }
@@ -77,6 +79,13 @@ pub(super) fn goals() -> Vec<Goal> {
     }
     goals.extend(connect_goals());
     goals
+}
+
+/// Returns the rows that compare `works` with another build of Estafette.
+pub(super) fn baseline_goals(works: &[Work]) -> Vec<Goal> {
+    let row =
+        |work, figure| goal("regression", work, figure, (Kind::Baseline, work), Wanted::Times(BASELINE));
+    works.iter().flat_map(|work| [row(*work, Figure::Rate), row(*work, Figure::PerCpuSecond)]).collect()
 }
 
 fn delivery_goals() -> Vec<Goal> {

@@ -12,7 +12,7 @@ use crate::error::BenchError;
 use crate::report::{self, Failure, Head, Measurement, Report};
 use crate::servers::{InotifyLimit, Kind, Server};
 use clap::Args;
-use goals::goals;
+use goals::{baseline_goals, goals};
 use indicatif::{ProgressBar, ProgressStyle};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -25,6 +25,9 @@ pub(crate) struct Compare {
     /// Path of the `estafette` executable.
     #[arg(long)]
     program: PathBuf,
+    /// Path of another `estafette` executable, to check every workload for a regression.
+    #[arg(long)]
+    baseline: Option<PathBuf>,
     /// Empty working directory on the disk under test.
     #[arg(long)]
     folder: PathBuf,
@@ -74,7 +77,8 @@ type Running = Vec<(Kind, Box<dyn Server>)>;
 
 impl Compare {
     /// Runs it and prints the tables.
-    pub(crate) async fn run(self) -> Result<(), BenchError> {
+    pub(crate) async fn run(mut self) -> Result<(), BenchError> {
+        self.servers.extend(self.baseline.as_ref().map(|_| Kind::Baseline));
         let works: Vec<Work> = works().into_iter().filter(|work| self.is_wanted(work)).collect();
         let mut report = Report::new(Head::read(&self.program, self.commit.as_deref()));
         let _raised = InotifyLimit::raise();
@@ -98,6 +102,9 @@ impl Compare {
             }
             // Save the results so far in case a later round fails.
             report.rows = report::rows(&goals(), &report.measurements);
+            if self.baseline.is_some() {
+                report.rows.extend(report::rows(&baseline_goals(&loads), &report.measurements));
+            }
             self.write(&report)?;
         }
         bar.finish_and_clear();
@@ -115,7 +122,8 @@ impl Compare {
 
     fn start(&self, kind: Kind, folder: &Path) -> Result<Box<dyn Server>, BenchError> {
         std::fs::create_dir_all(folder)?;
-        let started = kind.start(&self.program, folder, usize::from(self.accounts));
+        let program = self.baseline.as_ref().filter(|_| kind == Kind::Baseline).unwrap_or(&self.program);
+        let started = kind.start(program, folder, usize::from(self.accounts));
         if started.is_err() {
             let _ = std::fs::remove_dir_all(folder);
         }

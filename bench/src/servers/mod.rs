@@ -27,6 +27,9 @@ pub(crate) enum Kind {
     Estafette,
     /// Estafette with epoll.
     EstafetteEpoll,
+    /// Another build of Estafette, which `--baseline` names.
+    #[value(skip)]
+    Baseline,
     /// Dovecot as packaged by Debian, with Maildir.
     Dovecot,
     /// Dovecot with flags and indexes synced too, as in Estafette.
@@ -43,6 +46,7 @@ impl Kind {
         match self {
             Kind::Estafette => "estafette",
             Kind::EstafetteEpoll => "estafette-epoll",
+            Kind::Baseline => "baseline",
             Kind::Dovecot => "dovecot",
             Kind::DovecotSynced => "dovecot-synced",
             Kind::DovecotHibernate => "dovecot-hibernate",
@@ -53,7 +57,7 @@ impl Kind {
     /// Whether the server uses one process per session, so that fewer sessions suffice for a
     /// measurement.
     pub(crate) fn has_process_for_session(self) -> bool {
-        !matches!(self, Kind::Estafette | Kind::EstafetteEpoll)
+        !matches!(self, Kind::Estafette | Kind::EstafetteEpoll | Kind::Baseline)
     }
 
     /// How long an idle session has to be left alone until it takes its least memory.
@@ -69,7 +73,9 @@ impl Kind {
         accounts: usize,
     ) -> Result<Box<dyn Server>, BenchError> {
         Ok(match self {
-            Kind::Estafette => Box::new(Estafette::start(program, folder, accounts, "auto", "")?),
+            Kind::Estafette | Kind::Baseline => {
+                Box::new(Estafette::start(program, folder, accounts, "auto", "")?)
+            }
             Kind::EstafetteEpoll => Box::new(Estafette::start(program, folder, accounts, "epoll", "")?),
             Kind::Dovecot => Box::new(Dovecot::start(folder, accounts, Flavour::AsShipped)?),
             Kind::DovecotSynced => Box::new(Dovecot::start(folder, accounts, Flavour::Synced)?),

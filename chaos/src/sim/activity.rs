@@ -16,6 +16,8 @@ use std::time::Duration;
 use tracing::{Event, Level, Subscriber, span};
 
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(50);
+/// A run that transfers more snapshots is in a livelock. Healthy runs transfer a few dozen.
+const SNAPSHOTS_MAX: u64 = 500;
 /// The crates whose log lines are traced.
 const TRACED: [&str; 3] = ["estafette_cluster", "estafette_mailstore", "estafette_peers"];
 
@@ -28,6 +30,8 @@ pub(super) struct Activity {
     pub(super) membership_changes: u64,
     /// Missing blobs that were fetched from other nodes.
     pub(super) repaired_blobs: u64,
+    /// Snapshots that were transferred to other nodes.
+    pub(super) snapshots: u64,
 }
 
 impl Activity {
@@ -47,6 +51,7 @@ impl std::ops::AddAssign for Activity {
         self.migrations += other.migrations;
         self.membership_changes += other.membership_changes;
         self.repaired_blobs += other.repaired_blobs;
+        self.snapshots += other.snapshots;
     }
 }
 
@@ -55,12 +60,26 @@ impl std::ops::AddAssign for Activity {
 pub(super) struct Observer {
     activity: Arc<Mutex<Activity>>,
     repaired_blobs: Arc<AtomicU64>,
+    snapshots: Arc<AtomicU64>,
 }
 
 impl Observer {
     /// The totals so far.
     pub(super) fn activity(&self) -> Activity {
-        Activity { repaired_blobs: self.repaired_blobs.load(Ordering::Relaxed), ..*self.activity.lock() }
+        Activity {
+            repaired_blobs: self.repaired_blobs.load(Ordering::Relaxed),
+            snapshots: self.snapshots.load(Ordering::Relaxed),
+            ..*self.activity.lock()
+        }
+    }
+
+    /// Resolves, with a description, once a leader keeps sending snapshots that do not let its
+    /// follower catch up. Such a loop takes almost no simulated time, so no timeout would end it.
+    pub(super) async fn livelock(&self) -> String {
+        while self.activity().snapshots <= SNAPSHOTS_MAX {
+            tokio::time::sleep(SAMPLE_INTERVAL).await;
+        }
+        format!("more than {SNAPSHOTS_MAX} snapshots were transferred")
     }
 
     /// Counts changes of voters until the task is dropped.
@@ -101,6 +120,7 @@ impl Recorder for Observer {
     fn register_counter(&self, key: &Key, _: &metrics::Metadata<'_>) -> Counter {
         match key.name() {
             "estafette_storage_blobs_fetched_total" => Counter::from_arc(Arc::clone(&self.repaired_blobs)),
+            "estafette_raft_snapshots_sent_total" => Counter::from_arc(Arc::clone(&self.snapshots)),
             _ => Counter::noop(),
         }
     }
@@ -155,7 +175,7 @@ mod tests {
     fn work_that_never_happened_is_named() {
         let mut activity = Activity { migrations: 2, ..Activity::default() };
         assert_eq!(activity.not_exercised(), ["membership change", "blob repair"]);
-        activity += Activity { migrations: 0, membership_changes: 1, repaired_blobs: 1 };
+        activity += Activity { migrations: 0, membership_changes: 1, repaired_blobs: 1, snapshots: 0 };
         assert!(activity.not_exercised().is_empty());
     }
 }

@@ -37,6 +37,8 @@ pub(super) enum Rule {
     Misplaced,
     /// The cluster reaches its placement, migrations end, and missing blobs arrive.
     NoConvergence,
+    /// A snapshot lets a follower catch up, and is not sent again and again.
+    Livelock,
     /// A node restarts after any crash.
     NoStart,
     /// All Raft groups serve again after the faults have ended.

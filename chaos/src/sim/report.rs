@@ -111,11 +111,11 @@ impl fmt::Display for Report {
         let faults: Vec<String> =
             self.faults.iter().map(|(fault, times)| format!("{fault} {times}")).collect();
         writeln!(f, "faults: {}; unsynced bytes lost: {}", faults.join(", "), self.lost_bytes)?;
-        let Activity { migrations, membership_changes, repaired_blobs } = self.activity;
+        let Activity { migrations, membership_changes, repaired_blobs, snapshots } = self.activity;
         writeln!(
             f,
             "controllers: {migrations} accounts migrated, {membership_changes} changes of voters, \
-             {repaired_blobs} missing blobs repaired"
+             {repaired_blobs} missing blobs repaired, {snapshots} snapshots transferred"
         )?;
         if !self.not_exercised.is_empty() {
             writeln!(f, "NOT exercised by these seeds: {}", self.not_exercised.join(", "))?;

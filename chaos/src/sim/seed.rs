@@ -90,8 +90,15 @@ impl Seed {
             Err(reason) => cluster.history().breach(Rule::NoService, format!("at first: {reason}")),
             Ok(accounts) => {
                 tokio::spawn(observer.clone().sample_membership(cluster.clone()));
-                faults = load(&cluster, &accounts, clock).await;
-                judge::judge(&cluster, &accounts).await;
+                let run = async {
+                    faults = load(&cluster, &accounts, clock).await;
+                    judge::judge(&cluster, &accounts).await;
+                };
+                tokio::select! {
+                    biased;
+                    () = run => {}
+                    reason = observer.livelock() => cluster.history().breach(Rule::Livelock, reason),
+                }
             }
         }
         if let Some(error) = cluster.failure() {

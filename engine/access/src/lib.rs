@@ -5,11 +5,10 @@
 //!
 //! ```no_run
 //! use estafette_access::Access;
-//! use estafette_reactor::{Listener, Sessions};
-//! use std::sync::Arc;
+//! use estafette_reactor::{Current, Listener, Sessions};
 //!
-//! async fn serve(access: Arc<Access>, imap: Listener, sessions: &Sessions) {
-//!     tokio::join!(access.serve_imap(imap, sessions), access.serve_proxied(sessions));
+//! async fn serve(access: Current<Access>, imap: Listener, sessions: &Sessions) {
+//!     tokio::join!(Access::serve_imap(&access, imap, sessions), Access::serve_proxied(&access, sessions));
 //! }
 //! ```
 #![forbid(unsafe_code)]
@@ -26,7 +25,7 @@ use estafette_imap::codec::framer::Limits;
 use estafette_mailstore::MailStore;
 use estafette_mesh::BoxFuture;
 use estafette_peers::StreamService;
-use estafette_reactor::{Listener, Sessions};
+use estafette_reactor::{Current, Listener, Reloading, Sessions};
 use futures_util::future::join_all;
 use imap::ImapProtocol;
 use pop3::Pop3Protocol;
@@ -51,23 +50,31 @@ pub struct Access {
 
 impl Access {
     /// Serves IMAP on a listener. The future ends when the node stops and its sessions have drained.
-    pub fn serve_imap(self: &Arc<Self>, listener: Listener, sessions: &Sessions) -> BoxFuture<'static, ()> {
-        Box::pin(sessions.serve(self.imap_protocol(listener.implicit_tls), listener))
+    pub fn serve_imap(
+        access: &Current<Access>,
+        listener: Listener,
+        sessions: &Sessions,
+    ) -> BoxFuture<'static, ()> {
+        Box::pin(sessions.serve(reloading_imap(access, listener.implicit_tls), listener))
     }
 
     /// Serves POP3 on a listener, as [`Access::serve_imap`] does.
-    pub fn serve_pop3(self: &Arc<Self>, listener: Listener, sessions: &Sessions) -> BoxFuture<'static, ()> {
-        Box::pin(sessions.serve(self.pop3_protocol(listener.implicit_tls), listener))
+    pub fn serve_pop3(
+        access: &Current<Access>,
+        listener: Listener,
+        sessions: &Sessions,
+    ) -> BoxFuture<'static, ()> {
+        Box::pin(sessions.serve(reloading_pop3(access, listener.implicit_tls), listener))
     }
 
     /// Accepts the sessions that other nodes proxy here, until the node stops and they have drained.
-    pub fn serve_proxied(self: &Arc<Self>, sessions: &Sessions) -> BoxFuture<'static, ()> {
+    pub fn serve_proxied(access: &Current<Access>, sessions: &Sessions) -> BoxFuture<'static, ()> {
         let (imap, imap_drained): (Vec<_>, Vec<_>) =
-            [false, true].map(|tls| sessions.injector(self.imap_protocol(tls))).into_iter().unzip();
+            [false, true].map(|tls| sessions.injector(reloading_imap(access, tls))).into_iter().unzip();
         let (pop3, pop3_drained): (Vec<_>, Vec<_>) =
-            [false, true].map(|tls| sessions.injector(self.pop3_protocol(tls))).into_iter().unzip();
-        let acceptor = Arc::new(ProxyAcceptor { access: Arc::clone(self), imap, pop3 });
-        self.mail.peers().network().handlers().register_stream(StreamService::MailSession, &acceptor);
+            [false, true].map(|tls| sessions.injector(reloading_pop3(access, tls))).into_iter().unzip();
+        let acceptor = Arc::new(ProxyAcceptor { access: access.clone(), imap, pop3 });
+        access.get().mail.peers().network().handlers().register_stream(StreamService::MailSession, &acceptor);
         Box::pin(async move {
             tokio::join!(join_all(imap_drained), join_all(pop3_drained));
             drop(acceptor);
@@ -104,4 +111,12 @@ impl Access {
         let name = if implicit_tls { "pop3s" } else { "pop3" };
         Pop3Protocol { name, access: Arc::clone(self), config: Arc::new(config) }
     }
+}
+
+fn reloading_imap(access: &Current<Access>, implicit_tls: bool) -> Reloading<Access, ImapProtocol> {
+    access.protocol(move |access| access.imap_protocol(implicit_tls))
+}
+
+fn reloading_pop3(access: &Current<Access>, implicit_tls: bool) -> Reloading<Access, Pop3Protocol> {
+    access.protocol(move |access| access.pop3_protocol(implicit_tls))
 }

@@ -217,17 +217,24 @@ impl Antispam {
     }
 }
 
-fn read_rules(path: &Path) -> Result<Rules, RulesError> {
+/// Reads a rules file. An empty path selects the built-in rules.
+///
+/// # Errors
+/// Fails if the file is unreadable or a rule is invalid.
+pub fn read_rules(path: &Path) -> Result<Rules, RulesError> {
     if path.as_os_str().is_empty() {
         return Ok(Rules::shipped()?);
     }
     Ok(Rules::parse(&std::fs::read_to_string(path)?)?)
 }
 
+/// The reason why a rules file cannot be used.
 #[derive(Debug, thiserror::Error)]
-enum RulesError {
+pub enum RulesError {
+    /// The file cannot be read.
     #[error("cannot read the rules file: {0}")]
     File(#[from] std::io::Error),
+    /// A rule is invalid.
     #[error(transparent)]
     Rule(#[from] RuleError),
 }

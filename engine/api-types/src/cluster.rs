@@ -29,7 +29,7 @@ pub struct ClusterNode {
     pub address: String,
     /// The failure domain, such as a rack.
     pub zone: String,
-    /// `active`, `leaving` or `dead`; or `failed` or `full` if its store cannot be written.
+    /// `active`, `unreachable`, `leaving` or `dead`; or `failed` or `full` if its store cannot be written.
     pub state: String,
     /// Whether the responding node can reach it.
     pub reachable: bool,

@@ -75,11 +75,7 @@ pub(super) async fn list(
 /// Lists the accounts that the caller may see, over all domains.
 fn all_accounts(directory: &Directory, caller: Caller, params: &wire::ListQuery) -> Page<AccountInfo> {
     let search = params.search.to_lowercase();
-    let matches = |account: &Account| {
-        account.username.as_str().contains(&search)
-            || account.real_name.to_lowercase().contains(&search)
-            || account.addresses.iter().any(|address| address.local.folded().contains(&search))
-    };
+    let matches = |account: &Account| directory.account_matches(account, &search);
     let operator = caller.is_operator(directory);
     let visible = |account: &Account| {
         operator
@@ -155,7 +151,8 @@ pub(super) async fn change(
     JsonBody(input): JsonBody<wire::AccountUpdate>,
 ) -> Result<Json<wire::AccountDetails>, ApiError> {
     let account = caller.account(&api.directory(), &name)?.id;
-    let primary = input.primary.map(|text| extract::local_part("primary", &text)).transpose()?;
+    let primary = input.primary.map(|text| super::addresses::find(&api, caller, &name, &text)).transpose()?;
+    let primary = primary.map(|(_, local)| local);
     let change = AccountChange {
         real_name: input.real_name,
         quota: input.quota.map(convert::quota),

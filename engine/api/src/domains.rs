@@ -108,6 +108,9 @@ async fn new_administrator(
 ) -> Result<(Administrator, Option<String>), ApiError> {
     caller.require_operator(&api.directory())?;
     let local = extract::local_part("new_administrator.local", &new.local)?;
+    if estafette_types::Address::parse(&new.local).is_ok_and(|address| address.domain != *domain) {
+        return Err(estafette_directory::Refusal::OtherDomain.into());
+    }
     let names = Names { username: None, prefix, addresses: vec![format!("{local}@{domain}")] };
     let password = api.password(new.password, names).await?;
     let account = NewAccount {

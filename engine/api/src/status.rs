@@ -19,7 +19,7 @@ impl Shared {
         ];
         for shard in services.mail.shards().all() {
             if let Ok(group) = services.mail.shards().group(shard) {
-                groups.push((format!("shard {shard}"), group.status()));
+                groups.push((format!("shard-{shard}"), group.status()));
             }
         }
         groups

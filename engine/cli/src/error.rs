@@ -77,6 +77,9 @@ pub enum CliError {
         /// The number of skipped messages and folders.
         count: u64,
     },
+    /// The server runs, but defers mail for the given reason.
+    #[error("the server does not accept mail: {0}")]
+    Unhealthy(&'static str),
     /// A consistency check found differences or damage.
     #[error("{count} problems were found")]
     Damaged {
@@ -86,6 +89,19 @@ pub enum CliError {
 }
 
 impl CliError {
+    /// Returns a stable name for the kind of error, which `--json` prints as `code`.
+    pub fn code(&self) -> &str {
+        match self {
+            CliError::Refused { code, .. } => code,
+            CliError::NotRunning { .. } => "not-running",
+            CliError::Argument { .. } | CliError::Unconfirmed { .. } => "invalid-argument",
+            CliError::Unhealthy(_) => "unhealthy",
+            CliError::Incomplete { .. } => "incomplete",
+            CliError::Damaged { .. } => "damaged",
+            _ => "failed",
+        }
+    }
+
     /// Creates a [`CliError::Argument`].
     pub fn argument(what: &'static str, reason: impl ToString) -> CliError {
         CliError::Argument { what, reason: reason.to_string() }

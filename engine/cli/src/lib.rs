@@ -58,7 +58,7 @@ pub struct GlobalOptions {
     /// The data directory of the server [default: ~/.local/share/estafette]
     #[arg(long, global = true, env = "ESTAFETTE_DATA", value_name = "DIR")]
     pub data: Option<PathBuf>,
-    /// Print JSON
+    /// Print JSON. Errors go to standard error, as an object with `code` and `message`
     #[arg(long, global = true)]
     pub json: bool,
 }
@@ -97,6 +97,8 @@ pub enum Command {
     /// Show the audit log of changes
     Audit(audit::AuditArguments),
     /// Show the server's status
+    ///
+    /// The exit status is 1 if the server is not running or does not accept mail.
     Status,
     /// Show how a message was filtered and delivered
     Trace(trace::TraceArguments),

@@ -70,6 +70,14 @@ impl Output {
     }
 }
 
+/// Prints an error to standard error, as a sentence or as one line of JSON in the format of the
+/// API's errors. Standard output stays free for a result that precedes the error.
+pub fn print_error(code: &str, message: &str, json: bool) {
+    let body = estafette_api_types::ErrorBody { code: code.to_owned(), message: message.to_owned() };
+    let line = json.then(|| serde_json::to_string(&body).ok()).flatten();
+    let _ = writeln!(std::io::stderr(), "{}", line.unwrap_or_else(|| format!("error: {message}")));
+}
+
 pub(crate) fn print_json(value: &impl Serialize) -> Result<(), CliError> {
     let mut out = std::io::stdout().lock();
     serde_json::to_writer_pretty(&mut out, value).map_err(std::io::Error::from)?;

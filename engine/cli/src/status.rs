@@ -40,9 +40,19 @@ fn disk(disk: &wire::DiskSpace) -> String {
 pub(super) async fn run(context: &Context) -> Result<(), CliError> {
     let status: wire::NodeStatus = context.client().await?.get("/status").await?;
     context.output.fields(&status, &FIELDS)?;
-    if context.output.is_json() {
-        return Ok(());
+    if !context.output.is_json() {
+        context.output.line("")?;
+        context.output.list(&status.groups, &GROUPS)?;
     }
-    context.output.line("")?;
-    context.output.list(&status.groups, &GROUPS)
+    if status.accepts_mail { Ok(()) } else { Err(CliError::Unhealthy(why_mail_is_deferred(&status))) }
+}
+
+fn why_mail_is_deferred(status: &wire::NodeStatus) -> &'static str {
+    if status.disk.as_ref().is_some_and(|disk| disk.free_bytes < disk.min_free_bytes) {
+        "free disk space is below storage.min_free_space"
+    } else if status.health != wire::StoreHealth::Good {
+        "its store cannot be written; see the log"
+    } else {
+        "a Raft group has no leader or no quorum; see `estafette cluster status`"
+    }
 }

@@ -5,6 +5,7 @@ use crate::{ClusterController, StoreFailure};
 use estafette_api_types::{
     ClusterGroup, ClusterNode, ClusterStatus, GroupComparison, Migration, Replica, ReplicaChecksum,
 };
+use estafette_directory::NodeState;
 use estafette_mailbox::{AccountRef, AccountState, read};
 use estafette_raft::{GroupId, NodeId, Status};
 use std::collections::BTreeMap;
@@ -37,6 +38,9 @@ impl ClusterController {
                 Some(Degraded::Failed) => ("failed".to_owned(), failure_advice(self, node.id, safe_to_stop)),
                 Some(Degraded::Full) => {
                     ("full".to_owned(), format!("{advice} Its disk is full: free some space."))
+                }
+                None if node.state == NodeState::Active && !self.peers.reaches(node.id) => {
+                    ("unreachable".to_owned(), advice)
                 }
                 None => (node.state.to_string(), advice),
             };

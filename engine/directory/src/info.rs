@@ -302,15 +302,31 @@ impl Directory {
         limit: usize,
     ) -> Page<AccountInfo> {
         let search = search.to_lowercase();
-        let has = |account: &&Account| {
-            account.username.as_str().contains(&search)
-                || account.real_name.to_lowercase().contains(&search)
-                || account.addresses.iter().any(|address| address.local.folded().contains(&search))
-        };
+        let has = |account: &&Account| self.account_matches(account, &search);
         let from = AccountId(after.map_or(0, |id| id.0.saturating_add(1)));
         let ids = self.domains.get(&domain).into_iter().flat_map(|entry| entry.accounts.range(from..));
         let found = ids.filter_map(|id| self.account(*id)).map(AsRef::as_ref).filter(has);
         page(found.map(|account| self.account_info(account)), limit)
+    }
+
+    /// Whether the username, the full name or an address of an account contains `search`, which is
+    /// in lower case. Addresses are matched with the domain's name and with each of its aliases.
+    pub fn account_matches(&self, account: &Account, search: &str) -> bool {
+        let domain = account.domain.and_then(|id| self.domains.get(&id));
+        let names = || {
+            domain
+                .into_iter()
+                .flat_map(|entry| std::iter::once(&entry.record.name).chain(&entry.domain_aliases))
+        };
+        let address_matches = |local: &str| match search.rsplit_once('@') {
+            Some((left, right)) => {
+                local.ends_with(left) && names().any(|name| name.as_str().starts_with(right))
+            }
+            None => local.contains(search),
+        };
+        account.username.as_str().contains(search)
+            || account.real_name.to_lowercase().contains(search)
+            || account.addresses.iter().any(|address| address_matches(&address.local.folded()))
     }
 
     /// Lists all operators, with or without a mailbox.

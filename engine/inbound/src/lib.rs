@@ -8,11 +8,10 @@
 //!
 //! ```no_run
 //! use estafette_inbound::{Inbound, Kind};
-//! use estafette_reactor::{Listener, Sessions};
-//! use std::sync::Arc;
+//! use estafette_reactor::{Current, Listener, Sessions};
 //!
-//! async fn serve_mx(inbound: Arc<Inbound>, listener: Listener, sessions: &Sessions) {
-//!     inbound.serve(Kind::Mx, listener, sessions).await;
+//! async fn serve_mx(inbound: Current<Inbound>, listener: Listener, sessions: &Sessions) {
+//!     Inbound::serve(&inbound, Kind::Mx, listener, sessions).await;
 //! }
 //! ```
 #![forbid(unsafe_code)]
@@ -34,7 +33,7 @@ use estafette_antispam::Antispam;
 use estafette_auth::Authenticator;
 use estafette_delivery::Acceptor;
 use estafette_mailstore::MailStore;
-use estafette_reactor::{Listener, Sessions};
+use estafette_reactor::{Current, Listener, Sessions};
 use estafette_smtp::server::{ServerConfig, TlsMode};
 use futures_util::future::BoxFuture;
 use session::SmtpProtocol;
@@ -61,12 +60,13 @@ pub struct Inbound {
 impl Inbound {
     /// Serves a listener. The future ends when the node stops and its sessions have drained.
     pub fn serve(
-        self: &Arc<Self>,
+        inbound: &Current<Inbound>,
         kind: Kind,
         listener: Listener,
         sessions: &Sessions,
     ) -> BoxFuture<'static, ()> {
-        Box::pin(sessions.serve(self.protocol(kind, listener.implicit_tls), listener))
+        let tls = listener.implicit_tls;
+        Box::pin(sessions.serve(inbound.protocol(move |inbound| inbound.protocol(kind, tls)), listener))
     }
 
     fn protocol(self: &Arc<Self>, kind: Kind, implicit_tls: bool) -> SmtpProtocol {

@@ -86,6 +86,14 @@ impl QueueSettings {
 }
 
 impl RelaySettings {
+    /// Checks the settings and the CA file without connecting to the relay host.
+    ///
+    /// # Errors
+    /// As [`RelaySettings::target`] and [`crate::Sender::new`].
+    pub fn check(&self) -> Result<(), Error> {
+        self.target("localhost")?.map(crate::connection::Relay::new).transpose().map(drop)
+    }
+
     /// Returns the relay host, or `None` if none is set. `hostname` is the name to send in EHLO.
     ///
     /// # Errors

@@ -48,5 +48,5 @@ mod tls;
 pub use config::{QueueSettings, RelaySettings};
 pub use error::{CaFileError, Error};
 pub use leases::LeaseSettings;
-pub use sender::Sender;
+pub use sender::{Sender, SenderHandle};
 pub use settings::{RelayTarget, RelayTls, Schedule, Settings};

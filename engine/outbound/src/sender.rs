@@ -5,12 +5,12 @@ use super::job::{Context, Done};
 use super::leases::{AHEAD, Hold, Leases, Step};
 use super::overdue::Overdue;
 use super::settings::Settings;
-use crate::Error;
+use crate::{Error, RelayTarget, Schedule};
 use estafette_delivery::Acceptor;
 use estafette_queue::{EntryKey, LeaseRow, Wakeup, read};
 use estafette_storage::{Store, now_ms};
 use estafette_types::ShardId;
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
@@ -51,6 +51,28 @@ pub struct Sender {
     idle: Vec<(Instant, Connection)>,
     /// The end of the backoff for an unreachable relay host.
     relay_down: Option<Instant>,
+    /// The running jobs that began before a reload. Their connections are not reused.
+    outdated: HashSet<Id>,
+    /// The context with the newest settings, which `context` follows.
+    reloads: watch::Sender<Arc<Context>>,
+}
+
+/// Changes the settings of a running [`Sender`].
+#[derive(Clone)]
+pub struct SenderHandle(watch::Sender<Arc<Context>>);
+
+impl SenderHandle {
+    /// Applies a new relay host and retry schedule to the deliveries that begin from now on.
+    /// Running deliveries are not interrupted, and the retry times of queued mail stay as they are.
+    ///
+    /// # Errors
+    /// As [`Sender::new`]. The previous settings then stay in use.
+    pub fn reload(&self, relay: Option<RelayTarget>, schedule: Schedule) -> Result<(), Error> {
+        let old = Arc::clone(&self.0.borrow());
+        let settings = Settings { relay, schedule, ..old.settings.clone() };
+        self.0.send_replace(Arc::new(Context::new(old.store.clone(), old.acceptor.clone(), settings)?));
+        Ok(())
+    }
 }
 
 /// A due entry and its lease.
@@ -78,8 +100,11 @@ impl Sender {
     ) -> Result<Sender, Error> {
         let overdue = Overdue::new(POLL_MAX.min(settings.schedule.retry_first));
         let leases = Leases::new(settings.leases, store.clone(), acceptor.shards().clone());
+        let context = Arc::new(Context::new(store, acceptor, settings)?);
         Ok(Sender {
-            context: Arc::new(Context::new(store, acceptor, settings)?),
+            reloads: watch::Sender::new(Arc::clone(&context)),
+            outdated: HashSet::new(),
+            context,
             leases,
             led: BTreeSet::new(),
             overdue,
@@ -92,9 +117,16 @@ impl Sender {
         })
     }
 
+    /// Returns a handle for changing the settings while the sender runs.
+    pub fn handle(&self) -> SenderHandle {
+        SenderHandle(self.reloads.clone())
+    }
+
     /// Runs until `stopping` becomes true or its sender is dropped. Running deliveries then get a
     /// few seconds to finish, and unused leases are released.
     pub async fn run(mut self, mut stopping: watch::Receiver<bool>) {
+        let mut reloads = self.reloads.subscribe();
+        reloads.mark_changed();
         loop {
             self.leases.renew(self.busy.values());
             self.update_led_shards();
@@ -103,6 +135,7 @@ impl Sender {
             tokio::select! {
                 biased;
                 _ = stopping.wait_for(|stop| *stop) => break,
+                Ok(()) = reloads.changed() => self.reload(),
                 Some(ended) = self.tasks.join_next_with_id(), if !self.tasks.is_empty() => self.ended(ended),
                 () = self.leases.completed() => {}
                 () = self.wakeup.woken() => {}
@@ -116,6 +149,19 @@ impl Sender {
         }
         self.close_idle(Duration::ZERO);
         self.leases.release().await;
+    }
+
+    /// Switches to the newest settings, and forgets the state of the previous relay host.
+    fn reload(&mut self) {
+        let newest = Arc::clone(&self.reloads.borrow());
+        if Arc::ptr_eq(&newest, &self.context) {
+            return;
+        }
+        self.context = newest;
+        self.outdated = self.busy.keys().copied().collect();
+        self.relay_down = None;
+        self.close_idle(Duration::ZERO);
+        self.overdue.soon();
     }
 
     fn tasks_max(&self) -> usize {
@@ -154,7 +200,7 @@ impl Sender {
     /// at which another node's lease can be taken over.
     fn start(&mut self, due: Vec<Found>, free: usize, ahead: usize, now: Instant) -> Option<Instant> {
         self.leases.keep(&due.iter().map(|(key, _)| *key).collect::<Vec<_>>());
-        let busy: std::collections::HashSet<EntryKey> = self.busy.values().map(|(key, _)| *key).collect();
+        let busy: HashSet<EntryKey> = self.busy.values().map(|(key, _)| *key).collect();
         let (mut room, mut wanted, mut foreign) = (free, Vec::new(), None::<Instant>);
         for (key, lease) in due {
             let held = self.held.get(&key).is_some_and(|held| held.until > now);
@@ -233,6 +279,7 @@ impl Sender {
             Ok((id, done)) => (id, Some(done)),
             Err(error) => (error.id(), None),
         };
+        let is_outdated = self.outdated.remove(&id);
         let Some((key, _)) = self.busy.remove(&id) else { return };
         let Some(done) = done else {
             tracing::error!(queue_entry = %key, "queue job panicked");
@@ -245,6 +292,10 @@ impl Sender {
                 self.hold(key, now);
             }
             None => drop(self.held.remove(&key)),
+        }
+        if is_outdated {
+            drop(done.connection.map(|connection| tokio::spawn(connection.quit())));
+            return;
         }
         if done.relay_down {
             self.relay_down = Some(now + self.pause(RELAY_BACKOFF));

@@ -18,6 +18,7 @@ mod listener_metrics;
 mod protocol;
 mod proxy_header;
 mod relay;
+mod reload;
 mod sessions;
 mod stream;
 mod thread;
@@ -31,5 +32,6 @@ pub use listener::{Listener, bind, serve};
 pub use protocol::{
     Duplex, Limits, Peer, Protocol, ProxyEnd, ProxyObserver, ProxyTarget, Refusal, Service, SessionId,
 };
+pub use reload::{Current, Reloading};
 pub use sessions::Sessions;
 pub use thread::Threads;

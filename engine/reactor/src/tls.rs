@@ -1,6 +1,9 @@
 //! Server certificates: loading, selection by SNI, reloading without a restart, and self-signed
 //! generation.
 //!
+//! Certificates are loaded independently: one with missing or invalid files does not affect the
+//! others, and its last good version stays in use.
+//!
 //! All listeners share one TLS configuration, so a client can resume a session on any of them.
 //! Resumption is stateless: the client holds a ticket, encrypted under keys that only this process
 //! has. A certificate change leaves tickets valid, because a ticket attests to a completed
@@ -8,6 +11,7 @@
 
 use crate::Error;
 use arc_swap::ArcSwap;
+use parking_lot::Mutex;
 use rcgen::{
     BasicConstraints, CertificateParams, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair,
     KeyUsagePurpose,
@@ -45,40 +49,88 @@ pub struct CertificateFiles {
 /// The current certificates, and the TLS configuration that serves them.
 #[derive(Debug)]
 pub struct Certificates {
-    files: Vec<CertificateFiles>,
+    entries: Mutex<Vec<Entry>>,
     current: Arc<ArcSwap<Loaded>>,
     config: Arc<ServerConfig>,
+}
+
+/// A configured certificate.
+#[derive(Debug)]
+struct Entry {
+    files: CertificateFiles,
+    /// The last version that was valid.
+    key: Option<Arc<CertifiedKey>>,
+    /// The modification times of the chain and the key at the last attempt to read them.
+    modified: [Option<SystemTime>; 2],
+    failed: bool,
 }
 
 #[derive(Debug)]
 struct Loaded {
     by_name: HashMap<String, Arc<CertifiedKey>>,
     fallback: Arc<CertifiedKey>,
-    changed: Vec<Option<SystemTime>>,
+}
+
+impl CertificateFiles {
+    /// Checks that the files can be served.
+    ///
+    /// # Errors
+    /// [`Error::Certificate`] if a file is unreadable or invalid, or the key does not match.
+    pub fn check(&self) -> Result<(), Error> {
+        read(self).map(drop)
+    }
 }
 
 impl Certificates {
-    /// Loads the certificates. The first one is the default for names that no certificate lists.
+    /// Loads the certificates. The first usable one is the default for names that no certificate
+    /// lists. Unusable ones are logged, and [`Certificates::reload`] tries them again.
     ///
     /// # Errors
-    /// [`Error::Certificate`] if `files` is empty, a file is unreadable or invalid, or a key does
-    /// not match its certificate. [`Error::Tls`] if the ticket keys cannot be generated.
+    /// [`Error::Certificate`] if no certificate is usable. [`Error::Tls`] if the ticket keys cannot
+    /// be generated.
     pub fn load(files: Vec<CertificateFiles>) -> Result<Arc<Certificates>, Error> {
-        let current = Arc::new(ArcSwap::from_pointee(read_all(&files)?));
+        let (entries, loaded) = read_all(files, &[])?;
+        let current = Arc::new(ArcSwap::from_pointee(loaded));
         let config = Arc::new(config(Resolver(Arc::clone(&current)))?);
-        Ok(Arc::new(Certificates { files, current, config }))
+        Ok(Arc::new(Certificates { entries: Mutex::new(entries), current, config }))
     }
 
-    /// Reloads all files if the modification time of one has changed, and returns whether it did.
+    /// Reads the certificates whose files have changed or were unusable, and returns whether any
+    /// was renewed. This function blocks.
+    pub fn reload(&self) -> bool {
+        let mut entries = self.entries.lock();
+        let mut renewed = false;
+        for entry in entries.iter_mut() {
+            let changed = modified(&entry.files) != entry.modified;
+            // A corrected permission changes no modification time.
+            if changed || entry.failed {
+                match entry.read() {
+                    Ok(()) => renewed = true,
+                    Err(error) if changed => entry.warn(&error),
+                    Err(_) => {}
+                }
+            }
+        }
+        if let Some(loaded) = renewed.then(|| index(&entries)).flatten() {
+            self.current.store(Arc::new(loaded));
+        }
+        renewed
+    }
+
+    /// Replaces the list of certificates, and reads all of them. This function blocks.
     ///
     /// # Errors
-    /// [`Error::Certificate`] as in [`Certificates::load`]. The previous certificates stay in use.
-    pub fn reload(&self) -> Result<bool, Error> {
-        if modified(&self.files) == self.current.load().changed {
-            return Ok(false);
+    /// [`Error::Certificate`] if no certificate is usable. The previous list then stays in use.
+    pub fn replace(&self, files: Vec<CertificateFiles>) -> Result<(), Error> {
+        let mut entries = self.entries.lock();
+        let (new, loaded) = read_all(files, &entries)?;
+        self.current.store(Arc::new(loaded));
+        // A gauge cannot be removed, so those of former certificates get values that raise no alert.
+        for old in entries.iter().filter(|old| new.iter().all(|new| new.files.chain != old.files.chain)) {
+            record_metrics(&old.files, None, false);
         }
-        self.current.store(Arc::new(read_all(&self.files)?));
-        Ok(true)
+        *entries = new;
+        Ok(())
     }
 
     /// Returns an acceptor for a listener. Each handshake uses the certificates that are current at
@@ -117,34 +169,63 @@ impl ResolvesServerCert for Resolver {
     }
 }
 
-fn modified(files: &[CertificateFiles]) -> Vec<Option<SystemTime>> {
-    let of = |path: &Path| fs::metadata(path).and_then(|meta| meta.modified()).ok();
-    files.iter().flat_map(|f| [of(&f.chain), of(&f.key)]).collect()
+impl Entry {
+    fn read(&mut self) -> Result<(), Error> {
+        self.modified = modified(&self.files);
+        let result = read(&self.files).map(|key| self.key = Some(Arc::new(key)));
+        self.failed = result.is_err();
+        record_metrics(&self.files, self.key.as_deref(), self.failed);
+        result
+    }
+
+    fn warn(&self, error: &Error) {
+        match self.key {
+            Some(_) => tracing::warn!(%error, "cannot reload a TLS certificate; keeping the old one"),
+            None => tracing::warn!(%error, "cannot load a TLS certificate; its names get the default one"),
+        }
+    }
 }
 
-fn read_all(files: &[CertificateFiles]) -> Result<Loaded, Error> {
-    let changed = modified(files);
-    let mut by_name = HashMap::new();
-    let mut fallback = None;
-    let mut expiries = Vec::new();
-    for file in files {
-        let key = Arc::new(read(file)?);
-        for name in &file.names {
-            by_name.insert(name.to_ascii_lowercase(), Arc::clone(&key));
-        }
-        expiries.extend(key.cert.first().and_then(|leaf| not_after(leaf)).map(|time| (&file.chain, time)));
-        fallback.get_or_insert(key);
+fn record_metrics(files: &CertificateFiles, in_use: Option<&CertifiedKey>, failed: bool) {
+    let labels = [("certificate", files.chain.display().to_string())];
+    let expiry = in_use.and_then(|key| not_after(key.cert.first()?)).map_or(f64::NAN, |time| time as f64);
+    metrics::gauge!("estafette_tls_certificate_expiry_timestamp_seconds", &labels).set(expiry);
+    metrics::gauge!("estafette_tls_certificate_load_failed", &labels).set(u8::from(failed));
+}
+
+fn modified(files: &CertificateFiles) -> [Option<SystemTime>; 2] {
+    [&files.chain, &files.key].map(|path| fs::metadata(path).and_then(|meta| meta.modified()).ok())
+}
+
+/// Reads `files`. One that is unusable keeps the version that it has in `previous`.
+fn read_all(files: Vec<CertificateFiles>, previous: &[Entry]) -> Result<(Vec<Entry>, Loaded), Error> {
+    let (mut entries, mut errors) = (Vec::new(), Vec::new());
+    for files in files {
+        let key = previous.iter().find(|old| old.files.chain == files.chain).and_then(|old| old.key.clone());
+        let mut entry = Entry { files, key, modified: [None; 2], failed: false };
+        errors.push(entry.read().err());
+        entries.push(entry);
     }
-    let fallback = fallback.ok_or_else(|| Error::Certificate {
-        path: PathBuf::new(),
-        reason: "no certificate is configured".to_owned(),
-    })?;
-    // The gauges change only when all files are valid, so they describe the certificates in use.
-    for (path, time) in expiries {
-        let labels = [("certificate", path.display().to_string())];
-        metrics::gauge!("estafette_tls_certificate_expiry_timestamp_seconds", &labels).set(time as f64);
+    let Some(loaded) = index(&entries) else {
+        let reason = "no certificate is configured".to_owned();
+        return Err(errors
+            .into_iter()
+            .flatten()
+            .next()
+            .unwrap_or(Error::Certificate { path: PathBuf::new(), reason }));
+    };
+    for (entry, error) in entries.iter().zip(&errors) {
+        error.iter().for_each(|error| entry.warn(error));
     }
-    Ok(Loaded { by_name, fallback, changed })
+    Ok((entries, loaded))
+}
+
+/// Indexes the usable certificates by name. Returns `None` if there are none.
+fn index(entries: &[Entry]) -> Option<Loaded> {
+    let usable = || entries.iter().filter_map(|entry| Some((&entry.files.names, entry.key.as_ref()?)));
+    let named = usable()
+        .flat_map(|(names, key)| names.iter().map(|name| (name.to_ascii_lowercase(), Arc::clone(key))));
+    Some(Loaded { by_name: named.collect(), fallback: Arc::clone(usable().next()?.1) })
 }
 
 /// Returns the end of a DER certificate's validity as Unix time in seconds (RFC 5280 §4.1.2.5).

@@ -133,7 +133,7 @@ fn tickets_outlive_the_certificate() {
             let later = SystemTime::now() + Duration::from_secs(10);
             fs::File::options().write(true).open(to).unwrap().set_modified(later).unwrap();
         }
-        assert!(certificates.reload().unwrap());
+        assert!(certificates.reload());
         assert_eq!(connect(&config, &acceptor, name), Ok(HandshakeKind::Resumed), "{version:?}");
         let newcomer = Arc::new(client(new.path(), version));
         assert_eq!(connect(&newcomer, &acceptor, name), Ok(HandshakeKind::Full), "the new one is served");

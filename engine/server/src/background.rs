@@ -10,24 +10,21 @@ use estafette_reactor::tls::Certificates;
 use estafette_storage::Store;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::watch;
-use tokio::task::{JoinHandle, JoinSet};
+use tokio::task::JoinSet;
 
 /// The interval between rounds of garbage collection.
 const GC_INTERVAL: Duration = Duration::from_secs(30);
 /// The maximum number of blobs that one round examines.
 const GC_BLOBS_MAX: usize = 1_000;
 
-/// Spawns all background tasks. Returns the handle of the queue sender, which ends once `stopping`
-/// is set. It must be awaited rather than aborted, because it may be waiting for the relay host's
-/// reply to a message.
+/// Spawns the background tasks, and returns the queue sender for the caller to run. Its task must be
+/// awaited rather than aborted, because it may be waiting for the relay host's reply to a message.
 pub(crate) fn start(
     services: &Arc<Services>,
     config: &Config,
     certificates: Arc<Certificates>,
-    stopping: watch::Receiver<bool>,
     tasks: &mut JoinSet<()>,
-) -> Result<JoinHandle<()>, StartError> {
+) -> Result<Sender, StartError> {
     let Services { peers, mail, auth, antispam, cluster, membership, hostname, .. } = &**services;
     let acceptor = Acceptor::new(mail.locator().clone());
     let settings = estafette_outbound::Settings {
@@ -46,7 +43,7 @@ pub(crate) fn start(
     tasks.spawn(collect_garbage(mail.store().clone()));
     estafette_api::sample_metrics(services, tasks);
     tasks.spawn(reload(certificates, config.tls.reload_interval.get().max(Duration::from_secs(1))));
-    Ok(tokio::spawn(sender.run(stopping)))
+    Ok(sender)
 }
 
 async fn collect_garbage(store: Store) {
@@ -64,12 +61,8 @@ async fn reload(certificates: Arc<Certificates>, interval: Duration) {
     loop {
         tokio::time::sleep(interval).await;
         let certificates = Arc::clone(&certificates);
-        match tokio::task::spawn_blocking(move || certificates.reload()).await {
-            Ok(Ok(true)) => tracing::info!("TLS certificates reloaded"),
-            Ok(Err(error)) => {
-                tracing::error!(%error, "cannot reload the TLS certificates; keeping the old ones")
-            }
-            _ => {}
+        if let Ok(true) = tokio::task::spawn_blocking(move || certificates.reload()).await {
+            tracing::info!("TLS certificates reloaded");
         }
     }
 }

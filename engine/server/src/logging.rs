@@ -3,9 +3,11 @@
 //! In both formats an event is exactly one line, whatever a client put into its fields. Tools such
 //! as fail2ban rely on this, because they act on the beginning of a line.
 
-use crate::config::Config;
+use crate::config::{Config, ConfigError};
 use std::io::{self, IsTerminal, Write};
-use tracing_subscriber::EnvFilter;
+use tracing_subscriber::filter::LevelFilter;
+use tracing_subscriber::prelude::*;
+use tracing_subscriber::{EnvFilter, Registry, reload};
 
 /// Suppresses the `info` messages of libraries, which are not meant for operators.
 const QUIET: &str = "openraft=error,rustls=warn,hyper=warn";
@@ -13,16 +15,29 @@ const QUIET: &str = "openraft=error,rustls=warn,hyper=warn";
 /// and the remainder would look like an event of its own.
 const LINE_MAX_BYTES: usize = 8 * 1024;
 
+/// Replaces the filter of the installed subscriber.
+pub(crate) type LogHandle = reload::Handle<EnvFilter, Registry>;
+
+/// Parses `log.filter`. A bare word must be a level: the library would take any other word for the
+/// name of a module, and log nothing else.
+pub(crate) fn filter(text: &str) -> Result<EnvFilter, ConfigError> {
+    let is_valid =
+        |part: &str| part.contains('=') || (!part.is_empty() && part.parse::<LevelFilter>().is_ok());
+    let filter = EnvFilter::try_new(format!("{QUIET},{text}")).ok();
+    filter.filter(|_| text.split(',').all(is_valid)).ok_or_else(|| ConfigError::LogFilter(text.to_owned()))
+}
+
 /// Installs the global subscriber.
-pub(crate) fn start(config: &Config) {
-    let filter = EnvFilter::try_new(format!("{QUIET},{}", config.log.filter))
-        .unwrap_or_else(|_| EnvFilter::new(QUIET));
-    let log = tracing_subscriber::fmt().with_env_filter(filter).with_ansi(io::stderr().is_terminal());
+pub(crate) fn start(config: &Config) -> Result<LogHandle, ConfigError> {
+    let (filter, handle) = reload::Layer::new(filter(&config.log.filter)?);
+    let registry = tracing_subscriber::registry().with(filter);
+    let log = tracing_subscriber::fmt::layer().with_ansi(io::stderr().is_terminal());
     if config.log.json {
-        log.json().with_writer(io::stderr).init();
+        registry.with(log.json().with_writer(io::stderr)).init();
     } else {
-        log.with_target(false).with_writer(|| SingleLine(io::stderr())).init();
+        registry.with(log.with_target(false).with_writer(|| SingleLine(io::stderr()))).init();
     }
+    Ok(handle)
 }
 
 /// Writes each buffer as one line. The subscriber passes a whole event in one call.

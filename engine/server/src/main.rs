@@ -13,6 +13,7 @@ mod listeners;
 mod logging;
 mod node;
 mod ready;
+mod reload;
 mod services;
 mod shared_state;
 mod signals;

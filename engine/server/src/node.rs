@@ -7,8 +7,9 @@
 use crate::bootstrap;
 use crate::config::{Config, ConfigError};
 use crate::descriptors::{Descriptors, SessionLimits};
-use crate::listeners::{self, Bound};
+use crate::listeners::{self, Bound, Protocols};
 use crate::ready::Ready;
+use crate::reload::{Reloader, Source};
 use crate::signals::Signals;
 use crate::{background, services};
 use estafette_api::Services;
@@ -117,12 +118,12 @@ pub(crate) struct Node {
     stop: watch::Sender<bool>,
     tasks: tokio::task::JoinSet<()>,
     sender: tokio::task::JoinHandle<()>,
+    reloader: Option<Reloader>,
 }
 
 impl Node {
     /// Starts the node. On return, all listeners accept connections.
     pub(crate) async fn start(config: Config, options: &StartOptions) -> Result<(Node, Ready), StartError> {
-        let mut config = config;
         let descriptors = Descriptors::of_system();
         let joined = NodeIdentity::read(&options.data)?.is_some();
         estafette_peers::may_start(&options.data)?;
@@ -135,7 +136,6 @@ impl Node {
         let limits = limits(choice.io);
         if config.sessions.max > limits.sessions {
             tracing::warn!(sessions = limits.sessions, "sessions.max lowered to fit the limit on open files");
-            config.sessions.max = limits.sessions;
         }
         let data = &options.data;
         let file = |path: &Path| {
@@ -174,20 +174,39 @@ impl Node {
         let certificates = tls::Certificates::load(files)?;
         let (stop, stopping) = watch::channel(false);
         let mut tasks = tokio::task::JoinSet::new();
-        let sessions = config.sessions.share(threads, stopping.clone());
+        let mut session_settings = config.sessions.clone();
+        session_settings.max = session_settings.max.min(limits.sessions);
+        let sessions = session_settings.share(threads, stopping.clone());
         ConnectionCounts::start(Arc::clone(peers), sessions.limiter.clone(), &mut tasks);
-        let bound = listeners::start(&services, &config, &certificates, sessions, data, &mut tasks)?;
-        let sender = background::start(&services, &config, certificates, stopping, &mut tasks)?;
+        let protocols = Protocols::new(&services, &config);
+        let bound =
+            listeners::start(&services, &config, &protocols, &certificates, sessions, data, &mut tasks)?;
+        let sender = background::start(&services, &config, Arc::clone(&certificates), &mut tasks)?;
+        let (queue, sender) = (sender.handle(), tokio::spawn(sender.run(stopping)));
         let shutdown = Shutdown::new(Arc::clone(peers));
         let ready = Ready::new(io, &bound, first_operator.as_ref(), demo, authority);
         let drain_timeout = config.sessions.drain_timeout.get();
         let data = data.clone();
-        Ok((Node { services, network, shutdown, data, drain_timeout, bound, stop, tasks, sender }, ready))
+        let reloader = Some(Reloader {
+            config,
+            data: data.clone(),
+            services: Arc::clone(&services),
+            protocols,
+            certificates,
+            queue,
+        });
+        Ok((
+            Node { services, network, shutdown, data, drain_timeout, bound, stop, tasks, sender, reloader },
+            ready,
+        ))
     }
 
     /// Runs until a signal arrives, the node is removed from the cluster, or its store fails while
     /// other nodes can take over. Then shuts down.
-    pub(crate) async fn run(mut self, mut signals: Signals) -> Result<(), StartError> {
+    pub(crate) async fn run(mut self, mut signals: Signals, source: Source) -> Result<(), StartError> {
+        if let Some((reloader, hangup)) = self.reloader.take().zip(signals.hangup.take()) {
+            self.tasks.spawn(reloader.run(source, hangup));
+        }
         let failure = self.wait_for_stop(&mut signals).await;
         tracing::info!("shutting down; draining sessions");
         self.shutdown.begin();
@@ -262,7 +281,7 @@ async fn open_store(config: &Config, data: &Path, open_files: i32) -> Result<Sto
 }
 
 /// Returns the certificate files to load, and the CA certificate if they are self-signed.
-fn certificates(
+pub(crate) fn certificates(
     config: &Config,
     hostname: &str,
     data: &Path,
@@ -276,10 +295,5 @@ fn certificates(
         let (files, authority) = tls::self_signed(&data.join("tls"), &names)?;
         return Ok((vec![files], Some(authority)));
     }
-    let files = config.tls.certificates.iter().map(|certificate| tls::CertificateFiles {
-        chain: certificate.chain.clone(),
-        key: certificate.key.clone(),
-        names: certificate.names.clone(),
-    });
-    Ok((files.collect(), None))
+    Ok((config.tls.files(), None))
 }

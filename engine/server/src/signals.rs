@@ -1,12 +1,14 @@
-//! Handles SIGTERM and SIGINT. The handlers are installed before startup, so that an early signal
-//! is not lost.
+//! Handles SIGTERM, SIGINT and SIGHUP. The handlers are installed before startup, so that an early
+//! signal is not lost.
 
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
-/// The signals that request a graceful shutdown.
+/// The signals that request a graceful shutdown or a reload.
 pub(crate) struct Signals {
     terminate: Signal,
     interrupt: Signal,
+    /// SIGHUP, until the task that reloads the settings takes it.
+    pub(crate) hangup: Option<Signal>,
 }
 
 impl Signals {
@@ -15,10 +17,11 @@ impl Signals {
         Ok(Signals {
             terminate: signal(SignalKind::terminate())?,
             interrupt: signal(SignalKind::interrupt())?,
+            hangup: Some(signal(SignalKind::hangup())?),
         })
     }
 
-    /// Waits for either signal. This future is cancel-safe.
+    /// Waits for SIGTERM or SIGINT. This future is cancel-safe.
     pub(crate) async fn stop(&mut self) {
         tokio::select! {
             _ = self.terminate.recv() => {}

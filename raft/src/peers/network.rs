@@ -167,6 +167,7 @@ impl Peer {
         })?;
         tracing::info!(%group, to = %self.target, path = %path.display(), "sending snapshot");
         let vote = self.client.send_file(self.target, group, VoteRow::from(&vote), file).await?;
+        metrics::counter!("estafette_raft_snapshots_sent_total").increment(1);
         Ok(SnapshotResponse::new(vote.into()))
     }
 }

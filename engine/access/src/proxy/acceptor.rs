@@ -12,7 +12,7 @@ use estafette_mailbox::AccountRef;
 use estafette_mesh::{AcceptedStream, BoxFuture, Stream};
 use estafette_peers::StreamHandler;
 use estafette_raft::NodeId;
-use estafette_reactor::{Error, Injector};
+use estafette_reactor::{Current, Error, Injector, Reloading};
 use estafette_types::AccountId;
 use std::os::unix::net::UnixStream;
 use std::sync::Arc;
@@ -22,11 +22,11 @@ type Relay = Box<dyn FnOnce(Stream) -> BoxFuture<'static, ()> + Send>;
 
 /// Handles the mesh streams of proxied sessions.
 pub(crate) struct ProxyAcceptor {
-    pub(crate) access: Arc<Access>,
+    pub(crate) access: Current<Access>,
     /// One per IMAP listener on which a session may have started.
-    pub(crate) imap: Vec<Arc<Injector<ImapProtocol>>>,
+    pub(crate) imap: Vec<Arc<Injector<Reloading<Access, ImapProtocol>>>>,
     /// One per POP3 listener on which a session may have started.
-    pub(crate) pop3: Vec<Arc<Injector<Pop3Protocol>>>,
+    pub(crate) pop3: Vec<Arc<Injector<Reloading<Access, Pop3Protocol>>>>,
 }
 
 impl StreamHandler for ProxyAcceptor {
@@ -37,10 +37,11 @@ impl StreamHandler for ProxyAcceptor {
     ) -> BoxFuture<'static, Result<AcceptedStream, String>> {
         Box::pin(async move {
             let head = Handshake::decode(&head).ok_or("unsupported session proxy version")?;
-            let at = self.access.mail.accept_proxy(AccountId(head.account)).await?;
+            let access = self.access.get();
+            let at = access.mail.accept_proxy(AccountId(head.account)).await?;
             let answer = encoded(&HandshakeReply {
                 version: VERSION,
-                append_max_bytes: self.access.imap.max_append_size.bytes(),
+                append_max_bytes: access.imap.max_append_size.bytes(),
             });
             let hold = self.start_session(&head, at).await?;
             tracing::debug!(node = %from, client = %head.remote, account = head.account, "proxied session accepted");
@@ -58,12 +59,16 @@ impl ProxyAcceptor {
             Protocol::Imap => {
                 let injector = named(&self.imap, &head.listener, |injector| injector.name())?;
                 let protocol = Arc::clone(&injector);
-                injector.inject(theirs, ends, move |peer| protocol.protocol().proxied(peer, at)).await
+                injector
+                    .inject(theirs, ends, move |peer| protocol.protocol().current().proxied(peer, at))
+                    .await
             }
             Protocol::Pop3 => {
                 let injector = named(&self.pop3, &head.listener, |injector| injector.name())?;
                 let (protocol, account) = (Arc::clone(&injector), at.account);
-                injector.inject(theirs, ends, move |peer| protocol.protocol().proxied(peer, account)).await
+                injector
+                    .inject(theirs, ends, move |peer| protocol.protocol().current().proxied(peer, account))
+                    .await
             }
         };
         begun.map_err(|error| match error {

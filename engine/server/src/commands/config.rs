@@ -9,7 +9,7 @@ use std::path::PathBuf;
 
 #[derive(Debug, Subcommand)]
 pub(super) enum ConfigCommand {
-    /// Validate a settings file
+    /// Validate a settings file, and the certificates and other files that it names
     Check {
         /// The settings file
         file: PathBuf,
@@ -18,13 +18,13 @@ pub(super) enum ConfigCommand {
 
 #[derive(Serialize)]
 struct Validation {
-    good: bool,
+    valid: bool,
 }
 
 impl ConfigCommand {
     pub(super) fn run(self, context: &Context) -> Result<(), CommandError> {
         let ConfigCommand::Check { file } = self;
-        Config::read(&file)?;
-        Ok(context.output.done(&Validation { good: true }, &format!("{} is valid", file.display()))?)
+        Config::read(&file)?.check_files()?;
+        Ok(context.output.done(&Validation { valid: true }, &format!("{} is valid", file.display()))?)
     }
 }

@@ -20,6 +20,7 @@ use std::io::{ErrorKind, Write};
 use std::path::PathBuf;
 use std::process::ExitCode;
 
+const EXIT_USAGE: u8 = 2;
 /// The exit status that tells a supervisor that restarting will not help.
 const EXIT_DAMAGED: u8 = 3;
 
@@ -93,14 +94,28 @@ enum CommandError {
 
 /// Parses the arguments of the process and runs the command.
 pub(crate) fn main() -> ExitCode {
-    match run(Cli::parse()) {
+    let json = std::env::args_os().take_while(|word| word != "--").any(|word| word == "--json");
+    let cli = match Cli::try_parse() {
+        Ok(cli) => cli,
+        Err(error) if json && error.use_stderr() => {
+            estafette_cli::output::print_error("usage", error.to_string().trim(), json);
+            return ExitCode::from(EXIT_USAGE);
+        }
+        Err(error) => error.exit(),
+    };
+    match run(cli) {
         Ok(()) => ExitCode::SUCCESS,
         // A reader such as `head` may close the pipe early.
         Err(CommandError::Cli(CliError::Output(error))) if error.kind() == ErrorKind::BrokenPipe => {
             ExitCode::SUCCESS
         }
         Err(error) => {
-            let _ = writeln!(std::io::stderr(), "error: {error}");
+            let code = match &error {
+                CommandError::Cli(error) => error.code(),
+                CommandError::Config(_) => "invalid-settings",
+                _ => "failed",
+            };
+            estafette_cli::output::print_error(code, &error.to_string(), json);
             match error {
                 CommandError::Start(error) if error.is_damage() => ExitCode::from(EXIT_DAMAGED),
                 _ => ExitCode::FAILURE,

@@ -1,15 +1,16 @@
 //! `estafette serve`: runs a node until it receives a signal to stop.
 
 use super::CommandError;
-use crate::config::{Config, IoConfig};
+use crate::config::{Config, ConfigError, IoConfig};
 use crate::node::{Node, StartError, StartOptions};
+use crate::reload::Source;
 use crate::signals::Signals;
 use clap::Args;
 use estafette_cli::CliError;
 use std::path::{Path, PathBuf};
 
 /// Runs a node. An empty data directory is initialized, and the first operator's password is
-/// printed.
+/// printed. SIGHUP reloads the settings and the certificates.
 #[derive(Args, Clone, Debug)]
 pub(super) struct ServeArguments {
     /// The settings file; without it, all settings have their defaults
@@ -33,17 +34,20 @@ pub(super) struct ServeArguments {
 }
 
 impl ServeArguments {
-    pub(super) fn run(self, data: &Path) -> Result<(), CommandError> {
-        let mut config = match &self.config {
-            Some(path) => Config::read(path)?,
-            None => Config::default(),
-        };
+    /// Reads the settings file, and applies the options that override it.
+    fn settings(&self) -> Result<Config, ConfigError> {
+        let mut config = self.config.as_deref().map_or_else(|| Ok(Config::default()), Config::read)?;
         config.node.io = self.io.unwrap_or(config.node.io);
         config.listen.shift_default_ports(self.port_offset)?;
         if self.demo {
             config.listen.restrict_to_loopback();
         }
-        crate::logging::start(&config);
+        Ok(config)
+    }
+
+    pub(super) fn run(self, data: &Path) -> Result<(), CommandError> {
+        let config = self.settings()?;
+        let log = crate::logging::start(&config)?;
         if let Some(path) = &self.ready_file {
             // A file from an earlier run must not signal readiness.
             let _ = std::fs::remove_file(path);
@@ -60,11 +64,12 @@ impl ServeArguments {
             .enable_all()
             .build()
             .map_err(|source| CliError::File { path: data.to_owned(), source })?;
-        Ok(runtime.block_on(serve(config, options))?)
+        let source = Source { read: Box::new(move || self.settings()), log };
+        Ok(runtime.block_on(serve(config, source, options))?)
     }
 }
 
-async fn serve(config: Config, options: StartOptions) -> Result<(), StartError> {
+async fn serve(config: Config, source: Source, options: StartOptions) -> Result<(), StartError> {
     let mut signals = Signals::new().map_err(StartError::Signals)?;
     let (node, ready) = tokio::select! {
         started = Node::start(config, &options) => started?,
@@ -82,5 +87,5 @@ async fn serve(config: Config, options: StartOptions) -> Result<(), StartError> 
         ready.write(path).map_err(failed(path))?;
     }
     tracing::info!("server ready");
-    node.run(signals).await
+    node.run(signals, source).await
 }

@@ -1,4 +1,4 @@
-//! The errors of the settings file. Each of them prevents the start.
+//! The errors of the settings file. Each of them prevents a start or a reload.
 
 use std::path::PathBuf;
 
@@ -22,6 +22,14 @@ pub(crate) enum ConfigError {
     /// A value has the wrong type or format.
     #[error("invalid value in the settings: {0}")]
     Value(String),
+    /// `log.filter` is invalid.
+    #[error(
+        "log.filter = \"{0}\" is invalid; use error, warn, info, debug or trace, optionally followed by ,MODULE=LEVEL"
+    )]
+    LogFilter(String),
+    /// The value of a setting, or the file that it names, cannot be used.
+    #[error("{key}: {source}")]
+    Unusable { key: &'static str, source: Box<dyn std::error::Error + Send + Sync> },
     /// A value is out of range.
     #[error(transparent)]
     Range(#[from] estafette_types::OutOfRange),

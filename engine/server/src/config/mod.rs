@@ -12,6 +12,7 @@ pub(crate) use error::ConfigError;
 pub(crate) use listen::Listen;
 
 use estafette_raft::{BATCH_DELAY_MS_MAX, COMMIT_NOTIFY_DELAY_MS_MAX};
+use estafette_reactor::tls::CertificateFiles;
 use estafette_reactor::{ConnectionLimiter, ConnectionLimits, Io, IoPreference, Limits, Sessions, Threads};
 use estafette_types::{OutOfRange, Size, TimeSpan, check_range};
 use serde::{Deserialize, Serialize};
@@ -122,6 +123,14 @@ pub(crate) struct TlsConfig {
 impl Default for TlsConfig {
     fn default() -> Self {
         TlsConfig { certificates: Vec::new(), reload_interval: TimeSpan::seconds(10) }
+    }
+}
+
+impl TlsConfig {
+    /// Returns the files of the configured certificates.
+    pub(crate) fn files(&self) -> Vec<CertificateFiles> {
+        let files = |CertificateConfig { chain, key, names }| CertificateFiles { chain, key, names };
+        self.certificates.iter().cloned().map(files).collect()
     }
 }
 
@@ -253,10 +262,31 @@ impl Config {
         let config: Config =
             table.try_into().map_err(|e: toml::de::Error| ConfigError::Value(e.to_string()))?;
         config.validate()?;
+        crate::logging::filter(&config.log.filter)?;
         Ok(config)
     }
 
-    fn validate(&self) -> Result<(), OutOfRange> {
+    /// Checks the files that the settings name. A running node tolerates some of these errors.
+    pub(crate) fn check_files(&self) -> Result<(), ConfigError> {
+        fn unusable<E: std::error::Error + Send + Sync + 'static>(
+            key: &'static str,
+        ) -> impl Fn(E) -> ConfigError {
+            move |error| ConfigError::Unusable { key, source: Box::new(error) }
+        }
+        self.tls
+            .files()
+            .iter()
+            .try_for_each(CertificateFiles::check)
+            .map_err(unusable("tls.certificates"))?;
+        self.relay.check().map_err(unusable("relay"))?;
+        estafette_antispam::read_rules(&self.filter.rules).map(drop).map_err(unusable("filter.rules"))
+    }
+
+    /// Checks the ranges of the values.
+    pub(crate) fn validate(&self) -> Result<(), OutOfRange> {
+        let hostname = &self.node.hostname;
+        let is_name = hostname.is_empty() || estafette_types::Domain::parse(hostname).is_ok();
+        check_range("node.hostname", is_name, "a domain name, or empty")?;
         check_range("node.shards", self.node.shards <= 256, "at most 256")?;
         self.smtp.validate()?;
         self.imap.validate()?;

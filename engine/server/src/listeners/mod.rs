@@ -11,7 +11,7 @@ use estafette_api_types::socket::socket_path;
 use estafette_delivery::Acceptor;
 use estafette_inbound::{Inbound, Kind};
 use estafette_reactor::tls::Certificates;
-use estafette_reactor::{Listener, Sessions, Threads, bind};
+use estafette_reactor::{Current, Listener, Sessions, Threads, bind};
 use estafette_types::{Endpoint, Networks};
 use futures_util::future::BoxFuture;
 use std::collections::BTreeMap;
@@ -40,6 +40,49 @@ impl Bound {
     pub(crate) async fn drained(&mut self) {
         while self.tasks.join_next().await.is_some() {}
         self.threads = None;
+    }
+}
+
+/// The services behind the mail listeners. A reload replaces them for new sessions.
+pub(crate) struct Protocols {
+    inbound: Current<Inbound>,
+    access: Current<Access>,
+}
+
+impl Protocols {
+    pub(crate) fn new(services: &Services, config: &Config) -> Protocols {
+        Protocols {
+            inbound: Current::new(inbound(services, config)),
+            access: Current::new(access(services, config)),
+        }
+    }
+
+    pub(crate) fn reload(&self, services: &Services, config: &Config) {
+        self.inbound.set(inbound(services, config));
+        self.access.set(access(services, config));
+    }
+}
+
+fn inbound(services: &Services, config: &Config) -> Inbound {
+    Inbound {
+        settings: config.smtp.clone(),
+        hostname: Arc::clone(&services.hostname),
+        spool_threshold: config.storage.spool_threshold.as_usize(),
+        mail: Arc::clone(&services.mail),
+        auth: Arc::clone(&services.auth),
+        antispam: Arc::clone(&services.antispam),
+        acceptor: Acceptor::new(services.mail.locator().clone()),
+    }
+}
+
+fn access(services: &Services, config: &Config) -> Access {
+    Access {
+        imap: config.imap.clone(),
+        pop3: config.pop3.clone(),
+        hostname: Arc::clone(&services.hostname),
+        spool_threshold: config.storage.spool_threshold.as_usize(),
+        mail: Arc::clone(&services.mail),
+        auth: Arc::clone(&services.auth),
     }
 }
 
@@ -97,6 +140,7 @@ fn bind_first(
 pub(crate) fn start(
     services: &Arc<Services>,
     config: &Config,
+    protocols: &Protocols,
     certificates: &Arc<Certificates>,
     sessions: Sessions,
     data: &Path,
@@ -106,36 +150,22 @@ pub(crate) fn start(
     let bound = Bound { threads: Some(Arc::clone(&sessions.threads)), ..Bound::default() };
     let mut opener =
         Opener { bound, sessions, proxy_from: Arc::new(listen.proxy_from.clone()), certificates };
-    let inbound = Arc::new(Inbound {
-        settings: config.smtp.clone(),
-        hostname: Arc::clone(&services.hostname),
-        spool_threshold: config.storage.spool_threshold.as_usize(),
-        mail: Arc::clone(&services.mail),
-        auth: Arc::clone(&services.auth),
-        antispam: Arc::clone(&services.antispam),
-        acceptor: Acceptor::new(services.mail.locator().clone()),
-    });
+    let Protocols { inbound, access } = protocols;
     for (name, kind, endpoints, implicit_tls) in [
         ("smtp", Kind::Mx, &listen.smtp, false),
         ("submission", Kind::Submission, &listen.submission, false),
         ("submissions", Kind::Submission, &listen.submissions, true),
         ("lmtp", Kind::Lmtp, &listen.lmtp, false),
     ] {
-        opener.open(name, endpoints, implicit_tls, |listener| inbound.serve(kind, listener, sessions))?;
+        opener.open(name, endpoints, implicit_tls, |listener| {
+            Inbound::serve(inbound, kind, listener, sessions)
+        })?;
     }
-    let access = Arc::new(Access {
-        imap: config.imap.clone(),
-        pop3: config.pop3.clone(),
-        hostname: Arc::clone(&services.hostname),
-        spool_threshold: config.storage.spool_threshold.as_usize(),
-        mail: Arc::clone(&services.mail),
-        auth: Arc::clone(&services.auth),
-    });
-    opener.open("imap", &listen.imap, false, |listener| access.serve_imap(listener, sessions))?;
-    opener.open("imaps", &listen.imaps, true, |listener| access.serve_imap(listener, sessions))?;
-    opener.open("pop3", &listen.pop3, false, |listener| access.serve_pop3(listener, sessions))?;
-    opener.open("pop3s", &listen.pop3s, true, |listener| access.serve_pop3(listener, sessions))?;
-    opener.bound.tasks.spawn(access.serve_proxied(sessions));
+    opener.open("imap", &listen.imap, false, |listener| Access::serve_imap(access, listener, sessions))?;
+    opener.open("imaps", &listen.imaps, true, |listener| Access::serve_imap(access, listener, sessions))?;
+    opener.open("pop3", &listen.pop3, false, |listener| Access::serve_pop3(access, listener, sessions))?;
+    opener.open("pop3s", &listen.pop3s, true, |listener| Access::serve_pop3(access, listener, sessions))?;
+    opener.bound.tasks.spawn(Access::serve_proxied(access, sessions));
     for endpoint in &listen.http {
         let sockets = bind_first(*endpoint, 1, sessions.limits.write_timeout)?;
         opener.note("http", &sockets)?;

@@ -80,7 +80,8 @@ impl TestServer {
         let io = config.node.io.wanted().choose(1000).unwrap().io;
         let threads = Threads::start(2, io, 1000, &tokio::runtime::Handle::current()).unwrap();
         let sessions = config.sessions.share(threads, stopping);
-        let bound = start(&services, &config, &certificates, sessions, data, &mut tasks).unwrap();
+        let protocols = super::Protocols::new(&services, &config);
+        let bound = start(&services, &config, &protocols, &certificates, sessions, data, &mut tasks).unwrap();
         TestServer { node, at: AccountRef { shard: SHARD, account }, bound, stop, tasks }
     }
 

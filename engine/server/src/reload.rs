@@ -1,0 +1,97 @@
+//! Reloads the settings and the certificates on SIGHUP.
+//!
+//! An invalid settings file changes nothing. Sessions and deliveries in progress are never
+//! interrupted, and every changed setting that needs a restart is named in the log.
+
+use crate::config::{Config, ConfigError};
+use crate::listeners::Protocols;
+use crate::logging::{self, LogHandle};
+use crate::node::{StartError, certificates};
+use estafette_api::Services;
+use estafette_outbound::SenderHandle;
+use estafette_reactor::tls::Certificates;
+use std::path::PathBuf;
+use std::sync::Arc;
+use tokio::signal::unix::Signal;
+
+/// The parts of a reload that exist before the node starts.
+pub(crate) struct Source {
+    /// Reads the settings file, and applies the command-line options.
+    pub(crate) read: Box<dyn Fn() -> Result<Config, ConfigError> + Send>,
+    pub(crate) log: LogHandle,
+}
+
+/// The parts of a node that accept new settings.
+pub(crate) struct Reloader {
+    /// The settings in effect.
+    pub(crate) config: Config,
+    pub(crate) data: PathBuf,
+    pub(crate) services: Arc<Services>,
+    pub(crate) protocols: Protocols,
+    pub(crate) certificates: Arc<Certificates>,
+    pub(crate) queue: SenderHandle,
+}
+
+impl Reloader {
+    /// Reloads after each signal, until the task is aborted.
+    pub(crate) async fn run(mut self, source: Source, mut hangup: Signal) {
+        let successful = metrics::gauge!("estafette_config_last_reload_successful");
+        successful.set(1);
+        while hangup.recv().await.is_some() {
+            let result = tokio::task::block_in_place(|| self.reload(&source));
+            successful.set(u8::from(result.is_ok()));
+            match result {
+                Ok(()) => tracing::info!("settings and certificates reloaded"),
+                Err(error) => tracing::error!(%error, "cannot reload the settings; keeping the old ones"),
+            }
+        }
+    }
+
+    fn reload(&mut self, source: &Source) -> Result<(), StartError> {
+        // A renewal must not be held back by an error in the settings file.
+        self.certificates.reload();
+        let wanted = (source.read)()?;
+        let new = reloadable(&self.config, &wanted);
+        new.validate().map_err(ConfigError::from)?;
+        new.relay.check()?;
+        let (filter, hostname) = (logging::filter(&new.log.filter)?, &self.services.hostname);
+        self.certificates.replace(certificates(&new, hostname, &self.data)?.0)?;
+        self.queue.reload(new.relay.target(hostname)?, new.queue.schedule())?;
+        self.protocols.reload(&self.services, &new);
+        // This fails only if the subscriber was dropped, and the global one never is.
+        let _ = source.log.reload(filter);
+        let pending = differences(&new, &wanted);
+        if !pending.is_empty() {
+            tracing::warn!(
+                settings = pending.join(", "),
+                "changed settings take effect only after a restart"
+            );
+        }
+        self.config = new;
+        Ok(())
+    }
+}
+
+/// Returns `running` with those settings of `wanted` that can change without a restart.
+fn reloadable(running: &Config, wanted: &Config) -> Config {
+    let Config { smtp, imap, pop3, relay, queue, tls, log, .. } = wanted.clone();
+    let mut new = Config { smtp, imap, pop3, relay, queue, ..running.clone() };
+    (new.tls.certificates, new.log.filter) = (tls.certificates, log.filter);
+    new
+}
+
+/// Returns the keys whose values differ, such as `listen.smtp`.
+fn differences(one: &Config, other: &Config) -> Vec<String> {
+    let values = |config| {
+        let mut values = std::collections::BTreeMap::new();
+        for (section, table) in toml::Table::try_from(config).unwrap_or_default() {
+            for (key, value) in table.as_table().into_iter().flatten() {
+                values.insert(format!("{section}.{key}"), value.clone());
+            }
+        }
+        values
+    };
+    let (one, other) = (values(one), values(other));
+    let keys: std::collections::BTreeSet<&String> = one.keys().chain(other.keys()).collect();
+    keys.into_iter().filter(|key| one.get(*key) != other.get(*key)).cloned().collect()
+}
