@@ -153,6 +153,34 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: 'estafette_tls_certificate_load_failed{job="estafette", instance="a", certificate="/etc/ssl/mail.pem"}'
+        values: 0x5 1x30
+    alert_rule_test:
+      - {alertname: EstafetteCertificateLoadFailed, eval_time: 10m, exp_alerts: []}
+      - alertname: EstafetteCertificateLoadFailed
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: estafette, instance: a, certificate: '/etc/ssl/mail.pem'}
+            exp_annotations:
+              summary: The certificate /etc/ssl/mail.pem on a cannot be loaded.
+              runbook_url: docs/guides/monitoring.md#estafettecertificateloadfailed
+
+  - interval: 1m
+    input_series:
+      - series: 'estafette_config_last_reload_successful{job="estafette", instance="a"}'
+        values: 1x5 0x30
+    alert_rule_test:
+      - {alertname: EstafetteReloadFailed, eval_time: 10m, exp_alerts: []}
+      - alertname: EstafetteReloadFailed
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: estafette, instance: a}
+            exp_annotations:
+              summary: a rejected its settings file.
+              runbook_url: docs/guides/monitoring.md#estafettereloadfailed
+
+  - interval: 1m
+    input_series:
       - series: 'estafette_storage_disk_free_bytes{job="estafette", instance="a"}'
         values: 200x15 120x40
       - series: 'estafette_storage_disk_min_free_bytes{job="estafette", instance="a"}'

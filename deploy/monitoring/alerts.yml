@@ -93,6 +93,24 @@ groups:
           summary: 'The certificate {{ $labels.certificate }} on {{ $labels.instance }} expires within 14 days, or has expired.'
           runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafettecertificateexpiring'
 
+      - alert: EstafetteCertificateLoadFailed
+        expr: estafette_tls_certificate_load_failed == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The certificate {{ $labels.certificate }} on {{ $labels.instance }} cannot be loaded.'
+          runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafettecertificateloadfailed'
+
+      - alert: EstafetteReloadFailed
+        expr: estafette_config_last_reload_successful == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} rejected its settings file.'
+          runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafettereloadfailed'
+
       - alert: EstafetteDiskSpaceLow
         expr: |
           estafette_storage_disk_free_bytes

@@ -156,7 +156,7 @@ def test_status_says_who_may_be_stopped(cluster):
 
     wait_for(told, "the word that no other node may be stopped", FAILOVER_SECONDS_MAX)
     (gone,) = [node for node in cluster.status()["nodes"] if node["id"] == 3]
-    assert not gone["reachable"] and gone["problem"]
+    assert not gone["reachable"] and gone["problem"] and gone["state"] == "unreachable"
     shown = cluster.command("cluster", "status").stdout
     assert shown.count("No: ") == 2 and shown.count("Yes: ") == 1, shown
     assert json.loads(cluster.command("status", "--json").stdout)["accepts_mail"]
@@ -202,6 +202,7 @@ def test_one_of_three_acknowledges_nothing_and_goes_on_when_another_is_back(clus
     assert "AUTHENTICATIONFAILED" not in str(refusal.value), "a right password is not called wrong"
     report = json.loads(last.command("cluster", "status", "--json").stdout)
     assert not any(node["safe_to_stop"] for node in report["nodes"]), report
+    wait_for(lambda: "quorum" in last.command("status", check=False).stderr, "a failing status", FAILOVER_SECONDS_MAX)
     one.start()
 
     def taken():

@@ -97,9 +97,9 @@ def test_changed_files_are_used_without_a_restart_and_broken_ones_never(new_serv
            "a key of another": (chain.read_bytes(), new_key.read_bytes()), "no key": (chain.read_bytes(), b"\0" * 100)}
     good_text, good_key = chain.read_bytes(), key.read_bytes()
     for what, (chain_text, key_text) in bad.items():
-        complaints = server.log_file.read_text().count("keeping the old ones")
+        complaints = server.log_file.read_text().count("keeping the old one")
         write(chain, chain_text), write(key, key_text)
-        mail.wait_for(lambda: server.log_file.read_text().count("keeping the old ones") > complaints, what, RELOAD_SECONDS_MAX)
+        mail.wait_for(lambda: server.log_file.read_text().count("keeping the old one") > complaints, what, RELOAD_SECONDS_MAX)
         assert show() == old, what
     chain.unlink()
     time.sleep(2 * RELOAD_SECONDS)
@@ -121,8 +121,9 @@ def write(path, data):
 
 
 @pytest.mark.parametrize("fault", ["missing", "garbage", "wrong key"])
-def test_bad_files_at_the_start_are_told(tmp_path, files, fault):
+def test_the_start_fails_if_no_certificate_is_usable(tmp_path, files, fault):
     made, config = files
+    made["second"][0].unlink(), made["wild"][0].unlink()
     chain, key = made["first"]
     if fault == "missing":
         key.unlink()

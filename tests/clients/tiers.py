@@ -73,6 +73,7 @@ TESTS = {
     "test_inbox.py::test_a_large_inbox_is_renamed_whole": "full three_nodes",
     "test_large.py": "full serial",
     "test_monitoring.py": "full cluster",
+    "test_operation.py": "default",
     "test_programs.py": "default three_nodes",
     "test_python.py": "default smoke three_nodes",
     "test_reference.py": "default",

@@ -125,7 +125,7 @@ fn node(value: &Value) -> Option<Node> {
     Some(Node {
         id: value.get("id")?.as_u64()?,
         number,
-        active: value.get("state").and_then(Value::as_str) == Some("active"),
+        active: matches!(value.get("state").and_then(Value::as_str), Some("active" | "unreachable")),
         reachable: is("reachable").unwrap_or(true),
         safe_to_stop: is("safe_to_stop").unwrap_or(false),
     })
