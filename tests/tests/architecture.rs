@@ -42,7 +42,7 @@ const EDGES: &[(&str, &str)] = &[
     // Layer 3.
     ("mailstore", "directory mailbox mesh mime peers queue raft storage types"),
     // Layer 4.
-    ("auth", "directory peers raft storage types"),
+    ("auth", "directory peers raft reactor storage types"),
     ("delivery", "directory filter machine mailbox mailstore mime queue raft sieve storage types"),
     // Layer 5.
     ("antispam", "delivery directory filter mailbox mailstore mime queue raft sieve smtp storage types"),

@@ -2,11 +2,11 @@
 
 use crate::{Access, proxy};
 use bytes::Bytes;
-use estafette_auth::Outcome as Login;
+use estafette_auth::{Credentials, Outcome as Login, Purpose, SessionLogin};
 use estafette_mailbox::Maildrop;
 use estafette_mailstore::{Error, MaildropSession};
 use estafette_pop3::{Config, Failure, Refusal, Request, Response, Session, Snapshot};
-use estafette_reactor::{Peer, Protocol, ProxyTarget, Refusal as Full, Service};
+use estafette_reactor::{Peer, Protocol, ProxyTarget, Refusal as Full, RevocationSignal, Service};
 use estafette_types::AccountId;
 use std::sync::Arc;
 
@@ -46,6 +46,7 @@ impl Pop3Protocol {
             name: self.name,
             access: Arc::clone(&self.access),
             peer,
+            login: self.access.auth.new_session(Purpose::Mailbox),
             maildrop: MaildropSession::new(Arc::clone(&self.access.mail)),
             proxy_target: None,
         }
@@ -57,6 +58,7 @@ pub(crate) struct Pop3Service {
     name: &'static str,
     access: Arc<Access>,
     peer: Peer,
+    login: SessionLogin,
     maildrop: MaildropSession,
     /// The connection to the backend node, if the login decided to proxy the session.
     proxy_target: Option<Box<ProxyTarget>>,
@@ -78,15 +80,15 @@ impl Service<Session> for Pop3Service {
     async fn handle(&mut self, request: Request) -> Response {
         match request {
             Request::Authenticate { authzid, authcid, password, .. } => {
-                self.login(&authzid, &authcid, &password.0).await
+                self.login(Credentials { authzid: &authzid, authcid: &authcid, password: &password.0 }).await
             }
             Request::Open { account } => match self.maildrop.open(account).await {
                 Ok(Some((uid_validity, maildrop))) => {
                     let Maildrop { uids, sizes } = Maildrop::clone(&maildrop);
                     Response::Opened(Snapshot { uid_validity, uids, sizes })
                 }
-                Ok(None) => Response::Refused(Refusal::Failed(Failure::Permanent)),
-                Err(error) => Response::Refused(Refusal::Failed(failure(&error))),
+                Ok(None) => self.abandon_login(Failure::Permanent),
+                Err(error) => self.abandon_login(failure(&error)),
             },
             Request::Read { .. } | Request::Delete { .. } | Request::MarkSeen { .. }
                 if self.maildrop.is_remote() =>
@@ -109,19 +111,22 @@ impl Service<Session> for Pop3Service {
         }
     }
 
+    fn revocation_signal(&self) -> Option<Arc<RevocationSignal>> {
+        Some(self.login.signal())
+    }
+
     fn take_proxy_target(&mut self) -> Option<Box<ProxyTarget>> {
         self.proxy_target.take()
     }
 }
 
 impl Pop3Service {
-    async fn login(&mut self, authzid: &str, authcid: &str, password: &str) -> Response {
-        if !authzid.is_empty() && authzid != authcid {
-            return Response::Refused(Refusal::Credentials);
-        }
-        match self.access.auth.login(self.name, authcid, password, self.peer.remote.ip()).await {
+    async fn login(&mut self, credentials: Credentials<'_>) -> Response {
+        match self.access.auth.login_session(&mut self.login, self.name, &self.peer, credentials).await {
             Login::Accepted(account) => self.open_session(account.id).await,
-            Login::InvalidCredentials | Login::Disabled => Response::Refused(Refusal::Credentials),
+            Login::InvalidCredentials | Login::NotAuthorized | Login::Disabled => {
+                Response::Refused(Refusal::Credentials)
+            }
             Login::RateLimited => Response::Refused(Refusal::TooManyAttempts),
             Login::Unavailable => Response::Refused(Refusal::Failed(Failure::Temporary)),
         }
@@ -140,8 +145,14 @@ impl Pop3Service {
                 self.proxy_target = Some(proxy_target);
                 Response::LoggedIn(account)
             }
-            None => Response::Refused(Refusal::Failed(Failure::Temporary)),
+            None => self.abandon_login(Failure::Temporary),
         }
+    }
+
+    /// Rejects a login whose password was correct.
+    fn abandon_login(&mut self, failure: Failure) -> Response {
+        self.login.log_out();
+        Response::Refused(Refusal::Failed(failure))
     }
 }
 

@@ -33,6 +33,7 @@ mod list;
 mod mailbox;
 mod plan;
 mod queue;
+mod session;
 pub mod socket;
 mod status;
 mod user_rules;
@@ -67,6 +68,10 @@ pub use list::{ConfirmQuery, Deletion, Empty, ListQuery, Page};
 pub use mailbox::{Mailbox, MailboxList};
 pub use plan::{NewPlan, Plan, PlanUpdate};
 pub use queue::{CancelQuery, QueueEntry, QueuePage, QueueQuery, QueueRecipient};
+pub use session::{
+    EndSessionsQuery, EndedSessions, LiftedBlocks, LoginBlock, LoginBlockQuery, LoginBlockScope, Session,
+    SessionPage, SessionQuery,
+};
 pub use status::{DiskSpace, GroupStatus, Limits, Liveness, NodeStatus, Readiness, ShardLoad, StoreHealth};
 pub use user_rules::{Attachment, AutoReply, Bcc, Forward, NewAutoReply, SieveScript};
 

@@ -9,9 +9,9 @@ use axum::extract::{ConnectInfo, FromRequestParts};
 use axum::http::request::Parts;
 use axum::http::{Method, header};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use estafette_auth::Outcome;
+use estafette_auth::{Outcome, Purpose, revocation};
 use estafette_directory::{
-    Account, Actor, Alias, Change, Directory, HostedDomain, Origin, Plan, Refusal, Role,
+    Account, Actor, Alias, Change, Directory, HostedDomain, Origin, Plan, Refusal, Role, View,
 };
 use estafette_types::{AccountId, Address, Domain, DomainId, Username};
 use serde::{Deserialize, Serialize};
@@ -26,6 +26,23 @@ const AUTHORIZATION_MAX_BYTES: usize = 2048;
 pub(crate) struct Caller {
     pub(super) actor: Actor,
     pub(super) origin: Origin,
+}
+
+/// The login of a request, which is checked again once the body has arrived. Otherwise a client
+/// could delay a body until after a password change, and still act with the old password.
+#[derive(Clone)]
+pub(super) struct VerifiedLogin {
+    directory: View,
+    account: Arc<Account>,
+}
+
+impl VerifiedLogin {
+    pub(super) fn confirm(&self) -> Result<(), ApiError> {
+        match revocation(&self.directory.read(), &self.account, Purpose::Other) {
+            Some(_) => Err(ApiError::AuthenticationFailed),
+            None => Ok(()),
+        }
+    }
 }
 
 impl FromRequestParts<Api> for Caller {
@@ -43,9 +60,11 @@ impl FromRequestParts<Api> for Caller {
         let from = client(parts);
         match api.auth.login("http", &name, &password, from).await {
             Outcome::Accepted(account) => {
+                let directory = api.peers.directory().clone();
+                parts.extensions.insert(VerifiedLogin { directory, account: Arc::clone(&account) });
                 Ok(Caller { actor: Actor::Account(account.id), origin: Origin::Client(from) })
             }
-            Outcome::InvalidCredentials => Err(ApiError::AuthenticationFailed),
+            Outcome::InvalidCredentials | Outcome::NotAuthorized => Err(ApiError::AuthenticationFailed),
             Outcome::Disabled => Err(ApiError::AccountDisabled),
             Outcome::RateLimited => Err(ApiError::TooManyFailures),
             Outcome::Unavailable => Err(ApiError::AuthenticationUnavailable),
@@ -133,6 +152,27 @@ impl Caller {
         self.is_operator(directory)
             || self.own() == Some(account.id)
             || account.domain.is_some_and(|domain| self.administers(directory, domain))
+    }
+
+    /// Whether the caller may see and end the sessions and login blocks of an account. As with
+    /// changes, a domain administrator has no power over an operator.
+    pub(super) fn manages(self, directory: &Directory, id: AccountId) -> bool {
+        self.is_operator(directory)
+            || directory
+                .account(id)
+                .is_some_and(|account| account.role != Role::Operator && self.sees(directory, account))
+    }
+
+    /// Finds an account that the caller [manages](Caller::manages) by its username or an address.
+    pub(super) fn managed_account(self, directory: &Directory, name: &str) -> Result<AccountId, Refusal> {
+        let id = self.account(directory, name)?.id;
+        if self.manages(directory, id) { Ok(id) } else { Err(Refusal::NotAllowed) }
+    }
+
+    /// The caller's username, or `console`, for the log.
+    pub(super) fn name(self, directory: &Directory) -> String {
+        let account = self.own().and_then(|id| directory.account(id));
+        account.map_or_else(|| "console".to_owned(), |account| account.username.to_string())
     }
 
     /// Chooses the error for a name that is unknown or invisible to the caller.

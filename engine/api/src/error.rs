@@ -85,7 +85,7 @@ pub(crate) enum ApiError {
     #[error("the account is disabled or its domain is suspended")]
     AccountDisabled,
     /// Too many failed logins.
-    #[error("too many failed logins from this address; try again later")]
+    #[error("too many failed logins; try again later")]
     TooManyFailures,
     /// The credentials cannot be verified without a quorum.
     #[error("authentication is temporarily unavailable; try again later")]
@@ -99,6 +99,9 @@ pub(crate) enum ApiError {
     /// The queue entry or quarantined message does not exist.
     #[error("the message does not exist, or no longer exists")]
     UnknownMessage,
+    /// The session does not exist, or the caller may not see it.
+    #[error("the session does not exist, or has already ended")]
+    UnknownSession,
     /// The attachment does not exist.
     #[error("the account has no such file")]
     NoSuchFile,
@@ -195,6 +198,7 @@ impl ApiError {
             ApiError::CrossSiteRequest => (StatusCode::FORBIDDEN, "cross-site-request"),
             ApiError::NoSuchPath => (StatusCode::NOT_FOUND, "no-such-path"),
             ApiError::UnknownMessage => (StatusCode::NOT_FOUND, "unknown-message"),
+            ApiError::UnknownSession => (StatusCode::NOT_FOUND, "unknown-session"),
             ApiError::NoSuchFile => (StatusCode::NOT_FOUND, "unknown-file"),
             ApiError::NoSuchMethod => (StatusCode::METHOD_NOT_ALLOWED, "method-not-allowed"),
             ApiError::OutcomeUnknown => (StatusCode::SERVICE_UNAVAILABLE, "outcome-unknown"),

@@ -2,6 +2,7 @@
 //! values.
 
 use super::ApiError;
+use super::caller::VerifiedLogin;
 use axum::Json;
 use axum::body::Bytes;
 use axum::extract::rejection::{BytesRejection, JsonRejection, PathRejection, QueryRejection};
@@ -24,8 +25,10 @@ pub(super) struct JsonBody<T>(pub(super) T);
 impl<S: Send + Sync, T: DeserializeOwned> FromRequest<S> for JsonBody<T> {
     type Rejection = ApiError;
     async fn from_request(request: Request, state: &S) -> Result<JsonBody<T>, ApiError> {
+        let login = request.extensions().get::<VerifiedLogin>().cloned();
         let reading = tokio::time::timeout(BODY_TIMEOUT, Json::from_request(request, state));
         let body: Result<Json<T>, JsonRejection> = reading.await.map_err(|_| ApiError::IncompleteBody)?;
+        login.iter().try_for_each(VerifiedLogin::confirm)?;
         Ok(JsonBody(body?.0))
     }
 }
@@ -40,7 +43,10 @@ impl<S: Send + Sync> FromRequest<S> for RawBody {
             StatusCode::PAYLOAD_TOO_LARGE => ApiError::TooLarge { limit: FILE_MAX_BYTES as u64 },
             _ => ApiError::IncompleteBody,
         };
-        Bytes::from_request(request, state).await.map(RawBody).map_err(too_large)
+        let login = request.extensions().get::<VerifiedLogin>().cloned();
+        let body = Bytes::from_request(request, state).await.map_err(too_large)?;
+        login.iter().try_for_each(VerifiedLogin::confirm)?;
+        Ok(RawBody(body))
     }
 }
 

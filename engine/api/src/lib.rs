@@ -36,6 +36,7 @@ mod filter;
 mod health;
 mod import;
 mod listen;
+mod login_blocks;
 mod mailboxes;
 mod migrations;
 mod monitoring;
@@ -48,6 +49,7 @@ mod quarantine;
 mod queue;
 mod release;
 mod services;
+mod sessions;
 mod socket;
 mod status;
 mod traces;
@@ -262,6 +264,9 @@ fn node_paths() -> Router<Api> {
         .route("/cluster/rebalance", post(migrations::rebalance))
         .route("/cluster/tokens", post(cluster::token))
         .route("/cluster/nodes/{node}", patch(cluster::change_node).delete(cluster::remove_node))
+        .route("/sessions", get(sessions::list).delete(sessions::end))
+        .route("/sessions/{id}", delete(sessions::end_one))
+        .route("/login-blocks", get(login_blocks::list).delete(login_blocks::lift))
         .route("/limits", get(status::limits))
         .route("/status", get(status::status))
 }

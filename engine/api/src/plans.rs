@@ -7,7 +7,14 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_api_types as wire;
-use estafette_directory::{Change, PlanFields, Reply};
+use estafette_directory::{Change, Directory, PlanFields, PlanId, PlanInfo, Reply};
+
+/// Converts a plan, counting only the domains that the caller may see.
+fn visible(directory: &Directory, caller: Caller, plan: PlanInfo) -> wire::Plan {
+    let domains = directory.domains_with_plan(PlanId(plan.id));
+    let domains = domains.filter(|domain| caller.administers(directory, *domain)).count();
+    convert::plan(PlanInfo { domains, ..plan })
+}
 
 /// Lists the plans.
 pub(super) async fn list(
@@ -20,7 +27,7 @@ pub(super) async fn list(
     let search = params.search.to_lowercase();
     let mut items = directory.plan_list();
     items.retain(|plan| plan.name.to_lowercase().contains(&search));
-    Ok(Json(wire::Page::complete(items.into_iter().map(convert::plan).collect())))
+    Ok(Json(wire::Page::complete(items.into_iter().map(|plan| visible(&directory, caller, plan)).collect())))
 }
 
 /// Returns a plan.
@@ -31,7 +38,7 @@ pub(super) async fn show(
 ) -> Result<Json<wire::Plan>, ApiError> {
     let directory = api.directory();
     let plan = caller.plan(&directory, &name)?;
-    Ok(Json(convert::plan(directory.plan_info(&plan))))
+    Ok(Json(visible(&directory, caller, directory.plan_info(&plan))))
 }
 
 /// Creates a plan.

@@ -51,8 +51,10 @@ struct ProxyAcceptor {
     router: Router,
 }
 
-/// Serves the requests that other nodes proxy here, until `tasks` is aborted.
+/// Serves the requests that other nodes proxy here, and their part of `/sessions`, until `tasks` is
+/// aborted.
 pub fn serve_proxied(services: &Arc<Services>, tasks: &mut JoinSet<()>) {
+    crate::sessions::serve(services, tasks);
     let router = crate::router(Arc::clone(services), Access::OtherNode);
     let acceptor = Arc::new(ProxyAcceptor { mail: Arc::clone(&services.mail), router });
     services.peers.network().handlers().register_stream(StreamService::Http, &acceptor);

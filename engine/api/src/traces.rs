@@ -1,4 +1,7 @@
 //! The handler for `/traces`, the records of how messages were filtered and delivered.
+//!
+//! A trace is reduced to the caller's recipients before it is matched, so that no result, count or
+//! cursor depends on the other recipients.
 
 use super::caller::Caller;
 use super::extract::QueryParams;
@@ -7,6 +10,7 @@ use crate::Services;
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
+use estafette_directory::Directory;
 use estafette_filter::stages::{POLICY_STAGES, is_stage};
 use estafette_filter::state::{DAY_MS, Outcome, Trace, TraceKey};
 use estafette_filter::verdict::{DENYLIST, StageResult};
@@ -92,11 +96,52 @@ fn what_if(services: &Services, trace: &Trace, without: &[String]) -> Vec<wire::
     trace.recipients.iter().map(to_wire).collect()
 }
 
+/// Where a search continues: a log time, and the number of traces with that time that were scanned.
+/// It contains no row key, because a key has the queue ID of a message that may be another
+/// customer's.
+#[derive(Clone, Copy, Default)]
+struct Cursor {
+    time_ms: u64,
+    seen: usize,
+}
+
+impl Cursor {
+    fn parse(text: &str) -> Option<Cursor> {
+        let (seen, time_ms) = text.split_once('-')?;
+        Some(Cursor { time_ms: time_ms.parse().ok()?, seen: seen.parse().ok()? })
+    }
+
+    fn encode(self) -> String {
+        format!("{}-{}", self.seen, self.time_ms)
+    }
+}
+
 /// The part of the key range that a search has yet to scan.
 struct ScanRange {
     rows: Range<Vec<u8>>,
-    /// The row in which the previous page ended, and the number of its traces that were scanned.
-    begun: Option<(Vec<u8>, usize)>,
+    begun: Cursor,
+}
+
+/// Whether a caller other than an operator may see a recipient. An address can pass to another
+/// account, which must not see the mail of the previous one.
+fn is_visible(directory: &Directory, caller: Caller, time_ms: u64, recipient: &Outcome) -> bool {
+    let Ok(account) = caller.account(directory, &recipient.address) else { return false };
+    if recipient.accounts.contains(&account.id.0) {
+        return true;
+    }
+    // Mail that was rejected or only passed on does not name the account.
+    let is_unnamed = recipient.accounts.is_empty() || account.forwarding.is_some() || account.group.is_some();
+    let administers = account.domain.is_some_and(|domain| caller.administers(directory, domain));
+    account.created_ms <= time_ms && (is_unnamed || administers)
+}
+
+/// Removes the recipients that the caller may not see. Returns `None` if that leaves none.
+fn visible_part(directory: &Directory, caller: Caller, mut trace: Trace) -> Option<Trace> {
+    if caller.is_operator(directory) {
+        return Some(trace);
+    }
+    trace.recipients.retain(|recipient| is_visible(directory, caller, trace.time_ms, recipient));
+    (!trace.recipients.is_empty()).then_some(trace)
 }
 
 /// Returns the newest matching traces that the caller may see, and a cursor if the scan is
@@ -110,27 +155,31 @@ fn search(
     let limit = params.limit.unwrap_or(100).clamp(1, LIMIT_MAX);
     let search = params.search.trim_matches(['<', '>', ' ']).to_lowercase();
     let view = api.mail.store().view();
-    let (mut found, mut scanned) = (Vec::new(), 0);
+    let (mut found, mut scanned, mut next) = (Vec::new(), 0, Cursor::default());
+    let is_wanted = |trace: &Trace| {
+        params.before_ms.is_none_or(|before_ms| trace.time_ms < before_ms) && matches(trace, &search)
+    };
     for row in view.scan(Family::SharedState, rows, Direction::Backward)? {
         let row = row?;
-        let seen = begun.as_ref().filter(|(key, _)| **key == *row.key).map_or(0, |(_, seen)| *seen);
-        for (seen, trace) in Trace::all_of(&row.value).into_iter().enumerate().skip(seen) {
-            if scanned == SCANNED_MAX || found.len() == limit {
-                return Ok((found, TraceKey::place(&row.key, seen)));
+        let time_ms = TraceKey::time_ms(&row.key).unwrap_or_default();
+        if next.time_ms != time_ms {
+            next = Cursor { time_ms, seen: 0 };
+        }
+        for trace in Trace::all_of(&row.value) {
+            let here = next;
+            next.seen += 1;
+            if time_ms == begun.time_ms && here.seen < begun.seen {
+                continue;
+            }
+            if scanned == SCANNED_MAX {
+                return Ok((found, Some(here.encode())));
             }
             scanned += 1;
-            let is_wanted = |trace: &Trace| {
-                params.before_ms.is_none_or(|before_ms| trace.time_ms < before_ms) && matches(trace, &search)
-            };
-            let Some(mut trace) = trace.filter(is_wanted) else { continue };
-            let directory = api.directory();
-            if !caller.is_operator(&directory) {
-                trace.recipients.retain(|recipient| caller.account(&directory, &recipient.address).is_ok());
-                if trace.recipients.is_empty() {
-                    continue;
-                }
+            let visible = trace.and_then(|trace| visible_part(&api.directory(), caller, trace));
+            let Some(mut trace) = visible.filter(is_wanted) else { continue };
+            if found.len() == limit {
+                return Ok((found, Some(here.encode())));
             }
-            drop(directory);
             amend_dispositions(&view, &mut trace, now_ms())?;
             let is_the_one = trace.id == search;
             found.push(trace);
@@ -147,16 +196,15 @@ fn scan_range(services: &Services, params: &wire::TraceQuery) -> Result<ScanRang
     let kept_ms = services.antispam.settings().trace_retention.millis();
     let mut rows = TraceKey::days(newest_ms.saturating_sub(kept_ms), newest_ms + DAY_MS);
     let at = |place| {
-        TraceKey::at(place).ok_or_else(|| {
+        Cursor::parse(place).ok_or_else(|| {
             ApiError::field("from", "invalid cursor; pass the 'next' value of the previous page")
         })
     };
     let begun = params.from.as_deref().map(at).transpose()?;
-    if let Some((key, _)) = &begun {
-        // The range ends just after this row, so that the backward scan starts with it.
-        rows.end = [key, &[0][..]].concat().clamp(rows.start.clone(), rows.end);
+    if let Some(begun) = begun {
+        rows.end = TraceKey::after(begun.time_ms).clamp(rows.start.clone(), rows.end);
     }
-    Ok(ScanRange { rows, begun })
+    Ok(ScanRange { rows, begun: begun.unwrap_or_default() })
 }
 
 /// Searches the message traces, of which callers see only their own recipients. One request scans

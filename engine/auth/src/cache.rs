@@ -15,7 +15,7 @@
 use crate::Settings;
 use blake3::Hash;
 use estafette_directory::password::HashError;
-use estafette_directory::{Change, Login, Observer};
+use estafette_directory::{Change, Directory, Login, Observer};
 use estafette_types::AccountId;
 use metrics::Counter;
 use quick_cache::sync::Cache;
@@ -144,7 +144,7 @@ impl fmt::Debug for CredentialCache {
 }
 
 impl Observer for CredentialCache {
-    fn applied(&self, change: &Change) {
+    fn applied(&self, _: &Directory, change: &Change) {
         match change {
             Change::SetPassword { account, .. }
             | Change::ChangeAccount { account, .. }
@@ -154,7 +154,7 @@ impl Observer for CredentialCache {
         }
     }
 
-    fn replaced(&self) {
+    fn replaced(&self, _: &Directory) {
         self.evict_all();
     }
 }
@@ -301,17 +301,17 @@ mod tests {
             Change::DeleteAccount { account },
         ] {
             fill();
-            cache.applied(&change);
+            cache.applied(&Directory::default(), &change);
             assert!(!contains(&cache, &login(1, Some("hash")), "kilo7 bravo", now), "{change:?}");
             assert_eq!(cache.len(), 1, "{change:?}");
         }
         fill();
-        cache.applied(&Change::SetServices { account, services: Services::default() });
+        cache.applied(&Directory::default(), &Change::SetServices { account, services: Services::default() });
         assert_eq!(cache.len(), 2);
-        cache.applied(&Change::DeleteDomain { domain: DomainId(1) });
+        cache.applied(&Directory::default(), &Change::DeleteDomain { domain: DomainId(1) });
         assert_eq!(cache.len(), 0);
         fill();
-        cache.replaced();
+        cache.replaced(&Directory::default());
         assert_eq!(cache.len(), 0);
     }
 }

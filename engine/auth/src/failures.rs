@@ -1,36 +1,50 @@
-//! Failed logins per client address: the authentication half of the shared-state group.
+//! The replicated counters of failed logins: the authentication half of the shared-state group.
 //!
-//! The counters are commutative: each node batches its own and proposes the sum. A row is the count of
-//! one address in one time window. Rows of expired windows are deleted by the next command.
+//! The counters are commutative: each node batches its own and proposes the sum. A row is the count
+//! of one address and subject in one time window. Rows of expired windows are deleted by the next
+//! command that adds failures.
+//!
+//! Format 1 counted by address alone. Its commands and rows are read as [`Subject::Unspecified`].
 
+use crate::limits::{Pair, Selection, Subject, Tally};
 use bytes::Bytes;
 use estafette_raft::{Context, Machine, MachineError};
 use estafette_storage::{BlobHash, Direction, Family, Key, Read, Transaction};
-use estafette_types::client_network;
+use estafette_types::{AccountId, client_network};
 use parking_lot::RwLock;
 use serde::{Deserialize, Serialize};
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::ops::Range;
 use std::sync::Arc;
 
-const COMMAND_VERSION: u8 = 1;
+/// The first byte of a command of format 1.
+const ADDRESS_COMMAND: u8 = 1;
+/// The first byte of a [`FailureCommand`]. The value 2 belongs to the anti-spam half of the group.
+const COMMAND_VERSION: u8 = 3;
 const ROW_VERSION: u8 = 1;
 /// The key prefix of the failure counters.
 const LOGIN_FAILURES: u8 = b'l';
-/// The maximum number of counters. Further addresses are not counted until a window expires.
-const ADDRESSES_MAX: usize = 1_000_000;
+/// The tags of a subject in a key.
+const ACCOUNT: u8 = b'a';
+const UNKNOWN: u8 = b'u';
+/// The maximum number of counters. Further pairs are not counted until a window expires.
+const COUNTERS_MAX: usize = 1_000_000;
 
-/// Failed logins by address since the last command.
-pub(crate) type Failures = Vec<(IpAddr, u32)>;
+/// Failed logins since the last command.
+pub(crate) type Failures = Vec<(Pair, u32)>;
 
-/// The Raft command that adds a node's failed logins to the shared counters.
+/// A Raft command that changes the shared counters.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct FailureCommand {
-    /// The length of a counting window, in milliseconds.
-    pub(crate) window_ms: u64,
-    /// The increments.
-    pub(crate) failures: Failures,
+pub(crate) enum FailureCommand {
+    /// Adds a node's failed logins.
+    Add {
+        /// The length of a counting window, in milliseconds.
+        window_ms: u64,
+        failures: Failures,
+    },
+    /// Deletes counters, which lifts the blocks that rest on them.
+    Reset(Selection),
 }
 
 impl FailureCommand {
@@ -40,33 +54,35 @@ impl FailureCommand {
     }
 
     fn decode(bytes: &[u8]) -> Result<FailureCommand, MachineError> {
-        let bad = |version| MachineError::BadCommand { version };
-        match bytes.split_first() {
-            Some((&COMMAND_VERSION, rest)) => postcard::from_bytes(rest).map_err(|_| bad(COMMAND_VERSION)),
-            other => Err(bad(other.map_or(0, |(version, _)| *version))),
-        }
+        let decoded = match bytes.split_first() {
+            Some((&COMMAND_VERSION, rest)) => postcard::from_bytes(rest).ok(),
+            Some((&ADDRESS_COMMAND, rest)) => {
+                postcard::from_bytes(rest).ok().map(FailureCommand::of_addresses)
+            }
+            _ => None,
+        };
+        decoded.ok_or(MachineError::BadCommand { version: bytes.first().copied().unwrap_or(0) })
+    }
+
+    fn of_addresses((window_ms, failures): (u64, Vec<(IpAddr, u32)>)) -> FailureCommand {
+        let failures = failures.into_iter().map(|(address, count)| ((address, Subject::Unspecified), count));
+        FailureCommand::Add { window_ms, failures: failures.collect() }
     }
 }
 
-/// The counters of the current and the previous window.
-#[derive(Debug, Default)]
-struct Windows {
-    current: u64,
-    counts: HashMap<(u64, IpAddr), u32>,
-}
+/// The counters by the number of their window.
+type Windows = BTreeMap<u64, Tally>;
 
-/// A read handle to the replicated counts of failed logins per client address.
+/// A read handle to the replicated counts of failed logins.
 #[derive(Clone, Debug, Default)]
 pub struct FailureView(Arc<RwLock<Windows>>);
 
 impl FailureView {
-    /// Returns the failures of an address in the current and the previous window.
-    pub(crate) fn count(&self, address: IpAddr, now_ms: u64, window_ms: u64) -> u32 {
-        let window = now_ms / window_ms.max(1);
-        let address = client_network(address);
+    /// Calls `read` with the counters of the current and the previous window, and with `pending`.
+    pub(crate) fn with<T>(&self, window: u64, pending: &Tally, read: impl FnOnce(&[&Tally]) -> T) -> T {
         let windows = self.0.read();
-        let of = |window| windows.counts.get(&(window, address)).copied().unwrap_or(0);
-        of(window).saturating_add(window.checked_sub(1).map_or(0, of))
+        let current = windows.range(window.saturating_sub(1)..=window).map(|(_, tally)| tally);
+        read(&current.chain([pending]).collect::<Vec<_>>())
     }
 }
 
@@ -83,21 +99,52 @@ impl FailureMachine {
     }
 }
 
-fn key(window: u64, address: IpAddr) -> Vec<u8> {
+fn key(window: u64, (address, subject): Pair) -> Vec<u8> {
     let six = match address {
         IpAddr::V4(four) => four.to_ipv6_mapped(),
         IpAddr::V6(six) => six,
     };
-    Key::new().u8(LOGIN_FAILURES).u64(window).bytes(&six.octets()).build()
+    let key = Key::new().u8(LOGIN_FAILURES).u64(window).bytes(&six.octets());
+    match subject {
+        Subject::Unspecified => key.build(),
+        Subject::Account(account) => key.u8(ACCOUNT).u64(account.0).build(),
+        Subject::Unknown(hash) => key.u8(UNKNOWN).u64(hash).build(),
+    }
 }
 
-fn parse(key: &[u8], value: &[u8]) -> Option<(u64, IpAddr, u32)> {
-    let (window, address) = key.get(1..)?.split_first_chunk::<8>()?;
-    let octets: [u8; 16] = address.try_into().ok()?;
+fn parse(key: &[u8], value: &[u8]) -> Option<(u64, Pair, u32)> {
+    let (window, rest) = key.get(1..)?.split_first_chunk::<8>()?;
+    let (octets, rest) = rest.split_first_chunk::<16>()?;
+    let subject = match rest.split_first() {
+        None => Subject::Unspecified,
+        Some((&ACCOUNT, id)) => Subject::Account(AccountId(u64::from_be_bytes(id.try_into().ok()?))),
+        Some((&UNKNOWN, hash)) => Subject::Unknown(u64::from_be_bytes(hash.try_into().ok()?)),
+        Some(_) => return None,
+    };
     let (version, count) = value.split_first()?;
     let count = u32::from_be_bytes(count.try_into().ok()?);
-    let address = IpAddr::V6(octets.into()).to_canonical();
-    (*version == ROW_VERSION).then_some((u64::from_be_bytes(*window), address, count))
+    let address = IpAddr::V6((*octets).into()).to_canonical();
+    (*version == ROW_VERSION).then_some((u64::from_be_bytes(*window), (address, subject), count))
+}
+
+fn add(windows: &mut Windows, window: u64, failures: Failures, tx: &mut Transaction) {
+    let oldest = window.saturating_sub(1);
+    if windows.first_key_value().is_some_and(|(first, _)| *first < oldest) {
+        *windows = windows.split_off(&oldest);
+        let start = Key::new().u8(LOGIN_FAILURES).build();
+        tx.delete_range(Family::SharedState, start..Key::new().u8(LOGIN_FAILURES).u64(oldest).build());
+    }
+    let others: usize = windows.iter().filter(|(of, _)| **of != window).map(|(_, tally)| tally.len()).sum();
+    let tally = windows.entry(window).or_default();
+    for ((address, subject), failures) in failures {
+        let pair = (client_network(address), subject);
+        if others + tally.len() >= COUNTERS_MAX && tally.get(pair) == 0 {
+            continue;
+        }
+        let mut value = vec![ROW_VERSION];
+        value.extend_from_slice(&tally.add(pair, failures).to_be_bytes());
+        tx.put(Family::SharedState, key(window, pair), value);
+    }
 }
 
 impl Machine for FailureMachine {
@@ -109,25 +156,18 @@ impl Machine for FailureMachine {
         tx: &mut Transaction,
     ) -> Result<Bytes, MachineError> {
         let command = FailureCommand::decode(command)?;
-        let window = context.time_ms / command.window_ms.max(1);
         let mut windows = self.view.0.write();
-        if windows.current != window {
-            let oldest = window.saturating_sub(1);
-            windows.current = window;
-            windows.counts.retain(|(of, _), _| *of >= oldest);
-            let start = Key::new().u8(LOGIN_FAILURES).build();
-            tx.delete_range(Family::SharedState, start..Key::new().u8(LOGIN_FAILURES).u64(oldest).build());
-        }
-        for (address, failures) in command.failures {
-            let address = client_network(address);
-            if windows.counts.len() >= ADDRESSES_MAX && !windows.counts.contains_key(&(window, address)) {
-                continue;
+        match command {
+            FailureCommand::Add { window_ms, failures } => {
+                add(&mut windows, context.time_ms / window_ms.max(1), failures, tx);
             }
-            let count = windows.counts.entry((window, address)).or_insert(0);
-            *count = count.saturating_add(failures);
-            let mut value = vec![ROW_VERSION];
-            value.extend_from_slice(&count.to_be_bytes());
-            tx.put(Family::SharedState, key(window, address), value);
+            FailureCommand::Reset(selection) => {
+                for (window, tally) in windows.iter_mut() {
+                    for pair in tally.remove(selection) {
+                        tx.delete(Family::SharedState, key(*window, pair));
+                    }
+                }
+            }
         }
         Ok(Bytes::new())
     }
@@ -143,11 +183,49 @@ impl Machine for FailureMachine {
         {
             let row = row?;
             let bad = || MachineError::BadRow { family: Family::SharedState, key: row.key.to_vec() };
-            let (window, address, count) = parse(&row.key, &row.value).ok_or_else(bad)?;
-            windows.current = windows.current.max(window);
-            windows.counts.insert((window, address), count);
+            let (window, pair, count) = parse(&row.key, &row.value).ok_or_else(bad)?;
+            windows.entry(window).or_default().add(pair, count);
         }
         *self.view.0.write() = windows;
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const ADDRESS: IpAddr = IpAddr::V4(std::net::Ipv4Addr::new(192, 0, 2, 1));
+
+    #[test]
+    fn commands_and_rows_of_format_1_stay_readable() {
+        let failures = vec![((ADDRESS, Subject::Unspecified), 5)];
+        let command = FailureCommand::decode(&[1, 0xe8, 7, 1, 0, 192, 0, 2, 1, 5]).unwrap();
+        assert_eq!(command, FailureCommand::Add { window_ms: 1000, failures });
+        let row = b"l\0\0\0\0\0\0\0\x09\0\0\0\0\0\0\0\0\0\0\xff\xff\xc0\0\x02\x01";
+        assert_eq!(parse(row, &[1, 0, 0, 0, 5]), Some((9, (ADDRESS, Subject::Unspecified), 5)));
+    }
+
+    #[test]
+    fn commands_and_rows_keep_their_format() {
+        let account = AccountId(7);
+        let add = FailureCommand::Add {
+            window_ms: 1000,
+            failures: vec![((ADDRESS, Subject::Account(account)), 5)],
+        };
+        let reset = FailureCommand::Reset(Selection { address: None, account: Some(account) });
+        for (command, bytes) in
+            [(add, &[3, 0, 0xe8, 7, 1, 0, 192, 0, 2, 1, 1, 7, 5][..]), (reset, &[3, 1, 0, 1, 7])]
+        {
+            assert_eq!(command.encode(), bytes);
+            assert_eq!(FailureCommand::decode(bytes).unwrap(), command);
+            (0..bytes.len()).for_each(|end| assert!(FailureCommand::decode(&bytes[..end]).is_err()));
+        }
+        for subject in [Subject::Unspecified, Subject::Account(account), Subject::Unknown(u64::MAX)] {
+            assert_eq!(
+                parse(&key(9, (ADDRESS, subject)), &[1, 0, 0, 0, 5]),
+                Some((9, (ADDRESS, subject), 5))
+            );
+        }
     }
 }

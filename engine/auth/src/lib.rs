@@ -1,37 +1,44 @@
 //! Password authentication for all protocols, with protection against brute-force attacks.
 //!
 //! Known and unknown login names take the same time to check. Failed logins are delayed, and are
-//! counted per client address in the shared-state Raft group, so the limit applies to the whole
-//! cluster. An address over the limit is rejected without a password check.
+//! counted by client address and account in the shared-state Raft group, so the limits apply to the
+//! whole cluster. An attempt over a limit is rejected without a password check.
 //!
 //! A failure counts on the local node at once, before it is replicated. Parallel guesses at a node
 //! can therefore exceed the limit only by the number of hashes in progress.
 //!
 //! A credential that was verified recently is accepted from the [`CredentialCache`], on the
 //! session's thread and without Argon2.
+//!
+//! The [`SessionRegistry`] ends a session as soon as its login would no longer succeed.
 #![forbid(unsafe_code)]
 
 mod cache;
 mod failures;
+mod limits;
+mod sessions;
 mod settings;
 #[cfg(test)]
 mod tests;
 
 pub use cache::CredentialCache;
 pub use failures::{FailureMachine, FailureView};
+pub use limits::{Block, Subject};
+pub use sessions::{Purpose, SessionInfo, SessionLogin, SessionRegistry, revocation};
 pub use settings::Settings;
 
 use cache::Credential;
 use estafette_directory::password::{HashError, Hasher, Parameters};
-use estafette_directory::{Account, Login};
+use estafette_directory::{Account, Directory, Login};
 use estafette_peers::Peers;
 use estafette_raft::{Group, Proposal};
+use estafette_reactor::{Peer, Revocation};
 use estafette_storage::now_ms;
-use estafette_types::client_network;
+use estafette_types::{AccountId, client_network};
 use failures::{FailureCommand, Failures};
+use limits::{Counts, Pair, Selection, Tally};
 use parking_lot::Mutex;
-use std::collections::HashMap;
-use std::collections::hash_map::Entry;
+use quick_cache::sync::Cache;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -39,9 +46,11 @@ use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use zeroize::Zeroizing;
 
-/// The maximum number of addresses with unreplicated failures. Failures of further addresses are
-/// not counted until the next flush.
-const PENDING_ADDRESSES_MAX: usize = 100_000;
+/// The maximum number of counters with unreplicated failures. Failures of further pairs of address
+/// and account are not counted until the next flush.
+const PENDING_COUNTERS_MAX: usize = 100_000;
+/// The maximum number of pairs of address and account whose successful login is remembered.
+const FAMILIAR_MAX: usize = 200_000;
 /// The log shows at most this many bytes of a login name.
 const LOGGED_NAME_MAX_BYTES: usize = 256;
 /// The interval at which failures are batched into one proposal.
@@ -67,11 +76,26 @@ pub struct Authenticator {
     hasher: Hasher,
     hash_permits: Semaphore,
     verified: Arc<CredentialCache>,
-    pending: Mutex<HashMap<IpAddr, u32>>,
+    /// Locked before `failures`.
+    pending: Mutex<Tally>,
+    /// The pairs with a successful login on this node since it started.
+    familiar: Cache<Pair, ()>,
+    sessions: Arc<SessionRegistry>,
     config: Settings,
     peers: Arc<Peers>,
     shared_state: Group,
     failures: FailureView,
+}
+
+/// What a client presents at a login (RFC 4616 §2).
+#[derive(Clone, Copy)]
+pub struct Credentials<'a> {
+    /// The identity to act as: empty, or any login name of the same account.
+    pub authzid: &'a str,
+    /// The login name: a username or an address.
+    pub authcid: &'a str,
+    /// The password.
+    pub password: &'a str,
 }
 
 /// The result of a login attempt.
@@ -83,7 +107,9 @@ pub enum Outcome {
     InvalidCredentials,
     /// The password is correct, but the account may not log in.
     Disabled,
-    /// The client address has reached the limit of failed logins.
+    /// The password is correct, but the authorization identity names another account.
+    NotAuthorized,
+    /// The client address or the account has reached a limit of failed logins.
     RateLimited,
     /// A temporary failure: the local directory rejects the login, and the node cannot confirm that
     /// its directory is current.
@@ -107,11 +133,15 @@ impl Authenticator {
     ) -> Result<Arc<Authenticator>, HashError> {
         let parameters =
             Parameters { memory_kib: config.argon2_memory_kib(), passes: config.argon2_passes, lanes: 1 };
+        let sessions = Arc::<SessionRegistry>::default();
+        peers.directory().observe(Arc::clone(&sessions) as _);
         Ok(Arc::new(Authenticator {
             hasher: Hasher::new(parameters)?,
             hash_permits: Semaphore::new(config.max_concurrent_hashes),
             verified: cache,
             pending: Mutex::default(),
+            familiar: Cache::new(FAMILIAR_MAX),
+            sessions,
             config: config.clone(),
             peers,
             shared_state,
@@ -142,12 +172,47 @@ impl Authenticator {
         if failures.is_empty() {
             return;
         }
-        let command = FailureCommand { window_ms: self.window_ms(), failures };
-        let proposal = Proposal { command: command.encode().into(), blobs: Vec::new() };
-        match self.shared_state.propose(proposal).await {
-            Ok(_) => self.mark_replicated(&command.failures),
+        let command = FailureCommand::Add { window_ms: self.window_ms(), failures: failures.clone() };
+        match self.propose(&command).await {
+            Ok(()) => self.mark_replicated(&failures),
             Err(error) => tracing::warn!(%error, "cannot replicate failed logins; will retry"),
         }
+    }
+
+    async fn propose(&self, command: &FailureCommand) -> Result<(), estafette_raft::Error> {
+        let proposal = Proposal { command: command.encode().into(), blobs: Vec::new() };
+        self.shared_state.propose(proposal).await.map(drop)
+    }
+
+    /// Returns the blocks that are in force. This examines every counter, so it blocks.
+    pub fn blocks(&self) -> Vec<Block> {
+        // A copy, so that logins do not wait for the lock meanwhile.
+        let pending = self.pending.lock().clone();
+        self.failures.with(self.window(), &pending, |tallies| limits::blocks(tallies, &self.config))
+    }
+
+    /// Forgets the failed logins of `client` to `account` on all nodes. `None` matches all.
+    ///
+    /// # Errors
+    /// If the shared-state group cannot commit the change. The call can be repeated.
+    pub async fn reset_failures(
+        &self,
+        client: Option<IpAddr>,
+        account: Option<AccountId>,
+    ) -> Result<(), estafette_raft::Error> {
+        let selection = Selection { address: client.map(client_network), account };
+        self.pending.lock().remove(selection);
+        self.propose(&FailureCommand::Reset(selection)).await
+    }
+
+    /// Returns the authenticated sessions of this node.
+    pub fn sessions(&self) -> &SessionRegistry {
+        &self.sessions
+    }
+
+    /// Creates the login state of a new connection, for [`Authenticator::login_session`].
+    pub fn new_session(&self, purpose: Purpose) -> SessionLogin {
+        SessionLogin::new(Arc::clone(&self.sessions), purpose)
     }
 
     /// Returns a hasher for new passwords, with the configured parameters.
@@ -164,79 +229,139 @@ impl Authenticator {
         self.config.failure_window.millis().max(1000)
     }
 
+    fn window(&self) -> u64 {
+        now_ms() / self.window_ms()
+    }
+
     /// Returns the delay of a failed login after `failures` earlier ones: an exponential backoff.
     fn delay(&self, failures: u32) -> Duration {
         let doubled = self.config.failure_delay.millis().saturating_mul(1u64 << failures.min(16));
         Duration::from_millis(doubled.min(self.config.max_failure_delay.millis()))
     }
 
-    fn record_failure(&self, address: IpAddr) {
+    /// Counts a failure. `pair` is `None` for an exempt client.
+    fn record_failure(&self, pair: Option<Pair>) {
         let mut pending = self.pending.lock();
-        if pending.len() < PENDING_ADDRESSES_MAX || pending.contains_key(&address) {
-            *pending.entry(address).or_insert(0) += 1;
+        if let Some(pair) = pair.filter(|pair| pending.len() < PENDING_COUNTERS_MAX || pending.get(*pair) > 0)
+        {
+            pending.add(pair, 1);
         }
     }
 
     /// Retracts a recorded failure, unless it has been replicated already.
-    fn retract_failure(&self, address: IpAddr) {
-        self.mark_replicated(&[(address, 1)].into_iter().collect());
-    }
-
-    fn pending_of(&self, address: IpAddr) -> u32 {
-        self.pending.lock().get(&address).copied().unwrap_or(0)
+    fn retract_failure(&self, pair: Option<Pair>) {
+        if let Some(pair) = pair {
+            self.pending.lock().subtract(pair, 1);
+        }
     }
 
     /// Returns the unreplicated failures. They stay pending until
     /// [`Authenticator::mark_replicated`], so that they count towards the limit without a gap.
     fn unreplicated(&self) -> Failures {
-        self.pending.lock().iter().map(|(address, count)| (*address, *count)).collect()
+        self.pending.lock().iter().collect()
     }
 
     fn mark_replicated(&self, failures: &Failures) {
         let mut pending = self.pending.lock();
-        for (address, count) in failures {
-            if let Entry::Occupied(mut waiting) = pending.entry(*address) {
-                *waiting.get_mut() = waiting.get().saturating_sub(*count);
-                if *waiting.get() == 0 {
-                    waiting.remove();
-                }
-            }
-        }
+        failures.iter().for_each(|(pair, count)| pending.subtract(*pair, *count));
     }
 
-    /// Checks a login from the address `client`, and delays the result if the login failed.
+    /// Checks a login from the address `client` that is valid for one request, and delays the
+    /// result if the login failed.
     ///
     /// `listener` names the listener in metrics and in the log. After a successful login, the
     /// `login` field of the current span holds the user name.
     pub async fn login(&self, listener: &'static str, name: &str, password: &str, client: IpAddr) -> Outcome {
-        let from = client_network(client);
-        let before = self.failures_of(from);
-        let outcome = if before >= self.config.failures_per_address {
-            Outcome::RateLimited
-        } else {
-            self.check(name, password, from).await
+        let admit = |directory: &Directory, account: &Arc<Account>| {
+            revocation(directory, account, Purpose::Other).map_or(Ok(()), Err)
         };
-        report(listener, name, client, &outcome);
-        if matches!(outcome, Outcome::InvalidCredentials | Outcome::RateLimited) {
-            tokio::time::sleep(self.delay(before)).await;
+        self.attempt(listener, Credentials { authzid: "", authcid: name, password }, client, admit).await
+    }
+
+    /// Checks a login as [`Authenticator::login`] does, and registers the session if it succeeds.
+    /// The signal of `session` is raised when the login is revoked.
+    pub async fn login_session(
+        &self,
+        session: &mut SessionLogin,
+        listener: &'static str,
+        peer: &Peer,
+        credentials: Credentials<'_>,
+    ) -> Outcome {
+        let admit = |directory: &Directory, account: &Arc<Account>| {
+            session.register(directory, account, listener, peer)
+        };
+        self.attempt(listener, credentials, peer.remote.ip(), admit).await
+    }
+
+    /// `admit` has the last word on a correct password, under the directory's read lock, because
+    /// the account may have changed while the password was hashed.
+    async fn attempt(
+        &self,
+        listener: &'static str,
+        Credentials { authzid, authcid, password }: Credentials<'_>,
+        client: IpAddr,
+        admit: impl FnOnce(&Directory, &Arc<Account>) -> Result<(), Revocation>,
+    ) -> Outcome {
+        let subject = Subject::of(authcid, self.peers.directory().read().login(authcid).as_ref());
+        let pair = (!self.config.exempt_networks.contain(client)).then(|| (client_network(client), subject));
+        let before = self.counts(pair);
+        let mut outcome = match self.is_blocked(pair, before) {
+            true => Outcome::RateLimited,
+            false => self.check(authcid, password, pair).await,
+        };
+        if let Outcome::Accepted(account) = outcome {
+            outcome = self.authorize(account, authzid, admit);
+            match (&outcome, pair) {
+                (Outcome::Accepted(_), Some(pair)) if self.familiar.get(&pair).is_none() => {
+                    self.familiar.insert(pair, ())
+                }
+                (Outcome::NotAuthorized, _) => self.record_failure(pair),
+                _ => {}
+            }
+        }
+        report(listener, authcid, client, &outcome);
+        if matches!(outcome, Outcome::InvalidCredentials | Outcome::NotAuthorized | Outcome::RateLimited) {
+            tokio::time::sleep(self.delay(before.failures.max(before.subjects))).await;
         }
         outcome
     }
 
-    fn failures_of(&self, from: IpAddr) -> u32 {
-        let shared = self.failures.count(from, now_ms(), self.window_ms());
-        shared.saturating_add(self.pending_of(from))
+    fn authorize(
+        &self,
+        account: Arc<Account>,
+        authzid: &str,
+        admit: impl FnOnce(&Directory, &Arc<Account>) -> Result<(), Revocation>,
+    ) -> Outcome {
+        let directory = self.peers.directory().read();
+        if !authzid.is_empty() && directory.login(authzid).is_none_or(|login| login.account.id != account.id)
+        {
+            return Outcome::NotAuthorized;
+        }
+        match admit(&directory, &account) {
+            Ok(()) => Outcome::Accepted(account),
+            Err(Revocation::PasswordChanged | Revocation::AccountDeleted) => Outcome::InvalidCredentials,
+            Err(_) => Outcome::Disabled,
+        }
     }
 
-    async fn check(&self, name: &str, password: &str, from: IpAddr) -> Outcome {
+    fn counts(&self, pair: Option<Pair>) -> Counts {
+        let Some(pair) = pair else { return Counts::default() };
+        self.failures.with(self.window(), &self.pending.lock(), |tallies| Counts::of(pair, tallies))
+    }
+
+    fn is_blocked(&self, pair: Option<Pair>, counts: Counts) -> bool {
+        pair.is_some_and(|pair| counts.is_blocked(&self.config, self.familiar.peek(&pair).is_some()))
+    }
+
+    async fn check(&self, name: &str, password: &str, pair: Option<Pair>) -> Outcome {
         let (login, credential) = self.look_up(name, password);
         if self.verified.contains(&credential, Instant::now()) {
             self.verified.count(true);
             return self.recheck(name, password, login.clone(), outcome_of_correct_password(login)).await;
         }
         let Ok(permit) = self.hash_permits.acquire().await else { return Outcome::InvalidCredentials };
-        // Other logins from this address may have failed during the wait for the permit.
-        if self.failures_of(from) >= self.config.failures_per_address {
+        // Other logins may have failed during the wait for the permit.
+        if self.is_blocked(pair, self.counts(pair)) {
             return Outcome::RateLimited;
         }
         // Clients often open several connections at once, so the credential may be cached by now.
@@ -249,12 +374,12 @@ impl Authenticator {
         };
         let wrong = matches!(outcome, Outcome::InvalidCredentials);
         if wrong {
-            self.record_failure(from);
+            self.record_failure(pair);
         }
         drop(permit);
         let outcome = self.recheck(name, password, login, outcome).await;
         if wrong && !matches!(outcome, Outcome::InvalidCredentials) {
-            self.retract_failure(from);
+            self.retract_failure(pair);
         }
         outcome
     }
@@ -318,6 +443,7 @@ fn report(listener: &'static str, name: &str, client: IpAddr, outcome: &Outcome)
         Outcome::Accepted(_) => "success",
         Outcome::InvalidCredentials => "invalid_credentials",
         Outcome::Disabled => "account_disabled",
+        Outcome::NotAuthorized => "authorization_failed",
         Outcome::RateLimited => "rate_limited",
         Outcome::Unavailable => "unavailable",
     };

@@ -1,6 +1,6 @@
 //! The `[login]` section of the settings.
 
-use estafette_types::{OutOfRange, Size, TimeSpan, check_range};
+use estafette_types::{Networks, OutOfRange, Size, TimeSpan, check_range};
 use serde::{Deserialize, Serialize};
 
 /// Authentication, brute-force protection and password hashing.
@@ -9,8 +9,17 @@ use serde::{Deserialize, Serialize};
 pub struct Settings {
     /// Allow passwords on connections without TLS.
     pub allow_plaintext: bool,
-    /// The number of failed logins within `failure_window` after which a client address is blocked.
+    /// The number of failed logins to one account within `failure_window` after which a client address
+    /// is blocked for that account. An address that has failed with this many different accounts or
+    /// unknown names is blocked for all accounts.
     pub failures_per_address: u32,
+    /// The number of client addresses with failed logins to one account within `failure_window` after
+    /// which the account accepts logins only from addresses that it has logged in from before.
+    /// Minimum: 2.
+    pub addresses_per_account: u32,
+    /// The networks whose failed logins are neither counted nor blocked, such as that of a webmail
+    /// server. Such a server must limit password guessing itself.
+    pub exempt_networks: Networks,
     /// The period over which failed logins are counted. A value below 1s counts as 1s.
     pub failure_window: TimeSpan,
     /// The delay before the response to a failed login. It doubles with each further failure.
@@ -38,6 +47,8 @@ impl Default for Settings {
         Settings {
             allow_plaintext: false,
             failures_per_address: 20,
+            addresses_per_account: 10,
+            exempt_networks: Networks::default(),
             failure_window: TimeSpan::minutes(15),
             failure_delay: TimeSpan::from_millis(500),
             max_failure_delay: TimeSpan::seconds(8),
@@ -61,6 +72,8 @@ impl Settings {
     /// # Errors
     /// [`OutOfRange`] for the first setting that is out of range.
     pub fn validate(&self) -> Result<(), OutOfRange> {
+        check_range("login.failures_per_address", self.failures_per_address >= 1, "at least 1")?;
+        check_range("login.addresses_per_account", self.addresses_per_account >= 2, "at least 2")?;
         check_range("login.max_concurrent_hashes", self.max_concurrent_hashes >= 1, "at least 1")?;
         check_range("login.cache_ttl", self.cache_ttl <= TimeSpan::days(1), "at most 1d")?;
         check_range("login.cache_entries", self.cache_entries <= 10_000_000, "at most 10000000")?;

@@ -27,6 +27,14 @@ pub enum CliError {
         /// The server's explanation.
         message: String,
     },
+    /// A command that concerns all nodes did not reach some of them.
+    #[error(
+        "the result is incomplete, because these nodes did not respond: {nodes}; see `estafette cluster status`"
+    )]
+    Unreachable {
+        /// The IDs of the nodes, separated by commas.
+        nodes: String,
+    },
     /// An argument is invalid.
     #[error("{what}: {reason}")]
     Argument {

@@ -26,6 +26,7 @@ mod domain;
 mod error;
 mod filter;
 mod import;
+mod login_block;
 mod mailbox;
 pub mod man;
 mod migration;
@@ -34,6 +35,7 @@ pub mod output;
 pub mod paths;
 mod plan;
 mod queue;
+mod session;
 mod status;
 mod trace;
 mod units;
@@ -87,6 +89,12 @@ pub enum Command {
     /// Manage the delivery queue
     #[command(subcommand)]
     Queue(queue::QueueCommand),
+    /// List and end the sessions of logged-in clients
+    #[command(subcommand)]
+    Session(session::SessionCommand),
+    /// List and lift the blocks that follow from failed logins
+    #[command(subcommand)]
+    LoginBlock(login_block::LoginBlockCommand),
     /// Import mail into an account
     ///
     /// Messages are stored unchanged, except that a bare LF becomes CRLF. An interrupted import can
@@ -119,6 +127,8 @@ impl Command {
                 Command::Operator(command) => command.run(context).await,
                 Command::Mailbox(command) => command.run(context).await,
                 Command::Queue(command) => command.run(context).await,
+                Command::Session(command) => command.run(context).await,
+                Command::LoginBlock(command) => command.run(context).await,
                 Command::Import(command) => command.run(context).await,
                 Command::Audit(arguments) => arguments.run(context).await,
                 Command::Status => status::run(context).await,

@@ -180,9 +180,14 @@ impl Directory {
         self.plans.values().map(|plan| self.plan_info(plan)).collect()
     }
 
+    /// The domains that use a plan, without their subdomains.
+    pub fn domains_with_plan(&self, plan: crate::PlanId) -> impl Iterator<Item = DomainId> {
+        let records = self.domains.values().map(|entry| &entry.record);
+        records.filter(move |domain| domain.plan_source == PlanSource::Plan(plan)).map(|domain| domain.id)
+    }
+
     /// Summarizes a plan.
     pub fn plan_info(&self, plan: &Plan) -> PlanInfo {
-        let has = |entry: &&DomainEntry| entry.record.plan_source == PlanSource::Plan(plan.id);
         PlanInfo {
             id: plan.id.0,
             name: plan.fields.name.clone(),
@@ -190,7 +195,7 @@ impl Directory {
             mailboxes: plan.fields.mailboxes,
             subdomains: plan.fields.subdomains,
             aliases: plan.fields.aliases,
-            domains: self.domains.values().filter(has).count(),
+            domains: self.domains_with_plan(plan.id).count(),
         }
     }
 

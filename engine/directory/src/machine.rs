@@ -11,19 +11,19 @@ use estafette_storage::{BlobHash, Direction, Family, Read, Transaction};
 use std::ops::Range;
 use std::sync::Arc;
 
-/// Is notified of changes on every node. It runs on the apply thread, so it must not block.
+/// Is notified of changes on every node. It runs on the apply thread and under the directory's read
+/// lock, so it must not block.
 pub trait Observer: std::fmt::Debug + Send + Sync {
     /// A change was applied and is visible to readers.
-    fn applied(&self, change: &Change);
+    fn applied(&self, directory: &Directory, change: &Change);
     /// The directory was loaded from the store or a snapshot, so anything may have changed.
-    fn replaced(&self);
+    fn replaced(&self, directory: &Directory);
 }
 
 /// Applies committed commands to the directory behind a [`View`].
 #[derive(Clone, Debug, Default)]
 pub struct DirectoryMachine {
     view: View,
-    observer: Option<Arc<dyn Observer>>,
 }
 
 impl DirectoryMachine {
@@ -32,9 +32,10 @@ impl DirectoryMachine {
         DirectoryMachine::default()
     }
 
-    /// Sets the observer of changes.
+    /// Adds an observer of changes, as [`View::observe`] does.
     pub fn observed_by(self, observer: Arc<dyn Observer>) -> DirectoryMachine {
-        DirectoryMachine { observer: Some(observer), ..self }
+        self.view.observe(observer);
+        self
     }
 
     /// A handle to the directory, which stays valid after the group takes the machine.
@@ -56,8 +57,8 @@ impl Machine for DirectoryMachine {
         let at = At { time_ms: context.time_ms, index: context.index, seed: context.seed };
         let applied =
             self.view.write().apply(&at, &command, &mut TransactionRows(tx)).map_err(machine_error)?;
-        if let (Ok(_), Some(observer)) = (&applied, &self.observer) {
-            observer.applied(&command.change);
+        if applied.is_ok() {
+            self.view.notify(|observer, directory| observer.applied(directory, &command.change));
         }
         Ok(Bytes::from(Reply::encode_applied(&applied).map_err(machine_error)?))
     }
@@ -69,9 +70,7 @@ impl Machine for DirectoryMachine {
     fn load(&mut self, rows: &dyn Read) -> Result<(), MachineError> {
         let directory = Directory::load(&StoreRows(rows)).map_err(machine_error)?;
         self.view.replace(directory);
-        if let Some(observer) = &self.observer {
-            observer.replaced();
-        }
+        self.view.notify(|observer, directory| observer.replaced(directory));
         Ok(())
     }
 }

@@ -1,5 +1,6 @@
 //! The shared handle through which a node reads its directory.
 
+use crate::machine::Observer;
 use crate::tables::Directory;
 use parking_lot::{RwLock, RwLockReadGuard, RwLockWriteGuard};
 use std::sync::Arc;
@@ -14,12 +15,17 @@ pub struct View(Arc<Shared>);
 struct Shared {
     directory: RwLock<Directory>,
     revision: AtomicU64,
+    observers: RwLock<Vec<Arc<dyn Observer>>>,
 }
 
 impl View {
     /// Wraps a directory.
     pub fn new(directory: Directory) -> View {
-        View(Arc::new(Shared { directory: RwLock::new(directory), revision: AtomicU64::new(0) }))
+        View(Arc::new(Shared {
+            directory: RwLock::new(directory),
+            revision: AtomicU64::new(0),
+            observers: RwLock::default(),
+        }))
     }
 
     /// Locks the directory for reading.
@@ -31,6 +37,16 @@ impl View {
     /// as long as the revision that was taken before the read is.
     pub fn revision(&self) -> u64 {
         self.0.revision.load(Ordering::Acquire)
+    }
+
+    /// Notifies `observer` of all later changes.
+    pub fn observe(&self, observer: Arc<dyn Observer>) {
+        self.0.observers.write().push(observer);
+    }
+
+    pub(crate) fn notify(&self, call: impl Fn(&dyn Observer, &Directory)) {
+        let directory = self.read();
+        self.0.observers.read().iter().for_each(|observer| call(&**observer, &directory));
     }
 
     /// Locks the directory for the state machine.

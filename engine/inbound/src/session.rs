@@ -5,11 +5,11 @@ use crate::pipeline::{Pipeline, Transaction};
 use crate::{Inbound, replies};
 use bytes::Bytes;
 use estafette_antispam::Caller;
-use estafette_auth::Outcome as Login;
+use estafette_auth::{Credentials, Outcome as Login, Purpose, SessionLogin};
 use estafette_directory::Targets;
 use estafette_machine::SpoolHandle;
 use estafette_mailbox::AccountRef;
-use estafette_reactor::{Peer, Protocol, Refusal, Service};
+use estafette_reactor::{Peer, Protocol, Refusal, RevocationSignal, Service};
 use estafette_smtp::Reply;
 use estafette_smtp::server::{
     Delivery, Identity, Kind, Part, Peer as Client, Request, Response, ServerConfig, Session,
@@ -41,6 +41,7 @@ impl Protocol for SmtpProtocol {
             kind: self.config.kind,
             inbound: Arc::clone(&self.inbound),
             peer,
+            login: self.inbound.auth.new_session(Purpose::Other),
             messages: 0,
             transaction: Transaction::default(),
         };
@@ -64,6 +65,7 @@ pub(crate) struct SmtpService {
     kind: Kind,
     inbound: Arc<Inbound>,
     peer: Peer,
+    login: SessionLogin,
     messages: u32,
     transaction: Transaction,
 }
@@ -82,10 +84,14 @@ impl Service<Session> for SmtpService {
         }
     }
 
+    fn revocation_signal(&self) -> Option<Arc<RevocationSignal>> {
+        Some(self.login.signal())
+    }
+
     async fn handle(&mut self, request: Request) -> Response {
         match request {
             Request::Authenticate { authzid, authcid, password, .. } => {
-                self.login(&authzid, &authcid, &password.0).await
+                self.login(Credentials { authzid: &authzid, authcid: &authcid, password: &password.0 }).await
             }
             Request::Mail { .. } | Request::Data { .. } if self.inbound.mail.peers().is_partitioned() => {
                 Response::Refused(replies::no_quorum())
@@ -112,19 +118,17 @@ impl Service<Session> for SmtpService {
 }
 
 impl SmtpService {
-    async fn login(&self, authzid: &str, authcid: &str, password: &str) -> Response {
-        if !authzid.is_empty() && authzid != authcid {
-            return Response::Refused(Reply::new(
-                535,
-                (5, 7, 8),
-                "Error: authentication failed: authorization identity not permitted",
-            ));
-        }
-        match self.inbound.auth.login(self.name, authcid, password, self.peer.remote.ip()).await {
+    async fn login(&mut self, credentials: Credentials<'_>) -> Response {
+        match self.inbound.auth.login_session(&mut self.login, self.name, &self.peer, credentials).await {
             Login::Accepted(account) => {
                 Response::LoggedIn(Identity { account: account.id, username: account.username.clone() })
             }
             Login::InvalidCredentials => Response::Refused(Reply::login_failed()),
+            Login::NotAuthorized => Response::Refused(Reply::new(
+                535,
+                (5, 7, 8),
+                "Error: authentication failed: authorization identity not permitted",
+            )),
             Login::Disabled => Response::Refused(Reply::new(
                 535,
                 (5, 7, 8),
@@ -134,7 +138,7 @@ impl SmtpService {
             Login::RateLimited => Response::Refused(Reply::new(
                 421,
                 (4, 7, 0),
-                "Error: too many authentication failures from your IP address",
+                "Error: too many authentication failures, try again later",
             )),
         }
     }

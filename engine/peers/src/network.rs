@@ -29,6 +29,8 @@ pub enum Service {
     Shutdown = 4,
     /// A request to catch up with the committed directory.
     DirectoryBarrier = 5,
+    /// A request to list or end the authenticated sessions of the node.
+    Sessions = 6,
 }
 
 /// The first byte of a stream's head. The values are part of the wire format.

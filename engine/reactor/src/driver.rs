@@ -8,6 +8,7 @@ use crate::Error;
 use crate::listener_metrics::ListenerMetrics;
 use crate::protocol::{Limits, Protocol, ProxyTarget, Service};
 use crate::relay::Relay;
+use crate::revocation::{REQUEST_GRACE, RevocationSignal, SESSION_GRACE, unless_revoked};
 use crate::stream::Stream;
 use crate::thread::{BULK_BYTES, Core, Timer, poll_once, within};
 use bytes::{Bytes, BytesMut};
@@ -58,6 +59,7 @@ pub(crate) struct Driver<P: Protocol> {
     proxy_target: Option<Box<ProxyTarget>>,
     /// The peer has closed its sending side.
     peer_ended: bool,
+    revocation: Option<Arc<RevocationSignal>>,
     pub(crate) traffic: Traffic,
 }
 
@@ -66,6 +68,7 @@ enum Event {
     TimedOut,
     Notified,
     Shutdown,
+    Revoked,
 }
 
 impl<P: Protocol> Driver<P> {
@@ -77,6 +80,7 @@ impl<P: Protocol> Driver<P> {
         metrics: Arc<ListenerMetrics>,
     ) -> Driver<P> {
         Driver {
+            revocation: service.revocation_signal(),
             machine,
             service,
             stream: Some(stream),
@@ -99,9 +103,18 @@ impl<P: Protocol> Driver<P> {
         }
     }
 
-    /// Runs the session to its end. Every step except the wait is boxed, which keeps the future of
-    /// an idle session small.
+    /// Runs the session to its end.
     pub(crate) async fn run(&mut self, implicit_tls: bool) -> Result<(), Error> {
+        let signal = self.revocation.clone();
+        let ended = unless_revoked(signal.as_deref(), SESSION_GRACE, pin!(self.serve(implicit_tls))).await;
+        if let Some(why) = signal.and_then(|signal| signal.reason()) {
+            tracing::info!(reason = why.label(), "session revoked");
+        }
+        ended.unwrap_or(Ok(()))
+    }
+
+    /// Every step except the wait is boxed, which keeps the future of an idle session small.
+    async fn serve(&mut self, implicit_tls: bool) -> Result<(), Error> {
         if implicit_tls {
             Box::pin(self.handshake()).await?;
         }
@@ -138,6 +151,8 @@ impl<P: Protocol> Driver<P> {
                     let now = self.now();
                     self.machine.notified(now, &mut self.actions);
                 }
+                // The next step closes the session.
+                Event::Revoked => {}
                 Event::Shutdown => {
                     shutdown_notified = true;
                     let now = self.now();
@@ -156,7 +171,7 @@ impl<P: Protocol> Driver<P> {
     async fn settle(&mut self) -> Result<(), Error> {
         loop {
             self.perform_actions().await?;
-            if self.closing || self.proxy_target.is_some() {
+            if self.closing || self.proxy_target.is_some() || self.close_if_revoked() {
                 return Ok(());
             }
             if self.output_bytes > OUTPUT_HIGH_BYTES {
@@ -178,6 +193,20 @@ impl<P: Protocol> Driver<P> {
             }
             self.flush_and_notify().await?;
         }
+    }
+
+    /// If the login was revoked, queues the session's last response and returns true.
+    fn close_if_revoked(&mut self) -> bool {
+        let Some(why) = self.revocation.as_ref().and_then(|signal| signal.reason()) else { return false };
+        self.machine.revoked(why, &mut self.actions);
+        for action in std::mem::take(&mut self.actions) {
+            if let Action::Send(bytes) = action {
+                self.output_bytes += bytes.len();
+                self.output.push_back(bytes);
+            }
+        }
+        self.closing = true;
+        true
     }
 
     async fn flush_and_notify(&mut self) -> Result<(), Error> {
@@ -214,7 +243,7 @@ impl<P: Protocol> Driver<P> {
             }
             if let Some(ask) = pending {
                 let (kind, started) = (P::Service::request_kind(&ask), Instant::now());
-                let answer = self.ask(ask).await?;
+                let Some(answer) = self.ask(ask).await? else { return Ok(()) };
                 self.metrics.record_request(kind, started.elapsed());
                 self.answered(answer);
             }
@@ -241,7 +270,7 @@ impl<P: Protocol> Driver<P> {
         let (input, output) = (std::mem::take(&mut self.input), std::mem::take(&mut self.output));
         self.output_bytes = 0;
         let mut relay = Relay::new(stream, proxy_target, input, output);
-        let ended = relay.run(&mut self.timer, self.limits.write_timeout).await;
+        let ended = relay.run(&mut self.timer, self.limits.write_timeout, self.revocation.as_deref()).await;
         let (final_response, linger) = (relay.final_response(), relay.client_may_send());
         self.traffic.received_bytes += relay.traffic.received_bytes;
         self.traffic.sent_bytes += relay.traffic.sent_bytes;
@@ -254,13 +283,18 @@ impl<P: Protocol> Driver<P> {
     }
 
     /// Performs a backend request. Unless it completes at once, buffered output is sent meanwhile.
+    /// Returns `None` if the request was skipped or abandoned because the login was revoked.
     async fn ask(
         &mut self,
         ask: <P::Machine as Machine>::Request,
-    ) -> Result<<P::Machine as Machine>::Response, Error> {
+    ) -> Result<Option<<P::Machine as Machine>::Response>, Error> {
+        let signal = self.revocation.as_deref();
+        if signal.is_some_and(|signal| signal.reason().is_some()) {
+            return Ok(None);
+        }
         let mut answer = pin!(self.service.handle(ask));
         if let Some(answer) = poll_once(answer.as_mut()).await {
-            return Ok(answer);
+            return Ok(Some(answer));
         }
         if let (false, Some(stream)) = (self.output.is_empty(), self.stream.as_mut()) {
             let sent = std::mem::take(&mut self.output_bytes);
@@ -270,7 +304,7 @@ impl<P: Protocol> Driver<P> {
             self.traffic.sent_bytes += sent as u64;
             self.drained = true;
         }
-        Ok(answer.await)
+        Ok(unless_revoked(signal, REQUEST_GRACE, answer).await)
     }
 
     async fn flush(&mut self) -> Result<(), Error> {
@@ -307,15 +341,20 @@ impl<P: Protocol> Driver<P> {
         let want =
             if self.machine.input_limit() >= BULK_FROM_BYTES { BULK_BYTES } else { READ_COMMAND_BYTES };
         let watching = self.machine.watching();
-        let core = &self.core;
-        // No waker is needed, because shutdown polls every task of the thread.
-        let stopping =
-            poll_fn(
-                |_| if !shutdown_notified && core.is_stopping() { Poll::Ready(()) } else { Poll::Pending },
-            );
+        let (core, signal) = (&self.core, &self.revocation);
+        // No waker is needed: shutdown polls every task of the thread, and `run` awaits the signal.
+        let interrupted = poll_fn(|_| {
+            if signal.as_ref().is_some_and(|signal| signal.reason().is_some()) {
+                Poll::Ready(Event::Revoked)
+            } else if !shutdown_notified && core.is_stopping() {
+                Poll::Ready(Event::Shutdown)
+            } else {
+                Poll::Pending
+            }
+        });
         tokio::select! {
             biased;
-            () = stopping => Ok(Event::Shutdown),
+            event = interrupted => Ok(event),
             count = stream.fill(&mut self.input, want) => Ok(Event::Read(count?)),
             () = self.timer.expired() => Ok(Event::TimedOut),
             () = self.service.changed(), if watching => Ok(Event::Notified),

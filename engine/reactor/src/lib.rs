@@ -19,12 +19,14 @@ mod protocol;
 mod proxy_header;
 mod relay;
 mod reload;
+mod revocation;
 mod sessions;
 mod stream;
 mod thread;
 pub mod tls;
 
 pub use error::Error;
+pub use estafette_machine::Revocation;
 pub use injector::Injector;
 pub use io::{Choice, Io, IoPreference};
 pub use limiter::{ConnectionLimiter, ConnectionLimits, ConnectionPermit};
@@ -33,5 +35,6 @@ pub use protocol::{
     Duplex, Limits, Peer, Protocol, ProxyEnd, ProxyObserver, ProxyTarget, Refusal, Service, SessionId,
 };
 pub use reload::{Current, Reloading};
+pub use revocation::RevocationSignal;
 pub use sessions::Sessions;
 pub use thread::Threads;

@@ -1,9 +1,11 @@
 //! The interface between the driver and a protocol: sessions, backend requests and timeouts.
 
+use crate::RevocationSignal;
 use bytes::Bytes;
-use estafette_machine::Machine;
+use estafette_machine::{Machine, Revocation};
 use std::future::Future;
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite};
 
@@ -64,6 +66,11 @@ pub trait Service<M: Machine>: Send + 'static {
     fn take_proxy_target(&mut self) -> Option<Box<ProxyTarget>> {
         None
     }
+    /// Returns the signal that ends the session. It is called once, before the session opens. The
+    /// future of [`Service::handle`] may be dropped after the signal has been raised.
+    fn revocation_signal(&self) -> Option<Arc<RevocationSignal>> {
+        None
+    }
     /// Completes when something that the session watches has changed. The future must be
     /// cancellation safe.
     fn changed(&mut self) -> impl Future<Output = ()> + Send {
@@ -101,6 +108,8 @@ pub enum ProxyEnd {
     Lost,
     /// This node is shutting down.
     Stopping,
+    /// The login is no longer valid.
+    Revoked(Revocation),
 }
 
 /// Creates the sessions of a listener.

@@ -4,14 +4,15 @@
 //!   chunk has been sent.
 //! - End of input from the client, or a shutdown, half-closes the backend connection. The backend's
 //!   remaining output still reaches the client.
+//! - After a revocation, nothing more is passed to the backend or read from it.
 //! - An idle relay holds no buffers.
 //! - The relay never interprets the bytes.
 
-use crate::Error;
 use crate::driver::{READ_COMMAND_BYTES, Traffic};
 use crate::protocol::{Duplex, ProxyEnd, ProxyObserver, ProxyTarget};
 use crate::stream::Stream;
 use crate::thread::{BULK_BYTES, Core, Timer};
+use crate::{Error, Revocation, RevocationSignal};
 use bytes::{Buf, Bytes, BytesMut};
 use std::collections::VecDeque;
 use std::future::poll_fn;
@@ -64,6 +65,7 @@ enum Upstream {
 enum Ended {
     Normally,
     Lost,
+    Revoked(Revocation),
 }
 
 impl<'a> Relay<'a> {
@@ -99,7 +101,12 @@ impl<'a> Relay<'a> {
     ///
     /// # Errors
     /// If a send to the client fails, or makes no progress within `write_timeout`.
-    pub(crate) async fn run(&mut self, timer: &mut Timer, write_timeout: Duration) -> Result<(), Error> {
+    pub(crate) async fn run(
+        &mut self,
+        timer: &mut Timer,
+        write_timeout: Duration,
+        signal: Option<&RevocationSignal>,
+    ) -> Result<(), Error> {
         if self.down_unflushed {
             timer.set(Some(write_timeout));
         }
@@ -109,7 +116,10 @@ impl<'a> Relay<'a> {
                 self.stopping = true;
                 self.end_upstream();
             }
-            self.poll_up(context)?;
+            match signal.and_then(RevocationSignal::reason) {
+                Some(why) => _ = self.ended.get_or_insert(Ended::Revoked(why)),
+                None => self.poll_up(context)?,
+            }
             let before = self.traffic.sent_bytes;
             let polled = self.poll_down(context)?;
             if self.traffic.sent_bytes > before {
@@ -131,6 +141,7 @@ impl<'a> Relay<'a> {
     pub(crate) fn final_response(&self) -> Option<Bytes> {
         match self.ended? {
             Ended::Lost => self.observer.final_response(ProxyEnd::Lost),
+            Ended::Revoked(why) => self.observer.final_response(ProxyEnd::Revoked(why)),
             Ended::Normally if self.stopping => self.observer.final_response(ProxyEnd::Stopping),
             Ended::Normally => None,
         }

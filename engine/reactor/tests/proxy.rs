@@ -115,6 +115,7 @@ impl ProxyObserver for Lines {
         let final_response = match why {
             ProxyEnd::Lost => "it is lost\n",
             ProxyEnd::Stopping => "it stops\n",
+            ProxyEnd::Revoked(_) => "it is revoked\n",
         };
         self.0.then(|| final_response.into())
     }

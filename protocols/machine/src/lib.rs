@@ -16,6 +16,7 @@
 //!   Leftover input is offered again after a `drained` that produced actions.
 //! - If a response moves the session to another node, it is passed to `handed_over`, which is the
 //!   last call.
+//! - `revoked` may be called in any state, and is the last call. A pending request is abandoned.
 //! - The actions of a step are performed in order.
 //! - Bytes left in `input` are offered again together with later bytes. The driver buffers up to
 //!   [`Machine::input_limit`] bytes, and calls `overflowed` beyond that.
@@ -37,8 +38,10 @@
 //! ```
 #![forbid(unsafe_code)]
 
+mod revocation;
 mod spool_handle;
 
+pub use revocation::Revocation;
 pub use spool_handle::SpoolHandle;
 
 use bytes::{Bytes, BytesMut};
@@ -118,6 +121,11 @@ pub trait Machine {
     /// The server is shutting down. The session announces this (421, BYE) and closes at the next
     /// safe point.
     fn shutdown(&mut self, now: Now, out: &mut Actions<Self::Request>);
+    /// The login is no longer valid. The session closes at once, and announces this unless a
+    /// response is partly sent.
+    fn revoked(&mut self, _why: Revocation, out: &mut Actions<Self::Request>) {
+        out.push(Action::Close);
+    }
     /// All output has been written to the socket.
     fn drained(&mut self, _now: Now, _out: &mut Actions<Self::Request>) {}
     /// Something that the session watches has changed (new mail while in IDLE).

@@ -17,7 +17,7 @@ use crate::config::{COMMAND_LINE_MAX_BYTES, OUTPUT_BATCH_BYTES, PIPELINE_MAX_BYT
 use crate::maildrop::Maildrop;
 use crate::{Config, Error, Failure, Request, Response};
 use bytes::{Buf, Bytes, BytesMut};
-use estafette_machine::{Action, Actions, Machine, Now, Tls};
+use estafette_machine::{Action, Actions, Machine, Now, Revocation, Tls};
 use estafette_sasl::Exchange;
 use estafette_types::AccountId;
 use sending::{Listing, Reading};
@@ -398,6 +398,22 @@ impl Machine for Session {
     fn shutdown(&mut self, _now: Now, out: &mut Out) {
         self.stopping = true;
         self.work(out);
+    }
+
+    /// The session does not enter the UPDATE state, so no message is deleted (RFC 1939 §6).
+    fn revoked(&mut self, why: Revocation, out: &mut Out) {
+        if self.is_closed() {
+            return;
+        }
+        let mid_response = match &self.busy {
+            Busy::Listing(_) | Busy::Sending(_) => true,
+            Busy::Waiting(Pending::Read(reading)) => reading.has_begun(),
+            _ => false,
+        };
+        if !mid_response {
+            self.reply(&format!("-ERR {why}"), out);
+        }
+        self.close(out);
     }
 
     fn drained(&mut self, _now: Now, out: &mut Out) {

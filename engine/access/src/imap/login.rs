@@ -3,7 +3,7 @@
 
 use super::ImapService;
 use crate::proxy;
-use estafette_auth::Outcome;
+use estafette_auth::{Credentials, Outcome};
 use estafette_directory::Account;
 use estafette_imap::session::Response;
 use estafette_imap::session::request::{Failure, Refusal};
@@ -18,18 +18,24 @@ impl ImapService {
         user: &str,
         password: &[u8],
     ) -> Result<Response, Error> {
-        if !authorization.is_empty() && authorization != user {
-            return Ok(Response::Refused(Refusal::Authorization));
-        }
         // Invalid UTF-8 is verified like any wrong password, so that it takes equally long.
         let password = String::from_utf8_lossy(password);
-        let refusal = match self.access.auth.login(self.name, user, &password, self.peer.remote.ip()).await {
-            Outcome::Accepted(account) => return self.open_session(&account).await,
-            Outcome::InvalidCredentials => Refusal::Credentials,
-            Outcome::Disabled => Refusal::Disabled,
-            Outcome::RateLimited => Refusal::TooMany,
-            Outcome::Unavailable => return Ok(Response::Failed(Failure::Unavailable)),
-        };
+        let credentials = Credentials { authzid: authorization, authcid: user, password: &password };
+        let refusal =
+            match self.access.auth.login_session(&mut self.login, self.name, &self.peer, credentials).await {
+                Outcome::Accepted(account) => {
+                    let opened = self.open_session(&account).await;
+                    if !matches!(opened, Ok(Response::LoggedIn { .. })) {
+                        self.login.log_out();
+                    }
+                    return opened;
+                }
+                Outcome::NotAuthorized => Refusal::Authorization,
+                Outcome::InvalidCredentials => Refusal::Credentials,
+                Outcome::Disabled => Refusal::Disabled,
+                Outcome::RateLimited => Refusal::TooMany,
+                Outcome::Unavailable => return Ok(Response::Failed(Failure::Unavailable)),
+            };
         Ok(Response::Refused(refusal))
     }
 

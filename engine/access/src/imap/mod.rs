@@ -12,11 +12,12 @@ mod tests;
 
 use crate::Access;
 use bytes::Bytes;
+use estafette_auth::{Purpose, SessionLogin};
 use estafette_imap::session::request::Failure;
 use estafette_imap::session::{Config, Request, Response, Session};
 use estafette_mailbox::AccountRef;
 use estafette_mailstore::{AccountSession, Error};
-use estafette_reactor::{Peer, Protocol, ProxyTarget, Refusal, Service};
+use estafette_reactor::{Peer, Protocol, ProxyTarget, Refusal, RevocationSignal, Service};
 use estafette_types::ModSeq;
 use std::sync::Arc;
 
@@ -60,7 +61,8 @@ impl ImapProtocol {
 
     fn service(&self, peer: Peer, session: Option<AccountSession>) -> ImapService {
         let access = Arc::clone(&self.access);
-        ImapService { name: self.name, access, peer, session, proxy_target: None }
+        let login = access.auth.new_session(Purpose::Mailbox);
+        ImapService { name: self.name, access, peer, login, session, proxy_target: None }
     }
 }
 
@@ -69,6 +71,7 @@ pub(crate) struct ImapService {
     name: &'static str,
     access: Arc<Access>,
     peer: Peer,
+    login: SessionLogin,
     /// Present after the login.
     session: Option<AccountSession>,
     /// The connection to the backend node, if the login decided to proxy the session.
@@ -135,6 +138,10 @@ impl Service<Session> for ImapService {
             session.acknowledge(modseq);
         }
         response
+    }
+
+    fn revocation_signal(&self) -> Option<Arc<RevocationSignal>> {
+        Some(self.login.signal())
     }
 
     fn take_proxy_target(&mut self) -> Option<Box<ProxyTarget>> {

@@ -1,8 +1,8 @@
 //! The session proxy: a client logs in at any node, and a node with its shard serves the session.
 //!
 //! The first node relays bytes over a mesh stream ([`connect`]); `acceptor` is the backend's side.
-//! The relay only tracks where IMAP responses end, so that it can send BYE when the backend is
-//! lost.
+//! The relay only tracks where responses end, so that it can send a last response when the backend
+//! is lost or the login is revoked.
 //!
 //! Invariant: a proxied session is never proxied again (decision 017).
 
@@ -102,40 +102,77 @@ pub(crate) async fn connect(
 
 /// Tracks the response boundaries in the bytes that are relayed to the client.
 struct ResponseTracker {
-    /// `None` for POP3, which has no unsolicited responses.
-    boundary: Option<Boundary>,
+    position: Position,
     relayed: metrics::Gauge,
+}
+
+enum Position {
+    Imap(Boundary),
+    Pop3(LastLine),
+}
+
+/// The last line of POP3 output. Without the commands, the end of a response cannot be told for
+/// certain. A mistake is harmless, because a message without its final dot is incomplete anyway.
+#[derive(Default)]
+struct LastLine {
+    /// Up to [`LastLine::HEAD_BYTES`] bytes from its start.
+    head: Vec<u8>,
+    is_unfinished: bool,
+}
+
+impl LastLine {
+    const HEAD_BYTES: usize = 4;
+
+    fn feed(&mut self, bytes: &[u8]) {
+        let Some(line) = bytes.split_inclusive(|byte| *byte == b'\n').next_back() else { return };
+        if !self.is_unfinished || line.len() < bytes.len() {
+            self.head.clear();
+        }
+        self.head.extend(line.iter().take(LastLine::HEAD_BYTES.saturating_sub(self.head.len())));
+        self.is_unfinished = !line.ends_with(b"\n");
+    }
+
+    fn ends_response(&self) -> bool {
+        !self.is_unfinished
+            && matches!(self.head.as_slice(), [] | [b'+', b'O', b'K', ..] | b"-ERR" | b".\r\n")
+    }
 }
 
 impl ResponseTracker {
     fn new(protocol: Protocol, listener: &'static str) -> ResponseTracker {
         let relayed = metrics::gauge!("estafette_proxy_sessions_active", "listener" => listener);
         relayed.increment(1.0);
-        let boundary = match protocol {
-            Protocol::Imap => Some(Boundary::default()),
-            Protocol::Pop3 => None,
+        let position = match protocol {
+            Protocol::Imap => Position::Imap(Boundary::default()),
+            Protocol::Pop3 => Position::Pop3(LastLine::default()),
         };
-        ResponseTracker { boundary, relayed }
+        ResponseTracker { position, relayed }
     }
 }
 
 impl ProxyObserver for ResponseTracker {
     fn observe(&mut self, bytes: &[u8]) {
-        if let Some(boundary) = &mut self.boundary {
-            boundary.feed(bytes);
+        match &mut self.position {
+            Position::Imap(boundary) => boundary.feed(bytes),
+            Position::Pop3(line) => line.feed(bytes),
         }
     }
 
     fn final_response(&self, why: ProxyEnd) -> Option<Bytes> {
-        if !self.boundary.as_ref()?.at_boundary() {
-            return None;
-        }
-        Some(Bytes::from_static(match why {
-            ProxyEnd::Lost => {
-                b"* BYE [UNAVAILABLE] Connection to the backend server lost, please reconnect\r\n"
+        match (&self.position, why) {
+            (Position::Imap(boundary), _) if !boundary.at_boundary() => None,
+            (Position::Imap(_), ProxyEnd::Lost) => Some(Bytes::from_static(
+                b"* BYE [UNAVAILABLE] Connection to the backend server lost, please reconnect\r\n",
+            )),
+            (Position::Imap(_), ProxyEnd::Stopping) => {
+                Some(Bytes::from_static(b"* BYE [UNAVAILABLE] Server shutting down\r\n"))
             }
-            ProxyEnd::Stopping => b"* BYE [UNAVAILABLE] Server shutting down\r\n",
-        }))
+            (Position::Imap(_), ProxyEnd::Revoked(why)) => Some(format!("* BYE {why}\r\n").into()),
+            (Position::Pop3(line), ProxyEnd::Revoked(why)) if line.ends_response() => {
+                Some(format!("-ERR {why}\r\n").into())
+            }
+            (Position::Pop3(_), _) => None,
+        }
     }
 }
 
@@ -180,5 +217,23 @@ mod tests {
         let mut pop3 = ResponseTracker::new(Protocol::Pop3, "pop3");
         pop3.observe(b"+OK\r\n");
         assert_eq!(pop3.final_response(ProxyEnd::Lost), None);
+    }
+
+    #[test]
+    fn a_revoked_pop3_session_is_told_only_between_responses() {
+        let revoked = ProxyEnd::Revoked(estafette_reactor::Revocation::PasswordChanged);
+        let mut pop3 = ResponseTracker::new(Protocol::Pop3, "pop3");
+        for (output, is_told) in [
+            ("+O", false),
+            ("K 1 messages\r\n", true),
+            ("+OK 9 octets\r\nSubject: a\r\n", false),
+            ("\r\n..\r\n.", false),
+            ("\r\n", true),
+            ("-ERR No such message\r\n", true),
+        ] {
+            pop3.observe(output.as_bytes());
+            let expected = is_told.then_some(Bytes::from_static(b"-ERR Password changed\r\n"));
+            assert_eq!(pop3.final_response(revoked), expected, "{output:?}");
+        }
     }
 }

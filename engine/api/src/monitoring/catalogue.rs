@@ -131,10 +131,32 @@ const SESSIONS: &[Metric] = &[
             LISTENER,
             (
                 "result",
-                &["success", "invalid_credentials", "account_disabled", "rate_limited", "unavailable"],
+                &[
+                    "success",
+                    "invalid_credentials",
+                    "account_disabled",
+                    "authorization_failed",
+                    "rate_limited",
+                    "unavailable",
+                ],
             ),
         ],
         "Login attempts, including those of HTTP API requests.",
+    ),
+    counter(
+        "estafette_sessions_revoked_total",
+        &[(
+            "reason",
+            &[
+                "account_disabled",
+                "account_deleted",
+                "domain_suspended",
+                "mailbox_disabled",
+                "password_changed",
+                "requested",
+            ],
+        )],
+        "Authenticated sessions that were ended by a change of their account, or on request.",
     ),
     counter(
         "estafette_login_cache_lookups_total",

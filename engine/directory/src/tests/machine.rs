@@ -61,10 +61,10 @@ async fn a_group_runs_it_and_a_restart_loads_it() {
 struct Heard(Mutex<Vec<String>>);
 
 impl Observer for Heard {
-    fn applied(&self, change: &Change) {
+    fn applied(&self, _: &crate::Directory, change: &Change) {
         self.0.lock().unwrap().push(change.code().to_owned());
     }
-    fn replaced(&self) {
+    fn replaced(&self, _: &crate::Directory) {
         self.0.lock().unwrap().push("replaced".to_owned());
     }
 }

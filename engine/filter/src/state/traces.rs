@@ -81,18 +81,15 @@ impl TraceKey {
             ..Kind::Trace.key(&[&day(to_ms).saturating_add(1).to_be_bytes()])
     }
 
-    /// Encodes a search cursor from a row key and the number of its traces that were scanned.
-    pub fn place(key: &[u8], seen: usize) -> Option<String> {
+    /// Returns the log time in the key of a trace row, in milliseconds since the Unix epoch.
+    pub fn time_ms(key: &[u8]) -> Option<u64> {
         let after_day = key.get(Kind::Trace.key(&[]).len() + size_of::<u32>()..)?;
-        let (time, id) = after_day.split_first_chunk()?;
-        Some(format!("{seen}-{}-{}", u64::from_be_bytes(*time), String::from_utf8_lossy(id)))
+        after_day.first_chunk().copied().map(u64::from_be_bytes)
     }
 
-    /// Decodes a cursor of [`TraceKey::place`]. Returns `None` if it is invalid.
-    pub fn at(place: &str) -> Option<(Vec<u8>, usize)> {
-        let (seen, place) = place.split_once('-')?;
-        let (time_ms, id) = place.split_once('-')?;
-        Some((key(time_ms.parse().ok()?, id), seen.parse().ok()?))
+    /// Returns a key that sorts after all trace rows up to `time_ms`, and before all later ones.
+    pub fn after(time_ms: u64) -> Vec<u8> {
+        key(time_ms.saturating_add(1), "")
     }
 
     /// Returns the key range of the copies that were moved `days_after` days after arrival. `name`

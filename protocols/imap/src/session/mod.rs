@@ -40,7 +40,7 @@ use crate::codec::framer::{Framed, Framer, Limits, Line};
 use crate::codec::parse;
 use crate::codec::response::{Code, Condition};
 use bytes::BytesMut;
-use estafette_machine::{Action, Actions, Machine, Now, Tls};
+use estafette_machine::{Action, Actions, Machine, Now, Revocation, Tls};
 use estafette_sasl::Exchange;
 use std::sync::Arc;
 use std::time::Duration;
@@ -453,6 +453,15 @@ impl Machine for Session {
             Wait::Engine(_) | Wait::Drain(_) | Wait::Closed => {}
             Wait::Handshake => self.close(out),
             _ => self.bye(Some(Code::Unavailable), "Server shutting down", out),
+        }
+    }
+
+    fn revoked(&mut self, why: Revocation, out: &mut Actions<Request>) {
+        match self.take_wait() {
+            Wait::Closed => {}
+            Wait::Engine(open) | Wait::Drain(open) if open.mid_response() => self.close(out),
+            Wait::Handshake => self.close(out),
+            _ => self.bye(None, &why.to_string(), out),
         }
     }
 

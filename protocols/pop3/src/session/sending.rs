@@ -58,6 +58,11 @@ impl Reading {
     pub(super) fn new(message: Message, top: Option<u64>) -> Reading {
         Reading { message, offset: 0, whole: top.is_none(), stuffing: Stuffing::new(top) }
     }
+
+    /// Whether the status line has been sent.
+    pub(super) fn has_begun(&self) -> bool {
+        self.offset > 0
+    }
 }
 
 impl Session {

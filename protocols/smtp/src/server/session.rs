@@ -13,7 +13,7 @@ use super::{auth, mail, message, verb};
 use crate::codec::LineReader;
 use crate::{Error, Reply};
 use bytes::BytesMut;
-use estafette_machine::{Action, Actions, Machine, Now, Tls};
+use estafette_machine::{Action, Actions, Machine, Now, Revocation, Tls};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -378,6 +378,17 @@ impl Machine for Session {
             Phase::Opening | Phase::Securing => self.close(out),
             // A transfer in progress is completed and answered first.
             _ => {}
+        }
+    }
+
+    /// A message that is still being received is discarded (RFC 5321 §3.8).
+    fn revoked(&mut self, why: Revocation, out: &mut Out) {
+        match self.phase {
+            Phase::Opening | Phase::Securing => self.close(out),
+            _ => self.reply_and_close(
+                &Reply::new(421, (4, 7, 0), format!("{why}, closing transmission channel")),
+                out,
+            ),
         }
     }
 

@@ -1,5 +1,8 @@
 //! Tests of the authenticator against a directory in a real Raft group.
 
+mod limits;
+mod sessions;
+
 use super::*;
 use estafette_directory::{AccountChange, Change, DirectoryMachine, DomainChange};
 use estafette_raft::GroupId;
@@ -80,6 +83,11 @@ impl Fixture {
         }
     }
 
+    /// The failures of the account from the usual address.
+    fn failures(&self) -> u32 {
+        self.auth.counts(Some((from(), Subject::Account(self.account)))).failures
+    }
+
     fn known(&self) -> usize {
         self.auth.verified.len()
     }
@@ -98,6 +106,7 @@ fn label(outcome: &Outcome) -> &'static str {
         Outcome::Accepted(_) => "success",
         Outcome::InvalidCredentials => "wrong",
         Outcome::Disabled => "disabled",
+        Outcome::NotAuthorized => "not authorized",
         Outcome::RateLimited => "rate limited",
         Outcome::Unavailable => "unavailable",
     }
@@ -119,7 +128,7 @@ async fn a_wrong_password_for_a_known_account_is_checked_and_counted() {
     let fixture = Fixture::new(Settings { failures_per_address: 2, ..quick() }).await;
     assert_eq!(fixture.login(RIGHT).await, "success");
     assert_eq!(fixture.login("kilo8 bravo").await, "wrong");
-    assert_eq!(fixture.auth.failures_of(from()), 1);
+    assert_eq!(fixture.failures(), 1);
     assert_eq!(fixture.login_at_once(RIGHT), Some("success"), "a failure does not evict the entry");
     assert_eq!(fixture.login("kilo8 bravo").await, "wrong");
     assert_eq!(fixture.login(RIGHT).await, "rate limited", "the limit comes before the cache");
@@ -201,16 +210,16 @@ async fn the_cache_is_consulted_again_after_waiting_for_a_permit() {
 async fn a_failure_counts_while_pending_and_is_replicated_once() {
     let fixture = Fixture::new(quick()).await;
     let logins = &fixture.auth;
-    let address: IpAddr = "192.0.2.1".parse().unwrap();
-    logins.record_failure(address);
-    logins.record_failure(address);
+    let pair = (from(), Subject::Account(fixture.account));
+    logins.record_failure(Some(pair));
+    logins.record_failure(Some(pair));
     let batch = logins.unreplicated();
-    assert_eq!(batch, vec![(address, 2)]);
-    assert_eq!(logins.pending_of(address), 2, "it counts while it is being shared");
-    logins.record_failure(address);
+    assert_eq!(batch, vec![(pair, 2)]);
+    assert_eq!(fixture.failures(), 2, "it counts while it is being shared");
+    logins.record_failure(Some(pair));
     logins.mark_replicated(&batch);
-    assert_eq!(logins.unreplicated(), vec![(address, 1)]);
-    logins.mark_replicated(&vec![(address, 1)]);
+    assert_eq!(logins.unreplicated(), vec![(pair, 1)]);
+    logins.mark_replicated(&vec![(pair, 1)]);
     assert!(logins.unreplicated().is_empty());
     fixture.end().await;
 }
@@ -240,12 +249,12 @@ async fn a_failed_login_is_rechecked_after_a_read_barrier() {
     };
     *faults.on_barrier.lock() = Some(Box::pin(elsewhere));
     assert_eq!(fixture.login("lima8 oscar").await, "success");
-    assert_eq!(fixture.auth.failures_of(from()), 0, "and that was no failure");
+    assert_eq!(fixture.failures(), 0, "and that was no failure");
     assert_eq!(*faults.barriers.lock(), 1);
     assert_eq!(fixture.login("lima8 oscar").await, "success");
     assert_eq!(*faults.barriers.lock(), 1, "a successful login needs no read barrier");
     assert_eq!(fixture.login(RIGHT).await, "wrong");
-    assert_eq!((*faults.barriers.lock(), fixture.auth.failures_of(from())), (2, 1));
+    assert_eq!((*faults.barriers.lock(), fixture.failures()), (2, 1));
     fixture.end().await;
 }
 
@@ -259,6 +268,6 @@ async fn a_partitioned_node_accepts_valid_logins_and_defers_the_others() {
     assert_eq!(fixture.login("another").await, "unavailable");
     assert_eq!(label(&fixture.auth.login("imap", "nobody@example.org", RIGHT, from()).await), "unavailable");
     assert!(since.elapsed().as_secs() < 5);
-    assert_eq!(fixture.auth.failures_of(from()), 0);
+    assert!(fixture.auth.unreplicated().is_empty());
     fixture.end().await;
 }

@@ -1,0 +1,118 @@
+//! Authenticated sessions and blocked logins: `/sessions` and `/login-blocks`.
+
+use serde::{Deserialize, Serialize};
+use utoipa::{IntoParams, ToSchema};
+
+/// Selects a page of sessions. All given conditions must hold.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, IntoParams)]
+#[serde(default, deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub struct SessionQuery {
+    /// The username or an address of an account.
+    pub account: Option<String>,
+    /// The name of a domain.
+    pub domain: Option<String>,
+    /// The client's IP address, or a network such as `192.0.2.0/24`.
+    pub client: Option<String>,
+    /// The `id` of the last entry of the previous page.
+    pub after: Option<String>,
+    /// The maximum number of entries. The default and upper bound is 1,000.
+    pub limit: Option<usize>,
+}
+
+/// Selects the sessions to end. At least one condition is required, and all given ones must hold.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, IntoParams)]
+#[serde(default, deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub struct EndSessionsQuery {
+    /// The username or an address of an account.
+    pub account: Option<String>,
+    /// The name of a domain.
+    pub domain: Option<String>,
+    /// The client's IP address, or a network such as `192.0.2.0/24`.
+    pub client: Option<String>,
+}
+
+/// An authenticated IMAP, POP3 or submission session.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct Session {
+    /// The node, a dot, and the session's ID in that node's log, such as `2.s1f`.
+    pub id: String,
+    /// The node that holds the client's connection.
+    pub node: u64,
+    /// The username of the account.
+    pub username: String,
+    /// The primary address of the account, if it has one.
+    pub address: Option<String>,
+    /// The name of the listener, such as `imaps`.
+    pub listener: String,
+    /// The client's IP address.
+    pub client: String,
+    /// The client's TCP port.
+    pub client_port: u16,
+    /// The time of the login, in milliseconds since the Unix epoch.
+    pub login_ms: u64,
+}
+
+/// One page of the sessions of all nodes.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct SessionPage {
+    /// The entries of this page, ordered by node and then by the time of connection.
+    pub items: Vec<Session>,
+    /// Whether further pages follow.
+    pub more: bool,
+    /// The nodes that did not respond, and whose sessions are therefore missing.
+    pub unreachable_nodes: Vec<u64>,
+}
+
+/// The result of ending sessions.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct EndedSessions {
+    /// The number of sessions that were ended.
+    pub ended: u64,
+    /// The nodes that did not respond. Their sessions may still be open.
+    pub unreachable_nodes: Vec<u64>,
+}
+
+/// Selects login blocks. Lifting them requires at least one condition.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, IntoParams)]
+#[serde(default, deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub struct LoginBlockQuery {
+    /// The username or an address of an account.
+    pub account: Option<String>,
+    /// The client's IP address. An IPv6 address stands for its /64.
+    pub client: Option<String>,
+}
+
+/// The logins that a block rejects.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum LoginBlockScope {
+    /// All logins from one client address.
+    Client,
+    /// The logins to one account from addresses that it has not logged in from before.
+    Account,
+    /// The logins to one account from one client address.
+    ClientAndAccount,
+}
+
+/// A block after too many failed logins.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct LoginBlock {
+    /// The logins that are rejected.
+    pub scope: LoginBlockScope,
+    /// The IPv4 address, or the first address of the IPv6 /64. Absent for the scope `account`.
+    pub client: Option<String>,
+    /// The username. Absent for the scope `client`, and for a login name that does not exist.
+    pub account: Option<String>,
+    /// The failed logins that currently count towards the block.
+    pub failures: u32,
+}
+
+/// The result of lifting login blocks.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct LiftedBlocks {
+    /// The number of blocks that have ended.
+    pub lifted: usize,
+}

@@ -1,0 +1,239 @@
+//! Handlers for `/sessions`, the authenticated IMAP, POP3 and submission sessions of all nodes.
+//!
+//! Sessions are not replicated, so each request is sent to every node. A node applies the caller's
+//! permissions before any other condition. The response names the nodes that did not respond.
+//!
+//! Wire format between nodes: a version byte, then a [`NodeRequest`] or a [`NodeResponse`] in
+//! postcard.
+
+use super::caller::Caller;
+use super::extract::{PathParams, QueryParams};
+use super::{Api, ApiError, Services};
+use axum::Json;
+use axum::extract::State;
+use bytes::Bytes;
+use estafette_api_types as wire;
+use estafette_auth::SessionInfo;
+use estafette_directory::{Directory, PAGE_MAX};
+use estafette_mesh::BoxFuture;
+use estafette_peers::{RequestHandler, Service};
+use estafette_raft::{Channel, NodeId};
+use estafette_types::{AccountId, DomainId, Network};
+use futures_util::future::join_all;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::task::{JoinSet, spawn_blocking};
+
+const VERSION: u8 = 1;
+/// How long a request waits for another node.
+const NODE_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// A node, and the number of a session on it.
+type Id = (u64, u64);
+
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+struct NodeRequest {
+    caller: Caller,
+    conditions: Conditions,
+    action: Action,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+struct Conditions {
+    account: Option<AccountId>,
+    domain: Option<DomainId>,
+    client: Option<Network>,
+    id: Option<Id>,
+}
+
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+enum Action {
+    List { after: Option<Id>, limit: usize },
+    End,
+}
+
+#[derive(Debug, Default, Serialize, Deserialize)]
+struct NodeResponse {
+    sessions: Vec<wire::Session>,
+    ended: u64,
+}
+
+fn encode(value: &impl Serialize) -> Bytes {
+    // Encoding into memory cannot fail, and the receiver would reject an empty message.
+    postcard::to_extend(value, vec![VERSION]).unwrap_or_default().into()
+}
+
+fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Option<T> {
+    postcard::from_bytes(bytes.strip_prefix(&[VERSION])?).ok()
+}
+
+fn parse_id(field: &'static str, text: &str) -> Result<Id, ApiError> {
+    let parsed = text
+        .split_once(".s")
+        .and_then(|(node, number)| Some((node.parse().ok()?, u64::from_str_radix(number, 16).ok()?)));
+    parsed.ok_or_else(|| ApiError::field(field, format!("'{text}' is not a session ID such as 1.s2f")))
+}
+
+fn conditions(api: &Api, caller: Caller, query: &wire::EndSessionsQuery) -> Result<Conditions, ApiError> {
+    let directory = api.directory();
+    let account =
+        query.account.as_deref().map(|name| caller.managed_account(&directory, name)).transpose()?;
+    let domain = query.domain.as_deref().map(|name| caller.domain(&directory, name)).transpose()?;
+    let client = query.client.as_deref().map(Network::parse).transpose();
+    Ok(Conditions {
+        account,
+        domain: domain.map(|domain| domain.id),
+        client: client.map_err(|error| ApiError::field("client", error))?,
+        id: None,
+    })
+}
+
+fn to_wire(directory: &Directory, node: u64, session: &SessionInfo) -> wire::Session {
+    let address =
+        directory.account(session.account.id).and_then(|account| directory.primary_address(account));
+    wire::Session {
+        id: format!("{node}.{}", session.id),
+        node,
+        username: session.account.username.to_string(),
+        address: address.map(|address| address.to_string()),
+        listener: session.listener.to_owned(),
+        client: session.client.ip().to_canonical().to_string(),
+        client_port: session.client.port(),
+        login_ms: session.login_ms,
+    }
+}
+
+/// Executes a request on the sessions of this node. It may examine all of them, so it blocks.
+fn execute(services: &Services, NodeRequest { caller, conditions, action }: NodeRequest) -> NodeResponse {
+    let (node, registry) = (services.peers.id().0, services.auth.sessions());
+    let directory = services.peers.directory().read();
+    let wanted = |session: &SessionInfo| {
+        caller.manages(&directory, session.account.id)
+            && conditions.domain.is_none_or(|domain| session.account.domain == Some(domain))
+            && conditions.client.is_none_or(|network| network.contains(session.client.ip()))
+            && conditions.id.is_none_or(|id| id == (node, session.id.0))
+    };
+    let Action::List { after, limit } = action else {
+        return NodeResponse { sessions: Vec::new(), ended: registry.end(conditions.account, wanted) as u64 };
+    };
+    let mut found =
+        registry.list(conditions.account, |session| after < Some((node, session.id.0)) && wanted(session));
+    found.sort_unstable_by_key(|session| session.id.0);
+    let sessions = found.iter().take(limit).map(|session| to_wire(&directory, node, session));
+    NodeResponse { sessions: sessions.collect(), ended: 0 }
+}
+
+async fn call(services: Arc<Services>, node: NodeId, request: NodeRequest) -> Option<NodeResponse> {
+    if node == services.peers.id() {
+        return spawn_blocking(move || execute(&services, request)).await.ok();
+    }
+    let call =
+        services.peers.network().call(node, Service::Sessions, Channel::Entries, vec![encode(&request)]);
+    decode(&tokio::time::timeout(NODE_TIMEOUT, call).await.ok()?.ok()?)
+}
+
+/// Returns the combined responses in the order of the nodes, and the nodes that did not respond.
+async fn broadcast(api: &Api, request: NodeRequest) -> (NodeResponse, Vec<u64>) {
+    let mut nodes: BTreeSet<NodeId> = api.directory().nodes().map(|node| node.id).collect();
+    nodes.insert(api.peers.id());
+    nodes.retain(|node| request.conditions.id.is_none_or(|(only, _)| only == node.0));
+    let responses = join_all(nodes.iter().map(|node| call(Arc::clone(&api.services), *node, request))).await;
+    let (mut all, mut unreachable) = (NodeResponse::default(), Vec::new());
+    for (node, response) in nodes.into_iter().zip(responses) {
+        match response {
+            Some(NodeResponse { sessions, ended }) => {
+                all.sessions.extend(sessions);
+                all.ended += ended;
+            }
+            None => unreachable.push(node.0),
+        }
+    }
+    (all, unreachable)
+}
+
+/// Lists the sessions of all nodes. Domain administrators see those of their domains, and owners
+/// their own.
+pub(super) async fn list(
+    State(api): State<Api>,
+    caller: Caller,
+    QueryParams(params): QueryParams<wire::SessionQuery>,
+) -> Result<Json<wire::SessionPage>, ApiError> {
+    let wire::SessionQuery { account, domain, client, after, limit } = params;
+    let conditions = conditions(&api, caller, &wire::EndSessionsQuery { account, domain, client })?;
+    let after = after.map(|id| parse_id("after", &id)).transpose()?;
+    let limit = limit.unwrap_or(PAGE_MAX).clamp(1, PAGE_MAX);
+    let action = Action::List { after, limit: limit + 1 };
+    let (response, unreachable_nodes) = broadcast(&api, NodeRequest { caller, conditions, action }).await;
+    let mut items = response.sessions;
+    let more = items.len() > limit;
+    items.truncate(limit);
+    Ok(Json(wire::SessionPage { items, more, unreachable_nodes }))
+}
+
+async fn end_matching(api: &Api, caller: Caller, conditions: Conditions) -> wire::EndedSessions {
+    let (NodeResponse { ended, .. }, unreachable_nodes) =
+        broadcast(api, NodeRequest { caller, conditions, action: Action::End }).await;
+    tracing::info!(
+        by = caller.name(&api.directory()),
+        ended,
+        ?unreachable_nodes,
+        "sessions ended on request"
+    );
+    wire::EndedSessions { ended, unreachable_nodes }
+}
+
+/// Ends the matching sessions on all nodes. Their clients can log in again.
+pub(super) async fn end(
+    State(api): State<Api>,
+    caller: Caller,
+    QueryParams(params): QueryParams<wire::EndSessionsQuery>,
+) -> Result<Json<wire::EndedSessions>, ApiError> {
+    let conditions = conditions(&api, caller, &params)?;
+    if conditions == Conditions::default() {
+        return Err(ApiError::field(
+            "account",
+            "at least one of 'account', 'domain' and 'client' is required",
+        ));
+    }
+    Ok(Json(end_matching(&api, caller, conditions).await))
+}
+
+/// Ends one session.
+pub(super) async fn end_one(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(id): PathParams<String>,
+) -> Result<Json<wire::EndedSessions>, ApiError> {
+    let conditions = Conditions { id: Some(parse_id("id", &id)?), ..Conditions::default() };
+    let result = end_matching(&api, caller, conditions).await;
+    if result.ended == 0 && result.unreachable_nodes.is_empty() {
+        return Err(ApiError::UnknownSession);
+    }
+    Ok(Json(result))
+}
+
+/// Serves the requests of other nodes, which have authenticated the caller.
+struct Handler(Arc<Services>);
+
+impl RequestHandler for Handler {
+    fn handle(self: Arc<Self>, _: NodeId, request: Bytes) -> BoxFuture<'static, Bytes> {
+        Box::pin(async move {
+            let Some(request) = decode(&request) else { return Bytes::new() };
+            spawn_blocking(move || encode(&execute(&self.0, request))).await.unwrap_or_default()
+        })
+    }
+}
+
+/// Lets other nodes list and end the sessions of this node, until `tasks` is aborted.
+pub(crate) fn serve(services: &Arc<Services>, tasks: &mut JoinSet<()>) {
+    let handler = Arc::new(Handler(Arc::clone(services)));
+    services.peers.network().handlers().register(Service::Sessions, &handler);
+    // The registry holds its handlers weakly.
+    tasks.spawn(async move {
+        let _handler = handler;
+        std::future::pending().await
+    });
+}

@@ -1,0 +1,188 @@
+//! The authenticated sessions of this node, and their revocation.
+//!
+//! A session is registered on the node that holds the client's connection, also if it is proxied.
+//! Every node applies every change of the directory, so revocation needs no message of its own.
+//!
+//! Invariant: a registered session's login is valid in the local directory. A login is checked and
+//! registered under the directory's read lock. A concurrent change therefore either precedes the
+//! check, or finds the session. The directory is always locked before the registry.
+
+use estafette_directory::{Account, Change, Directory, LoginBlock, Observer};
+use estafette_reactor::{Peer, Revocation, RevocationSignal, SessionId};
+use estafette_storage::now_ms;
+use estafette_types::AccountId;
+use parking_lot::Mutex;
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+
+/// The account, and the number of the session.
+type Key = (AccountId, u64);
+
+/// What a login gives access to.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Purpose {
+    /// IMAP and POP3, which need the account's mailbox service.
+    Mailbox,
+    /// Submission and the HTTP API.
+    Other,
+}
+
+/// An authenticated session.
+#[derive(Clone, Debug)]
+pub struct SessionInfo {
+    /// The ID of the session on this node.
+    pub id: SessionId,
+    /// The account as it was at the login.
+    pub account: Arc<Account>,
+    /// The name of the listener, such as `imaps`.
+    pub listener: &'static str,
+    /// The client's address.
+    pub client: SocketAddr,
+    /// The time of the login, in milliseconds since the Unix epoch.
+    pub login_ms: u64,
+}
+
+#[derive(Debug)]
+struct Entry {
+    info: SessionInfo,
+    purpose: Purpose,
+    signal: Arc<RevocationSignal>,
+}
+
+/// The authenticated IMAP, POP3 and submission sessions of this node.
+#[derive(Debug, Default)]
+pub struct SessionRegistry(Mutex<BTreeMap<Key, Entry>>);
+
+/// Returns why a login that was verified against `verified` is no longer valid in `directory`, or
+/// `None` if it is still valid.
+pub fn revocation(directory: &Directory, verified: &Account, purpose: Purpose) -> Option<Revocation> {
+    let Some(current) = directory.account(verified.id) else { return Some(Revocation::AccountDeleted) };
+    if current.password_hash != verified.password_hash {
+        return Some(Revocation::PasswordChanged);
+    }
+    match directory.block(current) {
+        Some(LoginBlock::Disabled) => Some(Revocation::AccountDisabled),
+        Some(LoginBlock::Suspended) => Some(Revocation::DomainSuspended),
+        None if purpose == Purpose::Mailbox && !current.services.mailbox => Some(Revocation::MailboxDisabled),
+        None => None,
+    }
+}
+
+/// The keys of the sessions of one account, or of all.
+fn keys_of(account: Option<AccountId>) -> RangeInclusive<Key> {
+    (account.unwrap_or(AccountId(0)), 0)..=(account.unwrap_or(AccountId(u64::MAX)), u64::MAX)
+}
+
+impl SessionRegistry {
+    /// Returns the sessions of `account`, or of all accounts, that `wanted` selects.
+    pub fn list(
+        &self,
+        account: Option<AccountId>,
+        wanted: impl Fn(&SessionInfo) -> bool,
+    ) -> Vec<SessionInfo> {
+        let entries = self.0.lock();
+        entries
+            .range(keys_of(account))
+            .map(|(_, entry)| &entry.info)
+            .filter(|info| wanted(info))
+            .cloned()
+            .collect()
+    }
+
+    /// Ends the sessions that [`SessionRegistry::list`] would return, and returns their number.
+    pub fn end(&self, account: Option<AccountId>, wanted: impl Fn(&SessionInfo) -> bool) -> usize {
+        self.revoke(account, |entry| wanted(&entry.info).then_some(Revocation::Requested))
+    }
+
+    fn revoke(&self, account: Option<AccountId>, reason: impl Fn(&Entry) -> Option<Revocation>) -> usize {
+        let mut entries = self.0.lock();
+        let found = entries.range(keys_of(account)).filter_map(|(key, entry)| Some((*key, reason(entry)?)));
+        let found: Vec<(Key, Revocation)> = found.collect();
+        for (key, reason) in &found {
+            if let Some(entry) = entries.remove(key) {
+                entry.signal.raise(*reason);
+                metrics::counter!("estafette_sessions_revoked_total", "reason" => reason.label())
+                    .increment(1);
+            }
+        }
+        found.len()
+    }
+
+    fn revoke_invalid(&self, directory: &Directory, account: Option<AccountId>) {
+        self.revoke(account, |entry| revocation(directory, &entry.info.account, entry.purpose));
+    }
+}
+
+impl Observer for SessionRegistry {
+    fn applied(&self, directory: &Directory, change: &Change) {
+        match change {
+            Change::SetPassword { account, .. }
+            | Change::ChangeAccount { account, .. }
+            | Change::SetServices { account, .. }
+            | Change::DeleteAccount { account } => self.revoke_invalid(directory, Some(*account)),
+            Change::ChangeDomain { change, .. } if change.suspended != Some(true) => {}
+            Change::ChangeDomain { .. } | Change::DeleteDomain { .. } => self.revoke_invalid(directory, None),
+            _ => {}
+        }
+    }
+
+    fn replaced(&self, directory: &Directory) {
+        self.revoke_invalid(directory, None);
+    }
+}
+
+/// The login state of one connection. Dropping it removes the session from the registry.
+#[derive(Debug)]
+pub struct SessionLogin {
+    registry: Arc<SessionRegistry>,
+    signal: Arc<RevocationSignal>,
+    purpose: Purpose,
+    /// Present while the session is registered.
+    key: Option<Key>,
+}
+
+impl SessionLogin {
+    pub(crate) fn new(registry: Arc<SessionRegistry>, purpose: Purpose) -> SessionLogin {
+        SessionLogin { registry, signal: Arc::default(), purpose, key: None }
+    }
+
+    /// Returns the signal that is raised when the login is revoked.
+    pub fn signal(&self) -> Arc<RevocationSignal> {
+        Arc::clone(&self.signal)
+    }
+
+    /// Removes the session from the registry, for a login that fails after its password check.
+    pub fn log_out(&mut self) {
+        if let Some(key) = self.key.take() {
+            self.registry.0.lock().remove(&key);
+        }
+    }
+
+    /// Registers the session, unless its login is invalid in `directory`.
+    pub(crate) fn register(
+        &mut self,
+        directory: &Directory,
+        account: &Arc<Account>,
+        listener: &'static str,
+        peer: &Peer,
+    ) -> Result<(), Revocation> {
+        self.log_out();
+        if let Some(reason) = revocation(directory, account, self.purpose) {
+            return Err(reason);
+        }
+        let (key, account) = ((account.id, peer.session.0), Arc::clone(account));
+        let info =
+            SessionInfo { id: peer.session, account, listener, client: peer.remote, login_ms: now_ms() };
+        self.registry.0.lock().insert(key, Entry { info, purpose: self.purpose, signal: self.signal() });
+        self.key = Some(key);
+        Ok(())
+    }
+}
+
+impl Drop for SessionLogin {
+    fn drop(&mut self) {
+        self.log_out();
+    }
+}

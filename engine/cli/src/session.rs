@@ -1,0 +1,87 @@
+//! `estafette session`: lists and ends the authenticated sessions of all nodes.
+
+use crate::client::{PAGE, escape, with_query};
+use crate::output::{Column, joined, optional, timestamp};
+use crate::{CliError, Context};
+use clap::{ArgGroup, Args, Subcommand};
+use estafette_api_types as wire;
+use std::collections::BTreeSet;
+
+#[derive(Debug, Subcommand)]
+pub enum SessionCommand {
+    /// List the IMAP, POP3 and submission sessions that are logged in
+    ///
+    /// The command fails if a node does not respond, after listing the sessions of the others.
+    List(Conditions),
+    /// End one session, or all that match
+    ///
+    /// The clients can log in again. To prevent that, change the password or disable the account,
+    /// which also ends its sessions.
+    #[command(group(ArgGroup::new("which").required(true).multiple(true).args(["id", "account", "domain", "client"])))]
+    End {
+        /// The ID of a session
+        #[arg(conflicts_with_all = ["account", "domain", "client"])]
+        id: Option<String>,
+        #[command(flatten)]
+        conditions: Conditions,
+    },
+}
+
+#[derive(Args, Debug)]
+pub struct Conditions {
+    /// Only the sessions of this account (a username or an address)
+    #[arg(long)]
+    account: Option<String>,
+    /// Only the sessions of this domain
+    #[arg(long)]
+    domain: Option<String>,
+    /// Only the sessions from this IP address or network
+    #[arg(long, value_name = "NETWORK")]
+    client: Option<String>,
+}
+
+const COLUMNS: [Column<wire::Session>; 6] = [
+    ("ID", |v| v.id.clone()),
+    ("USERNAME", |v| v.username.clone()),
+    ("ADDRESS", |v| optional(v.address.as_ref())),
+    ("LISTENER", |v| v.listener.clone()),
+    ("CLIENT", |v| v.client.clone()),
+    ("LOGIN (UTC)", |v| timestamp(v.login_ms)),
+];
+
+fn all_responded(unreachable: impl IntoIterator<Item = u64>) -> Result<(), CliError> {
+    let nodes = joined(unreachable);
+    if nodes.is_empty() { Ok(()) } else { Err(CliError::Unreachable { nodes }) }
+}
+
+impl SessionCommand {
+    pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
+        let mut api = context.client().await?;
+        match self {
+            SessionCommand::List(Conditions { account, domain, client }) => {
+                let mut query =
+                    wire::SessionQuery { account, domain, client, after: None, limit: Some(PAGE) };
+                let (mut items, mut unreachable) = (Vec::new(), BTreeSet::new());
+                loop {
+                    let page: wire::SessionPage = api.get(&with_query("/sessions", &query)?).await?;
+                    query.after = page.items.last().map(|last| last.id.clone());
+                    items.extend(page.items);
+                    unreachable.extend(page.unreachable_nodes);
+                    if !page.more || query.after.is_none() {
+                        context.output.list(&items, &COLUMNS)?;
+                        return all_responded(unreachable);
+                    }
+                }
+            }
+            SessionCommand::End { id, conditions: Conditions { account, domain, client } } => {
+                let path = match id {
+                    Some(id) => format!("/sessions/{}", escape(&id)),
+                    None => with_query("/sessions", &wire::EndSessionsQuery { account, domain, client })?,
+                };
+                let result: wire::EndedSessions = api.delete(&path).await?;
+                context.output.done(&result, &format!("sessions ended: {}", result.ended))?;
+                all_responded(result.unreachable_nodes)
+            }
+        }
+    }
+}

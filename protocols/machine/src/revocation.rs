@@ -1,0 +1,47 @@
+//! The reasons for which the server ends an authenticated session.
+
+use std::fmt;
+
+/// Why a session has lost its login. `Display` gives the text of the last response.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Revocation {
+    /// The account was disabled.
+    AccountDisabled,
+    /// The account or its domain was deleted.
+    AccountDeleted,
+    /// The account's domain was suspended.
+    DomainSuspended,
+    /// The account's mailbox service was switched off.
+    MailboxDisabled,
+    /// The password was changed or removed.
+    PasswordChanged,
+    /// An administrator or the account's owner ended the session.
+    Requested,
+}
+
+impl Revocation {
+    /// Returns the value of the `reason` label in metrics and in the log.
+    pub fn label(self) -> &'static str {
+        match self {
+            Revocation::AccountDisabled => "account_disabled",
+            Revocation::AccountDeleted => "account_deleted",
+            Revocation::DomainSuspended => "domain_suspended",
+            Revocation::MailboxDisabled => "mailbox_disabled",
+            Revocation::PasswordChanged => "password_changed",
+            Revocation::Requested => "requested",
+        }
+    }
+}
+
+impl fmt::Display for Revocation {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Revocation::AccountDisabled => "Account disabled",
+            Revocation::AccountDeleted => "Account deleted",
+            Revocation::DomainSuspended => "Domain suspended",
+            Revocation::MailboxDisabled => "Mailbox disabled",
+            Revocation::PasswordChanged => "Password changed",
+            Revocation::Requested => "Session terminated on request",
+        })
+    }
+}
