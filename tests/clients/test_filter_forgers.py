@@ -58,7 +58,7 @@ def test_lists_see_the_author_that_was_checked(node):
 
     assert of("in-a-comment", "x@plain.test (<friend@strict.test>)")[1] is None
     assert of("with-a-comment", "foe@plain.test (Somebody)") == ("spam", "denylist")
-    assert of("friend-first", "friend@strict.test\r\nFrom: x@good.test") == ("spam", None)
+    assert of("friend-first", "friend@strict.test\r\nFrom: x@good.test") == ("spam", "dmarc")
     assert of("friend-last", "x@good.test\r\nFrom: friend@strict.test") == ("spam", None)
 
 

@@ -367,7 +367,7 @@ impl Antispam {
     }
 
     /// Finds the list entry that matches the envelope sender or the From address, in the most
-    /// specific policy first. Allowlisted senders do not match if SPF or DMARC failed.
+    /// specific policy first. An address that appears to be forged matches only denylists.
     fn listed(
         &self,
         scan: &ScanResult,
@@ -379,7 +379,8 @@ impl Antispam {
             return Some(ListMatch::Allowed(entry));
         }
         let addresses = [sender.to_lowercase(), scan.author.clone()];
-        let entry_of = |list: &std::collections::BTreeSet<String>| {
+        let credible = addresses.get(usize::from(scan.is_sender_forged)..).unwrap_or_default();
+        let entry_of = |list: &std::collections::BTreeSet<String>, addresses: &[String]| {
             let is_for = |entry: &&String| {
                 addresses.iter().any(|address| !address.is_empty() && matches_entry(entry, address))
             };
@@ -390,10 +391,10 @@ impl Antispam {
         // An inapplicable allowlist entry must not hide the denylists that follow it.
         let may_allow = !scan.is_forged && policy.counts("allowlist");
         for policy in owner.policies(&directory) {
-            if may_allow && let Some(entry) = run.timed("allowlist", || entry_of(&policy.allow)) {
+            if may_allow && let Some(entry) = run.timed("allowlist", || entry_of(&policy.allow, credible)) {
                 return Some(ListMatch::Allowed(entry));
             }
-            if let Some(entry) = run.timed(DENYLIST, || entry_of(&policy.deny)) {
+            if let Some(entry) = run.timed(DENYLIST, || entry_of(&policy.deny, &addresses)) {
                 return Some(ListMatch::Denied(entry));
             }
         }
@@ -402,7 +403,7 @@ impl Antispam {
         let state = &self.state;
         let has_written = |address: &String| state.read().has_written(&ContactHash::new(account.0, address));
         let knows =
-            || !scan.is_forged && addresses.iter().any(|address| !address.is_empty() && has_written(address));
+            || !scan.is_forged && credible.iter().any(|address| !address.is_empty() && has_written(address));
         run.timed("auto_allowlist", knows).then_some(ListMatch::AutoAllowlisted)
     }
 

@@ -9,7 +9,7 @@ use super::scan::{PrefixScan, ScanResult, suspicion};
 use crate::Antispam;
 use bytes::Bytes;
 use estafette_filter::attachment_hashes::denied_files;
-use estafette_filter::evidence::{Answer, AuthResult, Authentication, History, Lookups};
+use estafette_filter::evidence::{Answer, Authentication, History, Lookups};
 use estafette_filter::network::{Query, SignedInput};
 use estafette_filter::signed::{BodyHashes, BodyHashing};
 use estafette_filter::{Evidence, Message, backscatter, stages};
@@ -42,7 +42,7 @@ impl Antispam {
         );
         let lookups = Lookups { authentication, virus, ..Lookups::default() };
         let message = Message::read(&header, false);
-        scan.set_authentication(sender, &message, lookups.authentication.got());
+        scan.set_authentication(sender, &message, lookups.authentication.got(), &self.config.arc_sealers);
         scan.unscanned = unscanned;
         let reputation = scan.authenticated.as_deref().and_then(|domain| self.reputation(domain));
         let history = History { reputation, denied_files, ..history };
@@ -94,11 +94,12 @@ impl ScanResult {
         sender: &str,
         message: &Message<'_>,
         found: Option<&Authentication>,
+        sealers: &[String],
     ) {
         self.authenticated = found.and_then(Authentication::domain).map(str::to_owned);
         self.auth_results = found.map(|found| found.auth_results.clone());
-        self.is_forged =
-            found.is_some_and(|found| found.spf == AuthResult::Fail || found.dmarc == AuthResult::Fail);
+        self.is_forged = found.is_some_and(|found| found.is_author_forged(&self.author, sealers));
+        self.is_sender_forged = found.is_some_and(Authentication::is_sender_forged);
         self.may_challenge = found.is_some_and(|found| backscatter::may_challenge(sender, message, found));
     }
 }

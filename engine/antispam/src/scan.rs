@@ -65,8 +65,10 @@ pub struct ScanResult {
     pub authenticated: Option<String>,
     /// The entry of the cluster's allowlist that matches the client's IP address.
     pub allowlisted_client: Option<String>,
-    /// Whether SPF or DMARC failed.
+    /// Whether the From address appears to be forged. No allowlist entry applies then.
     pub is_forged: bool,
+    /// Whether the envelope sender appears to be forged. It then matches no allowlist entry.
+    pub is_sender_forged: bool,
     /// The value of the `Authentication-Results` header (RFC 8601).
     pub auth_results: Option<String>,
     /// The first From address, in lower case.
@@ -107,7 +109,7 @@ impl ScanResult {
         const OF_SESSION: [&str; 5] = ["envelope_sender", "rdns", "helo", spamtrap::STAGE, "dmarc"];
         self.results.retain(|result| !OF_SESSION.contains(&result.stage.as_str()));
         self.results.retain(|result| result.stage != "spf_dkim" || self.authenticated.is_some());
-        (self.allowlisted_client, self.is_forged) = (None, false);
+        (self.allowlisted_client, self.is_forged, self.is_sender_forged) = (None, false, false);
     }
 }
 
@@ -195,6 +197,7 @@ impl Antispam {
             suspicion,
             allowlisted_client: self.allowlisted_client(input.client),
             is_forged: false,
+            is_sender_forged: false,
             auth_results: None,
             author,
             subject: cut(message.subject()),
@@ -205,7 +208,7 @@ impl Antispam {
             beginning: None,
         };
         let Lookups { authentication, .. } = lookups;
-        scan.set_authentication(&input.sender, &message, authentication.got());
+        scan.set_authentication(&input.sender, &message, authentication.got(), &self.config.arc_sealers);
         if !input.is_whole {
             scan.beginning =
                 Some(PrefixScan { header: message.header().to_vec(), history, hits, authentication });

@@ -9,6 +9,7 @@
 //! (unless the chunk is a single piece), into the write batch, and into RocksDB's memtable. A
 //! spooled message takes the same path while it arrives. Hashing takes one pass (decision 008).
 
+use crate::loops::Forwarded;
 use crate::plan::{self, Mailbox, Owners, Plan};
 use crate::user_rules::PendingReply;
 use estafette_directory::{MailboxTarget, Resolution, Targets, View};
@@ -294,8 +295,9 @@ impl Acceptor {
     }
 
     async fn take(&self, mut incoming: Incoming, options: Options) -> Accepted {
-        let mut plan = self.plan(&mut incoming, &options);
-        self.apply_user_rules(&incoming, &mut plan);
+        let forwarded = Forwarded::of(&incoming.body);
+        let mut plan = self.plan(&mut incoming, &forwarded, &options);
+        self.apply_user_rules(&incoming, &forwarded, &mut plan);
         let Incoming { envelope, submitter, body, part, .. } = incoming;
         let job = Job { part, envelope: &envelope, submitter, body, options };
         let mut mailboxes = std::mem::take(&mut plan.mailboxes);
@@ -338,7 +340,7 @@ impl Acceptor {
         }
     }
 
-    fn plan(&self, incoming: &mut Incoming, options: &Options) -> Plan {
+    fn plan(&self, incoming: &mut Incoming, forwarded: &Forwarded, options: &Options) -> Plan {
         let mut routes = std::mem::take(&mut incoming.routes).into_iter();
         let recipients = &incoming.envelope.recipients;
         let strict = options.quotas && incoming.strict_quota;
@@ -350,7 +352,9 @@ impl Acceptor {
                     if !incoming.may_forward {
                         targets.without_bcc();
                     }
-                    if options.place != Place::Inbox || (targets.is_empty() && !is_elsewhere) {
+                    let is_loop =
+                        !targets.outside.is_empty() && forwarded.is_loop(self.directory(), &recipient.path);
+                    if is_loop || options.place != Place::Inbox || (targets.is_empty() && !is_elsewhere) {
                         self.keep_local(&recipient.path, &mut targets);
                         if targets.is_empty() {
                             plan.settle(&[index], Some(Problem::Disabled));

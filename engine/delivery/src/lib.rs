@@ -24,6 +24,7 @@
 
 mod accept;
 pub mod compose;
+mod loops;
 mod plan;
 pub mod user_rules;
 

@@ -192,13 +192,17 @@ impl Plan {
             }
             _ => None,
         };
+        let local_action = match &recipient.path {
+            ForwardPath::Address(written) if forwarded => Some(LocalAction::Forward(written.clone())),
+            _ => None,
+        };
         let new = NewRecipient {
             address: address.clone(),
             local: None,
             notify: recipient.notify,
             original: recipient.original.clone().or_else(written),
             forwarded,
-            local_action: None,
+            local_action,
         };
         self.outside.push((new, vec![owner]));
     }

@@ -37,8 +37,10 @@ pub fn may_challenge(sender: &str, message: &Message<'_>, found: &Authentication
 /// automated nor list mail, and does not suppress responses (RFC 3834 §2).
 pub fn may_auto_reply(sender: &str, message: &Message<'_>) -> bool {
     let local = sender.rsplit_once('@').map_or(sender, |(local, _)| local);
-    let wants_none =
-        message.field("x-auto-response-suppress").is_some_and(|value| !value.eq_ignore_ascii_case("none"));
+    // Exchange lists the kinds of responses to suppress. Receipts are not auto-replies.
+    let is_reply =
+        |kind: &str| ["all", "oof", "autoreply"].iter().any(|of| of.eq_ignore_ascii_case(kind.trim()));
+    let wants_none = message.fields("x-auto-response-suppress").any(|kinds| kinds.split(',').any(is_reply));
     !local.is_empty() && !is_machine(&local.to_lowercase()) && !is_automatic(message) && !wants_none
 }
 

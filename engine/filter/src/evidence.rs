@@ -43,7 +43,7 @@ pub enum AuthResult {
     Unknown,
 }
 
-/// The `p=` policy of a DMARC record (RFC 7489 §6.3).
+/// The `p=` policy of a DMARC record (RFC 9989 §4.7).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DmarcPolicy {
     /// No action is requested.
@@ -65,7 +65,7 @@ pub struct Authentication {
     pub dkim: AuthResult,
     /// The domains of the valid signatures.
     pub signers: Vec<String>,
-    /// The DMARC result for the From domain (RFC 7489).
+    /// The DMARC result for the From domain (RFC 9989).
     pub dmarc: AuthResult,
     /// The DMARC policy of the From domain.
     pub dmarc_policy: DmarcPolicy,
@@ -81,12 +81,42 @@ impl Authentication {
     /// Returns whether the envelope sender's domain is authenticated: by SPF, or by a signature of
     /// that domain, a parent or a subdomain. Signatures of unrelated domains do not count.
     pub fn is_of_sender(&self) -> bool {
-        let is_within = |name: &str, domain: &str| {
-            name.strip_suffix(domain).is_some_and(|below| below.is_empty() || below.ends_with('.'))
-        };
-        let is_akin =
-            |signer: &String| is_within(signer, &self.spf_domain) || is_within(&self.spf_domain, signer);
-        self.spf == AuthResult::Pass || self.signers.iter().any(is_akin)
+        self.spf == AuthResult::Pass
+            || self.signers.iter().any(|signer| are_related(signer, &self.spf_domain))
+    }
+
+    /// Returns whether the From address `author` is authenticated: by DMARC, or, if its domain has
+    /// no DMARC record, by SPF or DKIM for that domain, a parent or a subdomain.
+    pub fn is_of_author(&self, author: &str) -> bool {
+        let domain = mail_auth::common::to_a_label(author.rsplit('@').next().unwrap_or_default());
+        let by_spf = (self.spf == AuthResult::Pass).then_some(&self.spf_domain);
+        match self.dmarc {
+            AuthResult::Pass => true,
+            AuthResult::Fail => false,
+            _ => self.signers.iter().chain(by_spf).any(|name| are_related(name, &domain)),
+        }
+    }
+
+    /// Returns the last ARC sealer if it is `trusted`, saw DMARC pass, and its chain is valid.
+    pub fn trusted_sealer(&self, trusted: &[String]) -> Option<&str> {
+        self.sealer
+            .as_ref()
+            .filter(|by| self.arc == AuthResult::Pass && trusted.contains(by))
+            .map(String::as_str)
+    }
+
+    /// Returns whether the From address `author` appears to be forged. Forwarding breaks SPF, so an
+    /// SPF failure counts only if nothing else authenticates the author.
+    pub fn is_author_forged(&self, author: &str, trusted_sealers: &[String]) -> bool {
+        (self.spf == AuthResult::Fail || self.dmarc == AuthResult::Fail)
+            && !self.is_of_author(author)
+            && self.trusted_sealer(trusted_sealers).is_none()
+    }
+
+    /// Returns whether the envelope sender appears to be forged: SPF fails, and its domain has not
+    /// signed the message.
+    pub fn is_sender_forged(&self) -> bool {
+        self.spf == AuthResult::Fail && !self.is_of_sender()
     }
 
     /// Returns the authenticated domain: the first valid signer, or else the domain that passed
@@ -95,6 +125,14 @@ impl Authentication {
         let signer = self.signers.first().map(String::as_str).filter(|_| self.dkim == AuthResult::Pass);
         signer.or_else(|| (self.spf == AuthResult::Pass).then_some(self.spf_domain.as_str()))
     }
+}
+
+/// Returns whether two domains are equal, or one is a subdomain of the other.
+fn are_related(one: &str, other: &str) -> bool {
+    let is_within = |name: &str, domain: &str| {
+        name.strip_suffix(domain).is_some_and(|below| below.is_empty() || below.ends_with('.'))
+    };
+    is_within(one, other) || is_within(other, one)
 }
 
 /// A domain, and the blocklists that list it.

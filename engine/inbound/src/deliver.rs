@@ -57,7 +57,7 @@ impl Pipeline<'_> {
                 // Only a recipient with a reply of its own can be rejected for its quota.
                 strict_quota: self.kind == Kind::Lmtp || all.len() == 1,
                 place: group.map_or(Place::Inbox, |group| group.disposition.place()),
-                may_auto_reply: scan.is_none_or(|scan| !scan.is_forged),
+                may_auto_reply: scan.is_none_or(|scan| !scan.is_forged && !scan.is_sender_forged),
                 may_forward: group.is_none_or(|group| group.may_forward),
                 part,
             };

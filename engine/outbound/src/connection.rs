@@ -7,7 +7,9 @@ use super::tls;
 use crate::Error;
 use bytes::{Bytes, BytesMut};
 use estafette_smtp::Reply;
-use estafette_smtp::client::{Client, ClientAction, ClientConfig, Event, Failure, Outcome, Outgoing, Stage};
+use estafette_smtp::client::{
+    Client, ClientAction, ClientConfig, Event, Extensions, Failure, Outcome, Outgoing, Stage,
+};
 use rustls_pki_types::ServerName;
 use std::sync::Arc;
 use std::time::Duration;
@@ -43,6 +45,20 @@ pub(super) struct Sent {
     pub(super) failed: bool,
     /// Whether the transaction was aborted because the lease expired.
     pub(super) lost: bool,
+}
+
+impl Sent {
+    /// Defers all recipients of a message that cannot be read from the store.
+    pub(super) fn unreadable(recipients: usize) -> Sent {
+        let outcome = Outcome::Transient(Reply::new(451, (4, 3, 0), "Cannot read the queued message"));
+        Sent {
+            outcomes: vec![outcome; recipients],
+            dsn: false,
+            closed_without_reply: false,
+            failed: false,
+            lost: false,
+        }
+    }
 }
 
 /// The client's pending request for message data.
@@ -175,6 +191,11 @@ impl Connection {
         Sent { outcomes, dsn: self.client.extensions().dsn, closed_without_reply, failed, lost: self.lost }
     }
 
+    /// The extensions that the server offers.
+    pub(super) fn extensions(&self) -> &Extensions {
+        self.client.extensions()
+    }
+
     /// True while another message may be sent.
     pub(super) fn is_open(&self) -> bool {
         !self.closed && self.stream.is_some()
@@ -270,7 +291,9 @@ impl Connection {
         match (wanted, &mut self.reader) {
             (Wanted::Text, Some(reader)) => Event::Text(reader.read()),
             (Wanted::Text, None) => Event::Text(Vec::new()),
-            (Wanted::Scan, Some(reader)) => Event::Scanned(reader.scan().await),
+            (Wanted::Scan, Some(reader)) => {
+                Event::Scanned(reader.survey().await.map(|survey| survey.scanned))
+            }
             (Wanted::Scan, None) => Event::Scanned(None),
         }
     }

@@ -5,11 +5,12 @@
 use super::connection::{Connection, Relay, Sent};
 use super::leases::Hold;
 use super::message_reader::{HELD_BYTES, MessageReader};
+use super::prepare::{CONVERTING_KIB_MAX, Prepared, prepare};
 use super::settings::Settings;
 use crate::Error;
 use crate::dsn::{self, Inputs, Returned};
 use estafette_delivery::Outcome as Accepted;
-use estafette_delivery::{Acceptor, Incoming, Problem};
+use estafette_delivery::{Acceptor, Incoming, Problem, compose};
 use estafette_mailbox::{AccountRef, Target};
 use estafette_queue::{
     Command, DsnKind, Entry, EntryId, EntryKey, FileTarget, LastReply, LocalAction, Recipient, Response,
@@ -19,7 +20,9 @@ use estafette_raft::NewBlob;
 use estafette_smtp::Reply;
 use estafette_smtp::client::Outcome;
 use estafette_storage::{Blob, Store};
-use estafette_types::{AccountId, Envelope, ForwardPath, Recipient as EnvelopeRecipient, ReversePath};
+use estafette_types::{
+    AccountId, Address, Envelope, ForwardPath, Recipient as EnvelopeRecipient, ReversePath,
+};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -42,6 +45,7 @@ pub(super) struct Context {
     pub(super) settings: Settings,
     pub(super) relay: Option<Relay>,
     pub(super) memory: Semaphore,
+    converting: Semaphore,
     pub(super) warned_no_relay: AtomicBool,
 }
 
@@ -71,7 +75,16 @@ impl Context {
     pub(super) fn new(store: Store, acceptor: Acceptor, settings: Settings) -> Result<Context, Error> {
         let relay = settings.relay.clone().map(Relay::new).transpose()?;
         let memory = Semaphore::new(usize::try_from(SENDING_KIB_MAX).unwrap_or(usize::MAX));
-        Ok(Context { store, acceptor, settings, relay, memory, warned_no_relay: AtomicBool::new(false) })
+        let converting = Semaphore::new(usize::try_from(CONVERTING_KIB_MAX).unwrap_or(usize::MAX));
+        Ok(Context {
+            store,
+            acceptor,
+            settings,
+            relay,
+            memory,
+            converting,
+            warned_no_relay: AtomicBool::new(false),
+        })
     }
 
     /// Performs all work that is due for an entry.
@@ -142,7 +155,9 @@ impl Job<'_> {
         for (index, recipient) in entry.pending() {
             if let Some(account) = recipient.local {
                 let (state, reply) = match entry.local_actions.get(&index) {
-                    None => self.deliver(entry, account, &FileTarget::default()).await?,
+                    None | Some(LocalAction::Forward(_)) => {
+                        self.deliver(entry, account, &FileTarget::default()).await?
+                    }
                     Some(LocalAction::File(filing)) => self.deliver(entry, account, filing).await?,
                     Some(LocalAction::AutoReply(auto_reply)) => {
                         self.send_auto_reply(entry, (index, recipient), account, (None, auto_reply)).await?
@@ -199,8 +214,9 @@ impl Job<'_> {
     }
 
     /// Sends to the remote recipients in batches, and records each batch before it sends the next.
+    /// The recipients of a batch share their `Delivered-To` header.
     async fn send(&mut self, entry: &Entry, next_ms: u64) -> Result<(), Error> {
-        let outside: Vec<(u32, &Recipient)> =
+        let mut outside: Vec<(u32, &Recipient)> =
             entry.pending().filter(|(_, recipient)| recipient.local.is_none()).collect();
         if outside.is_empty() {
             return Ok(());
@@ -208,7 +224,11 @@ impl Job<'_> {
         let context = self.context;
         let Some(relay) = &context.relay else { return self.wait_for_relay(entry, &outside).await };
         let _memory = context.memory_for(entry).await;
-        let mut chunks = outside.chunks(TRANSACTION_RECIPIENTS);
+        outside.sort_by_key(|(index, _)| forwarder(entry, *index));
+        let groups =
+            outside.chunk_by(|(one, _), (other, _)| forwarder(entry, *one) == forwarder(entry, *other));
+        let chunks: Vec<_> = groups.flat_map(|group| group.chunks(TRANSACTION_RECIPIENTS)).collect();
+        let mut chunks = chunks.into_iter();
         while let Some(chunk) = chunks.next() {
             let sent = match self.transaction(relay, entry, chunk).await? {
                 Ok(sent) => sent,
@@ -257,11 +277,10 @@ impl Job<'_> {
             return Err(Error::LeaseLost(self.key));
         }
         let body = self.body(entry)?;
-        let reader = || MessageReader::open(&body, envelope(entry, recipients));
         if let Some(mut connection) = self.connection.take()
             && connection.is_alive().await
         {
-            let sent = connection.send(reader()?, &self.hold).await;
+            let sent = self.send_on(&mut connection, entry, &body, recipients).await?;
             if sent.lost {
                 return Err(Error::LeaseLost(self.key));
             }
@@ -278,7 +297,7 @@ impl Job<'_> {
                 return Ok(Err(reply));
             }
         };
-        let sent = connection.send(reader()?, &self.hold).await;
+        let sent = self.send_on(&mut connection, entry, &body, recipients).await?;
         if sent.lost {
             return Err(Error::LeaseLost(self.key));
         }
@@ -287,6 +306,25 @@ impl Job<'_> {
         }
         self.keep(connection);
         Ok(Ok(sent))
+    }
+
+    /// Prepares the message for the server at the other end of `connection`, and sends it.
+    async fn send_on(
+        &self,
+        connection: &mut Connection,
+        entry: &Entry,
+        body: &Blob,
+        recipients: &[(u32, &Recipient)],
+    ) -> Result<Sent, Error> {
+        let (message, reader) = MessageReader::open(body, envelope(entry, recipients))?;
+        let prepared = prepare(message, &reader, connection.extensions(), &self.context.converting).await;
+        let Some(Prepared { mut message, memory: _memory }) = prepared else {
+            return Ok(Sent::unreadable(recipients.len()));
+        };
+        if let Some(forwarder) = recipients.first().and_then(|(index, _)| forwarder(entry, *index)) {
+            message.body.insert(0, compose::delivered_to(forwarder));
+        }
+        Ok(connection.send((message, reader), &self.hold).await)
     }
 
     fn keep(&mut self, connection: Connection) {
@@ -425,6 +463,14 @@ impl Job<'_> {
     fn is_stale(&self, entry: &Entry) -> bool {
         let life = super::settings::ms(self.context.settings.schedule.lifetime);
         estafette_storage::now_ms() >= entry.created_ms.saturating_add(life.saturating_mul(2))
+    }
+}
+
+/// Returns the local address for which the message is forwarded to the recipient at `index`.
+fn forwarder(entry: &Entry, index: u32) -> Option<&Address> {
+    match entry.local_actions.get(&index)? {
+        LocalAction::Forward(address) => Some(address),
+        _ => None,
     }
 }
 

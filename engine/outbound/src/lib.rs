@@ -35,12 +35,14 @@
 mod auto_reply;
 mod config;
 mod connection;
+pub mod convert;
 mod dsn;
 mod error;
 mod job;
 mod leases;
 mod message_reader;
 mod overdue;
+mod prepare;
 mod sender;
 mod settings;
 mod tls;

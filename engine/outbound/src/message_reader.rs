@@ -1,8 +1,9 @@
 //! Streams a queued message from the store, one chunk at a time, as the server accepts data.
 
+use crate::convert::{Survey, Surveying};
 use crate::dsn;
 use bytes::Bytes;
-use estafette_smtp::client::{Outgoing, Scanned};
+use estafette_smtp::client::Outgoing;
 use estafette_storage::{Blob, CHUNK_BYTES, Error as StorageError};
 use estafette_types::Envelope;
 
@@ -46,36 +47,51 @@ impl MessageReader {
         }
     }
 
-    /// Scans the whole message for 8-bit data on a blocking thread. Returns `None` on a read error.
-    pub(super) async fn scan(&self) -> Option<Scanned> {
+    /// Scans the whole message, on a blocking thread if it is large. Returns `None` on a read error.
+    pub(super) async fn survey(&self) -> Option<Survey> {
         let (body, start) = (self.body.clone(), self.start);
-        match tokio::task::spawn_blocking(move || scan(&body, start)).await {
-            Ok(Ok(scanned)) => return Some(scanned),
-            Ok(Err(error)) => unreadable(&error),
-            Err(error) => unreadable(&error),
+        if body.len() <= CHUNK_BYTES as u64 {
+            return survey(&body, start).inspect_err(|error| unreadable(error)).ok();
         }
-        None
+        blocking(move || survey(&body, start)).await
     }
+
+    /// Applies `convert` to the whole message on a blocking thread. Returns `None` on a read error.
+    pub(super) async fn converted(
+        &self,
+        convert: impl FnOnce(&[u8]) -> Vec<u8> + Send + 'static,
+    ) -> Option<Bytes> {
+        let (body, start) = (self.body.clone(), self.start);
+        blocking(move || {
+            let whole = body.read(start..body.len())?.concat();
+            Ok(convert(&whole).into())
+        })
+        .await
+    }
+}
+
+async fn blocking<T: Send + 'static>(
+    work: impl FnOnce() -> Result<T, StorageError> + Send + 'static,
+) -> Option<T> {
+    match tokio::task::spawn_blocking(work).await {
+        Ok(Ok(done)) => return Some(done),
+        Ok(Err(error)) => unreadable(&error),
+        Err(error) => unreadable(&error),
+    }
+    None
 }
 
 fn unreadable(error: &dyn std::error::Error) {
     tracing::error!(%error, "cannot read a queued message");
 }
 
-fn scan(body: &Blob, start: u64) -> Result<Scanned, StorageError> {
-    let (mut at, mut failed) = (start, None);
-    let chunks = std::iter::from_fn(|| {
-        let from = at;
-        at = body.len().min(from.saturating_add(CHUNK_BYTES as u64));
-        let read = (from < at).then(|| body.read(from..at))?;
-        read.map_err(|error| failed = Some(error)).ok()
-    });
-    let mut scanning = Scanned::begin();
-    chunks.for_each(|pieces| pieces.iter().for_each(|piece| scanning.see(piece)));
-    match failed {
-        Some(error) => Err(error),
-        None => Ok(scanning.end()),
+fn survey(body: &Blob, start: u64) -> Result<Survey, StorageError> {
+    let mut surveying = Surveying::default();
+    for from in (start..body.len()).step_by(CHUNK_BYTES) {
+        let pieces = body.read(from..body.len().min(from.saturating_add(CHUNK_BYTES as u64)))?;
+        pieces.iter().for_each(|piece| surveying.see(piece));
     }
+    Ok(surveying.end())
 }
 
 fn length(pieces: &[Bytes]) -> u64 {

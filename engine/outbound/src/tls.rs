@@ -3,16 +3,16 @@
 use super::settings::{RelayTarget, RelayTls};
 use crate::{CaFileError, Error};
 use rustls_pki_types::pem::PemObject;
-use rustls_pki_types::{CertificateDer, ServerName, UnixTime};
+use rustls_pki_types::{CertificateDer, ServerName, SubjectPublicKeyInfoDer, UnixTime};
 use std::path::Path;
 use std::sync::Arc;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use tokio_rustls::rustls::crypto::{
-    CryptoProvider, WebPkiSupportedAlgorithms, verify_tls12_signature, verify_tls13_signature,
+    CryptoProvider, WebPkiSupportedAlgorithms, verify_tls13_signature_with_raw_key,
 };
 use tokio_rustls::rustls::{
-    ClientConfig, DigitallySignedStruct, Error as TlsError, RootCertStore, SignatureScheme,
+    CertificateError, ClientConfig, DigitallySignedStruct, Error as TlsError, RootCertStore, SignatureScheme,
 };
 
 /// Builds the TLS connector and the server name for a relay host.
@@ -45,7 +45,21 @@ fn authorities(path: &Path) -> Result<RootCertStore, CaFileError> {
     if roots.is_empty() { Err(CaFileError::Empty) } else { Ok(roots) }
 }
 
-/// Accepts any certificate, but still verifies that the server holds its private key.
+/// Extracts the public key of a certificate (RFC 5280 §4.1), and ignores all other fields.
+fn public_key(certificate: &[u8]) -> Result<SubjectPublicKeyInfoDer<'static>, TlsError> {
+    /// The tag of the first field of `TBSCertificate`, which version 1 omits.
+    const VERSION_TAG: u8 = 0xa0;
+    /// The serial number, signature algorithm, issuer, validity and subject precede the key.
+    const FIELDS_BEFORE_KEY: usize = 5;
+    let fields = |der: &[u8]| yasna::parse_der(der, |der| der.collect_sequence_of(|der| der.read_der())).ok();
+    let signed = fields(certificate).and_then(|outer| fields(outer.first()?)).unwrap_or_default();
+    let key =
+        signed.into_iter().skip_while(|field| field.first() == Some(&VERSION_TAG)).nth(FIELDS_BEFORE_KEY);
+    Ok(key.ok_or(CertificateError::BadEncoding)?.into())
+}
+
+/// Accepts any certificate, but still verifies that the server holds its private key. The key is
+/// used directly, because webpki refuses X.509 v1 and unknown critical extensions.
 #[derive(Debug)]
 struct AnyCertificate(WebPkiSupportedAlgorithms);
 
@@ -73,7 +87,15 @@ impl ServerCertVerifier for AnyCertificate {
         cert: &CertificateDer<'_>,
         dss: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, TlsError> {
-        verify_tls12_signature(message, cert, dss, &self.0)
+        let key = public_key(cert)?;
+        let key = webpki::RawPublicKeyEntity::try_from(&key).map_err(|_| CertificateError::BadEncoding)?;
+        // In TLS 1.2, a scheme does not determine the curve, so it may have several algorithms.
+        let schemes = self.0.mapping.iter().filter(|(scheme, _)| *scheme == dss.scheme);
+        let mut algorithms = schemes.flat_map(|(_, algorithms)| algorithms.iter());
+        match algorithms.any(|algorithm| key.verify_signature(*algorithm, message, dss.signature()).is_ok()) {
+            true => Ok(HandshakeSignatureValid::assertion()),
+            false => Err(CertificateError::BadSignature.into()),
+        }
     }
 
     fn verify_tls13_signature(
@@ -82,7 +104,7 @@ impl ServerCertVerifier for AnyCertificate {
         cert: &CertificateDer<'_>,
         dss: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, TlsError> {
-        verify_tls13_signature(message, cert, dss, &self.0)
+        verify_tls13_signature_with_raw_key(message, &public_key(cert)?, dss, &self.0)
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {

@@ -49,7 +49,7 @@ pub struct Entry {
     pub delay_dsn_sent: bool,
     /// The recipients. Commands refer to them by index.
     pub recipients: Vec<Recipient>,
-    /// Actions by recipient index, for local recipients that need more than delivery to the inbox.
+    /// Actions by recipient index, for recipients that need more than plain delivery or relaying.
     #[serde(skip)]
     pub local_actions: BTreeMap<u32, LocalAction>,
 }

@@ -1,10 +1,10 @@
-//! Queued actions for local recipients, other than plain delivery to the inbox.
+//! Queued actions on behalf of local recipients, other than plain delivery to the inbox.
 
 use estafette_mailbox::{AutoReplyLimits, Flags, Target};
 use estafette_types::Address;
 use serde::{Deserialize, Serialize};
 
-/// A deferred action for a local recipient.
+/// A deferred action on behalf of a local recipient.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum LocalAction {
     /// Store the message in a given mailbox or with flags.
@@ -13,6 +13,9 @@ pub enum LocalAction {
     AutoReply(Box<AutoReply>),
     /// An auto-reply that was transferred from another shard's queue, with its original ID.
     TransferredReply([u8; 16], Box<AutoReply>),
+    /// Forward the message to a remote address. The value is the local recipient, which the copy
+    /// names in `Delivered-To` (RFC 9228).
+    Forward(Address),
 }
 
 /// The mailbox and flags for one copy of a message, as from Sieve's `fileinto` or `keep`.

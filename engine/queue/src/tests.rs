@@ -233,6 +233,7 @@ fn local_actions_round_trip() {
         (0, LocalAction::File(filing)),
         (1, LocalAction::AutoReply(reply.clone())),
         (2, LocalAction::TransferredReply([3; 16], reply)),
+        (3, LocalAction::Forward(recipient("c@example.org").address)),
     ];
     let local_actions = local_actions.into();
     let entry =

@@ -86,9 +86,9 @@ impl<'a> Lexer<'a> {
             self.take(space);
             if self.rest.starts_with('#') {
                 self.take(self.rest.find('\n').unwrap_or(self.rest.len()));
-            } else if self.rest.starts_with("/*") {
-                let end = self.rest.find("*/").ok_or_else(|| self.wrong(Fault::Open("a comment")))?;
-                self.take(end + 2);
+            } else if let Some(comment) = self.rest.strip_prefix("/*") {
+                let end = comment.find("*/").ok_or_else(|| self.wrong(Fault::Open("a comment")))?;
+                self.take(end + "/**/".len());
             } else {
                 return Ok(());
             }
@@ -102,12 +102,9 @@ impl<'a> Lexer<'a> {
 
     fn number(&mut self) -> Result<Token, Error> {
         let word = self.identifier();
-        let (digits, factor) = match word.as_bytes().last() {
-            Some(b'k') => (word.trim_end_matches('k'), 1 << 10),
-            Some(b'm') => (word.trim_end_matches('m'), 1 << 20),
-            Some(b'g') => (word.trim_end_matches('g'), 1 << 30),
-            _ => (word.as_str(), 1),
-        };
+        let with_unit = |(unit, factor): (char, u64)| Some((word.strip_suffix(unit)?, factor));
+        let units = [('k', 1 << 10), ('m', 1 << 20), ('g', 1 << 30)];
+        let (digits, factor) = units.into_iter().find_map(with_unit).unwrap_or((&word, 1));
         let number = digits.parse::<u64>().ok().and_then(|number| number.checked_mul(factor));
         number.map(Token::Number).ok_or_else(|| self.wrong(Fault::Number))
     }
@@ -192,6 +189,8 @@ mod tests {
             ("text:\na\n", 1, Fault::Open("a string")),
             ("text: x\n.\n", 1, Fault::Expected("the end of the line")),
             ("é", 1, Fault::Character('é')),
+            ("/*/ a", 1, Fault::Open("a comment")),
+            ("1kk", 1, Fault::Number),
             ("\n10x", 2, Fault::Number),
             ("99999999999999999999", 1, Fault::Number),
             ("99999999999999999G", 1, Fault::Number),

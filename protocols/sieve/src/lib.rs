@@ -11,26 +11,25 @@
 //! (validation) and `run` (evaluation).
 //!
 //! ```
-//! use estafette_sieve::{Action, BodyPart, Mail, Script};
-//!
-//! fn texts(_: BodyPart) -> Vec<String> {
-//!     Vec::new()
-//! }
+//! use estafette_sieve::{Action, Mail, Script};
 //!
 //! let source = r#"require "fileinto"; if header :contains "subject" "team" { fileinto "Work"; }"#;
 //! let mail = Mail {
-//!     header: "Subject: team meeting\r\n\r\n".as_bytes(),
+//!     header: b"Subject: team meeting\r\n\r\n",
+//!     message: b"Subject: team meeting\r\n\r\nAt ten.\r\n",
 //!     size: 5000,
 //!     sender: "ann@example.org",
 //!     recipient: "bob@example.net",
 //!     now_ms: 1_800_000_000_000,
-//!     texts: &texts,
+//!     separator: Some('+'),
+//!     html_to_text: &str::to_owned,
 //! };
 //! let outcome = source.parse::<Script>().unwrap().run(&mail);
 //! assert_eq!(outcome.actions, [Action::FileInto { mailbox: "Work".into(), flags: Vec::new() }]);
 //! ```
 #![forbid(unsafe_code)]
 
+mod address;
 mod compile;
 mod error;
 mod grammar;
@@ -40,7 +39,7 @@ mod run;
 mod script;
 
 pub use error::{Error, Fault};
-pub use mail::{BodyPart, Mail};
+pub use mail::Mail;
 pub use run::{Action, AutoReply, MAILBOXES_MAX, Outcome, Problem, WORK_MAX};
 pub use script::Script;
 

@@ -7,6 +7,8 @@ use std::collections::HashMap;
 pub struct Mail<'a> {
     /// The raw header block.
     pub header: &'a [u8],
+    /// The raw message, including its header. It may be truncated. Only `body` tests read it.
+    pub message: &'a [u8],
     /// The size of the whole message in bytes.
     pub size: u64,
     /// The envelope sender. It is empty for the null sender, as in a bounce.
@@ -15,22 +17,10 @@ pub struct Mail<'a> {
     pub recipient: &'a str,
     /// The current time in milliseconds since the Unix epoch.
     pub now_ms: u64,
-    /// Returns the body in the requested form. It is called only for a `body` test.
-    pub texts: &'a dyn Fn(BodyPart) -> Vec<String>,
-}
-
-/// The body transform of a `body` test (RFC 5173 §5).
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum BodyPart {
-    /// `:raw`: the whole body, undecoded.
-    Raw,
-    /// `:text`: the visible text of the text parts.
-    Text,
-    /// `:content`: the decoded text parts, including their markup.
-    Source {
-        /// `Some(true)` selects HTML parts, `Some(false)` plain text parts, and `None` both.
-        html: Option<bool>,
-    },
+    /// The recipient delimiter in `user+detail@domain` (RFC 5233); `None` disables subaddressing.
+    pub separator: Option<char>,
+    /// Returns the visible text of an HTML document, for `body :text`.
+    pub html_to_text: &'a dyn Fn(&str) -> String,
 }
 
 /// An index of header values by lowercase name, so that the header is parsed once per run.

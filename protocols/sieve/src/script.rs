@@ -118,7 +118,7 @@ pub(crate) enum Source {
         part: AddressPart,
         fields: Vec<EnvelopeField>,
     },
-    Body(Vec<crate::BodyPart>),
+    Body(Transform<Text>),
     /// `hasflag`: the named variables, or the flags of the message if the list is empty.
     Flags(Vec<String>),
     /// `string`.
@@ -129,6 +129,18 @@ pub(crate) enum Source {
         zone: Zone,
         part: DatePart,
     },
+}
+
+/// The transform of a `body` test (RFC 5173 §5). `T` is a media type before or after variable
+/// expansion.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(crate) enum Transform<T> {
+    /// `:raw`: the whole body, undecoded.
+    Raw,
+    /// `:text`: the text parts, without HTML markup.
+    Text,
+    /// `:content`: the decoded parts of these media types.
+    Content(Vec<T>),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -9,7 +9,7 @@ pub use text::{HEADER_MAX_BYTES, Text};
 
 use bytes::Bytes;
 use estafette_machine::Tls;
-use estafette_types::{Envelope, ForwardPath, ReversePath};
+use estafette_types::{Address, Envelope, ForwardPath, ReversePath};
 use std::fmt::Write as _;
 use std::net::IpAddr;
 use time::OffsetDateTime;
@@ -47,6 +47,20 @@ pub fn return_path(path: &ReversePath) -> Bytes {
     Bytes::from(format!("Return-Path: <{path}>\r\n"))
 }
 
+/// Builds the `Delivered-To` header of a forwarded message (RFC 9228 §4).
+pub fn delivered_to(recipient: &Address) -> Bytes {
+    Bytes::from(format!("Delivered-To: {}\r\n", header_address(recipient)))
+}
+
+/// Formats an address with its domain in A-labels, so that the domain alone never makes a message
+/// depend on SMTPUTF8 (RFC 6531 §3.2).
+pub fn header_address(address: &Address) -> String {
+    if address.domain.as_str().is_ascii() {
+        return address.to_string();
+    }
+    format!("{}@{}", address.local, address.domain.to_ascii())
+}
+
 /// Builds the folded Received header, including its final CRLF.
 pub fn received(trace: &Trace<'_>) -> Bytes {
     let mut field = format!("Received: from {} ({})\r\n", hello(trace.hello), literal(trace.remote));
@@ -59,7 +73,7 @@ pub fn received(trace: &Trace<'_>) -> Bytes {
     if let [recipient] = trace.envelope.recipients.as_slice() {
         let named = match &recipient.path {
             ForwardPath::Postmaster => "postmaster".to_owned(),
-            ForwardPath::Address(address) => address.to_string(),
+            ForwardPath::Address(address) => header_address(address),
         };
         // A non-ASCII address may only appear in a message that was sent with SMTPUTF8.
         if named.is_ascii() || trace.envelope.smtputf8 {
@@ -123,7 +137,7 @@ fn literal(address: IpAddr) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use estafette_types::{Address, Recipient};
+    use estafette_types::Recipient;
 
     pub(super) fn envelope(recipients: &[&str]) -> Envelope {
         let address = |text: &str| Address::parse(text).unwrap();

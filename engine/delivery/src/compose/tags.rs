@@ -9,6 +9,8 @@ use estafette_mime::{Field, fields};
 
 /// The prefix of the MIME boundary that separates the warning from the original content.
 const BOUNDARY: &str = "=_notice_";
+/// The number of hexadecimal digits of the hash in the boundary.
+const HASH_DIGITS: usize = 24;
 
 impl Text {
     /// Prefixes the subject with `tag`. A message without a subject gets `tag` as its subject.
@@ -38,8 +40,9 @@ impl Text {
     }
 
     /// Wraps the message in a multipart/mixed whose first part is `text` and whose second part is
-    /// the unchanged content. Lines of `text` must not exceed 998 bytes (RFC 5322 §2.1.1). `name`
-    /// goes into the boundary and must not occur in the message.
+    /// the unchanged content. Lines of `text` must not exceed 998 bytes (RFC 5322 §2.1.1). The
+    /// boundary holds `name` and a hash of the content, so that a sender cannot put it into the
+    /// message and thereby create parts that the filter has not seen.
     pub fn prepend_warning(&mut self, text: &str, name: &str) {
         if !self.whole || self.rest.is_empty() {
             return;
@@ -49,7 +52,9 @@ impl Text {
             let to = if is_of_content(&field) { &mut content } else { &mut header };
             to.extend_from_slice(field.raw());
         }
-        let boundary = format!("{BOUNDARY}{name}");
+        let mut hasher = blake3::Hasher::new();
+        self.pieces().for_each(|piece| _ = hasher.update(piece));
+        let boundary = format!("{BOUNDARY}{name}_{:.HASH_DIGITS$}", hasher.finalize().to_hex().as_str());
         header.extend_from_slice(
             format!(
                 "MIME-Version: 1.0\r\nContent-Type: multipart/mixed;\r\n\tboundary=\"{boundary}\"\r\n\
@@ -69,8 +74,8 @@ impl Text {
     }
 
     /// Reverses [`Text::tag_subject`] and [`Text::prepend_warning`]. `name` must be the value given
-    /// to the latter, which a sender cannot predict. The original MIME-Version header is not
-    /// restored, nor is the end of a truncated message.
+    /// to the latter. The original MIME-Version header is not restored, nor is the end of a
+    /// truncated message.
     pub fn remove_tags(&mut self, tag: &str, name: &str) {
         let mut header = BytesMut::with_capacity(self.header.len());
         let boundary = format!("{BOUNDARY}{name}");
@@ -101,8 +106,11 @@ fn is_of_content(field: &Field<'_>) -> bool {
     field.raw().get(..8).is_some_and(|start| start.eq_ignore_ascii_case(b"content-"))
 }
 
-/// Returns the second part of the multipart, including its header.
-fn inner_part<'a>(body: &'a [u8], boundary: &str) -> Option<&'a [u8]> {
+/// Returns the second part of a multipart whose boundary begins with `prefix`, with its header.
+fn inner_part<'a>(body: &'a [u8], prefix: &str) -> Option<&'a [u8]> {
+    let after_prefix = body.strip_prefix(format!("\r\n--{prefix}").as_bytes())?;
+    let hash = after_prefix.get(..memchr::memmem::find(after_prefix, b"\r\n")?)?;
+    let boundary = format!("{prefix}{}", str::from_utf8(hash).ok()?);
     let line = format!("\r\n--{boundary}\r\n");
     let first = body.strip_prefix(line.as_bytes())?;
     let at = memchr::memmem::find(first, line.as_bytes())?;
@@ -132,13 +140,21 @@ mod tests {
             "Subject: a\r\nContent-type: text/html;\r\n charset=x\r\nMIME-Version: 1.0\r\nTo: b\r\n\r\n<p>";
         let mut split = Text::split(pieces(given, 7));
         split.prepend_warning("Beware\nof it", "1");
+        let hash = format!("_{:.HASH_DIGITS$}", blake3::hash(given.as_bytes()).to_hex().as_str());
         assert_eq!(
-            text(split.under([])),
+            text(split.under([])).replace(&hash, ""),
             "Subject: a\r\nTo: b\r\nMIME-Version: 1.0\r\nContent-Type: multipart/mixed;\r\n\tboundary=\"=_notice_1\"\r\n\
              Content-Transfer-Encoding: 8bit\r\n\r\n--=_notice_1\r\nContent-Type: text/plain; charset=utf-8\r\n\
              Content-Transfer-Encoding: 8bit\r\n\r\nBeware\r\nof it\r\n\r\n--=_notice_1\r\n\
              Content-type: text/html;\r\n charset=x\r\n\r\n<p>\r\n--=_notice_1--\r\n"
         );
+    }
+
+    #[test]
+    fn a_sender_who_knows_the_queue_id_cannot_add_parts() {
+        let mut split = Text::split(pieces("Subject: a\r\n\r\none\r\n--=_notice_1\r\n\r\ntwo\r\n", 7));
+        split.prepend_warning("Beware", "1");
+        assert_eq!(estafette_mime::Structure::of(split.under([])).parts().len(), 3);
     }
 
     proptest! {

@@ -8,6 +8,7 @@ use super::responders::{self, Addressed};
 use super::{MessagePrefix, sieve};
 use crate::Acceptor;
 use crate::accept::{Incoming, Place};
+use crate::loops::Forwarded;
 use crate::plan::Plan;
 use estafette_directory::{Destination, Resolution, Services, Targets, UserRules};
 use estafette_filter::Message;
@@ -34,7 +35,7 @@ pub(crate) struct PendingReply {
 
 impl Acceptor {
     /// Applies the recipients' rules to `plan`. Messages for Junk or the quarantine are left alone.
-    pub(crate) fn apply_user_rules(&self, incoming: &Incoming, plan: &mut Plan) {
+    pub(crate) fn apply_user_rules(&self, incoming: &Incoming, forwarded: &Forwarded, plan: &mut Plan) {
         if incoming.place.target() != Target::Inbox || !self.has_user_rules(plan) {
             return;
         }
@@ -49,6 +50,7 @@ impl Acceptor {
         let mut evaluation = Evaluation {
             acceptor: self,
             incoming,
+            forwarded,
             message: &message,
             texts: None,
             addressed: None,
@@ -82,6 +84,7 @@ impl Acceptor {
 struct Evaluation<'a> {
     acceptor: &'a Acceptor,
     incoming: &'a Incoming,
+    forwarded: &'a Forwarded,
     message: &'a Message<'a>,
     /// The subject and the body texts in lower case, computed on first use.
     texts: Option<Vec<String>>,
@@ -201,11 +204,20 @@ impl Evaluation<'_> {
         }
     }
 
-    /// Adds a redirect. Returns false if the address is undeliverable, the budget is spent, or no
-    /// target keeps the message.
+    /// Adds a redirect. Returns false if the address is undeliverable, the message is in a
+    /// forwarding loop, the budget is spent, or no target keeps the message.
     fn redirect(&mut self, owners: &[usize], to: Option<(Address, Targets)>, plan: &mut Plan) -> bool {
         let Some((address, targets)) = to else { return false };
-        let count = (targets.mailboxes.len() + targets.outside.len() + 1).saturating_mul(owners.len().max(1));
+        let is_new = |owner: &usize| {
+            !self
+                .recipient(*owner)
+                .is_some_and(|to| self.forwarded.is_loop(self.acceptor.directory(), &to.path))
+        };
+        let owners: Vec<usize> = owners.iter().copied().filter(is_new).collect();
+        if owners.is_empty() {
+            return false;
+        }
+        let count = (targets.mailboxes.len() + targets.outside.len() + 1).saturating_mul(owners.len());
         let left = self.work.checked_sub(count.saturating_mul(TARGET_WORK));
         self.work = left.unwrap_or(0);
         if left.is_none() {
@@ -215,7 +227,7 @@ impl Evaluation<'_> {
         let is_kept = is_elsewhere
             || !targets.outside.is_empty()
             || targets.mailboxes.iter().any(|mailbox| plan.takes(mailbox.account));
-        for owner in owners {
+        for owner in &owners {
             let Some(recipient) = self.recipient(*owner) else { continue };
             if is_elsewhere {
                 plan.address(&address, true, recipient, *owner);
@@ -251,11 +263,13 @@ impl Evaluation<'_> {
         let first = owners.first().copied().unwrap_or_default();
         let recipient =
             self.written_to(first, account).map(|address| address.to_string()).unwrap_or_default();
+        let separator = self.acceptor.directory().read().settings().detail_separator;
         let environment = sieve::Environment {
             sender: &self.incoming.envelope.reverse_path,
             recipient: &recipient,
             size: self.incoming.body.len(),
             now_ms: self.now_ms,
+            separator,
             may_redirect: self.is_clean() && services.redirect,
         };
         let mut wanted = sieve::run(script, self.message, &environment, &mut self.work);

@@ -48,18 +48,18 @@ pub struct Inputs<'a> {
 /// Returns the envelope and the content of an auto-reply.
 pub fn compose(inputs: Inputs<'_>) -> (Envelope, Vec<Bytes>) {
     let Inputs { auto_reply, sender, written_to, real_name, message, .. } = &inputs;
-    let from = auto_reply.from.as_ref().unwrap_or(written_to).to_string();
+    let from = compose::header_address(auto_reply.from.as_ref().unwrap_or(written_to));
     let name = Some(real_name.trim()).filter(|name| !name.is_empty());
     let seconds = i64::try_from(inputs.now_ms / 1000).unwrap_or(0);
     let mut builder = MessageBuilder::new()
         .date(Date::new(seconds))
         .from(Mailbox::new_address(name, from))
-        .to(Mailbox::new_address(None::<&str>, sender.to_string()))
+        .to(Mailbox::new_address(display_name(sender, message), compose::header_address(sender)))
         .subject(subject(auto_reply.subject.as_deref(), message))
         .message_id(MessageId::new(format!("{}@{}", inputs.name, inputs.hostname)))
         .header("Auto-Submitted", Raw::new("auto-replied"));
     if let Some(reply_to) = &auto_reply.reply_to {
-        builder = builder.reply_to(Mailbox::new_address(None::<&str>, reply_to.to_string()));
+        builder = builder.reply_to(Mailbox::new_address(None::<&str>, compose::header_address(reply_to)));
     }
     let (answered, references) = conversation(message);
     if let Some(answered) = answered {
@@ -102,13 +102,32 @@ fn entity(text: &str) -> Option<String> {
     (!own.is_empty()).then(|| format!("{own}\r\n{body}"))
 }
 
-/// Returns the configured subject, or `Auto: ` and the original subject (RFC 3834 §3.1.5).
+/// Returns the configured subject, or `Auto: ` and the original subject (RFC 3834 §3.1.5), or a
+/// fixed text if the original has none (RFC 5230 §5.3).
 fn subject(own: Option<&str>, message: &Message<'_>) -> String {
-    let subject = match own.filter(|own| !own.trim().is_empty()) {
+    one_line(&match own.filter(|own| !own.trim().is_empty()) {
         Some(own) => own.to_owned(),
-        None => format!("Auto: {}", message.field("subject").unwrap_or_default()),
-    };
-    subject.chars().filter(|c| !c.is_control()).take(SUBJECT_MAX_CHARS).collect::<String>().trim().to_owned()
+        None if message.subject().trim().is_empty() => "Automated reply".to_owned(),
+        None => format!("Auto: {}", message.subject()),
+    })
+}
+
+/// Removes control characters, and shortens a long text with an ellipsis.
+fn one_line(text: &str) -> String {
+    let mut kept = text.trim().chars().map(|c| if c == '\t' { ' ' } else { c }).filter(|c| !c.is_control());
+    let line: String = kept.by_ref().take(SUBJECT_MAX_CHARS).collect();
+    if kept.next().is_some() { format!("{}…", line.trim_end()) } else { line }
+}
+
+/// Returns the display name that the original message gives to `sender`.
+fn display_name(sender: &Address, message: &Message<'_>) -> Option<String> {
+    let mut fields = ["sender", "resent-from", "from"].into_iter().filter_map(|name| message.field(name));
+    fields.find_map(|field| {
+        let (name, address) = field.trim().strip_suffix('>')?.rsplit_once('<')?;
+        let name = one_line(&name.replace(['"', '\\'], ""));
+        let is_sender = address.eq_ignore_ascii_case(&sender.to_string());
+        (is_sender && !name.is_empty() && !name.contains('@')).then_some(name)
+    })
 }
 
 /// Returns the values for In-Reply-To and References (RFC 5322 §3.6.4), without angle brackets.
@@ -122,6 +141,9 @@ fn conversation(message: &Message<'_>) -> (Option<String>, Vec<String>) {
     };
     let Some(answered) = ids("message-id").into_iter().next() else { return (None, Vec::new()) };
     let mut references = ids("references");
+    if references.is_empty() {
+        references = Some(ids("in-reply-to")).filter(|parents| parents.len() == 1).unwrap_or_default();
+    }
     if references.len() >= REFERENCES_MAX {
         references.drain(1..references.len() + 2 - REFERENCES_MAX);
     }
@@ -129,8 +151,8 @@ fn conversation(message: &Message<'_>) -> (Option<String>, Vec<String>) {
     (Some(answered), references)
 }
 
-/// Converts HTML to the text of the plain alternative.
-fn visible(page: &str) -> String {
+/// Converts HTML to plain text.
+pub(super) fn visible(page: &str) -> String {
     let bytes = format!("Content-Type: text/html; charset=utf-8\r\n\r\n{page}");
     let message = Message::read(bytes.as_bytes(), true);
     message.shown().collect::<Vec<_>>().join("\n").trim().to_owned()
@@ -185,6 +207,20 @@ mod tests {
     }
 
     #[test]
+    fn reply_names_the_sender_and_continues_the_thread() {
+        let header = format!(
+            "From: \"Ann A\" <ann@y.example>\r\nSubject: a\r\n\t{}\r\nMessage-ID: <m@y>\r\nIn-Reply-To: <l@y>\r\n",
+            "word ".repeat(100)
+        );
+        let text = made(&auto_reply(TextKind::Plain, "Away"), &header, Vec::new());
+        let parsed = mail_parser::MessageParser::default().parse(text.as_bytes()).unwrap();
+        assert_eq!(parsed.to().unwrap().first().unwrap().name(), Some("Ann A"));
+        let subject = parsed.subject().unwrap();
+        assert!(subject.starts_with("Auto: a word") && subject.ends_with('…'), "{subject}");
+        assert_eq!(parsed.references().as_text_list().unwrap(), ["l@y", "m@y"]);
+    }
+
+    #[test]
     fn html_reply_has_plain_alternative_and_attachments() {
         let file = AttachmentFile::new("prix é.pdf", "application/pdf");
         let page = auto_reply(TextKind::Html, "<p>Back on <b>Monday</b></p>");
@@ -203,7 +239,7 @@ mod tests {
         let entity = auto_reply(TextKind::Mime, entity);
         let text = made(&entity, "", Vec::new());
         assert!(text.ends_with("Content-Type: text/plain; charset=utf-8\r\n\r\nHello\r\n"), "{text}");
-        assert!(text.contains("Subject: Auto:\r\n") && !text.contains("Bcc"), "{text}");
+        assert!(text.contains("Subject: Automated reply\r\n") && !text.contains("Bcc"), "{text}");
         let text = made(&auto_reply(TextKind::Mime, "Hello\r\n"), "", Vec::new());
         assert!(text.contains("Content-Type: text/plain") && text.contains("\r\n\r\nHello"), "{text}");
     }

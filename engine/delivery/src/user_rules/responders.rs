@@ -36,6 +36,8 @@ pub(super) struct Addressed {
     may_auto_reply: bool,
     /// The local accounts that own the sender address.
     senders: Vec<AccountId>,
+    /// The envelope sender.
+    sender: String,
     accounts: HashSet<AccountId>,
     addresses: Vec<String>,
 }
@@ -45,6 +47,7 @@ impl Addressed {
         let nobody = Addressed {
             may_auto_reply: false,
             senders: Vec::new(),
+            sender: String::new(),
             accounts: HashSet::new(),
             addresses: Vec::new(),
         };
@@ -58,7 +61,13 @@ impl Addressed {
         let addresses: Vec<String> = written.take(ADDRESSES_MAX).collect();
         let parsed = addresses.iter().filter_map(|address| Address::parse(address).ok());
         let accounts = parsed.flat_map(|address| owners(&address)).collect();
-        Addressed { may_auto_reply: true, senders: owners(sender), accounts, addresses }
+        Addressed {
+            may_auto_reply: true,
+            senders: owners(sender),
+            sender: sender.to_string(),
+            accounts,
+            addresses,
+        }
     }
 
     /// Returns whether an account may auto-reply: the message comes from another person and names
@@ -68,6 +77,7 @@ impl Addressed {
         let is_known = |address: &String| more.iter().any(|known| known.eq_ignore_ascii_case(address));
         self.may_auto_reply
             && !self.senders.contains(&account)
+            && !is_known(&self.sender)
             && (self.accounts.contains(&account) || self.addresses.iter().any(is_known))
     }
 }

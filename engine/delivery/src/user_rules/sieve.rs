@@ -1,10 +1,11 @@
 //! Runs an account's Sieve script (RFC 5228), and converts its actions into delivery targets.
 
+use super::auto_reply::visible;
 use super::name_of;
 use estafette_filter::Message;
 use estafette_mailbox::{AutoReplyLimits, Flags, MailboxName, Target};
 use estafette_queue::{AutoReply, FileTarget, TextKind};
-use estafette_sieve::{Action, AutoReply as Vacation, BodyPart, Mail, Outcome, Problem, Script};
+use estafette_sieve::{Action, AutoReply as Vacation, Mail, Outcome, Problem, Script};
 use estafette_types::{Address, ReversePath};
 
 const DAY_MS: u64 = 24 * 3600 * 1000;
@@ -35,6 +36,8 @@ pub(super) struct Environment<'a> {
     pub(super) recipient: &'a str,
     pub(super) size: u64,
     pub(super) now_ms: u64,
+    /// The recipient delimiter of the directory.
+    pub(super) separator: Option<char>,
     /// Whether redirects are allowed. They never are for spam.
     pub(super) may_redirect: bool,
 }
@@ -46,14 +49,6 @@ pub(super) fn run(
     environment: &Environment<'_>,
     work: &mut usize,
 ) -> Actions {
-    let texts = |part: BodyPart| match part {
-        BodyPart::Raw => vec![String::from_utf8_lossy(message.body()).into_owned()],
-        BodyPart::Text => message.shown().map(str::to_owned).collect(),
-        BodyPart::Source { html } => {
-            let meant = message.texts().iter().filter(|text| html.is_none_or(|html| html == text.is_page()));
-            meant.map(|text| text.source.clone()).collect()
-        }
-    };
     let sender = environment.sender.to_string();
     let mail = Mail {
         header: message.header(),
@@ -61,7 +56,9 @@ pub(super) fn run(
         sender: &sender,
         recipient: environment.recipient,
         now_ms: environment.now_ms,
-        texts: &texts,
+        message: message.bytes(),
+        separator: environment.separator,
+        html_to_text: &visible,
     };
     let Outcome { actions, problem } = script.run_within(&mail, work);
     let mut wanted = Actions { problem, ..Actions::default() };
@@ -85,7 +82,10 @@ impl Actions {
             }
             Action::Redirect { address } => match Address::parse(&address) {
                 Ok(address) if may_redirect => self.redirects.push(address),
-                _ => self.file(None, &[]),
+                parsed => {
+                    self.is_lost |= parsed.is_err();
+                    self.file(None, &[]);
+                }
             },
             Action::AutoReply(auto_reply) => self.auto_reply = Some(auto_reply_of(*auto_reply)),
         }
@@ -159,8 +159,14 @@ mod tests {
     fn wanted(script: &str, may_redirect: bool) -> Actions {
         let bytes = b"Subject: Offer\r\nTo: b@x.example\r\n\r\nCheap things\r\n";
         let sender = ReversePath::Address(Address::parse("a@y.example").unwrap());
-        let environment =
-            Environment { sender: &sender, recipient: "b@x.example", size: 50, now_ms: 0, may_redirect };
+        let environment = Environment {
+            sender: &sender,
+            recipient: "b@x.example",
+            size: 50,
+            now_ms: 0,
+            separator: None,
+            may_redirect,
+        };
         let all = "require [\"fileinto\", \"copy\", \"body\", \"imap4flags\", \"vacation\"];";
         let script = format!("{all}{script}").parse().unwrap();
         run(&script, &Message::read(bytes, true), &environment, &mut 1_000_000)

@@ -4,17 +4,20 @@
 //! signature are therefore verified concurrently and time out independently. Part of the timeout is
 //! reserved for DMARC.
 
+use super::records::{Records, select_dmarc, select_spf};
 use super::{LATE, Network, Query, SignedInput};
 use crate::evidence::{Answer, AuthResult, Authentication, DmarcPolicy};
 use estafette_message::Message;
 use futures_util::future::{join_all, join3};
+use mail_auth::common::crypto::Algorithm;
 use mail_auth::common::headers::HeaderWriter;
+use mail_auth::dkim::{DkimError, Signature};
 use mail_auth::dmarc::Policy;
 use mail_auth::dmarc::verify::DmarcParameters;
 use mail_auth::spf::verify::SpfParameters;
 use mail_auth::{
     ArcOutput, AuthenticatedMessage, AuthenticationResults, DkimOutput, DkimResult, DmarcOutput, DmarcResult,
-    DnsError, SpfOutput, SpfResult,
+    DnsError, Error, Parameters, SpfOutput, SpfResult,
 };
 use std::net::IpAddr;
 use tokio::time::{Instant, timeout_at};
@@ -39,7 +42,7 @@ impl<'a> SignedInput<'a> {
 
     fn parse(self) -> Option<AuthenticatedMessage<'a>> {
         match self {
-            SignedInput::Whole(message) => AuthenticatedMessage::parse(message),
+            SignedInput::Whole(message) => crate::signed::parse_whole(message),
             SignedInput::Unsigned(author) => Some(AuthenticatedMessage {
                 from: vec![author.to_owned()],
                 ..AuthenticatedMessage::default()
@@ -78,8 +81,29 @@ fn further_signatures<'a>(message: &mut AuthenticatedMessage<'a>) -> Vec<Authent
     further.into_iter().map(alone).collect()
 }
 
-fn late() -> mail_auth::Error {
-    mail_auth::Error::Dns(DnsError::Resolver(LATE.to_owned()))
+fn late() -> Error {
+    Error::Dns(DnsError::Resolver(LATE.to_owned()))
+}
+
+/// Returns why a signature fails without being verified: it uses SHA-1 (RFC 8301 §3.1), or does not
+/// cover From (RFC 6376 §6.1.1).
+fn refusal(signature: &Signature) -> Option<Error> {
+    if signature.a == Algorithm::RsaSha1 {
+        return Some(Error::Dkim(DkimError::UnsupportedAlgorithm));
+    }
+    let covers_from = signature.h.iter().any(|name| name.eq_ignore_ascii_case("from"));
+    (!covers_from).then_some(Error::MissingParameters)
+}
+
+/// Reports a wrong body hash as `fail`. mail-auth says `neutral`, which is meant for signatures
+/// that cannot be processed (RFC 8601 §2.7.1).
+fn reclassified<'a>(output: DkimOutput<'a>, signature: &'a Signature) -> DkimOutput<'a> {
+    match output.result() {
+        DkimResult::Neutral(error @ Error::Dkim(DkimError::FailedBodyHashMatch)) => {
+            DkimOutput::fail(error.clone()).with_signature(signature)
+        }
+        _ => output,
+    }
 }
 
 impl Network {
@@ -115,9 +139,8 @@ impl Network {
         )
         .await;
         let (dkim, domain) = (dkim.concat(), spf_domain(hello, sender).to_ascii_lowercase());
-        let dmarc = self
-            .dmarc_of(DmarcParameters::new(&message, &dkim, &domain, &spf), began + self.settings.within)
-            .await;
+        let parameters = || DmarcParameters::new(&message, &dkim, &domain, &spf);
+        let dmarc = self.dmarc_of(parameters, began + self.settings.within).await;
         let author = message.from.first().map(String::as_str).unwrap_or_default();
         let results = self.results_of(query, &spf).with_dkim_results(&dkim, author).with_dmarc_result(&dmarc);
         let results = if arc.sets().is_empty() { results } else { results.with_arc_result(&arc, client) };
@@ -158,11 +181,17 @@ impl Network {
             return output;
         }
         let own = self.settings.hostname.as_str();
-        let parameters = match sender {
+        let parameters = || match sender {
             "" => SpfParameters::verify_ehlo(client, hello, own),
             sender => SpfParameters::verify_mail_from(client, hello, own, sender),
         };
-        let Ok(output) = timeout_at(until, Box::pin(self.authenticator.verify_spf(parameters))).await else {
+        let evaluation = async {
+            let records = Records::default();
+            let verify =
+                || self.authenticator.verify_spf(Parameters::new(parameters()).with_txt_cache(&records));
+            self.with_corrections(verify, &records, select_spf).await
+        };
+        let Ok(output) = timeout_at(until, Box::pin(evaluation)).await else {
             return SpfOutput::new(domain.to_owned()).with_result(SpfResult::TempError);
         };
         if output.result() == SpfResult::None {
@@ -177,34 +206,57 @@ impl Network {
         message: &'a AuthenticatedMessage<'a>,
         until: Instant,
     ) -> Vec<DkimOutput<'a>> {
-        if message.dkim_headers.is_empty() && message.errors.is_empty() {
-            return Vec::new();
+        let signature = message.dkim_headers.first().map(|field| &field.header);
+        let malformed =
+            message.errors.iter().filter(|field| field.name.eq_ignore_ascii_case(b"dkim-signature"));
+        let mut outputs: Vec<_> = malformed.map(|field| DkimOutput::neutral(field.header.clone())).collect();
+        let Some(signature) = signature else { return outputs };
+        if let Some(error) = refusal(signature) {
+            outputs.push(DkimOutput::perm_err(error).with_signature(signature));
+            return outputs;
         }
-        let checked = timeout_at(until, Box::pin(self.authenticator.verify_dkim(message))).await;
-        checked.unwrap_or_else(|_| {
-            message
-                .dkim_headers
-                .iter()
-                .map(|field| DkimOutput::temp_err(late()).with_signature(&field.header))
-                .collect()
-        })
+        match timeout_at(until, Box::pin(self.authenticator.verify_dkim(message))).await {
+            // The earlier outputs repeat some of the malformed signatures.
+            Ok(mut checked) => outputs.extend(checked.pop().map(|output| reclassified(output, signature))),
+            Err(_) => outputs.push(DkimOutput::temp_err(late()).with_signature(signature)),
+        }
+        outputs
     }
 
     async fn arc_of<'a>(&self, message: &'a AuthenticatedMessage<'a>, until: Instant) -> ArcOutput<'a> {
         if message.ams_headers.is_empty() && message.errors.is_empty() {
             return ArcOutput::default();
         }
-        let checked = timeout_at(until, Box::pin(self.authenticator.verify_arc(message))).await;
-        checked.unwrap_or_else(|_| ArcOutput::default().with_result(DkimResult::TempError(late())))
+        let Ok(output) = timeout_at(until, Box::pin(self.authenticator.verify_arc(message))).await else {
+            return ArcOutput::default().with_result(DkimResult::TempError(late()));
+        };
+        let uses_sha1 = message.as_headers.iter().any(|seal| seal.header.a == Algorithm::RsaSha1)
+            || message.ams_headers.last().is_some_and(|signature| signature.header.a == Algorithm::RsaSha1);
+        // A chain that does not validate has failed; ARC has no `neutral` (RFC 8617 §4.4).
+        let error = match output.result() {
+            DkimResult::Neutral(error) => error.clone(),
+            DkimResult::Pass if uses_sha1 => Error::Dkim(DkimError::UnsupportedAlgorithm),
+            _ => return output,
+        };
+        output.with_result(DkimResult::Fail(error))
     }
 
-    async fn dmarc_of(&self, parameters: DmarcParameters<'_>, until: Instant) -> DmarcOutput {
-        let domain = author_domain(parameters.message);
+    async fn dmarc_of<'a>(
+        &self,
+        parameters: impl Fn() -> DmarcParameters<'a>,
+        until: Instant,
+    ) -> DmarcOutput {
+        let domain = author_domain(parameters().message);
         if let Some(output) = self.without_dmarc.find(domain) {
             return output;
         }
-        let Ok(output) = timeout_at(until, Box::pin(self.authenticator.verify_dmarc(parameters))).await
-        else {
+        let evaluation = async {
+            let records = Records::default();
+            let verify =
+                || self.authenticator.verify_dmarc(Parameters::new(parameters()).with_txt_cache(&records));
+            self.with_corrections(verify, &records, select_dmarc).await
+        };
+        let Ok(output) = timeout_at(until, Box::pin(evaluation)).await else {
             let late = DmarcResult::TempError(late());
             return DmarcOutput::default()
                 .with_domain(domain)

@@ -10,9 +10,11 @@ mod auth_results;
 mod authentication;
 mod cache;
 mod lists;
+mod records;
 
 pub use auth_results::has_authserv_id;
 pub use lists::{LINKS_MAX, is_domain};
+pub use records::{select_dmarc, select_spf};
 
 use crate::evidence::{Answer, Listing, Lookups};
 use crate::signed::BodyHashes;

@@ -1,9 +1,11 @@
-//! The `spf_dkim` and `dmarc` stages. A DMARC pass reported by a trusted ARC sealer cancels the
-//! score of a DMARC failure.
+//! The `spf_dkim` and `dmarc` stages. A DMARC failure under `p=quarantine` or `p=reject` decides
+//! the verdict alone, because a forger can earn negative scores with a domain of their own. A DMARC
+//! pass reported by a trusted ARC sealer cancels the failure.
 
 use super::{Needs, Stage, failed, score};
 use crate::evidence::{Answer, AuthResult, Authentication, DmarcPolicy};
 use crate::explain::{SPF_FAILED, printable};
+use crate::verdict::Effect;
 
 const DNS_ERROR: &str = "temporary DNS error";
 
@@ -19,7 +21,7 @@ pub(super) static STAGE: Stage = Stage {
     },
 };
 
-fn of_sender(found: &Authentication) -> Option<(crate::verdict::Effect, String)> {
+fn of_sender(found: &Authentication) -> Option<(Effect, String)> {
     let domain = &found.spf_domain;
     let is_foreign_signature =
         found.spf == AuthResult::Fail && found.dmarc != AuthResult::Pass && !found.is_of_sender();
@@ -40,7 +42,7 @@ fn of_sender(found: &Authentication) -> Option<(crate::verdict::Effect, String)>
 
 pub(super) static DMARC: Stage = Stage {
     name: "dmarc",
-    description: "scores a DMARC failure by the policy of the From domain",
+    description: "applies the DMARC policy of the From domain",
     needs: Needs::Dns,
     is_default_on: true,
     run: |evidence| {
@@ -53,8 +55,7 @@ pub(super) static DMARC: Stage = Stage {
         }
         let author = evidence.message.authors().first().and_then(|author| author.rsplit('@').next());
         let domain = printable(author.unwrap_or("the From domain"));
-        let sealer = found.sealer.as_ref().filter(|sealer| evidence.sealers.contains(sealer));
-        if let Some(sealer) = sealer.filter(|_| found.arc == AuthResult::Pass) {
+        if let Some(sealer) = found.trusted_sealer(evidence.sealers) {
             return score(
                 0.0,
                 format!("DMARC failed for {domain}, but the trusted ARC sealer {sealer} saw it pass"),
@@ -62,8 +63,10 @@ pub(super) static DMARC: Stage = Stage {
         }
         match found.dmarc_policy {
             DmarcPolicy::None => score(0.5, format!("DMARC failed for {domain} (p=none)")),
-            DmarcPolicy::Quarantine => score(5.0, format!("DMARC failed for {domain} (p=quarantine)")),
-            DmarcPolicy::Reject => score(8.0, format!("DMARC failed for {domain} (p=reject)")),
+            DmarcPolicy::Quarantine => {
+                Some((Effect::Deny, format!("DMARC failed for {domain} (p=quarantine)")))
+            }
+            DmarcPolicy::Reject => Some((Effect::Deny, format!("DMARC failed for {domain} (p=reject)"))),
         }
     },
 };

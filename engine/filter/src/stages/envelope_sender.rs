@@ -1,5 +1,5 @@
 //! The `envelope_sender` stage: a null sender on mail that is not a bounce or an auto-reply, or an
-//! unauthenticated sender that equals a recipient.
+//! unauthenticated envelope sender or From address that equals a recipient.
 
 use super::{Needs, Stage, score};
 use crate::evidence::AuthResult;
@@ -16,10 +16,10 @@ pub(super) static STAGE: Stage = Stage {
     run: |evidence| {
         let sender = evidence.sender;
         if sender.is_empty() {
-            return super::null_sender::result(evidence.message);
+            return spoofed_author(evidence).or_else(|| super::null_sender::result(evidence.message));
         }
         if !evidence.recipients.iter().any(|recipient| recipient.eq_ignore_ascii_case(sender)) {
-            return None;
+            return spoofed_author(evidence);
         }
         // Other recipients only get a score. `self_spoof_result` decides for the spoofed one.
         let is_alone = evidence.recipients.iter().all(|recipient| recipient.eq_ignore_ascii_case(sender));
@@ -41,3 +41,18 @@ pub(super) static STAGE: Stage = Stage {
         }
     },
 };
+
+/// Scores an unauthenticated From address that is a recipient's own. It never decides alone,
+/// because mailing lists and web forms send such mail too.
+fn spoofed_author(evidence: &crate::Evidence<'_>) -> Option<(Effect, String)> {
+    let is_recipient =
+        |author: &&String| evidence.recipients.iter().any(|to| to.eq_ignore_ascii_case(author));
+    let author = evidence.message.authors().first().filter(is_recipient)?;
+    let found = evidence.lookups.authentication.got();
+    if found
+        .is_some_and(|found| found.is_of_author(author) || found.trusted_sealer(evidence.sealers).is_some())
+    {
+        return None;
+    }
+    score(UNCERTAIN_SCORE, "the From address is a recipient's own address and is not authenticated")
+}

@@ -50,6 +50,7 @@ pub(super) fn message(inputs: &Inputs<'_>, sender: &Address, returned: &Returned
 }
 
 fn head(inputs: &Inputs<'_>, sender: &Address, returned: &Returned, name: &str, boundary: &str) -> String {
+    let sender = estafette_delivery::compose::header_address(sender);
     let hostname = inputs.hostname;
     let mut head = format!(
         "Date: {}\r\nFrom: Mail Delivery System <postmaster@{hostname}>\r\nTo: <{sender}>\r\n\

@@ -59,9 +59,10 @@ async fn large_messages_are_sent_as_they_are() {
     assert!(node.inbox("a").is_empty());
     let eight_bit = format!("{}é\r\n", large("4"));
     assert!(all_done(&node.submit_spooled("x@example.net", &eight_bit, BodyType::EightBitMime).await));
-    until("it was returned", || node.inbox("a").len() == 1).await;
-    assert!(node.inbox("a")[0].contains("8BITMIME is required"));
-    assert_eq!(relay.bodies().len(), 3);
+    node.sent().await;
+    let converted = relay.bodies().remove(3);
+    assert!(converted.is_ascii() && converted.ends_with("a dot\r\n=C3=A9\r\n"));
+    assert!(node.inbox("a").is_empty());
     working.stop().await;
     node.close().await;
 }

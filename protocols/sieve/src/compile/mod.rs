@@ -43,6 +43,10 @@ impl Compiler {
             let known = EXTENSIONS.iter().chain(&COMPARATORS).find(|known| **known == name);
             self.required.insert(known.ok_or_else(|| Fault::Extension(name).at(command.line))?);
         }
+        // RFC 6131 §2.
+        if self.required.contains("vacation-seconds") {
+            self.required.insert("vacation");
+        }
         Ok(())
     }
 
@@ -169,7 +173,7 @@ impl Compiler {
             }
         }
         let address = self.text(arguments.text("an address")?);
-        if !address.has_variables && !address.text.contains('@') {
+        if !address.has_variables && crate::address::mailbox(&address.text).is_none() {
             return Err(Fault::Value { value: address.text, what: "address" }.at(arguments.line()));
         }
         Ok(Step::Redirect { address, copy })
@@ -183,7 +187,9 @@ impl Compiler {
             return Ok(Step::Flags { change, variable: None, flags: self.texts(first) });
         };
         self.need("variables", arguments.line())?;
-        let variable = first.into_iter().next().unwrap_or_default();
+        let Ok([variable]) = <[String; 1]>::try_from(first) else {
+            return Err(arguments.missing("the name of one variable"));
+        };
         Ok(Step::Flags {
             change,
             variable: Some(variable_name(&variable, arguments)?),
@@ -343,6 +349,15 @@ mod tests {
             ("if { }", "line 1: 'if' needs one test"),
             ("if true keep;", "line 1: 'true' does not take a test"),
             ("redirect \"nobody\";", "line 1: 'nobody' is not a valid address"),
+            ("redirect \"a@\";", "line 1: 'a@' is not a valid address"),
+            (
+                "redirect \"a@x.example, b@x.example\";",
+                "line 1: 'a@x.example, b@x.example' is not a valid address",
+            ),
+            (
+                "require \"date\"; if currentdate :zone \"+-100\" \"hour\" \"1\" {}",
+                "line 1: '+-100' is not a valid time zone such as \"+0100\"",
+            ),
             ("redirect;", "line 1: 'redirect' needs an address"),
             ("discard 3;", "line 1: 'discard' does not take the number 3"),
             ("keep :fast;", "line 1: 'keep' does not take ':fast'"),

@@ -2,11 +2,11 @@
 
 use super::arguments::{self, Arguments};
 use super::{Compiler, variable_name};
-use crate::BodyPart;
 use crate::error::{Error, Fault};
 use crate::grammar::Call;
 use crate::script::{
-    AddressPart, Comparator, DatePart, EnvelopeField, MatchType, Matcher, Relation, Source, Test, Zone,
+    AddressPart, Comparator, DatePart, EnvelopeField, MatchType, Matcher, Relation, Source, Test, Text,
+    Transform, Zone,
 };
 
 /// The headers that the `address` test accepts (RFC 5228 §5.1), including nonstandard ones.
@@ -46,7 +46,7 @@ struct Tags {
     matcher: Matcher,
     part: AddressPart,
     zone: Zone,
-    body: Vec<BodyPart>,
+    body: Transform<Text>,
 }
 
 impl Compiler {
@@ -149,7 +149,7 @@ impl Compiler {
             matcher: Matcher { match_type: MatchType::Is, comparator: Comparator::AsciiCasemap },
             part: AddressPart::All,
             zone: Zone::Local,
-            body: vec![BodyPart::Text],
+            body: Transform::Text,
         };
         let has_part = matches!(test, "address" | "envelope");
         let line = arguments.line();
@@ -172,9 +172,11 @@ impl Compiler {
                     self.need("subaddress", line)?;
                     tags.part = if tag == "user" { AddressPart::User } else { AddressPart::Detail };
                 }
-                "raw" if test == "body" => tags.body = vec![BodyPart::Raw],
-                "text" if test == "body" => tags.body = vec![BodyPart::Text],
-                "content" if test == "body" => tags.body = content(&arguments.texts("a list of types")?),
+                "raw" if test == "body" => tags.body = Transform::Raw,
+                "text" if test == "body" => tags.body = Transform::Text,
+                "content" if test == "body" => {
+                    tags.body = Transform::Content(self.texts(arguments.texts("a list of types")?))
+                }
                 "zone" if test.ends_with("date") => tags.zone = zone(&arguments.text("a zone")?, line)?,
                 "originalzone" if test == "date" => tags.zone = Zone::Original,
                 _ => return Err(arguments.unknown(&tag)),
@@ -209,18 +211,6 @@ fn relation(word: &str, line: u32) -> Result<Relation, Error> {
     })
 }
 
-/// Maps the MIME types of `:content` to body parts. Types other than plain text and HTML are
-/// ignored.
-fn content(types: &[String]) -> Vec<BodyPart> {
-    let part = |name: &String| match name.to_ascii_lowercase().as_str() {
-        "" | "text" => Some(BodyPart::Source { html: None }),
-        "text/html" => Some(BodyPart::Source { html: Some(true) }),
-        "text/plain" => Some(BodyPart::Source { html: Some(false) }),
-        _ => None,
-    };
-    types.iter().filter_map(part).collect()
-}
-
 /// Parses a time zone offset such as `+0130` (RFC 5260 §4.1).
 fn zone(text: &str, line: u32) -> Result<Zone, Error> {
     let minutes = || {
@@ -230,8 +220,8 @@ fn zone(text: &str, line: u32) -> Result<Zone, Error> {
             "-" => -1,
             _ => return None,
         };
-        let digits =
-            digits.parse::<i16>().ok().filter(|n| digits.len() == 4 && *n <= 1400 && n % 100 < 60)?;
+        let is_four_digits = digits.len() == 4 && digits.bytes().all(|byte| byte.is_ascii_digit());
+        let digits = digits.parse::<i16>().ok().filter(|n| is_four_digits && *n <= 1400 && n % 100 < 60)?;
         Some(sign * (digits / 100 * 60 + digits % 100))
     };
     let fault = || Fault::Value { value: text.to_owned(), what: "time zone such as \"+0100\"" }.at(line);

@@ -1,14 +1,10 @@
 //! Match types and comparators (RFC 5228 §2.7, RFC 5231). String matching is charged to the work
 //! limit.
 
-use super::{Problem, Run};
+use super::{BYTES_PER_STEP, Problem, Run};
 use crate::script::{Comparator, MatchType, Matcher, Relation};
+use std::borrow::Cow;
 use std::cmp::Ordering;
-
-/// The maximum key length in bytes that enters the cost of a `:contains` search.
-const KEY_STEPS_MAX: usize = 64;
-/// The number of byte comparisons that count as one step of work.
-const BYTES_PER_STEP: usize = 8;
 
 /// An element of a `:matches` pattern.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -23,20 +19,29 @@ enum Piece {
 
 impl Run<'_> {
     /// Returns whether any value matches any key. `:count` compares the number of values instead.
+    /// If `captures` is set, a successful `:matches` sets the match variables.
     pub(super) fn compare(
         &mut self,
         matcher: Matcher,
         values: &[String],
-        keys: &[String],
+        mut keys: Vec<String>,
+        captures: bool,
     ) -> Result<bool, Problem> {
         if let MatchType::Count(relation) = matcher.match_type {
             let count = values.len().to_string();
             return Ok(keys.iter().any(|key| relation.holds(numeric(&count, key))));
         }
+        // A substring search folds the case of each value once, and not once per key.
+        let folds = matcher.match_type == MatchType::Contains && matcher.comparator != Comparator::Octet;
+        if folds {
+            keys.iter_mut().for_each(|key| key.make_ascii_lowercase());
+        }
         for value in values {
-            for key in keys {
-                self.spend(value.len().max(key.len()) + 1)?;
-                if self.fits(matcher, value, key)? {
+            self.spend(value.len() / BYTES_PER_STEP + 1)?;
+            let value = if folds { Cow::Owned(value.to_ascii_lowercase()) } else { Cow::from(value) };
+            for key in &keys {
+                self.spend(value.len() / BYTES_PER_STEP + key.len() + 1)?;
+                if self.fits(matcher, &value, key, captures)? {
                     return Ok(true);
                 }
             }
@@ -44,28 +49,24 @@ impl Run<'_> {
         Ok(false)
     }
 
-    fn fits(&mut self, matcher: Matcher, value: &str, key: &str) -> Result<bool, Problem> {
+    fn fits(&mut self, matcher: Matcher, value: &str, key: &str, captures: bool) -> Result<bool, Problem> {
         let Matcher { match_type, comparator } = matcher;
         match match_type {
             MatchType::Is => Ok(comparator.compare(value, key) == Ordering::Equal),
             MatchType::Value(relation) => Ok(relation.holds(comparator.compare(value, key))),
             MatchType::Count(_) => Ok(false),
-            MatchType::Contains => {
-                // In the worst case, the search costs the product of the two lengths.
-                self.spend(value.len().saturating_mul(key.len().min(KEY_STEPS_MAX)) / BYTES_PER_STEP)?;
-                Ok(match comparator {
-                    Comparator::Octet => value.contains(key),
-                    _ => value.to_ascii_lowercase().contains(&key.to_ascii_lowercase()),
-                })
-            }
+            // This search takes linear time in the worst case.
+            MatchType::Contains => Ok(memchr::memmem::find(value.as_bytes(), key.as_bytes()).is_some()),
             MatchType::Matches => {
                 let fold = comparator != Comparator::Octet;
                 let found = wildcards(&pieces(key), value, fold, &mut self.work)?;
                 let Some(found) = found else { return Ok(false) };
-                let all = std::iter::once(value.to_owned());
-                let parts =
-                    found.into_iter().map(|(from, to)| value.get(from..to).unwrap_or_default().to_owned());
-                self.captures = all.chain(parts).collect();
+                if captures {
+                    self.spend(value.len())?;
+                    let ranges = std::iter::once((0, value.len())).chain(found);
+                    self.captures =
+                        ranges.map(|(from, to)| value.get(from..to).unwrap_or_default().to_owned()).collect();
+                }
                 Ok(true)
             }
         }
@@ -77,9 +78,8 @@ impl Comparator {
         match self {
             Comparator::Octet => one.cmp(other),
             Comparator::AsciiCasemap => {
-                let upper =
-                    |text: &str| text.bytes().map(|byte| byte.to_ascii_uppercase()).collect::<Vec<u8>>();
-                upper(one).cmp(&upper(other))
+                let upper = |byte: u8| byte.to_ascii_uppercase();
+                one.bytes().map(upper).cmp(other.bytes().map(upper))
             }
             Comparator::AsciiNumeric => numeric(one, other),
         }
@@ -178,6 +178,18 @@ fn wildcards(
             return Ok(None);
         }
         *end = text.ceil_char_boundary(*end + 1);
+        // Skip to the next place at which the rest of the pattern can begin. The caller has paid
+        // for one pass over the text.
+        let rest = bytes.get(*end..).unwrap_or_default();
+        *end += match pattern.get(*of + 1) {
+            Some(Piece::Byte(byte)) if fold => {
+                memchr::memchr2(byte.to_ascii_lowercase(), byte.to_ascii_uppercase(), rest)
+                    .unwrap_or(rest.len())
+            }
+            Some(Piece::Byte(byte)) => memchr::memchr(*byte, rest).unwrap_or(rest.len()),
+            Some(Piece::Any | Piece::One) => 0,
+            None => rest.len(),
+        };
         found.truncate(*before + 1);
         if let Some((_, last)) = found.last_mut() {
             *last = *end;

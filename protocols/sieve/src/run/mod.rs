@@ -4,18 +4,24 @@
 //! - A runtime error drops all actions and keeps the message (RFC 5228 §2.10.6).
 //! - Work is limited, so that one user's script cannot delay the mail of other users.
 
+mod body;
 mod dates;
 mod matching;
 mod values;
 
 use crate::mail::{Header, Mail};
-use crate::script::{FlagChange, MatchType, Modifier, Script, Source, Step, Test, Text, Vacation};
+use crate::script::{FlagChange, MatchType, Modifier, Script, Source, Step, Test, Text, Transform, Vacation};
 use crate::{REDIRECTS_MAX, VARIABLE_MAX_BYTES, VARIABLES_MAX};
 use std::collections::HashMap;
+use std::rc::Rc;
 
 /// The work limit of one run, in steps. A step is about one byte compared or copied. The limit
 /// corresponds to some tens of milliseconds.
 pub const WORK_MAX: usize = 10_000_000;
+/// The number of bytes that a linear, vectorized scan covers in one step.
+const BYTES_PER_STEP: usize = 16;
+/// The system flags that a script can set (RFC 5232 §2).
+const SYSTEM_FLAGS: [&str; 5] = ["\\Answered", "\\Deleted", "\\Draft", "\\Flagged", "\\Seen"];
 /// The maximum number of flags on one message.
 const FLAGS_MAX: usize = 100;
 /// The maximum number of mailboxes, other than `INBOX`, that one message can be filed into.
@@ -35,19 +41,19 @@ pub struct Outcome {
 pub enum Action {
     /// Store the message in `INBOX` (RFC 5228 §4.3).
     Keep {
-        /// The IMAP flags and keywords to set, such as `\Seen` or `$label`. They are not validated.
+        /// The IMAP flags and keywords to set, such as `\Seen` or `$label`.
         flags: Vec<String>,
     },
     /// Store the message in a mailbox, which is created if necessary (RFC 5228 §4.1).
     FileInto {
         /// The name of the mailbox.
         mailbox: String,
-        /// The IMAP flags and keywords to set, such as `\Seen` or `$label`. They are not validated.
+        /// The IMAP flags and keywords to set, such as `\Seen` or `$label`.
         flags: Vec<String>,
     },
     /// Forward the message (RFC 5228 §4.2).
     Redirect {
-        /// The destination address.
+        /// The destination, without a display name. It may be invalid if it came from a variable.
         address: String,
     },
     /// Send a vacation reply to the sender, if one is due.
@@ -115,6 +121,7 @@ impl Script {
         let mut run = Run {
             mail,
             header: Header::of(mail.header),
+            bodies: HashMap::new(),
             variables: HashMap::new(),
             captures: Vec::new(),
             flags: Vec::new(),
@@ -142,6 +149,8 @@ impl Script {
 struct Run<'a> {
     mail: &'a Mail<'a>,
     header: Header<'a>,
+    /// The results of the body transforms so far.
+    bodies: HashMap<Transform<String>, Option<Rc<[String]>>>,
     variables: HashMap<String, String>,
     /// The match variables of the last successful `:matches` (RFC 5229 §3.2). Index 0 holds the
     /// whole value.
@@ -193,7 +202,7 @@ impl Run<'_> {
             }
             Step::Redirect { address, copy } => {
                 let address = self.expand(address)?;
-                self.redirect(address)?;
+                self.redirect(crate::address::mailbox(&address).unwrap_or(address))?;
                 self.keeps &= *copy;
             }
             Step::Discard => self.keeps = false,
@@ -209,9 +218,11 @@ impl Run<'_> {
         Ok(Flow::On)
     }
 
+    /// If a script stores a message twice in one mailbox, the last flags win (RFC 5232 §3).
     fn keep(&mut self, flags: Vec<String>) {
-        if !self.actions.iter().any(|action| matches!(action, Action::Keep { .. })) {
-            self.actions.push(Action::Keep { flags });
+        match self.actions.iter_mut().find(|action| matches!(action, Action::Keep { .. })) {
+            Some(earlier) => *earlier = Action::Keep { flags },
+            None => self.actions.push(Action::Keep { flags }),
         }
     }
 
@@ -222,7 +233,8 @@ impl Run<'_> {
         }
         let is_there =
             |action: &Action| matches!(action, Action::FileInto { mailbox: there, .. } if *there == mailbox);
-        if self.actions.iter().any(is_there) {
+        if let Some(earlier) = self.actions.iter_mut().find(|action| is_there(action)) {
+            *earlier = Action::FileInto { mailbox, flags };
             return Ok(());
         }
         if self.actions.iter().filter(|action| matches!(action, Action::FileInto { .. })).count()
@@ -262,7 +274,8 @@ impl Run<'_> {
             Some(handle) => self.expand(handle)?,
             None => {
                 let written = [vacation.subject.as_ref(), vacation.from.as_ref(), Some(&vacation.reason)];
-                written.map(|text| text.map_or("", |text| text.text.as_str())).join("\0")
+                let handle = written.map(|text| text.map_or("", |text| text.text.as_str())).join("\0");
+                if vacation.is_mime { handle + "\0:mime" } else { handle }
             }
         };
         let addresses = self.expand_all(&vacation.addresses)?;
@@ -295,6 +308,15 @@ impl Run<'_> {
         }
     }
 
+    /// Returns the valid flags in a variable, without duplicates.
+    fn flags_in_variable(&mut self, name: &str) -> Result<Vec<String>, Problem> {
+        let list = self.variables.get(name).cloned().unwrap_or_default();
+        self.spend(list.len() + 1)?;
+        let mut flags = Vec::new();
+        add_flags(&mut flags, &[list]);
+        Ok(flags)
+    }
+
     fn change_flags(
         &mut self,
         change: FlagChange,
@@ -303,7 +325,7 @@ impl Run<'_> {
     ) -> Result<(), Problem> {
         let given = self.expand_all(flags)?;
         let mut flags = match variable {
-            Some(name) => flags_in(self.variables.get(name).map(String::as_str).unwrap_or_default()),
+            Some(name) => self.flags_in_variable(name)?,
             None => std::mem::take(&mut self.flags),
         };
         match change {
@@ -368,12 +390,15 @@ impl Run<'_> {
             Test::Size { over: true, limit } => Ok(self.mail.size > *limit),
             Test::Size { over: false, limit } => Ok(self.mail.size < *limit),
             Test::Compare { source, matcher, keys } => {
-                let (mut values, keys) = (self.values(source)?, self.expand_all(keys)?);
-                if matches!((source, matcher.match_type), (Source::Texts(_), MatchType::Count(_))) {
-                    // `:count` ignores empty strings (RFC 5229 §5).
-                    values.retain(|value| !value.is_empty());
+                let is_counted = matches!(matcher.match_type, MatchType::Count(_));
+                let Some(values) = self.values(source, is_counted)? else { return Ok(false) };
+                let mut keys = self.expand_all(keys)?;
+                if matches!(source, Source::Flags(_)) {
+                    // A key of `hasflag` is itself a list of flags (RFC 5232 §4).
+                    keys = keys.iter().flat_map(|list| flags_in(list)).collect();
                 }
-                self.compare(*matcher, &values, &keys)
+                // A `body` test sets no match variables (RFC 5173 §6).
+                self.compare(*matcher, &values, keys, !matches!(source, Source::Body(_)))
             }
         }
     }
@@ -384,9 +409,16 @@ fn flags_in(text: &str) -> Vec<String> {
     text.split_ascii_whitespace().map(str::to_owned).collect()
 }
 
-/// Adds flags up to [`FLAGS_MAX`], skipping case-insensitive duplicates.
+/// Returns whether a script may set this flag: a system flag or an IMAP atom (RFC 9051 §9).
+fn is_flag(name: &str) -> bool {
+    SYSTEM_FLAGS.iter().any(|flag| flag.eq_ignore_ascii_case(name))
+        || name.bytes().all(|byte| byte.is_ascii_graphic() && !b"(){%*\"\\]".contains(&byte))
+}
+
+/// Adds flags up to [`FLAGS_MAX`]. Skips case-insensitive duplicates and invalid flags
+/// (RFC 5232 §2).
 fn add_flags(flags: &mut Vec<String>, lists: &[String]) {
-    for flag in lists.iter().flat_map(|list| flags_in(list)) {
+    for flag in lists.iter().flat_map(|list| flags_in(list)).filter(|flag| is_flag(flag)) {
         if flags.len() < FLAGS_MAX && !flags.iter().any(|there| there.eq_ignore_ascii_case(&flag)) {
             flags.push(flag);
         }

@@ -1,32 +1,42 @@
 //! Tests that run scripts against a sample message.
 
-use crate::{Action, BodyPart, Mail, Outcome, Problem, Script};
+use crate::{Action, Mail, Outcome, Problem, Script};
 use proptest::prelude::*;
 
 const HEADER: &str = "Received: from a by b; Fri, 15 Jan 2027 08:00:00 +0000\r\n\
     From: \"Ann, of Sales\" <ann+news@lists.example>\r\nTo: bob+work@home.example, Team: c@x.example, d@y.example;\r\n\
     Subject: =?utf-8?q?[team]_Gr=C3=BC=C3=9Fe?= and more\r\nX-Empty:\r\nX-Hits: 12\r\n\r\n";
 
-fn texts(part: BodyPart) -> Vec<String> {
-    match part {
-        BodyPart::Raw => vec!["<b>Offer</b>".to_owned()],
-        BodyPart::Text => vec!["Offer".to_owned()],
-        BodyPart::Source { html } => {
-            html.filter(|html| !html).map_or_else(|| texts(BodyPart::Raw), |_| Vec::new())
-        }
-    }
+const INVITATION: &str = "Content-Type: multipart/mixed; boundary=m\r\n\r\nBefore\r\n--m\r\n\
+    Content-Type: multipart/alternative; boundary=a\r\n\r\n--a\r\n\r\nplain only\r\n--a\r\n\
+    Content-Type: text/html\r\n\r\n<b>rich</b>\r\n--a\r\n\
+    Content-Type: text/calendar\r\nContent-Transfer-Encoding: base64\r\n\r\nTUVUSE9EOlJFUVVFU1Q=\r\n--a--\r\n\
+    --m\r\nContent-Type: application/json\r\nContent-Disposition: attachment\r\n\r\n{1}\r\n\
+    --m\r\nContent-Type: message/rfc822\r\n\r\nSubject: inner\r\n\r\nnested\r\n--m--\r\nAfter\r\n";
+
+fn without_tags(html: &str) -> String {
+    html.replace("<b>", "").replace("</b>", "")
 }
 
-fn run(script: &str) -> Outcome {
-    let mail = Mail {
+fn mail() -> Mail<'static> {
+    Mail {
         header: HEADER.as_bytes(),
+        message: b"Content-Type: text/html\r\n\r\n<b>Offer</b>",
         size: 5000,
         sender: "bounces@lists.example",
         recipient: "bob+work@home.example",
         now_ms: 1_800_000_000_000,
-        texts: &texts,
-    };
-    script.parse::<Script>().unwrap_or_else(|error| panic!("{error}: {script}")).run(&mail)
+        separator: Some('+'),
+        html_to_text: &without_tags,
+    }
+}
+
+fn run_on(mail: &Mail<'_>, script: &str) -> Outcome {
+    script.parse::<Script>().unwrap_or_else(|error| panic!("{error}: {script}")).run(mail)
+}
+
+fn run(script: &str) -> Outcome {
+    run_on(&mail(), script)
 }
 
 /// Runs a script and abbreviates its actions: `keep`, `keep \Seen`, `Folder`, `>address`.
@@ -46,11 +56,17 @@ fn done(script: &str) -> Vec<String> {
 }
 
 fn holds(test: &str) -> bool {
+    holds_for(&mail(), test)
+}
+
+fn holds_for(mail: &Mail<'_>, test: &str) -> bool {
     let all = "require [\"fileinto\", \"envelope\", \"body\", \"relational\", \"subaddress\", \"variables\", \"date\", \
         \"imap4flags\", \"comparator-i;ascii-numeric\"];";
-    match done(&format!("{all} if {test} {{ discard; }}")).as_slice() {
+    let outcome = run_on(mail, &format!("{all} if {test} {{ discard; }}"));
+    assert_eq!(outcome.problem, None);
+    match outcome.actions.as_slice() {
         [] => true,
-        [kept] if kept == "keep" => false,
+        [Action::Keep { flags }] if flags.is_empty() => false,
         other => panic!("{other:?}"),
     }
 }
@@ -129,6 +145,89 @@ fn tests_on_the_body_and_the_time() {
     assert!(holds("currentdate :zone \"+0100\" :value \"ge\" \"date\" \"2027-01-15\""));
     assert!(holds("string :count \"eq\" [\"${none}\", \"a\"] \"1\""));
     assert!(!holds("date \"x-none\" \"year\" \"\""));
+}
+
+/// RFC 5173 §5.
+#[test]
+fn body_transforms_select_parts() {
+    let mail = Mail { message: INVITATION.as_bytes(), ..mail() };
+    for (test, expected) in [
+        (r#":content "text/calendar" :is "METHOD:REQUEST""#, true),
+        (r#":content "TEXT" :count "eq" "4""#, true),
+        (r#":content "" :is "{1}""#, true),
+        (r#":content "application" :is "{1}""#, true),
+        (r#":content ["/json", "application/", "application/json/x"] :contains """#, false),
+        (r#":content "multipart" :is "Before""#, true),
+        (r#":content "multipart/mixed" :matches "After??""#, true),
+        (r#":content "multipart" :contains ["--", "plain"]"#, false),
+        (r#":content "message/rfc822" :matches "Subject: inner??""#, true),
+        (r#":content "message/rfc822" :contains "nested""#, false),
+        (r#":text :is "plain only""#, true),
+        (r#":text :is "rich""#, true),
+        (r#":text :is "nested""#, true),
+        (r#":text :contains ["{1}", "Before", "<b>"]"#, false),
+    ] {
+        assert_eq!(holds_for(&mail, &format!("body {test}")), expected, "{test}");
+    }
+}
+
+/// RFC 5173 §4, §6.
+#[test]
+fn body_needs_a_body_and_sets_no_match_variables() {
+    let test = r#"body :raw :contains """#;
+    assert!(!holds_for(&Mail { message: b"Subject: a\r\n", ..mail() }, test));
+    assert!(holds_for(&Mail { message: b"Subject: a\r\n\r\n", ..mail() }, test));
+    assert!(holds(r#"allof (header :matches "x-hits" "1*", body :matches "Of*", string "${1}" "2")"#));
+}
+
+#[test]
+fn word_lists_on_a_long_text_stay_within_the_work_limit() {
+    let message = format!("\r\n{}the End", "Some ordinary words were written here.\r\n".repeat(1600));
+    let mail = Mail { message: message.as_bytes(), ..mail() };
+    for (match_type, star) in [(":contains", ""), (":matches", "*")] {
+        let words = (0..100).map(|n| format!("word number {n}")).chain(["THE end".to_owned()]);
+        let keys: Vec<String> = words.map(|word| format!("\"{star}{word}{star}\"")).collect();
+        assert!(holds_for(&mail, &format!("body :text {match_type} [{}]", keys.join(","))));
+        let rules: Vec<String> = keys.iter().map(|key| format!("body :text {match_type} {key}")).collect();
+        assert!(holds_for(&mail, &format!("anyof ({})", rules.join(","))));
+    }
+}
+
+/// RFC 5228 §5.4, RFC 5231 §4.2, RFC 5233.
+#[test]
+fn envelope_addresses() {
+    let bounce = Mail { sender: "", ..mail() };
+    assert!(holds_for(&bounce, r#"allof (envelope :detail "from" "", envelope :count "eq" "from" "0")"#));
+    let quoted = Mail { sender: r#"".a\"b"@x.example"#, ..mail() };
+    assert!(holds_for(&quoted, r#"envelope :localpart "from" ".a\"b""#));
+    let dashed = Mail { recipient: "bob+x-work@home.example", separator: Some('-'), ..mail() };
+    assert!(holds_for(&dashed, r#"allof (envelope :user "to" "bob+x", envelope :detail "to" "work")"#));
+    assert!(!holds_for(&Mail { separator: None, ..mail() }, r#"envelope :detail :contains "to" """#));
+}
+
+/// RFC 5228 §2.4.2.3.
+#[test]
+fn redirect_drops_the_display_name() {
+    assert_eq!(done(r#"redirect "Ann B <a@b.example>"; redirect "a@b.example";"#), [">a@b.example"]);
+    assert_eq!(done(r#"redirect "\"a b\"@b.example";"#), [r#">"a b"@b.example"#]);
+}
+
+/// RFC 5232 §2 to §4.
+#[test]
+fn flag_lists_are_sets_of_valid_flags() {
+    let with = |script: &str| {
+        done(&format!(r#"require ["imap4flags", "fileinto", "variables", "relational"]; {script}"#))
+    };
+    assert_eq!(with(r#"setflag "a \\Recent \\Odd b(c é";"#), ["keep a"]);
+    assert_eq!(with(r#"fileinto :flags "a" "x"; fileinto :flags "b" "x";"#), ["x b"]);
+    assert_eq!(with(r#"setflag "a b"; if hasflag "c B" { discard; }"#), [""; 0]);
+    assert_eq!(with(r#"set "v" "a b A"; if hasflag :count "eq" "v" "2" { discard; }"#), [""; 0]);
+}
+
+/// RFC 6131 §2.
+#[test]
+fn vacation_seconds_implies_vacation() {
+    assert_eq!(done(r#"require "vacation-seconds"; vacation :seconds 60 "a";"#), ["answer a", "keep"]);
 }
 
 /// RFC 5232 §2.3.

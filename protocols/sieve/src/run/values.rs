@@ -2,12 +2,12 @@
 
 use super::{Problem, Run, dates};
 use crate::VARIABLE_MAX_BYTES;
-use crate::script::{AddressPart, EnvelopeField, Source, Text};
+use crate::address::{part_of, unquoted};
+use crate::script::{EnvelopeField, Source, Text};
+use std::rc::Rc;
 
 /// The maximum length in bytes of a `${name}` reference. A longer one is literal text.
 const NAME_MAX: usize = 100;
-/// The subaddress separator in `user+detail@domain` (RFC 5233).
-const SEPARATOR: char = '+';
 
 impl Run<'_> {
     /// Expands the variables in a string (RFC 5229 §3). Expansion is truncated at
@@ -49,32 +49,48 @@ impl Run<'_> {
         texts.iter().map(|text| self.expand(text)).collect()
     }
 
-    /// Returns the values that a test matches against its keys.
-    pub(super) fn values(&mut self, source: &Source) -> Result<Vec<String>, Problem> {
-        Ok(match source {
+    /// Returns the values that a test matches against its keys, or `None` if the test is false
+    /// whatever its match type. `is_counted` selects the values that `:count` counts.
+    pub(super) fn values(
+        &mut self,
+        source: &Source,
+        is_counted: bool,
+    ) -> Result<Option<Rc<[String]>>, Problem> {
+        let separator = self.mail.separator;
+        let values: Vec<String> = match source {
             Source::Header(names) => self.fields(names, |run, name| run.header.fields(name))?,
             Source::Address { part, headers } => {
                 let addresses = self.fields(headers, |run, name| run.header.addresses(name))?;
-                addresses.iter().filter_map(|address| part_of(address, *part)).collect()
+                addresses.iter().filter_map(|address| part_of(address, *part, separator)).collect()
             }
             Source::Envelope { part, fields } => {
                 let address = |field: &EnvelopeField| match field {
                     EnvelopeField::From => self.mail.sender,
                     EnvelopeField::To => self.mail.recipient,
                 };
-                fields.iter().filter_map(|field| part_of(address(field), *part)).collect()
+                // The null sender is an empty string for every address part (RFC 5228 §5.4), but
+                // is not counted (RFC 5231 §4.2).
+                let value = |address: &str| match address {
+                    "" => (!is_counted).then(String::new),
+                    address => part_of(&unquoted(address), *part, separator),
+                };
+                fields.iter().map(address).filter_map(value).collect()
             }
-            Source::Body(parts) => {
-                let texts: Vec<String> = parts.iter().flat_map(|part| (self.mail.texts)(*part)).collect();
-                self.spend(texts.iter().map(String::len).sum())?;
-                texts
-            }
+            Source::Body(transform) => return self.body(transform),
             Source::Flags(variables) if variables.is_empty() => self.flags.clone(),
             Source::Flags(variables) => {
-                let lists = variables.iter().filter_map(|name| self.variables.get(name));
-                lists.flat_map(|list| super::flags_in(list)).collect()
+                let mut flags = Vec::new();
+                for name in variables {
+                    flags.extend(self.flags_in_variable(name)?);
+                }
+                flags
             }
-            Source::Texts(texts) => self.expand_all(texts)?,
+            Source::Texts(texts) => {
+                let mut values = self.expand_all(texts)?;
+                // RFC 5229 §5.
+                values.retain(|value| !is_counted || !value.is_empty());
+                values
+            }
             Source::Date { header: None, zone, part } => {
                 dates::now(self.mail.now_ms, *zone, *part).into_iter().collect()
             }
@@ -84,7 +100,8 @@ impl Run<'_> {
                 let first = self.header.fields(&name).into_iter().next();
                 first.and_then(|value| dates::of_field(&value, *zone, *part)).into_iter().collect()
             }
-        })
+        };
+        Ok(Some(values.into()))
     }
 
     fn fields(
@@ -103,17 +120,4 @@ impl Run<'_> {
 
 fn is_name(name: &str) -> bool {
     !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_')
-}
-
-/// Extracts a part of an address. Returns `None` for `:detail` if there is no separator.
-fn part_of(address: &str, part: AddressPart) -> Option<String> {
-    let (local, domain) = address.rsplit_once('@').unwrap_or((address, ""));
-    let user = local.split_once(SEPARATOR);
-    match part {
-        AddressPart::All => Some(address.to_owned()),
-        AddressPart::LocalPart => Some(local.to_owned()),
-        AddressPart::Domain => Some(domain.to_owned()),
-        AddressPart::User => Some(user.map_or(local, |(user, _)| user).to_owned()),
-        AddressPart::Detail => user.map(|(_, detail)| detail.to_owned()),
-    }
 }

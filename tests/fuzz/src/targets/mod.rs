@@ -4,6 +4,7 @@
 
 mod directory_apply;
 mod directory_command_decode;
+mod dns_policy;
 mod filter_message;
 mod imap_command;
 mod imap_framer;
@@ -18,6 +19,7 @@ mod mailbox_rows;
 mod mailfile_maildir;
 mod mailfile_mbox;
 mod mesh_frame;
+mod mime_convert;
 mod mime_decode;
 mod mime_structure;
 mod mime_words;
@@ -39,6 +41,7 @@ pub type Target = fn(&[u8]);
 pub const TARGETS: &[(&str, Target)] = &[
     ("directory_apply", directory_apply::run),
     ("directory_command_decode", directory_command_decode::run),
+    ("dns_policy", dns_policy::run),
     ("filter_message", filter_message::run),
     ("imap_command", imap_command::run),
     ("imap_framer", imap_framer::run),
@@ -53,6 +56,7 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("mailfile_maildir", mailfile_maildir::run),
     ("mailfile_mbox", mailfile_mbox::run),
     ("mesh_frame", mesh_frame::run),
+    ("mime_convert", mime_convert::run),
     ("mime_decode", mime_decode::run),
     ("mime_structure", mime_structure::run),
     ("mime_words", mime_words::run),

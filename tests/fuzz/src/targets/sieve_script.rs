@@ -2,7 +2,7 @@
 //! terminates with a deterministic result.
 
 use crate::{bounded, head};
-use estafette_sieve::{BodyPart, Mail, Script};
+use estafette_sieve::{Mail, Script};
 
 const EXTENSIONS: &str = "require [\"body\", \"copy\", \"date\", \"encoded-character\", \"envelope\", \"fileinto\", \"imap4flags\", \
     \"mailbox\", \"relational\", \"subaddress\", \"vacation\", \"vacation-seconds\", \"variables\"];\n";
@@ -14,14 +14,20 @@ pub(super) fn run(data: &[u8]) {
         match script.parse::<Script>() {
             Err(error) => assert!(error.line as usize <= script.split('\n').count(), "{error}"),
             Ok(parsed) => {
-                let texts = |_: BodyPart| vec!["hello *?\\ world".repeat(usize::from(settings) % 100)];
+                let text = "hello *?\\ world".repeat(usize::from(settings) % 100);
+                // The script doubles as a MIME part, so that the body transforms see varied input.
+                let message = format!(
+                    "Content-Type: multipart/mixed; boundary=b\r\n\r\n--b\r\n\r\n{text}\r\n--b\r\n{script}"
+                );
                 let mail = Mail {
                     header: b"From: \"A, B\" <a+b@x.example>\r\nTo: c@y.example\r\nSubject: [x] =?utf-8?q?=C3=A9?=\r\nDate: Fri, 15 Jan 2027 08:00:00 +0000\r\n\r\n",
                     size: u64::from(settings),
                     sender: "a@x.example",
                     recipient: "c@y.example",
                     now_ms: 1_800_000_000_000,
-                    texts: &texts,
+                    message: message.as_bytes(),
+ separator: Some('+'),
+ html_to_text: &str::to_owned,
                 };
                 let outcome = parsed.run(&mail);
                 assert_eq!(outcome, parsed.run(&mail));

@@ -1,0 +1,106 @@
+//! Rewrites a UTF-8 header field in ASCII (RFC 6857 §3.1): domains become A-labels, and text
+//! becomes encoded words (RFC 2047). A local part has no ASCII form.
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use estafette_mime::{Field, decode_words};
+use estafette_types::Domain;
+
+/// The fields that hold lists of addresses.
+const ADDRESS_FIELDS: [&str; 12] = [
+    "From",
+    "Sender",
+    "Reply-To",
+    "To",
+    "Cc",
+    "Bcc",
+    "Resent-From",
+    "Resent-Sender",
+    "Resent-To",
+    "Resent-Cc",
+    "Mail-Followup-To",
+    "Disposition-Notification-To",
+];
+/// The other structured fields, in which only domains can be rewritten.
+const STRUCTURED_FIELDS: [&str; 8] = [
+    "Message-ID",
+    "In-Reply-To",
+    "References",
+    "Received",
+    "Delivered-To",
+    "Content-ID",
+    "Content-Type",
+    "Content-Disposition",
+];
+/// The bytes of text in one encoded word, which then fits on a line beside a field name.
+const WORD_MAX_BYTES: usize = 36;
+
+/// Returns the field in ASCII with its line ending, or `None` if it is ASCII already or has no
+/// ASCII form.
+pub(super) fn to_ascii(field: &Field<'_>) -> Option<String> {
+    if field.raw().is_ascii() {
+        return None;
+    }
+    let (name, value) = (str::from_utf8(field.name()).ok()?, str::from_utf8(field.value()).ok()?);
+    let value = if ADDRESS_FIELDS.iter().any(|known| field.is(known)) {
+        with_a_labels(&with_encoded_names(value))
+    } else if STRUCTURED_FIELDS.iter().any(|known| field.is(known)) {
+        with_a_labels(value)
+    } else {
+        encoded_words(value)
+    };
+    Some(format!("{name}: {}\r\n", value.trim())).filter(|field| field.is_ascii())
+}
+
+/// Replaces each U-label domain that follows an `@`.
+fn with_a_labels(value: &str) -> String {
+    let mut pieces = value.split('@');
+    let mut out = pieces.next().unwrap_or_default().to_owned();
+    for piece in pieces {
+        let end = piece.find(|c: char| c.is_ascii() && !c.is_ascii_alphanumeric() && !"-._".contains(c));
+        let (domain, rest) = piece.split_at(end.unwrap_or(piece.len()));
+        let ascii =
+            (!domain.is_ascii()).then(|| Domain::parse(domain).ok()).flatten().map(|of| of.to_ascii());
+        out.extend(["@", ascii.as_deref().unwrap_or(domain), rest]);
+    }
+    out
+}
+
+/// Encodes the display names and group names of an address list.
+fn with_encoded_names(value: &str) -> String {
+    // The text since the last separator, as it is written and without its quoting.
+    let (mut out, mut written, mut name) = (String::new(), String::new(), String::new());
+    let (mut is_quoted, mut is_escaped) = (false, false);
+    for c in value.chars() {
+        if !is_quoted && matches!(c, '<' | ':' | '>' | ',' | ';') {
+            match matches!(c, '<' | ':') && !written.is_ascii() {
+                true => out.extend([" ", &encoded_words(&name), " "]),
+                false => out.push_str(&written),
+            }
+            out.push(c);
+            written.clear();
+            name.clear();
+            continue;
+        }
+        written.push(c);
+        match c {
+            _ if std::mem::take(&mut is_escaped) => name.push(c),
+            '\\' if is_quoted => is_escaped = true,
+            '"' => is_quoted = !is_quoted,
+            _ => name.push(c),
+        }
+    }
+    out + &written
+}
+
+/// Encodes a text, which may be folded and may already contain encoded words.
+fn encoded_words(text: &str) -> String {
+    let text = decode_words(text.as_bytes(), estafette_mime::FIELD_MAX_BYTES);
+    let (mut rest, mut words) = (text.trim(), Vec::new());
+    while !rest.is_empty() {
+        let (word, after) = rest.split_at(rest.floor_char_boundary(WORD_MAX_BYTES));
+        words.push(format!("=?utf-8?b?{}?=", STANDARD.encode(word)));
+        rest = after;
+    }
+    words.join("\r\n ")
+}
