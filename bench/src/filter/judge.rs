@@ -2,7 +2,7 @@
 //! time of the filter pipeline.
 
 use super::{Letter, Row, cpu, each, per_second, row, share};
-use estafette_filter::bayes::{Model, Sample};
+use estafette_filter::bayes::{Example, Excerpt, Model, Sample};
 use estafette_filter::builtin_rules::matching_builtins;
 use estafette_filter::evidence::{History, Lookups};
 use estafette_filter::rules::Rules;
@@ -40,15 +40,18 @@ fn caught_at(rate: f64, good: &[f64], spam: &[f64]) -> f64 {
     share(spam.iter().filter(|probability| **probability > limit).count(), spam.len())
 }
 
+/// Trains a model from excerpts, as a server does.
+fn trained<'a>(letters: impl Iterator<Item = &'a Letter>) -> Model {
+    let sample = |letter: &Letter| Sample::of_excerpt(&Excerpt::of(&Message::read(&letter.bytes, true)));
+    let samples: Vec<(Sample, bool)> = letters.map(|letter| (sample(letter), letter.is_spam)).collect();
+    Model::fit(samples.iter().map(|(sample, is_spam)| Example { sample, is_spam: *is_spam }))
+}
+
 fn split(letters: &[Letter], seed: u64, times: &mut (Duration, Duration, usize, usize)) -> Caught {
     let is_learned = |letter: &&Letter| mixed(seed, letter.hash) >> 33 & 1 == 0;
-    let mut learned: Vec<&Letter> = letters.iter().filter(is_learned).collect();
-    learned.sort_by_key(|letter| mixed(seed + 1000, letter.hash));
-    let mut model = Model::default();
+    let learned: Vec<&Letter> = letters.iter().filter(is_learned).collect();
     let began = cpu();
-    for letter in &learned {
-        model.learn(&Sample::of(&Message::read(&letter.bytes, true)), letter.is_spam);
-    }
+    let model = trained(learned.iter().copied());
     times.0 += cpu() - began;
     times.2 += learned.len();
     let (mut good, mut spam) = (Vec::new(), Vec::new());
@@ -96,10 +99,7 @@ pub(super) fn measure(letters: &[Letter], splits: u64) -> Vec<Row> {
 /// Times the filter pipeline for a 4 KiB message, without network lookups or shared state.
 fn pipeline(letters: &[Letter]) -> Duration {
     let Ok(rules) = Rules::shipped() else { return Duration::MAX };
-    let mut model = Model::default();
-    for letter in letters.iter().take(2000) {
-        model.learn(&Sample::of(&Message::read(&letter.bytes, true)), letter.is_spam);
-    }
+    let model = trained(letters.iter().take(2000));
     let small: Vec<&Letter> =
         letters.iter().filter(|letter| ABOUT_4_KIB.contains(&letter.bytes.len())).collect();
     let turn = || {

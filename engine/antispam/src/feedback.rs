@@ -95,10 +95,14 @@ impl FeedbackObserver for Antispam {
             }
         });
     }
+
+    fn answered(self: Arc<Self>, at: MailboxRef, uids: &UidSet) {
+        self.learn_answered(at, uids);
+    }
 }
 
 impl Antispam {
-    fn use_of(&self, at: MailboxRef) -> Option<SpecialUse> {
+    pub(crate) fn use_of(&self, at: MailboxRef) -> Option<SpecialUse> {
         let names = read::names(self.mail.store(), at.owner()).ok()?;
         names
             .into_iter()

@@ -5,7 +5,8 @@
 //! - `scan` runs all stages on a message, on the threads of `pool`. `rescan` completes the scan of
 //!   a large message, and `antivirus` calls clamd and the OCR program.
 //! - `policy` turns the result into a disposition for each recipient.
-//! - `feedback` trains the filter from users' spam and ham reports.
+//! - `feedback` trains the filter from users' spam and ham reports, and `implicit_ham` from the
+//!   mail that they send, answer and keep. `refit` rebuilds the classifier in the background.
 //! - `journal` and `replicate` carry events to the shared-state group, whose machine is `state`.
 //! - `clawback`, `challenge` and `expiry` are background tasks on stored spam.
 //!
@@ -27,10 +28,12 @@ mod envelope_checks;
 mod expiry;
 mod feedback;
 mod greylist;
+mod implicit_ham;
 mod journal;
 mod policy;
 mod pool;
 mod record;
+mod refit;
 mod replicate;
 mod rescan;
 mod scan;
@@ -92,6 +95,7 @@ pub struct Antispam {
     pending_since: Mutex<Option<Instant>>,
     /// The last spamtrap hit of each client on this node, in ms since 1970.
     spamtrap_hits: Cache<IpAddr, u64>,
+    ham_budget: Mutex<implicit_ham::Budget>,
     rules: ArcSwap<Rules>,
     /// The DNS resolver, started on first use; `None` if the system has no name servers.
     network: OnceLock<Option<Network>>,
@@ -131,6 +135,7 @@ impl Antispam {
             sharing: tokio::sync::Mutex::default(),
             pending_since: Mutex::default(),
             spamtrap_hits: Cache::new(spamtrap::HITS_MAX),
+            ham_budget: Mutex::default(),
             rules: ArcSwap::from_pointee(rules),
             network: OnceLock::new(),
             scanner: Scanner::parse(&config.antivirus),
@@ -146,6 +151,8 @@ impl Antispam {
         tasks.spawn(clawback::run(Arc::clone(self)));
         tasks.spawn(challenge::run(Arc::clone(self), acceptor));
         tasks.spawn(reload_rules(Arc::clone(self)));
+        tasks.spawn(refit::run(Arc::clone(&self.state)));
+        tasks.spawn(implicit_ham::run(Arc::clone(self)));
         tasks.spawn(expiry::run(Arc::clone(self)));
     }
 
@@ -170,6 +177,8 @@ impl Antispam {
         metrics::gauge!("estafette_greylist_entries", "state" => "trusted").set(trusted as f64);
         metrics::gauge!("estafette_filter_bayes_training_messages", "class" => "spam").set(f64::from(spam));
         metrics::gauge!("estafette_filter_bayes_training_messages", "class" => "ham").set(f64::from(ham));
+        let is_ready = state.training().census().is_ready_for_html();
+        metrics::gauge!("estafette_filter_bayes_ready").set(f64::from(u8::from(is_ready)));
     }
 
     /// Queues an event for replication to all nodes.

@@ -343,7 +343,7 @@ impl Antispam {
         };
         if let Some(result) = results.iter_mut().find(|result| result.stage == "bayes") {
             (result.effect, result.description) = stages::bayes_result(&own);
-            result.description.push_str(", including this account's own training");
+            result.description.push_str(" (including this account's own training)");
         }
     }
 

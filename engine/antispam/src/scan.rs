@@ -241,7 +241,7 @@ impl Antispam {
         yield_now().await;
         let checksums = run.timed(stages::BULK, || Checksums::of(message));
         yield_now().await;
-        let is_taught = self.state.read().training().is_ready();
+        let is_taught = self.state.read().training().census().is_usable();
         let sample = is_taught.then(|| run.timed("bayes", || Sample::of(message)));
         yield_now().await;
         let bayes = run.timed("bayes", || self.state.read().training().classify(sample.as_ref()?));

@@ -57,6 +57,9 @@ pub struct Settings {
     /// The maximum number of distinct messages that bulk detection tracks, at about 1KiB of memory
     /// each.
     pub max_campaigns: u32,
+    /// Train the Bayes classifier with mail that users send, answer, or read and keep, as ham. Up to
+    /// 22KiB of each sampled message is then stored on every node.
+    pub learn_ham: bool,
     /// Spamtrap addresses, which no legitimate sender knows. Mail from a client that sends to one
     /// is deferred for a day.
     pub spamtraps: Vec<String>,
@@ -115,6 +118,7 @@ impl Default for Settings {
             bulk_recipients: 30,
             bulk_window: TimeSpan::days(1),
             max_campaigns: 1_000_000,
+            learn_ham: true,
             spamtraps: Vec::new(),
             tag: "SPAM:".to_owned(),
             tag_text:

@@ -142,9 +142,9 @@ pub(crate) fn count_lookup(is_known: bool) {
 /// Counts the final result of one stage on a received message.
 pub(crate) fn count_result(result: &StageResult) {
     let (place, effect) = match result.effect {
-        Effect::Score(score) if score > 0.0 => (0, "spam"),
-        Effect::Score(score) if score < 0.0 => (1, "ham"),
-        Effect::Nothing | Effect::Score(_) => (2, "neutral"),
+        Effect::Score(score) | Effect::Provisional(score) if score > 0.0 => (0, "spam"),
+        Effect::Score(score) | Effect::Provisional(score) if score < 0.0 => (1, "ham"),
+        Effect::Nothing | Effect::Score(_) | Effect::Provisional(_) => (2, "neutral"),
         Effect::Allow => (3, "allow"),
         Effect::Deny => (4, "deny"),
         Effect::Virus => (5, "virus"),

@@ -72,7 +72,10 @@ pub use session::{
     EndSessionsQuery, EndedSessions, LiftedBlocks, LoginBlock, LoginBlockQuery, LoginBlockScope, Session,
     SessionPage, SessionQuery,
 };
-pub use status::{DiskSpace, GroupStatus, Limits, Liveness, NodeStatus, Readiness, ShardLoad, StoreHealth};
+pub use status::{
+    ClassifierStatus, DiskSpace, GroupStatus, Limits, Liveness, NodeStatus, Readiness, ShardLoad,
+    StoreHealth, TrainingProgress,
+};
 pub use user_rules::{Attachment, AutoReply, Bcc, Forward, NewAutoReply, SieveScript};
 
 use serde::{Deserialize, Deserializer};

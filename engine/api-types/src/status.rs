@@ -38,6 +38,38 @@ pub struct NodeStatus {
     pub shards: Vec<ShardLoad>,
     /// The file system of the store; `null` if it cannot be queried.
     pub disk: Option<DiskSpace>,
+    /// The training state of the Bayes classifier.
+    pub classifier: ClassifierStatus,
+}
+
+/// The training state of the shared Bayes classifier. Until it is ready, it only adds a small score.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct ClassifierStatus {
+    /// Whether it may decide alone on plain text messages.
+    pub ready: bool,
+    /// Whether it may also decide alone on HTML messages.
+    pub ready_for_html: bool,
+    /// The spam messages.
+    pub spam: TrainingProgress,
+    /// The accounts that reported them.
+    pub spam_accounts: TrainingProgress,
+    /// The ham messages that users received.
+    pub ham: TrainingProgress,
+    /// The accounts that supplied them.
+    pub ham_accounts: TrainingProgress,
+    /// The received ham messages that have an HTML part.
+    pub html_ham: TrainingProgress,
+    /// The number of ham messages that users sent. They do not count towards readiness.
+    pub sent_ham: u32,
+}
+
+/// A count that the readiness of the classifier depends on.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct TrainingProgress {
+    /// The current count.
+    pub count: u32,
+    /// The count that is required.
+    pub required: u32,
 }
 
 /// The state of a node's store.

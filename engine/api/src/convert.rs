@@ -159,7 +159,7 @@ fn class(class: Class) -> wire::Class {
 
 fn effect(effect: &Effect) -> wire::Effect {
     match effect {
-        Effect::Score(score) => wire::Effect::Score(*score),
+        Effect::Score(score) | Effect::Provisional(score) => wire::Effect::Score(*score),
         Effect::Nothing => wire::Effect::Neutral,
         Effect::Allow => wire::Effect::Allow,
         Effect::Deny => wire::Effect::Deny,

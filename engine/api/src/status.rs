@@ -5,6 +5,7 @@ use super::{Api, ApiError, Shared, import};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
+use estafette_filter::bayes::{ACCOUNTS_MIN, HTML_HAM_MIN, READY_MIN};
 use estafette_queue::Counters;
 use estafette_raft::Status;
 use estafette_storage::{Health, now_ms};
@@ -53,6 +54,22 @@ fn store_health(health: Health) -> wire::StoreHealth {
         Health::Good => wire::StoreHealth::Good,
         Health::Full => wire::StoreHealth::Full,
         Health::Failed => wire::StoreHealth::Failed,
+    }
+}
+
+fn classifier(api: &Api) -> wire::ClassifierStatus {
+    let census = api.antispam.state().read().training().census();
+    let (spam_accounts, ham_accounts) = census.accounts.unwrap_or_default();
+    let progress = |count, required| wire::TrainingProgress { count, required };
+    wire::ClassifierStatus {
+        ready: census.is_ready(),
+        ready_for_html: census.is_ready_for_html(),
+        spam: progress(census.spam, READY_MIN),
+        spam_accounts: progress(spam_accounts, ACCOUNTS_MIN),
+        ham: progress(census.received_ham(), READY_MIN),
+        ham_accounts: progress(ham_accounts, ACCOUNTS_MIN),
+        html_ham: progress(census.html_ham, HTML_HAM_MIN),
+        sent_ham: census.sent,
     }
 }
 
@@ -112,6 +129,7 @@ pub(super) async fn status(
         groups,
         shards,
         disk,
+        classifier: classifier(&api),
     }))
 }
 

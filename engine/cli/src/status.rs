@@ -4,7 +4,7 @@ use crate::output::{Column, bytes, joined, optional, timestamp, yes_no};
 use crate::{CliError, Context};
 use estafette_api_types as wire;
 
-const FIELDS: [Column<wire::NodeStatus>; 12] = [
+const FIELDS: [Column<wire::NodeStatus>; 13] = [
     ("host", |v| v.hostname.clone()),
     ("version", |v| v.version.clone()),
     ("process", |v| v.pid.to_string()),
@@ -16,6 +16,7 @@ const FIELDS: [Column<wire::NodeStatus>; 12] = [
     ("aliases", |v| v.aliases.to_string()),
     ("queue", |v| v.queue.to_string()),
     ("disk", |v| optional(v.disk.as_ref().map(disk))),
+    ("Bayes classifier", |v| classifier(&v.classifier)),
     ("accounts by shard", |v| {
         joined(v.shards.iter().map(|load| format!("{}: {}", load.shard, load.accounts)))
     }),
@@ -31,6 +32,25 @@ const GROUPS: [Column<wire::GroupStatus>; 8] = [
     ("SNAPSHOT", |v| optional(v.snapshot)),
     ("VOTERS", |v| v.voters.to_string()),
 ];
+
+/// Describes the readiness of the classifier, and names what it still lacks.
+fn classifier(status: &wire::ClassifierStatus) -> String {
+    let state = match (status.ready, status.ready_for_html) {
+        (true, true) => return format!("ready ({} spam, {} ham)", status.spam.count, status.ham.count),
+        (true, false) => "ready for plain text only",
+        (false, _) => "learning, cannot decide alone",
+    };
+    let counts = [
+        (status.spam, "spam"),
+        (status.spam_accounts, "accounts with spam"),
+        (status.ham, "ham"),
+        (status.ham_accounts, "accounts with ham"),
+        (status.html_ham, "HTML ham"),
+    ];
+    let lacking = counts.iter().filter(|(progress, _)| progress.count < progress.required);
+    let lacking = lacking.map(|(progress, what)| format!("{}/{} {what}", progress.count, progress.required));
+    format!("{state} ({})", joined(lacking))
+}
 
 fn disk(disk: &wire::DiskSpace) -> String {
     let [free, total, reserve] = [disk.free_bytes, disk.total_bytes, disk.min_free_bytes].map(bytes);

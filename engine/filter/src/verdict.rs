@@ -27,6 +27,9 @@ pub enum Effect {
     Virus,
     /// The stage failed or timed out, and adds no score.
     Failed,
+    /// The value is added to the spam score, up to half of the threshold. The classifier gives this
+    /// while it has too little training data to decide alone.
+    Provisional(f64),
 }
 
 /// The result of one stage.
@@ -221,7 +224,11 @@ pub fn decide<'a>(
 /// Returns a result's contribution to the total score. The Bayes score is scaled so that reaching
 /// the policy's sensitivity level is worth the whole threshold.
 pub fn score_of(result: &StageResult, policy: &EffectivePolicy) -> f64 {
-    let Effect::Score(score) = result.effect else { return 0.0 };
+    let score = match result.effect {
+        Effect::Score(score) => score,
+        Effect::Provisional(score) => return score.min(policy.threshold / 2.0),
+        _ => return 0.0,
+    };
     if result.stage != BAYES {
         return score;
     }
@@ -244,7 +251,7 @@ pub fn status_header(results: &[StageResult], policy: &EffectivePolicy, verdict:
     for result in results.iter().filter(|result| policy.counts(&result.stage)) {
         let score = score_of(result, policy);
         let what: &dyn Display = match result.effect {
-            Effect::Score(_) if score != 0.0 => &Rounded(score),
+            Effect::Score(_) | Effect::Provisional(_) if score != 0.0 => &Rounded(score),
             Effect::Allow => &"allowed",
             Effect::Deny => &"denied",
             Effect::Virus => &"virus",

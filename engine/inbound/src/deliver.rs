@@ -49,6 +49,7 @@ impl Pipeline<'_> {
                 continue;
             }
             let indexes = group.map_or_else(|| (0..all.len()).collect(), |group| group.recipients.clone());
+            let submitted = self.client.identity.as_ref().map(|identity| (identity.account, blob.clone()));
             let incoming = Incoming {
                 envelope: Envelope { recipients: pick(all, &indexes), ..self.envelope.clone() },
                 routes: pick(&recipients.routes, &indexes),
@@ -63,6 +64,9 @@ impl Pipeline<'_> {
             };
             let Accepted { outcomes, indirect } =
                 self.inbound.acceptor.accept_as(EntryId(message), incoming).await;
+            if let Some((account, blob)) = submitted.filter(|_| outcomes.iter().all(Outcome::is_done)) {
+                self.inbound.antispam.learn_sent(account, blob);
+            }
             delivered.indirect.extend(indirect.iter().map(|account| account.0));
             for (index, outcome) in indexes.into_iter().zip(outcomes) {
                 if let Some(slot) = delivered.outcomes.get_mut(index) {

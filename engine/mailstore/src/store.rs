@@ -41,6 +41,9 @@ pub trait FeedbackObserver: Send + Sync {
         change: FlagChange,
         keywords: &[Keyword],
     );
+
+    /// `\Answered` was set on messages.
+    fn answered(self: Arc<Self>, at: MailboxRef, uids: &UidSet);
 }
 
 /// Where the session of an account can be served.

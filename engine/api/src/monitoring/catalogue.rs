@@ -264,6 +264,11 @@ const FILTER: &[Metric] = &[
         "Spooled messages that were copied because the final scan changed their result headers.",
     ),
     gauge(
+        "estafette_filter_bayes_ready",
+        &[],
+        "1 if the Bayes classifier has enough training data to decide alone on any message.",
+    ),
+    gauge(
         "estafette_filter_bayes_training_messages",
         &[("class", &["spam", "ham"])],
         "Messages that the Bayes classifier was trained on.",

@@ -1,6 +1,6 @@
 //! Logistic regression over the byte 4-grams of a message.
 //!
-//! Weights are integers, so updates commute and can be undone. Classification uses a copy quantized
+//! Weights are fixed-point integers. Classification uses a copy quantized
 //! to one byte per weight: it makes thousands of random accesses, and the full table would not fit
 //! in the CPU cache.
 
@@ -23,6 +23,8 @@ const RATE: f32 = 0.02;
 /// The numerator of the length normalization. Sums are divided by the square root of the n-gram
 /// count, so that length alone does not add confidence.
 const LENGTH: f32 = 30.0;
+/// The number of passes over the training data.
+const EPOCHS: usize = 3;
 /// The most gradient steps that are taken for one message.
 const REPEATS_MAX: usize = 2;
 /// The prediction error below which no step is taken.
@@ -57,6 +59,10 @@ impl Sequences {
     /// Returns the number of n-grams, including duplicates.
     pub(super) fn count(&self) -> usize {
         self.bytes.len().saturating_sub(GRAM_BYTES - 1)
+    }
+
+    pub(super) fn bytes(&self) -> &[u8] {
+        &self.bytes
     }
 
     /// Folds over the weight indexes. Each comes with a flag for its first occurrence, on which the
@@ -169,7 +175,7 @@ impl Grams {
         clippy::cast_precision_loss,
         reason = "far smaller than the type"
     )]
-    pub(super) fn step(&self, places: &[usize], is_spam: bool) -> i32 {
+    fn step(&self, places: &[usize], is_spam: bool) -> i32 {
         let (scale, wanted) = (scale(places.len()), if is_spam { 1.0 } else { 0.0 });
         let sum = places.iter().filter_map(|place| self.weights.get(*place)).copied().map(i64::from).sum();
         let (mut score, mut step) = (score(sum, places.len()), 0.0);
@@ -185,10 +191,24 @@ impl Grams {
         (step * ONE) as i32
     }
 
-    pub(super) fn add(&mut self, places: &[usize], step: i32) {
-        for place in places {
-            self.add_at(*place, step);
+    /// Fits the weights by stochastic gradient descent. The result depends on the order of
+    /// `examples`, each of which is an input with a flag for spam.
+    pub(super) fn fit<'a>(examples: impl Iterator<Item = (&'a Sequences, bool)> + Clone) -> Grams {
+        let mut grams = Grams::default();
+        for (sequences, is_spam) in std::iter::repeat_n(examples, EPOCHS).flatten() {
+            let places = sequences.places();
+            let step = grams.step(&places, is_spam);
+            if step == 0 {
+                continue;
+            }
+            for place in places {
+                if let Some(weight) = grams.weights.get_mut(place) {
+                    *weight = weight.saturating_add(step);
+                }
+            }
         }
+        grams.rounded = grams.weights.iter().copied().map(rounded).collect();
+        grams
     }
 
     /// Returns `None` if the index is out of range.

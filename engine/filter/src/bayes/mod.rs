@@ -1,19 +1,23 @@
-//! The statistical (Bayes) classifier, trained from users' spam and ham reports.
+//! The statistical (Bayes) classifier.
 //!
 //! It combines two models that make different errors. One counts words and word pairs in spam and
 //! ham, and combines the most significant ones (after Robinson and Fisher). The other is a logistic
 //! regression over byte 4-grams, including HTML markup. Both score headers and text separately, so
-//! that neither part dominates training. Training is incremental, and each message can be
-//! untrained.
+//! that neither part dominates training.
 //!
-//! Invariants: the model has a fixed size. Training is deterministic, so nodes that train on the
-//! same messages in the same order classify alike.
+//! Invariants: a model has a fixed size. It is a function of the set of its training messages:
+//! [`Model::fit`] starts from nothing and takes them in the order of their hashes. A model cannot
+//! decide a verdict alone until its training data meets [`Census::is_ready`].
 
+mod census;
+mod corpus;
 mod grams;
 mod sample;
 mod state;
 mod words;
 
+pub use census::{ACCOUNTS_MIN, Census, HTML_HAM_MIN, LEARNED_MIN, READY_MIN};
+pub use corpus::Corpus;
 pub use sample::{Excerpt, Sample};
 pub use state::ModelError;
 
@@ -25,9 +29,6 @@ use words::Words;
 /// sensitivity levels. The fourth is the default.
 pub const LEVELS: [f64; 7] = [6.0, 6.5, 7.0, 7.5, 8.0, 8.5, 9.0];
 
-/// The number of spam messages, and of ham messages, required before the classifier is used.
-pub const LEARNED_MIN: u32 = 20;
-
 /// The weight of the word model relative to the n-gram model, for headers and for text.
 const HEADER_WORDS_SHARE: f32 = 0.4;
 const TEXT_WORDS_SHARE: f32 = 0.2;
@@ -38,63 +39,76 @@ const PERSONAL_SHARE: f32 = 0.2;
 const PERSONAL_MIN: u32 = 3;
 /// The most that an account's model changes the score of one part: enough to settle doubtful cases.
 const PERSONAL_MAX: f32 = 3.0;
+/// The number of ham reports from which an account's model may add all of [`PERSONAL_MAX`]. With
+/// few of them, any ordinary word looks like spam.
+const PERSONAL_HAM_FULL: u16 = 50;
 /// The combined score at which the probability is 50%, and the distance from it at which the odds
 /// are e to 1.
 const EVEN: f32 = 2.0;
 const SCALE: f32 = 2.4;
+
+/// A training message.
+#[derive(Clone, Copy, Debug)]
+pub struct Example<'a> {
+    /// The features of the message.
+    pub sample: &'a Sample,
+    /// Whether the message is spam.
+    pub is_spam: bool,
+}
+
+/// Sorts examples into an order that depends only on their content, and that mixes the classes.
+fn in_training_order<'a>(examples: impl IntoIterator<Item = Example<'a>>) -> Vec<Example<'a>> {
+    let mut examples = Vec::from_iter(examples);
+    examples.sort_by_cached_key(|example| (example.sample.fingerprint(), example.is_spam));
+    examples
+}
+
+fn count_words(mut words: Words, examples: &[Example<'_>]) -> Words {
+    for Example { sample, is_spam } in examples {
+        sample.parts().into_iter().for_each(|part| words.learn(&part.words, *is_spam));
+    }
+    words
+}
 
 /// The cluster-wide model.
 #[derive(Clone, Debug, Default)]
 pub struct Model {
     grams: Grams,
     words: Words,
+    census: Census,
 }
 
 /// The model of one account: word counts only, in a small table.
 #[derive(Clone, Debug)]
-pub struct Personal(Words);
-
-impl Default for Personal {
-    fn default() -> Personal {
-        Personal(Words::small())
-    }
+pub struct Personal {
+    words: Words,
+    census: Census,
 }
 
 impl Personal {
-    /// Trains on a message. [`Personal::forget`] needs the returned value.
-    pub fn learn(&mut self, sample: &Sample, is_spam: bool) -> Training {
-        self.0.learn(sample, is_spam);
-        Training { is_spam, steps: [0; 2] }
+    /// Builds the model of an account's reports. Their order does not matter.
+    pub fn fit<'a>(examples: impl IntoIterator<Item = Example<'a>>) -> Personal {
+        let examples = in_training_order(examples);
+        Personal { words: count_words(Words::small(), &examples), census: Census::of(&examples) }
     }
 
     /// Adjusts the cluster-wide prediction `of_all` by this account's training.
     pub fn classify(&self, sample: &Sample, of_all: &Prediction) -> Prediction {
         let [header, text] = of_all.scores;
-        Prediction::new([header + self.score(&sample.header), text + self.score(&sample.text)])
+        let scores = [header + self.score(&sample.header), text + self.score(&sample.text)];
+        Prediction::new(scores, of_all.provisional)
     }
 
     /// Returns the adjustment for the headers or the text.
     fn score(&self, part: &Part) -> f32 {
-        let (spam, ham) = self.0.learned();
+        let Census { spam, ham, .. } = self.census;
         if spam.min(ham) < PERSONAL_MIN {
             return 0.0;
         }
-        (PERSONAL_SHARE * self.0.score(&part.words)).clamp(-PERSONAL_MAX, PERSONAL_MAX)
+        let known = u16::try_from(ham).unwrap_or(u16::MAX).min(PERSONAL_HAM_FULL);
+        let most = PERSONAL_MAX * f32::from(known) / f32::from(PERSONAL_HAM_FULL);
+        (PERSONAL_SHARE * self.words.score(&part.words, (spam, ham))).clamp(-PERSONAL_MAX, most)
     }
-
-    /// Undoes the training on a message.
-    pub fn forget(&mut self, sample: &Sample, training: Training) {
-        self.0.forget(sample, training.is_spam);
-    }
-}
-
-/// The record of training on one message, which allows it to be undone.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Training {
-    /// Whether the message was trained as spam.
-    pub is_spam: bool,
-    /// The weight changes of the header n-grams and of the text n-grams.
-    steps: [i32; 2],
 }
 
 /// The classifier's output for a message.
@@ -104,16 +118,20 @@ pub struct Prediction {
     pub probability: f64,
     /// Whether the text contributed more to the outcome than the headers.
     pub is_by_text: bool,
+    /// Set if the model has too little training data to decide alone on this message. The value is
+    /// the weight that the prediction deserves, from 0 to 1.
+    pub provisional: Option<f64>,
     /// The raw scores of the headers and of the text.
     scores: [f32; 2],
 }
 
 impl Prediction {
-    fn new(scores @ [header, text]: [f32; 2]) -> Prediction {
+    fn new(scores @ [header, text]: [f32; 2], provisional: Option<f64>) -> Prediction {
         let against_even = header + text - EVEN;
         Prediction {
             probability: 1.0 / (1.0 + f64::from(-against_even / SCALE).exp()),
             is_by_text: if against_even > 0.0 { text > header } else { text < header },
+            provisional,
             scores,
         }
     }
@@ -125,87 +143,45 @@ impl Prediction {
 }
 
 impl Model {
-    /// Returns the numbers of spam and ham messages that were trained.
-    pub fn learned(&self) -> (u32, u32) {
-        self.words.learned()
+    /// Builds the model of a set of messages. Their order does not matter.
+    ///
+    /// The messages count as an operator's corpus, unless [`Model::reported_by`] says otherwise.
+    pub fn fit<'a>(examples: impl IntoIterator<Item = Example<'a>>) -> Model {
+        let examples = in_training_order(examples);
+        let parts = examples
+            .iter()
+            .flat_map(|example| example.sample.parts().map(|part| (&part.grams, example.is_spam)));
+        Model {
+            grams: Grams::fit(parts),
+            words: count_words(Words::default(), &examples),
+            census: Census::of(&examples),
+        }
     }
 
-    /// Returns whether both classes have at least [`LEARNED_MIN`] training messages.
-    pub fn is_ready(&self) -> bool {
-        let (spam, ham) = self.learned();
-        spam.min(ham) >= LEARNED_MIN
+    /// Records how many accounts supplied the spam and the received ham.
+    #[must_use]
+    pub fn reported_by(mut self, spam_accounts: u32, ham_accounts: u32) -> Model {
+        self.census.accounts = Some((spam_accounts, ham_accounts));
+        self
+    }
+
+    /// Returns the amount of training data.
+    pub fn census(&self) -> Census {
+        self.census
     }
 
     /// Estimates the spam probability of a message.
     pub fn classify(&self, sample: &Sample) -> Prediction {
         self.grams.fetch_for(sample.header.grams.count() + sample.text.grams.count());
-        let score =
-            |part: &Part, share| self.grams.score(&part.grams) + share * self.words.score(&part.words);
-        Prediction::new([score(&sample.header, HEADER_WORDS_SHARE), score(&sample.text, TEXT_WORDS_SHARE)])
-    }
-
-    /// Trains on a message. [`Model::forget`] needs the returned value.
-    pub fn learn(&mut self, sample: &Sample, is_spam: bool) -> Training {
-        let steps = sample.parts().map(|part| {
-            let places = part.grams.places();
-            let step = self.grams.step(&places, is_spam);
-            self.grams.add(&places, step);
-            step
-        });
-        self.words.learn(sample, is_spam);
-        Training { is_spam, steps }
-    }
-
-    /// Undoes the training on a message.
-    pub fn forget(&mut self, sample: &Sample, training: Training) {
-        for (part, step) in sample.parts().into_iter().zip(training.steps) {
-            self.grams.add(&part.grams.places(), step.saturating_neg());
-        }
-        self.words.forget(sample, training.is_spam);
+        let Census { spam, ham, .. } = self.census;
+        let score = |part: &Part, share: f32, ham| {
+            self.grams.score(&part.grams) + share * self.words.score(&part.words, (spam, ham))
+        };
+        let header = score(&sample.header, HEADER_WORDS_SHARE, self.census.received_ham());
+        let text = score(&sample.text, TEXT_WORDS_SHARE, ham);
+        Prediction::new([header, text], self.census.provisional(sample.is_html))
     }
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn sample(header: &str, text: &str) -> Sample {
-        let header = header.as_bytes().to_vec();
-        Sample::of_excerpt(&Excerpt { header, texts: vec![(false, text.to_owned())] })
-    }
-
-    #[test]
-    fn headers_and_text_are_scored_separately() {
-        let mut model = Model::default();
-        let same = "Subject: cheap pills for you\r\n";
-        model.learn(&sample("", same), true);
-        model.learn(&sample("", "see you at lunch"), false);
-        let neutral = model.classify(&sample("", "")).probability;
-        assert_eq!(
-            model.classify(&sample(same, "")).probability,
-            neutral,
-            "what a text said tells nothing of headers"
-        );
-        let by_text = model.classify(&sample("", same));
-        assert!(by_text.probability > neutral && by_text.is_by_text);
-    }
-
-    /// After a single spam report, common header words must not make all mail look like spam.
-    #[test]
-    fn one_personal_report_has_no_effect() {
-        let usual = "To: a@example.org\r\nMIME-Version: 1.0\r\nContent-Type: text/plain; charset=utf-8\r\n";
-        let (letter, spam) = (sample(usual, "see you at lunch"), sample(usual, "buy cheap pills"));
-        let (model, mut personal) = (Model::default(), Personal::default());
-        personal.learn(&spam, true);
-        assert_eq!(personal.classify(&letter, &model.classify(&letter)), model.classify(&letter));
-        for _ in 0..PERSONAL_MIN {
-            personal.learn(&spam, true);
-            personal.learn(&letter, false);
-        }
-        let prediction = |sample| personal.classify(sample, &model.classify(sample)).probability;
-        assert!(
-            prediction(&spam) > model.classify(&spam).probability
-                && prediction(&letter) < model.classify(&letter).probability
-        );
-    }
-}
+mod tests;

@@ -1,6 +1,7 @@
 //! Feature extraction for the classifier: words, word pairs and byte n-grams.
 //!
-//! Invariant: a message and its stored [`Excerpt`] yield the same features.
+//! Invariant: a message and its stored [`Excerpt`] yield the same features, except for the links of
+//! a long HTML part.
 
 use super::grams::{self, Sequences};
 use crate::runs::{WIDTH, alphanumeric, among, numbers, runs, sixteen};
@@ -66,11 +67,17 @@ impl Excerpt {
     pub fn of(message: &Message<'_>) -> Excerpt {
         let mut room = TEXT_MAX_BYTES;
         let mut texts = Vec::new();
-        let own = message.texts().iter().map(|text| (text.is_page(), text.source.as_str()));
-        for (is_page, source) in own.chain(message.pages().map(|page| (false, page.visible.as_str()))) {
-            let end = source.floor_char_boundary(room);
-            texts.push((is_page, source.get(..end).unwrap_or_default().to_owned()));
-            room = room.saturating_sub(end);
+        let own = message.texts().iter().map(|text| (text.is_page(), written_and_seen(text)));
+        let pages = message.pages().map(|page| (false, (page.visible.as_str(), page.visible.as_str())));
+        for (is_page, (source, seen)) in own.chain(pages) {
+            let prefix =
+                |text: &str| text.get(..text.floor_char_boundary(room)).unwrap_or_default().to_owned();
+            texts.push((is_page, prefix(source)));
+            if is_page && source.len() > room {
+                // The source of a newsletter often starts with many kilobytes of style sheets.
+                texts.push((false, prefix(seen)));
+            }
+            room = room.saturating_sub(source.len());
             if room == 0 {
                 break;
             }
@@ -113,6 +120,8 @@ fn start(bytes: &[u8], limit: usize) -> &[u8] {
 pub struct Sample {
     pub(super) header: Part,
     pub(super) text: Part,
+    /// Whether the text has an HTML part.
+    pub(super) is_html: bool,
 }
 
 /// The features of the headers or of the text.
@@ -132,7 +141,8 @@ impl Sample {
         let texts = message.texts().iter().map(written_and_seen).chain(pages);
         Sample {
             header: Part::of_header(message.header(), relevant_headers(message)),
-            text: Part::of_texts(texts, hosts),
+            text: Part::of_texts(texts, hosts, TEXT_MAX_BYTES),
+            is_html: message.texts().iter().any(TextPart::is_page),
         }
     }
 
@@ -141,12 +151,29 @@ impl Sample {
         let read = excerpt.texts.iter().map(|(is_page, source)| TextPart::read(source.clone(), *is_page));
         let (texts, links): (Vec<TextPart>, Vec<Vec<Link>>) = read.unzip();
         let fields: Vec<Field<'_>> = fields(&excerpt.header).collect();
+        let hosts = links.iter().flatten().map(Link::host);
         let sample = Sample {
             header: Part::of_header(&excerpt.header, fields.iter()),
-            text: Part::of_texts(texts.iter().map(written_and_seen), links.iter().flatten().map(Link::host)),
+            text: Part::of_texts(texts.iter().map(written_and_seen), hosts, 2 * TEXT_MAX_BYTES),
+            is_html: texts.iter().any(TextPart::is_page),
         };
         // The sample is long-lived, and cloning drops its spare capacity.
         sample.clone()
+    }
+
+    /// Returns whether the sample has headers. Mail that a user has sent is trained without them.
+    pub(super) fn has_header(&self) -> bool {
+        self.header.grams.count() > 0
+    }
+
+    /// Hashes all features. The hash determines the place of the sample in the order of training.
+    pub(super) fn fingerprint(&self) -> [u8; 32] {
+        let mut hasher = blake3::Hasher::new();
+        for part in self.parts() {
+            let words = part.words.iter().copied().fold(0, mix);
+            hasher.update(part.grams.bytes()).update(&words.to_le_bytes());
+        }
+        hasher.finalize().into()
     }
 
     pub(super) fn parts(&self) -> [&Part; 2] {
@@ -174,13 +201,13 @@ impl Part {
     fn of_texts<'a>(
         texts: impl Iterator<Item = (&'a str, &'a str)>,
         hosts: impl Iterator<Item = &'a str>,
+        mut room: usize,
     ) -> Part {
         let (mut grams, mut words) = (Sequences::new(true, GRAMS_OF_TEXT), WordReader::default());
         let mut last = "";
         hosts
             .filter(|host| std::mem::replace(&mut last, *host) != *host)
             .for_each(|host| words.read(LINK, host.as_bytes(), host.len(), false));
-        let mut room = TEXT_MAX_BYTES;
         for (source, seen) in texts {
             grams.add(source.as_bytes());
             words.read(0, seen.as_bytes(), seen.len().min(room), true);
@@ -346,6 +373,15 @@ mod tests {
             sample.text.words.contains(&hash(0, b"pills", 0..5)),
             "what an attached page says is looked at"
         );
+    }
+
+    #[test]
+    fn an_excerpt_keeps_the_text_after_a_long_style_sheet() {
+        let style = "p { margin: 0 }\r\n".repeat(TEXT_MAX_BYTES / 10);
+        let letter =
+            format!("Content-Type: text/html\r\n\r\n<style>{style}</style><p>your parcel has left</p>");
+        let message = Message::read(letter.as_bytes(), true);
+        assert_eq!(Sample::of(&message), Sample::of_excerpt(&Excerpt::of(&message)));
     }
 
     #[test]

@@ -1,9 +1,8 @@
 //! The word model: counts of each word in spam and ham, and the score that follows from them.
 //!
 //! The table is set-associative and has a fixed size. When a line is full, its least frequent word
-//! is evicted.
+//! is evicted, so the table depends on the order in which it is filled.
 
-use super::Sample;
 use crate::runs::chosen;
 use std::hint::select_unpredictable;
 use wide::u16x8;
@@ -79,20 +78,18 @@ impl Line {
 #[derive(Clone, Debug)]
 pub(super) struct Words {
     lines: Vec<Line>,
-    pub(super) spam: u32,
-    pub(super) ham: u32,
 }
 
 impl Default for Words {
     fn default() -> Words {
-        Words { lines: vec![Line::default(); LINES], spam: 0, ham: 0 }
+        Words { lines: vec![Line::default(); LINES] }
     }
 }
 
 impl Words {
     /// Creates the table of one account.
     pub(super) fn small() -> Words {
-        Words { lines: vec![Line::default(); LINES_OF_ACCOUNT], spam: 0, ham: 0 }
+        Words { lines: vec![Line::default(); LINES_OF_ACCOUNT] }
     }
 
     /// Returns the line index and the tag of a word.
@@ -100,10 +97,6 @@ impl Words {
         let line = usize::try_from(word >> 40).unwrap_or_default();
         let tag = u16::try_from(word >> 16 & 0xffff).unwrap_or_default();
         (line & (self.lines.len() - 1), tag.max(1))
-    }
-
-    pub(super) fn learned(&self) -> (u32, u32) {
-        (self.spam, self.ham)
     }
 
     /// Yields the occupied entries with their indexes.
@@ -117,10 +110,8 @@ impl Words {
         self.lines.get_mut(at / LINE)?.set(at % LINE, entry)
     }
 
-    pub(super) fn learn(&mut self, sample: &Sample, is_spam: bool) {
-        let total = if is_spam { &mut self.spam } else { &mut self.ham };
-        *total = total.saturating_add(1);
-        for words in sample.parts().into_iter().flat_map(|part| part.words.chunks(FETCHED)) {
+    pub(super) fn learn(&mut self, words: &[u64], is_spam: bool) {
+        for words in words.chunks(FETCHED) {
             self.fetch(words);
             words.iter().for_each(|word| self.count(*word, is_spam));
         }
@@ -136,22 +127,6 @@ impl Words {
         let count = if is_spam { &mut entry.spam } else { &mut entry.ham };
         *count = count.saturating_add(1);
         line.set(at, entry);
-    }
-
-    pub(super) fn forget(&mut self, sample: &Sample, is_spam: bool) {
-        let total = if is_spam { &mut self.spam } else { &mut self.ham };
-        *total = total.saturating_sub(1);
-        for word in sample.parts().into_iter().flat_map(|part| &part.words) {
-            let (line, tag) = self.place(*word);
-            let Some(line) = self.lines.get_mut(line) else { continue };
-            let Some((at, mut entry)) = line.place_of(tag).and_then(|at| Some((at, line.entry(at)?))) else {
-                continue;
-            };
-            let count = if is_spam { &mut entry.spam } else { &mut entry.ham };
-            *count = count.saturating_sub(1);
-            let is_left = entry.spam > 0 || entry.ham > 0;
-            line.set(at, if is_left { entry } else { Entry::default() });
-        }
     }
 
     /// Prefetches the lines of several words, so that their cache misses overlap.
@@ -170,9 +145,9 @@ impl Words {
     }
 
     /// Returns the spam probability for each pair of counts. An unknown word gets the prior.
-    fn shares(&self, in_spam: [f32; FETCHED], in_ham: [f32; FETCHED]) -> [f32; FETCHED] {
+    fn shares(in_spam: [f32; FETCHED], in_ham: [f32; FETCHED], (spam, ham): (u32, u32)) -> [f32; FETCHED] {
         #[expect(clippy::cast_precision_loss, reason = "a share needs no more than the first digits")]
-        let (spam, ham) = (self.spam.max(1) as f32, self.ham.max(1) as f32);
+        let (spam, ham) = (spam.max(1) as f32, ham.max(1) as f32);
         let mut shares = in_spam;
         for (share, in_ham) in shares.iter_mut().zip(in_ham) {
             let (count, of_spam) = (*share + in_ham, *share * ham);
@@ -182,8 +157,9 @@ impl Words {
         shares
     }
 
-    /// Returns the normalized sum of the log-odds of the most significant words.
-    pub(super) fn score(&self, words: &[u64]) -> f32 {
+    /// Returns the normalized sum of the log-odds of the most significant words. `totals` are the
+    /// numbers of spam and ham messages in which these words were counted.
+    pub(super) fn score(&self, words: &[u64], totals: (u32, u32)) -> f32 {
         let far = |share: f32| (share - 0.5).abs();
         let mut significant = Vec::with_capacity(words.len());
         // Each step is branchless over a chunk of words, so that it can be vectorized.
@@ -194,7 +170,7 @@ impl Words {
                 let (spam, ham) = self.counts(*word);
                 (*in_spam, *in_ham) = (f32::from(spam), f32::from(ham));
             }
-            let shares = self.shares(in_spam, in_ham);
+            let shares = Words::shares(in_spam, in_ham, totals);
             let are_significant = shares
                 .iter()
                 .rev()

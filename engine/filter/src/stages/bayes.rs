@@ -1,9 +1,12 @@
 //! The `bayes` stage. Its raw score is ten times the spam probability, and is scaled for each
-//! recipient by [`crate::verdict::score_of`].
+//! recipient by [`crate::verdict::score_of`]. A provisional prediction yields a small score instead.
 
 use super::{Needs, Stage};
 use crate::bayes::Prediction;
 use crate::verdict::{BAYES, Effect, Rounded};
+
+/// The largest score of a provisional prediction, in either direction.
+const PROVISIONAL_MAX: f64 = 3.0;
 
 pub(super) static STAGE: Stage = Stage {
     name: BAYES,
@@ -20,5 +23,11 @@ pub(super) fn describe(prediction: &Prediction) -> (Effect, String) {
     let percent = Rounded((percent * 10.0).round() / 10.0);
     let description =
         format!("the Bayes classifier estimates a spam probability of {percent}%, mainly from the {part}");
+    if let Some(weight) = prediction.provisional {
+        let score = (prediction.probability * 2.0 - 1.0) * PROVISIONAL_MAX * weight;
+        // Adding zero turns a negative zero into a positive one.
+        let effect = Effect::Provisional((score * 10.0).round() / 10.0 + 0.0);
+        return (effect, description + ", but has too little training data to decide alone");
+    }
     (Effect::Score((prediction.score() * 10.0).round() / 10.0), description)
 }

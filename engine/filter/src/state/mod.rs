@@ -24,7 +24,7 @@ pub use greylist::{GreylistStatus, Triplet};
 pub use reputation::{Complaint, ContactHash, DomainUpdate, Reputation};
 pub use rows::{Rows, Scan, Visit, key_range};
 pub use traces::{Outcome, Trace, TraceKey};
-pub use training::{Feedback, Personal, Scope};
+pub use training::{Feedback, Fitted, ImplicitHam, Refit, Scope};
 
 use crate::sketch::Checksum;
 use campaign::CampaignTable;
@@ -95,6 +95,8 @@ pub enum Event {
     Counted(CampaignCopy),
     /// A user reported a message of an authenticated domain as spam.
     Complained(Complaint),
+    /// A user sent a message, answered it, or read and kept it.
+    ImplicitHam(Box<ImplicitHam>),
 }
 
 /// The settings that affect the state. Each batch carries them, so all nodes apply the same values.
@@ -221,6 +223,7 @@ impl FilterState {
                     self.campaigns.settled(campaign, |copy| copies.contains(copy));
                 }
                 Event::Reported(mark) => self.marked(time_ms, *mark, &limits, rows),
+                Event::ImplicitHam(ham) => self.training.add_implicit(*ham, rows),
                 Event::Reset(scope) => self.reset(scope, rows),
                 Event::ComplaintWithdrawn(account, domain) => {
                     self.reputation.withdraw_complaint(account, &domain, rows)
@@ -232,6 +235,7 @@ impl FilterState {
             }
         }
         self.campaigns.write(time_ms, rows);
+        self.training.refit_accounts();
     }
 
     fn counted(&mut self, time_ms: u64, copy: CampaignCopy, limits: &Limits) {
@@ -321,6 +325,11 @@ impl FilterState {
     /// Returns the training data and the classifiers.
     pub fn training(&self) -> &TrainingTable {
         &self.training
+    }
+
+    /// Gives access to the cluster's model, which is local to the node, in order to refit it.
+    pub fn training_mut(&mut self) -> &mut TrainingTable {
+        &mut self.training
     }
 
     /// Returns the quarantine challenges.

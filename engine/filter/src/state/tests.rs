@@ -53,6 +53,9 @@ impl Bench {
             batch.unwrap_or(Batch { limits, events: Vec::new() }),
             &mut self.rows,
         );
+        if let Some(refit) = self.state.training_mut().take_refit() {
+            self.state.training_mut().install(refit.run());
+        }
     }
 
     /// Reloads the state from its rows.
@@ -153,12 +156,13 @@ fn reports_train_and_can_be_reset() {
             campaigns: Vec::new(),
         }))
     };
-    for number in 0..25 {
-        bench.apply(vec![
+    let pair = |number| {
+        [
             mark(format!("\r\nbuy pills {number}"), true),
             mark(format!("\r\nlunch with grandma {number}"), false),
-        ]);
-    }
+        ]
+    };
+    bench.apply((0..25).flat_map(pair).collect());
     let sample = crate::bayes::Sample::of(&Message::read(b"\r\nbuy pills today", true));
     for state in [&bench.state, &bench.again()] {
         assert_eq!(state.training().learned(), (25, 25));

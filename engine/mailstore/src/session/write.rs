@@ -6,7 +6,7 @@ use crate::{Error, LineEndings, Spool};
 use bytes::Bytes;
 use estafette_mailbox::read::{self, Message};
 use estafette_mailbox::{
-    Action, FlagChange, Flags, KeywordTable, MailboxName, NewMessage, Refusal, Response,
+    Action, FlagChange, Flags, KeywordTable, MailboxName, NewMessage, Refusal, Response, SystemFlags,
 };
 use estafette_raft::NewBlob;
 use estafette_types::{MailboxId, ModSeq, Uid, UidSet, UidValidity};
@@ -143,6 +143,9 @@ impl AccountSession {
         let modseq = self.latest_modseq(at)?;
         let stored = uids.difference(&modified);
         if let Some(observer) = self.mail.observer() {
+            if change != FlagChange::Remove && flags.system.has(SystemFlags::ANSWERED) {
+                Arc::clone(&observer).answered(at, &stored);
+            }
             observer.keywords_changed(at, &stored, change, &flags.keywords);
         }
         let stored: Vec<Uid> = stored.iter().collect();

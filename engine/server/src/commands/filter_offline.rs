@@ -5,7 +5,7 @@ use clap::Args;
 use estafette_api_types as wire;
 use estafette_cli::paths::{files, optional_stdin_paths, read};
 use estafette_cli::{CliError, Context};
-use estafette_filter::bayes::{Model, Sample};
+use estafette_filter::bayes::{Corpus, HTML_HAM_MIN, Model, READY_MIN, Sample};
 use estafette_filter::builtin_rules::matching_builtins;
 use estafette_filter::evidence::{History, Lookups};
 use estafette_filter::rules::Rules;
@@ -17,10 +17,13 @@ use serde_json::json;
 use std::borrow::Cow;
 use std::io::{BufWriter, Write};
 use std::net::{IpAddr, Ipv4Addr};
+use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
 /// The file in the state directory that holds the Bayes model.
 const STATE_FILE: &str = "bayes.state";
+/// The file that holds the excerpts from which the model is built.
+const CORPUS_FILE: &str = "bayes.corpus";
 
 #[derive(Args, Debug)]
 pub(super) struct LearnArguments {
@@ -37,9 +40,9 @@ pub(super) struct LearnArguments {
 
 #[derive(Args, Debug)]
 pub(super) struct ClassifyArguments {
-    /// The state directory that `estafette filter learn` wrote
+    /// The state directory that `estafette filter learn` wrote; without a model, the other stages decide
     #[arg(long, value_name = "DIR")]
-    state: PathBuf,
+    state: Option<PathBuf>,
     /// Files or directories; if omitted, standard input lists them
     paths: Vec<PathBuf>,
 }
@@ -62,23 +65,29 @@ fn load(folder: &Path) -> Result<Option<Model>, CliError> {
     Model::decode(&read(&path)?).map(Some).map_err(|error| CliError::argument("state", error))
 }
 
-/// Interleaves spam and ham in proportion, because training on one class at a time biases the
-/// model.
-fn interleaved(spam: Vec<PathBuf>, ham: Vec<PathBuf>) -> Vec<(PathBuf, bool)> {
-    let place = |at: usize, of: usize| (at * 2 + 1) * 1_000_000 / (of.max(1) * 2);
-    let of = |files: Vec<PathBuf>, is_spam: bool| {
-        let count = files.len();
-        files.into_iter().enumerate().map(move |(at, file)| (place(at, count), file, is_spam))
-    };
-    let mut all: Vec<(usize, PathBuf, bool)> = of(spam, true).chain(of(ham, false)).collect();
-    all.sort_by_key(|(place, _, _)| *place);
-    all.into_iter().map(|(_, file, is_spam)| (file, is_spam)).collect()
+fn load_corpus(folder: &Path) -> Result<Corpus, CliError> {
+    let path = folder.join(CORPUS_FILE);
+    if path.exists() {
+        return Corpus::decode(&read(&path)?).map_err(|error| CliError::argument("state", error));
+    }
+    if folder.join(STATE_FILE).exists() {
+        let problem = "the model cannot be trained further without its bayes.corpus; use an empty directory";
+        return Err(CliError::argument("state", problem));
+    }
+    Ok(Corpus::default())
 }
 
-/// Shuffles deterministically, because similar messages tend to be adjacent in a directory.
-fn shuffled(mut files: Vec<PathBuf>) -> Vec<PathBuf> {
-    files.sort_by_cached_key(|path| *blake3::hash(path.as_os_str().as_encoded_bytes()).as_bytes());
-    files
+/// Replaces a file atomically, so that a concurrent reader sees the old content or the new one.
+fn replace(path: &Path, mode: u32, bytes: &[u8]) -> std::io::Result<()> {
+    let new = path.with_added_extension("new");
+    std::fs::File::options()
+        .write(true)
+        .create(true)
+        .truncate(true)
+        .mode(mode)
+        .open(&new)?
+        .write_all(bytes)?;
+    std::fs::rename(&new, path)
 }
 
 /// The JSON output of `learn`: the number of messages in the model.
@@ -94,21 +103,27 @@ impl LearnArguments {
             return Err(CliError::argument("paths", "specify messages with --spam or --ham"));
         }
         let list = |paths: &[PathBuf]| if paths.is_empty() { Ok(Vec::new()) } else { files(paths) };
-        let (spam, ham) = (shuffled(list(&self.spam)?), shuffled(list(&self.ham)?));
-        let mut model = load(&self.state)?.unwrap_or_default();
-        for (path, is_spam) in interleaved(spam, ham) {
-            let bytes = read(&path)?;
-            model.learn(&Sample::of(&Message::read(&bytes, true)), is_spam);
+        let mut corpus = load_corpus(&self.state)?;
+        for (paths, is_spam) in [(list(&self.spam)?, true), (list(&self.ham)?, false)] {
+            paths.iter().try_for_each(|path| read(path).map(|bytes| corpus.add(&bytes, is_spam)))?;
         }
-        let file = |source| CliError::File { path: self.state.clone(), source };
-        std::fs::create_dir_all(&self.state).map_err(file)?;
-        // The rename is atomic, so a concurrent reader sees the old model or the new one.
-        let (new, kept) = (self.state.join("bayes.new"), self.state.join(STATE_FILE));
-        std::fs::write(&new, model.encode()).and_then(|()| std::fs::rename(&new, kept)).map_err(file)?;
-        let (spam, good) = model.learned();
-        context
-            .output
-            .done(&Trained { spam, good }, &format!("the model now has {spam} spam and {good} ham messages"))
+        let model = corpus.fit();
+        // The corpus holds the text of mail, so only its owner may read it.
+        std::fs::create_dir_all(&self.state)
+            .and_then(|()| replace(&self.state.join(CORPUS_FILE), 0o600, &corpus.encode()))
+            .and_then(|()| replace(&self.state.join(STATE_FILE), 0o666, &model.encode()))
+            .map_err(|source| CliError::File { path: self.state.clone(), source })?;
+        let census = model.census();
+        let (spam, good) = (census.spam, census.ham);
+        let readiness = match (census.is_ready(), census.is_ready_for_html()) {
+            (true, true) => String::new(),
+            (true, false) => {
+                format!("; it needs {HTML_HAM_MIN} HTML ham messages to decide alone on HTML mail")
+            }
+            (false, _) => format!("; it needs {READY_MIN} of each to decide alone"),
+        };
+        let text = format!("the model now has {spam} spam and {good} ham messages{readiness}");
+        context.output.done(&Trained { spam, good }, &text)
     }
 }
 
@@ -121,7 +136,8 @@ fn scan(
 ) -> (wire::Explanation, Option<f64>) {
     let message = Message::read(bytes, true);
     let hits = rules.hits(&message, &matching_builtins(&message));
-    let bayes = model.filter(|model| model.is_ready()).map(|model| model.classify(&Sample::of(&message)));
+    let bayes =
+        model.filter(|model| model.census().is_usable()).map(|model| model.classify(&Sample::of(&message)));
     let probability = bayes.as_ref().map(|judged| judged.probability);
     let history = History { bayes, ..History::default() };
     let sender = message.field("return-path").unwrap_or_default();
@@ -178,14 +194,18 @@ fn classify_stage(stage: wire::StageScore) -> serde_json::Value {
 
 impl ClassifyArguments {
     pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
-        let model = load(&self.state)?.ok_or_else(|| {
-            CliError::argument("state", "the directory has no model; run `estafette filter learn` first")
-        })?;
+        let model = self.state.as_deref().map(load).transpose()?.flatten();
+        if let (Some(state), None) = (&self.state, &model) {
+            // A directory that does not exist is probably a typing error.
+            std::fs::metadata(state).map_err(|source| CliError::File { path: state.clone(), source })?;
+            let warning = "has no model, so the Bayes classifier is not used";
+            writeln!(std::io::stderr(), "warning: {} {warning}", state.display())?;
+        }
         let rules = Rules::shipped().map_err(|error| CliError::argument("rules", error))?;
         let terms = default_terms(&[]);
         let mut out = BufWriter::new(std::io::stdout().lock());
         for path in files(&self.paths)? {
-            let (explanation, spam_probability) = scan(&read(&path)?, &rules, Some(&model), &terms);
+            let (explanation, spam_probability) = scan(&read(&path)?, &rules, model.as_ref(), &terms);
             let wire::Explanation { verdict, score: points, stages, .. } = explanation;
             let path = path.to_string_lossy();
             if context.output.is_json() {

@@ -1,0 +1,354 @@
+//! The training data: excerpts of users' messages, and the classifiers built from them.
+//!
+//! Only the excerpts are replicated. Each node builds the cluster's and the accounts' models from
+//! them, so a new release can change the features, and any message can be untrained.
+//!
+//! An account has one row per message. A report counts for the cluster's model while the message
+//! also has a row in [`Scope::Cluster`], so that each scope can be reset alone.
+//!
+//! Invariants: a report replaces implicit ham, and never the reverse. Fitting the cluster's model
+//! takes seconds, so it happens outside the state machine, and no row depends on it.
+
+mod refit;
+#[cfg(test)]
+mod tests;
+
+pub use refit::{Fitted, Refit};
+
+use super::StateError;
+use super::rows::{Kind, Rows, Scan, decode, encode};
+use crate::bayes::{Census, Example, Excerpt, Model, Personal, Prediction, Sample};
+use crate::sketch::Checksum;
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::sync::Arc;
+
+/// The most reported messages, and the most implicit ham, of the cluster. The oldest are evicted.
+const CLUSTER_MAX: usize = 20_000;
+const IMPLICIT_MAX: usize = 5000;
+/// The most reports, kept messages and sent messages of one account. The oldest are evicted.
+const ACCOUNT_MAX: usize = 500;
+const ACCOUNT_KEPT_MAX: usize = 50;
+const ACCOUNT_SENT_MAX: usize = 25;
+
+/// The owner of training data.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Scope {
+    /// The whole cluster.
+    Cluster,
+    /// The account with this ID.
+    Account(u64),
+}
+
+impl Scope {
+    pub(super) fn number(self) -> u64 {
+        match self {
+            Scope::Cluster => 0,
+            Scope::Account(account) => account.saturating_add(1),
+        }
+    }
+
+    fn of(number: u64) -> Scope {
+        number.checked_sub(1).map_or(Scope::Cluster, Scope::Account)
+    }
+}
+
+/// A spam or ham report, or its withdrawal.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Feedback {
+    /// The reporter. Only an account's report trains the classifiers: its own and the cluster's.
+    pub by: Scope,
+    /// The checksum of the body. A new report on the same message replaces the earlier one.
+    pub message: Checksum,
+    /// Whether the message is reported as spam.
+    pub is_spam: bool,
+    /// The training data. `None` withdraws an earlier report of the same class.
+    pub excerpt: Option<Excerpt>,
+    /// The checksums of the attachments, and of the content together with the From address.
+    pub files: Vec<Checksum>,
+    /// The campaigns of the message and its attachments.
+    pub campaigns: Vec<u64>,
+}
+
+/// Ham that is inferred from what a user did with a message.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct ImplicitHam {
+    /// The ID of the user's account.
+    pub account: u64,
+    /// The checksum of the body.
+    pub message: Checksum,
+    /// Whether the user sent the message. Otherwise the user answered it, or read and kept it.
+    pub is_sent: bool,
+    /// The training data.
+    pub excerpt: Excerpt,
+}
+
+/// How the class of a message is known, the most reliable first. The order is part of the row format.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+enum Source {
+    Report,
+    Kept,
+    Sent,
+}
+
+impl Source {
+    fn account_max(self) -> usize {
+        match self {
+            Source::Report => ACCOUNT_MAX,
+            Source::Kept => ACCOUNT_KEPT_MAX,
+            Source::Sent => ACCOUNT_SENT_MAX,
+        }
+    }
+}
+
+/// A stored training message. In the row of implicit ham, a [`Source`] follows it. In a row of
+/// [`Scope::Cluster`], only the number is used.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+struct Row {
+    /// The position in the order of arrival.
+    number: u64,
+    is_spam: bool,
+    excerpt: Excerpt,
+}
+
+/// One account's classification of a message.
+#[derive(Clone, Debug)]
+struct Vote {
+    number: u64,
+    is_spam: bool,
+    source: Source,
+    sample: Arc<Sample>,
+}
+
+/// The training data and the models of the cluster and all accounts.
+#[derive(Debug, Default)]
+pub struct TrainingTable {
+    model: Model,
+    personal: HashMap<u64, Personal>,
+    /// By message and account.
+    votes: BTreeMap<(Checksum, u64), Vote>,
+    /// By account, source and number.
+    by_account: BTreeMap<(u64, Source, u64), Checksum>,
+    implicit_by_age: BTreeMap<u64, (Checksum, u64)>,
+    /// The messages whose reports count for the cluster's model, with their numbers.
+    shared: HashMap<Checksum, u64>,
+    shared_by_age: BTreeMap<u64, Checksum>,
+    next: u64,
+    /// The accounts whose reports have changed in the current batch.
+    changed_accounts: BTreeSet<u64>,
+    /// Whether the training data has changed since the last [`Refit`] was taken.
+    is_stale: bool,
+    /// Identifies this table since its last reset, so that an obsolete model is not installed.
+    generation: Arc<()>,
+}
+
+impl TrainingTable {
+    /// Returns the amount of training data in the cluster's model.
+    pub fn census(&self) -> Census {
+        // An empty model has no accounts either, and must not pass for a corpus.
+        let census = self.model.census();
+        Census { accounts: Some(census.accounts.unwrap_or_default()), ..census }
+    }
+
+    /// Classifies a message with the cluster's model, if that has enough training data.
+    pub fn classify(&self, sample: &Sample) -> Option<Prediction> {
+        self.census().is_usable().then(|| self.model.classify(sample))
+    }
+
+    /// Adjusts a prediction by an account's own model. Returns `None` if it has none.
+    pub fn classify_for(&self, account: u64, sample: &Sample, of_all: &Prediction) -> Option<Prediction> {
+        Some(self.personal.get(&account)?.classify(sample, of_all))
+    }
+
+    /// Returns whether this report has been recorded already.
+    pub fn is_reported(&self, by: Scope, message: Checksum, is_spam: bool) -> bool {
+        let Scope::Account(account) = by else { return false };
+        let vote = self.votes.get(&(message, account));
+        vote.is_some_and(|vote| vote.source == Source::Report && vote.is_spam == is_spam)
+    }
+
+    /// Returns whether an account's training data includes a message, in either class.
+    pub fn is_known(&self, account: u64, message: Checksum) -> bool {
+        self.votes.contains_key(&(message, account))
+    }
+
+    /// Returns the IDs of the accounts that have training data.
+    pub fn accounts(&self) -> BTreeSet<u64> {
+        self.by_account.keys().map(|(account, ..)| *account).collect()
+    }
+
+    /// Returns the numbers of spam and ham messages in the cluster's model.
+    pub fn learned(&self) -> (u32, u32) {
+        let Census { spam, ham, .. } = self.census();
+        (spam, ham)
+    }
+
+    pub(super) fn mark(&mut self, mark: Feedback, rows: &mut dyn Rows) {
+        let Feedback { by: by @ Scope::Account(account), message, is_spam, excerpt, .. } = mark else {
+            return;
+        };
+        if excerpt.is_none() && !self.is_reported(by, message, is_spam) {
+            return;
+        }
+        self.forget(account, message, rows);
+        let Some(excerpt) = excerpt else { return };
+        self.unshare(message, rows);
+        self.next += 1;
+        rows.put(key(Scope::Cluster, message), encode(&Row { number: self.next, ..Row::default() }));
+        self.share(message, self.next);
+        if self.shared.len() > CLUSTER_MAX
+            && let Some(oldest) = self.shared_by_age.values().next().copied()
+        {
+            self.unshare(oldest, rows);
+        }
+        self.next += 1;
+        let row = Row { number: self.next, is_spam, excerpt };
+        rows.put(key(by, message), encode(&row));
+        self.insert(account, message, &row, Source::Report);
+        self.evict(account, Source::Report, rows);
+    }
+
+    pub(super) fn add_implicit(&mut self, ham: ImplicitHam, rows: &mut dyn Rows) {
+        let ImplicitHam { account, message, is_sent, mut excerpt } = ham;
+        if self.is_known(account, message) {
+            return;
+        }
+        if is_sent {
+            // A submission lacks the headers of transit, which would all come to mean spam.
+            excerpt.header.clear();
+        }
+        let source = if is_sent { Source::Sent } else { Source::Kept };
+        self.next += 1;
+        let row = Row { number: self.next, is_spam: false, excerpt };
+        rows.put(key(Scope::Account(account), message), encode(&(&row, source)));
+        self.insert(account, message, &row, source);
+        self.evict(account, source, rows);
+        if self.implicit_by_age.len() > IMPLICIT_MAX
+            && let Some((message, account)) = self.implicit_by_age.values().next().copied()
+        {
+            self.forget(account, message, rows);
+        }
+    }
+
+    /// Yields an account's messages from one source, the oldest first.
+    fn messages(&self, account: u64, source: Source) -> impl Iterator<Item = Checksum> {
+        self.by_account.range((account, source, 0)..=(account, source, u64::MAX)).map(|(_, message)| *message)
+    }
+
+    fn evict(&mut self, account: u64, source: Source, rows: &mut dyn Rows) {
+        let oldest = self.messages(account, source).next();
+        if let Some(oldest) = oldest.filter(|_| self.messages(account, source).count() > source.account_max())
+        {
+            self.forget(account, oldest, rows);
+        }
+    }
+
+    fn insert(&mut self, account: u64, message: Checksum, row: &Row, source: Source) {
+        let (number, sample) = (row.number, Arc::new(Sample::of_excerpt(&row.excerpt)));
+        self.votes.insert((message, account), Vote { number, is_spam: row.is_spam, source, sample });
+        self.by_account.insert((account, source, number), message);
+        if source == Source::Report {
+            self.changed_accounts.insert(account);
+        } else {
+            self.implicit_by_age.insert(number, (message, account));
+        }
+        self.is_stale = true;
+    }
+
+    fn forget(&mut self, account: u64, message: Checksum, rows: &mut dyn Rows) {
+        let Some(Vote { number, source, .. }) = self.votes.remove(&(message, account)) else { return };
+        rows.delete(key(Scope::Account(account), message));
+        self.by_account.remove(&(account, source, number));
+        self.is_stale = true;
+        if source != Source::Report {
+            self.implicit_by_age.remove(&number);
+            return;
+        }
+        self.changed_accounts.insert(account);
+        if self.votes.range((message, 0)..=(message, u64::MAX)).all(|(_, vote)| vote.source != Source::Report)
+        {
+            self.unshare(message, rows);
+        }
+    }
+
+    fn share(&mut self, message: Checksum, number: u64) {
+        self.shared.insert(message, number);
+        self.shared_by_age.insert(number, message);
+    }
+
+    fn unshare(&mut self, message: Checksum, rows: &mut dyn Rows) {
+        if let Some(number) = self.shared.remove(&message) {
+            self.shared_by_age.remove(&number);
+            rows.delete(key(Scope::Cluster, message));
+        }
+    }
+
+    /// Removes a scope's training data, also from the cluster's model. Returns whether the scope
+    /// is an account that had reports.
+    pub(super) fn reset(&mut self, scope: Scope, rows: &mut dyn Rows) -> bool {
+        let Scope::Account(account) = scope else {
+            for message in Vec::from_iter(self.shared_by_age.values().copied()) {
+                self.unshare(message, rows);
+            }
+            for (message, account) in Vec::from_iter(self.implicit_by_age.values().copied()) {
+                self.forget(account, message, rows);
+            }
+            (self.model, self.generation) = (Model::default(), Arc::default());
+            return false;
+        };
+        let had_reports = self.messages(account, Source::Report).next().is_some();
+        for source in [Source::Report, Source::Kept, Source::Sent] {
+            for message in Vec::from_iter(self.messages(account, source)) {
+                self.forget(account, message, rows);
+            }
+        }
+        had_reports
+    }
+
+    /// Rebuilds the models of the accounts whose reports have changed.
+    pub(super) fn refit_accounts(&mut self) {
+        for account in std::mem::take(&mut self.changed_accounts) {
+            let votes = self
+                .messages(account, Source::Report)
+                .filter_map(|message| self.votes.get(&(message, account)));
+            let examples: Vec<Example<'_>> = votes.map(Vote::example).collect();
+            match (!examples.is_empty()).then(|| Personal::fit(examples)) {
+                Some(personal) => self.personal.insert(account, personal),
+                None => self.personal.remove(&account),
+            };
+        }
+    }
+
+    pub(super) fn load(scan: &Scan<'_>) -> Result<TrainingTable, StateError> {
+        let mut table = TrainingTable::default();
+        scan(Kind::Training.range(), &mut |key, value| {
+            let bad = || StateError::Row(key.to_vec());
+            let (scope, message) =
+                key.get(1..).and_then(|tail| tail.split_first_chunk::<8>()).ok_or_else(bad)?;
+            let message = Checksum(message.try_into().map_err(|_| bad())?);
+            let (row, source) = decode::<(Row, Source)>(key, value)
+                .or_else(|_| decode::<Row>(key, value).map(|row| (row, Source::Report)))?;
+            table.next = table.next.max(row.number);
+            match Scope::of(u64::from_be_bytes(*scope)) {
+                Scope::Cluster => table.share(message, row.number),
+                Scope::Account(account) => table.insert(account, message, &row, source),
+            }
+            Ok(())
+        })?;
+        table.refit_accounts();
+        if let Some(refit) = table.take_refit() {
+            table.install(refit.run());
+        }
+        Ok(table)
+    }
+}
+
+impl Vote {
+    fn example(&self) -> Example<'_> {
+        Example { sample: &self.sample, is_spam: self.is_spam }
+    }
+}
+
+fn key(scope: Scope, message: Checksum) -> Vec<u8> {
+    Kind::Training.key(&[&scope.number().to_be_bytes(), &message.0])
+}

@@ -1,0 +1,115 @@
+//! Tests of the caps, of corrections, and of the independence from the order of arrival.
+
+use super::*;
+use crate::state::tests::Table;
+
+#[derive(Default)]
+struct Bench {
+    table: TrainingTable,
+    rows: Table,
+}
+
+fn excerpt(text: &str) -> Excerpt {
+    Excerpt { header: b"Subject: s\r\n".to_vec(), texts: vec![(false, text.to_owned())] }
+}
+
+impl Bench {
+    fn report(&mut self, account: u64, text: &str, is_spam: bool) {
+        let (by, message) = (Scope::Account(account), Checksum::of(text.as_bytes()));
+        let (files, campaigns) = Default::default();
+        let report = Feedback { by, message, is_spam, excerpt: Some(excerpt(text)), files, campaigns };
+        self.table.mark(report, &mut self.rows);
+    }
+
+    fn implicit(&mut self, account: u64, text: &str, is_sent: bool) {
+        let ham =
+            ImplicitHam { account, message: Checksum::of(text.as_bytes()), is_sent, excerpt: excerpt(text) };
+        self.table.add_implicit(ham, &mut self.rows);
+    }
+
+    /// Refits the model, and checks that a node that loads the rows agrees.
+    fn census(&mut self) -> Census {
+        if let Some(refit) = self.table.take_refit() {
+            self.table.install(refit.run());
+        }
+        assert_eq!(self.rows.load().training().census(), self.table.census());
+        self.table.census()
+    }
+}
+
+#[test]
+fn one_account_supplies_25_messages_or_a_tenth() {
+    let mut bench = Bench::default();
+    for number in 0..300 {
+        bench.report(0, &format!("spam {number}"), true);
+        bench.implicit(0, &format!("kept {number}"), false);
+        bench.implicit(0, &format!("sent {number}"), true);
+    }
+    assert_eq!(bench.census(), Census { spam: 25, ham: 25, accounts: Some((1, 1)), ..Census::default() });
+    assert_eq!(bench.rows.0.len(), 2 * 300 + ACCOUNT_KEPT_MAX + ACCOUNT_SENT_MAX);
+    (0..360).for_each(|number| bench.report(1 + number % 18, &format!("other {number}"), true));
+    assert_eq!(bench.census().spam, 360 + 40);
+}
+
+#[test]
+fn sent_mail_does_not_make_the_classifier_ready() {
+    let mut bench = Bench::default();
+    for number in 0..200 {
+        bench.report(number % 10, &format!("spam {number}"), true);
+        bench.implicit(number % 10, &format!("sent {number}"), true);
+    }
+    let census = bench.census();
+    assert!(census.sent == 200 && census.is_usable() && !census.is_ready());
+    (0..200).for_each(|number| bench.implicit(number % 10, &format!("kept {number}"), false));
+    assert!(bench.census().is_ready());
+}
+
+#[test]
+fn a_spam_report_overrules_implicit_ham() {
+    let mut bench = Bench::default();
+    (1..=3).for_each(|account| bench.implicit(account, "offer", false));
+    assert!(!bench.table.is_reported(Scope::Account(1), Checksum::of(b"offer"), false));
+    bench.report(1, "offer", true);
+    bench.implicit(1, "offer", false);
+    assert_eq!(bench.census(), Census { spam: 1, accounts: Some((1, 0)), ..Census::default() });
+    bench.table.reset(Scope::Account(1), &mut bench.rows);
+    assert_eq!(bench.census(), Census { ham: 1, accounts: Some((0, 2)), ..Census::default() });
+}
+
+#[test]
+fn conflicting_and_capped_reports_give_one_model_in_any_order() {
+    let mut reports = Vec::from_iter((0..60).map(|number| (1, format!("message {number}"), number % 3 > 0)));
+    reports.extend((0..20).map(|number| (2 + number % 2, format!("message {}", number / 2), number % 5 > 1)));
+    let model = |reports: &[(u64, String, bool)]| {
+        let mut bench = Bench::default();
+        reports.iter().for_each(|(account, text, is_spam)| bench.report(*account, text, *is_spam));
+        assert!(bench.census().spam >= 25);
+        bench.table.model.encode()
+    };
+    let forward = model(&reports);
+    reports.reverse();
+    assert!(model(&reports) == forward);
+}
+
+#[test]
+fn a_cluster_reset_discards_a_refit_in_progress_and_keeps_personal_reports() {
+    let mut bench = Bench::default();
+    bench.report(1, "offer", true);
+    bench.implicit(1, "letter", false);
+    let refit = bench.table.take_refit().unwrap();
+    bench.table.reset(Scope::Cluster, &mut bench.rows);
+    bench.table.install(refit.run());
+    assert_eq!((bench.table.learned(), bench.census().spam, bench.rows.0.len()), ((0, 0), 0, 1));
+    assert!(bench.table.is_reported(Scope::Account(1), Checksum::of(b"offer"), true));
+}
+
+/// Earlier releases stored the whole report in both scopes.
+#[test]
+fn rows_of_earlier_releases_are_read() {
+    let mut rows = Table::default();
+    for (number, scope) in [(1, Scope::Cluster), (2, Scope::Account(7))] {
+        let value = [&[1, number, 1, 4][..], b"A:\r\n", &[1, 0, 5], b"offer"].concat();
+        rows.put(key(scope, Checksum::of(b"offer")), value);
+    }
+    assert_eq!(rows.load().training().learned(), (1, 0));
+}
