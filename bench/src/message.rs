@@ -64,13 +64,21 @@ pub(crate) struct Messages {
     run: u128,
     number: u64,
     worker: usize,
+    /// The address in From, if it is not the default. Submission accepts only the account's own.
+    pub(crate) author: Option<String>,
 }
 
 impl Messages {
     /// For one session of a load.
     pub(crate) fn new(worker: usize) -> Messages {
         let run = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_nanos());
-        Messages { dice: Dice(0x2545_f491_4f6c_dd1d ^ (worker as u64 + 1)), run, number: 0, worker }
+        Messages {
+            dice: Dice(0x2545_f491_4f6c_dd1d ^ (worker as u64 + 1)),
+            run,
+            number: 0,
+            worker,
+            author: None,
+        }
     }
 
     /// Writes a message of exactly `bytes` bytes (at least a few hundred), ready for DATA but for the final
@@ -81,11 +89,16 @@ impl Messages {
         // Writing to a vector cannot fail.
         let _ = write!(
             out,
-            "From: A Sender <sender@load.test>\r\nTo: A Reader <reader@load.test>\r\n\
+            "From: A Sender <{}>\r\nTo: A Reader <reader@load.test>\r\n\
              Subject: Message {} of session {}\r\nMessage-ID: <{}.{}.{}@load.test>\r\n\
              Date: Sat, 21 Nov 2026 12:00:00 +0000\r\nMIME-Version: 1.0\r\n\
              Content-Type: text/plain; charset=utf-8\r\n\r\n",
-            self.number, self.worker, self.run, self.worker, self.number
+            self.author.as_deref().unwrap_or("sender@load.test"),
+            self.number,
+            self.worker,
+            self.run,
+            self.worker,
+            self.number
         );
         let end = bytes.saturating_sub(2);
         while out.len() < end {

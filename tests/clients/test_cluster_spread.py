@@ -142,7 +142,7 @@ def test_the_queue_is_one_from_any_node(cluster):
     account = cluster.accounts[20]
     for node in cluster.nodes:
         client = mail.submission(node, account)
-        client.sendmail(account["address"], ["someone@far.test"], text(f"out by {node.number}"))
+        client.sendmail(account["address"], ["someone@far.test"], f"Subject: out by {node.number}\r\n\r\nA line\r\n")
         client.quit()
     seen = [{item["id"] for item in local(node, "GET", "/api/v1/queue")[1]["items"]} for node in cluster.nodes]
     assert len(seen[0]) == NODES and all(one == seen[0] for one in seen), seen

@@ -53,14 +53,14 @@ SMTP_FAULTS = [
     (b"NOOP\0\r\n", b"500 5.5.2"),
     (b"\0\0\0\r\n", b"500 5.5.2"),
     (b"\xff\xfe\xfd\r\n", b"500 5.5.2"),
-    (b"NOOP caf\xc3\xa9\r\n", b"500 5.5.2"),
+    (b"HELP caf\xc3\xa9\r\n", b"500 5.5.2"),
     (b"NOOP\rQUIT\r\n", b"500 5.5.2"),
     (b"\rNOOP\r\n", b"500 5.5.2"),
     (b"NOOP\r\r\n", b"500 5.5.2"),
     (b"NOOP\n", b"521 5.5.2"),
     (b"NOOP\nQUIT\r\n", b"521 5.5.2"),
     (b"\n", b"521 5.5.2"),
-    (b"QUIT now\r\n", b"501 5.5.4"),
+    (b"RSET now\r\n", b"501 5.5.4"),
     (b"DATA\r\n", (b"503 5.5.1", b"530 5.7.0")),
     (b"RCPT TO:<a@demo.test>\r\n", (b"503 5.5.1", b"530 5.7.0")),
     (b"BDAT nothing\r\n", b"521 5.5.4"),
@@ -85,8 +85,8 @@ SMTP_MAIL_FAULTS = [
     (b"MAIL FROM:<a@b.test> SIZE=99999999999999999999999\r\n", (b"501", b"552")),
     (b"MAIL FROM:<a@b.test> SIZE=4294967296\r\n", b"552 5.3.4"),
     (b"MAIL FROM:<a@b.test> NONSENSE=1\r\n", b"555"),
-    (b"MAIL FROM:<a@b.test> BODY=7BIT BODY=7BIT\r\n", b"501"),
-    (b"MAIL FROM:<caf\xc3\xa9@b.test>\r\n", b"553 5.6.7"),
+    (b"MAIL FROM:<a@b.test> RET=FULL RET=FULL\r\n", b"501"),
+    (b"MAIL FROM:<caf\xc2\x85@b.test>\r\n", b"501 5.1.7"),
     (b"MAIL FROM:<\xff@b.test>\r\n", b"500 5.5.2"),
     (b"MAIL FROM:<a@b.test>\0\r\n", b"500 5.5.2"),
     (b"MAIL FROM:<a\r@b.test>\r\n", b"500 5.5.2"),
@@ -276,5 +276,6 @@ def test_eight_bit_and_nul_in_messages(node):
     account = node.accounts[3]
     eight_bit = b"Subject: caf\xe9 \xff\r\n\r\n" + bytes(b for b in range(1, 256) if b not in (10, 13)) + b"\r\n"
     assert deliver(node, account, eight_bit).startswith(b"250")
-    assert deliver(node, account, b"Subject: nul\r\n\r\na\0b\r\n").startswith(b"554 5.6.0")
-    assert maildrop(node, account) == [eight_bit]
+    assert deliver(node, account, b"Subject: nul\r\n\r\na\0b\r\n").startswith(b"250")
+    assert deliver(node, account, b"Subject: nul\r\n\r\n\0.\r\n").startswith(b"554 5.6.0")
+    assert maildrop(node, account) == [eight_bit, b"Subject: nul\r\n\r\na\0b\r\n"]

@@ -75,6 +75,16 @@ def has_bare(text):
     return re.search(rb"\r(?!\n)|(?<!\r)\n", text) is not None
 
 
+def repaired(text):
+    """Returns the text with its line ends as submission repairs them."""
+    return re.sub(rb"\r*\n|\r+", lambda end: b"\r\n" if end[0].endswith(b"\n") else b" ", text)
+
+
+def author(way, account):
+    """Returns the From field that submission adds."""
+    return f"From: {account['address']}\r\n".encode() if way.startswith("submission") else b""
+
+
 def endings():
     """Returns all runs of CR and LF of up to three bytes, and some mixed with other bytes."""
     runs = [bytes(run) for size in range(4) for run in itertools.product(b"\r\n", repeat=size)]
@@ -101,12 +111,13 @@ def test_no_end_of_data_is_smuggled(node, account, way):
         text = HEAD + b"Subject: %d\r\n\r\nbody" % number + before + b"." + after + smuggled
         end = text.index(b"\r\n.\r\n")
         message, commands = text[:end + 2], text[end + 5:]
-        refused = has_bare(message) or b"\0" in message
+        hides_dot = any(set(line) == set(b".\0") for line in repaired(message).split(b"\r\n"))
+        refused = hides_dot or (has_bare(message) and not way.startswith("submission"))
         if not refused:
-            expected.append(re.sub(rb"(?m)^\.", b"", message))
+            expected.append(author(way, account) + repaired(re.sub(rb"(?<=\r\n)\.|(?<=\n)\.(?=\.)", b"", message)))
         legitimate = commands.removeprefix(b"\r\n") == smuggled
         if legitimate:
-            expected.append(HEAD + b"\r\n")
+            expected.append(author(way, account) + HEAD + b"\r\n")
         with open_way(node, way, account) as wire:
             begin(wire, sender, victim)
             if number % 4 == 0:
@@ -125,41 +136,60 @@ def test_no_end_of_data_is_smuggled(node, account, way):
     assert sorted(maildrop(node, account)) == sorted(expected)
 
 
-@pytest.mark.parametrize("way", WAYS)
+@pytest.mark.parametrize("way", [way for way in WAYS if not way.startswith("submission")])
 def test_bare_line_ends_anywhere_in_a_message_are_refused(node, account, way):
     base = HEAD + b"Subject: a\r\nX: b\r\n\r\nline one\r\n..\r\nline two\r\n"
     with open_way(node, way, account) as wire:
         for place in range(0, len(base) + 1, 3):
-            for bare in (b"\r", b"\n", b"\n\r", b"\0"):
+            for bare in (b"\r", b"\n", b"\n\r"):
                 message = base[:place] + bare + base[place:]
-                if not has_bare(message) and b"\0" not in message:
+                if not has_bare(message):
                     continue
                 begin(wire, account["address"], account["address"])
                 wire.send(message + (b"" if message.endswith(b"\r\n") else b"\r\n") + b".\r\n")
-                assert wire.reply().startswith((b"550 5.6.11", b"554 5.6.0")), message
+                assert wire.reply().startswith(b"550 5.6.11"), message
         begin(wire, account["address"], account["address"])
         wire.send(base + b".\r\n")
         assert wire.reply().startswith(b"250")
     assert maildrop(node, account) == [base.replace(b"..\r\n", b".\r\n")]
 
 
+@pytest.mark.parametrize("way", ["submission+tls", "submissions"])
+def test_bare_line_ends_anywhere_in_a_submission_are_repaired(node, account, way):
+    base = HEAD + b"Subject: a\r\nX: b\r\n\r\nline one\r\nline two"
+    places = range(0, len(base) + 1, 9)
+    messages = [base[:place] + bare + base[place:] for place in places for bare in (b"\r", b"\n", b"\n\r")]
+    with open_way(node, way, account) as wire:
+        for message in messages:
+            begin(wire, account["address"], account["address"])
+            assert wire.ask(message + b"\r\n.\r\n").startswith(b"250"), message
+    stored = maildrop(node, account)
+    assert len(stored) == len(messages) and not any(map(has_bare, stored))
+
+
 @pytest.mark.parametrize("way", ["smtp", "smtp+tls", "lmtp", "submissions"])
 def test_chunks_are_counted_and_nothing_else(node, account, way):
-    """With BDAT, a dot does not end the data. Bare line endings and invalid sizes are rejected."""
+    """With BDAT, a dot does not end the data. Bare line endings are rejected, except on submission."""
     envelope = (f"MAIL FROM:<{account['address']}>\r\nRCPT TO:<{account['address']}>\r\n").encode()
     text = HEAD + b"Subject: chunk\r\n\r\n.\r\nQUIT\r\n"
     with open_way(node, way, account) as wire:
         wire.send(envelope + b"BDAT %d LAST\r\n" % len(text) + text)
         assert [wire.reply()[:3] for _ in range(3)] == [b"250"] * 3
-        wire.send(envelope + b"BDAT 5\r\na\nb\r\nBDAT 3 LAST\r\nc\r\n")
+        wire.send(envelope + b"BDAT %d\r\n" % (len(HEAD) + 7) + HEAD + b"\r\na\nb\r\nBDAT 3 LAST\r\nc\r\n")
         answers = [wire.reply() for _ in range(4)]
-        assert answers[2].startswith(b"550 5.6.11") and answers[3].startswith(b"503"), answers
+        expected = [text]
+        if way == "submissions":
+            assert answers[3].startswith(b"250"), answers
+            expected.append(HEAD + b"\r\na\r\nb\r\nc\r\n")
+        else:
+            assert answers[2].startswith(b"550 5.6.11") and answers[3].startswith(b"503"), answers
         assert wire.ask(b"RSET\r\n").startswith(b"250")
         # A CR at the end of one chunk and its LF at the start of the next are one line end.
         wire.send(envelope + b"BDAT %d\r\n" % (len(HEAD) + 9) + HEAD + b"S: split\rBDAT 4 LAST\r\n\nb\r\n")
         answers = [wire.reply()[:3] for _ in range(4)]
         assert answers == [b"250"] * 4, answers
-    assert maildrop(node, account) == [text, HEAD + b"S: split\r\nb\r\n"]
+    expected.append(HEAD + b"S: split\r\n\r\nb\r\n")
+    assert maildrop(node, account) == [author(way, account) + message for message in expected]
 
 
 @pytest.mark.parametrize("way", ["smtp", "smtp+tls", "lmtp", "submission+tls"])

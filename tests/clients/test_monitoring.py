@@ -48,6 +48,7 @@ greylist = false
 dns = ["127.0.0.1:{no_names.start()}"]
 """
 MESSAGE = b"From: <a@sender.test>\r\nSubject: Load\r\n\r\nOne line of text.\r\n"
+SUBMITTED = b"Subject: Load\r\n\r\nOne line of text.\r\n"
 
 
 def run(*command, input=None):
@@ -153,7 +154,7 @@ def one_round_of_load(node, account):
         with pytest.raises(smtplib.SMTPRecipientsRefused):
             client.sendmail("a@denied.test", [account["address"]], MESSAGE)
     with mail.submission(node, account) as client:
-        client.sendmail(account["address"], ["b@remote.test"], MESSAGE)
+        client.sendmail(account["address"], ["b@remote.test"], SUBMITTED)
     with mail.imap(node, account) as client:
         assert client.select("INBOX")[0] == "OK"
     mail.pop3(node, account).quit()
@@ -271,7 +272,7 @@ def test_the_queue_age_follows_the_oldest_entry(node):
 
     def submit():
         with mail.submission(node, node.accounts[1]) as client:
-            client.sendmail(node.accounts[1]["address"], ["b@remote.test"], MESSAGE)
+            client.sendmail(node.accounts[1]["address"], ["b@remote.test"], SUBMITTED)
         return re.findall(r"message queued queue_entry=(\S+)", node.whole_log())[-1]
 
     began, older = time.time(), submit()
@@ -286,7 +287,7 @@ def test_the_queue_age_follows_the_oldest_entry(node):
 def test_log_lines_name_the_client_login_queue_id_and_recipient(node):
     account = node.accounts[1]
     with mail.submission(node, account) as client:
-        client.sendmail(account["address"], ["b@remote.test"], MESSAGE)
+        client.sendmail(account["address"], ["b@remote.test"], SUBMITTED)
     context = rf"client=127\.0\.0\.1:\d+ login={account['username']}\}}:message\{{queue_id=\S+\}}: "
     assert re.search(context + r'.* recipient="b@remote\.test"', node.whole_log()), node.log()
     assert re.search(context + r"message queued queue_entry=", node.whole_log()), node.log()

@@ -59,6 +59,7 @@ def test_curl_sends_and_reads(server, account, tmp_path):
     text = tmp_path / "message"
     # With all that a submission server would add.
     whole = b"Date: Sat, 21 Nov 2026 12:00:00 +0000\nMessage-ID: <1@elsewhere.test>\n" + TEXT
+    whole = whole.replace(b"a@elsewhere.test", account["address"].encode())
     text.write_bytes(whole.replace(b"\n", b"\r\n"))
     user = ["--user", f"{account['username']}:{account['password']}", "--cacert", server.ca, "--silent", "--show-error"]
     sender = ["--mail-from", account["address"], "--mail-rcpt", account["address"], "--upload-file", text]

@@ -43,7 +43,7 @@ def test_unknown_recipients_are_refused_at_rcpt(server):
 def test_submission_takes_own_senders_only(server, account):
     other = server.accounts[0]
     with mail.submission(server, account) as client:
-        client.sendmail(account["address"], [other["address"]], TEXT)
+        client.sendmail(account["address"], [other["address"]], TEXT.replace(b"a@elsewhere.test", account["address"].encode()))
         code, text = client.mail(other["address"])
         assert code in (550, 553) and text.startswith(b"5.7.1")
     with smtplib.SMTP(*server.address("submission")) as client:

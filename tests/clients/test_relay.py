@@ -13,7 +13,7 @@ from nodes import free_port
 
 # Another node that leads the shard now waits until who had the item cannot be sending it any more.
 RESTART_SECONDS_MAX = 20 if NODES == 1 else 100
-TEXT = b"From: <x@demo.test>\r\nTo: <far@elsewhere.test>\r\nSubject: going out\r\n\r\nA line\r\n.dots\r\n"
+TEXT = b"To: <far@elsewhere.test>\r\nSubject: going out\r\n\r\nA line\r\n.dots\r\n"
 
 
 class Relay:

@@ -51,7 +51,7 @@ const EDGES: &[(&str, &str)] = &[
     // Layer 6.
     (
         "inbound",
-        "antispam auth delivery directory filter machine mailbox mailstore queue raft reactor smtp storage types",
+        "antispam auth delivery directory filter machine mailbox mailstore message queue raft reactor smtp storage types",
     ),
     (
         "access",

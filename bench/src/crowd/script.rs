@@ -216,6 +216,7 @@ impl Author<'_> {
             script.push(("handshake", Step::Tls));
             say(script, "EHLO", hello, "250 ");
         }
+        self.messages.author = service.starts_with("submission").then(|| self.account.address.clone());
         if service.starts_with("submission") {
             let plain = format!("\0{}\0{}", self.account.user, self.account.password);
             let plain = base64::engine::general_purpose::STANDARD.encode(plain);

@@ -30,7 +30,7 @@ pub(super) const CASES: [Case; 10] = [
 ];
 
 const LIMITS: BodyLimits =
-    BodyLimits { size: 1 << 30, header: 1 << 20, line: 1 << 16, swallow: 0, allow_nul: false };
+    BodyLimits { size: 1 << 30, header: 1 << 20, line: 1 << 16, swallow: 0, normalize_newlines: false };
 
 fn message(size: usize) -> Bytes {
     Messages::new(0).message(size).into()

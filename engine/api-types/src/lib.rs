@@ -33,6 +33,7 @@ mod list;
 mod mailbox;
 mod plan;
 mod queue;
+mod send_as;
 mod session;
 pub mod socket;
 mod status;
@@ -68,6 +69,7 @@ pub use list::{ConfirmQuery, Deletion, Empty, ListQuery, Page};
 pub use mailbox::{Mailbox, MailboxList};
 pub use plan::{NewPlan, Plan, PlanUpdate};
 pub use queue::{CancelQuery, QueueEntry, QueuePage, QueueQuery, QueueRecipient};
+pub use send_as::SendAsGrant;
 pub use session::{
     EndSessionsQuery, EndedSessions, LiftedBlocks, LoginBlock, LoginBlockQuery, LoginBlockScope, Session,
     SessionPage, SessionQuery,

@@ -86,8 +86,10 @@ pub(super) fn confirm(query: &wire::ConfirmQuery, name: &str) -> Result<(), ApiE
     }
 }
 
+/// Parses an address whose local part is short enough for an address that is created here.
 pub(super) fn address(field: &'static str, text: &str) -> Result<Address, ApiError> {
-    Address::parse(text).map_err(|error| ApiError::field(field, format!("'{text}': {error}")))
+    let short = |address: Address| LocalPart::parse(address.local.as_str()).map(|_| address);
+    Address::parse(text).and_then(short).map_err(|error| ApiError::field(field, format!("'{text}': {error}")))
 }
 
 /// Parses a local part, or a full address whose domain is then discarded.

@@ -48,6 +48,7 @@ mod purge;
 mod quarantine;
 mod queue;
 mod release;
+mod send_as;
 mod services;
 mod sessions;
 mod socket;
@@ -220,6 +221,8 @@ fn directory_paths(api: &Api) -> Router<Api> {
             "/accounts/{account}/sieve",
             get(user_rules::show_sieve).put(user_rules::set_sieve).delete(user_rules::remove_sieve),
         )
+        .route("/accounts/{account}/send-as", get(send_as::list))
+        .route("/accounts/{account}/send-as/{sender}", put(send_as::grant).delete(send_as::revoke))
         .route("/accounts/{account}/services", patch(services::change))
         .route("/accounts/{account}/forward", put(services::set_forward).delete(services::remove_forward))
         .route("/accounts/{account}/members", patch(services::change_members))

@@ -3,6 +3,7 @@
 use crate::account_settings::{AddressCommand, Forward, Members, Services};
 use crate::client::{Client, escape, with_query};
 use crate::output::{Column, bytes, joined, limit, optional, set_flags, timestamp, yes_no};
+use crate::send_as::SendAsCommand;
 use crate::user_rules::{AutoReplyCommand, Bcc, FileCommand, Sieve};
 use crate::{CliError, Context};
 use crate::{confirm, password_from_stdin, units, with_password};
@@ -98,6 +99,9 @@ pub enum AccountCommand {
     AutoReply(AutoReplyCommand),
     /// Show, install or remove the Sieve script
     Sieve(Sieve),
+    /// Manage the addresses that an account may send as besides its own
+    #[command(subcommand)]
+    SendAs(SendAsCommand),
     /// Manage the files that auto-replies can attach
     #[command(subcommand)]
     File(FileCommand),
@@ -248,6 +252,7 @@ impl AccountCommand {
             AccountCommand::Members(members) => members.run(context, client).await,
             AccountCommand::Bcc(bcc) => bcc.run(context, client).await,
             AccountCommand::AutoReply(command) => command.run(context, client).await,
+            AccountCommand::SendAs(command) => command.run(context, client).await,
             AccountCommand::Sieve(sieve) => sieve.run(context, client).await,
             AccountCommand::File(command) => command.run(context, client).await,
         }

@@ -35,6 +35,7 @@ pub mod output;
 pub mod paths;
 mod plan;
 mod queue;
+mod send_as;
 mod session;
 mod status;
 mod trace;

@@ -12,13 +12,13 @@
 use crate::loops::Forwarded;
 use crate::plan::{self, Mailbox, Owners, Plan};
 use crate::user_rules::PendingReply;
-use estafette_directory::{MailboxTarget, Resolution, Targets, View};
+use estafette_directory::{Directory, MailboxTarget, Resolution, Targets, View};
 use estafette_mailbox::{AccountRef, Action, Command, DeliveryId, NewMessage, Refusal, Response, Target};
 use estafette_mailstore::{AccountLocator, Error, NewQueueEntry, NewRecipient, QueueClient, Shards};
 use estafette_queue::{EntryId, FileTarget, LocalAction};
 use estafette_raft::{Deadline, NewBlob};
 use estafette_storage::BlobHash;
-use estafette_types::{AccountId, DsnNotify, Envelope, ForwardPath, ShardId};
+use estafette_types::{AccountId, Address, Domain, DsnNotify, Envelope, ForwardPath, ShardId};
 use futures_util::future::join_all;
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
@@ -165,6 +165,8 @@ impl Problem {
 pub struct Acceptor {
     locator: AccountLocator,
     queue: QueueClient,
+    /// This node's name, which is the domain of the sender of its DSNs.
+    hostname: Option<Domain>,
 }
 
 /// The parameters of one delivery.
@@ -204,7 +206,23 @@ impl Acceptor {
     /// Creates the acceptor of a node.
     pub fn new(locator: AccountLocator) -> Acceptor {
         let queue = QueueClient::new(locator.shards().clone());
-        Acceptor { locator, queue }
+        Acceptor { locator, queue, hostname: None }
+    }
+
+    /// Treats `postmaster@hostname` like `postmaster` without a domain (RFC 5321 §4.5.1), unless
+    /// `hostname` is a hosted domain.
+    #[must_use]
+    pub fn with_hostname(self, hostname: &str) -> Acceptor {
+        Acceptor { hostname: Domain::parse(hostname).ok(), ..self }
+    }
+
+    /// Returns the address of a recipient, or `None` for the postmaster of this server.
+    fn unless_postmaster<'a>(&self, path: &'a ForwardPath, directory: &Directory) -> Option<&'a Address> {
+        let ForwardPath::Address(address) = path else { return None };
+        let is_postmaster = self.hostname.as_ref() == Some(&address.domain)
+            && address.local.as_str().eq_ignore_ascii_case("postmaster")
+            && !directory.is_local_domain(&address.domain);
+        (!is_postmaster).then_some(address)
     }
 
     /// The locator that maps accounts to shards.
@@ -241,9 +259,9 @@ impl Acceptor {
 
     fn targets(&self, path: &ForwardPath, relay: bool) -> Result<Targets, Problem> {
         let directory = self.directory().read();
-        let resolution = match path {
-            ForwardPath::Postmaster => directory.resolve_postmaster(),
-            ForwardPath::Address(address) => directory.resolve(address),
+        let resolution = match self.unless_postmaster(path, &directory) {
+            None => directory.resolve_postmaster(),
+            Some(address) => directory.resolve(address),
         };
         match resolution {
             Resolution::Deliver(targets) => Ok(targets),
@@ -379,9 +397,9 @@ impl Acceptor {
             return;
         }
         let directory = self.directory().read();
-        let administrator = || match path {
-            ForwardPath::Address(address) => Some(directory.domain_named(&address.domain)?.administrator),
-            ForwardPath::Postmaster => Some(directory.postmaster_domain()?.administrator),
+        let administrator = || match self.unless_postmaster(path, &directory) {
+            Some(address) => Some(directory.domain_named(&address.domain)?.administrator),
+            None => Some(directory.postmaster_domain()?.administrator),
         };
         let has_mailbox =
             |id: &AccountId| directory.account(*id).is_some_and(|account| account.services.mailbox);

@@ -12,6 +12,7 @@ use crate::model::{
 };
 use crate::password::PasswordHash;
 use crate::refusal::Refusal;
+use crate::send_as::SenderPattern;
 use crate::user_rules::Responder;
 use estafette_raft::NodeId;
 use estafette_types::{AccountId, Address, Domain, DomainId, LocalPart, ShardId, Username};
@@ -337,6 +338,15 @@ pub enum Change {
         /// The script, which the proposer has already parsed; `None` removes it.
         rules: Option<String>,
     },
+    /// Grants or revokes the right to use other addresses as the sender.
+    SetSendAs {
+        /// The account that sends.
+        account: AccountId,
+        /// The addresses. A domain administrator may grant only those of its own domains.
+        sender: SenderPattern,
+        /// False revokes the grant.
+        granted: bool,
+    },
 }
 
 /// The arguments of [`Change::InitCluster`].
@@ -567,6 +577,7 @@ impl Change {
             Change::SetBcc { .. } => "account.copies",
             Change::SetResponder { .. } => "account.responder",
             Change::SetSieve { .. } => "account.rules",
+            Change::SetSendAs { .. } => "account.send-as",
         }
     }
 }

@@ -43,6 +43,7 @@ mod refusal;
 mod resolve;
 mod rights;
 mod rows;
+mod send_as;
 mod tables;
 mod user_rules;
 mod view;
@@ -75,6 +76,7 @@ pub use resolve::{
     DEPTH_MAX, MailboxTarget, OutsideTarget, Resolution, STEPS_MAX, TARGETS_MAX, Targets, Via,
 };
 pub use rows::{RowSource, Rows, Visit, key_range};
+pub use send_as::SenderPattern;
 pub use tables::Directory;
 pub use user_rules::{Responder, SieveScript, TRACKED_MAX, UserRules};
 pub use view::View;

@@ -273,6 +273,12 @@ pub enum Refusal {
         /// The name.
         name: String,
     },
+    /// The account has no such "send as" grant.
+    #[error("the account has no grant to send as {sender}")]
+    UnknownGrant {
+        /// The address or pattern.
+        sender: String,
+    },
 }
 
 impl Refusal {
@@ -328,6 +334,7 @@ impl Refusal {
             Refusal::AccountMigrating { .. } => "migration-in-progress",
             Refusal::NotMigrating => "no-migration",
             Refusal::UnknownResponder { .. } => "unknown-auto-reply",
+            Refusal::UnknownGrant { .. } => "unknown-grant",
         }
     }
 
@@ -340,6 +347,7 @@ impl Refusal {
                 | Refusal::UnknownAccount
                 | Refusal::UnknownAlias
                 | Refusal::UnknownResponder { .. }
+                | Refusal::UnknownGrant { .. }
                 | Refusal::UnknownNode { .. }
                 | Refusal::UnknownToken
         )

@@ -64,7 +64,8 @@ impl Directory {
                 (own && owner_may(change))
                     || (administrator_may(change)
                         && self.domain_of(change).is_some_and(|domain| self.administers(actor, domain))
-                        && !self.concerns_operator(change))
+                        && !self.concerns_operator(change)
+                        && !self.grants_foreign_sender(actor, change))
             }
             Role::Owner => own && owner_may(change),
         };
@@ -85,6 +86,13 @@ impl Directory {
                         .is_some_and(|d| account.domain == Some(self.root_of(d)) || d.administrator == actor)
             }
         }
+    }
+
+    /// A domain administrator may grant only addresses of its own domains, but may revoke any grant
+    /// of its accounts.
+    fn grants_foreign_sender(&self, actor: AccountId, change: &Change) -> bool {
+        let Change::SetSendAs { sender, granted: true, .. } = change else { return false };
+        !self.hosted_domain_of(sender).is_some_and(|domain| self.administers(actor, domain))
     }
 
     /// A domain administrator may neither change nor create an operator.
@@ -120,6 +128,7 @@ fn account_of(change: &Change) -> Option<AccountId> {
         | Change::SetBcc { account, .. }
         | Change::SetResponder { account, .. }
         | Change::SetSieve { account, .. }
+        | Change::SetSendAs { account, .. }
         | Change::ChangeMembers { group: account, .. } => Some(*account),
         _ => None,
     }
@@ -158,6 +167,7 @@ fn administrator_may(change: &Change) -> bool {
         | Change::SetBcc { .. }
         | Change::SetResponder { .. }
         | Change::SetSieve { .. }
+        | Change::SetSendAs { .. }
         | Change::SetCatchAll { .. } => true,
         _ => false,
     }

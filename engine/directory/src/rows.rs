@@ -10,6 +10,7 @@ use crate::encoding::{decode, encode};
 use crate::error::Error;
 use crate::filter::{FilterRecord, FilterScope};
 use crate::model::{Account, Alias, AliasId, Counters, HostedDomain, Plan, PlanId, Prefix, Settings};
+use crate::send_as::SendAsRecord;
 use crate::user_rules::UserRulesRecord;
 use estafette_raft::NodeId;
 use estafette_types::{AccountId, Domain, DomainId, ShardId};
@@ -81,6 +82,7 @@ enum Kind {
     LastMigration = 19,
     Filter = 20,
     UserRules = 21,
+    SendAs = 22,
 }
 
 impl Kind {
@@ -98,7 +100,7 @@ impl Kind {
             MigrationRate,
             LastMigration,
         ];
-        let later = [Filter, UserRules];
+        let later = [Filter, UserRules, SendAs];
         mail.into_iter().chain(cluster).chain(later).find(|kind| *kind as u8 == byte)
     }
 
@@ -137,6 +139,7 @@ pub(crate) enum Record {
     LastMigration(u64),
     Filter(FilterRecord),
     UserRules(UserRulesRecord),
+    SendAs(SendAsRecord),
 }
 
 /// An alternative name of a domain.
@@ -160,6 +163,7 @@ pub(crate) enum RecordName {
     Migration(AccountId),
     Filter(FilterScope),
     UserRules(AccountId),
+    SendAs(AccountId),
 }
 
 impl RecordName {
@@ -183,6 +187,7 @@ impl RecordName {
                 Kind::Filter.key(&[&[kind][..], &id.to_be_bytes()].concat())
             }
             RecordName::UserRules(account) => Kind::UserRules.key(&account.0.to_be_bytes()),
+            RecordName::SendAs(account) => Kind::SendAs.key(&account.0.to_be_bytes()),
         }
     }
 }
@@ -231,6 +236,9 @@ impl Record {
                 RecordName::UserRules(r.account).key(),
                 encode(ROW_VERSION, "the user rules of an account", r)?,
             ),
+            Record::SendAs(r) => {
+                (RecordName::SendAs(r.account).key(), encode(ROW_VERSION, "send-as grants", r)?)
+            }
         })
     }
 
@@ -268,6 +276,7 @@ impl Record {
             Kind::LastMigration => Record::LastMigration(decode(ROW_VERSION, "the last migration", value)?),
             Kind::Filter => Record::Filter(decode(ROW_VERSION, "a filter policy", value)?),
             Kind::UserRules => Record::UserRules(decode(ROW_VERSION, "the user rules of an account", value)?),
+            Kind::SendAs => Record::SendAs(decode(ROW_VERSION, "send-as grants", value)?),
         }))
     }
 }

@@ -11,6 +11,7 @@ use crate::model::{
     Settings,
 };
 use crate::rows::{DomainAlias, Record, RecordName, RowSource, Rows, record_ranges};
+use crate::send_as::{Grants, SendAsRecord};
 use crate::user_rules::{UserRules, UserRulesRecord};
 use estafette_types::{AccountId, Domain, DomainId, LocalPart, ShardId, Username};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -38,6 +39,7 @@ pub struct Directory {
     pub(crate) cluster: ClusterTables,
     pub(crate) filters: BTreeMap<FilterScope, Arc<FilterPolicy>>,
     pub(crate) user_rules: HashMap<AccountId, Arc<UserRules>>,
+    pub(crate) send_as: HashMap<AccountId, Grants>,
 }
 
 /// A prefix and its accounts, by the number in their usernames.
@@ -234,6 +236,7 @@ impl Directory {
                 self.mention(user_rules.destinations(), Mention::UserRules(account));
                 self.user_rules.insert(account, Arc::new(user_rules));
             }
+            Record::SendAs(SendAsRecord { account, grants }) => drop(self.send_as.insert(account, grants)),
         }
         Ok(())
     }
@@ -265,6 +268,7 @@ impl Directory {
             RecordName::Migration(account) => drop(self.cluster.migrations.remove(account)),
             RecordName::Filter(scope) => drop(self.filters.remove(scope)),
             RecordName::UserRules(account) => self.forget_user_rules(*account),
+            RecordName::SendAs(account) => drop(self.send_as.remove(account)),
         }
         Ok(())
     }

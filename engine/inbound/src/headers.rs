@@ -87,7 +87,7 @@ impl Pipeline<'_> {
 
     /// Removes incoming copies of the headers that only this server may write.
     pub(crate) fn remove_forged(&self, text: &mut Text) {
-        if self.is_filtered() {
+        if self.is_filtered() || self.client.identity.is_some() {
             text.remove_fields(|field| {
                 OWN_FIELDS.iter().any(|own| field.is(own))
                     || (field.is("Authentication-Results")

@@ -2,7 +2,8 @@
 //!
 //! `session` decides on AUTH, MAIL and RCPT. Every message then passes the one function in
 //! `pipeline`: receive, resolve, scan, decide, add headers, deliver, record, reply. `large` spools
-//! a message to disk while it arrives, before it enters that pipeline.
+//! a message to disk while it arrives, before it enters that pipeline. `submission` checks
+//! the addresses that an authenticated user sends as.
 //!
 //! Invariant: 250 is sent only after the message is durable for every recipient that it covers.
 //!
@@ -23,6 +24,7 @@ mod pipeline;
 mod replies;
 mod session;
 mod settings;
+mod submission;
 #[cfg(test)]
 mod tests;
 
@@ -80,6 +82,7 @@ impl Inbound {
         config.limits.mails = u32::try_from(smtp.max_messages).unwrap_or(u32::MAX);
         config.limits.body.size = smtp.max_message_size.bytes();
         config.limits.body.header = smtp.max_header_size.as_usize();
+        config.limits.body.normalize_newlines |= smtp.normalize_bare_newlines;
         config.limits.part_from = self.spool_threshold;
         config.times.command = smtp.command_timeout.get();
         config.times.data = smtp.data_timeout.get();

@@ -14,7 +14,6 @@ use estafette_directory::Targets;
 use estafette_raft::NewBlob;
 use estafette_smtp::Reply;
 use estafette_smtp::server::{Kind, Peer as Client};
-use estafette_storage::now_ms;
 use estafette_types::{Envelope, ForwardPath};
 use std::net::IpAddr;
 
@@ -103,17 +102,22 @@ impl Pipeline<'_> {
     ) -> Result<Content, Reply> {
         match partial {
             Some(partial) => self.finish_spooling(partial, rest, transaction).await,
-            None => self.check_header(Text::split(rest)).map(Content::Memory),
+            None => self.check_header(Text::split(rest)).await.map(Content::Memory),
         }
     }
 
-    /// Rejects a mail loop, completes a submission (RFC 6409 §8) and removes forged result headers.
-    pub(crate) fn check_header(&self, mut text: Text) -> Result<Text, Reply> {
+    /// Finds the end of the header, rejects a mail loop, checks and completes a submission, and
+    /// removes forged result headers.
+    pub(crate) async fn check_header(&self, mut text: Text) -> Result<Text, Reply> {
+        // The MTA in front of LMTP has had its say, so a header that it ended stays as it is.
+        if self.kind != Kind::Lmtp || !text.has_separator() {
+            text.end_header();
+        }
         if text.hops() > self.inbound.settings.max_hops {
             return Err(Reply::new(554, (5, 4, 6), "Error: too many hops"));
         }
-        if self.client.identity.is_some() {
-            text.complete_submission(now_ms(), self.queue_id, &self.inbound.hostname);
+        if let Some(identity) = &self.client.identity {
+            self.check_submission(&mut text, identity.account).await?;
         }
         self.remove_forged(&mut text);
         Ok(text)

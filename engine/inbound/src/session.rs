@@ -151,14 +151,9 @@ impl SmtpService {
         let (Some(identity), ReversePath::Address(address)) = (identity, &envelope.reverse_path) else {
             return Ok(());
         };
-        let owns = || self.inbound.mail.directory().read().owns(identity.account, address);
-        if !owns() {
-            self.directory_barrier().await?;
-        }
-        if owns() {
-            Ok(())
-        } else {
-            Err(Reply::new(553, (5, 7, 1), "Sender address rejected: not owned by user"))
+        match self.inbound.first_forbidden(identity.account, std::slice::from_ref(address)).await? {
+            None => Ok(()),
+            Some(_) => Err(Reply::new(553, (5, 7, 1), "Sender address rejected: not owned by user")),
         }
     }
 

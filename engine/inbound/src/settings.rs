@@ -24,6 +24,9 @@ pub struct Settings {
     pub min_data_rate: Size,
     /// The maximum number of Received headers. A message with more is rejected as a mail loop.
     pub max_hops: usize,
+    /// Whether a message with bare CR or LF is repaired instead of rejected on the SMTP and LMTP
+    /// listeners. Submission always repairs it. Only CRLF.CRLF ends a message in either case.
+    pub normalize_bare_newlines: bool,
     /// The character that separates the user from the detail in subaddresses such as
     /// user+detail@example.org (RFC 5233). An empty string disables subaddressing.
     pub recipient_delimiter: String,
@@ -40,6 +43,7 @@ impl Default for Settings {
             data_timeout: TimeSpan::minutes(5),
             min_data_rate: Size::from_bytes(512),
             max_hops: 50,
+            normalize_bare_newlines: false,
             recipient_delimiter: "+".to_owned(),
         }
     }

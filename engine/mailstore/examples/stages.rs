@@ -47,7 +47,8 @@ fn message(bytes: usize, number: usize) -> String {
 }
 
 fn receive(text: &[u8]) -> Vec<Bytes> {
-    let limits = BodyLimits { size: 1 << 30, header: 1 << 20, line: 1 << 20, swallow: 0, allow_nul: false };
+    let limits =
+        BodyLimits { size: 1 << 30, header: 1 << 20, line: 1 << 20, swallow: 0, normalize_newlines: false };
     let mut receiver = Receiver::new(Framing::Dots, limits);
     for piece in [text, b".\r\n"].concat().chunks(64 * 1024) {
         let _ = receiver.data(&mut BytesMut::from(piece));

@@ -26,7 +26,7 @@ pub(crate) fn start(
     tasks: &mut JoinSet<()>,
 ) -> Result<Sender, StartError> {
     let Services { peers, mail, auth, antispam, cluster, membership, hostname, .. } = &**services;
-    let acceptor = Acceptor::new(mail.locator().clone());
+    let acceptor = Acceptor::new(mail.locator().clone()).with_hostname(hostname);
     let settings = estafette_outbound::Settings {
         hostname: hostname.to_string(),
         relay: config.relay.target(hostname)?,

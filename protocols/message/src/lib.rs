@@ -22,12 +22,14 @@ mod entities;
 mod html;
 mod link;
 mod message;
+mod originator;
 mod part;
 
 pub use domain::registrable_domain;
 pub use html::HtmlStats;
 pub use link::{Link, LinkKind};
 pub use message::Message;
+pub use originator::originators;
 pub use part::{Attachment, HtmlAttachment, TextPart, display_name};
 
 /// The number of bytes that are read from the start of a message.

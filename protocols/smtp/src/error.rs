@@ -29,9 +29,6 @@ pub enum Error {
     /// A command contains invalid UTF-8, or UTF-8 where only ASCII is allowed.
     #[error("Error: invalid 8-bit characters in command")]
     EightBit,
-    /// A non-ASCII address without the SMTPUTF8 parameter (RFC 6531 §3.5).
-    #[error("Must declare SMTPUTF8 to use a non-ASCII address")]
-    NeedsSmtpUtf8,
     /// An argument is missing, malformed or not allowed.
     #[error("Syntax: {0}")]
     Syntax(&'static str),
@@ -56,8 +53,8 @@ pub enum Error {
     /// A message with a line over the limit.
     #[error("Error: message contains a line that is too long")]
     BodyLineTooLong,
-    /// A message with NUL that was not announced as BINARYMIME.
-    #[error("Error: message contains NUL characters")]
+    /// A line of only dots and NULs, which a server that ignores NUL could take for the end of DATA.
+    #[error("Error: message contains a line of only dots and NUL characters")]
     BodyNul,
     /// A message with bare CR or LF that was not announced as BINARYMIME.
     #[error("Error: message contains bare <CR> or <LF>")]
@@ -83,7 +80,6 @@ impl Error {
             Error::LineTooLong | Error::BareCr | Error::Nul | Error::EightBit => (500, (5, 5, 2)),
             Error::LineEndless | Error::BareLf => (521, (5, 5, 2)),
             Error::UnexpectedTls => (554, (5, 5, 1)),
-            Error::NeedsSmtpUtf8 => (553, (5, 6, 7)),
             Error::Syntax(_) | Error::Parameter(_) => (501, (5, 5, 4)),
             Error::ReversePath => (501, (5, 1, 7)),
             Error::ForwardPath => (501, (5, 1, 3)),

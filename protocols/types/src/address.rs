@@ -3,8 +3,11 @@
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// The longest local part in bytes (RFC 5321 §4.5.3.1.1).
+/// The longest local part of an address that is created here, in bytes. Every server must accept
+/// this length (RFC 5321 §4.5.3.1.1).
 pub const LOCAL_PART_MAX: usize = 64;
+/// The longest local part of any other address, in bytes. VERP and SRS exceed [`LOCAL_PART_MAX`].
+const FOREIGN_LOCAL_PART_MAX: usize = 512;
 /// The longest domain in bytes (RFC 5321 §4.5.3.1.2).
 pub const DOMAIN_MAX: usize = 255;
 
@@ -119,12 +122,21 @@ impl From<Domain> for String {
 pub struct LocalPart(String);
 
 impl LocalPart {
-    /// Validates an unquoted local part.
+    /// Validates the unquoted local part of an address that is created here.
     ///
     /// # Errors
     /// [`AddressError::LocalPart`] unless it has 1 to 64 bytes and no control characters.
     pub fn parse(text: &str) -> Result<LocalPart, AddressError> {
-        let bad = text.is_empty() || text.len() > LOCAL_PART_MAX || text.chars().any(char::is_control);
+        if text.len() > LOCAL_PART_MAX { Err(AddressError::LocalPart) } else { Self::parse_foreign(text) }
+    }
+
+    /// Validates an unquoted local part that another system may have chosen.
+    ///
+    /// # Errors
+    /// [`AddressError::LocalPart`] unless it has 1 to 512 bytes and no control characters.
+    pub fn parse_foreign(text: &str) -> Result<LocalPart, AddressError> {
+        let bad =
+            text.is_empty() || text.len() > FOREIGN_LOCAL_PART_MAX || text.chars().any(char::is_control);
         if bad { Err(AddressError::LocalPart) } else { Ok(LocalPart(text.to_owned())) }
     }
 
@@ -164,7 +176,7 @@ impl fmt::Display for LocalPart {
 impl TryFrom<String> for LocalPart {
     type Error = AddressError;
     fn try_from(text: String) -> Result<LocalPart, AddressError> {
-        LocalPart::parse(&text)
+        LocalPart::parse_foreign(&text)
     }
 }
 
@@ -184,7 +196,8 @@ pub struct Address {
 }
 
 impl Address {
-    /// Parses `local@domain` without angle brackets or comments. The local part may be quoted.
+    /// Parses `local@domain` without angle brackets or comments. The local part may be quoted,
+    /// and as long as [`LocalPart::parse_foreign`] allows.
     ///
     /// # Errors
     /// Fails if the `@` is missing or either side is invalid.
@@ -195,7 +208,7 @@ impl Address {
         let local = match local.strip_prefix('"') {
             Some(rest) => unquote(rest.strip_suffix('"').ok_or(AddressError::LocalPart)?)?,
             None => {
-                let local = LocalPart::parse(local)?;
+                let local = LocalPart::parse_foreign(local)?;
                 if !local.is_dot_string() {
                     return Err(AddressError::LocalPart);
                 }
@@ -222,7 +235,7 @@ fn unquote(inner: &str) -> Result<LocalPart, AddressError> {
             c => text.push(c),
         }
     }
-    LocalPart::parse(&text)
+    LocalPart::parse_foreign(&text)
 }
 
 impl fmt::Display for Address {
@@ -292,6 +305,15 @@ mod tests {
         ] {
             assert!(Address::parse(text).is_err(), "{text}");
         }
-        assert!(Address::parse(&format!("{}@b.c", "a".repeat(65))).is_err());
+    }
+
+    #[test]
+    fn only_foreign_local_parts_may_be_long() {
+        assert!(LocalPart::parse(&"a".repeat(64)).is_ok());
+        assert!(LocalPart::parse(&"a".repeat(65)).is_err());
+        let longest = Address::parse(&format!("{}@b.c", "a".repeat(512))).unwrap();
+        // Stored addresses are read back through this conversion.
+        assert_eq!(LocalPart::try_from(String::from(longest.local.clone())), Ok(longest.local));
+        assert!(Address::parse(&format!("{}@b.c", "a".repeat(513))).is_err());
     }
 }

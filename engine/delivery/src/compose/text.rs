@@ -4,6 +4,7 @@
 use super::date;
 use bytes::{Bytes, BytesMut};
 use estafette_mime::{Field, field_values, fields};
+use estafette_types::Address;
 
 /// The number of bytes that are searched for the end of the header. If the header is longer, only
 /// trace headers are added, nothing is removed, and only this prefix is inspected.
@@ -67,8 +68,55 @@ impl Text {
         field_values(&self.header, "Received").count()
     }
 
+    /// Returns whether the header is within [`HEADER_MAX_BYTES`], so that all fields are visible.
+    pub fn has_whole_header(&self) -> bool {
+        self.whole
+    }
+
+    /// Returns whether an empty line follows the header.
+    pub fn has_separator(&self) -> bool {
+        self.whole && !self.rest.is_empty()
+    }
+
+    /// Returns whether the header or the empty line after it has a CR or LF outside CRLF. Other
+    /// systems may then see other fields. Only a binary message can have one (RFC 3030 §3).
+    pub fn has_bare_newline_in_header(&self) -> bool {
+        let count = |byte| memchr::memchr_iter(byte, &self.header).count();
+        let pairs = memchr::memmem::find_iter(&self.header, b"\r\n").count();
+        count(b'\r') != pairs || count(b'\n') != pairs || self.rest.iter().flatten().next() == Some(&b'\n')
+    }
+
+    /// Iterates over the fields of the header.
+    pub fn header_fields(&self) -> impl Iterator<Item = Field<'_>> {
+        fields(&self.header)
+    }
+
+    /// Ends the header at the first line that is not a field, by inserting the empty line that the
+    /// sender omitted. A leading mbox separator becomes `X-Mailbox-Line`. Postfix does both.
+    pub fn end_header(&mut self) {
+        let first = self.header.strip_prefix(b">").unwrap_or(&self.header);
+        if first.starts_with(b"From ") && !is_field(&self.header) {
+            self.header = [&b"X-Mailbox-Line: "[..], &self.header[..]].concat().into();
+        }
+        // The last line of a truncated header may be a field whose colon has not been seen.
+        let is_complete = |field: &Field<'_>| self.whole || field.raw.end < self.header.len();
+        let stray = fields(&self.header).find(|field| !is_field(field.raw()) && is_complete(field));
+        if let Some(start) = stray.map(|field| field.raw.start) {
+            let body = self.header.split_off(start);
+            self.rest.splice(..0, [Bytes::from_static(b"\r\n"), body]);
+            self.whole = true;
+        }
+    }
+
+    /// Puts a From field first in the header (RFC 6409 §8). The domain is written in A-labels.
+    pub fn add_from(&mut self, author: &Address) {
+        let field = format!("From: {}@{}\r\n", author.local, author.domain.to_ascii());
+        self.header = [field.as_bytes(), &self.header[..]].concat().into();
+    }
+
     /// Completes a submitted message (RFC 6409 §8): adds Date and Message-ID if they are missing,
-    /// and removes Bcc. `name` is the left part of a new Message-ID, and must be unique.
+    /// and removes Bcc and Resent-Bcc. `name` is the left part of a new Message-ID, and must be
+    /// unique.
     pub fn complete_submission(&mut self, time_ms: u64, name: &str, hostname: &str) {
         if !self.whole {
             return;
@@ -81,11 +129,11 @@ impl Text {
         if !has("Message-ID") {
             added.push_str(&format!("Message-ID: <{}@{}>\r\n", super::word(name), super::word(hostname)));
         }
-        if added.is_empty() && !has("Bcc") {
+        if added.is_empty() && !has("Bcc") && !has("Resent-Bcc") {
             return;
         }
         let mut header = BytesMut::with_capacity(self.header.len() + added.len());
-        for field in fields(&self.header).filter(|field| !field.is("Bcc")) {
+        for field in fields(&self.header).filter(|field| !field.is("Bcc") && !field.is("Resent-Bcc")) {
             header.extend_from_slice(field.raw());
         }
         if header.last().is_some_and(|last| *last != b'\n') {
@@ -127,6 +175,12 @@ impl Text {
         let pieces = trace.into_iter().chain([self.header]).chain(separator).chain(self.rest);
         pieces.filter(|piece| !piece.is_empty()).collect()
     }
+}
+
+/// Returns whether a line begins with `name *WSP ":"` (RFC 5322 §3.6.8 and §4.5).
+fn is_field(line: &[u8]) -> bool {
+    let name = line.iter().take_while(|byte| byte.is_ascii_graphic() && **byte != b':').count();
+    name > 0 && line.iter().skip(name).find(|byte| !matches!(byte, b' ' | b'\t')) == Some(&b':')
 }
 
 fn starts_with_line_end(pieces: &[Bytes]) -> bool {
@@ -176,6 +230,38 @@ pub(super) mod tests {
                  \r\nBcc: body\r\nDate: body\r\n"
             );
         }
+    }
+
+    #[test]
+    fn the_header_ends_at_the_first_line_that_is_no_field() {
+        for (given, kept) in [
+            ("Subject: alarm\r\nDisk 2 has failed\r\n", "Subject: alarm\r\n\r\nDisk 2 has failed\r\n"),
+            (
+                "A: b\r\n c\r\nDisk 2: failed\r\nD: e\r\n\r\nf",
+                "A: b\r\n c\r\n\r\nDisk 2: failed\r\nD: e\r\n\r\nf",
+            ),
+            (" indented\r\nA: b\r\n", "\r\n indented\r\nA: b\r\n"),
+            ("From a@b.c Mon\r\nA: b\r\n\r\nc", "X-Mailbox-Line: From a@b.c Mon\r\nA: b\r\n\r\nc"),
+            ("From : a@b.c\r\n\r\nc d", "From : a@b.c\r\n\r\nc d"),
+        ] {
+            for size in [1, 5, 1000] {
+                let mut split = Text::split(pieces(given, size));
+                split.end_header();
+                assert_eq!(text(split.under([])), kept);
+            }
+        }
+        let log = "a line of a log\r\n".repeat(100_000);
+        let mut split = Text::split(pieces(&format!("A: b\r\n{log}"), 65_536));
+        assert!(!split.has_whole_header());
+        split.end_header();
+        assert!(split.has_whole_header() && text(split.under([])) == format!("A: b\r\n\r\n{log}"));
+    }
+
+    #[test]
+    fn bare_newlines_in_the_header_are_found() {
+        let has = |given: &str| Text::split(pieces(given, 3)).has_bare_newline_in_header();
+        assert!(has("A: b\rc\r\n\r\n") && has("A: b\nC: d\r\n\r\n") && has("A: b\r\n\nc"));
+        assert!(!has("A: b\r\n\r\nc\nd\r"));
     }
 
     #[test]

@@ -297,7 +297,7 @@ impl Evaluation<'_> {
             && self.may_auto_reply(account, &more)
         {
             let directory = self.acceptor.directory().read();
-            auto_reply.from = auto_reply.from.filter(|from| directory.owns(account, from));
+            auto_reply.from = auto_reply.from.filter(|from| directory.may_send_as(account, from));
             drop(directory);
             self.add_auto_reply(first, account, auto_reply, plan);
         }

@@ -13,6 +13,7 @@ mod limits;
 mod members;
 mod plans;
 mod removal;
+mod send_as;
 mod shards;
 mod user_rules;
 
@@ -225,6 +226,7 @@ impl Draft<'_> {
                 self.set_responder(*account, name, responder.as_deref())
             }
             Change::SetSieve { account, rules } => self.set_sieve(*account, rules.as_deref()),
+            Change::SetSendAs { account, sender, granted } => self.set_send_as(*account, sender, *granted),
         }
     }
 

@@ -151,6 +151,9 @@ impl Draft<'_> {
             if self.directory.user_rules(*id).is_some() {
                 self.remove(RecordName::UserRules(*id));
             }
+            if self.directory.send_as.contains_key(id) {
+                self.remove(RecordName::SendAs(*id));
+            }
         }
         Ok(())
     }

@@ -15,6 +15,7 @@ use crate::model::{Account, AccountAddress, Alias, CatchAll, Counters, Group, Ho
 use crate::password::PasswordHash;
 use crate::refusal::LimitKind;
 use crate::rows::{DomainAlias, Record, RecordName, audit_row, read_audit};
+use crate::send_as::{SendAsRecord, SenderPattern};
 use crate::user_rules::UserRulesRecord;
 use crate::{Applied, Responder, Settings, SieveScript, UserRules};
 use estafette_raft::NodeId;
@@ -208,6 +209,12 @@ fn records_of_cluster() -> Vec<Record> {
     ]
 }
 
+fn send_as() -> Record {
+    let grants = [("a@b.c", Some(DomainId(3))), ("@b.c", None), ("*", None)];
+    let grants = grants.map(|(text, bound)| (SenderPattern::parse(text).unwrap(), bound)).into();
+    Record::SendAs(SendAsRecord { account: AccountId(258), grants })
+}
+
 fn user_rules() -> UserRules {
     UserRules {
         bcc: [("j".to_owned(), vec![to("x@example.net")])].into(),
@@ -245,7 +252,7 @@ fn rows() {
         fields: vec![AuditField { name: "to".into(), before: None, after: Some("x".into()) }],
     };
     let entries = origins().map(entry);
-    let records = [records(), records_of_cluster()].concat();
+    let records = [records(), records_of_cluster(), vec![send_as()]].concat();
     let record_rows = records.iter().map(|record| record.row().unwrap());
     let made: Vec<_> = record_rows.chain(entries.iter().map(|entry| audit_row(entry).unwrap())).collect();
     let made: Vec<_> =
@@ -260,7 +267,7 @@ fn rows() {
     }
     // Every kind of row is there: records, the audit (10), records of the cluster.
     let kinds: HashSet<u8> = lines(ROWS).iter().map(|line| hex::decode(line[0]).unwrap()[1]).collect();
-    assert_eq!(kinds, (1..=21).collect());
+    assert_eq!(kinds, (1..=22).collect());
     let removed = RecordName::DomainAlias(name("example.test"));
     assert!(lines(ROWS).iter().any(|line| hex::decode(line[0]).unwrap() == removed.key()));
 }
@@ -393,6 +400,11 @@ fn changes_of_cluster() -> Vec<Change> {
             responder: Some(Box::new(responder())),
         },
         Change::SetSieve { account: AccountId(258), rules: Some("keep;".to_owned()) },
+        Change::SetSendAs {
+            account: AccountId(258),
+            sender: SenderPattern::parse("a@b.c").unwrap(),
+            granted: true,
+        },
     ]
 }
 
@@ -520,6 +532,7 @@ fn refusals() -> Vec<Refusal> {
         AccountMigrating { shard: 300 },
         NotMigrating,
         UnknownResponder { name: a() },
+        UnknownGrant { sender: a() },
     ]
 }
 

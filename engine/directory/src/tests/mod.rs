@@ -13,6 +13,7 @@ mod placement;
 mod properties;
 mod resolution;
 mod rights;
+mod send_as;
 mod user_rules;
 
 use crate::command::{

@@ -1,5 +1,5 @@
-//! The `helo` stage: the HELO name is not fully qualified, or its registrable domain differs from
-//! that of the reverse DNS name. Address literals are accepted.
+//! The `helo` stage: the HELO name is missing, invalid or not fully qualified, or its registrable
+//! domain differs from that of the reverse DNS name. Address literals are accepted.
 
 use super::{Needs, Stage, score};
 use estafette_message::registrable_domain;
@@ -11,6 +11,12 @@ pub(super) static STAGE: Stage = Stage {
     is_default_on: true,
     run: |evidence| {
         let hello = evidence.hello.trim_end_matches('.').to_ascii_lowercase();
+        if hello.is_empty() {
+            return score(0.8, "the client sent no HELO name".to_owned());
+        }
+        if !hello.chars().all(|c| c.is_ascii_alphanumeric() || ".-_:[]".contains(c)) {
+            return score(0.8, format!("the HELO name {hello:?} is not a valid host name"));
+        }
         if hello.starts_with('[') {
             return None;
         }

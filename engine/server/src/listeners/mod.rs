@@ -71,7 +71,7 @@ fn inbound(services: &Services, config: &Config) -> Inbound {
         mail: Arc::clone(&services.mail),
         auth: Arc::clone(&services.auth),
         antispam: Arc::clone(&services.antispam),
-        acceptor: Acceptor::new(services.mail.locator().clone()),
+        acceptor: Acceptor::new(services.mail.locator().clone()).with_hostname(&services.hostname),
     }
 }
 

@@ -1,6 +1,9 @@
 //! The arguments of MAIL, RCPT and BDAT.
+//!
+//! As in Postfix, a non-ASCII address needs no SMTPUTF8 parameter. An ENVID, ORCPT or AUTH value
+//! that is too long to be passed on is dropped, because the message can be delivered without it.
 
-use super::path::{forward_path, reverse_path, split_path};
+use super::path::{BLANKS, forward_path, reverse_path, split_path};
 use super::xtext::{original_recipient, xtext_decode};
 use crate::Error;
 use estafette_types::{BodyType, DsnNotify, DsnReturn, Envelope, Recipient, ReversePath};
@@ -16,59 +19,56 @@ const AUTH_MAX: usize = 500;
 /// accepted only if `requiretls`.
 ///
 /// # Errors
-/// Fails on invalid syntax, on an unknown or duplicate parameter, and on UTF-8 without SMTPUTF8.
+/// Fails on invalid syntax, on an unknown parameter, and on a duplicate RET or ENVID.
 pub fn mail(arguments: &str, requiretls: bool) -> Result<Envelope, Error> {
     let text = after_keyword(arguments, "FROM:").ok_or(Error::Syntax("MAIL FROM:<address>"))?;
     let (path, parameters) = split_path(text).ok_or(Error::ReversePath)?;
     let mut envelope = Envelope::new(ReversePath::Null, Vec::new());
     let mut seen = Seen::default();
-    for (name, value) in parameters_of(parameters)? {
+    for (name, value) in parameters_of(parameters) {
         if name.eq_ignore_ascii_case("SIZE") {
-            envelope.declared_size = Some(seen.value("SIZE", value, decimal)?);
+            envelope.declared_size = Some(value.and_then(decimal).ok_or(Error::Parameter("SIZE"))?);
         } else if name.eq_ignore_ascii_case("BODY") {
-            envelope.body_type = seen.value("BODY", value, body_type)?;
+            envelope.body_type = value.and_then(body_type).ok_or(Error::Parameter("BODY"))?;
         } else if name.eq_ignore_ascii_case("SMTPUTF8") {
-            seen.flag("SMTPUTF8", value)?;
+            flag("SMTPUTF8", value)?;
             envelope.smtputf8 = true;
         } else if name.eq_ignore_ascii_case("RET") {
             envelope.dsn_return = Some(seen.value("RET", value, dsn_return)?);
         } else if name.eq_ignore_ascii_case("ENVID") {
-            let read = |text: &str| if text.len() > ENVID_MAX { None } else { xtext_decode(text) };
-            envelope.dsn_envelope_id = Some(seen.value("ENVID", value, read)?);
+            let id = seen.value("ENVID", value, |text| xtext_decode(text).filter(|id| !id.is_empty()))?;
+            envelope.dsn_envelope_id = value.filter(|text| text.len() <= ENVID_MAX).and(Some(id));
         } else if name.eq_ignore_ascii_case("AUTH") {
-            envelope.auth = Some(seen.value("AUTH", value, auth_identity)?);
+            envelope.auth = value.and_then(auth_identity);
         } else if requiretls && name.eq_ignore_ascii_case("REQUIRETLS") {
-            seen.flag("REQUIRETLS", value)?;
+            flag("REQUIRETLS", value)?;
             envelope.require_tls = true;
         } else {
             return Err(Error::UnknownParameter);
         }
     }
-    if !arguments.is_ascii() && !envelope.smtputf8 {
-        return Err(Error::NeedsSmtpUtf8);
-    }
     envelope.reverse_path = reverse_path(path)?;
+    envelope.smtputf8 |=
+        matches!(&envelope.reverse_path, ReversePath::Address(from) if from.needs_smtputf8());
     Ok(envelope)
 }
 
-/// Parses the arguments of RCPT: `TO:<path> parameters` (RFC 5321 §4.1.1.3). `smtputf8` tells
-/// whether MAIL had that parameter.
+/// Parses the arguments of RCPT: `TO:<path> parameters` (RFC 5321 §4.1.1.3).
 ///
 /// # Errors
-/// Fails on invalid syntax, on an unknown or duplicate parameter, and on UTF-8 without SMTPUTF8.
-pub fn recipient(arguments: &str, smtputf8: bool) -> Result<Recipient, Error> {
+/// Fails on invalid syntax, and on an unknown or duplicate parameter.
+pub fn recipient(arguments: &str) -> Result<Recipient, Error> {
     let text = after_keyword(arguments, "TO:").ok_or(Error::Syntax("RCPT TO:<address>"))?;
-    if !arguments.is_ascii() && !smtputf8 {
-        return Err(Error::NeedsSmtpUtf8);
-    }
     let (path, parameters) = split_path(text).ok_or(Error::ForwardPath)?;
     let (mut notify, mut original, mut seen) = (None, None, Seen::default());
-    for (name, value) in parameters_of(parameters)? {
+    for (name, value) in parameters_of(parameters) {
         if name.eq_ignore_ascii_case("NOTIFY") {
             notify = Some(seen.value("NOTIFY", value, dsn_notify)?);
         } else if name.eq_ignore_ascii_case("ORCPT") {
-            let read = |text: &str| if text.len() > ORCPT_MAX { None } else { original_recipient(text) };
-            original = Some(seen.value("ORCPT", value, read)?);
+            let is_dropped = |text: &str| text.len() > ORCPT_MAX || text.ends_with(';');
+            let read =
+                |text: &str| if is_dropped(text) { Some(None) } else { original_recipient(text).map(Some) };
+            original = seen.value("ORCPT", value, read)?;
         } else {
             return Err(Error::UnknownParameter);
         }
@@ -95,19 +95,21 @@ pub fn chunk(arguments: &str) -> Result<(u64, bool), Error> {
 fn after_keyword<'a>(arguments: &'a str, keyword: &str) -> Option<&'a str> {
     let given = arguments.get(..keyword.len())?;
     let rest = arguments.get(keyword.len()..)?;
-    given.eq_ignore_ascii_case(keyword).then(|| rest.trim_start_matches(' '))
+    given.eq_ignore_ascii_case(keyword).then(|| rest.trim_start_matches(BLANKS))
 }
 
 /// `keyword` or `keyword=value`, separated by spaces (RFC 5321 §4.1.2).
-fn parameters_of(text: &str) -> Result<impl Iterator<Item = (&str, Option<&str>)>, Error> {
-    if !text.is_empty() && !text.starts_with(' ') {
-        return Err(Error::Syntax("parameters must be preceded by a space"));
-    }
-    let words = text.split(' ').filter(|word| !word.is_empty());
-    Ok(words.map(|word| match word.split_once('=') {
+fn parameters_of(text: &str) -> impl Iterator<Item = (&str, Option<&str>)> {
+    let words = text.split(BLANKS).filter(|word| !word.is_empty());
+    words.map(|word| match word.split_once('=') {
         Some((name, value)) => (name, Some(value)),
         None => (word, None),
-    }))
+    })
+}
+
+/// Checks that a parameter has no value.
+fn flag(name: &'static str, value: Option<&str>) -> Result<(), Error> {
+    if value.is_some() { Err(Error::Parameter(name)) } else { Ok(()) }
 }
 
 /// The parameters seen so far, for rejecting duplicates.
@@ -121,10 +123,6 @@ impl Seen {
         }
         self.0.push(name);
         Ok(())
-    }
-
-    fn flag(&mut self, name: &'static str, value: Option<&str>) -> Result<(), Error> {
-        if value.is_some() { Err(Error::Parameter(name)) } else { self.once(name) }
     }
 
     fn value<T>(
@@ -168,7 +166,7 @@ fn dsn_notify(text: &str) -> Option<DsnNotify> {
         return Some(DsnNotify::Never);
     }
     let (mut success, mut failure, mut delay) = (false, false, false);
-    for word in text.split(',') {
+    for word in text.strip_suffix(',').unwrap_or(text).split(',') {
         let given = if word.eq_ignore_ascii_case("SUCCESS") {
             &mut success
         } else if word.eq_ignore_ascii_case("FAILURE") {
@@ -178,9 +176,7 @@ fn dsn_notify(text: &str) -> Option<DsnNotify> {
         } else {
             return None;
         };
-        if std::mem::replace(given, true) {
-            return None;
-        }
+        *given = true;
     }
     Some(DsnNotify::On { success, failure, delay })
 }
@@ -215,20 +211,18 @@ mod tests {
         let cases = [
             ("", Error::Syntax("MAIL FROM:<address>")),
             ("TO:<a@b.c>", Error::Syntax("MAIL FROM:<address>")),
-            ("FROM:a@b.c", Error::ReversePath),
-            ("FROM:<a>", Error::ReversePath),
-            ("FROM:<a@b.c>SIZE=1", Error::Syntax("parameters must be preceded by a space")),
+            ("FROM:", Error::ReversePath),
+            ("FROM:<a@>", Error::ReversePath),
+            ("FROM:<a@b.c>SIZE=1", Error::ReversePath),
             ("FROM:<a@b.c> SIZE=", Error::Parameter("SIZE")),
             ("FROM:<a@b.c> SIZE=-1", Error::Parameter("SIZE")),
             ("FROM:<a@b.c> SIZE=999999999999999999999", Error::Parameter("SIZE")),
-            ("FROM:<a@b.c> SIZE=1 SIZE=2", Error::Parameter("SIZE")),
+            ("FROM:<a@b.c> RET=FULL RET=HDRS", Error::Parameter("RET")),
             ("FROM:<a@b.c> BODY=9BIT", Error::Parameter("BODY")),
             ("FROM:<a@b.c> SMTPUTF8=1", Error::Parameter("SMTPUTF8")),
             ("FROM:<a@b.c> ENVID=+0A", Error::Parameter("ENVID")),
             ("FROM:<a@b.c> REQUIRETLS", Error::UnknownParameter),
             ("FROM:<a@b.c> X=Y", Error::UnknownParameter),
-            ("FROM:<ä@b.c>", Error::NeedsSmtpUtf8),
-            ("FROM:<a@ä.c>", Error::NeedsSmtpUtf8),
         ];
         for (line, error) in cases {
             assert_eq!(mail(line, false), Err(error), "{line}");
@@ -237,17 +231,28 @@ mod tests {
     }
 
     #[test]
+    fn sloppy_parameters_are_tolerated() {
+        assert!(mail("FROM:<ä@b.c>", false).unwrap().smtputf8);
+        assert!(!mail("FROM:<a@ä.c>", false).unwrap().smtputf8);
+        let line = format!("FROM:a@b.c\tSIZE=1 SIZE=2 AUTH=a+b@c.d ENVID={}", "x".repeat(101));
+        let envelope = mail(&line, false).unwrap();
+        assert_eq!((envelope.declared_size, envelope.auth, envelope.dsn_envelope_id), (Some(2), None, None));
+        let original = |value: &str| recipient(&format!("TO:<b@c.d> ORCPT=rfc822;{value}")).unwrap().original;
+        assert_eq!(original("SRS0=x=y@c.d"), Some(("rfc822".into(), "SRS0=x=y@c.d".into())));
+        assert_eq!((original(""), original(&"x".repeat(500))), (None, None));
+    }
+
+    #[test]
     fn recipients() {
-        let found =
-            recipient("TO:<@x.test:b@c.d> NOTIFY=SUCCESS,DELAY ORCPT=rfc822;B+2BB@c.d", false).unwrap();
+        let found = recipient("TO:<@x.test:b@c.d> NOTIFY=SUCCESS,DELAY ORCPT=rfc822;B+2BB@c.d").unwrap();
         assert_eq!(found.path, ForwardPath::Address(Address::parse("b@c.d").unwrap()));
         assert_eq!(found.notify, Some(DsnNotify::On { success: true, failure: false, delay: true }));
         assert_eq!(found.original, Some(("rfc822".into(), "B+B@c.d".into())));
-        assert_eq!(recipient("TO:<b@c.d> NOTIFY=NEVER,DELAY", false), Err(Error::Parameter("NOTIFY")));
-        assert_eq!(recipient("TO:<b@c.d> NOTIFY=DELAY,DELAY", false), Err(Error::Parameter("NOTIFY")));
-        assert_eq!(recipient("TO:<>", false), Err(Error::ForwardPath));
-        assert_eq!(recipient("TO:<é@c.d>", false), Err(Error::NeedsSmtpUtf8));
-        assert!(recipient("TO:<é@c.d>", true).is_ok());
+        assert_eq!(recipient("TO:<b@c.d> NOTIFY=NEVER,DELAY"), Err(Error::Parameter("NOTIFY")));
+        let delay = Some(DsnNotify::On { success: false, failure: false, delay: true });
+        assert_eq!(recipient("TO:<b@c.d> NOTIFY=DELAY,DELAY,").unwrap().notify, delay);
+        assert_eq!(recipient("TO:<>"), Err(Error::ForwardPath));
+        assert!(recipient("TO:<é@c.d>").is_ok());
     }
 
     #[test]
@@ -262,8 +267,8 @@ mod tests {
     proptest! {
         #[test]
         fn parsers_are_total(text in "\\PC{0,200}") {
-            let _ = (mail(&text, true), recipient(&text, true), chunk(&text));
-            let _ = (mail(&format!("FROM:<{text}"), true), recipient(&format!("TO:<{text}"), true));
+            let _ = (mail(&text, true), recipient(&text), chunk(&text));
+            let _ = (mail(&format!("FROM:<{text}"), true), recipient(&format!("TO:<{text}")));
         }
     }
 }

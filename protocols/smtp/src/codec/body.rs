@@ -1,16 +1,17 @@
 //! Receives message data from DATA or BDAT.
 //!
-//! Only `<CR><LF>.<CR><LF>` ends DATA. A bare CR or LF never ends anything, and causes the message
-//! to be rejected at its real end. This prevents SMTP smuggling. The result does not depend on how
-//! the input is segmented.
+//! Only `<CR><LF>.<CR><LF>` ends DATA. A bare CR or LF never ends anything: it is repaired, or causes
+//! the message to be rejected at its real end. This prevents SMTP smuggling. The result does not
+//! depend on how the input is segmented.
 //!
 //! The input is scanned in one pass. Runs of at least [`COPY_BELOW`] bytes are kept as slices of
 //! the driver's buffer. Shorter runs are copied once and joined, to limit the number of pieces
 //! (decision 008).
 
+use super::line_shape::LineShape;
 use crate::Error;
 use bytes::{Buf, Bytes, BytesMut};
-use memchr::memchr3;
+use memchr::memchr2;
 
 /// Shorter runs are copied, because a slice would keep the driver's much larger buffer alive.
 const COPY_BELOW: usize = 16 * 1024;
@@ -39,8 +40,9 @@ pub struct BodyLimits {
     pub line: usize,
     /// Bytes beyond `size` that are read and discarded, so that the rejection can follow the data.
     pub swallow: u64,
-    /// Whether NUL is accepted in text. RFC 5322 forbids it, and IMAP cannot transmit it.
-    pub allow_nul: bool,
+    /// Whether bare line ends in text are repaired instead of rejected. As in Postfix, a bare LF
+    /// becomes CRLF, extra CRs before CRLF are dropped, and any other bare CR becomes a space.
+    pub normalize_newlines: bool,
 }
 
 /// A completely received message.
@@ -75,20 +77,38 @@ pub struct Receiver {
     fault: Option<Error>,
     /// Whether data is discarded at the caller's request.
     discarding: bool,
-    /// Whether the next byte starts a line.
-    line_start: bool,
-    /// The last byte was a CR.
-    after_cr: bool,
+    /// What precedes the next byte.
+    after: After,
+    /// The number of repeated CRs that were dropped. They count towards a flood.
+    dropped: u64,
+    /// What is known of the present line.
+    shape: LineShape,
     /// Bytes of the present line.
     line: usize,
     /// Bytes of the header section so far, or `None` after its end.
     header: Option<usize>,
 }
 
+/// The input that was read last.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum After {
+    /// CRLF, or nothing yet. Only here can the terminator begin.
+    Crlf,
+    /// A bare LF that was repaired.
+    BareLf,
+    /// A CR that is part of the content.
+    Cr,
+    /// A CR that is withheld until the next byte shows whether it is bare.
+    WithheldCr,
+    /// Any other byte.
+    Text,
+}
+
 /// Why a scan stopped.
 enum Stop {
     Exhausted,
-    StuffedDot,
+    /// So many bytes of input are replaced with this text.
+    Replace(usize, &'static [u8]),
     Terminator,
 }
 
@@ -102,8 +122,9 @@ impl Receiver {
             total: 0,
             fault: None,
             discarding: false,
-            line_start: true,
-            after_cr: false,
+            after: After::Crlf,
+            dropped: 0,
+            shape: LineShape::first(),
             line: 0,
             header: Some(0),
         }
@@ -143,7 +164,10 @@ impl Receiver {
             self.keep(input, run);
             match stop {
                 Stop::Exhausted => return self.progress(Progress::More),
-                Stop::StuffedDot => input.advance(1),
+                Stop::Replace(length, text) => {
+                    input.advance(length);
+                    self.insert(text);
+                }
                 Stop::Terminator => {
                     input.advance(3);
                     return self.progress(Progress::End);
@@ -156,9 +180,14 @@ impl Receiver {
     pub fn chunk(&mut self, input: &mut BytesMut, remaining: &mut u64) -> Progress {
         let take = usize::try_from(*remaining).unwrap_or(usize::MAX).min(input.len());
         *remaining -= take as u64;
-        if take > 0 {
-            self.scan(input.get(..take).unwrap_or_default());
-            self.keep(input, take);
+        let mut left = take;
+        while left > 0 {
+            let (run, stop) = self.scan(input.get(..left).unwrap_or_default());
+            self.keep(input, run);
+            let Stop::Replace(length, text) = stop else { break };
+            input.advance(length);
+            self.insert(text);
+            left -= run + length;
         }
         self.progress(if *remaining == 0 { Progress::End } else { Progress::More })
     }
@@ -166,10 +195,16 @@ impl Receiver {
     /// Returns the received message.
     ///
     /// # Errors
-    /// Fails if the data exceeds a limit, or contains a forbidden NUL or a bare CR or LF.
+    /// Fails if the data exceeds a limit, contains a bare CR or LF that may not be repaired, or
+    /// has a line of only dots and NULs.
     pub fn finish(mut self) -> Result<Message, Error> {
-        if self.after_cr {
-            self.raise(Error::BodyBareNewline);
+        match self.after {
+            After::Cr => self.raise(Error::BodyBareNewline),
+            After::WithheldCr => self.insert(b"\r\n"),
+            _ => {}
+        }
+        if self.shape.resembles_terminator() {
+            self.raise(Error::BodyNul);
         }
         match self.fault {
             Some(fault) => Err(fault),
@@ -178,7 +213,7 @@ impl Receiver {
     }
 
     fn progress(&self, otherwise: Progress) -> Progress {
-        if self.total > self.limits.size.saturating_add(self.limits.swallow) {
+        if self.total.saturating_add(self.dropped) > self.limits.size.saturating_add(self.limits.swallow) {
             return Progress::Flood;
         }
         otherwise
@@ -188,78 +223,105 @@ impl Receiver {
     fn scan(&mut self, input: &[u8]) -> (usize, Stop) {
         let mut at = 0;
         while let Some(rest @ [first, ..]) = input.get(at..) {
-            if self.after_cr {
-                self.after_cr = false;
-                if *first == b'\n' {
-                    self.end_of_line();
+            let is_dot = self.framing == Framing::Dots && *first == b'.';
+            match (self.after, rest) {
+                (After::Cr, [b'\n', ..]) => {
+                    self.end_of_line(After::Crlf);
                     at += 1;
                     continue;
                 }
-                self.raise(Error::BodyBareNewline);
-            }
-            if self.line_start && self.framing == Framing::Dots && *first == b'.' {
-                match rest {
-                    [_] | [_, b'\r'] => return (at, Stop::Exhausted),
-                    [_, b'\r', b'\n', ..] => return (at, Stop::Terminator),
-                    _ => {
-                        self.line_start = false;
-                        return (at, Stop::StuffedDot);
-                    }
+                (After::Cr, _) => self.raise(Error::BodyBareNewline),
+                (After::WithheldCr, _) => return (at, self.release_cr(*first)),
+                (After::Crlf, [_] | [_, b'\r']) | (After::BareLf, [_]) if is_dot => {
+                    return (at, Stop::Exhausted);
                 }
+                (After::Crlf, [_, b'\r', b'\n', ..]) if is_dot => return (at, Stop::Terminator),
+                // After a bare LF, some clients double a dot (smtplib) and others do not (curl).
+                (After::Crlf, _) | (After::BareLf, [_, b'.', ..]) if is_dot => {
+                    self.after = After::Text;
+                    self.shape.stuffed_dot();
+                    return (at, Stop::Replace(1, b""));
+                }
+                _ => {}
             }
-            self.line_start = false;
-            at += self.text(rest);
+            let (length, stop) = self.text(rest);
+            at += length;
+            if let Some(stop) = stop {
+                return (at, stop);
+            }
         }
         (at, Stop::Exhausted)
     }
 
-    /// Consumes a line up to and including the next CR, LF or NUL, and returns the length.
-    fn text(&mut self, rest: &[u8]) -> usize {
-        let Some(found) = memchr3(b'\r', b'\n', 0, rest) else {
-            self.count(rest.len());
-            return rest.len();
-        };
-        match rest.get(found) {
-            Some(b'\r') => {
-                self.count(found);
-                self.after_cr = true;
+    /// Consumes a line up to and including the next CR or LF, and returns the length. Stops before
+    /// a line end that may need repair.
+    fn text(&mut self, rest: &[u8]) -> (usize, Option<Stop>) {
+        let found = memchr2(b'\r', b'\n', rest).unwrap_or(rest.len());
+        let (run, end) = rest.split_at(found);
+        self.count(run);
+        self.after = After::Text;
+        let repairs = self.limits.normalize_newlines && self.framing != Framing::Binary;
+        match end {
+            [] => return (found, None),
+            [b'\n', ..] if repairs => {
+                self.end_of_line(After::BareLf);
+                return (found, Some(Stop::Replace(1, b"\r\n")));
             }
-            Some(b'\n') => {
-                self.count(found + 1);
+            [b'\n', ..] => {
+                self.count(b"\n");
                 self.raise(Error::BodyBareNewline);
             }
-            _ => {
-                self.count(found + 1);
-                if !self.limits.allow_nul {
-                    self.raise(Error::BodyNul);
-                }
+            _ if repairs && !end.starts_with(b"\r\n") => {
+                self.after = After::WithheldCr;
+                return (found, Some(Stop::Replace(1, b"")));
             }
+            _ => self.after = After::Cr,
         }
-        found + 1
+        (found + 1, None)
     }
 
-    fn count(&mut self, bytes: usize) {
-        self.line += bytes;
+    /// Decides what a withheld CR becomes, given the byte that follows it.
+    fn release_cr(&mut self, next: u8) -> Stop {
+        match next {
+            b'\n' => {
+                self.end_of_line(After::Crlf);
+                Stop::Replace(1, b"\r\n")
+            }
+            b'\r' => {
+                self.dropped += 1;
+                Stop::Replace(1, b"")
+            }
+            _ => {
+                self.after = After::Text;
+                self.count(b" ");
+                Stop::Replace(0, b" ")
+            }
+        }
+    }
+
+    fn count(&mut self, run: &[u8]) {
+        self.line += run.len();
         if self.line > self.limits.line {
             self.raise(Error::BodyLineTooLong);
         }
+        self.shape.extend(run);
         if let Some(header) = &mut self.header {
-            *header += bytes;
-            if *header > self.limits.header {
+            *header += run.len();
+            if *header > self.limits.header && self.shape.is_header_line() {
                 self.fault = self.fault.max(Some(Error::HeaderTooLarge));
             }
         }
     }
 
-    fn end_of_line(&mut self) {
-        if self.line == 0 {
-            self.header = None;
+    fn end_of_line(&mut self, after: After) {
+        if self.shape.resembles_terminator() {
+            self.raise(Error::BodyNul);
         }
-        if let Some(header) = &mut self.header {
-            *header += 2;
-        }
+        let is_header = self.line > 0 && self.shape.is_header_line();
+        self.header = self.header.filter(|_| is_header).map(|header| header + 2);
         self.line = 0;
-        self.line_start = true;
+        self.shape = if self.header.is_some() { LineShape::in_header() } else { LineShape::in_body() };
+        self.after = after;
     }
 
     /// Records an error in text data. Binary data is exempt.
@@ -270,16 +332,30 @@ impl Receiver {
     }
 
     fn keep(&mut self, input: &mut BytesMut, run: usize) {
-        self.total = self.total.saturating_add(run as u64);
+        if self.grow(run) {
+            self.gathered.take(input, run);
+        } else {
+            input.advance(run.min(input.len()));
+        }
+    }
+
+    fn insert(&mut self, text: &[u8]) {
+        if self.grow(text.len()) {
+            self.gathered.copy(text);
+        }
+    }
+
+    /// Adds to the size of the message, and returns whether its content is still kept.
+    fn grow(&mut self, bytes: usize) -> bool {
+        self.total = self.total.saturating_add(bytes as u64);
         if self.total > self.limits.size {
             self.fault = self.fault.max(Some(Error::MessageTooLarge));
         }
-        if self.fault.is_some() || self.discarding {
+        let is_kept = self.fault.is_none() && !self.discarding;
+        if !is_kept {
             self.gathered = Gathered::default();
-            input.advance(run.min(input.len()));
-        } else {
-            self.gathered.take(input, run);
         }
+        is_kept
     }
 }
 
@@ -295,16 +371,19 @@ struct Gathered {
 impl Gathered {
     fn take(&mut self, input: &mut BytesMut, run: usize) {
         let run = run.min(input.len());
-        self.bytes += run;
         if run >= COPY_BELOW {
+            self.bytes += run;
             self.flush();
             self.pieces.push(input.split_to(run).freeze());
             return;
         }
-        if let Some(text) = input.get(..run) {
-            self.tail.extend_from_slice(text);
-        }
+        self.copy(input.get(..run).unwrap_or_default());
         input.advance(run);
+    }
+
+    fn copy(&mut self, text: &[u8]) {
+        self.bytes += text.len();
+        self.tail.extend_from_slice(text);
         if self.tail.len() >= JOIN_UP_TO {
             self.flush();
         }

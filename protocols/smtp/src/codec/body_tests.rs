@@ -4,7 +4,9 @@ use super::*;
 use proptest::prelude::*;
 
 const LIMITS: BodyLimits =
-    BodyLimits { size: 10_000, header: 1000, line: 200, swallow: 5000, allow_nul: false };
+    BodyLimits { size: 10_000, header: 1000, line: 200, swallow: 5000, normalize_newlines: false };
+
+const REPAIRING: BodyLimits = BodyLimits { normalize_newlines: true, ..LIMITS };
 
 type Outcome = (Progress, Result<Vec<u8>, Error>, Vec<u8>);
 
@@ -48,13 +50,71 @@ fn reference(bytes: &[u8]) -> Outcome {
         b'\r' => text.get(at + 1) != Some(&b'\n'),
         _ => false,
     });
-    let nul = text.contains(&0);
-    let message = match (bare, nul) {
-        (true, _) => Err(Error::BodyBareNewline),
-        (false, true) => Err(Error::BodyNul),
-        _ => Ok(plain),
-    };
+    let message = if bare { Err(Error::BodyBareNewline) } else { Ok(plain) };
     (Progress::End, message, rest)
+}
+
+/// With repairs, the data ends at the same place, and no bare CR or LF remains.
+fn assert_repaired(bytes: &[u8], rest: &[u8]) {
+    let whole = data(bytes, bytes.len(), REPAIRING);
+    assert_eq!(data(bytes, 1, REPAIRING), whole, "{}", bytes.escape_ascii());
+    assert_eq!((whole.0, whole.2.as_slice()), (Progress::End, rest), "{}", bytes.escape_ascii());
+    let text = String::from_utf8(whole.1.unwrap()).unwrap();
+    assert!(!text.replace("\r\n", "").contains(['\r', '\n']), "{}", bytes.escape_ascii());
+}
+
+#[test]
+fn bare_line_ends_are_repaired() {
+    for (given, kept) in [
+        ("a: b\n\nc\n\r\n", "a: b\r\n\r\nc\r\n\r\n"),
+        ("a\n..b\n.c\n.\n..\nd\r\n", "a\r\n.b\r\n.c\r\n.\r\n.\r\nd\r\n"),
+        ("a\n.\r\nb\r\n", "a\r\n.\r\nb\r\n"),
+        ("a\r\r\nb\rc\r\n", "a\r\nb c\r\n"),
+    ] {
+        for step in [1, 2, 100] {
+            let (_, message, _) = data(format!("{given}.\r\n").as_bytes(), step, REPAIRING);
+            assert_eq!(String::from_utf8(message.unwrap()).unwrap(), kept, "{given:?}");
+        }
+    }
+    // The limits apply to the repaired text.
+    let lines = |count| format!("a: b\n\n{}\r\n.\r\n", "x\n".repeat(count));
+    assert!(data(lines(3000).as_bytes(), 64, REPAIRING).1.is_ok());
+    assert_eq!(data(lines(4000).as_bytes(), 64, REPAIRING).1, Err(Error::MessageTooLarge));
+    assert_eq!(data(&[b'\r'; 20_000], 64, REPAIRING).0, Progress::Flood);
+}
+
+#[test]
+fn chunks_of_text_are_repaired() {
+    let run = |framing| {
+        let mut receiver = Receiver::new(framing, REPAIRING);
+        for chunk in ["a\n..b\r", "\nc\r", "d\r"] {
+            let mut input = BytesMut::from(format!("{chunk}\nnext").as_bytes());
+            assert_eq!(receiver.chunk(&mut input, &mut (chunk.len() as u64)), Progress::End);
+            assert_eq!(&input[..], b"\nnext");
+        }
+        receiver.finish().unwrap().pieces.concat()
+    };
+    assert_eq!(run(Framing::Text), b"a\r\n..b\r\nc d\r\n");
+    assert_eq!(run(Framing::Binary), b"a\n..b\r\nc\rd\r");
+}
+
+#[test]
+fn nul_is_kept_unless_it_disguises_a_dot() {
+    for limits in [LIMITS, REPAIRING] {
+        assert_eq!(data(b"\r\na\0.\r\n\0\r\n.\r\n", 1, limits).1.unwrap(), b"\r\na\0.\r\n\0\r\n");
+        for line in ["\0.", ".\0", "..\0"] {
+            assert_eq!(data(format!("\r\n{line}\r\n.\r\n").as_bytes(), 1, limits).1, Err(Error::BodyNul));
+        }
+    }
+}
+
+#[test]
+fn the_header_limit_ends_at_the_first_line_that_is_no_field() {
+    let receive =
+        |line: &str| data(format!("a: b\r\n{}.\r\n", line.repeat(200)).as_bytes(), 7, LIMITS).1.err();
+    assert_eq!(receive("Disk 2: failed\r\n"), None);
+    assert_eq!(receive("Disk : failed\r\n"), Some(Error::HeaderTooLarge));
+    assert_eq!(receive(" folded\r\n"), Some(Error::HeaderTooLarge));
 }
 
 /// Every text of CR, LF, dot and a letter up to eight characters long, between two lines.
@@ -68,6 +128,7 @@ fn smuggling_corpus() {
             let want = reference(&bytes);
             assert_eq!(data(&bytes, bytes.len(), LIMITS), want, "{:?}", middle.escape_ascii().to_string());
             if length < 7 {
+                assert_repaired(&bytes, &want.2);
                 assert_eq!(data(&bytes, 1, LIMITS), want, "{:?}", middle.escape_ascii().to_string());
             }
         }
@@ -166,6 +227,7 @@ proptest! {
     ) {
         let bytes = [bytes, b"\r\n.\r\n".to_vec()].concat();
         prop_assert_eq!(data(&bytes, step, LIMITS), data(&bytes, bytes.len(), LIMITS));
+        prop_assert_eq!(data(&bytes, step, REPAIRING), data(&bytes, bytes.len(), REPAIRING));
     }
 
     #[test]

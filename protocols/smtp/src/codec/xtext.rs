@@ -1,14 +1,15 @@
 //! xtext (RFC 3461 §4) and the address of ORCPT (RFC 3461 §4.2, RFC 6533 §3).
 
 /// Decodes xtext, in which `+` and two hexadecimal digits encode a byte. Returns `None` for invalid
-/// syntax, invalid UTF-8, or control characters, which would be unsafe in a DSN.
+/// syntax, invalid UTF-8, or control characters, which would be unsafe in a DSN. An unencoded `=`
+/// is tolerated, because clients copy SRS addresses into ORCPT as they are.
 pub fn xtext_decode(text: &str) -> Option<String> {
     let mut bytes = Vec::with_capacity(text.len());
     let mut rest = text.bytes();
     while let Some(byte) = rest.next() {
         match byte {
             b'+' => bytes.push(hex(rest.next()?)? << 4 | hex(rest.next()?)?),
-            b'=' | 0..=b' ' | 0x7f => return None,
+            0..=b' ' | 0x7f => return None,
             byte => bytes.push(byte),
         }
     }
@@ -70,7 +71,7 @@ mod tests {
     #[test]
     fn examples() {
         assert_eq!(xtext_decode("a+2Bb+3D").as_deref(), Some("a+b="));
-        for bad in ["+", "+4", "+GG", "a=b", "a b", "+0D+0A", "+FF", "+é1"] {
+        for bad in ["+", "+4", "+GG", "a b", "+0D+0A", "+FF", "+é1"] {
             assert_eq!(xtext_decode(bad), None, "{bad}");
         }
         let found = original_recipient("RFC822;Bob+20B@example.org");

@@ -64,6 +64,7 @@ pub(super) fn responded(session: &mut Session, response: Response, out: &mut Out
     let refusal = match response {
         Response::LoggedIn(identity) => {
             Arc::make_mut(&mut session.peer).identity = Some(identity);
+            session.needs_greeting = false;
             session.reply(&Reply::new(235, (2, 7, 0), "Authentication successful"), out);
             return;
         }

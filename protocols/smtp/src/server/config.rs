@@ -64,7 +64,7 @@ impl Default for Limits {
                 header: 1024 * 1024,
                 line: 1024 * 1024,
                 swallow: 16 * 1024 * 1024,
-                allow_nul: false,
+                normalize_newlines: false,
             },
             part_from: 1024 * 1024,
             recipients: 1000,
@@ -126,8 +126,11 @@ pub struct ServerConfig {
 }
 
 impl ServerConfig {
-    /// The defaults for a kind of listener: STARTTLS offered, AUTH only with TLS.
+    /// The defaults for a kind of listener: STARTTLS offered, AUTH only with TLS, and bare line
+    /// ends repaired only on submission.
     pub fn new(kind: Kind, hostname: impl Into<String>) -> ServerConfig {
+        let mut limits = Limits::default();
+        limits.body.normalize_newlines = kind == Kind::Submission;
         ServerConfig {
             kind,
             tls: TlsMode::StartTls,
@@ -135,7 +138,7 @@ impl ServerConfig {
             require_tls: false,
             offer_requiretls: true,
             hostname: hostname.into(),
-            limits: Limits::default(),
+            limits,
             times: Times::default(),
         }
     }

@@ -7,7 +7,7 @@ use crate::{Error, Reply};
 use std::fmt::Write;
 use std::sync::Arc;
 
-/// The longest name in HELO, in bytes (a domain, or an address literal).
+/// The number of characters that are kept of the name in HELO.
 const NAME_MAX: usize = 255;
 
 pub(super) fn helo(session: &mut Session, name: &str, out: &mut Out) -> Outcome {
@@ -40,14 +40,15 @@ fn begin(session: &mut Session, name: &str, extended: bool, lmtp: bool) -> Outco
         };
         return Err(Reply::new(500, (5, 5, 1), text));
     }
-    // More lenient than the standard, but excludes characters that could break a Received header.
-    let character = |byte: u8| byte.is_ascii_graphic() && !b"()<>\\\";,".contains(&byte);
-    if name.is_empty() || name.len() > NAME_MAX || !name.bytes().all(character) {
+    if name.is_empty() {
         return Err(Error::Syntax("HELO/EHLO hostname").reply());
     }
+    // Devices send any text. As in Postfix, characters that could break a header become `?`.
+    let safe = |c: char| if c.is_ascii_graphic() && !"()<>\\\";,@".contains(c) { c } else { '?' };
     session.transaction = None;
+    session.needs_greeting = false;
     let peer = Arc::make_mut(&mut session.peer);
-    peer.hello = name.to_owned();
+    peer.hello = name.chars().take(NAME_MAX).map(safe).collect();
     peer.extended = extended;
     peer.lmtp = lmtp;
     Ok(())

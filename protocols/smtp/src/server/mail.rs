@@ -61,7 +61,7 @@ pub(super) fn rcpt(session: &mut Session, argument: &str, out: &mut Out) -> Outc
         session.reply(&Reply::new(452, (4, 5, 3), "Error: too many recipients"), out);
         return Ok(());
     }
-    let recipient = codec::recipient(argument, transaction.envelope.smtputf8).inspect_err(|_| {
+    let recipient = codec::recipient(argument).inspect_err(|_| {
         transaction.refused = true;
     })?;
     let request = Request::Rcpt {

@@ -21,7 +21,7 @@ pub struct Identity {
 /// The session's knowledge of its client.
 #[derive(Clone, Debug, PartialEq, Eq, Default)]
 pub struct Peer {
-    /// The argument of HELO, EHLO or LHLO; empty before it.
+    /// The argument of HELO, EHLO or LHLO, with `?` for unsafe characters; empty without one.
     pub hello: String,
     /// Whether the client greeted with EHLO or LHLO.
     pub extended: bool,
@@ -37,7 +37,8 @@ impl Peer {
     /// The protocol for the `with` of a Received field (RFC 3848, RFC 6531 §4.3).
     pub fn protocol(&self, smtputf8: bool) -> &'static str {
         let index = usize::from(self.tls.is_some()) + 2 * usize::from(self.identity.is_some());
-        let names = match (self.extended, self.lmtp, smtputf8) {
+        // AUTH is an extension, even if the client did not ask for the list of them.
+        let names = match (self.extended || self.identity.is_some(), self.lmtp, smtputf8) {
             (false, ..) => return "SMTP",
             (_, false, false) => ["ESMTP", "ESMTPS", "ESMTPA", "ESMTPSA"],
             (_, false, true) => ["UTF8SMTP", "UTF8SMTPS", "UTF8SMTPA", "UTF8SMTPSA"],

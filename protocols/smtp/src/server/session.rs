@@ -10,7 +10,7 @@ use super::config::{AUTH_LINE_MAX, Kind, ServerConfig};
 use super::phase::{Counters, PendingRequest, Phase, Transaction};
 use super::request::{Peer, Request, Response};
 use super::{auth, mail, message, verb};
-use crate::codec::LineReader;
+use crate::codec::{BLANKS, LineReader};
 use crate::{Error, Reply};
 use bytes::BytesMut;
 use estafette_machine::{Action, Actions, Machine, Now, Revocation, Tls};
@@ -37,6 +37,9 @@ pub struct Session {
     pub(super) peer: Arc<Peer>,
     pub(super) transaction: Option<Box<Transaction>>,
     pub(super) counters: Counters,
+    /// Whether mail is refused until the client greets. LMTP requires LHLO (RFC 2033 §4.1). SMTP
+    /// requires a greeting or a login only after STARTTLS, which resets the session (RFC 3207 §4.2).
+    pub(super) needs_greeting: bool,
     lines: LineReader,
     outbox: BytesMut,
     /// Whether the client was rejected at connect.
@@ -66,6 +69,7 @@ impl Session {
     /// TLS.
     pub fn new(config: Arc<ServerConfig>) -> Session {
         Session {
+            needs_greeting: config.kind == Kind::Lmtp,
             config,
             phase: Phase::Opening,
             peer: Arc::default(),
@@ -200,8 +204,9 @@ impl Session {
 
     fn command(&mut self, line: &[u8], out: &mut Out) -> Outcome {
         let text = std::str::from_utf8(line).map_err(|_| Error::EightBit)?;
-        let (word, argument) = text.split_once(' ').unwrap_or((text, ""));
-        let argument = argument.trim_matches(' ');
+        let text = text.trim_matches(BLANKS);
+        let (word, argument) = text.split_once(BLANKS).unwrap_or((text, ""));
+        let argument = argument.trim_start_matches(BLANKS);
         let Some(verb) = verb::find(word) else {
             if verb::is_http(word) {
                 self.reply(&Reply::new(554, (5, 5, 1), "Error: this is not an HTTP server"), out);
@@ -234,7 +239,7 @@ impl Session {
 
     /// Checks the preconditions of a command: greeting, TLS and authentication.
     pub(super) fn conditions(&self, greeted: bool, trusted: bool) -> Outcome {
-        if greeted && self.peer.hello.is_empty() {
+        if greeted && self.needs_greeting {
             let hello = if self.is_lmtp() { "Error: send LHLO first" } else { "Error: send HELO/EHLO first" };
             return Err(Reply::new(503, (5, 5, 1), hello));
         }
@@ -350,6 +355,7 @@ impl Machine for Session {
         self.transaction = None;
         if matches!(self.phase, Phase::Securing) {
             self.phase = Phase::Command;
+            self.needs_greeting = true;
             self.moved = true;
             self.settle(out);
         }

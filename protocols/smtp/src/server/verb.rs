@@ -9,7 +9,7 @@ pub(super) struct Verb {
     pub(super) name: &'static str,
     /// The handler, which receives the trimmed argument.
     pub(super) run: fn(&mut Session, &str, &mut Out) -> Outcome,
-    /// Needs HELO, EHLO or LHLO first.
+    /// Refused while the session waits for HELO, EHLO or LHLO.
     pub(super) greeted: bool,
     /// Needs TLS if the listener requires it, and authentication on submission (RFC 4954 §4).
     pub(super) trusted: bool,
@@ -40,13 +40,13 @@ const VERBS: &[Verb] = &[
     Verb { name: "DATA", run: message::data, greeted: true, trusted: true, ..BARE },
     // BDAT checks its own preconditions, because its chunk must be consumed in any case.
     Verb { name: "BDAT", run: message::bdat, ..BASE },
-    Verb { name: "EHLO", run: hello::ehlo, idle: true, ..BASE },
-    Verb { name: "HELO", run: hello::helo, idle: true, ..BASE },
-    Verb { name: "LHLO", run: hello::lhlo, idle: true, ..BASE },
-    Verb { name: "QUIT", run: housekeeping::quit, ..BARE },
+    Verb { name: "EHLO", run: hello::ehlo, idle: true, utf8: true, ..BASE },
+    Verb { name: "HELO", run: hello::helo, idle: true, utf8: true, ..BASE },
+    Verb { name: "LHLO", run: hello::lhlo, idle: true, utf8: true, ..BASE },
+    Verb { name: "QUIT", run: housekeeping::quit, utf8: true, ..BASE },
     Verb { name: "RSET", run: housekeeping::rset, idle: true, ..BARE },
-    Verb { name: "NOOP", run: housekeeping::noop, idle: true, ..BASE },
-    Verb { name: "AUTH", run: auth::auth, greeted: true, ..BASE },
+    Verb { name: "NOOP", run: housekeeping::noop, idle: true, utf8: true, ..BASE },
+    Verb { name: "AUTH", run: auth::auth, ..BASE },
     Verb { name: "STARTTLS", run: hello::starttls, greeted: true, idle: true, ..BARE },
     Verb {
         name: "VRFY",

@@ -19,6 +19,7 @@ mod mailbox_rows;
 mod mailfile_maildir;
 mod mailfile_mbox;
 mod mesh_frame;
+mod message_originators;
 mod mime_convert;
 mod mime_decode;
 mod mime_structure;
@@ -57,6 +58,7 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("mailfile_mbox", mailfile_mbox::run),
     ("mesh_frame", mesh_frame::run),
     ("mime_convert", mime_convert::run),
+    ("message_originators", message_originators::run),
     ("mime_decode", mime_decode::run),
     ("mime_structure", mime_structure::run),
     ("mime_words", mime_words::run),

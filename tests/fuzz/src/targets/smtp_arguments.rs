@@ -25,8 +25,8 @@ pub(super) fn run(data: &[u8]) {
             assert_eq!(xtext_decode(&xtext_encode(text)).as_ref(), Some(text));
         }
     }
-    if let Ok(found) = recipient(&text, settings & 2 != 0) {
-        let again = recipient(&format!("TO:<{}>", found.path), true).map(|again| again.path);
+    if let Ok(found) = recipient(&text) {
+        let again = recipient(&format!("TO:<{}>", found.path)).map(|again| again.path);
         assert_eq!(again.as_ref(), Ok(&found.path), "{text:?}");
         assert!(found.original.iter().all(|(_, text)| !text.chars().any(char::is_control)));
     }

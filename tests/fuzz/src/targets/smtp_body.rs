@@ -67,9 +67,11 @@ pub(super) fn run(data: &[u8]) {
             header: 1 << 16,
             line: 1 << 16,
             swallow: 1 << 20,
-            allow_nul: settings & 8 != 0,
+            normalize_newlines: settings & 8 != 0,
         },
-        _ => BodyLimits { size: 200, header: 60, line: 30, swallow: 50, allow_nul: false },
+        _ => {
+            BodyLimits { size: 200, header: 60, line: 30, swallow: 50, normalize_newlines: settings & 8 != 0 }
+        }
     };
     let whole = receive(framing, limits, input, None);
     for _ in 0..2 {
@@ -83,8 +85,14 @@ pub(super) fn run(data: &[u8]) {
     let pieces = rng.cut(input).into_iter().map(Bytes::copy_from_slice).collect();
     let sent: Vec<u8> = DotEncoder::new(pieces).flatten().collect();
     wire::assert_line_ends(&sent);
-    let roomy = BodyLimits { size: 1 << 30, header: 1 << 30, line: 1 << 30, swallow: 0, allow_nul: true };
+    let roomy =
+        BodyLimits { size: 1 << 30, header: 1 << 30, line: 1 << 30, swallow: 0, normalize_newlines: false };
     let (read, rest) = receive(Framing::Dots, roomy, &sent, None);
     assert!(rest.is_empty(), "the message ended early");
-    assert_eq!(read, Some(Ok(with_line_ends(input))));
+    let text = with_line_ends(input);
+    let is_disguised_dot = |line: &[u8]| {
+        line.contains(&0) && line.contains(&b'.') && line.iter().all(|byte| b"\0.\r".contains(byte))
+    };
+    let is_refused = text.split(|byte| *byte == b'\n').any(is_disguised_dot);
+    assert_eq!(read.map(Result::ok), Some((!is_refused).then_some(text)));
 }

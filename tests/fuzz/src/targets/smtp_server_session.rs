@@ -75,7 +75,6 @@ impl Mailer {
         assert!(delivery.size <= limits.size);
         if envelope.body_type != BodyType::BinaryMime {
             wire::assert_line_ends(&body);
-            assert!(!body.contains(&0));
             assert!(body.split(|byte| *byte == b'\n').all(|line| line.len() <= limits.line + 1));
         }
     }
@@ -110,7 +109,7 @@ fn config(settings: u8) -> ServerConfig {
         config.tls = TlsMode::Implicit;
     }
     if settings & 16 != 0 {
-        let body = BodyLimits { size: 300, header: 80, line: 40, swallow: 100, allow_nul: false };
+        let body = BodyLimits { size: 300, header: 80, line: 40, swallow: 100, ..config.limits.body };
         config.limits = Limits {
             command_line: 60,
             body,

@@ -99,7 +99,7 @@ proptest! {
         let mail = Outgoing::new(envelope, Vec::new());
         let line = mail.rcpt_command(0, mode(&mail, &server), &server);
         let want = &mail.envelope.recipients[0];
-        let ours = codec::recipient(line.trim_end().strip_prefix("RCPT ").unwrap(), true).unwrap();
+        let ours = codec::recipient(line.trim_end().strip_prefix("RCPT ").unwrap()).unwrap();
         prop_assert_eq!(&ours, want, "{}", line);
         let Request::Rcpt { to } = reference_parse(&line) else { panic!("{line}") };
         let ForwardPath::Address(address) = &want.path else { panic!("{line}") };

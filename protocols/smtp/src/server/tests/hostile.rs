@@ -49,7 +49,8 @@ fn nothing_survives_starttls() {
     driver.said.clear();
     driver.secure();
     assert_eq!(driver.text(), "");
-    driver.feed(b"AUTH PLAIN AHRlc3QAMTIzNA==\r\n");
+    assert_eq!(driver.session.peer().hello, "");
+    driver.feed(b"MAIL FROM:<a@b.c>\r\n");
     assert_eq!(driver.text(), "503 5.5.1 Error: send HELO/EHLO first\r\n");
     driver.said.clear();
     driver.feed(b"EHLO c\r\nSTARTTLS\r\nAUTH PLAIN AHRlc3QAMTIzNA==\r\nMAIL FROM:<a@b.c> REQUIRETLS\r\n");
@@ -59,6 +60,25 @@ fn nothing_survives_starttls() {
         "503 5.5.1 Error: TLS already active\r\n235 2.7.0 Authentication successful\r\n250 2.1.0 Ok\r\n"
     ));
     assert_eq!(driver.session.peer().protocol(true), "UTF8SMTPSA");
+}
+
+#[test]
+fn a_login_needs_no_new_greeting_after_starttls() {
+    let mut driver = Driver::new(config(Kind::Submission));
+    driver.feed(b"EHLO c\r\nSTARTTLS\r\n");
+    driver.secure();
+    driver.feed(b"AUTH PLAIN AHRlc3QAMTIzNA==\r\nMAIL FROM:<a@b.c>\r\n");
+    assert!(driver.text().ends_with("235 2.7.0 Authentication successful\r\n250 2.1.0 Ok\r\n"));
+    assert_eq!(driver.session.peer().protocol(false), "ESMTPSA");
+}
+
+#[test]
+fn any_helo_name_is_made_safe() {
+    let hello = |name: &str| {
+        run(&config(Kind::Mx), format!("EHLO {name}\r\n").as_bytes(), 9).session.peer().hello.clone()
+    };
+    assert_eq!(hello("Front Desk (Büro);\t\u{1}"), "Front?Desk??B?ro????");
+    assert_eq!(hello(&"a".repeat(400)).len(), 255);
 }
 
 #[test]

@@ -8,7 +8,8 @@ const START: &str =
 
 fn small(kind: Kind) -> ServerConfig {
     let mut config = config(kind);
-    config.limits.body = BodyLimits { size: 1000, header: 300, line: 100, swallow: 500, allow_nul: false };
+    config.limits.body =
+        BodyLimits { size: 1000, header: 300, line: 100, swallow: 500, normalize_newlines: false };
     config
 }
 
@@ -18,7 +19,7 @@ fn messages_over_a_limit() {
         (format!("\r\n{}", "x".repeat(101)), "554 5.6.0 Error: message contains a line that is too long"),
         ("Header: x\r\n".repeat(30), "552 5.3.4 Error: message header size exceeds limit"),
         (format!("\r\n{}", "line of text\r\n".repeat(80)), "552 5.3.4 Message size exceeds fixed limit"),
-        ("\r\na\0b".to_owned(), "554 5.6.0 Error: message contains NUL characters"),
+        ("\r\n\0.".to_owned(), "554 5.6.0 Error: message contains a line of only dots and NUL characters"),
     ];
     for (body, reply) in cases {
         let data = format!("{START}DATA\r\n{body}\r\n.\r\nQUIT\r\n");

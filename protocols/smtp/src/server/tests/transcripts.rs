@@ -77,7 +77,7 @@ fn helo_and_stateless_commands() {
         C: NOOP whatever
         S: 250 2.0.0 Ok
         C: MAIL FROM:<>
-        S: 503 5.5.1 Error: send HELO/EHLO first
+        S: 250 2.1.0 Ok
         C: LHLO x
         S: 500 5.5.1 Error: this is an SMTP server, use EHLO
         C: HELO
@@ -286,14 +286,16 @@ fn delivery_status_parameters() {
 #[test]
 fn internationalized_addresses() {
     let driver = mx("C: MAIL FROM:<jörg@example.org>
-        S: 553 5.6.7 Must declare SMTPUTF8 to use a non-ASCII address
+        S: 250 2.1.0 Ok
+        C: RSET
+        S: 250 2.0.0 Ok
         C: MAIL FROM:<a@example.org>
         S: 250 2.1.0 Ok
         C: RCPT TO:<jörg@example.org>
-        S: 553 5.6.7 Must declare SMTPUTF8 to use a non-ASCII address
+        S: 250 2.1.5 Ok
         C: RSET
         S: 250 2.0.0 Ok
-        C: NOOP jörg
+        C: HELP jörg
         S: 500 5.5.2 Error: invalid 8-bit characters in command
         C: MAIL FROM:<jörg@bücher.example> SMTPUTF8
         S: 250 2.1.0 Ok

@@ -1,0 +1,47 @@
+//! `estafette account send-as`: the addresses that an account may send as besides its own.
+
+use crate::account::AccountArgument;
+use crate::client::{Client, escape};
+use crate::output::{Column, yes_no};
+use crate::{CliError, Context};
+use clap::{Args, Subcommand};
+use estafette_api_types as wire;
+use hyper::Method;
+
+#[derive(Debug, Subcommand)]
+pub enum SendAsCommand {
+    /// List the grants of an account
+    List(AccountArgument),
+    /// Let an account use a sender in MAIL FROM and in the From header
+    Add(Grant),
+    /// Revoke a grant
+    Remove(Grant),
+}
+
+#[derive(Args, Debug)]
+pub struct Grant {
+    #[command(flatten)]
+    account: AccountArgument,
+    /// An address, @DOMAIN for all addresses of a domain, or * for any address
+    sender: String,
+}
+
+const GRANTS: [Column<wire::SendAsGrant>; 2] =
+    [("SENDER", |v| v.sender.clone()), ("ACTIVE", |v| yes_no(v.active))];
+
+impl Grant {
+    fn path(&self) -> String {
+        format!("{}/send-as/{}", self.account.path(), escape(&self.sender))
+    }
+}
+
+impl SendAsCommand {
+    pub(super) async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+        let all: wire::Page<wire::SendAsGrant> = match self {
+            SendAsCommand::List(account) => client.get(&format!("{}/send-as", account.path())).await?,
+            SendAsCommand::Add(grant) => client.call(Method::PUT, &grant.path()).await?,
+            SendAsCommand::Remove(grant) => client.delete(&grant.path()).await?,
+        };
+        context.output.list(&all.items, &GRANTS)
+    }
+}

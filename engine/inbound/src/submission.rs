@@ -1,0 +1,109 @@
+//! The rules for mail from an authenticated user (RFC 6409): the sender checks, and the completion
+//! of the header.
+//!
+//! Invariant: the envelope sender and every originator in the header of an accepted submission is
+//! an address that the account may send as. The header is checked before anything is spooled, and
+//! a header that cannot be checked is rejected.
+
+use crate::pipeline::Pipeline;
+use crate::{Inbound, replies};
+use estafette_delivery::compose::Text;
+use estafette_message::originators;
+use estafette_smtp::{Error, Reply};
+use estafette_storage::now_ms;
+use estafette_types::{AccountId, Address, ReversePath};
+use std::collections::BTreeSet;
+
+/// The fields that name who wrote or sent a message (RFC 5322 §3.6.2 and §3.6.6). An own address
+/// in one of them does not excuse a foreign one in another, because readers show From alone.
+const ORIGINATOR_FIELDS: [&str; 4] = ["From", "Sender", "Resent-From", "Resent-Sender"];
+/// The most originator fields in a header. Each address costs a directory lookup.
+const ORIGINATOR_FIELDS_MAX: usize = 20;
+
+impl Inbound {
+    /// Returns the first of `addresses` that the account may not send as.
+    ///
+    /// # Errors
+    /// A temporary failure if the local directory may lag and cannot be brought up to date.
+    pub(crate) async fn first_forbidden<'a>(
+        &self,
+        account: AccountId,
+        addresses: &'a [Address],
+    ) -> Result<Option<&'a Address>, Reply> {
+        let find =
+            || addresses.iter().find(|address| !self.mail.directory().read().may_send_as(account, address));
+        if find().is_none() {
+            return Ok(None);
+        }
+        self.mail
+            .peers()
+            .directory_barrier()
+            .await
+            .map_err(|error| replies::directory_unavailable(&error))?;
+        Ok(find())
+    }
+}
+
+impl Pipeline<'_> {
+    /// Checks the originators of a submitted message, and adds missing fields (RFC 6409 §8).
+    ///
+    /// # Errors
+    /// 550 5.7.1 for an originator that is unreadable or that the account may not send as.
+    pub(crate) async fn check_submission(&self, text: &mut Text, account: AccountId) -> Result<(), Reply> {
+        if !text.has_whole_header() {
+            return Err(Error::HeaderTooLarge.reply());
+        }
+        if text.has_bare_newline_in_header() {
+            return Err(Error::BodyBareNewline.reply());
+        }
+        text.remove_fields(|field| {
+            ORIGINATOR_FIELDS.iter().any(|name| field.is(name)) && field.value().trim_ascii().is_empty()
+        });
+        let addresses = header_addresses(text)?;
+        if let Some(address) = self.inbound.first_forbidden(account, &addresses).await? {
+            tracing::info!(%account, address = address.to_string(), "header address not owned by user");
+            return Err(rejected(format!(
+                "<{address}>: Sender address in header rejected: not owned by user"
+            )));
+        }
+        if text.field("From").is_none() {
+            let author = self.default_author(account);
+            text.add_from(&author.ok_or_else(|| rejected("Error: missing From header".to_owned()))?);
+        }
+        text.complete_submission(now_ms(), self.queue_id, &self.inbound.hostname);
+        Ok(())
+    }
+
+    /// The envelope sender, which MAIL has checked, or else the account's primary address.
+    fn default_author(&self, account: AccountId) -> Option<Address> {
+        if let ReversePath::Address(sender) = &self.envelope.reverse_path {
+            return Some(sender.clone());
+        }
+        let directory = self.inbound.mail.directory().read();
+        let primary = directory.primary_address(directory.account(account)?)?;
+        directory.may_send_as(account, &primary).then_some(primary)
+    }
+}
+
+/// The distinct addresses in all originator fields.
+fn header_addresses(text: &Text) -> Result<Vec<Address>, Reply> {
+    let named = text.header_fields().filter_map(|field| {
+        Some((ORIGINATOR_FIELDS.into_iter().find(|name| field.is(name))?, field.value()))
+    });
+    let mut addresses = BTreeSet::new();
+    for (count, (name, value)) in named.enumerate() {
+        if count == ORIGINATOR_FIELDS_MAX {
+            return Err(rejected(format!("Error: too many {name} headers")));
+        }
+        let malformed =
+            || rejected(format!("Error: malformed {name} header; write it as \"Name\" <user@domain>"));
+        for address in originators(value).ok_or_else(malformed)? {
+            addresses.insert(Address::parse(&address).map_err(|_| malformed())?);
+        }
+    }
+    Ok(addresses.into_iter().collect())
+}
+
+fn rejected(text: String) -> Reply {
+    Reply::new(550, (5, 7, 1), text)
+}
