@@ -427,7 +427,7 @@ def test_deliveries_are_seen_once_by_an_idle_session(server, account, talk):
         thread.start()
     told = [0]
     while told[-1] < 80:
-        told.append(int(re.match(rb"\* (\d+) EXISTS", talk.response()).group(1)))
+        told.append(int(re.match(rb"\* (\d+) EXISTS", talk.update()).group(1)))
     for thread in threads:
         thread.join()
     assert told == sorted(set(told))

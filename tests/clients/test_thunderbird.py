@@ -109,7 +109,7 @@ def on_server(server, reader, mailbox):
         for part in client.fetch("1:*", "(UID FLAGS BODY.PEEK[])")[1]:
             if isinstance(part, tuple):
                 flags = re.search(rb"FLAGS \((.*?)\)", part[0]).group(1).decode().split()
-                told[int(re.search(rb"UID (\d+)", part[0]).group(1))] = (set(flags), part[1])
+                told[int(re.search(rb"UID (\d+)", part[0]).group(1))] = (set(flags) - {"\\Recent"}, part[1])
     client.logout()
     return told
 

@@ -109,7 +109,7 @@ mod tests {
             &[before, content, after].concat(),
             &[&crlf(before), content, &crlf(after)].concat(),
         );
-        let single = "Content-Transfer-Encoding: binary\r\n\r\n\na\nb\n";
+        let single = "MIME-Version: 1.0\r\nContent-Transfer-Encoding: binary\r\n\r\n\na\nb\n";
         assert_converted(single, single);
     }
 }

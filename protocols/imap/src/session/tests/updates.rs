@@ -91,7 +91,10 @@ fn idle_reports_changes_made_during_a_backend_request() {
     assert_eq!(client.run("a IDLE\r\nDONE"), "+ idling\r\n");
     world.borrow_mut().deliver("INBOX", b"1");
     client.respond();
-    assert_eq!(client.text(), "* 1 EXISTS\r\na OK IDLE completed\r\n");
+    // EXISTS does not wait for the request that claims `\Recent`.
+    assert_eq!(client.text(), "* 1 EXISTS\r\n");
+    client.respond();
+    assert_eq!(client.text(), "a OK IDLE completed\r\n");
 }
 
 #[test]
