@@ -69,6 +69,8 @@ TESTS = {
     "test_imap_corpus.py::test_the_corpus_is_shown_as_dovecot_shows_it": "long",
     "test_imap_state.py": "default three_nodes",
     "test_imap_syntax.py": "default",
+    "test_import.py": "default three_nodes",
+    "test_import.py::test_a_profile_of_thunderbird": "long",
     "test_inbox.py": "default three_nodes",
     "test_inbox.py::test_a_large_inbox_is_renamed_whole": "full three_nodes",
     "test_large.py": "full serial",

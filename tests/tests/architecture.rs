@@ -25,7 +25,7 @@ const EDGES: &[(&str, &str)] = &[
     ("imap", "machine mime sasl types"),
     ("pop3", "machine mime sasl types"),
     ("sieve", "mime"),
-    ("mailfile", "imap types"),
+    ("mailfile", "imap mime types"),
     // Storage and consensus, which know nothing of mail.
     ("storage", ""),
     ("raft", "storage"),

@@ -66,7 +66,7 @@ pub use filter::{
 };
 pub use import::{BatchHeader, BatchQuery, ImportQuery, ImportedBatch, ImportedMessage};
 pub use list::{ConfirmQuery, Deletion, Empty, ListQuery, Page};
-pub use mailbox::{Mailbox, MailboxList};
+pub use mailbox::{CreatedMailbox, Mailbox, MailboxList, NewMailbox};
 pub use plan::{NewPlan, Plan, PlanUpdate};
 pub use queue::{CancelQuery, QueueEntry, QueuePage, QueueQuery, QueueRecipient};
 pub use send_as::SendAsGrant;

@@ -44,3 +44,23 @@ pub struct MailboxList {
     /// The quota in bytes; `null` means unlimited.
     pub quota_bytes: Option<u64>,
 }
+
+/// The body of `POST /accounts/{account}/mailboxes`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NewMailbox {
+    /// The name in UTF-8, with `/` as the hierarchy separator.
+    pub name: String,
+    /// Whether to subscribe to the mailbox. An existing subscription is never removed.
+    #[serde(default)]
+    pub subscribe: bool,
+}
+
+/// The result of creating a mailbox.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct CreatedMailbox {
+    /// The name in canonical form.
+    pub name: String,
+    /// False if the mailbox existed already.
+    pub created: bool,
+}

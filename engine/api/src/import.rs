@@ -78,7 +78,7 @@ fn to_wire(imported: &Imported) -> wire::ImportedMessage {
 }
 
 /// Returns the location of the target account.
-fn target(api: &Api, caller: Caller, name: &str) -> Result<AccountRef, ApiError> {
+pub(super) fn target(api: &Api, caller: Caller, name: &str) -> Result<AccountRef, ApiError> {
     let account = caller.account(&api.directory(), name)?;
     let shard = account.shard.filter(|_| account.services.mailbox).ok_or(Refusal::NoMailbox)?;
     if !api.mail.accepts_mail() {

@@ -236,7 +236,7 @@ fn directory_paths(api: &Api) -> Router<Api> {
         .route("/accounts/{account}/filter", get(filter::show_account).patch(filter::change_account))
         .route("/accounts/{account}/filter/training", delete(filter::reset_account_training))
         .route("/traces", get(traces::list))
-        .route("/accounts/{account}/mailboxes", get(mailboxes::list))
+        .route("/accounts/{account}/mailboxes", get(mailboxes::list).post(mailboxes::create))
         .route("/accounts/{account}/messages", post(import::one))
         .route("/accounts/{account}/messages/batch", post(import::batch))
         .merge(mailbox_paths(api))

@@ -1,12 +1,12 @@
-//! The handler for `/accounts/{account}/mailboxes`, and the lookup of an account's shard.
+//! The handlers for `/accounts/{account}/mailboxes`, and the lookup of an account's shard.
 
 use super::caller::Caller;
-use super::extract::PathParams;
-use super::{Api, ApiError};
+use super::extract::{JsonBody, PathParams};
+use super::{Api, ApiError, import};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
-use estafette_mailbox::AccountRef;
+use estafette_mailbox::{AccountRef, Action, MailboxName, Refusal, Response};
 use estafette_types::AccountId;
 
 /// Locates the account's mailboxes on this node, after a read barrier on their shard.
@@ -52,4 +52,29 @@ pub(super) async fn list(
         messages,
         quota_bytes: account.quota_bytes,
     }))
+}
+
+/// Creates a mailbox and its missing parents. A mailbox that exists already is no error.
+pub(super) async fn create(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(account): PathParams<String>,
+    JsonBody(input): JsonBody<wire::NewMailbox>,
+) -> Result<Json<wire::CreatedMailbox>, ApiError> {
+    let at = import::target(&api, caller, &account)?;
+    let name = MailboxName::parse(&input.name)?;
+    let refused = |refusal: Refusal| estafette_mailstore::Error::from(refusal).into();
+    let action = Action::Create { name: name.clone(), special_use: None };
+    let (at, created) = match api.mail.execute(at, action, Vec::new()).await? {
+        (at, Response::Refused(Refusal::Exists)) => (at, false),
+        (_, Response::Refused(refusal)) => return Err(refused(refusal)),
+        (at, _) => (at, true),
+    };
+    if input.subscribe {
+        let action = Action::Subscribe { name: name.clone(), subscribed: true };
+        if let (_, Response::Refused(refusal)) = api.mail.execute(at, action, Vec::new()).await? {
+            return Err(refused(refusal));
+        }
+    }
+    Ok(Json(wire::CreatedMailbox { name: name.to_string(), created }))
 }

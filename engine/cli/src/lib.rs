@@ -101,6 +101,8 @@ pub enum Command {
     /// Messages are stored unchanged, except that a bare LF becomes CRLF. An interrupted import can
     /// be repeated. A message is recognized by its mailbox, its content and its position among
     /// identical messages, and is never added twice, even if it was deleted in the meantime.
+    ///
+    /// Everything that is left out or damaged is listed, and the exit status is then 1.
     #[command(subcommand)]
     Import(import::ImportCommand),
     /// Show the audit log of changes

@@ -1,13 +1,13 @@
-//! A reader for Maildir directories and their Maildir++ subfolders, where `.A.B` is the mailbox
-//! `A/B`.
+//! A reader for the messages of one Maildir folder.
 //!
-//! Only regular files in `cur` and `new` are read; symbolic links to files are not followed. The
-//! letters after `:2,` in a file name are its flags. Lowercase letters refer to the keywords in the
-//! folder's `dovecot-keywords` file. The date of a message is the modification time of its file.
+//! Only regular files in `cur` and `new` are read; symbolic links are not followed. The letters
+//! after `:2,` in a file name are its flags. Lowercase letters refer to the keywords in the folder's
+//! `dovecot-keywords` file. A file is unpacked if it is compressed, and is returned only if it then
+//! looks like a message.
 
-use estafette_imap::codec::utf7;
-use estafette_types::{Keyword, MailboxName, NameError};
-use std::ffi::{OsStr, OsString};
+use crate::compression;
+use crate::header::{self, State, Writer};
+use estafette_types::Keyword;
 use std::fs::{self, File};
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
@@ -17,17 +17,6 @@ use std::time::UNIX_EPOCH;
 const KEYWORDS_MAX_BYTES: u64 = 64 * 1024;
 /// The size of the read buffer.
 const CHUNK_BYTES: usize = 64 * 1024;
-
-/// The reason why a subfolder has no mailbox name.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum FolderNameError {
-    /// The directory name is not UTF-8.
-    #[error("its name is not UTF-8")]
-    NotUtf8,
-    /// The decoded name is not a valid mailbox name.
-    #[error(transparent)]
-    Invalid(#[from] NameError),
-}
 
 /// The keywords of a folder, by the lowercase letter that stands for each in file names.
 #[derive(Debug, Default)]
@@ -44,15 +33,11 @@ impl Keywords {
         };
         Keywords(String::from_utf8_lossy(bytes).lines().filter_map(parse).collect())
     }
-}
 
-/// The top-level Maildir or one of its subfolders.
-#[derive(Debug)]
-pub struct Folder {
-    /// The directory that contains `cur` and `new`.
-    pub path: PathBuf,
-    /// The name of the corresponding mailbox.
-    pub mailbox: Result<MailboxName, FolderNameError>,
+    /// Whether all 26 letters are in use. Dovecot keeps further keywords only in its index.
+    pub fn is_full(&self) -> bool {
+        self.0.iter().any(|(letter, _)| *letter == 'z')
+    }
 }
 
 /// A file in `cur` or `new`.
@@ -64,97 +49,90 @@ pub struct Entry {
     pub flags: Vec<String>,
 }
 
+impl Entry {
+    /// Returns the state of the message `body` in this file. Its date is set only if the file's
+    /// modification time is that of a download: mbsync and OfflineIMAP put `,U=` into their file
+    /// names. Thunderbird's names end with `.eml`, and its flags are in the header.
+    pub fn state(self, body: &[u8]) -> State {
+        let name = file_name(&self.path);
+        if name.ends_with(".eml") && self.flags.is_empty() {
+            return State::of(body, Writer::Thunderbird);
+        }
+        let date_ms = attribute(&name, ",U=").and_then(|_| header::date_ms(body));
+        State { flags: self.flags, date_ms, ..State::default() }
+    }
+}
+
 /// The result of reading a message file.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Content {
-    /// A complete message.
+    /// A message.
     Body {
         /// The message with CRLF line endings.
         body: Vec<u8>,
         /// The modification time in milliseconds since the Unix epoch.
         date_ms: Option<i64>,
+        /// The message is shorter than the `S=` of its file name.
+        truncated: bool,
     },
     /// The message exceeds the size limit.
     TooLarge,
     /// The path is a symbolic link, a directory or a special file.
     NotRegularFile,
+    /// The file has no content.
+    Empty,
+    /// The file is encrypted.
+    Encrypted,
+    /// The file holds neither a message nor a known form of compression.
+    Unknown,
 }
 
-/// Whether `path` contains a `cur` or `new` directory.
+/// Whether `path` has a `cur` or `new` directory for messages.
 pub fn is_maildir(path: &Path) -> bool {
-    ["cur", "new"].iter().any(|part| path.join(part).is_dir())
+    ["cur", "new"].iter().any(|part| is_part(&path.join(part)))
 }
 
-/// Lists `root` and then its subfolders, sorted by directory name. With a `base`, the root maps to
-/// that mailbox and the subfolders to its children. Otherwise the root maps to `INBOX` and the
-/// subfolders to top-level mailboxes.
-///
-/// # Errors
-/// Fails if `root` cannot be listed.
-pub fn folders(root: &Path, base: Option<&MailboxName>) -> io::Result<Vec<Folder>> {
-    let top = base.cloned().unwrap_or_else(MailboxName::inbox);
-    let mut names: Vec<OsString> = Vec::new();
-    for entry in fs::read_dir(root)? {
-        let entry = entry?;
-        let name = entry.file_name();
-        let dotted = name.as_encoded_bytes().starts_with(b".");
-        if dotted && entry.file_type()?.is_dir() && is_maildir(&entry.path()) {
-            names.push(name);
-        }
-    }
-    names.sort();
-    let mut folders = vec![Folder { path: root.to_owned(), mailbox: Ok(top) }];
-    for name in names {
-        let mailbox = mailbox_name(&name, base);
-        folders.push(Folder { path: root.join(&name), mailbox });
-    }
-    Ok(folders)
+/// Whether `path` is a directory, and not a nested folder that happens to be called `cur`, `new` or
+/// `tmp`.
+pub(crate) fn is_part(path: &Path) -> bool {
+    is_directory(path) && !is_directory(&path.join("cur"))
 }
 
-/// Converts the directory name of a subfolder to a mailbox name below `base`. Each level is decoded
-/// from modified UTF-7 (RFC 3501 §5.1.3), or taken literally if it is not valid in that encoding.
-///
-/// # Errors
-/// Fails if the result is not a valid mailbox name.
-pub fn mailbox_name(name: &OsStr, base: Option<&MailboxName>) -> Result<MailboxName, FolderNameError> {
-    let text = name.to_str().ok_or(FolderNameError::NotUtf8)?;
-    let text = text.strip_prefix('.').unwrap_or(text);
-    // A slash within a level would otherwise start a new level.
-    let level =
-        |level: &str| utf7::decode(level.as_bytes()).unwrap_or_else(|| level.to_owned()).replace('/', "_");
-    let levels: Vec<String> = text.split('.').map(level).collect();
-    let name = levels.join("/");
-    let whole = base.map_or_else(|| name.clone(), |base| format!("{base}/{name}"));
-    Ok(MailboxName::parse(&whole)?)
+fn is_directory(path: &Path) -> bool {
+    fs::symlink_metadata(path).is_ok_and(|metadata| metadata.is_dir())
 }
 
-/// Lists the messages in `cur` and then those in `new`, each sorted by file name.
+/// Lists the messages of a folder in the order of their arrival, as far as their names show it.
 ///
 /// # Errors
 /// Fails if a directory or the `dovecot-keywords` file exists but cannot be read.
 pub fn entries(folder: &Path) -> io::Result<Vec<Entry>> {
     let keywords = keywords(folder)?;
     let mut entries = Vec::new();
-    for part in ["cur", "new"] {
-        let listed = match fs::read_dir(folder.join(part)) {
-            Ok(listed) => listed,
-            Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
-            Err(error) => return Err(error),
-        };
-        let mut names: Vec<OsString> = Vec::new();
-        for entry in listed {
-            let name = entry?.file_name();
-            if !name.as_encoded_bytes().starts_with(b".") {
-                names.push(name);
+    // A running server moves files from `new` to `cur`. In this order, no such file is missed.
+    for part in ["new", "cur"].map(|part| folder.join(part)).iter().filter(|part| is_part(part)) {
+        for entry in fs::read_dir(part)? {
+            let path = entry?.path();
+            let name = file_name(&path);
+            if !name.starts_with('.') {
+                entries.push(Entry { flags: flags(&name, &keywords), path });
             }
         }
-        names.sort();
-        for name in names {
-            let flags = flags(&name.to_string_lossy(), &keywords);
-            entries.push(Entry { path: folder.join(part).join(name), flags });
-        }
     }
+    entries.sort_by_cached_key(|entry| {
+        let name = file_name(&entry.path);
+        (attribute(&name, ",U="), attribute(&name, ""), name)
+    });
     Ok(entries)
+}
+
+pub(crate) fn file_name(path: &Path) -> String {
+    path.file_name().unwrap_or_default().to_string_lossy().into_owned()
+}
+
+/// Returns the number that follows `key` in a file name, as in `1700000000.M1P2.host,S=1234:2,S`.
+fn attribute(name: &str, key: &str) -> Option<u64> {
+    name.split_once(key)?.1.split(|c: char| !c.is_ascii_digit()).next()?.parse().ok()
 }
 
 /// Returns the IMAP flags and keywords that a file name encodes after `:2,`. On file systems that
@@ -184,7 +162,10 @@ pub fn flags(name: &str, keywords: &Keywords) -> Vec<String> {
 }
 
 /// Reads the `dovecot-keywords` file of a folder, if it has one.
-fn keywords(folder: &Path) -> io::Result<Keywords> {
+///
+/// # Errors
+/// Fails if the file exists but cannot be read.
+pub fn keywords(folder: &Path) -> io::Result<Keywords> {
     let path = folder.join("dovecot-keywords");
     match fs::symlink_metadata(&path) {
         Ok(metadata) if metadata.is_file() => {}
@@ -195,10 +176,11 @@ fn keywords(folder: &Path) -> io::Result<Keywords> {
     Ok(Keywords::parse(&bytes))
 }
 
-/// Reads a message of at most `limit` bytes, counted after the conversion of line endings.
+/// Reads a message of at most `limit` bytes, counted after unpacking and the conversion of line
+/// endings.
 ///
 /// # Errors
-/// Fails if the file cannot be read.
+/// Fails if the file cannot be read or unpacked.
 pub fn content(path: &Path, limit: usize) -> io::Result<Content> {
     let metadata = fs::symlink_metadata(path)?;
     if !metadata.is_file() {
@@ -208,21 +190,35 @@ pub fn content(path: &Path, limit: usize) -> io::Result<Content> {
         Ok(since) => i64::try_from(since.as_millis()).ok(),
         Err(before) => i64::try_from(before.duration().as_millis()).ok().map(|ms| -ms),
     });
-    let mut file = File::open(path)?;
+    // The loop below stops at the limit, and with it the unpacking.
+    let Some(mut file) = compression::unpack(File::open(path)?, u64::MAX)? else {
+        return Ok(Content::Encrypted);
+    };
     let mut chunk = vec![0; CHUNK_BYTES];
-    let mut body = Vec::new();
+    let (mut body, mut size) = (Vec::new(), 0);
     loop {
         let read = match file.read(&mut chunk) {
-            Ok(0) => return Ok(Content::Body { body, date_ms }),
+            Ok(0) => break,
             Ok(read) => read,
             Err(error) if error.kind() == io::ErrorKind::Interrupted => continue,
             Err(error) => return Err(error),
         };
+        size += read as u64;
         push(&mut body, chunk.get(..read).unwrap_or_default());
         if body.len() > limit {
             return Ok(Content::TooLarge);
         }
     }
+    if body.is_empty() {
+        return Ok(Content::Empty);
+    }
+    if !header::is_message(&body) {
+        return Ok(Content::Unknown);
+    }
+    // Some writers count CRLF line endings in `S=`.
+    let announced = attribute(&file_name(path), ",S=");
+    let truncated = announced.is_some_and(|announced| size < announced && body.len() as u64 != announced);
+    Ok(Content::Body { body, date_ms, truncated })
 }
 
 /// Appends bytes and converts each bare LF to CRLF.

@@ -1,39 +1,66 @@
-//! A streaming reader for mbox files (RFC 4155) with `mboxrd` quoting.
+//! A streaming reader for mbox files (RFC 4155) in the variants mboxrd, mboxo and mboxcl2.
 //!
-//! A message starts at a separator: a line that begins with `From `, is the first line or follows
-//! an empty line, and contains either a date or nothing else. Any other `From ` line is message
-//! text. One `>` is removed from lines that match `>+From `. The empty line before a separator is
-//! not part of the message.
+//! A message starts at a separator, which is a line that begins with `From `:
 //!
-//! Memory use is bounded by one message, up to the size limit, and one chunk of a line.
+//! - A line with a date, or `From -` alone, is a separator after an empty line or before a header
+//!   field. `From ` alone is one after an empty line.
+//! - Any other such line is a separator between an empty line and a header field, if it names a
+//!   sender or if the file's first separator has no date either.
+//!
+//! The empty line before a separator is not part of the message. mutt and Dovecot do not quote
+//! `From ` lines, and give the size of the body in `Content-Length`. That size is trusted only if a
+//! separator or the end of the file follows it.
+//!
+//! Memory use is bounded by one message, up to the size limit, and by twice the largest
+//! `Content-Length` that is checked.
 
-use estafette_types::Keyword;
-use std::io::{self, BufRead, Read};
+use crate::header::{self, Writer};
+use crate::lookahead::{CHUNK_MAX_BYTES, Lookahead};
+use std::io::{self, BufRead};
 use time::macros::format_description;
 use time::{PrimitiveDateTime, UtcOffset};
 
-/// Lines are read in chunks of this size. A longer line is never a separator.
-const CHUNK_MAX_BYTES: usize = 8 * 1024;
-/// Only this much of a message is searched for headers with flags.
-const HEADER_MAX_BYTES: usize = 256 * 1024;
-/// The maximum number of keywords that are taken from one header.
-const KEYWORDS_MAX: usize = 64;
+/// The largest `Content-Length` that is checked, unless the size limit is higher. It is far above
+/// the usual limit, so that an oversized message is skipped whole.
+const LENGTH_MAX_BYTES: usize = 256 * 1024 * 1024;
 /// Only this much of a separator is searched for a date.
 const SEPARATOR_MAX_BYTES: usize = 1024;
 
+/// How the writer of a file protected lines that begin with `From `.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Quoting {
+    /// [`Quoting::None`] for a message with a correct `Content-Length`, otherwise [`Quoting::Mboxrd`].
+    Auto,
+    /// One `>` is removed from lines that match `>+From `.
+    Mboxrd,
+    /// The `>` is removed from lines that begin with `>From `.
+    Mboxo,
+    /// No line is changed.
+    None,
+}
+
 /// A message of an mbox file.
 #[derive(Debug, PartialEq, Eq)]
+pub struct Message {
+    /// The byte offset of its separator.
+    pub offset: u64,
+    /// The message with CRLF line endings.
+    pub body: Vec<u8>,
+    /// The date of the separator in milliseconds since the Unix epoch. A date without a numeric zone
+    /// is taken as UTC.
+    pub date_ms: Option<i64>,
+    /// The program that writes separators of this form.
+    pub writer: Writer,
+    /// The file ends before the `Content-Length` of this message, although that of the previous
+    /// message was correct.
+    pub truncated: bool,
+}
+
+/// The result of reading one message.
+#[derive(Debug, PartialEq, Eq)]
 pub enum Entry {
-    /// A complete message.
-    Message {
-        /// The byte offset of its separator.
-        offset: u64,
-        /// The message with CRLF line endings.
-        body: Vec<u8>,
-        /// The date of the separator in milliseconds since the Unix epoch. A date without a numeric
-        /// zone is taken as UTC.
-        date_ms: Option<i64>,
-    },
+    /// A message within the size limit.
+    Message(Message),
     /// A message that was skipped because it exceeds the size limit.
     TooLarge {
         /// The byte offset of its separator.
@@ -41,38 +68,20 @@ pub enum Entry {
     },
 }
 
-/// A message that is being read.
+/// The text of a message that is being read.
 struct Partial {
-    offset: u64,
-    date_ms: Option<i64>,
     body: Vec<u8>,
+    limit: usize,
     too_large: bool,
     /// An empty line was read. It belongs to the message only if more text follows.
     pending_blank: bool,
-}
-
-/// Reads the messages of an mbox file in order.
-pub struct Mbox<R> {
-    source: R,
-    limit: usize,
-    offset: u64,
-    chunk: Vec<u8>,
-    open: Option<Partial>,
+    /// The next chunk starts a line.
+    line_start: bool,
 }
 
 impl Partial {
-    fn new(offset: u64, line: &[u8]) -> Partial {
-        Partial {
-            offset,
-            date_ms: separator_date(line),
-            body: Vec::new(),
-            too_large: false,
-            pending_blank: false,
-        }
-    }
-
-    fn push(&mut self, bytes: &[u8], limit: usize) {
-        if self.too_large || self.body.len().saturating_add(bytes.len()) > limit {
+    fn push(&mut self, bytes: &[u8]) {
+        if self.too_large || self.body.len().saturating_add(bytes.len()) > self.limit {
             self.too_large = true;
             self.body = Vec::new();
         } else {
@@ -80,22 +89,47 @@ impl Partial {
         }
     }
 
-    fn push_line_end(&mut self, limit: usize) {
+    fn push_line_end(&mut self) {
         let end: &[u8] = if self.body.last() == Some(&b'\r') { b"\n" } else { b"\r\n" };
-        self.push(end, limit);
+        self.push(end);
+    }
+
+    fn keep_blank(&mut self) {
+        if std::mem::take(&mut self.pending_blank) {
+            self.push_line_end();
+        }
+    }
+
+    /// Appends a chunk of a line.
+    fn append(&mut self, chunk: &[u8], quoting: Quoting) {
+        self.keep_blank();
+        if self.line_start && is_blank(chunk) {
+            self.pending_blank = true;
+            return;
+        }
+        let chunk = if self.line_start { unquoted(chunk, quoting) } else { chunk };
+        let text = chunk.strip_suffix(b"\n");
+        self.line_start = text.is_some();
+        self.push(text.unwrap_or(chunk));
+        if self.line_start {
+            self.push_line_end();
+        }
     }
 
     fn is_empty(&self) -> bool {
-        self.body.is_empty() && !self.too_large && !self.pending_blank
+        self.body.is_empty() && !self.too_large
     }
+}
 
-    fn finish(self) -> Option<Entry> {
-        match self {
-            Partial { too_large: true, offset, .. } => Some(Entry::TooLarge { offset }),
-            Partial { body, .. } if body.is_empty() => None,
-            Partial { offset, body, date_ms, .. } => Some(Entry::Message { offset, body, date_ms }),
-        }
-    }
+/// Reads the messages of an mbox file in order.
+pub struct Mbox<R> {
+    input: Lookahead<R>,
+    limit: usize,
+    quoting: Quoting,
+    /// The first separator has no date.
+    undated: bool,
+    /// The previous message had a correct `Content-Length`.
+    counted: bool,
 }
 
 impl<R: BufRead> Mbox<R> {
@@ -104,101 +138,181 @@ impl<R: BufRead> Mbox<R> {
     ///
     /// # Errors
     /// Fails if the source cannot be read.
-    pub fn open(mut source: R, limit: usize) -> io::Result<Option<Mbox<R>>> {
-        let mut chunk = Vec::with_capacity(CHUNK_MAX_BYTES);
-        let mut offset = 0;
-        loop {
-            let length = read_chunk(&mut source, &mut chunk)?;
-            let open = match chunk.as_slice() {
-                [] => None,
-                b"\n" | b"\r\n" => {
-                    offset += length;
-                    continue;
-                }
-                line if line.starts_with(b"From ") && line.ends_with(b"\n") => {
-                    Some(Partial::new(offset, line))
-                }
-                _ => return Ok(None),
-            };
-            return Ok(Some(Mbox { source, limit, offset: offset + length, chunk, open }));
+    pub fn open(source: R, limit: usize, quoting: Quoting) -> io::Result<Option<Mbox<R>>> {
+        let mut input = Lookahead::new(source);
+        while is_blank(input.line(0)) {
+            let length = input.line(0).len();
+            input.consume(length);
         }
+        let first = input.line(0);
+        let undated = separator_date(first).is_none();
+        if !(first.starts_with(b"From ") && first.ends_with(b"\n")) {
+            let is_empty = first.is_empty();
+            input.end()?;
+            if !is_empty {
+                return Ok(None);
+            }
+        }
+        Ok(Some(Mbox { input, limit, quoting, undated, counted: false }))
     }
 
     /// The number of bytes that were consumed so far.
     pub fn offset(&self) -> u64 {
-        self.offset
+        self.input.offset()
     }
 
     /// Returns the next message, or `None` at the end of the file. Empty messages are skipped.
     ///
     /// # Errors
-    /// Fails if the source cannot be read.
+    /// Fails if the source cannot be read. The message in which that happens is not returned.
     pub fn next_entry(&mut self) -> io::Result<Option<Entry>> {
-        let mut line_start = true;
-        while let Some(mut open) = self.open.take() {
-            let at = self.offset;
-            self.offset += read_chunk(&mut self.source, &mut self.chunk)?;
-            if self.chunk.is_empty() {
-                return Ok(open.finish());
+        loop {
+            let offset = self.input.offset();
+            let separator = self.input.line(0);
+            if separator.is_empty() {
+                return self.input.end().map(|()| None);
             }
-            let between = open.pending_blank || open.is_empty();
-            if line_start && between && is_separator(&self.chunk) {
-                self.open = Some(Partial::new(at, &self.chunk));
-                match open.finish() {
-                    Some(entry) => return Ok(Some(entry)),
-                    None => continue,
+            let (length, date_ms, writer) = (separator.len(), separator_date(separator), writer(separator));
+            self.input.consume(length);
+            let (text, truncated) = self.read_text(writer)?;
+            if text.too_large {
+                return Ok(Some(Entry::TooLarge { offset }));
+            }
+            if !text.body.is_empty() {
+                return Ok(Some(Entry::Message(Message {
+                    offset,
+                    body: text.body,
+                    date_ms,
+                    writer,
+                    truncated,
+                })));
+            }
+        }
+    }
+
+    /// Reads up to the next separator. Also returns whether the message is truncated.
+    fn read_text(&mut self, writer: Writer) -> io::Result<(Partial, bool)> {
+        let limit = self.limit;
+        let mut text =
+            Partial { body: Vec::new(), limit, too_large: false, pending_blank: false, line_start: true };
+        let was_counted = std::mem::take(&mut self.counted);
+        let (mut in_header, mut length, mut announced_end) = (true, None, 0);
+        loop {
+            if text.line_start && self.is_separator(0, text.pending_blank || text.is_empty()) {
+                return Ok((text, false));
+            }
+            let chunk = self.input.line(0);
+            if chunk.is_empty() {
+                self.input.end()?;
+                let truncated = was_counted && !text.pending_blank && self.input.offset() < announced_end;
+                return Ok((text, truncated));
+            }
+            // Thunderbird and Takeout quote. In their files, the field is the sender's own.
+            if in_header && text.line_start && writer == Writer::Other {
+                length = content_length(chunk).or(length);
+            }
+            text.append(chunk, self.quoting);
+            let read = chunk.len();
+            self.input.consume(read);
+            in_header &= !text.pending_blank;
+            if let Some(length) = length.take_if(|_| !in_header) {
+                announced_end = self.input.offset().saturating_add(length as u64);
+                if let Some(gap) = self.gap_after(length) {
+                    self.read_counted(&mut text, length);
+                    self.input.consume(gap);
+                    self.counted = true;
+                    return Ok((text, false));
                 }
             }
-            line_start = append(&mut open, &self.chunk, line_start, self.limit);
-            self.open = Some(open);
         }
-        Ok(None)
+    }
+
+    /// If a message can end `length` bytes ahead, returns the size of the empty line after it.
+    fn gap_after(&mut self, length: usize) -> Option<usize> {
+        if length > LENGTH_MAX_BYTES.max(self.limit) {
+            return None;
+        }
+        let body = Some(self.input.peek(length)).filter(|body| body.len() == length)?;
+        let ends_line = body.last().is_none_or(|byte| *byte == b'\n');
+        let next = self.input.line(length);
+        let gap = if is_blank(next) { next.len() } else { 0 };
+        let at_end = self.input.line(length + gap).is_empty();
+        (at_end || (gap > 0 || ends_line) && self.is_separator(length + gap, gap > 0)).then_some(gap)
+    }
+
+    /// Appends a body of `left` bytes, which have been peeked at.
+    fn read_counted(&mut self, text: &mut Partial, mut left: usize) {
+        let quoting = if self.quoting == Quoting::Auto { Quoting::None } else { self.quoting };
+        while let Some(chunk) = Some(self.input.line(0)).filter(|chunk| left > 0 && !chunk.is_empty()) {
+            let chunk = chunk.get(..left).unwrap_or(chunk);
+            text.append(chunk, quoting);
+            let read = chunk.len();
+            self.input.consume(read);
+            left -= read;
+        }
+        text.keep_blank();
+    }
+
+    /// Whether the line that starts `at` bytes ahead is a separator.
+    fn is_separator(&mut self, at: usize, after_blank: bool) -> bool {
+        if self.input.peek(at + 5).get(at..) != Some(b"From ".as_slice()) {
+            return false;
+        }
+        let line = self.input.line(at);
+        if line.len() >= CHUNK_MAX_BYTES {
+            return false;
+        }
+        let rest = line.get(5..).unwrap_or_default().trim_ascii();
+        if rest.is_empty() {
+            return after_blank;
+        }
+        let is_plain = rest == b"-" || separator_date(line).is_some();
+        let sender = sender(line);
+        let has_sender = sender == b"-" || sender.contains(&b'@') || sender.starts_with(b"MAILER");
+        let next = at + line.len();
+        let before_field = header::is_field(self.input.line(next));
+        if is_plain {
+            after_blank || before_field
+        } else {
+            after_blank && before_field && (has_sender || self.undated)
+        }
     }
 }
 
-/// Appends a chunk of a line to a message. Returns whether the chunk ended the line.
-fn append(open: &mut Partial, chunk: &[u8], line_start: bool, limit: usize) -> bool {
-    let empty = line_start && matches!(chunk, b"\n" | b"\r\n");
-    if open.pending_blank {
-        open.pending_blank = false;
-        open.push_line_end(limit);
-    }
-    if empty {
-        open.pending_blank = true;
-        return true;
-    }
-    let chunk = if line_start { unquoted(chunk) } else { chunk };
-    match chunk.strip_suffix(b"\n") {
-        Some(text) => {
-            open.push(text, limit);
-            open.push_line_end(limit);
-            true
-        }
-        None => {
-            open.push(chunk, limit);
-            false
-        }
-    }
+fn is_blank(line: &[u8]) -> bool {
+    matches!(line, b"\n" | b"\r\n")
 }
 
-fn read_chunk(source: &mut impl BufRead, chunk: &mut Vec<u8>) -> io::Result<u64> {
-    chunk.clear();
-    let read = source.by_ref().take(CHUNK_MAX_BYTES as u64).read_until(b'\n', chunk)?;
-    Ok(read as u64)
-}
-
-fn unquoted(line: &[u8]) -> &[u8] {
+fn unquoted(line: &[u8], quoting: Quoting) -> &[u8] {
     let quotes = line.iter().take_while(|byte| **byte == b'>').count();
-    match (quotes, line.get(quotes..)) {
-        (1.., Some(rest)) if rest.starts_with(b"From ") => line.get(1..).unwrap_or(line),
+    let is_quoted = match quoting {
+        Quoting::Auto | Quoting::Mboxrd => quotes >= 1,
+        Quoting::Mboxo => quotes == 1,
+        Quoting::None => false,
+    };
+    match line.get(quotes..) {
+        Some(rest) if is_quoted && rest.starts_with(b"From ") => line.get(1..).unwrap_or(line),
         _ => line,
     }
 }
 
-/// Most writers put a date in the separator, but some write only `From `.
-fn is_separator(line: &[u8]) -> bool {
-    let Some(rest) = line.strip_prefix(b"From ") else { return false };
-    line.len() < CHUNK_MAX_BYTES && (rest.trim_ascii().is_empty() || separator_date(line).is_some())
+fn content_length(line: &[u8]) -> Option<usize> {
+    const NAME: &[u8] = b"Content-Length:";
+    let (_, value) = line.split_at_checked(NAME.len()).filter(|(name, _)| name.eq_ignore_ascii_case(NAME))?;
+    std::str::from_utf8(value).ok()?.trim().parse().ok()
+}
+
+/// The word after `From `, which is empty if there is none.
+fn sender(separator: &[u8]) -> &[u8] {
+    separator.split(u8::is_ascii_whitespace).filter(|word| !word.is_empty()).nth(1).unwrap_or_default()
+}
+
+fn writer(separator: &[u8]) -> Writer {
+    match sender(separator) {
+        b"" | b"-" => Writer::Thunderbird,
+        id if id.ends_with(b"@xxx") => Writer::Takeout,
+        _ => Writer::Other,
+    }
 }
 
 /// Parses the `asctime` date of a separator, such as `Sat Jan  3 01:05:34 1996`, into milliseconds
@@ -206,7 +320,7 @@ fn is_separator(line: &[u8]) -> bool {
 /// the year.
 fn separator_date(line: &[u8]) -> Option<i64> {
     const WEEKDAYS: [&str; 7] = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"];
-    let text = std::str::from_utf8(line.get(..line.len().min(SEPARATOR_MAX_BYTES))?).ok()?;
+    let text = String::from_utf8_lossy(line.get(..line.len().min(SEPARATOR_MAX_BYTES))?);
     let words: Vec<&str> = text.split_ascii_whitespace().collect();
     // A quoted sender can contain a weekday too, so the last one counts.
     let start = words.iter().rposition(|word| WEEKDAYS.contains(&word.trim_end_matches(',')))?;
@@ -227,61 +341,4 @@ fn separator_date(line: &[u8]) -> Option<i64> {
     );
     let time = PrimitiveDateTime::parse(&format!("{month} {day} {year} {clock}"), format).ok()?;
     Some(time.assume_offset(zone).unix_timestamp() * 1000)
-}
-
-/// Returns the IMAP flags and keywords that the `Status`, `X-Status`, `X-Keywords`,
-/// `X-Mozilla-Status` and `X-Mozilla-Keys` headers of a message record.
-pub fn flags(body: &[u8]) -> Vec<String> {
-    let header = body.get(..body.len().min(HEADER_MAX_BYTES)).unwrap_or_default();
-    let mut flags: Vec<String> = Vec::new();
-    for line in
-        header.split(|byte| *byte == b'\n').map(<[u8]>::trim_ascii_end).take_while(|line| !line.is_empty())
-    {
-        let Some(colon) = line.iter().position(|byte| *byte == b':') else { continue };
-        let (name, value) = line.split_at(colon);
-        let Ok(value) = std::str::from_utf8(value.get(1..).unwrap_or_default()) else { continue };
-        match name.to_ascii_lowercase().as_slice() {
-            b"status" => letters(value, &[('R', "\\Seen"), ('D', "\\Deleted")], &mut flags),
-            b"x-status" => letters(
-                value,
-                &[('A', "\\Answered"), ('F', "\\Flagged"), ('D', "\\Deleted"), ('T', "\\Draft")],
-                &mut flags,
-            ),
-            b"x-mozilla-status" => mozilla(value.trim(), &mut flags),
-            b"x-keywords" | b"x-mozilla-keys" => {
-                let words = value.split([' ', ',', '\t']).filter(|word| !word.is_empty());
-                for word in words.filter(|word| Keyword::parse(word).is_ok()).take(KEYWORDS_MAX) {
-                    add(word, &mut flags);
-                }
-            }
-            _ => {}
-        }
-    }
-    flags
-}
-
-fn letters(value: &str, known: &[(char, &str)], flags: &mut Vec<String>) {
-    for (_, flag) in known.iter().filter(|(letter, _)| value.contains(*letter)) {
-        add(flag, flags);
-    }
-}
-
-fn mozilla(value: &str, flags: &mut Vec<String>) {
-    let bits = u32::from_str_radix(value, 16).unwrap_or(0);
-    let known = [
-        (0x1, "\\Seen"),
-        (0x2, "\\Answered"),
-        (0x4, "\\Flagged"),
-        (0x8, "\\Deleted"),
-        (0x1000, "$Forwarded"),
-    ];
-    for (_, flag) in known.into_iter().filter(|(bit, _)| bits & bit != 0) {
-        add(flag, flags);
-    }
-}
-
-fn add(flag: &str, flags: &mut Vec<String>) {
-    if !flags.iter().any(|known| known.eq_ignore_ascii_case(flag)) {
-        flags.push(flag.to_owned());
-    }
 }

@@ -2,10 +2,11 @@
 
 use bytes::{BufMut, Bytes, BytesMut};
 use estafette_api_types as wire;
+use estafette_mailfile::header;
 use estafette_types::MailboxName;
 use std::collections::HashMap;
 
-/// The key derivation context of import IDs. It must change whenever their derivation changes.
+/// The key derivation context of import IDs. Changing it makes every imported message new again.
 const ID_CONTEXT: &str = "estafette import of messages, 1";
 
 /// A message that was read from the source.
@@ -67,12 +68,17 @@ pub(super) struct Ids {
 
 impl Ids {
     /// Returns the import ID of the next message as 32 hexadecimal digits. The ID depends on the
-    /// mailbox, the content, and the number of identical messages before it.
+    /// mailbox, the content, and the number of identical messages before it. The header fields in
+    /// which mail programs keep flags are no part of the content.
     pub(super) fn next(&mut self, mailbox: &MailboxName, body: &[u8]) -> String {
         let mut hasher = blake3::Hasher::new_derive_key(ID_CONTEXT);
         hasher.update(&(mailbox.as_str().len() as u64).to_le_bytes());
         hasher.update(mailbox.as_str().as_bytes());
-        hasher.update(blake3::hash(body).as_bytes());
+        let mut content = blake3::Hasher::new();
+        header::stable_parts(body, |part| {
+            content.update(part);
+        });
+        hasher.update(content.finalize().as_bytes());
         let mut key = [0; 16];
         hasher.finalize_xof().fill(&mut key);
         let ordinal = self.seen.entry(key).or_insert(0);

@@ -1,12 +1,15 @@
 //! `estafette import`: imports mbox files and Maildir directories into an account.
 //!
 //! - Messages are stored unchanged, except that a bare LF becomes CRLF.
+//! - Whatever is left out or damaged is named in the summary, and fails the command. What the source
+//!   itself marks as deleted, or as not being mail, is only noted.
 //! - The account remembers the import ID of every message, so an import is idempotent.
 //! - The source is read once, in order. Only a few batches are in memory at a time.
 //! - Batches are sent one at a time, so that UIDs follow the order of the source. The next batch is
 //!   read and hashed meanwhile.
 
 mod batch;
+mod pack;
 mod read;
 mod send;
 
@@ -15,11 +18,14 @@ mod tests;
 
 use super::client::Client;
 use super::{CliError, Context};
-use clap::{Args, Subcommand};
+use clap::{Args, Subcommand, ValueEnum};
 use estafette_api_types as wire;
+use estafette_mailfile::mbox::Quoting;
+use estafette_mailfile::names::Naming;
 use estafette_types::MailboxName;
 use indicatif::{ProgressBar, ProgressStyle};
-use read::{Event, Limits, Source};
+use pack::{Event, Limits};
+use read::{Format, Source};
 use send::Sender;
 use std::path::PathBuf;
 use tokio::sync::mpsc;
@@ -29,9 +35,18 @@ const BATCHES_AHEAD: usize = 1;
 
 #[derive(Debug, Subcommand)]
 pub enum ImportCommand {
-    /// Import an mbox file (mboxrd; flags from Status, X-Status and X-Mozilla-Status)
-    Mbox(ImportArguments),
-    /// Import a Maildir with its subfolders (Maildir++)
+    /// Import an mbox file or a directory of them (Dovecot, mutt, Thunderbird, Google Takeout)
+    Mbox {
+        #[command(flatten)]
+        arguments: ImportArguments,
+        /// How the file quotes lines that begin with "From "
+        #[arg(long, value_enum, default_value = "auto")]
+        quoting: QuotingChoice,
+        /// Do not make mailboxes from the labels of Google Takeout
+        #[arg(long)]
+        ignore_labels: bool,
+    },
+    /// Import a Maildir with its subfolders (Dovecot, Courier, mbsync, OfflineIMAP)
     Maildir(ImportArguments),
 }
 
@@ -46,61 +61,79 @@ pub struct ImportArguments {
     /// level]
     #[arg(long, value_name = "NAME")]
     mailbox: Option<String>,
+    /// Do not map folders such as "Sent Messages" to Sent, Drafts, Junk and Trash, and do not split
+    /// OfflineIMAP's folder names at dots
+    #[arg(long)]
+    keep_names: bool,
+}
+
+#[derive(Clone, Copy, Debug, ValueEnum)]
+pub enum QuotingChoice {
+    /// As "none" for a message with a correct Content-Length, otherwise as "mboxrd"
+    Auto,
+    /// Remove one ">" from ">From ", ">>From " and so on
+    Mboxrd,
+    /// Remove the ">" from ">From " only
+    Mboxo,
+    /// Change no line
+    None,
 }
 
 impl ImportCommand {
     pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
-        let mut client = context.client().await?;
         match self {
-            ImportCommand::Mbox(arguments) => {
-                let mailbox = arguments.mailbox()?.unwrap_or_else(MailboxName::inbox);
-                let source = Source::Mbox { path: arguments.path.clone(), mailbox };
-                arguments.run(context, &mut client, source).await
+            ImportCommand::Mbox { arguments, quoting, ignore_labels } => {
+                let quoting = match quoting {
+                    QuotingChoice::Auto => Quoting::Auto,
+                    QuotingChoice::Mboxrd => Quoting::Mboxrd,
+                    QuotingChoice::Mboxo => Quoting::Mboxo,
+                    QuotingChoice::None => Quoting::None,
+                };
+                arguments.run(context, Format::Mbox { quoting, use_labels: !ignore_labels }).await
             }
-            ImportCommand::Maildir(arguments) => {
-                let source = Source::Maildir { path: arguments.path.clone(), base: arguments.mailbox()? };
-                arguments.run(context, &mut client, source).await
-            }
+            ImportCommand::Maildir(arguments) => arguments.run(context, Format::Maildir).await,
         }
     }
 }
 
 impl ImportArguments {
-    fn mailbox(&self) -> Result<Option<MailboxName>, CliError> {
-        let name = self.mailbox.as_deref().map(MailboxName::parse);
-        name.transpose().map_err(|error| CliError::argument("--mailbox", error))
-    }
-
-    async fn run(&self, context: &Context, client: &mut Client, source: Source) -> Result<(), CliError> {
-        let limits = limits(client).await?;
+    async fn run(self, context: &Context, format: Format) -> Result<(), CliError> {
+        let base = self.mailbox.as_deref().map(MailboxName::parse).transpose();
+        let base = base.map_err(|error| CliError::argument("--mailbox", error))?;
+        let naming = Naming { base, keep_names: self.keep_names };
+        let mut client = context.client().await?;
+        let limits = limits(&mut client).await?;
+        let mut sender = Sender::new(&mut client, &self.account, naming.maps_special_names()).await?;
+        let source = Source { path: self.path, format, naming };
         let (events, mut incoming) = mpsc::channel(BATCHES_AHEAD);
         let reader = tokio::task::spawn_blocking(move || read::read(&source, limits, &events));
-        let mut sender = Sender::new(client, &self.account);
         let bar = bar();
         let mut outcome = Ok(());
-        while let Some(event) = incoming.recv().await {
+        while outcome.is_ok()
+            && let Some(event) = incoming.recv().await
+        {
             match event {
                 Event::Total { amount, bytes } => {
                     bar.set_length(amount);
                     bar.set_style(style(bytes));
                 }
                 Event::Skipped { what, reason } => sender.summary.skip(what, reason),
+                Event::Note { what, reason } => sender.summary.note(what, reason),
+                Event::Mailbox { mailbox, subscribe } => outcome = sender.create(&mailbox, subscribe).await,
                 Event::Batch { batch, position } => {
                     outcome = sender.send(batch).await;
                     bar.set_position(position);
                     bar.set_message(format!("{} imported", sender.summary.imported));
-                    if outcome.is_err() {
-                        break;
-                    }
                 }
             }
         }
         drop(incoming);
         bar.finish_and_clear();
-        let read = reader.await.unwrap_or(Err(CliError::InvalidResponse));
+        // The reader fails only before its first message.
+        reader.await.unwrap_or(Err(CliError::InvalidResponse))?;
         let summary = sender.summary;
         summary.print(context)?;
-        outcome.and(read)?;
+        outcome?;
         if summary.skipped > 0 { Err(CliError::Incomplete { count: summary.skipped }) } else { Ok(()) }
     }
 }

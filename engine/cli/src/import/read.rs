@@ -1,186 +1,274 @@
-//! Reads an import source on a blocking thread and packs its messages into batches.
+//! Reads an import source on a blocking thread, and decides where each message goes.
+//!
+//! Only a source that is absent or not in the stated format is an error. Anything that goes wrong
+//! later is reported as an event, and reading continues with the next message or folder.
 
-use super::batch::{Batch, Ids, Message, Part};
+use super::batch::{Ids, Message};
+use super::pack::{Event, Limits, Packer, Stopped};
 use crate::CliError;
-use estafette_mailfile::maildir::{self, Content, Folder};
-use estafette_mailfile::mbox::{self, Entry, Mbox};
+use crate::output::bytes;
+use estafette_mailfile::compression;
+use estafette_mailfile::gmail::{ARCHIVE, Labels};
+use estafette_mailfile::header::{self, State};
+use estafette_mailfile::maildir::{self, Content};
+use estafette_mailfile::mbox::{self, Entry, Mbox, Quoting};
+use estafette_mailfile::names::Naming;
+use estafette_mailfile::tree::{Folder, Tree};
 use estafette_types::MailboxName;
-use std::fs::File;
-use std::io::BufReader;
+use std::collections::BTreeSet;
+use std::fs::{self, File};
+use std::io::{self, BufReader, Read};
 use std::path::{Path, PathBuf};
 use tokio::sync::mpsc;
 
-/// The target size of a batch, even if the server accepts larger ones.
-const BATCH_BYTES: usize = 4 * 1024 * 1024;
 /// The size of the read buffer for mbox files.
 const BUFFER_BYTES: usize = 256 * 1024;
+/// The factor by which a compressed mbox may grow.
+const UNPACKED_RATIO_MAX: u64 = 500;
+/// The size to which any compressed mbox may grow.
+const UNPACKED_ALWAYS_BYTES: u64 = 1024 * 1024 * 1024;
+
+const ENCRYPTED: &str =
+    "the file is encrypted; decrypt it first (for Dovecot's mail_crypt, with `doveadm backup`)";
+const EXPUNGED: &str = "left out, because it is marked as deleted";
+const TRUNCATED: &str = "the end of the message is missing in the source; its start was imported";
 
 /// The source of an import.
-pub(super) enum Source {
-    Mbox { path: PathBuf, mailbox: MailboxName },
-    Maildir { path: PathBuf, base: Option<MailboxName> },
+pub(super) struct Source {
+    pub(super) path: PathBuf,
+    pub(super) format: Format,
+    pub(super) naming: Naming,
 }
 
-/// The limits of the server.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Limits {
-    pub(super) message_bytes: usize,
-    pub(super) batch_messages: usize,
-    pub(super) batch_bytes: usize,
+#[derive(Clone, Copy)]
+pub(super) enum Format {
+    /// With `use_labels`, the labels of Google Takeout decide the mailboxes of a message.
+    Mbox {
+        quoting: Quoting,
+        use_labels: bool,
+    },
+    Maildir,
 }
 
-/// An event from the reading thread.
-pub(super) enum Event {
-    /// The size of the source, in bytes or in files.
-    Total { amount: u64, bytes: bool },
-    /// A message or a folder was skipped.
-    Skipped { what: String, reason: String },
-    /// A batch, and the position in the source that it reaches.
-    Batch { batch: Batch, position: u64 },
-}
+type MboxFile = Mbox<BufReader<Box<dyn Read>>>;
 
 /// Reads the whole source, or stops early if the receiver is dropped.
 pub(super) fn read(source: &Source, limits: Limits, events: &mpsc::Sender<Event>) -> Result<(), CliError> {
-    let mut packer = Packer { events, limits, ids: Ids::default(), open: None, bytes: 0, position: 0 };
-    let outcome = match source {
-        Source::Mbox { path, mailbox } => read_mbox(path, mailbox, &mut packer),
-        Source::Maildir { path, base } => read_maildir(path, base.as_ref(), &mut packer),
+    let (path, naming) = (&source.path, &source.naming);
+    let failed = |source| CliError::File { path: path.clone(), source };
+    let wrong = |reason| CliError::Source { path: path.clone(), reason };
+    let (tree, first) = match source.format {
+        Format::Maildir => {
+            let reason =
+                "not a Maildir: name the directory that has 'cur' and 'new', or the one that has INBOX";
+            (Tree::of_maildirs(path, naming).map_err(failed)?.ok_or_else(|| wrong(reason))?, None)
+        }
+        Format::Mbox { quoting, .. } => {
+            let tree = Tree::of_mboxes(path, naming).map_err(failed)?;
+            if tree.folders.is_empty() && !tree.remarks.iter().any(|(_, remark)| remark.is_loss()) {
+                return Err(wrong("the directory has no mbox files"));
+            }
+            // A single file may be a pipe, so it is opened only once.
+            let first = (!path.is_dir()).then(|| open_mbox(path, limits, quoting));
+            (tree, first.transpose().map_err(failed)?)
+        }
     };
-    match outcome {
-        Ok(()) => {
-            let _ = packer.flush();
-            Ok(())
-        }
-        Err(Stop::ReceiverDropped) => Ok(()),
-        Err(Stop::Failed(error)) => {
-            let _ = packer.flush();
-            Err(error)
-        }
-    }
+    let packer = Packer::new(events, limits);
+    let mut reader = Reader { source, limits, packer, ids: Ids::default(), labels: BTreeSet::new() };
+    // If the receiver has stopped, it has an error of its own to report.
+    let _ = reader.tree(tree, first);
+    Ok(())
 }
 
-/// Why reading ends early.
-enum Stop {
-    ReceiverDropped,
-    Failed(CliError),
+fn open_mbox(path: &Path, limits: Limits, quoting: Quoting) -> io::Result<MboxFile> {
+    let invalid = |reason| io::Error::new(io::ErrorKind::InvalidData, reason);
+    let limit = size(path).saturating_mul(UNPACKED_RATIO_MAX).max(UNPACKED_ALWAYS_BYTES);
+    let content = compression::unpack(File::open(path)?, limit)?.ok_or_else(|| invalid(ENCRYPTED))?;
+    let source = BufReader::with_capacity(BUFFER_BYTES, content);
+    Mbox::open(source, limits.message_bytes, quoting)?.ok_or_else(|| invalid("not an mbox file"))
 }
 
-fn failed(path: &Path) -> impl FnOnce(std::io::Error) -> Stop {
-    let path = path.to_owned();
-    move |source| Stop::Failed(CliError::File { path, source })
+fn size(path: &Path) -> u64 {
+    fs::metadata(path).map_or(0, |metadata| metadata.len())
 }
 
-struct Packer<'a> {
-    events: &'a mpsc::Sender<Event>,
+struct Reader<'a> {
+    source: &'a Source,
     limits: Limits,
+    packer: Packer<'a>,
     ids: Ids,
-    open: Option<Batch>,
-    bytes: usize,
-    position: u64,
+    /// The Gmail labels that have been reported.
+    labels: BTreeSet<String>,
 }
 
-impl Packer<'_> {
-    fn emit(&self, event: Event) -> Result<(), Stop> {
-        self.events.blocking_send(event).map_err(|_| Stop::ReceiverDropped)
-    }
-
-    fn skip(&self, what: String, reason: impl Into<String>) -> Result<(), Stop> {
-        self.emit(Event::Skipped { what, reason: reason.into() })
-    }
-
-    fn flush(&mut self) -> Result<(), Stop> {
-        self.bytes = 0;
-        match self.open.take() {
-            Some(batch) => self.emit(Event::Batch { batch, position: self.position }),
-            None => Ok(()),
+impl Reader<'_> {
+    /// Reads all folders. `first` is the first of them, if that is open already.
+    fn tree(&mut self, tree: Tree, mut first: Option<MboxFile>) -> Result<(), Stopped> {
+        let format = self.source.format;
+        let amount = |folder: &Folder| match format {
+            Format::Maildir => maildir::entries(&folder.path).map_or(0, |entries| entries.len() as u64),
+            Format::Mbox { .. } => size(&folder.path),
+        };
+        let bytes = matches!(format, Format::Mbox { .. });
+        self.packer.emit(Event::Total { amount: tree.folders.iter().map(amount).sum(), bytes })?;
+        for (path, remark) in &tree.remarks {
+            if remark.is_loss() {
+                self.packer.skip(path.display(), remark)?;
+            } else {
+                self.packer.note(path.display(), remark)?;
+            }
         }
-    }
-
-    /// Adds a message. `position` is the progress in the source after it.
-    fn add(&mut self, mailbox: &MailboxName, message: Message, position: u64) -> Result<(), Stop> {
-        let id = self.ids.next(mailbox, &message.body);
-        let part = Part::new(message, &id);
-        let full = self.open.as_ref().is_some_and(|open| {
-            open.mailbox != *mailbox
-                || open.parts.len() >= self.limits.batch_messages
-                || self.bytes + part.bytes() > self.limits.batch_bytes.min(BATCH_BYTES)
-        });
-        if full {
-            self.flush()?;
+        for folder in &tree.folders {
+            match format {
+                Format::Maildir => self.maildir(folder)?,
+                Format::Mbox { quoting, use_labels } => {
+                    match first.take().map_or_else(|| open_mbox(&folder.path, self.limits, quoting), Ok) {
+                        Ok(mbox) => self.mbox(folder, mbox, use_labels)?,
+                        Err(error) => self.packer.skip(folder.path.display(), error)?,
+                    }
+                }
+            }
+            self.packer.flush()?;
         }
-        self.position = position;
-        self.bytes += part.bytes();
-        self.open
-            .get_or_insert_with(|| Batch { mailbox: mailbox.clone(), parts: Vec::new() })
-            .parts
-            .push(part);
         Ok(())
     }
-}
 
-fn read_mbox(path: &Path, mailbox: &MailboxName, packer: &mut Packer<'_>) -> Result<(), Stop> {
-    let file = File::open(path).map_err(failed(path))?;
-    let length = file.metadata().map_err(failed(path))?.len();
-    packer.emit(Event::Total { amount: length, bytes: true })?;
-    let source = BufReader::with_capacity(BUFFER_BYTES, file);
-    let opened = Mbox::open(source, packer.limits.message_bytes).map_err(failed(path))?;
-    let no_mbox = || Stop::Failed(CliError::Source { path: path.to_owned(), reason: "not an mbox file" });
-    let mut mbox = opened.ok_or_else(no_mbox)?;
-    while let Some(found) = mbox.next_entry().map_err(failed(path))? {
-        match found {
-            Entry::Message { offset, body, date_ms } => {
-                let place = format!("{} at byte {offset}", path.display());
-                let message = Message { flags: mbox::flags(&body), body, date_ms, place };
-                packer.add(mailbox, message, mbox.offset())?;
+    fn create(&self, folder: &Folder) -> Result<(), Stopped> {
+        self.packer.emit(Event::Mailbox { mailbox: folder.mailbox.clone(), subscribe: folder.subscribed })
+    }
+
+    fn too_large(&self, place: &str) -> Result<(), Stopped> {
+        let limit = bytes(self.limits.message_bytes as u64);
+        self.packer.skip(place, format!("the message is too large; the server's limit is {limit}"))
+    }
+
+    fn add(&mut self, mailbox: &MailboxName, message: Message) -> Result<(), Stopped> {
+        let id = self.ids.next(mailbox, &message.body);
+        self.packer.add(mailbox, message, &id)
+    }
+
+    fn maildir(&mut self, folder: &Folder) -> Result<(), Stopped> {
+        let entries = match maildir::entries(&folder.path) {
+            Ok(entries) => entries,
+            Err(error) => return self.packer.skip(folder.path.display(), error),
+        };
+        self.create(folder)?;
+        for entry in entries {
+            let place = entry.path.display().to_string();
+            match maildir::content(&entry.path, self.limits.message_bytes) {
+                Ok(Content::Body { body, date_ms, truncated }) => {
+                    let state = entry.state(&body);
+                    if self.is_wanted(&place, &state, truncated)? {
+                        let date_ms = state.date_ms.or(date_ms);
+                        self.add(&folder.mailbox, Message { body, flags: state.flags, date_ms, place })?;
+                    }
+                }
+                Ok(Content::TooLarge) => self.too_large(&place)?,
+                Ok(Content::NotRegularFile) => self.packer.skip(place, "not a regular file")?,
+                Ok(Content::Empty) => self.packer.skip(place, "the file is empty")?,
+                Ok(Content::Encrypted) => self.packer.skip(place, ENCRYPTED)?,
+                Ok(Content::Unknown) => {
+                    self.packer.skip(place, "not a message, or compressed in an unknown format")?
+                }
+                Err(error) => self.packer.skip(place, error)?,
             }
-            Entry::TooLarge { offset } => {
-                packer.skip(format!("{} at byte {offset}", path.display()), "the message is too large")?;
+            self.packer.position += 1;
+        }
+        Ok(())
+    }
+
+    /// Reports a deleted or truncated message, and returns whether to import it.
+    fn is_wanted(&self, place: &str, state: &State, truncated: bool) -> Result<bool, Stopped> {
+        if state.expunged {
+            self.packer.note(place, EXPUNGED)?;
+        } else if truncated {
+            self.packer.skip(place, TRUNCATED)?;
+        }
+        Ok(!state.expunged)
+    }
+
+    fn mbox(&mut self, folder: &Folder, mut file: MboxFile, use_labels: bool) -> Result<(), Stopped> {
+        let place = |offset: u64| format!("{} at byte {offset}", folder.path.display());
+        let (start, length) = (self.packer.position, size(&folder.path));
+        // Takeout can write one file for each label, and a message into several of them. Counting
+        // identical messages for each file gives all those copies the same IDs.
+        let mut labelled_ids = Ids::default();
+        // A file with labelled messages only is no folder itself.
+        let (mut is_first, mut is_created, mut has_labels) = (true, false, false);
+        loop {
+            let reached = file.offset();
+            self.packer.position = start + reached.min(length);
+            let found = match file.next_entry() {
+                Ok(Some(Entry::Message(message))) => message,
+                Ok(Some(Entry::TooLarge { offset })) => {
+                    is_first = false;
+                    self.too_large(&place(offset))?;
+                    continue;
+                }
+                Ok(None) => break,
+                Err(error) => {
+                    self.packer
+                        .skip(place(reached), format!("{error}; the rest of the file was not read"))?;
+                    break;
+                }
+            };
+            let mbox::Message { offset, body, date_ms, writer, truncated } = found;
+            if std::mem::take(&mut is_first) && header::is_folder_data(&body) {
+                self.packer.note(place(offset), "left out, because it is the folder's internal data")?;
+                continue;
+            }
+            let state = State::of(&body, writer);
+            if !self.is_wanted(&place(offset), &state, truncated)? {
+                continue;
+            }
+            let date_ms = state.date_ms.or(date_ms).or_else(|| header::date_ms(&body));
+            let message = Message { body, flags: state.flags, date_ms, place: place(offset) };
+            if let Some(labels) = state.labels.filter(|_| use_labels) {
+                has_labels = true;
+                for mailbox in self.mailboxes(&labels, &message.place)? {
+                    self.packer.add(
+                        &mailbox,
+                        message.clone(),
+                        &labelled_ids.next(&mailbox, &message.body),
+                    )?;
+                }
+                continue;
+            }
+            if !std::mem::replace(&mut is_created, true) {
+                self.create(folder)?;
+            }
+            self.add(&folder.mailbox, message)?;
+        }
+        self.packer.position = start + length;
+        if is_created || has_labels { Ok(()) } else { self.create(folder) }
+    }
+
+    /// Returns the mailboxes for Gmail labels. A label without a mailbox is reported once.
+    fn mailboxes(&mut self, labels: &Labels, place: &str) -> Result<BTreeSet<MailboxName>, Stopped> {
+        let naming = &self.source.naming;
+        let mailbox = |label: &str| naming.mailbox(&label.split('/').map(str::to_owned).collect::<Vec<_>>());
+        for label in &labels.categories {
+            if self.labels.insert(label.clone()) {
+                self.packer
+                    .note(format!("the label {label}"), "Gmail's categories do not become mailboxes")?;
             }
         }
-    }
-    Ok(())
-}
-
-fn read_maildir(root: &Path, base: Option<&MailboxName>, packer: &mut Packer<'_>) -> Result<(), Stop> {
-    if !maildir::is_maildir(root) {
-        let reason = "not a Maildir: it has neither 'cur' nor 'new'";
-        return Err(Stop::Failed(CliError::Source { path: root.to_owned(), reason }));
-    }
-    let folders = maildir::folders(root, base).map_err(failed(root))?;
-    let mut total = 0;
-    for folder in &folders {
-        total += maildir::entries(&folder.path).map_err(failed(&folder.path))?.len() as u64;
-    }
-    packer.emit(Event::Total { amount: total, bytes: false })?;
-    let mut position = 0;
-    for Folder { path, mailbox } in folders {
-        match mailbox {
-            Ok(mailbox) => read_folder(&path, &mailbox, &mut position, packer)?,
-            Err(reason) => packer.skip(path.display().to_string(), reason.to_string())?,
-        }
-    }
-    Ok(())
-}
-
-fn read_folder(
-    path: &Path,
-    mailbox: &MailboxName,
-    position: &mut u64,
-    packer: &mut Packer<'_>,
-) -> Result<(), Stop> {
-    for entry in maildir::entries(path).map_err(failed(path))? {
-        *position += 1;
-        let place = entry.path.display().to_string();
-        match maildir::content(&entry.path, packer.limits.message_bytes) {
-            Ok(Content::Body { body, .. }) if body.is_empty() => packer.skip(place, "the file is empty")?,
-            Ok(Content::Body { body, date_ms }) => {
-                let message = Message { body, flags: entry.flags, date_ms, place };
-                packer.add(mailbox, message, *position)?;
+        let mut mailboxes = BTreeSet::new();
+        for label in &labels.folders {
+            match mailbox(label) {
+                Ok(mailbox) => mailboxes.extend([mailbox]),
+                Err(error) if self.labels.insert(label.clone()) => {
+                    let reason =
+                        format!("{error}; its messages are in their other mailboxes, or in {ARCHIVE}");
+                    self.packer.skip(format!("the label {label} of {place}"), reason)?;
+                }
+                Err(_) => {}
             }
-            Ok(Content::TooLarge) => packer.skip(place, "the message is too large")?,
-            Ok(Content::NotRegularFile) => packer.skip(place, "not a regular file")?,
-            Err(error) => packer.skip(place, error.to_string())?,
         }
+        if mailboxes.is_empty() {
+            let base = || naming.base.clone().unwrap_or_else(MailboxName::inbox);
+            mailboxes.insert(mailbox(ARCHIVE).unwrap_or_else(|_| base()));
+        }
+        Ok(mailboxes)
     }
-    Ok(())
 }

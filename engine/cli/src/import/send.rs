@@ -9,8 +9,6 @@ use hyper::Method;
 use serde::Serialize;
 use std::collections::BTreeMap;
 
-/// The maximum number of skipped items that are listed individually.
-const PROBLEMS_MAX: usize = 100;
 /// The error codes that concern only one message, after which the import continues.
 const PER_MESSAGE_ERRORS: [&str; 3] = ["too-large", "invalid-value", "mailbox-full"];
 
@@ -20,13 +18,17 @@ pub(super) struct Summary {
     pub(super) imported: u64,
     pub(super) duplicates: u64,
     pub(super) skipped: u64,
-    problems: Vec<Problem>,
+    /// Every message or folder that was skipped or is damaged; `skipped` is their number.
+    problems: Vec<Remark>,
+    /// Omissions and changes that are no failure.
+    notes: Vec<Remark>,
+    /// The number of imported messages for each mailbox that was sent any.
     mailboxes: BTreeMap<String, u64>,
 }
 
-/// A message or folder that was skipped.
+/// A place in the source, and what happened to it.
 #[derive(Debug, Serialize)]
-struct Problem {
+struct Remark {
     what: String,
     reason: String,
 }
@@ -34,37 +36,77 @@ struct Problem {
 impl Summary {
     pub(super) fn skip(&mut self, what: String, reason: String) {
         self.skipped += 1;
-        if self.problems.len() < PROBLEMS_MAX {
-            self.problems.push(Problem { what, reason });
-        }
+        self.problems.push(Remark { what, reason });
+    }
+
+    pub(super) fn note(&mut self, what: String, reason: String) {
+        self.notes.push(Remark { what, reason });
     }
 
     pub(super) fn print(&self, context: &Context) -> Result<(), CliError> {
+        for (label, remarks) in [("note", &self.notes), ("skipped", &self.problems)] {
+            for Remark { what, reason } in remarks {
+                context.output.line(&format!("{label}: {what}: {reason}"))?;
+            }
+        }
         let sentence = format!(
             "{} messages imported into {} mailboxes; {} were duplicates",
             self.imported,
             self.mailboxes.len(),
             self.duplicates
         );
-        context.output.done(self, &sentence)?;
-        for Problem { what, reason } in &self.problems {
-            context.output.line(&format!("skipped: {what}: {reason}"))?;
-        }
-        Ok(())
+        context.output.done(self, &sentence)
     }
 }
 
 /// Sends batches to one account.
 pub(super) struct Sender<'a> {
     client: &'a mut Client,
+    /// The API path of the account.
     path: String,
+    /// The default name of each special-use mailbox, with its name in this account.
+    special: Vec<(MailboxName, MailboxName)>,
     pub(super) summary: Summary,
 }
 
 impl<'a> Sender<'a> {
-    pub(super) fn new(client: &'a mut Client, account: &str) -> Sender<'a> {
-        let path = format!("/accounts/{}/messages/batch", escape(account));
-        Sender { client, path, summary: Summary::default() }
+    /// With `follow_special_use`, mail for `Sent` goes to the mailbox with the attribute `\Sent`,
+    /// whatever the user has called it, and likewise for the other attributes.
+    pub(super) async fn new(
+        client: &'a mut Client,
+        account: &str,
+        follow_special_use: bool,
+    ) -> Result<Sender<'a>, CliError> {
+        let path = format!("/accounts/{}", escape(account));
+        let list: wire::MailboxList = client.get(&format!("{path}/mailboxes")).await?;
+        let names = |mailbox: &wire::Mailbox| {
+            let default = mailbox.special_use.as_ref().filter(|_| follow_special_use)?.strip_prefix('\\')?;
+            MailboxName::parse(default).ok().zip(MailboxName::parse(&mailbox.name).ok())
+        };
+        let special = list.items.iter().filter_map(names).collect();
+        Ok(Sender { client, path, special, summary: Summary::default() })
+    }
+
+    fn target(&self, mailbox: &MailboxName) -> String {
+        let special =
+            self.special.iter().find(|(default, _)| mailbox == default || mailbox.is_below(default));
+        let moved = special.and_then(|(default, actual)| mailbox.moved(default, actual).ok());
+        moved.as_ref().unwrap_or(mailbox).to_string()
+    }
+
+    /// Creates a mailbox, unless it exists.
+    pub(super) async fn create(&mut self, mailbox: &MailboxName, subscribe: bool) -> Result<(), CliError> {
+        let request = wire::NewMailbox { name: self.target(mailbox), subscribe };
+        match self.client.post::<wire::CreatedMailbox>(&format!("{}/mailboxes", self.path), &request).await {
+            Ok(_) => Ok(()),
+            Err(error) => Err(self.stop(format!("the mailbox {}", request.name), error)),
+        }
+    }
+
+    /// Records the place at which an error ends the import.
+    fn stop(&mut self, what: String, error: CliError) -> CliError {
+        self.summary.skip(what, format!("{error}; the import stopped here, so run it again for the rest"));
+        error
     }
 
     /// Sends a batch. If the server rejects it, its messages are retried one by one to isolate the
@@ -72,7 +114,11 @@ impl<'a> Sender<'a> {
     pub(super) async fn send(&mut self, batch: Batch) -> Result<(), CliError> {
         let refused = match self.post(&batch.mailbox, &batch.parts).await {
             Err(error @ CliError::Refused { .. }) => error,
-            other => return other,
+            Err(error) => {
+                let first = batch.parts.first().map(|part| part.place.clone());
+                return Err(self.stop(first.unwrap_or_default(), error));
+            }
+            Ok(()) => return Ok(()),
         };
         if let [part] = batch.parts.as_slice() {
             return self.skip_or_fail(refused, part);
@@ -92,15 +138,16 @@ impl<'a> Sender<'a> {
                 self.summary.skip(part.place.clone(), message);
                 Ok(())
             }
-            error => Err(error),
+            error => Err(self.stop(part.place.clone(), error)),
         }
     }
 
     async fn post(&mut self, mailbox: &MailboxName, parts: &[Part]) -> Result<(), CliError> {
-        let path = with_query(&self.path, &wire::BatchQuery { mailbox: mailbox.to_string() })?;
+        let query = wire::BatchQuery { mailbox: self.target(mailbox) };
+        let path = with_query(&format!("{}/messages/batch", self.path), &query)?;
         let response: wire::ImportedBatch =
             self.client.send(Method::POST, &path, wire::batch::MEDIA_TYPE, encode(parts)).await?;
-        let of_mailbox = self.summary.mailboxes.entry(mailbox.to_string()).or_insert(0);
+        let of_mailbox = self.summary.mailboxes.entry(query.mailbox).or_insert(0);
         for item in response.items {
             if item.duplicate {
                 self.summary.duplicates += 1;

@@ -1,9 +1,13 @@
 //! Tests of import IDs and of the packing of messages into batches.
 
 use super::batch::Ids;
-use super::read::{self, Event, Limits, Source};
+use super::pack::{Event, Limits};
+use super::read::{self, Format, Source};
+use estafette_mailfile::mbox::Quoting;
+use estafette_mailfile::names::Naming;
 use estafette_types::MailboxName;
 use std::fs;
+use std::path::PathBuf;
 use tokio::sync::mpsc;
 
 #[test]
@@ -17,6 +21,23 @@ fn import_ids_are_repeatable_and_distinguish_identical_messages() {
     assert_eq!(first, run());
     for (place, id) in first.iter().enumerate() {
         assert!(id.len() == 32 && !first[..place].contains(id));
+    }
+}
+
+#[test]
+fn import_ids_of_messages_without_state_fields_never_change() {
+    let (mailbox, body) = (MailboxName::inbox(), b"Subject: a\r\n\r\nb\r\n");
+    let mut hasher = blake3::Hasher::new_derive_key("estafette import of messages, 1");
+    hasher.update(&5u64.to_le_bytes()).update(b"INBOX").update(blake3::hash(body).as_bytes());
+    hasher.update(&0u64.to_le_bytes());
+    assert_eq!(Ids::default().next(&mailbox, body), hasher.finalize().to_hex()[..32]);
+}
+
+fn mbox(path: PathBuf) -> Source {
+    Source {
+        path,
+        format: Format::Mbox { quoting: Quoting::Auto, use_labels: true },
+        naming: Naming::default(),
     }
 }
 
@@ -41,13 +62,15 @@ fn batches_keep_to_the_limits_and_the_order() {
         .collect();
     fs::write(&path, &text).unwrap();
     let limits = Limits { message_bytes: 400, batch_messages: 3, batch_bytes: 1000 };
-    let events = events(Source::Mbox { path, mailbox: MailboxName::inbox() }, limits);
+    let events = events(mbox(path), limits);
     let mut places = Vec::new();
     let (mut skipped, mut last) = (0, 0);
     for event in events {
         match event {
             Event::Total { amount, bytes } => assert!(bytes && amount == text.len() as u64),
             Event::Skipped { .. } => skipped += 1,
+            Event::Note { what, .. } => panic!("{what}"),
+            Event::Mailbox { mailbox, .. } => assert!(mailbox.is_inbox() && places.is_empty()),
             Event::Batch { batch, position } => {
                 assert!(
                     batch.parts.len() <= 3 && batch.parts.iter().map(|p| p.bytes()).sum::<usize>() <= 1000
@@ -64,6 +87,22 @@ fn batches_keep_to_the_limits_and_the_order() {
 }
 
 #[test]
+fn interleaved_labels_share_batches() {
+    let root = tempfile::tempdir().unwrap();
+    let path = root.path().join("mbox");
+    let message =
+        |n| format!("From {n}@xxx Sat Jan  3 01:05:34 1996\nX-Gmail-Labels: L{}\nA: {n}\n\n", n % 2);
+    fs::write(&path, (0..10).map(message).collect::<String>()).unwrap();
+    let limits = Limits { message_bytes: 400, batch_messages: 100, batch_bytes: 10_000 };
+    let size = |event| match event {
+        Event::Batch { batch, .. } => Some((batch.mailbox.to_string(), batch.parts.len())),
+        _ => None,
+    };
+    let batches: Vec<_> = events(mbox(path), limits).into_iter().filter_map(size).collect();
+    assert_eq!(batches, [("L0".to_owned(), 5), ("L1".to_owned(), 5)]);
+}
+
+#[test]
 fn a_source_in_the_wrong_format_is_rejected() {
     let root = tempfile::tempdir().unwrap();
     let limits = Limits { message_bytes: 400, batch_messages: 3, batch_bytes: 1000 };
@@ -73,8 +112,10 @@ fn a_source_in_the_wrong_format_is_rejected() {
     };
     let path = root.path().join("text");
     fs::write(&path, "text\n").unwrap();
-    assert!(refused(Source::Mbox { path, mailbox: MailboxName::inbox() }).contains("not an mbox"));
-    assert!(refused(Source::Maildir { path: root.path().to_owned(), base: None }).contains("not a Maildir"));
+    assert!(refused(mbox(path)).contains("not an mbox"));
+    assert!(
+        refused(Source { format: Format::Maildir, ..mbox(root.path().to_owned()) }).contains("not a Maildir")
+    );
     let path = root.path().join("absent");
-    assert!(refused(Source::Mbox { path, mailbox: MailboxName::inbox() }).contains("absent"));
+    assert!(refused(mbox(path)).contains("absent"));
 }

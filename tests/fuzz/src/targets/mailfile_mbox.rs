@@ -1,16 +1,18 @@
 //! Checks the mbox reader. Messages stay within the size limit, have no bare LF, and come in the
 //! order of the file. The result does not depend on the size of the read buffer, and the limit only
-//! decides whether a message is skipped.
+//! decides whether a message is skipped. The state in a header has valid flags, and labels give at
+//! least one folder.
 
 use crate::bounded;
-use estafette_mailfile::mbox::{self, Entry, Mbox};
+use estafette_mailfile::header::{self, State};
+use estafette_mailfile::mbox::{Entry, Mbox, Message, Quoting};
 use std::io::BufReader;
 
 /// Small enough that short inputs reach it.
 const LIMIT: usize = 64;
 
 fn read(data: &[u8], buffer: usize, limit: usize) -> Option<Vec<Entry>> {
-    let mut mbox = Mbox::open(BufReader::with_capacity(buffer, data), limit).unwrap()?;
+    let mut mbox = Mbox::open(BufReader::with_capacity(buffer, data), limit, Quoting::Auto).unwrap()?;
     let entries = std::iter::from_fn(|| mbox.next_entry().unwrap()).collect();
     assert_eq!(mbox.offset(), data.len() as u64);
     Some(entries)
@@ -24,13 +26,22 @@ pub(super) fn run(data: &[u8]) {
     assert_eq!(limited.len(), complete.len());
     let mut previous = None;
     for (entry, limited) in complete.iter().zip(&limited) {
-        let Entry::Message { offset, body, .. } = entry else { panic!("skipped without a limit") };
+        let Entry::Message(Message { offset, body, writer, .. }) = entry else {
+            panic!("skipped without a limit")
+        };
         assert!(previous.replace(*offset) < Some(*offset));
         assert!(data[*offset as usize..].starts_with(b"From "));
         assert!(body[0] != b'\n' && body.windows(2).all(|pair| pair[1] != b'\n' || pair[0] == b'\r'));
         let skipped = Entry::TooLarge { offset: *offset };
         assert_eq!(limited, if body.len() > LIMIT { &skipped } else { entry });
-        for flag in mbox::flags(body) {
+        let mut stable = 0;
+        header::stable_parts(body, |part| stable += part.len());
+        assert!(stable <= body.len());
+        header::is_folder_data(body);
+        header::date_ms(body);
+        let state = State::of(body, *writer);
+        assert!(state.labels.is_none_or(|labels| !labels.folders.is_empty()));
+        for flag in state.flags {
             // The server rejects a whole message if one of its flags is invalid.
             estafette_mailbox::Flags::default().add(&flag).unwrap();
         }

@@ -16,6 +16,7 @@ mod join_token;
 mod mailbox_apply;
 mod mailbox_command_decode;
 mod mailbox_rows;
+mod mailfile_compression;
 mod mailfile_maildir;
 mod mailfile_mbox;
 mod mesh_frame;
@@ -54,6 +55,7 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("mailbox_apply", mailbox_apply::run),
     ("mailbox_command_decode", mailbox_command_decode::run),
     ("mailbox_rows", mailbox_rows::run),
+    ("mailfile_compression", mailfile_compression::run),
     ("mailfile_maildir", mailfile_maildir::run),
     ("mailfile_mbox", mailfile_mbox::run),
     ("mesh_frame", mesh_frame::run),

@@ -1,7 +1,12 @@
 //! Tests of the readers with valid and hostile input.
 
+mod formats;
+
+use crate::header::{State, Writer};
 use crate::maildir::{self, Content};
-use crate::mbox::{self, Entry, Mbox};
+use crate::mbox::{Entry, Mbox, Message, Quoting};
+use crate::names::{Naming, maildir_levels};
+use crate::tree::{Remark, Tree};
 use estafette_types::MailboxName;
 use std::fs;
 use std::io::{BufReader, Cursor, Read};
@@ -12,13 +17,13 @@ const LIMIT: usize = 1 << 20;
 fn read_all(text: &[u8], limit: usize) -> Vec<Entry> {
     // The small buffer makes lines span several reads.
     let source = BufReader::with_capacity(7, Cursor::new(text.to_vec()));
-    let mut mbox = Mbox::open(source, limit).unwrap().expect("an mbox");
+    let mut mbox = Mbox::open(source, limit, Quoting::Auto).unwrap().expect("an mbox");
     std::iter::from_fn(|| mbox.next_entry().unwrap()).collect()
 }
 
 fn bodies(text: &[u8]) -> Vec<String> {
     let one = |found| match found {
-        Entry::Message { body, .. } => String::from_utf8(body).unwrap(),
+        Entry::Message(Message { body, .. }) => String::from_utf8(body).unwrap(),
         Entry::TooLarge { .. } => "too large".to_owned(),
     };
     read_all(text, LIMIT).into_iter().map(one).collect()
@@ -39,7 +44,7 @@ fn messages_are_split_and_unquoted() {
 #[test]
 fn line_ends_become_crlf_and_nothing_else_changes() {
     let text = b"From x Sat Jan  3 01:05:34 1996\r\nA: b\r\n\r\n\xff\0 bare \r inside\r\r\nlf\nno end";
-    let Some(Entry::Message { body, offset: 0, .. }) = read_all(text, LIMIT).pop() else { panic!() };
+    let Some(Entry::Message(Message { body, offset: 0, .. })) = read_all(text, LIMIT).pop() else { panic!() };
     assert_eq!(body, b"A: b\r\n\r\n\xff\0 bare \r inside\r\r\nlf\r\nno end");
     let text = b"From x Sat Jan  3 01:05:34 1996\nA: b\n\n\n\n\nc\n\n\n";
     assert_eq!(bodies(text), ["A: b\r\n\r\n\r\n\r\n\r\nc\r\n\r\n"]);
@@ -60,7 +65,7 @@ fn other_files_are_rejected() {
     assert!(bodies(b"").is_empty() && bodies(b"\r\n\n").is_empty());
     for text in [b"Return-Path: <>\n".as_slice(), b"From", b"From x", b"\0\xff\n", b"from x\n"] {
         let source = BufReader::new(Cursor::new(text.to_vec()));
-        assert!(Mbox::open(source, LIMIT).unwrap().is_none(), "{text:?}");
+        assert!(Mbox::open(source, LIMIT, Quoting::Auto).unwrap().is_none(), "{text:?}");
     }
 }
 
@@ -68,7 +73,9 @@ fn other_files_are_rejected() {
 fn dates_of_from_lines() {
     let date = |line: &str| {
         let text = format!("From {line}\nA: b\n");
-        let Some(Entry::Message { date_ms, .. }) = read_all(text.as_bytes(), LIMIT).pop() else { panic!() };
+        let Some(Entry::Message(Message { date_ms, .. })) = read_all(text.as_bytes(), LIMIT).pop() else {
+            panic!()
+        };
         date_ms
     };
     assert_eq!(date("a@b Thu Jan  1 00:00:01 1970"), Some(1000));
@@ -146,7 +153,7 @@ fn large_messages_are_skipped() {
     text.extend_from_slice(b"\n\nFrom b Sat Jan  3 01:05:34 1996\nA: 2\n");
     let found = read_all(&text, 1000);
     assert!(
-        matches!(found.as_slice(), [Entry::TooLarge { offset: 0 }, Entry::Message { body, .. }] if body == b"A: 2\r\n")
+        matches!(found.as_slice(), [Entry::TooLarge { offset: 0 }, Entry::Message(Message { body, .. })] if body == b"A: 2\r\n")
     );
 }
 
@@ -178,7 +185,7 @@ fn endless_lines_cost_time_but_no_memory() {
     for byte in [b'x', b'>', b'\n', b'\r', 0] {
         let head: &[u8] = b"From a Sat Jan  3 01:05:34 1996\nA: 1\n\n";
         let source = Endless { head: Cursor::new(head), byte, left: TOTAL };
-        let mut mbox = Mbox::open(BufReader::new(source), 100_000).unwrap().unwrap();
+        let mut mbox = Mbox::open(BufReader::new(source), 100_000, Quoting::Auto).unwrap().unwrap();
         assert!(matches!(mbox.next_entry().unwrap(), Some(Entry::TooLarge { .. })), "{byte}");
         assert!(mbox.next_entry().unwrap().is_none());
         assert_eq!(mbox.offset(), head.len() as u64 + TOTAL);
@@ -187,7 +194,7 @@ fn endless_lines_cost_time_but_no_memory() {
 
 #[test]
 fn flags_of_the_header() {
-    let flags = |text: &str| mbox::flags(text.as_bytes());
+    let flags = |text: &str| State::of(text.as_bytes(), Writer::Other).flags;
     assert_eq!(
         flags("Status: RO\r\nX-Status: AF\r\n\r\nStatus: D\r\n"),
         ["\\Seen", "\\Answered", "\\Flagged"]
@@ -195,8 +202,8 @@ fn flags_of_the_header() {
     assert_eq!(flags("X-STATUS:T\r\nX-Keywords: work, $Label1 b(d\r\n"), ["\\Draft", "work", "$Label1"]);
     assert_eq!(flags("X-Mozilla-Status: 1005\r\n"), ["\\Seen", "\\Flagged", "$Forwarded"]);
     assert!(flags("Status\r\nX-Mozilla-Status: zz\r\n: x\r\n").is_empty());
-    assert!(mbox::flags(&[b'\n'; 100]).is_empty());
-    mbox::flags(&vec![b':'; 10 << 20]);
+    assert!(State::of(&[b'\n'; 100], Writer::Other).flags.is_empty());
+    State::of(&vec![b':'; 10 << 20], Writer::Other);
 }
 
 fn write(folder: &Path, name: &str, text: &str) {
@@ -219,13 +226,13 @@ fn maildir_folders_and_flags() {
     write(&root.join(".a&b/cur"), "7", "A: 7\n");
     write(&root.join(".x..y/cur"), "8", "A: 8\n");
     fs::create_dir_all(root.join(".no-maildir")).unwrap();
-    let folders = maildir::folders(root, None).unwrap();
-    let names: Vec<Result<String, ()>> =
-        folders.iter().map(|f| f.mailbox.as_ref().map(ToString::to_string).map_err(|_| ())).collect();
-    let name = |text: &str| Ok(text.to_owned());
-    assert_eq!(names, [name("INBOX"), name("Résumé"), name("Sent/2024"), name("a&b"), Err(())]);
-    let below = maildir::folders(root, Some(&MailboxName::parse("Old").unwrap())).unwrap();
-    assert_eq!(below[2].mailbox.as_ref().unwrap().as_str(), "Old/Sent/2024");
+    let tree = Tree::of_maildirs(root, &Naming::default()).unwrap().unwrap();
+    let names: Vec<&str> = tree.folders.iter().map(|folder| folder.mailbox.as_str()).collect();
+    assert_eq!(names, ["INBOX", "Résumé", "Sent/2024", "a&b"]);
+    assert!(matches!(tree.remarks.as_slice(), [(path, Remark::InvalidName(_))] if path.ends_with(".x..y")));
+    let naming = Naming { base: MailboxName::parse("Old").ok(), keep_names: false };
+    let below = Tree::of_maildirs(root, &naming).unwrap().unwrap();
+    assert_eq!(below.folders[2].mailbox.as_str(), "Old/Sent/2024");
     let entries = maildir::entries(root).unwrap();
     let flags: Vec<&[String]> = entries.iter().map(|entry| entry.flags.as_slice()).collect();
     assert_eq!(flags[0], ["\\Answered", "\\Seen"]);
@@ -242,7 +249,10 @@ fn maildir_reads_plain_files_only() {
     let file = fs::File::options().write(true).open(&path).unwrap();
     file.set_modified(std::time::UNIX_EPOCH + std::time::Duration::from_millis(1_500)).unwrap();
     let body = b"A: 1\r\n\r\nb\r\nc\r\n\xff\0\r\n".to_vec();
-    assert_eq!(maildir::content(&path, LIMIT).unwrap(), Content::Body { body, date_ms: Some(1500) });
+    assert_eq!(
+        maildir::content(&path, LIMIT).unwrap(),
+        Content::Body { body, date_ms: Some(1500), truncated: false }
+    );
     assert_eq!(maildir::content(&path, 5).unwrap(), Content::TooLarge);
     let link = root.path().join("link");
     std::os::unix::fs::symlink(&path, &link).unwrap();
@@ -252,7 +262,10 @@ fn maildir_reads_plain_files_only() {
 
 #[test]
 fn folder_names_are_decoded_from_modified_utf7() {
-    let name = |text: &str| maildir::mailbox_name(format!(".{text}").as_ref(), None).map(String::from).ok();
+    let name = |text: &str| {
+        let levels = maildir_levels(format!(".{text}").as_ref(), false)?;
+        Naming::default().mailbox(&levels).map(String::from).ok()
+    };
     for (encoded, decoded) in [
         ("Sent", "Sent"),
         ("R&AOk-sum&AOk-", "Résumé"),
