@@ -74,6 +74,7 @@ TESTS = {
     "test_inbox.py": "default three_nodes",
     "test_inbox.py::test_a_large_inbox_is_renamed_whole": "full three_nodes",
     "test_large.py": "full serial",
+    "test_login_blocks.py": "default three_nodes",
     "test_monitoring.py": "full cluster",
     "test_operation.py": "default",
     "test_postfix.py": "full",
@@ -83,11 +84,15 @@ TESTS = {
     "test_relay.py": "default three_nodes",
     "test_relay_transport.py": "default",
     "test_sender_authentication.py": "default",
+    "test_sessions.py": "default three_nodes five_nodes",
+    "test_sessions.py::test_a_client_that_stops_reading_a_download_is_disconnected": "full serial five_nodes",
+    "test_sessions.py::test_nodes_that_do_not_respond_are_named": "full cluster",
     "test_sieve.py": "default",
     "test_smtp.py": "default three_nodes",
     "test_soak.py": "long serial",
     "test_thunderbird.py": "long",
     "test_user_rules.py": "default five_nodes",
+    "test_visibility.py": "default three_nodes",
 }
 
 
