@@ -25,7 +25,8 @@ def b64(text):
 
 
 def lines(text):
-    return text.strip("\n").split("\n")
+    """Splits a script. ␣ stands for a trailing space, which an editor might remove."""
+    return text.strip("\n").replace("␣", " ").split("\n")
 
 
 DATE = "Date: Tue, 3 Mar 2026 10:00:00 +0100"
@@ -60,7 +61,7 @@ MESSAGES = [
 SEARCH = lines(r'''
 SEARCH ALL
 search all
-SEARCH ALL  
+SEARCH ALL␣␣
 SEARCH  ALL
 SEARCH ALL  UNSEEN
 SEARCH (ALL )
@@ -213,7 +214,7 @@ FETCH = lines(r'''
 FETCH 1 (UID FLAGS )
 FETCH 1 ( UID FLAGS)
 FETCH 1 (UID  FLAGS)
-FETCH  1  UID 
+FETCH  1  UID␣
 FETCH 1(UID)
 FETCH 1 UID FLAGS
 FETCH 1 ()
@@ -283,7 +284,7 @@ FETCH 1 (FLAGS)(CHANGEDSINCE 1 )
 STORE = lines(r'''
 STORE 1 +FLAGS (\Seen )
 STORE 1 +FLAGS ( \Flagged  \Draft)
-STORE 1 -FLAGS \Flagged \Draft 
+STORE 1 -FLAGS \Flagged \Draft␣
 STORE 1 +flags (\ANSWERED)
 STORE 1 FLAGS ()
 STORE 1 +FLAGS(\Seen)
@@ -304,13 +305,13 @@ STORE 1 FLAGS.SILENT
 STORE 9 +FLAGS (\Seen)
 UID STORE 9 +FLAGS (\Seen)
 STORE 2 +FLAGS.SILENT (\Deleted)
-COPY 1:2  "Trash" 
+COPY 1:2  "Trash"␣
 COPY 9 Trash
 COPY 1 Absent
 UID COPY 9 Trash
 UID EXPUNGE 9
 UID EXPUNGE
-EXPUNGE 
+EXPUNGE␣
 EXPUNGE 1
 MOVE 1 Trash
 CHECK
@@ -320,7 +321,7 @@ STATUS "Trash"(MESSAGES)
 STATUS Trash MESSAGES
 STATUS Trash ()
 STATUS Absent (MESSAGES)
-CLOSE 
+CLOSE␣
 FETCH 1 UID
 SELECT inbox ()
 EXAMINE  "INBOX" ( CONDSTORE )
@@ -337,7 +338,7 @@ MAILBOXES = lines(r'''
 LIST "" *
 LIST "" ""
 LIST "" inbox
-LIST  ""  "Sent" 
+LIST  ""  "Sent"␣
 LIST NIL Sent
 LIST ""
 LSUB "" Sent
@@ -415,9 +416,9 @@ RENAME Absent other
 RENAME v1.2 Sent
 DELETE Absent
 DELETE INBOX
-DELETE v1.2 
+DELETE v1.2␣
 ENABLE NONSENSE
-ENABLE  CONDSTORE 
+ENABLE  CONDSTORE␣
 ENABLE
 NOOP now
 CAPABILITY now
@@ -440,12 +441,12 @@ BEFORE_LOGIN = [
 POP3 = lines('''
 STAT
 stat
-STAT 
+STAT␣
 STAT 1
 LIST
-LIST 
+LIST␣
 LIST 1
-LIST 1 
+LIST 1␣
 LIST  1
 LIST 01
 LIST 1 2
@@ -453,7 +454,7 @@ LIST 0
 LIST 9
 LIST x
 RETR 1
-RETR 1 
+RETR 1␣
 RETR  1
 RETR 1 2
 RETR 5
@@ -463,12 +464,12 @@ TOP 1 0
 TOP 1 1
 TOP 1 99
 TOP 1  1
-TOP 1 1 
+TOP 1 1␣
 TOP 1 99999999999
 TOP 1 -1
 TOP 1
 UIDL
-UIDL 
+UIDL␣
 UIDL 2
 UIDL 9
 DELE 2
@@ -480,10 +481,10 @@ STAT
 RSET
 STAT
 RSET 1
-NOOP 
+NOOP␣
 NOOP now
 LAST
 USER again
 NONSENSE
-QUIT 
+QUIT␣
 ''')

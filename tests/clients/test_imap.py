@@ -292,12 +292,12 @@ def test_names_of_all_the_world(server, account, talk):
         assert modern.search('SEARCH SUBJECT "GRÜSSE"'.replace("SS", "ß")) == [1]
     names = [line.split(b'"/" ')[1].strip(b'"') for line in talk.ok('LIST "" "*"')]
     assert b"&BB8EPgRHBEIEMA- &BDg- &BDUESQRR-" in names
-    for name in ("a b", "a/b c/d", "..", "~user", "&-x", "(x)", "x{3}"):
+    for name in ("a b", "a/b c/d", "..", "~user", "&-x", "(x)", "x{3}", "a*b", "a%b", "#x"):
         talk.ok(f'CREATE "{name}"')
         assert talk.select(name)[0] == 0
         talk.ok(f'RENAME "{name}" "new {name}"')
         talk.ok(f'DELETE "new {name}"')
-    for name in ("a//b", "/a", "a*b", "a%b", "#x", "x" * 256):
+    for name in ("a//b", "/a", "#files", "x" * 256):
         talk.no(f'CREATE "{name}"', b"[CANNOT]")
 
 
