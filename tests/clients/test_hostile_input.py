@@ -217,10 +217,12 @@ def test_a_long_line_of_an_open_imap_session(node):
     with log_in(dial(node, "imaps"), "imap", node.accounts[2]) as wire:
         wire.send(b"a APPEND INBOX {%d}\r\n" % (MESSAGE_BYTES_MAX + 1))
         assert wire.reply().startswith(b"a NO [TOOBIG]")
-        wire.send(b"a APPEND INBOX {3}\r\n")
-        assert wire.reply().startswith(b"+")
-        wire.send(b"a\0b\r\n")
-        assert wire.reply().startswith(b"a BAD")
+        # Only a message may contain NUL.
+        for command, reply in ((b"APPEND INBOX", b"a OK"), (b"CREATE", b"a BAD")):
+            wire.send(b"a %s {3}\r\n" % command)
+            assert wire.reply().startswith(b"+")
+            wire.send(b"a\0b\r\n")
+            assert wire.reply().startswith(reply)
         assert wire.goes_on("imap")
 
 
