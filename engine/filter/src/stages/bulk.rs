@@ -121,8 +121,7 @@ fn sender_of(evidence: &Evidence<'_>) -> Sender {
         Answer::Failed(_) => return Sender::Unknown,
         Answer::NotAsked => return Sender::Unauthenticated,
     };
-    let is_sealed = found.arc == AuthResult::Pass
-        && found.sealer.as_ref().is_some_and(|sealer| evidence.sealers.contains(sealer));
+    let is_sealed = found.trusted_sealer(evidence.sealers).is_some();
     let may_be_signed = found.dkim == AuthResult::Unknown && evidence.message.has("dkim-signature");
     if is_sealed || [found.spf, found.dkim, found.dmarc].contains(&AuthResult::Pass) {
         Sender::Authenticated
