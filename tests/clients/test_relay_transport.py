@@ -141,7 +141,7 @@ def test_opportunistic_tls_accepts_a_version_1_certificate(node, relay, tmp_path
 
 
 def deliver(node, to, text):
-    with mail.lmtp(node) as client:
+    with mail.smtp(node) as client:
         client.sendmail("x@other.test", to, text)
 
 
