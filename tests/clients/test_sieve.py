@@ -61,7 +61,7 @@ An epilogue.
 MESSAGES = {
     "invitation": ("ann+news@other.test", INVITATION),
     "plain": ("ann@other.test", HEADER + "\nOnly words.\n"),
-    "bounce": ("", HEADER + "\n"),
+    "empty body": ("bob+@elsewhere.test", HEADER + "\n"),
 }
 TESTS = [
     *(f'body :text :contains "{word}"' for word in ("Only in", "café", "Rich words", "<b>", "salad", "42", "quoted", "preamble")),
@@ -75,7 +75,7 @@ TESTS = [
     'body :raw :matches "*--inner*"',
     'allof (header :matches "subject" "[*]*", body :matches "*Only*", string "${1}" "team")',
     *(f'envelope {part} "from" "{value}"' for part, value in (
-        (":all", ""), (":domain", ""), (":localpart", ""), (":user", "ann"), (":detail", "news"), (":domain", "OTHER.test"))),
+        (":all", "ann@other.test"), (":localpart", "ann"), (":detail", ""), (":user", "ann"), (":detail", "news"), (":domain", "OTHER.test"))),
     'address :detail "from" "news"',
     'address :user :contains "to" "undisclosed"',
     'hasflag "set" "x B"',
@@ -118,7 +118,7 @@ def pigeonhole_flags(script, text, sender, recipient):
         settings = f"ssl = no\n{user}mail_location = maildir:{name}/mail\n"
         for file, content in (("settings", settings), ("script.sieve", script), ("message", text)):
             (directory / file).write_text(content)
-        command = ["sieve-test", "-c", "settings", "-f", f"<{sender}>", "-a", recipient, "script.sieve", "message"]
+        command = ["sieve-test", "-c", "settings", "-f", sender, "-a", recipient, "script.sieve", "message"]
         done = subprocess.run(command, cwd=name, capture_output=True, text=True, timeout=60)
     assert done.returncode == 0, done.stderr
     return set(re.search("add IMAP flags: (.*)", done.stdout).group(1).lower().split())
