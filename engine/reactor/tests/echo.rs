@@ -7,7 +7,7 @@ use estafette_machine::{Action, Actions, Machine, Now, Tls};
 use estafette_proxy::Addresses;
 use estafette_reactor::{
     ConnectionLimiter, ConnectionLimits, Io, IoPreference, Limits, Listener, Peer, Protocol, Refusal,
-    Service, Threads, bind, serve, tls,
+    Revocation, RevocationSignal, Service, Threads, bind, serve, tls,
 };
 use estafette_types::{Network, Networks};
 use std::pin::Pin;
@@ -88,6 +88,10 @@ impl Machine for Echo {
         say(out, "stopping");
         out.push(Action::Close);
     }
+    fn revoked(&mut self, why: Revocation, out: &mut Actions<String>) {
+        say(out, why.label());
+        out.push(Action::Close);
+    }
     fn notified(&mut self, _: Now, out: &mut Actions<String>) {
         self.watching = false;
         say(out, "news");
@@ -105,16 +109,24 @@ impl Machine for Echo {
     }
 }
 
-struct Answers;
+/// Answers slowly. A request that begins with `revoke ` first raises the signal.
+#[derive(Default)]
+struct Answers(Arc<RevocationSignal>);
 impl Service<Echo> for Answers {
     const REQUEST_KINDS: &'static [&'static str] = &["any"];
     fn request_kind(_: &String) -> usize {
         0
     }
     async fn handle(&mut self, ask: String) -> String {
-        let pause = if ask == "never" { Duration::MAX } else { Duration::from_millis(20) };
+        if ask.starts_with("revoke ") {
+            self.0.raise(Revocation::Requested);
+        }
+        let pause = if ask.ends_with("never") { Duration::MAX } else { Duration::from_millis(20) };
         tokio::time::sleep(pause).await;
         format!("answer to {ask}")
+    }
+    fn revocation_signal(&self) -> Option<Arc<RevocationSignal>> {
+        Some(Arc::clone(&self.0))
     }
     async fn changed(&mut self) {
         tokio::time::sleep(Duration::from_millis(10)).await;
@@ -129,7 +141,7 @@ impl Protocol for EchoProtocol {
         "echo"
     }
     fn open(&self, peer: Peer) -> (Echo, Answers) {
-        (Echo { peer, asking: false, watching: false }, Answers)
+        (Echo { peer, asking: false, watching: false }, Answers::default())
     }
     fn refusal(&self, why: Refusal) -> Bytes {
         Bytes::from(format!("refused {}\n", why.label()))
@@ -217,6 +229,13 @@ async fn lines_requests_and_close_keep_their_order(io: Io) {
     let server = server(io, 10).await;
     let got = exchange(server.address, b"a\nask 1\nb\nask 2\nc\nbye\nnever\n").await;
     assert_eq!(got, "hello\na\nanswer to 1\nb\nanswer to 2\nc\nbye\n");
+}
+
+async fn a_revoked_session_finishes_or_abandons_its_request_and_starts_nothing(io: Io) {
+    let server = server(io, 10).await;
+    let finished = exchange(server.address, b"ask revoke 1\nask 2\nlater\n").await;
+    assert_eq!(finished, "hello\nanswer to revoke 1\nrequested\n");
+    assert_eq!(exchange(server.address, b"ask revoke never\nlater\n").await, "hello\nrequested\n");
 }
 
 async fn a_silent_client_is_timed_out_and_a_long_line_is_cut(io: Io) {
@@ -510,6 +529,7 @@ on_both!(
     unread_responses_apply_backpressure,
     a_session_that_panics_ends_alone,
     lines_requests_and_close_keep_their_order,
+    a_revoked_session_finishes_or_abandons_its_request_and_starts_nothing,
     a_silent_client_is_timed_out_and_a_long_line_is_cut,
     the_last_response_survives_input_after_close,
     a_watching_session_is_notified,
