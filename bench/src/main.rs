@@ -9,7 +9,7 @@
 mod cluster;
 mod compare;
 mod corpus;
-mod crowd;
+mod concurrency;
 mod disk;
 mod error;
 mod filter;
@@ -53,14 +53,14 @@ enum What {
     /// Measure commands on one mailbox as it grows to a million messages.
     Curve(load::Curve),
     /// Measure the notification latency with many sessions in IDLE.
-    Watch(crowd::Watch),
+    Watch(concurrency::Watch),
     /// Measure the service to normal clients during a flood of half-open and slow sessions.
-    Crowd(crowd::Crowd),
+    Flood(concurrency::Flood),
     /// Hold connections on behalf of a parent process.
     #[command(hide = true)]
-    Worker(crowd::Work),
+    Worker(concurrency::Work),
     /// End sessions in every state and check the server for resource leaks.
-    Soak(crowd::Soak),
+    Soak(concurrency::Soak),
     /// Compare Estafette, Dovecot, and Postfix with Dovecot under the same workloads.
     Compare(compare::Compare),
     /// Compare a three-node cluster with a single node.
@@ -99,7 +99,7 @@ async fn run(what: What) -> Result<(), BenchError> {
         What::Idle(load) => print(&load.run().await?),
         What::Curve(load) => print(&load.run().await?),
         What::Watch(watch) => watch.run().await,
-        What::Crowd(crowd) => crowd.run().await,
+        What::Flood(flood) => flood.run().await,
         What::Worker(worker) => worker.run().await,
         What::Soak(soak) => soak.run().await,
         What::Compare(compare) => compare.run().await,

@@ -2,8 +2,8 @@
 
 use crate::error::{ChaosError, Stop};
 use crate::finding::Finding;
-use crate::load::{Doors, Target};
-use crate::reader::{Door, Login};
+use crate::load::{MailEndpoints, Target};
+use crate::reader::{MailEndpoint, Login};
 use crate::wire::ANSWER_WAIT;
 use rustix::process::{Pid, Signal, kill_process};
 use serde::Deserialize;
@@ -72,15 +72,15 @@ impl Home {
 }
 
 /// Returns the address and standard port of a cluster node's service.
-pub(crate) fn door(address: Ipv4Addr, service: &str) -> String {
+pub(crate) fn endpoint(address: Ipv4Addr, service: &str) -> String {
     let port = LISTENERS.iter().find(|(name, _)| *name == service).map_or(0, |(_, port)| *port);
     format!("{address}:{port}")
 }
 
 /// Returns the addresses of a cluster node's mail services.
-pub(crate) fn doors(address: Ipv4Addr) -> Doors {
-    let at = |service| door(address, service);
-    Doors { smtp: at("smtp"), lmtp: at("lmtp"), pop3: at("pop3"), imap: at("imap") }
+pub(crate) fn endpoints(address: Ipv4Addr) -> MailEndpoints {
+    let at = |service| endpoint(address, service);
+    MailEndpoints { smtp: at("smtp"), lmtp: at("lmtp"), pop3: at("pop3"), imap: at("imap") }
 }
 
 /// How a node is to be started.
@@ -355,10 +355,10 @@ impl Node {
     }
 
     /// Returns the address for reading mail: IMAP if available, otherwise POP3.
-    pub(crate) fn door(&self) -> Result<Door, ChaosError> {
+    pub(crate) fn endpoint(&self) -> Result<MailEndpoint, ChaosError> {
         match self.listener("imap") {
-            Ok(address) => Ok(Door::Imap(address)),
-            Err(_) => self.listener("pop3").map(Door::Pop3),
+            Ok(address) => Ok(MailEndpoint::Imap(address)),
+            Err(_) => self.listener("pop3").map(MailEndpoint::Pop3),
         }
     }
 
@@ -378,7 +378,7 @@ impl Node {
             return Err(ChaosError::NoAccounts);
         }
         Ok(Target {
-            doors: Arc::new([Doors {
+            endpoints: Arc::new([MailEndpoints {
                 smtp: self.listener("smtp")?,
                 lmtp: self.listener("lmtp")?,
                 pop3: self.listener("pop3")?,

@@ -19,11 +19,11 @@ const HEADER: [&str; 11] = [
     "messages",
     "acknowl.",
     "unanswered",
-    "put off",
+    "deferred",
     "unfinished",
     "removed",
     "refused",
-    "taken",
+    "restarts",
     "errors",
 ];
 

@@ -228,7 +228,7 @@ impl Run {
 
     /// Verifies every message byte for byte, and runs `estafette check`.
     async fn end(&self, world: &mut World, mut node: Node, report: &mut Report) -> Result<(), Stop> {
-        world.judge_to(&mut node, Depth::All).await?;
+        world.verify_to(&mut node, Depth::All).await?;
         node.stop().await?;
         match check(&world.settings.program, &world.data).await? {
             Checked::Clean => report.check = Some("clean"),

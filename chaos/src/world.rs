@@ -160,17 +160,17 @@ impl World {
 
     /// Reads all mailboxes, verifies them against the history, and keeps the readings as the new
     /// baseline.
-    pub(crate) async fn judge(&mut self, node: &mut Node) -> Result<(), Stop> {
+    pub(crate) async fn verify(&mut self, node: &mut Node) -> Result<(), Stop> {
         let depth = if self.random.one_in(ALL_ONE_IN) { Depth::All } else { Depth::New };
-        self.judge_to(node, depth).await
+        self.verify_to(node, depth).await
     }
 
-    /// Verifies the node like [`World::judge`], at the given depth.
-    pub(crate) async fn judge_to(&mut self, node: &mut Node, depth: Depth) -> Result<(), Stop> {
+    /// Verifies the node like [`World::verify`], at the given depth.
+    pub(crate) async fn verify_to(&mut self, node: &mut Node, depth: Depth) -> Result<(), Stop> {
         let oracle = Arc::new(self.oracle.clone());
         let wanted: Wanted = Arc::new(move |account, uid| depth == Depth::All || !oracle.knows(account, uid));
-        let outcomes = reader::read(&node.door()?, &node.logins(), &wanted).await;
-        let mut verdict = self.oracle.judge(&outcomes, Tolerance::None);
+        let outcomes = reader::read(&node.endpoint()?, &node.logins(), &wanted).await;
+        let mut verdict = self.oracle.verify(&outcomes, Tolerance::None);
         verdict.violations.append(&mut self.unseen);
         self.oracle.absorb(&outcomes);
         self.figures.counts = verdict.counts;
@@ -180,10 +180,10 @@ impl World {
 
     /// Verifies a node on a corrupt copy without updating the baseline. Returns the number of read
     /// errors.
-    pub(crate) async fn judge_copy(&mut self, node: &Node, tolerance: Tolerance) -> Result<u64, Stop> {
+    pub(crate) async fn verify_copy(&mut self, node: &Node, tolerance: Tolerance) -> Result<u64, Stop> {
         let wanted: Wanted = Arc::new(|_, _| true);
-        let outcomes = reader::read(&node.door()?, &node.logins(), &wanted).await;
-        let verdict = self.oracle.judge(&outcomes, tolerance);
+        let outcomes = reader::read(&node.endpoint()?, &node.logins(), &wanted).await;
+        let verdict = self.oracle.verify(&outcomes, tolerance);
         self.figures.errors_told += verdict.counts.unreadable;
         passed(&verdict)?;
         Ok(verdict.counts.unreadable)

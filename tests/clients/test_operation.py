@@ -123,7 +123,7 @@ def test_a_missing_certificate_does_not_affect_the_others(start, tmp_path):
     ("[log]\nfilter = 'info,estafette_raft=loud'", "log.filter"),
     ("[node]\nhostname = 'not a name'", "node.hostname"),
     ("[relay]\nhost = 'relay.test'", "relay"),
-    ("[relay]\nhost = 'relay.test:25'\ntls = 'starttls'\nca = '/missing/ca.pem'", "/missing/ca.pem"),
+    ("[relay]\nhost = 'relay.test:25'\ntls = 'required'\nca = '/missing/ca.pem'", "/missing/ca.pem"),
     ("[filter]\nrules = '/missing/rules.toml'", "filter.rules"),
 ])
 def test_config_check_finds_what_would_not_work(tmp_path, settings, named):

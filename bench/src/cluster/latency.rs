@@ -8,7 +8,7 @@ use super::nodes::Nodes;
 use super::result::{Times, Verdict};
 use crate::disk::sync_times;
 use crate::error::BenchError;
-use crate::load::Courier;
+use crate::load::DeliverySession;
 use crate::report::text::number;
 use serde::Serialize;
 use std::fmt;
@@ -95,10 +95,10 @@ fn at_once(folder: &Path, writers: usize) -> Result<Vec<Duration>, BenchError> {
 /// the latency.
 async fn deliver(messages: usize, nodes: &Nodes) -> Result<Vec<(bool, Duration)>, BenchError> {
     let status = nodes.status().await.unwrap_or_default();
-    let mut courier = Courier::open(&nodes.address(0, "lmtp")?, 0).await?;
+    let mut delivery_session = DeliverySession::open(&nodes.address(0, "lmtp")?, 0).await?;
     let mut times = Vec::with_capacity(messages);
     for (turn, account) in nodes.accounts.iter().cycle().take(WARM + messages).enumerate() {
-        let took = courier.deliver(&account.address, MESSAGE_BYTES).await?;
+        let took = delivery_session.deliver(&account.address, MESSAGE_BYTES).await?;
         if turn >= WARM {
             times.push((nodes.leader(&status, account.shard) == Some(0), took));
         }

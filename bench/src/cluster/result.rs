@@ -109,7 +109,7 @@ mod tests {
     }
 
     #[test]
-    fn figures_are_judged_from_both_sides() {
+    fn figures_are_checked_against_both_bounds() {
         assert_eq!(Verdict::at_least(Some(0.5), 0.3), Verdict::Reached);
         assert_eq!(Verdict::at_most(Some(0.5), 0.3), Verdict::Missed);
         assert_eq!(Verdict::at_most(Some(0.3), 0.3), Verdict::Reached);

@@ -4,7 +4,7 @@
 //! in flight.
 
 use crate::error::BenchError;
-use crate::load::Courier;
+use crate::load::DeliverySession;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -96,19 +96,19 @@ async fn client(flow: Flow, number: u32, stop: Arc<AtomicBool>, seen: Arc<Mutex<
     let first = tokio::time::Instant::now() + flow.every * number;
     let mut due = interval_at(first, (flow.every * flow.clients).max(Duration::from_millis(1)));
     due.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    let mut courier = None;
+    let mut delivery_session = None;
     let mut turn = number as usize;
     let mut door = number as usize;
     while !stop.load(Ordering::Relaxed) {
         due.tick().await;
         let recipient = nth(&flow.recipients, turn);
-        let result = timeout(PATIENCE, deliver(&mut courier, nth(&flow.doors, door), recipient, &flow)).await;
+        let result = timeout(PATIENCE, deliver(&mut delivery_session, nth(&flow.doors, door), recipient, &flow)).await;
         let took = result.ok().and_then(Result::ok);
         seen.lock().unwrap_or_else(PoisonError::into_inner).note(took);
         if took.is_some() {
             turn += flow.clients as usize;
         } else {
-            courier = None;
+            delivery_session = None;
             door += 1;
             due.reset_immediately();
             sleep(FAILED_PAUSE).await;
@@ -122,18 +122,18 @@ fn nth(list: &[String], at: usize) -> &str {
 }
 
 async fn deliver(
-    courier: &mut Option<Courier>,
+    delivery_session: &mut Option<DeliverySession>,
     door: &str,
     recipient: &str,
     flow: &Flow,
 ) -> Result<Duration, BenchError> {
     let began = Instant::now();
-    let mut open = match courier.take() {
+    let mut open = match delivery_session.take() {
         Some(open) => open,
-        None => Courier::open(door, 0).await?,
+        None => DeliverySession::open(door, 0).await?,
     };
     open.deliver(recipient, flow.bytes).await?;
-    *courier = Some(open);
+    *delivery_session = Some(open);
     Ok(began.elapsed())
 }
 

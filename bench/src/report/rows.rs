@@ -155,12 +155,12 @@ fn row(goal: &Goal, server: &str, measurements: &[Measurement]) -> Row {
     let figure = |figures: &_| goal.figure.of(figures);
     let ours = spread(measurements, server, &goal.load, figure);
     let times = Spread::of(rounds(goal, server, measurements));
-    let judged = match goal.wanted {
+    let evaluated = match goal.wanted {
         Wanted::Times(least) => times.map(|times| times.median >= least),
         Wanted::AtMost(most) => ours.map(|ours| ours.median <= most),
         Wanted::Told => None,
     };
-    let verdict = match (goal.wanted, judged) {
+    let verdict = match (goal.wanted, evaluated) {
         (Wanted::Told, _) => Verdict::Told,
         (_, Some(true)) => Verdict::Reached,
         (_, Some(false)) => Verdict::Missed,

@@ -3,7 +3,7 @@
 //!
 //! Each round ([`rounds`]) injects one to three overlapping faults ([`faults`]) under load. The
 //! faults are then reverted, and every node is verified against the responses that clients received
-//! ([`judge`]). A fault locks the node that it changes. Two faults never affect the process or disk
+//! ([`verify`]). A fault locks the node that it changes. Two faults never affect the process or disk
 //! of one node at the same time.
 
 mod control;
@@ -11,7 +11,7 @@ mod disk;
 mod enter;
 mod faults;
 mod gaps;
-mod judge;
+mod verify;
 mod member;
 mod net;
 mod operator;
@@ -196,7 +196,7 @@ impl Cluster {
         let logins: Vec<_> = self.accounts.logins.clone();
         let kept = logins.len().saturating_sub(probed);
         Target {
-            doors: (1..=self.nodes).map(|number| node::doors(net::own(number))).collect(),
+            endpoints: (1..=self.nodes).map(|number| node::endpoints(net::own(number))).collect(),
             patience: PATIENCE,
             logins: logins.into_iter().take(kept).collect(),
             recipients: self.accounts.addresses.clone().into(),

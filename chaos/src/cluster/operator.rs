@@ -8,7 +8,7 @@
 use super::Cluster;
 use super::faults::Scene;
 use super::faults::wipe::empty_and_join;
-use super::judge;
+use super::verify;
 use super::net::Number;
 use crate::error::Stop;
 use crate::random::Random;
@@ -46,8 +46,8 @@ pub(super) async fn inspect(cluster: &Arc<Cluster>, random: &mut Random) -> Resu
             some = true;
         }
     }
-    if some && !judge::settle(cluster, random).await? {
-        return Err(judge::not_settled(cluster).await.into());
+    if some && !verify::settle(cluster, random).await? {
+        return Err(verify::not_settled(cluster).await.into());
     }
     Ok(())
 }

@@ -5,9 +5,9 @@
 //! probes reuse their session, to cover leader changes during a session. The mailbox state that
 //! SELECT reports must not be older than the state reported to any earlier session.
 
-use crate::load::{Doors, Target};
+use crate::load::{MailEndpoints, Target};
 use crate::message::{self, Digest, MessageId};
-use crate::oracle::{Account, Erased, Glimpse, Sent, Told, Violation};
+use crate::oracle::{Account, Erased, Glimpse, Sent, ClientOutcome, Violation};
 use crate::random::Random;
 use crate::reader::{Imap, number_after};
 use crate::wire::Connection;
@@ -60,7 +60,7 @@ impl Probes {
         let last: Arc<[_]> = (0..accounts).map(|_| Mutex::new(None)).collect();
         let mut clients = JoinSet::new();
         for (at, (login, floor)) in logins.iter().skip(first).zip(&floors).enumerate() {
-            for told in 1..=target.doors.len() {
+            for told in 1..=target.endpoints.len() {
                 let client = Client {
                     target: target.clone(),
                     login: login.clone(),
@@ -137,7 +137,7 @@ impl Client {
         let Some(id) = self.deliver().await? else { return Ok(false) };
         if self.session.is_none() || self.random.one_in(2) {
             self.session = None;
-            let asked = self.random.below(self.target.doors.len()) + 1;
+            let asked = self.random.below(self.target.endpoints.len()) + 1;
             self.session = Some(self.open(asked).await?);
         } else if let Some(session) = &mut self.session
             && let Err(error) = session.imap.command("NOOP", |_| ()).await
@@ -175,8 +175,8 @@ impl Client {
         Ok(false)
     }
 
-    fn door(&self, number: usize) -> io::Result<&Doors> {
-        self.target.doors.get(number.saturating_sub(1)).ok_or_else(|| io::ErrorKind::NotFound.into())
+    fn endpoint(&self, number: usize) -> io::Result<&MailEndpoints> {
+        self.target.endpoints.get(number.saturating_sub(1)).ok_or_else(|| io::ErrorKind::NotFound.into())
     }
 
     /// Delivers one message, and returns its identifier if it was accepted.
@@ -184,7 +184,7 @@ impl Client {
         let mut connection = match self.delivery.take() {
             Some(connection) => connection,
             None => {
-                let mut connection = Connection::open_with(&self.door(self.told)?.lmtp, PATIENCE).await?;
+                let mut connection = Connection::open_with(&self.endpoint(self.told)?.lmtp, PATIENCE).await?;
                 connection.reply().await?;
                 connection.send(b"LHLO probe.test\r\n").await?;
                 connection.reply().await?;
@@ -194,27 +194,27 @@ impl Client {
         let id = MessageId(self.target.next_id.fetch_add(1, Ordering::Relaxed));
         let text = message::make(id, 400, &mut self.random);
         let account = self.seen.account;
-        let told = vec![(account, Told::Unfinished)];
+        let told = vec![(account, ClientOutcome::Unfinished)];
         self.seen.sent.push(Sent { id, digest: Digest::of(&text), after_mark: false, told });
         let address = self.target.recipients.get(account).cloned().unwrap_or_default();
         let told = transaction(&mut connection, &address, &text).await;
         let (said, told) = match told {
             Ok(told) => (Ok(()), told),
             // The last byte may have been sent.
-            Err(error) => (Err(error), Told::Unanswered),
+            Err(error) => (Err(error), ClientOutcome::Unanswered),
         };
         if let Some(sent) = self.seen.sent.last_mut() {
             sent.told = vec![(account, told)];
         }
         said?;
         self.delivery = Some(connection);
-        Ok((told == Told::Acknowledged).then_some(id))
+        Ok((told == ClientOutcome::Acknowledged).then_some(id))
     }
 
     /// Opens a session, and checks that its mailbox state is not older than that of an earlier
     /// session.
     async fn open(&mut self, asked: usize) -> io::Result<Reading> {
-        let mut imap = Imap::open(&self.door(asked)?.imap, &self.login, PATIENCE).await?;
+        let mut imap = Imap::open(&self.endpoint(asked)?.imap, &self.login, PATIENCE).await?;
         let floor = *self.floor.lock().unwrap_or_else(PoisonError::into_inner);
         let opened = imap.select("SELECT").await?;
         let account = self.seen.account;
@@ -245,13 +245,13 @@ impl Client {
 /// The number of recent UIDs that a new session searches for the delivered message.
 const LOOK_BACK: u32 = 300;
 
-async fn transaction(connection: &mut Connection, address: &str, text: &[u8]) -> io::Result<Told> {
+async fn transaction(connection: &mut Connection, address: &str, text: &[u8]) -> io::Result<ClientOutcome> {
     let envelope = format!("MAIL FROM:<a@probe.test>\r\nRCPT TO:<{address}>\r\nDATA\r\n");
     connection.send(envelope.as_bytes()).await?;
     let (_, (rcpt, _), (data, _)) =
         (connection.reply().await?, connection.reply().await?, connection.reply().await?);
     if data != 354 {
-        return Ok(Told::Refused(if rcpt >= 400 { rcpt } else { data }));
+        return Ok(ClientOutcome::Refused(if rcpt >= 400 { rcpt } else { data }));
     }
     let mut stuffed = Vec::with_capacity(text.len() + 16);
     for line in text.split_inclusive(|byte| *byte == b'\n') {
@@ -261,9 +261,9 @@ async fn transaction(connection: &mut Connection, address: &str, text: &[u8]) ->
     stuffed.extend_from_slice(b".\r\n");
     connection.send(&stuffed).await?;
     Ok(match connection.reply().await?.0 {
-        200..300 => Told::Acknowledged,
-        code @ 500..600 => Told::Refused(code),
-        code => Told::PutOff(code),
+        200..300 => ClientOutcome::Acknowledged,
+        code @ 500..600 => ClientOutcome::Refused(code),
+        code => ClientOutcome::PutOff(code),
     })
 }
 

@@ -17,7 +17,7 @@ pub(super) struct Repairs {
 
 /// Scrapes a node's metrics. All counts are 0 if it does not respond.
 pub(super) async fn of(number: Number) -> Repairs {
-    let page = wire::page(&node::door(net::own(number), "http"), "/metrics").await;
+    let page = wire::page(&node::endpoint(net::own(number), "http"), "/metrics").await;
     parse(&page)
 }
 

@@ -54,7 +54,7 @@ pub(crate) struct OfRound {
     pub(crate) round: u64,
     pub(crate) faults: Vec<Fault>,
     /// Whether the round passed verification.
-    pub(crate) judged: bool,
+    pub(crate) verified: bool,
     pub(crate) seconds: u64,
     pub(crate) told: Tally,
     /// Probes that succeeded.

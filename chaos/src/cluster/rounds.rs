@@ -3,7 +3,7 @@
 
 use super::faults::{Claim, Fault, Scene};
 use super::gaps;
-use super::judge::{Judge, Sight};
+use super::verify::{Verifier, Sight};
 use super::member::Manner;
 use super::prober::{Probes, Seen};
 use super::repairs;
@@ -75,16 +75,16 @@ pub(crate) async fn run(order: &Order, folder: &Path, seed: u64, report: &mut Re
     report.cluster = Some(ClusterReport { nodes: order.nodes, ..ClusterReport::default() });
     let cluster = Arc::new(Cluster::start(manner, order.nodes, order.flips, &mut random).await?);
     let bar = crate::run::bar(order.rounds);
-    let mut judge = Judge::default();
+    let mut verifier = Verifier::default();
     for number in 1..=order.rounds {
         let round = draw(&cluster, &faults, number, &mut random).await;
         bar.set_message(format!("{}, {} acknowledged", round.names(), report.told.acknowledged));
         let mut of_round = OfRound { round: number, faults: round.faults(), ..OfRound::default() };
-        let result = round.run(order, &cluster, &mut judge, &mut random, &mut of_round).await;
+        let result = round.run(order, &cluster, &mut verifier, &mut random, &mut of_round).await;
         // Only verified rounds count.
-        report.rounds += u64::from(of_round.judged);
+        report.rounds += u64::from(of_round.verified);
         report.told += of_round.told;
-        report.compared = judge.counts;
+        report.compared = verifier.counts;
         let failed = result.is_err();
         if let Some(of_cluster) = &mut report.cluster {
             of_cluster.take(of_round, failed);
@@ -95,20 +95,20 @@ pub(crate) async fn run(order: &Order, folder: &Path, seed: u64, report: &mut Re
         result?;
         bar.inc(1);
     }
-    finish(&cluster, &mut judge, &mut random, &bar).await?;
-    report.compared = judge.counts;
+    finish(&cluster, &mut verifier, &mut random, &bar).await?;
+    report.compared = verifier.counts;
     Ok(())
 }
 
 /// Verifies every message byte for byte, and requires a clean shutdown of all nodes.
 async fn finish(
     cluster: &Arc<Cluster>,
-    judge: &mut Judge,
+    verifier: &mut Verifier,
     random: &mut Random,
     bar: &ProgressBar,
 ) -> Result<(), Stop> {
     bar.finish_and_clear();
-    judge.judge(cluster, Sight { all: true, mends: false }, random).await?;
+    verifier.verify(cluster, Sight { all: true, repairs: false }, random).await?;
     for member in &cluster.members {
         member.lock().await.stop().await?;
     }
@@ -168,7 +168,7 @@ impl Round {
         &self,
         order: &Order,
         cluster: &Arc<Cluster>,
-        judge: &mut Judge,
+        verifier: &mut Verifier,
         random: &mut Random,
         of_round: &mut OfRound,
     ) -> Result<(), Stop> {
@@ -190,29 +190,29 @@ impl Round {
         let seen = probes.stop().await;
         of_round.seconds = begin.elapsed().as_secs();
         count(of_round, &history, &seen, (begin, end));
-        judge.record(history, &seen);
+        verifier.record(history, &seen);
         of_round.flipped = cluster.flipped.swap(0, Ordering::SeqCst);
-        let judged = match served {
-            Ok(()) => self.judged(cluster, judge, random, of_round).await,
+        let verified = match served {
+            Ok(()) => self.verified(cluster, verifier, random, of_round).await,
             found => found,
         };
         of_round.replaced = cluster.replaced.swap(0, Ordering::SeqCst);
         of_round.snapshots_interrupted = cluster.snapshots_interrupted.swap(0, Ordering::SeqCst);
-        judged
+        verified
     }
 
     /// Verifies the nodes against the client history, and then checks the corrupted nodes.
-    async fn judged(
+    async fn verified(
         &self,
         cluster: &Arc<Cluster>,
-        judge: &mut Judge,
+        verifier: &mut Verifier,
         random: &mut Random,
         of_round: &mut OfRound,
     ) -> Result<(), Stop> {
         let all = random.one_in(ALL_ONE_IN) || self.drawn.iter().any(|(fault, _)| fault.rereads());
-        let mends = self.flipped().next().is_some();
-        let judged = judge.judge(cluster, Sight { all, mends }, random).await;
-        of_round.judged = judged.is_ok();
+        let repairs = self.flipped().next().is_some();
+        let verified = verifier.verify(cluster, Sight { all, repairs }, random).await;
+        of_round.verified = verified.is_ok();
         for victim in self.flipped() {
             // The node restarted after the flips, so its counters cover only this round.
             let of_node = repairs::of(victim).await;
@@ -220,7 +220,7 @@ impl Round {
             of_round.bodies_repaired += of_node.repaired;
             of_round.bodies_left += of_node.left;
         }
-        judged?;
+        verified?;
         operator::inspect(cluster, random).await
     }
 

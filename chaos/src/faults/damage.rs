@@ -64,7 +64,7 @@ fn flip(world: &mut World, path: &Path, at: u64) -> Result<String, ChaosError> {
 async fn log_trial(world: &mut World, trial: &Path, what: String) -> Result<(), Stop> {
     match world.try_start(trial).await? {
         Started::Serving(node) => {
-            world.judge_copy(&node, Tolerance::None).await?;
+            world.verify_copy(&node, Tolerance::None).await?;
             world.figures.taken_starts += 1;
             node.kill();
             Ok(())
@@ -101,7 +101,7 @@ pub(super) async fn flip_file(world: &mut World, node: Node, ending: &str) -> Re
     world.end_load(load).await;
     // A start flushes the write-ahead log to SST and blob files.
     let mut node = world.start("after SIGKILL").await?;
-    world.judge(&mut node).await?;
+    world.verify(&mut node).await?;
     node.stop().await?;
     let trial = copy(world)?;
     let files = folder::files(&trial, ending)?;
@@ -115,7 +115,7 @@ pub(super) async fn flip_file(world: &mut World, node: Node, ending: &str) -> Re
 async fn file_trial(world: &mut World, trial: &Path, what: String) -> Result<(), Stop> {
     let unreadable = match world.try_start(trial).await? {
         Started::Serving(node) => {
-            let unreadable = world.judge_copy(&node, Tolerance::Errors).await?;
+            let unreadable = world.verify_copy(&node, Tolerance::Errors).await?;
             world.figures.taken_starts += 1;
             node.kill();
             unreadable
@@ -137,7 +137,7 @@ async fn file_trial(world: &mut World, trial: &Path, what: String) -> Result<(),
 /// Resumes with the original data directory.
 async fn resume(world: &mut World, trial: &Path, after: &'static str) -> Result<Node, Stop> {
     let mut node = world.start(after).await?;
-    world.judge(&mut node).await?;
+    world.verify(&mut node).await?;
     folder::remove(trial)?;
     Ok(node)
 }

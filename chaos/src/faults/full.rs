@@ -156,7 +156,7 @@ async fn filled(world: &mut World, disk: &Disk) -> Result<(), Stop> {
     let was_full = had_room.is_none_or(|last| last + ROOM_LINGERS < marked);
     let (taken, put_off) = (codes.get(&250).copied().unwrap_or(0), codes.get(&452).copied().unwrap_or(0));
     // Reads must still work, and no mail may be missing.
-    world.judge_to(&mut node, Depth::All).await?;
+    world.verify_to(&mut node, Depth::All).await?;
     if (was_full && taken > 0) || put_off == 0 {
         return Err(Finding::FullDiskTaken { count: taken, refused: put_off }.into());
     }
@@ -170,13 +170,13 @@ async fn filled(world: &mut World, disk: &Disk) -> Result<(), Stop> {
     } else {
         ready(&node).await?;
         service(world, &node, "after the disk had room again").await?;
-        world.judge(&mut node).await?;
+        world.verify(&mut node).await?;
     }
     node.kill();
     let mut node = world.start("after a full disk").await?;
-    world.judge_to(&mut node, Depth::All).await?;
+    world.verify_to(&mut node, Depth::All).await?;
     service(world, &node, "after a full disk and a new start").await?;
-    world.judge(&mut node).await?;
+    world.verify(&mut node).await?;
     node.stop().await
 }
 

@@ -125,7 +125,7 @@ pub(super) async fn power_loss(world: &mut World, node: Node) -> Result<Node, St
     }
     world.figures.unsynced_bytes += lose(&world.data, &synced)?;
     let mut node = world.start("after a power loss").await?;
-    world.judge_to(&mut node, Depth::All).await?;
+    world.verify_to(&mut node, Depth::All).await?;
     Ok(node)
 }
 

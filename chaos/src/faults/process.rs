@@ -21,7 +21,7 @@ pub(super) async fn kill(world: &mut World, node: Node) -> Result<Node, Stop> {
         process.kill();
     }
     let mut node = world.start("after SIGKILL").await?;
-    world.judge(&mut node).await?;
+    world.verify(&mut node).await?;
     Ok(node)
 }
 
@@ -32,7 +32,7 @@ pub(super) async fn term(world: &mut World, node: Node) -> Result<Node, Stop> {
     world.end_load(load).await;
     ended?;
     let mut node = world.start("after SIGTERM").await?;
-    world.judge(&mut node).await?;
+    world.verify(&mut node).await?;
     Ok(node)
 }
 
@@ -57,6 +57,6 @@ pub(super) async fn pause(world: &mut World, mut node: Node) -> Result<Node, Sto
         let answers = node.log();
         return Err(crate::finding::Finding::NoService { after: "within 20 s of a pause", answers }.into());
     }
-    world.judge(&mut node).await?;
+    world.verify(&mut node).await?;
     Ok(node)
 }

@@ -30,7 +30,7 @@ pub(super) async fn sync_fails(world: &mut World, node: Node) -> Result<Node, St
         node.wait().await?;
     }
     let mut node = world.start("after syncs had failed").await?;
-    world.judge_to(&mut node, Depth::All).await?;
+    world.verify_to(&mut node, Depth::All).await?;
     Ok(node)
 }
 
@@ -52,7 +52,7 @@ async fn failing(world: &mut World, node: &mut Node, trigger: &Path) -> Result<(
         return Err(Finding::SilentLog { of: "failed syncs", log: node.log() }.into());
     }
     pages(node).await?;
-    world.judge(node).await
+    world.verify(node).await
 }
 
 /// Checks that the readiness endpoint and the metrics, if served, report the failure.

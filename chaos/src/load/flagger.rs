@@ -47,8 +47,8 @@ impl Flagger {
 
     async fn round(&mut self, account: Account) -> io::Result<()> {
         let Some(login) = self.target.logins.get(account).cloned() else { return Ok(()) };
-        let (told, door) = self.target.numbered_door(&mut self.random)?;
-        let mut session = Imap::open(&door.imap, &login, self.target.patience).await?;
+        let (told, endpoint) = self.target.numbered_door(&mut self.random)?;
+        let mut session = Imap::open(&endpoint.imap, &login, self.target.patience).await?;
         let opened = session.select("SELECT").await?;
         let present = session.list(opened.exists).await?;
         for _ in 0..self.random.within(1..MESSAGES_MAX + 1) {
@@ -68,8 +68,8 @@ impl Flagger {
 
     /// Checks that another session sees the stored flags, unless the message was deleted.
     async fn look(&mut self, login: &Login, stored: Stored, told: usize) -> io::Result<()> {
-        let (asked, door) = self.target.numbered_door(&mut self.random)?;
-        let mut session = Imap::open(&door.imap, login, self.target.patience).await?;
+        let (asked, endpoint) = self.target.numbered_door(&mut self.random)?;
+        let mut session = Imap::open(&endpoint.imap, login, self.target.patience).await?;
         session.select("EXAMINE").await?;
         let Stored { account, uid, flags, .. } = stored;
         let mut now = None;

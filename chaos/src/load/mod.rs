@@ -6,7 +6,7 @@ mod session;
 
 pub(crate) use session::Protocol;
 
-use crate::oracle::{Erased, Sent, Stored, Told, Violation};
+use crate::oracle::{Erased, Sent, Stored, ClientOutcome, Violation};
 use crate::random::Random;
 use crate::reader::Login;
 use eraser::Eraser;
@@ -41,7 +41,7 @@ impl Shared {
 
 /// The addresses of one node's services.
 #[derive(Clone, Debug)]
-pub(crate) struct Doors {
+pub(crate) struct MailEndpoints {
     pub(crate) smtp: String,
     pub(crate) lmtp: String,
     pub(crate) pop3: String,
@@ -52,7 +52,7 @@ pub(crate) struct Doors {
 #[derive(Clone, Debug)]
 pub(crate) struct Target {
     /// The nodes. Each session picks one.
-    pub(crate) doors: Arc<[Doors]>,
+    pub(crate) endpoints: Arc<[MailEndpoints]>,
     /// The response timeout.
     pub(crate) patience: Duration,
     /// The accounts in which messages are deleted and flagged: a prefix of all accounts.
@@ -65,15 +65,15 @@ pub(crate) struct Target {
 
 impl Target {
     /// Picks a random node. Fails if there is none.
-    pub(crate) fn door(&self, random: &mut Random) -> io::Result<&Doors> {
-        self.numbered_door(random).map(|(_, door)| door)
+    pub(crate) fn endpoint(&self, random: &mut Random) -> io::Result<&MailEndpoints> {
+        self.numbered_door(random).map(|(_, endpoint)| endpoint)
     }
 
     /// Picks a random node and also returns its number, starting at 1.
-    pub(crate) fn numbered_door(&self, random: &mut Random) -> io::Result<(usize, &Doors)> {
-        let at = random.below(self.doors.len());
-        let door = self.doors.get(at).ok_or(io::ErrorKind::NotFound)?;
-        Ok((at + 1, door))
+    pub(crate) fn numbered_door(&self, random: &mut Random) -> io::Result<(usize, &MailEndpoints)> {
+        let at = random.below(self.endpoints.len());
+        let endpoint = self.endpoints.get(at).ok_or(io::ErrorKind::NotFound)?;
+        Ok((at + 1, endpoint))
     }
 }
 
@@ -108,7 +108,7 @@ impl Load {
             set.spawn(session.run());
         }
         let eraser = Eraser::new(target.clone(), Arc::clone(&shared), random.fork());
-        let imap = target.doors.iter().all(|door| !door.imap.is_empty());
+        let imap = target.endpoints.iter().all(|endpoint| !endpoint.imap.is_empty());
         let flagger = Flagger::new(target.clone(), Arc::clone(&shared), random.fork());
         let flagger = imap.then(|| tokio::spawn(flagger.run()));
         Load { shared, sessions: set, eraser: tokio::spawn(eraser.run()), flagger }
@@ -167,11 +167,11 @@ impl Tally {
         let mut tally = Tally { messages, erased, stored, ..Tally::default() };
         for (_, told) in history.sent.iter().flat_map(|sent| &sent.told) {
             match told {
-                Told::Acknowledged => tally.acknowledged += 1,
-                Told::PutOff(_) => tally.put_off += 1,
-                Told::Unanswered => tally.unanswered += 1,
-                Told::Refused(_) => tally.refused += 1,
-                Told::Unfinished => tally.unfinished += 1,
+                ClientOutcome::Acknowledged => tally.acknowledged += 1,
+                ClientOutcome::PutOff(_) => tally.put_off += 1,
+                ClientOutcome::Unanswered => tally.unanswered += 1,
+                ClientOutcome::Refused(_) => tally.refused += 1,
+                ClientOutcome::Unfinished => tally.unfinished += 1,
             }
         }
         tally
@@ -196,9 +196,9 @@ pub(crate) fn codes_after_mark(history: &History) -> BTreeMap<u16, u64> {
     let mut codes = BTreeMap::new();
     for (_, told) in history.sent.iter().filter(|sent| sent.after_mark).flat_map(|sent| &sent.told) {
         let code = match told {
-            Told::Acknowledged => 250,
-            Told::PutOff(code) | Told::Refused(code) => *code,
-            Told::Unanswered | Told::Unfinished => 0,
+            ClientOutcome::Acknowledged => 250,
+            ClientOutcome::PutOff(code) | ClientOutcome::Refused(code) => *code,
+            ClientOutcome::Unanswered | ClientOutcome::Unfinished => 0,
         };
         *codes.entry(code).or_default() += 1;
     }

@@ -5,7 +5,7 @@
 
 use super::{Shared, Target};
 use crate::message::{self, Digest, MessageId};
-use crate::oracle::{Account, Sent, Told};
+use crate::oracle::{Account, Sent, ClientOutcome};
 use crate::random::Random;
 use crate::wire::Connection;
 use std::io;
@@ -57,10 +57,10 @@ impl Session {
     }
 
     async fn connect(&mut self) -> io::Result<Connection> {
-        let door = self.target.door(&mut self.random)?;
+        let endpoint = self.target.endpoint(&mut self.random)?;
         let (address, hello) = match self.protocol {
-            Protocol::Smtp => (&door.smtp, "EHLO load.test\r\n"),
-            Protocol::Lmtp => (&door.lmtp, "LHLO load.test\r\n"),
+            Protocol::Smtp => (&endpoint.smtp, "EHLO load.test\r\n"),
+            Protocol::Lmtp => (&endpoint.lmtp, "LHLO load.test\r\n"),
         };
         let mut connection = Connection::open_with(address, self.target.patience).await?;
         connection.reply().await?;
@@ -75,7 +75,7 @@ impl Session {
         let bytes = message::size(&mut self.random);
         let text = message::make(id, bytes, &mut self.random);
         let after_mark = self.shared.marked();
-        let told = self.recipients().into_iter().map(|account| (account, Told::Unfinished)).collect();
+        let told = self.recipients().into_iter().map(|account| (account, ClientOutcome::Unfinished)).collect();
         let mut sent = Sent { id, digest: Digest::of(&text), after_mark, told };
         let result = self.transaction(connection, &text, &mut sent.told).await;
         let acknowledged = sent.told.iter().filter(|(_, told)| told.must_be_there()).count();
@@ -104,7 +104,7 @@ impl Session {
         &mut self,
         connection: &mut Connection,
         text: &[u8],
-        told: &mut [(Account, Told)],
+        told: &mut [(Account, ClientOutcome)],
     ) -> io::Result<()> {
         if !self.envelope(connection, text.len(), told).await? {
             return Ok(());
@@ -119,16 +119,16 @@ impl Session {
             return reset(connection).await;
         }
         let mut one_for_all = None;
-        for (_, told) in told.iter_mut().filter(|(_, told)| *told == Told::Unanswered) {
+        for (_, told) in told.iter_mut().filter(|(_, told)| *told == ClientOutcome::Unanswered) {
             let code = match (self.protocol, one_for_all) {
                 (Protocol::Smtp, Some(code)) => code,
                 _ => connection.reply().await?.0,
             };
             one_for_all = Some(code);
             *told = match code {
-                200..300 => Told::Acknowledged,
-                500..600 => Told::Refused(code),
-                _ => Told::PutOff(code),
+                200..300 => ClientOutcome::Acknowledged,
+                500..600 => ClientOutcome::Refused(code),
+                _ => ClientOutcome::PutOff(code),
             };
         }
         Ok(())
@@ -140,7 +140,7 @@ impl Session {
         &mut self,
         connection: &mut Connection,
         bytes: usize,
-        told: &mut [(Account, Told)],
+        told: &mut [(Account, ClientOutcome)],
     ) -> io::Result<bool> {
         let mut commands = format!("MAIL FROM:<a@load.test> SIZE={bytes}\r\n");
         for (account, _) in told.iter() {
@@ -154,8 +154,8 @@ impl Session {
             let (rcpt, _) = connection.reply().await?;
             match (mail, rcpt) {
                 (250, 250..252) => accepted = true,
-                (250, code) => *told = Told::Refused(code),
-                (code, _) => *told = Told::Refused(code),
+                (250, code) => *told = ClientOutcome::Refused(code),
+                (code, _) => *told = ClientOutcome::Refused(code),
             }
         }
         if !accepted && mail == 250 {
@@ -169,7 +169,7 @@ impl Session {
         &mut self,
         connection: &mut Connection,
         text: &[u8],
-        told: &mut [(Account, Told)],
+        told: &mut [(Account, ClientOutcome)],
         broken: bool,
     ) -> io::Result<bool> {
         let mut rest = text;
@@ -207,7 +207,7 @@ async fn reset(connection: &mut Connection) -> io::Result<()> {
 async fn data(
     connection: &mut Connection,
     text: &[u8],
-    told: &mut [(Account, Told)],
+    told: &mut [(Account, ClientOutcome)],
     broken: bool,
 ) -> io::Result<bool> {
     connection.send(b"DATA\r\n").await?;
@@ -227,15 +227,15 @@ async fn data(
     Ok(true)
 }
 
-fn all_sent(told: &mut [(Account, Told)]) {
-    for (_, told) in told.iter_mut().filter(|(_, told)| *told == Told::Unfinished) {
-        *told = Told::Unanswered;
+fn all_sent(told: &mut [(Account, ClientOutcome)]) {
+    for (_, told) in told.iter_mut().filter(|(_, told)| *told == ClientOutcome::Unfinished) {
+        *told = ClientOutcome::Unanswered;
     }
 }
 
-fn refused(told: &mut [(Account, Told)], code: u16) {
-    for (_, told) in told.iter_mut().filter(|(_, told)| *told == Told::Unfinished) {
-        *told = Told::Refused(code);
+fn refused(told: &mut [(Account, ClientOutcome)], code: u16) {
+    for (_, told) in told.iter_mut().filter(|(_, told)| *told == ClientOutcome::Unfinished) {
+        *told = ClientOutcome::Refused(code);
     }
 }
 
@@ -262,11 +262,11 @@ mod tests {
 
     #[test]
     fn only_what_was_wholly_sent_may_arrive() {
-        let mut told = [(0, Told::Unfinished), (1, Told::Refused(550))];
+        let mut told = [(0, ClientOutcome::Unfinished), (1, ClientOutcome::Refused(550))];
         all_sent(&mut told);
-        assert_eq!(told, [(0, Told::Unanswered), (1, Told::Refused(550))]);
-        let mut told = [(0, Told::Unfinished)];
+        assert_eq!(told, [(0, ClientOutcome::Unanswered), (1, ClientOutcome::Refused(550))]);
+        let mut told = [(0, ClientOutcome::Unfinished)];
         refused(&mut told, 452);
-        assert_eq!(told, [(0, Told::Refused(452))]);
+        assert_eq!(told, [(0, ClientOutcome::Refused(452))]);
     }
 }

@@ -9,7 +9,7 @@ pub(crate) type Account = usize;
 
 /// The outcome of a delivery for one recipient, as known to the sender.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Told {
+pub(crate) enum ClientOutcome {
     /// 2xx after the data: the message must exist.
     Acknowledged,
     /// 4xx after the data: the message may exist.
@@ -22,13 +22,13 @@ pub(crate) enum Told {
     Unfinished,
 }
 
-impl Told {
+impl ClientOutcome {
     pub(crate) fn must_be_there(self) -> bool {
-        self == Told::Acknowledged
+        self == ClientOutcome::Acknowledged
     }
 
     pub(crate) fn may_be_there(self) -> bool {
-        matches!(self, Told::Acknowledged | Told::PutOff(_) | Told::Unanswered)
+        matches!(self, ClientOutcome::Acknowledged | ClientOutcome::PutOff(_) | ClientOutcome::Unanswered)
     }
 }
 
@@ -39,7 +39,7 @@ pub(crate) struct Sent {
     pub(crate) digest: Digest,
     /// Whether the transaction began after the load's mark was set.
     pub(crate) after_mark: bool,
-    pub(crate) told: Vec<(Account, Told)>,
+    pub(crate) told: Vec<(Account, ClientOutcome)>,
 }
 
 /// A message that a client removed from a mailbox.

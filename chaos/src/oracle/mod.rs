@@ -14,15 +14,15 @@
 
 mod equal;
 mod history;
-mod judge;
+mod verify;
 mod numbers;
 #[cfg(test)]
 mod tests;
 mod violation;
 
 pub(crate) use equal::differences;
-pub(crate) use history::{Account, Erased, Flags, Glimpse, Sent, Stored, Told};
-pub(crate) use judge::{Counts, Tolerance, Verdict};
+pub(crate) use history::{Account, Erased, Flags, Glimpse, Sent, Stored, ClientOutcome};
+pub(crate) use verify::{Counts, Tolerance, Verdict};
 pub(crate) use violation::Violation;
 
 use crate::message::{Digest, MessageId};
@@ -83,7 +83,7 @@ pub(crate) enum Outcome {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Oracle {
     sent: BTreeMap<MessageId, Digest>,
-    told: BTreeMap<Account, BTreeMap<MessageId, Told>>,
+    told: BTreeMap<Account, BTreeMap<MessageId, ClientOutcome>>,
     mailboxes: BTreeMap<Account, Mailbox>,
 }
 

@@ -1,6 +1,6 @@
 //! The oracle's checks of flags, UID, UIDNEXT, UIDVALIDITY and MODSEQ.
 
-use super::judge::Bench;
+use super::verify::Bench;
 use super::violation::Violation;
 use super::{Found, Reading, State};
 

@@ -8,7 +8,7 @@ fn digest(id: u64) -> Digest {
     Digest::of(&id.to_be_bytes())
 }
 
-fn sent(id: u64, told: &[(Account, Told)]) -> Sent {
+fn sent(id: u64, told: &[(Account, ClientOutcome)]) -> Sent {
     Sent { id: MessageId(id), digest: digest(id), after_mark: false, told: told.to_vec() }
 }
 
@@ -30,17 +30,17 @@ fn read(account: Account, uid_next: u32, found: Vec<Found>) -> Outcome {
 fn oracle() -> Oracle {
     let mut oracle = Oracle::default();
     oracle.record([
-        sent(1, &[(0, Told::Acknowledged)]),
-        sent(2, &[(0, Told::Unanswered)]),
-        sent(3, &[(0, Told::Refused(550))]),
-        sent(4, &[(0, Told::Unfinished)]),
-        sent(5, &[(0, Told::PutOff(451))]),
+        sent(1, &[(0, ClientOutcome::Acknowledged)]),
+        sent(2, &[(0, ClientOutcome::Unanswered)]),
+        sent(3, &[(0, ClientOutcome::Refused(550))]),
+        sent(4, &[(0, ClientOutcome::Unfinished)]),
+        sent(5, &[(0, ClientOutcome::PutOff(451))]),
     ]);
     oracle
 }
 
 fn violations(oracle: &Oracle, outcome: Outcome) -> Vec<Violation> {
-    oracle.judge(&[outcome], Tolerance::None).violations
+    oracle.verify(&[outcome], Tolerance::None).violations
 }
 
 /// An oracle that has seen message 1 as UID 5.
@@ -57,10 +57,10 @@ fn good_histories() {
     let oracle = oracle();
     assert_eq!(violations(&oracle, read(0, 2, vec![ours(1, 1)])), []);
     assert_eq!(violations(&oracle, read(0, 9, vec![ours(3, 2), ours(7, 1), ours(8, 5)])), []);
-    let counts = oracle.judge(&[read(0, 3, vec![ours(1, 1), ours(2, 2)])], Tolerance::None).counts;
+    let counts = oracle.verify(&[read(0, 3, vec![ours(1, 1), ours(2, 2)])], Tolerance::None).counts;
     assert_eq!(
         counts,
-        judge::Counts { acknowledged: 1, unsure_there: 1, unsure_absent: 1, ..judge::Counts::default() }
+        verify::Counts { acknowledged: 1, unsure_there: 1, unsure_absent: 1, ..verify::Counts::default() }
     );
     let listed = Found { uid: 5, content: Content::Listed, state: None };
     assert_eq!(violations(&seen(), read(0, 7, vec![listed, ours(6, 2)])), []);
@@ -78,10 +78,10 @@ fn lost_and_doubled() {
         );
     }
     let mut group = Oracle::default();
-    group.record([sent(1, &[(0, Told::Acknowledged), (1, Told::Acknowledged)])]);
+    group.record([sent(1, &[(0, ClientOutcome::Acknowledged), (1, ClientOutcome::Acknowledged)])]);
     let outcomes = [read(0, 2, vec![ours(1, 1)]), read(1, 1, vec![])];
     assert_eq!(
-        group.judge(&outcomes, Tolerance::None).violations,
+        group.verify(&outcomes, Tolerance::None).violations,
         [Violation::Lost { account: 1, id: MessageId(1) }]
     );
 }
@@ -100,10 +100,10 @@ fn what_was_refused_or_never_sent_is_not_there() {
         [Violation::Foreign { account: 0, uid: 2 }]
     );
     let mut other = oracle.clone();
-    other.record([sent(6, &[(1, Told::Acknowledged)])]);
+    other.record([sent(6, &[(1, ClientOutcome::Acknowledged)])]);
     let outcomes = [read(0, 3, vec![ours(1, 1), ours(2, 6)]), read(1, 2, vec![ours(1, 6)])];
     assert_eq!(
-        other.judge(&outcomes, Tolerance::None).violations,
+        other.verify(&outcomes, Tolerance::None).violations,
         [Violation::Misdelivered { account: 0, id: MessageId(6) }]
     );
 }
@@ -117,7 +117,7 @@ fn damaged_or_in_part() {
     let size = Found { uid: 1, content: Content::WrongSize(MessageId(1)), state: None };
     assert_eq!(violations(&oracle, read(0, 2, vec![size])), damaged);
     // Wrong data is a violation even when errors are tolerated.
-    assert_eq!(oracle.judge(&[read(0, 2, vec![wrong])], Tolerance::Errors).violations, damaged);
+    assert_eq!(oracle.verify(&[read(0, 2, vec![wrong])], Tolerance::Errors).violations, damaged);
     let headless = Found { uid: 2, content: Content::Foreign, state: None };
     assert_eq!(
         violations(&oracle, read(0, 3, vec![ours(1, 1), headless])),
@@ -185,21 +185,21 @@ fn errors_count_only_where_files_are_whole() {
     let unreadable = |uid| Found { uid, content: Content::Unreadable, state: None };
     let outcome = [read(0, 6, vec![unreadable(5)])];
     assert_eq!(
-        oracle.judge(&outcome, Tolerance::None).violations,
+        oracle.verify(&outcome, Tolerance::None).violations,
         [Violation::Unreadable { account: 0, uid: 5 }]
     );
-    let verdict = oracle.judge(&outcome, Tolerance::Errors);
+    let verdict = oracle.verify(&outcome, Tolerance::Errors);
     assert_eq!((verdict.violations, verdict.counts.unreadable), (vec![], 1));
     // A silently missing message is still a violation.
-    assert_eq!(oracle.judge(&[read(0, 6, vec![])], Tolerance::Errors).violations.len(), 2);
+    assert_eq!(oracle.verify(&[read(0, 6, vec![])], Tolerance::Errors).violations.len(), 2);
     let refused = [Outcome::Refused(0, "NO".to_owned())];
-    assert_eq!(oracle.judge(&refused, Tolerance::None).violations.len(), 1);
-    assert_eq!(oracle.judge(&refused, Tolerance::Errors).violations, []);
-    assert_eq!(oracle.judge(&[], Tolerance::Errors).violations, [Violation::Unread { account: 0 }]);
+    assert_eq!(oracle.verify(&refused, Tolerance::None).violations.len(), 1);
+    assert_eq!(oracle.verify(&refused, Tolerance::Errors).violations, []);
+    assert_eq!(oracle.verify(&[], Tolerance::Errors).violations, [Violation::Unread { account: 0 }]);
     // One unreadable message excuses only one missing message.
     let mut fresh = super::tests::oracle();
-    fresh.record([sent(6, &[(0, Told::Acknowledged)])]);
-    let verdict = fresh.judge(&[read(0, 9, vec![unreadable(1)])], Tolerance::Errors);
+    fresh.record([sent(6, &[(0, ClientOutcome::Acknowledged)])]);
+    let verdict = fresh.verify(&[read(0, 9, vec![unreadable(1)])], Tolerance::Errors);
     assert_eq!(verdict.violations, [Violation::Lost { account: 0, id: MessageId(6) }]);
 }
 

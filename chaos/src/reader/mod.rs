@@ -19,7 +19,7 @@ const AT_ONCE: usize = 4;
 
 /// The protocol and address for reading mail.
 #[derive(Clone, Debug)]
-pub(crate) enum Door {
+pub(crate) enum MailEndpoint {
     Imap(String),
     Pop3(String),
 }
@@ -44,17 +44,17 @@ pub(crate) enum Depth {
 pub(crate) type Wanted = Arc<dyn Fn(Account, u32) -> bool + Send + Sync>;
 
 /// Reads the mailboxes of all accounts.
-pub(crate) async fn read(door: &Door, logins: &[Login], wanted: &Wanted) -> Vec<Outcome> {
+pub(crate) async fn read(endpoint: &MailEndpoint, logins: &[Login], wanted: &Wanted) -> Vec<Outcome> {
     let places = Arc::new(Semaphore::new(AT_ONCE));
     let mut readers = JoinSet::new();
     for (account, login) in logins.iter().cloned().enumerate() {
-        let (door, places, wanted) = (door.clone(), Arc::clone(&places), Arc::clone(wanted));
+        let (endpoint, places, wanted) = (endpoint.clone(), Arc::clone(&places), Arc::clone(wanted));
         readers.spawn(async move {
             let _place = places.acquire().await;
             let wanted = move |uid| wanted(account, uid);
-            let result = match &door {
-                Door::Imap(address) => imap::read(address, &login, ANSWER_WAIT, account, &wanted).await,
-                Door::Pop3(address) => pop3::read(address, &login, account, &wanted).await,
+            let result = match &endpoint {
+                MailEndpoint::Imap(address) => imap::read(address, &login, ANSWER_WAIT, account, &wanted).await,
+                MailEndpoint::Pop3(address) => pop3::read(address, &login, account, &wanted).await,
             };
             result.unwrap_or_else(|error| Outcome::Refused(account, error.to_string()))
         });

@@ -1,7 +1,7 @@
 //! The simulated clients, which issue operations and record the responses.
 
 use super::cluster::Cluster;
-use super::history::{Queued, Sent, Told, key};
+use super::history::{Queued, Sent, ClientOutcome, key};
 use super::node::Live;
 use super::read;
 use crate::random::Random;
@@ -146,11 +146,11 @@ impl Client {
 
     fn begin(&self, hash: BlobHash, account: AccountRef) {
         let account = account.account;
-        let sent = Sent { account, there: Told::No, gone: Told::No, removals: 0, flags: SystemFlags::NONE };
+        let sent = Sent { account, there: ClientOutcome::No, gone: ClientOutcome::No, removals: 0, flags: SystemFlags::NONE };
         self.cluster.history().messages.insert(hash, sent);
     }
 
-    fn told(&self, hash: BlobHash, told: Told) {
+    fn told(&self, hash: BlobHash, told: ClientOutcome) {
         if let Some(sent) = self.cluster.history().messages.get_mut(&hash) {
             sent.there.or(told);
         }
@@ -167,7 +167,7 @@ impl Client {
         let hash = BlobHash::of(std::slice::from_ref(&bytes));
         let id = DeliveryId { message: self.name(), recipient: 0 };
         self.begin(hash, account);
-        let mut told = Told::No;
+        let mut told = ClientOutcome::No;
         for _ in 0..TRIES_MAX {
             if let Some(live) = self.node()
                 && let Some(body) = self.body(&live, &bytes)
@@ -175,11 +175,11 @@ impl Client {
                 let message = Client::new_message(&bytes, hash);
                 let action = Action::Deliver { id, target: Target::Inbox, message, quota: None };
                 // Other clients may read the message before the response arrives.
-                self.told(hash, Told::Maybe);
-                let first_sent = (told == Told::No).then(Instant::now);
+                self.told(hash, ClientOutcome::Maybe);
+                let first_sent = (told == ClientOutcome::No).then(Instant::now);
                 match sort(live.ask(live.mail.execute(account, action, vec![body])).await) {
                     Answer::Given((home, Response::Delivered(place) | Response::Duplicate(place))) => {
-                        told = Told::Yes;
+                        told = ClientOutcome::Yes;
                         if first_sent.is_some_and(|sent| sent.elapsed() < PROMPT) {
                             read::check_replicated(&self.cluster, hash);
                         }
@@ -191,7 +191,7 @@ impl Client {
                     }
                     Answer::Given(other) => self.odd(format_args!("Deliver: {other:?}")),
                     Answer::Refused => {}
-                    Answer::Unknown => told = Told::Maybe,
+                    Answer::Unknown => told = ClientOutcome::Maybe,
                 }
             }
             tokio::time::sleep(Duration::from_millis(self.random.within(50..1_500))).await;
@@ -212,7 +212,7 @@ impl Client {
         let hash = BlobHash::of(std::slice::from_ref(&bytes));
         let Some(body) = self.body(live, &bytes) else { return };
         self.begin(hash, account);
-        self.told(hash, Told::Maybe);
+        self.told(hash, ClientOutcome::Maybe);
         let messages = vec![Client::new_message(&bytes, hash)];
         let action = Action::Append { mailbox: at.mailbox, messages, quota: None };
         let answer = sort(live.ask(live.mail.execute(account, action, vec![body])).await);
@@ -224,10 +224,10 @@ impl Client {
                 for uid in uids.iter() {
                     history.arrived(at, uid, hash, read::reached(live, at));
                 }
-                Told::Yes
+                ClientOutcome::Yes
             }
-            Answer::Given(_) | Answer::Refused => Told::No,
-            Answer::Unknown => Told::Maybe,
+            Answer::Given(_) | Answer::Refused => ClientOutcome::No,
+            Answer::Unknown => ClientOutcome::Maybe,
         };
         history.count(told);
         if let Some(sent) = history.messages.get_mut(&hash) {
@@ -289,7 +289,7 @@ impl Client {
             Answer::Given((home, Response::Expunged { modseq, uids })) if uids.contains(uid) => {
                 history.changed(mailbox, modseq, before, read::reached(live, home.mailbox(mailbox.mailbox)));
                 if let Some(sent) = history.messages.get_mut(&hash) {
-                    sent.gone = Told::Yes;
+                    sent.gone = ClientOutcome::Yes;
                 }
                 change(&mut history, -1);
             }
@@ -330,23 +330,23 @@ impl Client {
         let text = format!("F{}-{}", self.number, self.made);
         self.made += 1;
         let Ok(name) = MailboxName::parse(&text) else { return };
-        let mut told = Told::No;
+        let mut told = ClientOutcome::No;
         for _ in 0..TRIES_MAX {
             if let Some(live) = self.node() {
                 let action = Action::Create { name: name.clone(), special_use: None };
                 match sort(live.ask(live.mail.execute(account, action, Vec::new())).await) {
                     Answer::Given((_, Response::Created { mailbox, uid_validity })) => {
-                        told = Told::Yes;
+                        told = ClientOutcome::Yes;
                         self.cluster.history().validity(account.mailbox(mailbox), uid_validity);
                         break;
                     }
                     Answer::Given((_, Response::Refused(Refusal::Exists))) => {
-                        told = Told::Yes;
+                        told = ClientOutcome::Yes;
                         break;
                     }
                     Answer::Given(other) => self.odd(format_args!("Create: {other:?}")),
                     Answer::Refused => {}
-                    Answer::Unknown => told = Told::Maybe,
+                    Answer::Unknown => told = ClientOutcome::Maybe,
                 }
             }
             tokio::time::sleep(Duration::from_millis(self.random.within(50..1_500))).await;
@@ -385,7 +385,7 @@ impl Client {
             dsn_envelope_id: None,
             submitter: None,
         };
-        let there = Queued { there: Told::Maybe, gone: Told::No };
+        let there = Queued { there: ClientOutcome::Maybe, gone: ClientOutcome::No };
         self.cluster.history().items.insert(EntryId(message), there);
         let answer = sort(live.ask(live.queue.enqueue(item, vec![body])).await);
         let told = told_of(&answer);
@@ -408,13 +408,13 @@ impl Client {
             return;
         };
         if let Some(item) = self.cluster.history().items.get_mut(&key.id) {
-            item.gone.or(Told::Maybe);
+            item.gone.or(ClientOutcome::Maybe);
         }
         let answer = sort(live.ask(live.queue.cancel(key, false)).await);
         let mut history = self.cluster.history();
         history.count(told_of(&answer));
         if let (Answer::Given(true), Some(item)) = (&answer, history.items.get_mut(&key.id)) {
-            item.gone = Told::Yes;
+            item.gone = ClientOutcome::Yes;
         }
     }
 
@@ -424,12 +424,12 @@ impl Client {
         self.made += 1;
         let Some(live) = self.node() else { return };
         let Some(change) = super::setup::create_account(&live, &text, self.some_shard(&live)) else { return };
-        self.cluster.history().accounts.insert(text.clone(), Told::Maybe);
+        self.cluster.history().accounts.insert(text.clone(), ClientOutcome::Maybe);
         let answer = live.ask(live.peers().system_change(change)).await;
         let told = match answer {
-            Some(Ok(_)) => Told::Yes,
-            Some(Err(error)) if !super::setup::is_uncertain(&error) => Told::No,
-            _ => Told::Maybe,
+            Some(Ok(_)) => ClientOutcome::Yes,
+            Some(Err(error)) if !super::setup::is_uncertain(&error) => ClientOutcome::No,
+            _ => ClientOutcome::Maybe,
         };
         let mut history = self.cluster.history();
         history.count(told);
@@ -442,10 +442,10 @@ impl Client {
     }
 }
 
-fn told_of<T>(answer: &Answer<T>) -> Told {
+fn told_of<T>(answer: &Answer<T>) -> ClientOutcome {
     match answer {
-        Answer::Given(_) => Told::Yes,
-        Answer::Refused => Told::No,
-        Answer::Unknown => Told::Maybe,
+        Answer::Given(_) => ClientOutcome::Yes,
+        Answer::Refused => ClientOutcome::No,
+        Answer::Unknown => ClientOutcome::Maybe,
     }
 }

@@ -1,6 +1,6 @@
 //! Starts, crashes and restarts the nodes of a simulation.
 
-use super::breach::Rule;
+use super::violation::Rule;
 use super::disk::Loss;
 use super::history::History;
 use super::network::Network;
@@ -150,7 +150,7 @@ impl Cluster {
                 }
             }
             Err(error) => {
-                self.history().breach(Rule::NoStart, format!("node {id}: {error}"));
+                self.history().violation(Rule::NoStart, format!("node {id}: {error}"));
                 if let Some(place) = self.0.places.lock().get_mut(&id) {
                     place.broken = true;
                 }

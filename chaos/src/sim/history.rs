@@ -3,7 +3,7 @@
 //!
 //! Every message is unique and is identified by the hash of its bytes.
 
-use super::breach::{Breach, Rule};
+use super::violation::{Violation, Rule};
 use super::trace::Trace;
 use estafette_mailbox::{MailboxRef, MailboxRow, SystemFlags};
 use estafette_queue::EntryId;
@@ -16,7 +16,7 @@ const BREACHES_MAX: usize = 20;
 
 /// The known outcome of a request.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Told {
+pub(super) enum ClientOutcome {
     /// The request was rejected or never sent.
     #[default]
     No,
@@ -26,9 +26,9 @@ pub(super) enum Told {
     Yes,
 }
 
-impl Told {
+impl ClientOutcome {
     /// Merges the outcome of another attempt.
-    pub(super) fn or(&mut self, other: Told) {
+    pub(super) fn or(&mut self, other: ClientOutcome) {
         *self = (*self).max(other);
     }
 }
@@ -37,9 +37,9 @@ impl Told {
 #[derive(Clone, Debug)]
 pub(super) struct Sent {
     pub(super) account: AccountId,
-    pub(super) there: Told,
+    pub(super) there: ClientOutcome,
     /// Removed by a client.
-    pub(super) gone: Told,
+    pub(super) gone: ClientOutcome,
     /// Deletions that are in flight or whose outcome is unknown.
     pub(super) removals: u32,
     /// Acknowledged flags, which are never removed.
@@ -49,8 +49,8 @@ pub(super) struct Sent {
 /// A queue entry.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Queued {
-    pub(super) there: Told,
-    pub(super) gone: Told,
+    pub(super) there: ClientOutcome,
+    pub(super) gone: ClientOutcome,
 }
 
 /// The UIDNEXT and HIGHESTMODSEQ of a mailbox.
@@ -118,16 +118,16 @@ pub(super) struct History {
     pub(super) messages: BTreeMap<BlobHash, Sent>,
     pub(super) items: BTreeMap<EntryId, Queued>,
     /// Mailboxes that were created, by their names.
-    pub(super) folders: BTreeMap<(AccountId, String), Told>,
+    pub(super) folders: BTreeMap<(AccountId, String), ClientOutcome>,
     /// Accounts that were created, by their names.
-    pub(super) accounts: BTreeMap<String, Told>,
+    pub(super) accounts: BTreeMap<String, ClientOutcome>,
     pub(super) counts: Counts,
     seen: BTreeMap<(MailboxKey, Uid), BlobHash>,
     validity: BTreeMap<MailboxKey, UidValidity>,
     reached: BTreeMap<MailboxKey, Reached>,
     /// By shard as well: the replicas of two shards on one node lag independently.
     reached_by: BTreeMap<(Life, MailboxRef), Reached>,
-    pub(super) breaches: Vec<Breach>,
+    pub(super) violations: Vec<Violation>,
 }
 
 impl History {
@@ -143,23 +143,23 @@ impl History {
             validity: BTreeMap::new(),
             reached: BTreeMap::new(),
             reached_by: BTreeMap::new(),
-            breaches: Vec::new(),
+            violations: Vec::new(),
         }
     }
 
-    pub(super) fn breach(&mut self, rule: Rule, what: String) {
+    pub(super) fn violation(&mut self, rule: Rule, what: String) {
         self.trace.say(format_args!("BREACH {rule:?}: {what}"));
-        if self.breaches.len() < BREACHES_MAX {
-            self.breaches.push(Breach { rule, what });
+        if self.violations.len() < BREACHES_MAX {
+            self.violations.push(Violation { rule, what });
         }
     }
 
     /// Counts the outcome of a request.
-    pub(super) fn count(&mut self, told: Told) {
+    pub(super) fn count(&mut self, told: ClientOutcome) {
         match told {
-            Told::Yes => self.counts.acknowledged += 1,
-            Told::Maybe => self.counts.unanswered += 1,
-            Told::No => self.counts.refused += 1,
+            ClientOutcome::Yes => self.counts.acknowledged += 1,
+            ClientOutcome::Maybe => self.counts.unanswered += 1,
+            ClientOutcome::No => self.counts.refused += 1,
         }
     }
 
@@ -172,14 +172,14 @@ impl History {
     pub(super) fn uid(&mut self, at: MailboxRef, uid: Uid, message: BlobHash) {
         let before = *self.seen.entry((key(at), uid)).or_insert(message);
         if before != message {
-            self.breach(Rule::UidReused, format!("UID {uid:?} of {at:?} was {before} and is {message}"));
+            self.violation(Rule::UidReused, format!("UID {uid:?} of {at:?} was {before} and is {message}"));
         }
     }
 
     pub(super) fn validity(&mut self, at: MailboxRef, now: UidValidity) {
         let before = *self.validity.entry(key(at)).or_insert(now);
         if before != now {
-            self.breach(Rule::UidValidity, format!("{at:?} had {before:?} and has {now:?}"));
+            self.violation(Rule::UidValidity, format!("{at:?} had {before:?} and has {now:?}"));
         }
     }
 
@@ -201,7 +201,7 @@ impl History {
     /// was sent.
     pub(super) fn changed(&mut self, at: MailboxRef, modseq: ModSeq, before: Option<Reached>, here: Reached) {
         if before.is_some_and(|before| modseq.0 <= before.modseq) {
-            self.breach(
+            self.violation(
                 Rule::NoNewModSeq,
                 format!("{at:?} was changed under {modseq:?}, as was known before"),
             );
@@ -219,13 +219,13 @@ impl History {
         own.join(now);
         self.reached.entry(key(at)).or_default().join(now);
         if now.is_behind(before) {
-            self.breach(
+            self.violation(
                 Rule::WentBack,
                 format!("{at:?} on node {life:?} was at {before:?} and is at {now:?}"),
             );
         }
         if let Some(floor) = fresh.filter(|floor| now.is_behind(*floor)) {
-            self.breach(
+            self.violation(
                 Rule::Stale,
                 format!("{at:?} on node {life:?} is at {now:?}; {floor:?} was known before"),
             );
@@ -246,7 +246,7 @@ mod tests {
     }
 
     fn rules(history: &History) -> Vec<Rule> {
-        history.breaches.iter().map(|breach| breach.rule).collect()
+        history.violations.iter().map(|violation| violation.rule).collect()
     }
 
     #[tokio::test]

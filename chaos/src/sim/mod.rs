@@ -7,16 +7,16 @@
 //! because other threads would make the timing nondeterministic.
 //!
 //! Every node runs the real reconciler, account migration and blob repair (`node`). Clients record
-//! their responses, and each node is finally verified against that history (`judge`).
+//! their responses, and each node is finally verified against that history (`verify`).
 
 mod activity;
-mod breach;
+mod violation;
 mod client;
 mod cluster;
 mod convergence;
 mod disk;
 mod history;
-mod judge;
+mod verify;
 mod nemesis;
 mod network;
 mod node;
@@ -31,7 +31,7 @@ mod trace;
 use crate::error::ChaosError;
 use crate::head::Head;
 use crate::shim;
-use breach::{Breach, Rule};
+use violation::{Violation, Rule};
 use clap::Args;
 use indicatif::{ProgressBar, ProgressStyle};
 use parking_lot::Mutex;
@@ -188,7 +188,7 @@ impl Sim {
             report.lock().repeated += 1;
             if again.trace != outcome.trace {
                 let what = format!("trace {} at first, {} then", outcome.trace, again.trace);
-                outcome.breaches.push(Breach { rule: Rule::NotReproducible, what });
+                outcome.violations.push(Violation { rule: Rule::NotReproducible, what });
             }
         }
         Ok(outcome)

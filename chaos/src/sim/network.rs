@@ -31,7 +31,7 @@ pub(super) struct Network(Arc<Mutex<Links>>);
 
 struct Links {
     random: Random,
-    nodes: BTreeMap<u64, Station>,
+    nodes: BTreeMap<u64, Host>,
     /// Since when each direction has been cut.
     cut: BTreeMap<(u64, u64), Instant>,
     slow: BTreeSet<(u64, u64)>,
@@ -44,7 +44,7 @@ struct Links {
 
 /// A reachable incarnation of a node.
 #[derive(Clone)]
-struct Station {
+struct Host {
     node: Weak<Node>,
     handlers: Arc<Handlers>,
     running: watch::Receiver<bool>,
@@ -66,7 +66,7 @@ impl Network {
     /// Attaches a node. While `running` is false, the node is paused and requests to it wait.
     pub(super) fn join(&self, endpoint: &Endpoint, node: &Arc<Node>) {
         let (handlers, running) = (Arc::clone(&endpoint.handlers), endpoint.running.clone());
-        self.0.lock().nodes.insert(endpoint.id, Station { node: Arc::downgrade(node), handlers, running });
+        self.0.lock().nodes.insert(endpoint.id, Host { node: Arc::downgrade(node), handlers, running });
     }
 
     /// Detaches a node.
@@ -135,7 +135,7 @@ impl Network {
     }
 
     /// Waits until an incarnation is not paused. Returns `None` if it has crashed.
-    async fn awake(&self, id: u64, life: &mut Station) -> Option<Arc<Node>> {
+    async fn awake(&self, id: u64, life: &mut Host) -> Option<Arc<Node>> {
         life.running.wait_for(|running| *running).await.ok()?;
         // Tasks of a crashed incarnation may still run, but must not communicate.
         let is_here = self.0.lock().nodes.get(&id).is_some_and(|here| Weak::ptr_eq(&here.node, &life.node));

@@ -1,8 +1,8 @@
 //! Reads from a node as a session would, and checks the result against the history.
 
-use super::breach::Rule;
+use super::violation::Rule;
 use super::cluster::Cluster;
-use super::history::{History, Reached, Told, key};
+use super::history::{History, Reached, ClientOutcome, key};
 use super::node::Live;
 use estafette_mailbox::read::Message;
 use estafette_mailbox::{AccountRef, AccountState, MailboxRef, MailboxRow, read};
@@ -53,7 +53,7 @@ pub(super) async fn read(cluster: &Cluster, live: &Live, account: AccountId, fre
             Some(Err(error)) if error.is_fatal() => {
                 return cluster
                     .history()
-                    .breach(Rule::Fatal, format!("{account:?} on node {}: {error}", live.id));
+                    .violation(Rule::Fatal, format!("{account:?} on node {}: {error}", live.id));
             }
             _ => return,
         }
@@ -71,7 +71,7 @@ pub(super) async fn read(cluster: &Cluster, live: &Live, account: AccountId, fre
     let is_absent = |known| rows.iter().all(|(at, _)| key(*at) != known);
     if let Some(known) = floors.keys().find(|known| fresh && known.0 == account.account && is_absent(**known))
     {
-        history.breach(Rule::Stale, format!("{known:?} is not in {account:?} on node {}", live.id));
+        history.violation(Rule::Stale, format!("{known:?} is not in {account:?} on node {}", live.id));
     }
     for (at, row) in rows {
         let floor = floors.get(&key(at)).copied().filter(|_| fresh);
@@ -83,10 +83,10 @@ pub(super) async fn read(cluster: &Cluster, live: &Live, account: AccountId, fre
                 check_body(&mut history, live, hash, message.row.size);
             }
             match history.messages.get(&hash).map(|sent| (sent.account, sent.there)) {
-                Some((owner, there)) if owner == account.account && there > Told::No => {}
+                Some((owner, there)) if owner == account.account && there > ClientOutcome::No => {}
                 other => {
                     let what = format!("{hash} in {at:?} on node {}: {other:?}", live.id);
-                    history.breach(Rule::Unwanted, what);
+                    history.violation(Rule::Unwanted, what);
                 }
             }
         }
@@ -102,9 +102,9 @@ pub(super) fn check_replicated(cluster: &Cluster, hash: BlobHash) {
         plan.nodes > 1 && plan.shards_per_node == 0 && plan.node_event.is_none() && cluster.down().is_empty();
     let copies = nodes.iter().filter(|live| matches!(live.store.blob(&hash), Ok(Some(_)))).count();
     let mut history = cluster.history();
-    let is_kept = history.messages.get(&hash).is_some_and(|sent| sent.gone == Told::No && sent.removals == 0);
+    let is_kept = history.messages.get(&hash).is_some_and(|sent| sent.gone == ClientOutcome::No && sent.removals == 0);
     if is_inspectable && is_kept && copies < 2 {
-        history.breach(Rule::NotReplicated, format!("{hash} was acknowledged with {copies} copies"));
+        history.violation(Rule::NotReplicated, format!("{hash} was acknowledged with {copies} copies"));
     }
 }
 
@@ -122,5 +122,5 @@ fn check_body(history: &mut History, live: &Live, hash: BlobHash, size: u64) {
         Ok(_) => "its bytes are others".to_owned(),
         Err(error) => error.to_string(),
     };
-    history.breach(Rule::Damaged, format!("{hash} on node {}: {wrong}", live.id));
+    history.violation(Rule::Damaged, format!("{hash} on node {}: {wrong}", live.id));
 }

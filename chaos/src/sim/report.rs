@@ -1,7 +1,7 @@
 //! The report of a simulation, as text and as JSON.
 
 use super::activity::Activity;
-use super::breach::Breach;
+use super::violation::Violation;
 use super::history::Counts;
 use super::seed::Outcome;
 use crate::head::Head;
@@ -43,7 +43,7 @@ pub(crate) struct Report {
 #[derive(Debug, Serialize)]
 pub(super) struct Failed {
     pub(super) seed: u64,
-    pub(super) breaches: Vec<Breach>,
+    pub(super) violations: Vec<Violation>,
 }
 
 impl Report {
@@ -58,8 +58,8 @@ impl Report {
         for (fault, times) in outcome.faults {
             *self.faults.entry(fault).or_default() += times;
         }
-        if !outcome.breaches.is_empty() && self.failed.len() < FAILED_MAX {
-            self.failed.push(Failed { seed: outcome.seed, breaches: outcome.breaches });
+        if !outcome.violations.is_empty() && self.failed.len() < FAILED_MAX {
+            self.failed.push(Failed { seed: outcome.seed, violations: outcome.violations });
         }
     }
 
@@ -121,8 +121,8 @@ impl fmt::Display for Report {
             writeln!(f, "NOT exercised by these seeds: {}", self.not_exercised.join(", "))?;
         }
         for failed in &self.failed {
-            for breach in &failed.breaches {
-                writeln!(f, "FOUND with seed {}: {breach}", failed.seed)?;
+            for violation in &failed.violations {
+                writeln!(f, "FOUND with seed {}: {violation}", failed.seed)?;
             }
         }
         match (&self.planted, self.holds) {

@@ -2,14 +2,14 @@
 //! (`shim/sim.c`).
 
 use super::activity::{Activity, Log, Observer};
-use super::breach::{Breach, Rule};
+use super::violation::{Violation, Rule};
 use super::cluster::Cluster;
 use super::disk::Disks;
 use super::history::Counts;
 use super::nemesis::Nemesis;
 use super::plan::Plan;
 use super::trace::Trace;
-use super::{client, judge, operator, setup};
+use super::{client, verify, operator, setup};
 use crate::error::ChaosError;
 use crate::random::Random;
 use clap::Args;
@@ -53,7 +53,7 @@ pub(super) struct Outcome {
     pub(super) requests: u64,
     pub(super) lost_bytes: u64,
     pub(super) faults: BTreeMap<String, u64>,
-    pub(super) breaches: Vec<Breach>,
+    pub(super) violations: Vec<Violation>,
 }
 
 impl Seed {
@@ -87,17 +87,17 @@ impl Seed {
         let _log = tracing::subscriber::set_default(Log(trace.clone()));
         let mut faults = BTreeMap::new();
         match setup::build(&cluster).await {
-            Err(reason) => cluster.history().breach(Rule::NoService, format!("at first: {reason}")),
+            Err(reason) => cluster.history().violation(Rule::NoService, format!("at first: {reason}")),
             Ok(accounts) => {
                 tokio::spawn(observer.clone().sample_membership(cluster.clone()));
                 let run = async {
                     faults = load(&cluster, &accounts, clock).await;
-                    judge::judge(&cluster, &accounts).await;
+                    verify::verify(&cluster, &accounts).await;
                 };
                 tokio::select! {
                     biased;
                     () = run => {}
-                    reason = observer.livelock() => cluster.history().breach(Rule::Livelock, reason),
+                    reason = observer.livelock() => cluster.history().violation(Rule::Livelock, reason),
                 }
             }
         }
@@ -105,8 +105,8 @@ impl Seed {
             return Err(error);
         }
         let history = cluster.history();
-        let (told, breaches, lost_bytes) =
-            (history.counts, history.breaches.clone(), disks.lock().lost_bytes);
+        let (told, violations, lost_bytes) =
+            (history.counts, history.violations.clone(), disks.lock().lost_bytes);
         Ok(Outcome {
             seed: self.seed,
             nodes,
@@ -117,7 +117,7 @@ impl Seed {
             requests: cluster.network().sent(),
             lost_bytes,
             faults,
-            breaches,
+            violations,
         })
     }
 }
@@ -138,7 +138,7 @@ async fn load(cluster: &Cluster, accounts: &[AccountId], clock: std::fs::File) -
         let (cluster, random) = (cluster.clone(), random.fork());
         running.spawn(async move {
             if let Err(reason) = operator::change_nodes(cluster.clone(), random, event).await {
-                cluster.history().breach(Rule::NoService, reason);
+                cluster.history().violation(Rule::NoService, reason);
             }
         });
     }

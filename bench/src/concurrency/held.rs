@@ -2,7 +2,7 @@
 
 use super::node::Account;
 use super::script::{Author, Script, Step};
-use super::wire::{Heard, Tls, Wire};
+use super::wire::{Unexpected, Tls, Wire};
 use super::worker::Event;
 use crate::error::BenchError;
 use crate::load::Target;
@@ -38,7 +38,7 @@ pub(crate) enum Stage {
     /// Send DATA byte by byte.
     Data,
     /// Log in, request much data, and never read it.
-    Deaf,
+    NotReading,
 }
 
 impl Stage {
@@ -50,7 +50,7 @@ impl Stage {
             Stage::Handshake => &["submissions", "imaps", "pop3s"],
             Stage::Starttls => &["smtp", "imap", "pop3"],
             Stage::Data => &["smtp", "lmtp"],
-            Stage::Deaf => &["imap", "pop3"],
+            Stage::NotReading => &["imap", "pop3"],
         }
     }
 
@@ -107,7 +107,7 @@ impl Held {
     async fn hold(
         self: Arc<Held>,
         number: usize,
-        mut opened: Result<Wire, Heard>,
+        mut opened: Result<Wire, Unexpected>,
         tls: Tls,
         told: UnboundedSender<Event>,
     ) {
@@ -122,7 +122,7 @@ impl Held {
         }
     }
 
-    async fn open(&self, number: usize, tls: &Tls) -> Result<Wire, Heard> {
+    async fn open(&self, number: usize, tls: &Tls) -> Result<Wire, Unexpected> {
         let opening = async {
             let mut wire = Box::new(Wire::open(self.address, number).await?);
             for (_, step) in self.script(tls)? {
@@ -130,16 +130,16 @@ impl Held {
                     Step::Await(line) => wire.line(line).await?,
                     Step::Send(bytes) => wire.send(&bytes).await?,
                     Step::Tls => *wire = wire.handshake(tls).await?,
-                    Step::Deaf | Step::Flood(_) => {}
+                    Step::NotReading | Step::Flood(_) => {}
                 }
             }
-            Result::<Wire, Heard>::Ok(*wire)
+            Result::<Wire, Unexpected>::Ok(*wire)
         };
-        Box::pin(tokio::time::timeout(OPEN_MAX, opening)).await.unwrap_or(Err(Heard::Silence))
+        Box::pin(tokio::time::timeout(OPEN_MAX, opening)).await.unwrap_or(Err(Unexpected::Silence))
     }
 
     /// Builds the script that brings a session into its state.
-    fn script(&self, tls: &Tls) -> Result<Script, Heard> {
+    fn script(&self, tls: &Tls) -> Result<Script, Unexpected> {
         let (mut dice, mut messages) = (Dice::new(0), Messages::new(0));
         let mut author = Author { dice: &mut dice, messages: &mut messages, account: &self.account };
         Ok(match self.stage {
@@ -151,14 +151,14 @@ impl Held {
             }
             Stage::Starttls => author.up_to(&self.service, "STARTTLS"),
             Stage::Data => author.up_to(&self.service, "DATA"),
-            Stage::Deaf => author.deaf(&self.service),
+            Stage::NotReading => author.not_reading(&self.service),
         })
     }
 
     /// Holds a session until the server closes it.
-    async fn stay(&self, mut wire: Wire) -> Heard {
+    async fn stay(&self, mut wire: Wire) -> Unexpected {
         let Some(byte) = self.stage.dribble() else {
-            if self.stage == Stage::Deaf {
+            if self.stage == Stage::NotReading {
                 std::future::pending::<()>().await;
             }
             loop {

@@ -5,7 +5,7 @@
 
 mod counts;
 mod good;
-mod harm;
+mod flood;
 mod held;
 mod memory;
 mod node;
@@ -17,7 +17,7 @@ mod watcher;
 mod wire;
 mod worker;
 
-pub(crate) use harm::Crowd;
+pub(crate) use flood::Flood;
 pub(crate) use soak::Soak;
 pub(crate) use watch::Watch;
 pub(crate) use worker::Work;

@@ -9,7 +9,7 @@ use super::counts::{Counts, SERVICES};
 use super::memory::{Memory, Trend};
 use super::node::{Account, Node, NodeOptions};
 use super::script::{Author, Script, Step};
-use super::wire::{Ending, Heard, Tls, Wire};
+use super::wire::{Ending, Unexpected, Tls, Wire};
 use crate::error::BenchError;
 use crate::load::Target;
 use crate::message::{Dice, Messages};
@@ -33,7 +33,7 @@ const REST_MAX: Duration = Duration::from_secs(60);
 /// A session that takes longer is considered hung.
 const SESSION_MAX: Duration = Duration::from_secs(60);
 /// The longest time for which a client stops reading.
-const DEAF_MS: usize = 800;
+const NOT_READING_MS: usize = 800;
 /// The longest that a session waits before its end.
 const PAUSE_MS: usize = 200;
 /// How long a client tries to fill all buffers.
@@ -116,7 +116,7 @@ impl Shared {
 
 /// `Ok(true)` for a complete session, `Ok(false)` for one aborted on purpose, or an unexpected
 /// response.
-type Ended = Result<bool, Heard>;
+type Ended = Result<bool, Unexpected>;
 
 impl Tally {
     /// Counts a session and its last state. `ended` is `None` if it hung.
@@ -125,10 +125,10 @@ impl Tally {
         match ended {
             Some(Ok(true)) => self.whole += 1,
             Some(Ok(false)) => *self.ended_in.entry(state).or_default() += 1,
-            Some(Err(Heard::Refusal(said) | Heard::End(said))) => {
+            Some(Err(Unexpected::Refusal(said) | Unexpected::End(said))) => {
                 *self.refusals.entry(format!("{service}, {state}: {said}")).or_default() += 1;
             }
-            Some(Err(Heard::Silence)) | None => {
+            Some(Err(Unexpected::Silence)) | None => {
                 *self.hung.entry(format!("{service}, {state}")).or_default() += 1;
             }
         }
@@ -292,7 +292,7 @@ async fn session(
             Step::Await(line) => wire.line(line).await?,
             Step::Send(bytes) => wire.send(&bytes).await?,
             Step::Tls => wire = wire.handshake(&shared.tls).await?,
-            Step::Deaf => wait(dice, DEAF_MS).await,
+            Step::NotReading => wait(dice, NOT_READING_MS).await,
             Step::Flood(command) => {
                 whole = false;
                 flood(&mut wire, command).await;
@@ -308,7 +308,7 @@ async fn session(
         _ => Ending::HalfClose,
     };
     match wire.end(ending).await {
-        Err(error) if error.kind() == std::io::ErrorKind::TimedOut => Err(Heard::Silence),
+        Err(error) if error.kind() == std::io::ErrorKind::TimedOut => Err(Unexpected::Silence),
         // The other side may have ended it first.
         _ => Ok(whole),
     }
@@ -326,8 +326,8 @@ async fn part(shared: &Shared, wire: &mut Wire, step: &Step, dice: &mut Dice) ->
             }
             wire.send(beginning(&hello, dice)).await
         }
-        Step::Deaf => {
-            wait(dice, DEAF_MS).await;
+        Step::NotReading => {
+            wait(dice, NOT_READING_MS).await;
             Ok(())
         }
         Step::Flood(command) => wire.send(beginning(command, dice)).await,

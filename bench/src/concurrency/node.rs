@@ -18,7 +18,7 @@ pub(crate) struct NodeOptions {
     #[arg(long, default_value = "auto")]
     io: String,
     /// Directory for the server's data; must not exist, and is removed afterwards.
-    #[arg(long, default_value = "/tmp/estafette-crowd")]
+    #[arg(long, default_value = "/tmp/estafette-concurrency")]
     folder: PathBuf,
 }
 

@@ -8,17 +8,17 @@ use crate::message::Messages;
 use std::time::{Duration, Instant};
 
 /// An open session.
-pub(crate) struct Courier {
+pub(crate) struct DeliverySession {
     connection: Connection,
     messages: Messages,
     message: Vec<u8>,
 }
 
-impl Courier {
+impl DeliverySession {
     /// Connects to host:port. Messages with the same `worker` differ only by the time of this call.
-    pub(crate) async fn open(address: &str, worker: usize) -> Result<Courier, BenchError> {
+    pub(crate) async fn open(address: &str, worker: usize) -> Result<DeliverySession, BenchError> {
         let connection = Target::plain(address).dialer(false)?.mail(Protocol::Lmtp).await?;
-        Ok(Courier { connection, messages: Messages::new(worker), message: Vec::new() })
+        Ok(DeliverySession { connection, messages: Messages::new(worker), message: Vec::new() })
     }
 
     /// Delivers a message of `bytes` bytes and returns the latency. After an error, the session is

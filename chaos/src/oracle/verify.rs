@@ -1,6 +1,6 @@
 //! Compares the contents of mailboxes with the recorded history.
 
-use super::history::{Account, Told};
+use super::history::{Account, ClientOutcome};
 use super::violation::Violation;
 use super::{Content, Found, Mailbox, Oracle, Outcome, Reading};
 use crate::message::MessageId;
@@ -51,7 +51,7 @@ impl AddAssign for Counts {
 
 impl Oracle {
     /// Compares readings with all recorded responses and earlier readings.
-    pub(crate) fn judge(&self, outcomes: &[Outcome], tolerance: Tolerance) -> Verdict {
+    pub(crate) fn verify(&self, outcomes: &[Outcome], tolerance: Tolerance) -> Verdict {
         let mut verdict = Verdict::default();
         let unknown = Mailbox::default();
         let nothing = BTreeMap::new();
@@ -88,7 +88,7 @@ impl Oracle {
 pub(super) struct Bench<'a> {
     oracle: &'a Oracle,
     pub(super) known: &'a Mailbox,
-    told: &'a BTreeMap<MessageId, Told>,
+    told: &'a BTreeMap<MessageId, ClientOutcome>,
     tolerance: Tolerance,
     pub(super) account: Account,
     verdict: &'a mut Verdict,

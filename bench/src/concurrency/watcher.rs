@@ -1,7 +1,7 @@
 //! The IMAP IDLE sessions of a worker process.
 
 use super::node::Account;
-use super::wire::{Heard, Tls, Wire};
+use super::wire::{Unexpected, Tls, Wire};
 use super::worker::{Event, now_us};
 use crate::error::BenchError;
 use crate::load::Target;
@@ -60,11 +60,11 @@ impl Watched {
         Ok(())
     }
 
-    async fn open(&self, session: usize, tls: &Tls) -> Result<Wire, Heard> {
+    async fn open(&self, session: usize, tls: &Tls) -> Result<Wire, Unexpected> {
         let shared = self.accounts.len().saturating_sub(self.own).max(1);
         let at = if session < self.own { session } else { self.own + session % shared };
         let Some(Account { user, password, .. }) = self.accounts.get(at) else {
-            return Err(Heard::End("no such account".to_owned()));
+            return Err(Unexpected::End("no such account".to_owned()));
         };
         let mut wire = Wire::open(self.address, session).await?;
         if self.tls {
@@ -83,7 +83,7 @@ impl Watched {
     }
 }
 
-fn lost(told: &UnboundedSender<Event>, heard: &Heard) {
+fn lost(told: &UnboundedSender<Event>, heard: &Unexpected) {
     let _ = told.send(Event::Lost { count: 1, why: format!("{heard:?}") });
 }
 

@@ -2,7 +2,7 @@
 
 use super::node::{Account, Node, NodeOptions};
 use super::watcher::Watched;
-use super::wire::{Heard, Wire};
+use super::wire::{Unexpected, Wire};
 use super::worker::{CONNECTIONS_MAX, Event, Job, Worker, now_us};
 use crate::error::BenchError;
 use crate::message::Messages;
@@ -167,7 +167,7 @@ impl Watch {
                     exchange(&mut wire, &message, "250 ").await?;
                     acknowledged.insert((session, round as u64 + 1), now_us());
                 }
-                Result::<_, Heard>::Ok(acknowledged)
+                Result::<_, Unexpected>::Ok(acknowledged)
             });
         }
         let mut all = BTreeMap::new();
@@ -214,7 +214,7 @@ impl Watch {
     }
 }
 
-async fn exchange(wire: &mut Wire, command: &[u8], answer: &str) -> Result<(), Heard> {
+async fn exchange(wire: &mut Wire, command: &[u8], answer: &str) -> Result<(), Unexpected> {
     wire.send(command).await?;
     wire.line(answer).await
 }

@@ -1,10 +1,10 @@
 //! The oracle's final checks, after all faults have ended: the cluster serves and converges, the
 //! replicas of each group are equal, and each of them holds what the clients were told.
 
-use super::breach::Rule;
+use super::violation::Rule;
 use super::client::Client;
 use super::cluster::Cluster;
-use super::history::Told;
+use super::history::ClientOutcome;
 use super::node::Live;
 use super::{convergence, read};
 use crate::random::Random;
@@ -29,7 +29,7 @@ const PURGE_DELAY: Duration = Duration::from_millis(3_500);
 type Found = BTreeMap<BlobHash, Vec<SystemFlags>>;
 
 /// Waits until the cluster has converged, and records every violation in its history.
-pub(super) async fn judge(cluster: &Cluster, accounts: &[AccountId]) {
+pub(super) async fn verify(cluster: &Cluster, accounts: &[AccountId]) {
     if !cluster.down().is_empty() {
         // The failure to start has already been recorded as a violation.
         return;
@@ -73,7 +73,7 @@ pub(super) async fn judge(cluster: &Cluster, accounts: &[AccountId]) {
 
 async fn converged(cluster: &Cluster) -> bool {
     let converged = convergence::wait(cluster).await;
-    converged.map_err(|reason| cluster.history().breach(Rule::NoConvergence, reason)).is_ok()
+    converged.map_err(|reason| cluster.history().violation(Rule::NoConvergence, reason)).is_ok()
 }
 
 /// A message for each account is accepted.
@@ -81,13 +81,13 @@ async fn served(cluster: &Cluster, client: &mut Client, accounts: &[AccountId]) 
     let end = Instant::now() + convergence::TIMEOUT;
     for account in accounts {
         let Some(home) = cluster.all().first().and_then(|live| live.mail.account_ref(*account)) else {
-            cluster.history().breach(Rule::Lost, format!("{account:?} is not in the directory"));
+            cluster.history().violation(Rule::Lost, format!("{account:?} is not in the directory"));
             return false;
         };
         while !client.deliver_one(home).await {
             if Instant::now() > end {
                 let what = format!("no mail is accepted for {home:?}: {}", convergence::describe(cluster));
-                cluster.history().breach(Rule::NoService, what);
+                cluster.history().violation(Rule::NoService, what);
                 return false;
             }
         }
@@ -140,7 +140,7 @@ fn placed_once(cluster: &Cluster, live: &Live, account: AccountId) {
         || elsewhere.iter().any(|(_, state)| *state == AccountState::Live)
     {
         let what = format!("{account:?} on node {} is {at_home:?} in its shard, and {elsewhere:?}", live.id);
-        cluster.history().breach(Rule::Misplaced, what);
+        cluster.history().violation(Rule::Misplaced, what);
     }
 }
 
@@ -151,7 +151,7 @@ async fn sums(cluster: &Cluster) {
         for group in live.groups() {
             match group.checksum().await {
                 Ok(sum) => sums.entry(group.id()).or_default().push((live.id, sum)),
-                Err(error) => cluster.history().breach(Rule::Fatal, format!("{}: {error}", group.id())),
+                Err(error) => cluster.history().violation(Rule::Fatal, format!("{}: {error}", group.id())),
             }
         }
     }
@@ -159,7 +159,7 @@ async fn sums(cluster: &Cluster) {
         cluster.trace().say(format_args!("{group}: {:?}", of.first()));
         let differs = of.windows(2).any(|pair| matches!(pair, [(_, a), (_, b)] if a != b));
         if differs {
-            cluster.history().breach(Rule::ReplicasDiffer, format!("{group}: {of:?}"));
+            cluster.history().violation(Rule::ReplicasDiffer, format!("{group}: {of:?}"));
         }
     }
 }
@@ -192,7 +192,7 @@ fn consistent(cluster: &Cluster, live: &Live) {
     }
     if let Some(first) = problems.first() {
         let what = format!("node {}: {} problems, the first: {first}", live.id, problems.len());
-        cluster.history().breach(Rule::Inconsistent, what);
+        cluster.history().violation(Rule::Inconsistent, what);
     }
 }
 
@@ -210,29 +210,29 @@ fn found(live: &Live, account: AccountRef) -> Found {
 fn mail(cluster: &Cluster, live: &Live, account: AccountRef) {
     let found = found(live, account);
     let mut history = cluster.history();
-    let mut breaches = Vec::new();
+    let mut violations = Vec::new();
     for (hash, sent) in history.messages.iter().filter(|(_, sent)| sent.account == account.account) {
         let copies = found.get(hash).map_or(&[][..], Vec::as_slice);
         let what = |text: &str| format!("{hash} of {:?} {text} on node {}: {sent:?}", sent.account, live.id);
         match copies {
-            [] if sent.there == Told::Yes && sent.gone == Told::No && sent.removals == 0 => {
-                breaches.push((Rule::Lost, what("was acknowledged and is not there")));
+            [] if sent.there == ClientOutcome::Yes && sent.gone == ClientOutcome::No && sent.removals == 0 => {
+                violations.push((Rule::Lost, what("was acknowledged and is not there")));
             }
             [] => {}
-            [_] if sent.there == Told::No => {
-                breaches.push((Rule::Unwanted, what("was refused and is there")))
+            [_] if sent.there == ClientOutcome::No => {
+                violations.push((Rule::Unwanted, what("was refused and is there")))
             }
-            [_] if sent.gone == Told::Yes => {
-                breaches.push((Rule::Unwanted, what("was removed and is there")))
+            [_] if sent.gone == ClientOutcome::Yes => {
+                violations.push((Rule::Unwanted, what("was removed and is there")))
             }
             [flags] if !flags.has(sent.flags) => {
-                breaches.push((Rule::FlagLost, what("has not the flags that were acknowledged")));
+                violations.push((Rule::FlagLost, what("has not the flags that were acknowledged")));
             }
             [_] => {}
-            [..] => breaches.push((Rule::Doubled, what("is there more than once"))),
+            [..] => violations.push((Rule::Doubled, what("is there more than once"))),
         }
     }
-    breaches.into_iter().for_each(|(rule, what)| history.breach(rule, what));
+    violations.into_iter().for_each(|(rule, what)| history.violation(rule, what));
 }
 
 /// Every queue entry is in exactly one shard. Each shard is read from its replica number `rank`.
@@ -246,58 +246,58 @@ fn items(cluster: &Cluster, nodes: &[Arc<Live>], rank: usize) {
         }
     }
     let mut history = cluster.history();
-    let mut breaches = Vec::new();
+    let mut violations = Vec::new();
     for (id, item) in &history.items {
         let what = |text: &str| format!("item {id} {text} on replica {rank}: {item:?}");
         match times.remove(id).unwrap_or(0) {
-            0 if item.there == Told::Yes && item.gone == Told::No => {
-                breaches.push((Rule::Lost, what("was acknowledged and is not there")));
+            0 if item.there == ClientOutcome::Yes && item.gone == ClientOutcome::No => {
+                violations.push((Rule::Lost, what("was acknowledged and is not there")));
             }
             0 => {}
-            1 if item.there == Told::No => breaches.push((Rule::Unwanted, what("was refused and is there"))),
-            1 if item.gone == Told::Yes => breaches.push((Rule::Unwanted, what("was removed and is there"))),
+            1 if item.there == ClientOutcome::No => violations.push((Rule::Unwanted, what("was refused and is there"))),
+            1 if item.gone == ClientOutcome::Yes => violations.push((Rule::Unwanted, what("was removed and is there"))),
             1 => {}
-            _ => breaches.push((Rule::Doubled, what("is there more than once"))),
+            _ => violations.push((Rule::Doubled, what("is there more than once"))),
         }
     }
     let unknown = times.into_keys().map(|id| (Rule::Unwanted, format!("item {id} was never sent")));
-    breaches.extend(unknown);
-    breaches.into_iter().for_each(|(rule, what)| history.breach(rule, what));
+    violations.extend(unknown);
+    violations.into_iter().for_each(|(rule, what)| history.violation(rule, what));
 }
 
 /// The mailboxes that were created in an account exist.
 fn folders(cluster: &Cluster, live: &Live, account: AccountRef) {
     let mut history = cluster.history();
-    let mut breaches = Vec::new();
+    let mut violations = Vec::new();
     for ((_, name), told) in history.folders.iter().filter(|((owner, _), _)| *owner == account.account) {
         let there = MailboxName::parse(name)
             .ok()
             .and_then(|name| estafette_mailbox::read::name(&live.store, account, &name).ok().flatten())
             .is_some();
         if let Some(rule) = wrong(*told, there) {
-            breaches.push((rule, format!("mailbox {name} of {account:?} on node {}: {told:?}", live.id)));
+            violations.push((rule, format!("mailbox {name} of {account:?} on node {}: {told:?}", live.id)));
         }
     }
-    breaches.into_iter().for_each(|(rule, what)| history.breach(rule, what));
+    violations.into_iter().for_each(|(rule, what)| history.violation(rule, what));
 }
 
 /// The accounts that were created exist.
 fn directory_accounts(cluster: &Cluster, live: &Live) {
     let mut history = cluster.history();
-    let mut breaches = Vec::new();
+    let mut violations = Vec::new();
     for (name, told) in &history.accounts {
         let there = super::setup::knows(live, name);
         if let Some(rule) = wrong(*told, there) {
-            breaches.push((rule, format!("account {name} on node {}: {told:?}", live.id)));
+            violations.push((rule, format!("account {name} on node {}: {told:?}", live.id)));
         }
     }
-    breaches.into_iter().for_each(|(rule, what)| history.breach(rule, what));
+    violations.into_iter().for_each(|(rule, what)| history.violation(rule, what));
 }
 
-fn wrong(told: Told, there: bool) -> Option<Rule> {
+fn wrong(told: ClientOutcome, there: bool) -> Option<Rule> {
     match (told, there) {
-        (Told::Yes, false) => Some(Rule::Lost),
-        (Told::No, true) => Some(Rule::Unwanted),
+        (ClientOutcome::Yes, false) => Some(Rule::Lost),
+        (ClientOutcome::No, true) => Some(Rule::Unwanted),
         _ => None,
     }
 }

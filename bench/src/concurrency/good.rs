@@ -5,7 +5,7 @@
 
 use super::node::{Account, Node};
 use super::script::{Author, Script, Step};
-use super::wire::{Heard, Wire};
+use super::wire::{Unexpected, Wire};
 use crate::error::BenchError;
 use crate::message::{Dice, Messages};
 use serde::Serialize;
@@ -60,7 +60,7 @@ pub(super) async fn work(
                 let at = (turn + turn / step) % services.len();
                 let Some((service, address)) = services.get(at) else { break };
                 let session = session(*address, service, number, &account);
-                let outcome = tokio::time::timeout(SESSION_MAX, session).await.unwrap_or(Err(Heard::Silence));
+                let outcome = tokio::time::timeout(SESSION_MAX, session).await.unwrap_or(Err(Unexpected::Silence));
                 ended.push((due.elapsed(), outcome.map_err(|heard| format!("{service}: {heard:?}"))));
             }
             ended
@@ -91,7 +91,7 @@ pub(super) async fn fill(
     large: &Account,
     fillings: usize,
 ) -> Result<(), BenchError> {
-    let failed = |heard: Heard| BenchError::Answer { sent: "mail".to_owned(), answer: format!("{heard:?}") };
+    let failed = |heard: Unexpected| BenchError::Answer { sent: "mail".to_owned(), answer: format!("{heard:?}") };
     let lmtp = node.address("lmtp")?;
     for (number, account) in accounts.iter().enumerate() {
         session(lmtp, "lmtp", number, account).await.map_err(failed)?;
@@ -104,18 +104,18 @@ pub(super) async fn fill(
     Ok(())
 }
 
-async fn session(address: SocketAddr, service: &str, number: usize, account: &Account) -> Result<(), Heard> {
+async fn session(address: SocketAddr, service: &str, number: usize, account: &Account) -> Result<(), Unexpected> {
     let (mut dice, mut messages) = (Dice::new(0), Messages::new(number));
     let script = Author { dice: &mut dice, messages: &mut messages, account }.good(service);
     say(&mut Wire::open(address, number).await?, script).await
 }
 
-async fn say(wire: &mut Wire, script: Script) -> Result<(), Heard> {
+async fn say(wire: &mut Wire, script: Script) -> Result<(), Unexpected> {
     for (_, step) in script {
         match step {
             Step::Await(line) => wire.line(line).await?,
             Step::Send(bytes) => wire.send(&bytes).await?,
-            Step::Tls | Step::Deaf | Step::Flood(_) => {}
+            Step::Tls | Step::NotReading | Step::Flood(_) => {}
         }
     }
     Ok(())

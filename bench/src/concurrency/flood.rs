@@ -28,7 +28,7 @@ const SETTINGS: &str = "[node]\nthreads = 2\n[sessions]\nmax = 60000\n";
 /// Flood each service with sessions stalled in each state in turn, and measure the latency of
 /// well-behaved clients.
 #[derive(Args, Clone, Debug)]
-pub(crate) struct Crowd {
+pub(crate) struct Flood {
     #[command(flatten)]
     node: NodeOptions,
     /// States in which the sessions stall [default: all].
@@ -37,9 +37,9 @@ pub(crate) struct Crowd {
     /// Number of connections in each flood.
     #[arg(long, default_value_t = 10_000)]
     size: usize,
-    /// Number of connections in the `deaf` flood, whose unread responses use kernel memory.
+    /// Number of connections in the `not-reading` flood, whose unread responses use kernel memory.
     #[arg(long, default_value_t = 2_000)]
-    deaf: usize,
+    not_reading: usize,
     /// Duration of each flood, in seconds.
     #[arg(long, default_value_t = 10)]
     seconds: u64,
@@ -65,7 +65,7 @@ struct Row {
     served: Served,
 }
 
-impl Crowd {
+impl Flood {
     /// Runs all floods. Fails if any well-behaved session fails.
     pub(crate) async fn run(self) -> Result<(), BenchError> {
         let node = Node::start(&self.node, GOOD + 1, SETTINGS)?;
@@ -76,7 +76,7 @@ impl Crowd {
         let stages = if self.stages.is_empty() { Stage::value_variants() } else { &self.stages };
         for stage in stages {
             for service in stage.services() {
-                failures += self.crowd(&node, &accounts, &account, *stage, service).await?;
+                failures += self.concurrency(&node, &accounts, &account, *stage, service).await?;
             }
         }
         failures += self.beside(&node, &accounts, None, "", 0, None).await?;
@@ -84,7 +84,7 @@ impl Crowd {
     }
 
     /// Runs one flood and returns the number of failed well-behaved sessions.
-    async fn crowd(
+    async fn concurrency(
         &self,
         node: &Node,
         accounts: &[Account],
@@ -92,7 +92,7 @@ impl Crowd {
         stage: Stage,
         service: &'static str,
     ) -> Result<usize, BenchError> {
-        let size = if stage == Stage::Deaf { self.deaf } else { self.size };
+        let size = if stage == Stage::NotReading { self.not_reading } else { self.size };
         let (sender, mut events) = mpsc::unbounded_channel();
         let mut workers = JoinSet::new();
         let mut next = 0;

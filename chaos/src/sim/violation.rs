@@ -51,12 +51,12 @@ pub(super) enum Rule {
 
 /// A violation of an invariant.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Breach {
+pub(super) struct Violation {
     pub(super) rule: Rule,
     pub(super) what: String,
 }
 
-impl fmt::Display for Breach {
+impl fmt::Display for Violation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{:?}: {}", self.rule, self.what)
     }

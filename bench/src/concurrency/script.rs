@@ -14,7 +14,7 @@ pub(super) enum Step {
     /// Performs the TLS handshake.
     Tls,
     /// Stops reading for a while.
-    Deaf,
+    NotReading,
     /// Repeats this command without reading until all buffers are full. Must be the last step.
     Flood(&'static [u8]),
 }
@@ -97,7 +97,7 @@ impl Author<'_> {
     }
 
     /// Builds a session that requests much data and does not read it.
-    pub(super) fn deaf(&mut self, service: &str) -> Script {
+    pub(super) fn not_reading(&mut self, service: &str) -> Script {
         let mut script = Script::new();
         let command = if service == "imap" {
             self.imap_start(&mut script, false);
@@ -106,7 +106,7 @@ impl Author<'_> {
             self.pop3_start(&mut script, false);
             "RETR 1\r\nRETR 2\r\nRETR 3\r\nRETR 4\r\n".repeat(4)
         };
-        script.push(("deaf", Step::Send(command.into_bytes())));
+        script.push(("not-reading", Step::Send(command.into_bytes())));
         script
     }
 
@@ -154,7 +154,7 @@ impl Author<'_> {
         match self.dice.below(7) {
             0 | 1 => {
                 say(script, "IDLE", "a IDLE\r\n", "+");
-                script.push(("IDLE", Step::Deaf));
+                script.push(("IDLE", Step::NotReading));
                 say(script, "IDLE", "DONE\r\n", "a OK");
             }
             2 => {
@@ -173,7 +173,7 @@ impl Author<'_> {
             }
             4 => {
                 script.push(("FETCH unread", Step::Send(b"a FETCH 1:* BODY.PEEK[]\r\n".to_vec())));
-                script.push(("FETCH unread", Step::Deaf));
+                script.push(("FETCH unread", Step::NotReading));
                 script.push(("FETCH unread", Step::Await("a OK")));
             }
             5 => return script.push(("flood", Step::Flood(b"a NOOP\r\n"))),
@@ -199,7 +199,7 @@ impl Author<'_> {
             1 => {
                 let retrievals: String = (1..5).map(|number| format!("RETR {number}\r\n")).collect();
                 script.push(("RETR unread", Step::Send(retrievals.into_bytes())));
-                script.push(("RETR unread", Step::Deaf));
+                script.push(("RETR unread", Step::NotReading));
                 script.push(("RETR unread", Step::Await(".")));
             }
             _ => return script.push(("flood", Step::Flood(b"NOOP\r\n"))),

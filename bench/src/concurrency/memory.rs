@@ -9,7 +9,7 @@ const READINGS: f64 = 240.0;
 /// The minimum interval between samples, which cost the server CPU time.
 const PAUSE_MIN: Duration = Duration::from_secs(1);
 /// The minimum duration for a verdict. In shorter runs, the store's buffers have not filled once.
-const JUDGED_FROM: Duration = Duration::from_secs(20 * 60);
+const EVALUATED_FROM: Duration = Duration::from_secs(20 * 60);
 /// The growth at which a run fails. The allocator's arenas vary in steps of this size.
 const GROWTH_KIB_MAX: f64 = 32.0 * 1024.0;
 
@@ -25,7 +25,7 @@ pub(super) struct Memory {
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Trend {
     /// Whether the run was long enough for a verdict.
-    judged: bool,
+    evaluated: bool,
     /// The growth of the fitted line over the second half, in KiB.
     growth_kib: f64,
     /// The growth per finished session, in bytes.
@@ -37,7 +37,7 @@ pub(super) struct Trend {
 impl Trend {
     /// Describes the leak if the growth exceeds the limit.
     pub(super) fn leak(&self) -> Option<String> {
-        let grows = self.judged && self.growth_kib > GROWTH_KIB_MAX;
+        let grows = self.evaluated && self.growth_kib > GROWTH_KIB_MAX;
         grows.then(|| format!("memory: {:.0} KiB more over the second half", self.growth_kib))
     }
 }
@@ -66,7 +66,7 @@ impl Memory {
         let (Some(first), Some(last)) = (half.first(), half.last()) else { return Trend::default() };
         let growth_kib = slope(half) * (last.0 - first.0);
         Trend {
-            judged: last.0 >= JUDGED_FROM.as_secs_f64(),
+            evaluated: last.0 >= EVALUATED_FROM.as_secs_f64(),
             growth_kib,
             growth_bytes_per_session: growth_kib * 1024.0 / (last.2 - first.2).max(1.0),
             quarters_kib: [0, 1, 2, 3].map(|quarter| self.quarter(quarter)),
@@ -112,7 +112,7 @@ mod tests {
     }
 
     #[test]
-    fn short_runs_are_not_judged() {
+    fn short_runs_are_not_evaluated() {
         let mut memory = Memory::new(20.0);
         memory.readings = (0..20).map(f64::from).map(|second| (second, second * 1e6, second)).collect();
         assert_eq!(memory.trend().leak(), None);

@@ -35,7 +35,7 @@ enum Stream {
 
 /// An unexpected outcome of waiting for a response.
 #[derive(Debug)]
-pub(super) enum Heard {
+pub(super) enum Unexpected {
     /// An error response.
     Refusal(String),
     /// The connection ended.
@@ -44,9 +44,9 @@ pub(super) enum Heard {
     Silence,
 }
 
-impl From<io::Error> for Heard {
-    fn from(error: io::Error) -> Heard {
-        Heard::End(error.kind().to_string())
+impl From<io::Error> for Unexpected {
+    fn from(error: io::Error) -> Unexpected {
+        Unexpected::End(error.kind().to_string())
     }
 }
 
@@ -100,7 +100,7 @@ impl Wire {
     }
 
     /// Reads up to a line that begins with this.
-    pub(super) async fn line(&mut self, awaited: &str) -> Result<(), Heard> {
+    pub(super) async fn line(&mut self, awaited: &str) -> Result<(), Unexpected> {
         loop {
             while let Some(at) = memchr::memchr(b'\n', &self.input) {
                 let rest = self.input.split_off(at + 1);
@@ -109,21 +109,21 @@ impl Wire {
                     return Ok(());
                 }
                 if refuses(&line) {
-                    return Err(Heard::Refusal(String::from_utf8_lossy(&line).trim_end().to_owned()));
+                    return Err(Unexpected::Refusal(String::from_utf8_lossy(&line).trim_end().to_owned()));
                 }
             }
             // Large responses have many irrelevant lines, so keep only possible matches.
             let mut room = vec![0; 16 * 1024];
             let count = self.read(&mut room).await?;
             if count == 0 {
-                return Err(Heard::End("closed by the server".to_owned()));
+                return Err(Unexpected::End("closed by the server".to_owned()));
             }
             self.keep(room.get(..count).unwrap_or_default(), awaited)?;
         }
     }
 
     /// Buffers input, discarding the complete lines before the first expected or error line.
-    fn keep(&mut self, bytes: &[u8], awaited: &str) -> Result<(), Heard> {
+    fn keep(&mut self, bytes: &[u8], awaited: &str) -> Result<(), Unexpected> {
         self.input.extend_from_slice(bytes);
         let mut start = 0;
         for at in memchr::memchr_iter(b'\n', &self.input) {
@@ -138,14 +138,14 @@ impl Wire {
     }
 
     /// Reads a small chunk of input, without a heap buffer while waiting.
-    pub(super) async fn chunk(&mut self) -> Result<Vec<u8>, Heard> {
+    pub(super) async fn chunk(&mut self) -> Result<Vec<u8>, Unexpected> {
         if let Stream::Plain(stream) = &self.stream {
             stream.readable().await?;
         }
         let mut room = [0; 256];
         let count = self.read(&mut room).await?;
         if count == 0 {
-            return Err(Heard::End("closed by the server".to_owned()));
+            return Err(Unexpected::End("closed by the server".to_owned()));
         }
         Ok(room.get(..count).unwrap_or_default().to_vec())
     }

@@ -10,7 +10,7 @@ use crate::load::History;
 use crate::node;
 use crate::oracle::{Account, Content, Counts, Oracle, Outcome, Tolerance, Violation, differences};
 use crate::random::Random;
-use crate::reader::{self, Door, Wanted};
+use crate::reader::{self, MailEndpoint, Wanted};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
@@ -35,12 +35,12 @@ pub(crate) struct Sight {
     /// Verify every message byte for byte, even if it was verified before.
     pub(crate) all: bool,
     /// Blobs were corrupted. Reads may fail until the repair, but must never return wrong data.
-    pub(crate) mends: bool,
+    pub(crate) repairs: bool,
 }
 
 /// The client history of a cluster and the state of its verification.
 #[derive(Debug, Default)]
-pub(crate) struct Judge {
+pub(crate) struct Verifier {
     oracle: Oracle,
     /// Violations that sessions detected during the load.
     wrong: Vec<Violation>,
@@ -49,7 +49,7 @@ pub(crate) struct Judge {
     pub(crate) counts: Counts,
 }
 
-impl Judge {
+impl Verifier {
     /// Records the responses that the load and the probes received.
     pub(crate) fn record(&mut self, history: History, seen: &[Seen]) {
         self.oracle.record(history.sent);
@@ -66,10 +66,10 @@ impl Judge {
 
     /// Waits for convergence and verifies every node. If a node detects corruption meanwhile, it is
     /// rebuilt and the verification starts again.
-    pub(crate) async fn judge(
+    pub(crate) async fn verify(
         &mut self,
         cluster: &Arc<Cluster>,
-        Sight { all, mends }: Sight,
+        Sight { all, repairs }: Sight,
         random: &mut Random,
     ) -> Result<(), Stop> {
         let mut settled = settle(cluster, random).await?;
@@ -89,7 +89,7 @@ impl Judge {
             }
             // Retry only for states that may be transient: differences and missing or unrepaired
             // mail.
-            let passes = |finding: &Finding| is_loss(finding) || (mends && is_unreadable(finding));
+            let passes = |finding: &Finding| is_loss(finding) || (repairs && is_unreadable(finding));
             let on_its_way = !violations.is_empty() && violations.iter().all(passes) && looks < LOOKS_LATE;
             let settling = violations.is_empty() && !differ.is_empty() && looks < LOOKS;
             if on_its_way || settling {
@@ -127,10 +127,10 @@ impl Judge {
             let known = self.read.entry((number, life)).or_default();
             let before = if all { Arc::default() } else { Arc::clone(known) };
             let wanted: Wanted = Arc::new(move |account, uid| !before.contains(&(account, uid)));
-            let door = Door::Imap(node::doors(super::net::own(number)).imap);
-            let outcomes = reader::read(&door, &cluster.accounts.logins, &wanted).await;
+            let endpoint = MailEndpoint::Imap(node::endpoints(super::net::own(number)).imap);
+            let outcomes = reader::read(&endpoint, &cluster.accounts.logins, &wanted).await;
             *known = Arc::new(listed(&outcomes));
-            let verdict = self.oracle.judge(&outcomes, Tolerance::None);
+            let verdict = self.oracle.verify(&outcomes, Tolerance::None);
             // An unreadable message cannot be identified, so such a reading must not become a
             // baseline.
             self.oracle.absorb(outcomes.iter().filter(|outcome| !has_unreadable(outcome)));
