@@ -23,7 +23,7 @@ const HEADER: [&str; 11] = [
     "unfinished",
     "removed",
     "refused",
-    "restarts",
+    "started",
     "errors",
 ];
 

@@ -1,5 +1,6 @@
 """Tests what operators rely on: reloads, settings checks, exit statuses and errors as JSON."""
 
+import imaplib
 import json
 import signal
 import subprocess
@@ -74,6 +75,22 @@ def test_sighup_applies_settings_to_new_sessions_and_keeps_open_ones(start):
     assert metrics(node)["estafette_config_last_reload_successful"] == 0
     reload(node, "unknown = 1", "")
     assert metrics(node)["estafette_config_last_reload_successful"] == 1
+
+
+def test_sighup_changes_the_filter_and_login_settings(start):
+    node = start("[login]\nallow_plaintext = false\n[filter]\nenabled = true\n")
+    account = node.accounts[1]
+
+    def observed():
+        with mail.smtp(node) as client:
+            client.sendmail("a@remote.test", account["address"], "From: a@remote.test\r\nSubject: s\r\n\r\nText\r\n")
+        with imaplib.IMAP4(*node.address("imap")) as plain:
+            is_scanned = b"X-Spam-Status" in mail.bodies(mail.imap(node, account))[-1]
+            return is_scanned, "LOGINDISABLED" in plain.capabilities
+
+    assert observed() == (True, True)
+    reload(node, "false\n[filter]\nenabled = true", "true\n[filter]\nenabled = false")
+    assert observed() == (False, False)
 
 
 def test_sighup_changes_the_relay_host(start):

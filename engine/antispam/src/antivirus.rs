@@ -5,7 +5,7 @@ use super::stats::{count_result, waited};
 use super::{Caller, Group, ScanResult};
 use crate::Antispam;
 use estafette_filter::Message;
-use estafette_filter::antivirus::ScanError;
+use estafette_filter::antivirus::{ScanError, Scanner};
 use estafette_filter::evidence::Answer;
 use estafette_filter::rules::{Hit, Rules};
 use estafette_filter::sketch::main_image;
@@ -40,7 +40,7 @@ impl Antispam {
         scan: &ScanResult,
         groups: &[Group],
     ) -> Result<(), Reply> {
-        let is_needed = self.config.antivirus_defer && groups.iter().any(|group| group.wants_scan);
+        let is_needed = self.settings().antivirus_defer && groups.iter().any(|group| group.wants_scan);
         let reply = match scan.unscanned.filter(|_| is_needed) {
             None => return Ok(()),
             Some(Unscanned::NoAnswer) => {
@@ -63,9 +63,9 @@ impl Antispam {
         pieces: impl Stream<Item = io::Result<P>>,
         size: u64,
     ) -> (Answer<Option<String>>, Option<Unscanned>) {
-        let Some(scanner) = &self.scanner else { return (Answer::NotAsked, None) };
-        let within = self.config.antivirus_timeout.get();
-        let limit = self.config.antivirus_max_size.as_usize();
+        let Some(scanner) = Scanner::parse(&self.settings().antivirus) else { return (Answer::NotAsked, None) };
+        let within = self.settings().antivirus_timeout.get();
+        let limit = self.settings().antivirus_max_size.as_usize();
         let began = Instant::now();
         let scanned = Box::pin(scanner.scan(pieces, limit, within)).await;
         waited(ANTIVIRUS, began.elapsed());
@@ -91,7 +91,7 @@ impl Antispam {
     pub(crate) async fn read_picture(&self, message: &Message<'_>, rules: &Rules) -> Answer<Vec<Hit>> {
         let Some(reader) = &self.reader else { return Answer::NotAsked };
         let Some(picture) = main_image(message) else { return Answer::NotAsked };
-        let within = self.config.ocr_timeout.get();
+        let within = self.settings().ocr_timeout.get();
         let began = Instant::now();
         let read = Box::pin(reader.read(&picture, within)).await;
         waited("ocr", began.elapsed());

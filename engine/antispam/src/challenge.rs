@@ -63,7 +63,7 @@ impl Antispam {
     ) {
         let is_ours = |address: &Address| self.directory.read().domain_named(&address.domain).is_some();
         let is_elsewhere = || Address::parse(sender).is_ok_and(|sender| !is_ours(&sender));
-        let is_due = || scan.may_challenge && !self.config.release_url.is_empty() && is_elsewhere();
+        let is_due = || scan.may_challenge && !self.settings().release_url.is_empty() && is_elsewhere();
         if !Run::default().timed(CHALLENGE, is_due) {
             return;
         }
@@ -117,8 +117,8 @@ impl Antispam {
         }
         let subject: String = challenge.subject.chars().filter(|c| !c.is_control()).collect();
         let (url, days) = (
-            self.config.release_url.trim_end_matches('/'),
-            self.config.quarantine_retention.millis() / estafette_filter::state::DAY_MS,
+            self.settings().release_url.trim_end_matches('/'),
+            self.settings().quarantine_retention.millis() / estafette_filter::state::DAY_MS,
         );
         Bytes::from(format!(
             "Date: {date}\r\nFrom: Mail Filter <postmaster@{host}>\r\nTo: <{sender}>\r\n\

@@ -74,7 +74,7 @@ impl Antispam {
     /// Returns whether a connecting client is accepted. `trace` generates the queue ID under which
     /// a rejection is recorded.
     pub fn check_client(&self, client: IpAddr, trace: impl FnOnce() -> String) -> bool {
-        let config = &self.config;
+        let config = self.settings();
         // Without quorum the denylist may be stale, and the node defers all mail anyway.
         if !config.enabled || !config.reject_at_connect || self.mail.peers().is_partitioned() {
             return true;
@@ -97,7 +97,7 @@ impl Antispam {
         recipient: &str,
         resolved: &ResolvedRecipient,
     ) -> Result<(), Reply> {
-        let config = &self.config;
+        let config = self.settings();
         if !config.enabled {
             return Ok(());
         }
@@ -168,7 +168,7 @@ impl Antispam {
         if !is_off(spamtrap::STAGE) && self.has_spamtrap_hit(caller.client) {
             return Err(spamtrap::defer(caller.client));
         }
-        if self.config.greylist && !is_off("greylist") {
+        if self.settings().greylist && !is_off("greylist") {
             self.greylist(caller, transaction, sender, recipient).await?;
         }
         Ok(())

@@ -45,7 +45,7 @@ pub(crate) async fn run(antispam: Arc<Antispam>) {
 
 impl Antispam {
     async fn clean_account(&self, at: AccountRef, now_ms: u64) -> Result<(), Error> {
-        let config = &self.config;
+        let config = self.settings();
         for (name, row) in read::names(self.mail.store(), at)? {
             let retention_ms = match row.special_use {
                 _ if name.is_hidden() => config.quarantine_retention.millis(),

@@ -65,7 +65,7 @@ impl Report {
 impl FeedbackObserver for Antispam {
     /// Trains on moved messages in the background. Failures are only logged.
     fn moved(self: Arc<Self>, from: MailboxRef, to: MailboxRef, there: &UidSet) {
-        if !self.config.enabled {
+        if !self.settings().enabled {
             return;
         }
         let (antispam, there) = (self, there.clone());
@@ -85,7 +85,7 @@ impl FeedbackObserver for Antispam {
         change: FlagChange,
         keywords: &[Keyword],
     ) {
-        let Some(marked) = Report::by_keywords(change, keywords).filter(|_| self.config.enabled) else {
+        let Some(marked) = Report::by_keywords(change, keywords).filter(|_| self.settings().enabled) else {
             return;
         };
         let (antispam, uids) = (self, uids.clone());
@@ -192,7 +192,7 @@ impl Antispam {
         let mut text = Text::split(pieces);
         if text.field("X-Spam-Flag").is_some() {
             let name = text.field("X-Queue-ID").unwrap_or_default();
-            text.remove_tags(&self.config.tag, &name);
+            text.remove_tags(&self.settings().tag, &name);
         }
         text.into_pieces().concat()
     }

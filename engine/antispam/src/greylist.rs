@@ -139,7 +139,7 @@ impl Antispam {
             GreylistStatus::New => {
                 self.publish_rejection(Event::Tried(triplet));
                 count("new");
-                Err(defer(self.config.greylist_delay.millis().div_ceil(1000), true))
+                Err(defer(self.settings().greylist_delay.millis().div_ceil(1000), true))
             }
             GreylistStatus::Waiting { left_ms } => {
                 count("pending");
@@ -165,7 +165,7 @@ impl Antispam {
 
     fn grey(&self, triplet: &Triplet) -> GreylistStatus {
         let limits = self.limits();
-        let delay_ms = self.config.greylist_delay.millis();
+        let delay_ms = self.settings().greylist_delay.millis();
         self.state.read().grey(triplet, now_ms(), delay_ms, limits.grey_trusted_ms)
     }
 

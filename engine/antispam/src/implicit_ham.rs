@@ -111,7 +111,7 @@ impl Antispam {
     }
 
     fn learns_ham(&self) -> bool {
-        self.config.enabled && self.config.learn_ham
+        self.settings().enabled && self.settings().learn_ham
     }
 
     fn take_budget(&self, account: AccountId, wanted: usize) -> usize {

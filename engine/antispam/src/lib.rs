@@ -57,7 +57,6 @@ pub use stats::stage_seconds;
 use arc_swap::ArcSwap;
 use estafette_delivery::{Acceptor, SentObserver};
 use estafette_directory::View;
-use estafette_filter::antivirus::Scanner;
 use estafette_filter::network::Network;
 use estafette_filter::ocr::Ocr;
 use estafette_filter::rules::{RuleError, Rules};
@@ -81,7 +80,7 @@ const HOUR_MS: u64 = 3600 * 1000;
 
 /// The spam filter of one node.
 pub struct Antispam {
-    config: Settings,
+    config: ArcSwap<Settings>,
     hostname: String,
     mail: Arc<MailStore>,
     directory: View,
@@ -98,8 +97,7 @@ pub struct Antispam {
     ham_budget: Mutex<implicit_ham::Budget>,
     rules: ArcSwap<Rules>,
     /// The DNS resolver, started on first use; `None` if the system has no name servers.
-    network: OnceLock<Option<Network>>,
-    scanner: Option<Scanner>,
+    network: ArcSwap<OnceLock<Option<Arc<Network>>>>,
     reader: Option<Ocr>,
 }
 
@@ -123,7 +121,7 @@ impl Antispam {
             Rules::shipped().unwrap_or_default()
         });
         let antispam = Arc::new(Antispam {
-            config: config.clone(),
+            config: ArcSwap::from_pointee(config.clone()),
             hostname: hostname.to_owned(),
             directory: mail.directory().clone(),
             // Inside the store's folder, so that events are removed with the accounts that they name.
@@ -137,8 +135,7 @@ impl Antispam {
             spamtrap_hits: Cache::new(spamtrap::HITS_MAX),
             ham_budget: Mutex::default(),
             rules: ArcSwap::from_pointee(rules),
-            network: OnceLock::new(),
-            scanner: Scanner::parse(&config.antivirus),
+            network: ArcSwap::default(),
             reader: Ocr::find(&config.ocr),
         });
         antispam.mail.observe(&antispam);
@@ -157,8 +154,14 @@ impl Antispam {
     }
 
     /// The `[filter]` settings.
-    pub fn settings(&self) -> &Settings {
-        &self.config
+    pub fn settings(&self) -> Arc<Settings> {
+        self.config.load_full()
+    }
+
+    /// Applies new settings, except for `ocr` and the path of `rules`. The DNS caches are dropped.
+    pub fn reload(&self, settings: Settings) {
+        self.config.store(Arc::new(settings));
+        self.network.store(Arc::default());
     }
 
     /// The local replica of the shared state.
@@ -201,28 +204,28 @@ impl Antispam {
 
     fn limits(&self) -> Limits {
         Limits {
-            bulk_recipients: self.config.bulk_recipients,
-            bulk_window_ms: self.config.bulk_window.millis(),
-            campaigns_max: self.config.max_campaigns,
-            grey_trusted_ms: self.config.greylist_lifetime.millis(),
-            traces_ms: self.config.trace_retention.millis(),
+            bulk_recipients: self.settings().bulk_recipients,
+            bulk_window_ms: self.settings().bulk_window.millis(),
+            campaigns_max: self.settings().max_campaigns,
+            grey_trusted_ms: self.settings().greylist_lifetime.millis(),
+            traces_ms: self.settings().trace_retention.millis(),
         }
     }
 
-    fn network(&self) -> Option<&Network> {
+    fn network(&self) -> Option<Arc<Network>> {
         let start = || {
             let settings = estafette_filter::network::Settings {
-                servers: self.config.dns.clone(),
+                servers: self.settings().dns.clone(),
                 hostname: self.hostname.clone(),
-                dnsbl: self.config.dnsbl.clone(),
-                uribl: self.config.uribl.clone(),
-                within: self.config.dns_timeout.get(),
+                dnsbl: self.settings().dnsbl.clone(),
+                uribl: self.settings().uribl.clone(),
+                within: self.settings().dns_timeout.get(),
                 waited: stats::waited,
             };
-            let started = Network::new(settings);
+            let started = Network::new(settings).map(Arc::new);
             started.map_err(|error| tracing::warn!(%error, "DNS checks are disabled")).ok()
         };
-        self.network.get_or_init(start).as_ref()
+        self.network.load().get_or_init(start).clone()
     }
 }
 
@@ -250,7 +253,7 @@ pub enum RulesError {
 
 /// Reloads the rules whenever their file changes, until the node stops.
 async fn reload_rules(antispam: Arc<Antispam>) {
-    let path = antispam.config.rules.clone();
+    let path = antispam.settings().rules.clone();
     if path.as_os_str().is_empty() {
         return;
     }

@@ -42,7 +42,7 @@ impl Antispam {
         );
         let lookups = Lookups { authentication, virus, ..Lookups::default() };
         let message = Message::read(&header, false);
-        scan.set_authentication(sender, &message, lookups.authentication.got(), &self.config.arc_sealers);
+        scan.set_authentication(sender, &message, lookups.authentication.got(), &self.settings().arc_sealers);
         scan.unscanned = unscanned;
         let reputation = scan.authenticated.as_deref().and_then(|domain| self.reputation(domain));
         let history = History { reputation, denied_files, ..history };
@@ -55,7 +55,7 @@ impl Antispam {
             hits: &hits,
             lookups: &lookups,
             history: &history,
-            sealers: &self.config.arc_sealers,
+            sealers: &self.settings().arc_sealers,
         };
         stages::reevaluate(&evidence, &mut scan.results);
         scan.self_spoof_result = stages::self_spoof_result(&evidence);
@@ -73,7 +73,7 @@ impl Antispam {
         as_claimed: Answer<Authentication>,
     ) -> Answer<Authentication> {
         let (client, hello) = (caller.client.to_canonical(), caller.hello);
-        let Some(network) = self.network_for(self.config.allow_clients.contain(client)) else {
+        let Some(network) = self.network_for(self.settings().allow_clients.contain(client)) else {
             return Answer::NotAsked;
         };
         match hashes_of(body, BodyHashing::of_header(header)).await {

@@ -183,7 +183,7 @@ impl Antispam {
             hits: &hits,
             lookups: &lookups,
             history: &history,
-            sealers: &self.config.arc_sealers,
+            sealers: &self.settings().arc_sealers,
         };
         let results = run.evaluate(&evidence);
         let (suspicion, self_spoof_result) =
@@ -208,7 +208,7 @@ impl Antispam {
             beginning: None,
         };
         let Lookups { authentication, .. } = lookups;
-        scan.set_authentication(&input.sender, &message, authentication.got(), &self.config.arc_sealers);
+        scan.set_authentication(&input.sender, &message, authentication.got(), &self.settings().arc_sealers);
         if !input.is_whole {
             scan.beginning =
                 Some(PrefixScan { header: message.header().to_vec(), history, hits, authentication });
@@ -259,7 +259,7 @@ impl Antispam {
     }
 
     async fn look(&self, input: &ScanInput, message: &Message<'_>, bytes: &[u8]) -> Lookups {
-        let is_inside = self.config.allow_clients.contain(input.client);
+        let is_inside = self.settings().allow_clients.contain(input.client);
         let Some(network) = self.network_for(is_inside) else { return Lookups::default() };
         let links = sites_of(message);
         let claimed = (!input.is_whole).then(|| BodyHashes::claimed(message.header()));
@@ -276,12 +276,12 @@ impl Antispam {
         network.look(query).await
     }
 
-    pub(crate) fn network_for(&self, is_inside: bool) -> Option<&estafette_filter::network::Network> {
-        if is_inside && self.config.dns.is_empty() { None } else { self.network() }
+    pub(crate) fn network_for(&self, is_inside: bool) -> Option<Arc<estafette_filter::network::Network>> {
+        if is_inside && self.settings().dns.is_empty() { None } else { self.network() }
     }
 
     fn bulk_threshold(&self) -> usize {
-        usize::try_from(self.config.bulk_recipients).unwrap_or(usize::MAX)
+        usize::try_from(self.settings().bulk_recipients).unwrap_or(usize::MAX)
     }
 
     /// Finds the campaigns of a message and its attachments, with their recipient counts.
@@ -345,7 +345,7 @@ impl Antispam {
         let Known { input, message, author, checksums } = known;
         let (mut history, campaign_refs) = run.timed(stages::BULK, || self.copies(input, message, checksums));
         history.has_spamtrap_hit = run.timed(spamtrap::STAGE, || self.has_spamtrap_hit(input.client));
-        history.is_allowed_client = self.config.allow_clients.contain(input.client);
+        history.is_allowed_client = self.settings().allow_clients.contain(input.client);
         let (state, now_ms) = (self.state.read(), now_ms());
         let claimed = input.sender.rsplit('@').next().unwrap_or_default().to_ascii_lowercase();
         history.was_authenticated =

@@ -25,8 +25,8 @@ impl Antispam {
     /// Records a hit if `recipient` is a spamtrap. The address need not exist.
     pub fn check_spamtrap(&self, client: IpAddr, recipient: &str) {
         let client = client_network(client);
-        let is_spamtrap = self.config.spamtraps.iter().any(|trap| trap.eq_ignore_ascii_case(recipient));
-        if self.config.enabled && is_spamtrap && !self.has_local_hit(client, RENEWED_MS) {
+        let is_spamtrap = self.settings().spamtraps.iter().any(|trap| trap.eq_ignore_ascii_case(recipient));
+        if self.settings().enabled && is_spamtrap && !self.has_local_hit(client, RENEWED_MS) {
             self.spamtrap_hits.insert(client, now_ms());
             self.publish(Event::SpamtrapHit(client));
         }

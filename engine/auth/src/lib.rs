@@ -27,6 +27,7 @@ pub use limits::{Block, Subject};
 pub use sessions::{Purpose, SessionInfo, SessionLogin, SessionRegistry, revocation};
 pub use settings::Settings;
 
+use arc_swap::ArcSwap;
 use cache::Credential;
 use estafette_directory::password::{HashError, Hasher, Parameters};
 use estafette_directory::{Account, Directory, Login};
@@ -81,7 +82,7 @@ pub struct Authenticator {
     /// The pairs with a successful login on this node since it started.
     familiar: Cache<Pair, ()>,
     sessions: Arc<SessionRegistry>,
-    config: Settings,
+    config: ArcSwap<Settings>,
     peers: Arc<Peers>,
     shared_state: Group,
     failures: FailureView,
@@ -142,11 +143,20 @@ impl Authenticator {
             pending: Mutex::default(),
             familiar: Cache::new(FAMILIAR_MAX),
             sessions,
-            config: config.clone(),
+            config: ArcSwap::from_pointee(config.clone()),
             peers,
             shared_state,
             failures,
         }))
+    }
+
+    /// Applies new settings, except for those of password hashing and of the credential cache.
+    pub fn reload(&self, settings: Settings) {
+        self.config.store(Arc::new(settings));
+    }
+
+    fn settings(&self) -> Arc<Settings> {
+        self.config.load_full()
     }
 
     /// Starts replicating failed logins and expiring cached credentials.
@@ -188,7 +198,7 @@ impl Authenticator {
     pub fn blocks(&self) -> Vec<Block> {
         // A copy, so that logins do not wait for the lock meanwhile.
         let pending = self.pending.lock().clone();
-        self.failures.with(self.window(), &pending, |tallies| limits::blocks(tallies, &self.config))
+        self.failures.with(self.window(), &pending, |tallies| limits::blocks(tallies, &self.settings()))
     }
 
     /// Forgets the failed logins of `client` to `account` on all nodes. `None` matches all.
@@ -222,11 +232,11 @@ impl Authenticator {
 
     /// Whether passwords may be sent without TLS.
     pub fn allows_plaintext(&self) -> bool {
-        self.config.allow_plaintext
+        self.settings().allow_plaintext
     }
 
     fn window_ms(&self) -> u64 {
-        self.config.failure_window.millis().max(1000)
+        self.settings().failure_window.millis().max(1000)
     }
 
     fn window(&self) -> u64 {
@@ -235,8 +245,8 @@ impl Authenticator {
 
     /// Returns the delay of a failed login after `failures` earlier ones: an exponential backoff.
     fn delay(&self, failures: u32) -> Duration {
-        let doubled = self.config.failure_delay.millis().saturating_mul(1u64 << failures.min(16));
-        Duration::from_millis(doubled.min(self.config.max_failure_delay.millis()))
+        let doubled = self.settings().failure_delay.millis().saturating_mul(1u64 << failures.min(16));
+        Duration::from_millis(doubled.min(self.settings().max_failure_delay.millis()))
     }
 
     /// Counts a failure. `pair` is `None` for an exempt client.
@@ -303,7 +313,7 @@ impl Authenticator {
         admit: impl FnOnce(&Directory, &Arc<Account>) -> Result<(), Revocation>,
     ) -> Outcome {
         let subject = Subject::of(authcid, self.peers.directory().read().login(authcid).as_ref());
-        let pair = (!self.config.exempt_networks.contain(client)).then(|| (client_network(client), subject));
+        let pair = (!self.settings().exempt_networks.contain(client)).then(|| (client_network(client), subject));
         let before = self.counts(pair);
         let mut outcome = match self.is_blocked(pair, before) {
             true => Outcome::RateLimited,
@@ -350,7 +360,7 @@ impl Authenticator {
     }
 
     fn is_blocked(&self, pair: Option<Pair>, counts: Counts) -> bool {
-        pair.is_some_and(|pair| counts.is_blocked(&self.config, self.familiar.peek(&pair).is_some()))
+        pair.is_some_and(|pair| counts.is_blocked(&self.settings(), self.familiar.peek(&pair).is_some()))
     }
 
     async fn check(&self, name: &str, password: &str, pair: Option<Pair>) -> Outcome {

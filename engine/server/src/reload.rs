@@ -8,6 +8,7 @@ use crate::listeners::Protocols;
 use crate::logging::{self, LogHandle};
 use crate::node::{StartError, certificates};
 use estafette_api::Services;
+use estafette_auth::Settings;
 use estafette_outbound::SenderHandle;
 use estafette_reactor::tls::Certificates;
 use std::path::PathBuf;
@@ -57,6 +58,8 @@ impl Reloader {
         let (filter, hostname) = (logging::filter(&new.log.filter)?, &self.services.hostname);
         self.certificates.replace(certificates(&new, hostname, &self.data)?.0)?;
         self.queue.reload(new.relay.target(hostname)?, new.queue.schedule())?;
+        self.services.auth.reload(new.login.clone());
+        self.services.antispam.reload(new.filter.clone());
         self.protocols.reload(&self.services, &new);
         // This fails only if the subscriber was dropped, and the global one never is.
         let _ = source.log.reload(filter);
@@ -74,9 +77,12 @@ impl Reloader {
 
 /// Returns `running` with those settings of `wanted` that can change without a restart.
 fn reloadable(running: &Config, wanted: &Config) -> Config {
-    let Config { smtp, imap, pop3, relay, queue, tls, log, .. } = wanted.clone();
-    let mut new = Config { smtp, imap, pop3, relay, queue, ..running.clone() };
+    let Config { smtp, imap, pop3, relay, queue, filter, login, tls, log, .. } = wanted.clone();
+    let mut new = Config { smtp, imap, pop3, relay, queue, filter, ..running.clone() };
     (new.tls.certificates, new.log.filter) = (tls.certificates, log.filter);
+    (new.filter.ocr, new.filter.rules) = (running.filter.ocr.clone(), running.filter.rules.clone());
+    let Settings { max_concurrent_hashes, cache_ttl, cache_entries, argon2_memory, argon2_passes, .. } = running.login;
+    new.login = Settings { max_concurrent_hashes, cache_ttl, cache_entries, argon2_memory, argon2_passes, ..login };
     new
 }
 
