@@ -8,8 +8,8 @@
 
 mod cluster;
 mod compare;
-mod corpus;
 mod concurrency;
+mod corpus;
 mod disk;
 mod error;
 mod filter;

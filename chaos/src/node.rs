@@ -3,7 +3,7 @@
 use crate::error::{ChaosError, Stop};
 use crate::finding::Finding;
 use crate::load::{MailEndpoints, Target};
-use crate::reader::{MailEndpoint, Login};
+use crate::reader::{Login, MailEndpoint};
 use crate::wire::ANSWER_WAIT;
 use rustix::process::{Pid, Signal, kill_process};
 use serde::Deserialize;

@@ -102,7 +102,8 @@ async fn client(flow: Flow, number: u32, stop: Arc<AtomicBool>, seen: Arc<Mutex<
     while !stop.load(Ordering::Relaxed) {
         due.tick().await;
         let recipient = nth(&flow.recipients, turn);
-        let result = timeout(PATIENCE, deliver(&mut delivery_session, nth(&flow.doors, door), recipient, &flow)).await;
+        let result =
+            timeout(PATIENCE, deliver(&mut delivery_session, nth(&flow.doors, door), recipient, &flow)).await;
         let took = result.ok().and_then(Result::ok);
         seen.lock().unwrap_or_else(PoisonError::into_inner).note(took);
         if took.is_some() {

@@ -60,7 +60,8 @@ pub(super) async fn work(
                 let at = (turn + turn / step) % services.len();
                 let Some((service, address)) = services.get(at) else { break };
                 let session = session(*address, service, number, &account);
-                let outcome = tokio::time::timeout(SESSION_MAX, session).await.unwrap_or(Err(Unexpected::Silence));
+                let outcome =
+                    tokio::time::timeout(SESSION_MAX, session).await.unwrap_or(Err(Unexpected::Silence));
                 ended.push((due.elapsed(), outcome.map_err(|heard| format!("{service}: {heard:?}"))));
             }
             ended
@@ -91,7 +92,8 @@ pub(super) async fn fill(
     large: &Account,
     fillings: usize,
 ) -> Result<(), BenchError> {
-    let failed = |heard: Unexpected| BenchError::Answer { sent: "mail".to_owned(), answer: format!("{heard:?}") };
+    let failed =
+        |heard: Unexpected| BenchError::Answer { sent: "mail".to_owned(), answer: format!("{heard:?}") };
     let lmtp = node.address("lmtp")?;
     for (number, account) in accounts.iter().enumerate() {
         session(lmtp, "lmtp", number, account).await.map_err(failed)?;
@@ -104,7 +106,12 @@ pub(super) async fn fill(
     Ok(())
 }
 
-async fn session(address: SocketAddr, service: &str, number: usize, account: &Account) -> Result<(), Unexpected> {
+async fn session(
+    address: SocketAddr,
+    service: &str,
+    number: usize,
+    account: &Account,
+) -> Result<(), Unexpected> {
     let (mut dice, mut messages) = (Dice::new(0), Messages::new(number));
     let script = Author { dice: &mut dice, messages: &mut messages, account }.good(service);
     say(&mut Wire::open(address, number).await?, script).await

@@ -2,7 +2,7 @@
 
 use super::node::Account;
 use super::script::{Author, Script, Step};
-use super::wire::{Unexpected, Tls, Wire};
+use super::wire::{Tls, Unexpected, Wire};
 use super::worker::Event;
 use crate::error::BenchError;
 use crate::load::Target;

@@ -4,8 +4,8 @@
 //! Unlike the workloads, these tests start the server themselves, because they count its resources.
 
 mod counts;
-mod good;
 mod flood;
+mod good;
 mod held;
 mod memory;
 mod node;

@@ -9,7 +9,7 @@ use super::counts::{Counts, SERVICES};
 use super::memory::{Memory, Trend};
 use super::node::{Account, Node, NodeOptions};
 use super::script::{Author, Script, Step};
-use super::wire::{Ending, Unexpected, Tls, Wire};
+use super::wire::{Ending, Tls, Unexpected, Wire};
 use crate::error::BenchError;
 use crate::load::Target;
 use crate::message::{Dice, Messages};

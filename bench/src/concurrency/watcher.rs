@@ -1,7 +1,7 @@
 //! The IMAP IDLE sessions of a worker process.
 
 use super::node::Account;
-use super::wire::{Unexpected, Tls, Wire};
+use super::wire::{Tls, Unexpected, Wire};
 use super::worker::{Event, now_us};
 use crate::error::BenchError;
 use crate::load::Target;

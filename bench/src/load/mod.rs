@@ -2,8 +2,8 @@
 
 mod connect;
 mod connection;
-mod delivery_session;
 mod curve;
+mod delivery_session;
 mod greeting;
 mod idle;
 mod imap;
@@ -16,8 +16,8 @@ mod storm;
 mod target;
 
 pub(crate) use connect::{Connect, ConnectKind, Mailbox};
-pub(crate) use delivery_session::DeliverySession;
 pub(crate) use curve::Curve;
+pub(crate) use delivery_session::DeliverySession;
 pub(crate) use idle::{IDLE_STEPS, Idle};
 pub(crate) use imap::Imap;
 pub(crate) use imap_profile::ImapProfile;

@@ -11,7 +11,6 @@ mod disk;
 mod enter;
 mod faults;
 mod gaps;
-mod verify;
 mod member;
 mod net;
 mod operator;
@@ -20,6 +19,7 @@ mod proxy;
 mod repairs;
 mod report;
 mod rounds;
+mod verify;
 
 pub(crate) use enter::enter;
 pub(crate) use report::{ClusterReport, name as fault_name, names as fault_names};

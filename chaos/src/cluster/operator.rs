@@ -8,8 +8,8 @@
 use super::Cluster;
 use super::faults::Scene;
 use super::faults::wipe::empty_and_join;
-use super::verify;
 use super::net::Number;
+use super::verify;
 use crate::error::Stop;
 use crate::random::Random;
 use crate::world::{Checked, check};

@@ -7,7 +7,7 @@
 
 use crate::load::{MailEndpoints, Target};
 use crate::message::{self, Digest, MessageId};
-use crate::oracle::{Account, Erased, Glimpse, Sent, ClientOutcome, Violation};
+use crate::oracle::{Account, ClientOutcome, Erased, Glimpse, Sent, Violation};
 use crate::random::Random;
 use crate::reader::{Imap, number_after};
 use crate::wire::Connection;

@@ -3,11 +3,11 @@
 
 use super::faults::{Claim, Fault, Scene};
 use super::gaps;
-use super::verify::{Verifier, Sight};
 use super::member::Manner;
 use super::prober::{Probes, Seen};
 use super::repairs;
 use super::report::{ClusterReport, OfRound};
+use super::verify::{Sight, Verifier};
 use super::{Cluster, enter, operator};
 use crate::error::{ChaosError, Stop};
 use crate::faults::Planted;

@@ -6,7 +6,7 @@ mod session;
 
 pub(crate) use session::Protocol;
 
-use crate::oracle::{Erased, Sent, Stored, ClientOutcome, Violation};
+use crate::oracle::{ClientOutcome, Erased, Sent, Stored, Violation};
 use crate::random::Random;
 use crate::reader::Login;
 use eraser::Eraser;

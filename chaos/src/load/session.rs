@@ -5,7 +5,7 @@
 
 use super::{Shared, Target};
 use crate::message::{self, Digest, MessageId};
-use crate::oracle::{Account, Sent, ClientOutcome};
+use crate::oracle::{Account, ClientOutcome, Sent};
 use crate::random::Random;
 use crate::wire::Connection;
 use std::io;
@@ -75,7 +75,8 @@ impl Session {
         let bytes = message::size(&mut self.random);
         let text = message::make(id, bytes, &mut self.random);
         let after_mark = self.shared.marked();
-        let told = self.recipients().into_iter().map(|account| (account, ClientOutcome::Unfinished)).collect();
+        let told =
+            self.recipients().into_iter().map(|account| (account, ClientOutcome::Unfinished)).collect();
         let mut sent = Sent { id, digest: Digest::of(&text), after_mark, told };
         let result = self.transaction(connection, &text, &mut sent.told).await;
         let acknowledged = sent.told.iter().filter(|(_, told)| told.must_be_there()).count();

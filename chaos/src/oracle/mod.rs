@@ -14,14 +14,14 @@
 
 mod equal;
 mod history;
-mod verify;
 mod numbers;
 #[cfg(test)]
 mod tests;
+mod verify;
 mod violation;
 
 pub(crate) use equal::differences;
-pub(crate) use history::{Account, Erased, Flags, Glimpse, Sent, Stored, ClientOutcome};
+pub(crate) use history::{Account, ClientOutcome, Erased, Flags, Glimpse, Sent, Stored};
 pub(crate) use verify::{Counts, Tolerance, Verdict};
 pub(crate) use violation::Violation;
 

@@ -53,7 +53,9 @@ pub(crate) async fn read(endpoint: &MailEndpoint, logins: &[Login], wanted: &Wan
             let _place = places.acquire().await;
             let wanted = move |uid| wanted(account, uid);
             let result = match &endpoint {
-                MailEndpoint::Imap(address) => imap::read(address, &login, ANSWER_WAIT, account, &wanted).await,
+                MailEndpoint::Imap(address) => {
+                    imap::read(address, &login, ANSWER_WAIT, account, &wanted).await
+                }
                 MailEndpoint::Pop3(address) => pop3::read(address, &login, account, &wanted).await,
             };
             result.unwrap_or_else(|error| Outcome::Refused(account, error.to_string()))

@@ -1,7 +1,7 @@
 //! The simulated clients, which issue operations and record the responses.
 
 use super::cluster::Cluster;
-use super::history::{Queued, Sent, ClientOutcome, key};
+use super::history::{ClientOutcome, Queued, Sent, key};
 use super::node::Live;
 use super::read;
 use crate::random::Random;
@@ -146,7 +146,13 @@ impl Client {
 
     fn begin(&self, hash: BlobHash, account: AccountRef) {
         let account = account.account;
-        let sent = Sent { account, there: ClientOutcome::No, gone: ClientOutcome::No, removals: 0, flags: SystemFlags::NONE };
+        let sent = Sent {
+            account,
+            there: ClientOutcome::No,
+            gone: ClientOutcome::No,
+            removals: 0,
+            flags: SystemFlags::NONE,
+        };
         self.cluster.history().messages.insert(hash, sent);
     }
 

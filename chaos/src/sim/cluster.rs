@@ -1,12 +1,12 @@
 //! Starts, crashes and restarts the nodes of a simulation.
 
-use super::violation::Rule;
 use super::disk::Loss;
 use super::history::History;
 use super::network::Network;
 use super::node::Live;
 use super::plan::Plan;
 use super::trace::Trace;
+use super::violation::Rule;
 use crate::error::ChaosError;
 use crate::random::Random;
 use estafette_raft::NodeId;

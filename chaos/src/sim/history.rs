@@ -3,8 +3,8 @@
 //!
 //! Every message is unique and is identified by the hash of its bytes.
 
-use super::violation::{Violation, Rule};
 use super::trace::Trace;
+use super::violation::{Rule, Violation};
 use estafette_mailbox::{MailboxRef, MailboxRow, SystemFlags};
 use estafette_queue::EntryId;
 use estafette_storage::BlobHash;

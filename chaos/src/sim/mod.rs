@@ -10,13 +10,11 @@
 //! their responses, and each node is finally verified against that history (`verify`).
 
 mod activity;
-mod violation;
 mod client;
 mod cluster;
 mod convergence;
 mod disk;
 mod history;
-mod verify;
 mod nemesis;
 mod network;
 mod node;
@@ -27,11 +25,12 @@ mod report;
 mod seed;
 mod setup;
 mod trace;
+mod verify;
+mod violation;
 
 use crate::error::ChaosError;
 use crate::head::Head;
 use crate::shim;
-use violation::{Violation, Rule};
 use clap::Args;
 use indicatif::{ProgressBar, ProgressStyle};
 use parking_lot::Mutex;
@@ -43,6 +42,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
+use violation::{Rule, Violation};
 
 /// A seed that runs longer is considered hung.
 const SEED_TIMEOUT: Duration = Duration::from_secs(180);

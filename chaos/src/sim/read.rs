@@ -1,9 +1,9 @@
 //! Reads from a node as a session would, and checks the result against the history.
 
-use super::violation::Rule;
 use super::cluster::Cluster;
-use super::history::{History, Reached, ClientOutcome, key};
+use super::history::{ClientOutcome, History, Reached, key};
 use super::node::Live;
+use super::violation::Rule;
 use estafette_mailbox::read::Message;
 use estafette_mailbox::{AccountRef, AccountState, MailboxRef, MailboxRow, read};
 use estafette_storage::{BlobHash, Read};
@@ -102,7 +102,8 @@ pub(super) fn check_replicated(cluster: &Cluster, hash: BlobHash) {
         plan.nodes > 1 && plan.shards_per_node == 0 && plan.node_event.is_none() && cluster.down().is_empty();
     let copies = nodes.iter().filter(|live| matches!(live.store.blob(&hash), Ok(Some(_)))).count();
     let mut history = cluster.history();
-    let is_kept = history.messages.get(&hash).is_some_and(|sent| sent.gone == ClientOutcome::No && sent.removals == 0);
+    let is_kept =
+        history.messages.get(&hash).is_some_and(|sent| sent.gone == ClientOutcome::No && sent.removals == 0);
     if is_inspectable && is_kept && copies < 2 {
         history.violation(Rule::NotReplicated, format!("{hash} was acknowledged with {copies} copies"));
     }

@@ -1,9 +1,9 @@
 //! The report of a simulation, as text and as JSON.
 
 use super::activity::Activity;
-use super::violation::Violation;
 use super::history::Counts;
 use super::seed::Outcome;
+use super::violation::Violation;
 use crate::head::Head;
 use serde::Serialize;
 use std::collections::BTreeMap;

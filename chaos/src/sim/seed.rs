@@ -2,14 +2,14 @@
 //! (`shim/sim.c`).
 
 use super::activity::{Activity, Log, Observer};
-use super::violation::{Violation, Rule};
 use super::cluster::Cluster;
 use super::disk::Disks;
 use super::history::Counts;
 use super::nemesis::Nemesis;
 use super::plan::Plan;
 use super::trace::Trace;
-use super::{client, verify, operator, setup};
+use super::violation::{Rule, Violation};
+use super::{client, operator, setup, verify};
 use crate::error::ChaosError;
 use crate::random::Random;
 use clap::Args;

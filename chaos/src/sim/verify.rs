@@ -1,11 +1,11 @@
 //! The oracle's final checks, after all faults have ended: the cluster serves and converges, the
 //! replicas of each group are equal, and each of them holds what the clients were told.
 
-use super::violation::Rule;
 use super::client::Client;
 use super::cluster::Cluster;
 use super::history::ClientOutcome;
 use super::node::Live;
+use super::violation::Rule;
 use super::{convergence, read};
 use crate::random::Random;
 use estafette_mailbox::{AccountRef, AccountState, MailboxName, SystemFlags};
@@ -215,7 +215,10 @@ fn mail(cluster: &Cluster, live: &Live, account: AccountRef) {
         let copies = found.get(hash).map_or(&[][..], Vec::as_slice);
         let what = |text: &str| format!("{hash} of {:?} {text} on node {}: {sent:?}", sent.account, live.id);
         match copies {
-            [] if sent.there == ClientOutcome::Yes && sent.gone == ClientOutcome::No && sent.removals == 0 => {
+            [] if sent.there == ClientOutcome::Yes
+                && sent.gone == ClientOutcome::No
+                && sent.removals == 0 =>
+            {
                 violations.push((Rule::Lost, what("was acknowledged and is not there")));
             }
             [] => {}
@@ -254,8 +257,12 @@ fn items(cluster: &Cluster, nodes: &[Arc<Live>], rank: usize) {
                 violations.push((Rule::Lost, what("was acknowledged and is not there")));
             }
             0 => {}
-            1 if item.there == ClientOutcome::No => violations.push((Rule::Unwanted, what("was refused and is there"))),
-            1 if item.gone == ClientOutcome::Yes => violations.push((Rule::Unwanted, what("was removed and is there"))),
+            1 if item.there == ClientOutcome::No => {
+                violations.push((Rule::Unwanted, what("was refused and is there")))
+            }
+            1 if item.gone == ClientOutcome::Yes => {
+                violations.push((Rule::Unwanted, what("was removed and is there")))
+            }
             1 => {}
             _ => violations.push((Rule::Doubled, what("is there more than once"))),
         }

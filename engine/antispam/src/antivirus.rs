@@ -63,7 +63,9 @@ impl Antispam {
         pieces: impl Stream<Item = io::Result<P>>,
         size: u64,
     ) -> (Answer<Option<String>>, Option<Unscanned>) {
-        let Some(scanner) = Scanner::parse(&self.settings().antivirus) else { return (Answer::NotAsked, None) };
+        let Some(scanner) = Scanner::parse(&self.settings().antivirus) else {
+            return (Answer::NotAsked, None);
+        };
         let within = self.settings().antivirus_timeout.get();
         let limit = self.settings().antivirus_max_size.as_usize();
         let began = Instant::now();

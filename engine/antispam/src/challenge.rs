@@ -116,9 +116,10 @@ impl Antispam {
             references = format!("In-Reply-To: {id}\r\nReferences: {id}\r\n");
         }
         let subject: String = challenge.subject.chars().filter(|c| !c.is_control()).collect();
+        let settings = self.settings();
         let (url, days) = (
-            self.settings().release_url.trim_end_matches('/'),
-            self.settings().quarantine_retention.millis() / estafette_filter::state::DAY_MS,
+            settings.release_url.trim_end_matches('/'),
+            settings.quarantine_retention.millis() / estafette_filter::state::DAY_MS,
         );
         Bytes::from(format!(
             "Date: {date}\r\nFrom: Mail Filter <postmaster@{host}>\r\nTo: <{sender}>\r\n\

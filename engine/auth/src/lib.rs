@@ -313,7 +313,8 @@ impl Authenticator {
         admit: impl FnOnce(&Directory, &Arc<Account>) -> Result<(), Revocation>,
     ) -> Outcome {
         let subject = Subject::of(authcid, self.peers.directory().read().login(authcid).as_ref());
-        let pair = (!self.settings().exempt_networks.contain(client)).then(|| (client_network(client), subject));
+        let pair =
+            (!self.settings().exempt_networks.contain(client)).then(|| (client_network(client), subject));
         let before = self.counts(pair);
         let mut outcome = match self.is_blocked(pair, before) {
             true => Outcome::RateLimited,

@@ -81,8 +81,10 @@ fn reloadable(running: &Config, wanted: &Config) -> Config {
     let mut new = Config { smtp, imap, pop3, relay, queue, filter, ..running.clone() };
     (new.tls.certificates, new.log.filter) = (tls.certificates, log.filter);
     (new.filter.ocr, new.filter.rules) = (running.filter.ocr.clone(), running.filter.rules.clone());
-    let Settings { max_concurrent_hashes, cache_ttl, cache_entries, argon2_memory, argon2_passes, .. } = running.login;
-    new.login = Settings { max_concurrent_hashes, cache_ttl, cache_entries, argon2_memory, argon2_passes, ..login };
+    let Settings { max_concurrent_hashes, cache_ttl, cache_entries, argon2_memory, argon2_passes, .. } =
+        running.login;
+    new.login =
+        Settings { max_concurrent_hashes, cache_ttl, cache_entries, argon2_memory, argon2_passes, ..login };
     new
 }
 
