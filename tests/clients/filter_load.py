@@ -107,18 +107,21 @@ def ingest(node, corpus, operations, seconds):
 
 def teach(node, corpus):
     """Trains the Bayes classifier with spam and ham reports."""
-    with mail.imap(node, node.accounts[0]) as client:
-        # Else the line end after each message waits for an acknowledgement.
-        client.socket().setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        for kind, keyword in (("spam", "$Junk"), ("ham", "$NotJunk")):
-            paths = sorted(path for path in pathlib.Path(corpus).glob(f"*{kind}*/*") if path.suffix != ".json")
-            paths = paths[::max(1, len(paths) // TAUGHT)][:TAUGHT]
-            client.create(kind)
-            for path in paths:
-                client.append(kind, None, None, path.read_bytes().replace(b"\0", b""))
-            client.select(kind)
-            for first in range(0, len(paths), MARKED):
-                client.store(f"{first + 1}:{min(first + MARKED, len(paths))}", "+FLAGS", keyword)
+    for kind, keyword in (("spam", "$Junk"), ("ham", "$NotJunk")):
+        paths = sorted(path for path in pathlib.Path(corpus).glob(f"*{kind}*/*") if path.suffix != ".json")
+        paths = paths[::max(1, len(paths) // TAUGHT)][:TAUGHT]
+        # The classifier takes only a small share from each account.
+        for index, account in enumerate(node.accounts):
+            own = paths[index::len(node.accounts)]
+            with mail.imap(node, account) as client:
+                # Else the line end after each message waits for an acknowledgement.
+                client.socket().setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                client.create(kind)
+                for path in own:
+                    client.append(kind, None, None, path.read_bytes().replace(b"\0", b""))
+                client.select(kind)
+                for first in range(0, len(own), MARKED):
+                    client.store(f"{first + 1}:{min(first + MARKED, len(own))}", "+FLAGS", keyword)
 
 
 def knock(node):

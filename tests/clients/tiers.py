@@ -33,6 +33,8 @@ TESTS = {
     "test_durability.py": "full",
     "test_durability.py::test_three_nodes": "full serial",
     "test_filter.py": "default",
+    "test_filter_bayes.py": "default",
+    "test_filter_bayes.py::test_the_classifier_decides_alone_only_with_reports_from_many_accounts": "full",
     "test_filter_clamd.py": "long",
     "test_filter_defaults.py": "default",
     "test_filter_envelope.py": "default",
