@@ -34,6 +34,7 @@ TESTS = {
     "test_durability.py::test_three_nodes": "full serial",
     "test_filter.py": "default",
     "test_filter_bayes.py": "default",
+    "test_filter_bayes.py::test_ham_is_learned_from_mail_that_is_sent_answered_or_kept": "full",
     "test_filter_bayes.py::test_the_classifier_decides_alone_only_with_reports_from_many_accounts": "full",
     "test_filter_clamd.py": "long",
     "test_filter_defaults.py": "default",

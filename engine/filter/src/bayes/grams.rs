@@ -142,6 +142,14 @@ fn score(sum: i64, count: usize) -> f32 {
     sum as f32 / ONE * scale(count)
 }
 
+fn add(weights: &mut [i32], places: &[usize], step: i32) {
+    for place in places {
+        if let Some(weight) = weights.get_mut(*place) {
+            *weight = weight.saturating_add(step);
+        }
+    }
+}
+
 impl Grams {
     /// Prefetches the table for a message with many n-grams. On a busy server the table is cold,
     /// and one sequential read is faster than thousands of random ones.
@@ -191,24 +199,30 @@ impl Grams {
         (step * ONE) as i32
     }
 
-    /// Fits the weights by stochastic gradient descent. The result depends on the order of
+    /// Fits the weights by averaged stochastic gradient descent. The result depends on the order of
     /// `examples`, each of which is an input with a flag for spam.
-    pub(super) fn fit<'a>(examples: impl Iterator<Item = (&'a Sequences, bool)> + Clone) -> Grams {
-        let mut grams = Grams::default();
-        for (sequences, is_spam) in std::iter::repeat_n(examples, EPOCHS).flatten() {
-            let places = sequences.places();
-            let step = grams.step(&places, is_spam);
-            if step == 0 {
-                continue;
-            }
-            for place in places {
-                if let Some(weight) = grams.weights.get_mut(place) {
-                    *weight = weight.saturating_add(step);
+    ///
+    /// The result is the mean of the weights during the last pass. The final weights themselves
+    /// follow the last few examples wherever spam and ham look alike, as their headers can.
+    pub(super) fn fit(examples: &[(&Sequences, bool)]) -> Grams {
+        let (mut current, mut mean) = (Grams::default(), Vec::new());
+        let count = i64::try_from(examples.len()).unwrap_or(i64::MAX);
+        for _ in 0..EPOCHS {
+            mean.clone_from(&current.weights);
+            for ((sequences, is_spam), remaining) in examples.iter().zip((1..=count).rev()) {
+                let places = sequences.places();
+                let step = current.step(&places, *is_spam);
+                if step != 0 {
+                    add(&mut current.weights, &places, step);
+                    add(
+                        &mut mean,
+                        &places,
+                        i32::try_from(i64::from(step) * remaining / count).unwrap_or(step),
+                    );
                 }
             }
         }
-        grams.rounded = grams.weights.iter().copied().map(rounded).collect();
-        grams
+        Grams { rounded: mean.iter().copied().map(rounded).collect(), weights: mean }
     }
 
     /// Returns `None` if the index is out of range.

@@ -152,7 +152,7 @@ impl Model {
             .iter()
             .flat_map(|example| example.sample.parts().map(|part| (&part.grams, example.is_spam)));
         Model {
-            grams: Grams::fit(parts),
+            grams: Grams::fit(&Vec::from_iter(parts)),
             words: count_words(Words::default(), &examples),
             census: Census::of(&examples),
         }
