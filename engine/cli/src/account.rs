@@ -56,7 +56,7 @@ pub enum AccountCommand {
         #[arg(long, value_name = "USERNAME")]
         confirm: Option<String>,
     },
-    /// Set a password; by default one is generated and shown
+    /// Set a password and end the account's sessions; by default one is generated and shown
     Password {
         #[command(flatten)]
         account: AccountArgument,
@@ -67,7 +67,7 @@ pub enum AccountCommand {
         #[arg(long, conflicts_with = "stdin")]
         none: bool,
     },
-    /// Reject logins; mail is still accepted
+    /// Reject logins and end the account's sessions; mail is still accepted
     Disable(AccountArgument),
     /// Allow logins again
     Enable(AccountArgument),

@@ -10,6 +10,9 @@ use hyper::Method;
 #[derive(Debug, Subcommand)]
 pub enum DomainCommand {
     /// Create a domain with its administrator account and its default addresses
+    ///
+    /// The default addresses are abuse, hostmaster, postmaster and webmaster. They are aliases of the
+    /// administrator.
     Create(Box<Create>),
     /// List domains
     List {
@@ -32,7 +35,7 @@ pub enum DomainCommand {
         #[arg(long, value_name = "NAME")]
         confirm: Option<String>,
     },
-    /// Defer all mail and refuse logins for a domain
+    /// Defer all mail for a domain, reject its logins and end its sessions
     Suspend {
         /// The name of the domain
         name: String,
@@ -62,13 +65,13 @@ pub enum DomainCommand {
 pub struct Create {
     /// The name of the domain
     name: String,
-    /// The plan; a subdomain has none
+    /// The plan (see `estafette plan list`); a subdomain uses that of its parent
     #[arg(long, required_unless_present = "subdomain_of", conflicts_with = "subdomain_of")]
     plan: Option<String>,
     /// Create it as a subdomain that shares this domain's plan
     #[arg(long, value_name = "DOMAIN")]
     subdomain_of: Option<String>,
-    /// The prefix of usernames [default: derived from the name]
+    /// The prefix of usernames, as in example0001 [default: derived from the name]
     #[arg(long)]
     prefix: Option<String>,
     /// Free text
@@ -113,7 +116,7 @@ pub struct Change {
     /// The new plan
     #[arg(long)]
     plan: Option<String>,
-    /// The new administrator; the default addresses follow
+    /// The new administrator, who also gets the mail for postmaster and the other default addresses
     #[arg(long, value_name = "ACCOUNT")]
     administrator: Option<String>,
 }

@@ -12,7 +12,7 @@ use hyper::Method;
 pub enum SendAsCommand {
     /// List the grants of an account
     List(AccountArgument),
-    /// Let an account use a sender in MAIL FROM and in the From header
+    /// Allow an account to use an address in MAIL FROM and in the From header
     Add(Grant),
     /// Revoke a grant
     Remove(Grant),

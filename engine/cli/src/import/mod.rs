@@ -42,7 +42,7 @@ pub enum ImportCommand {
         /// How the file quotes lines that begin with "From "
         #[arg(long, value_enum, default_value = "auto")]
         quoting: QuotingChoice,
-        /// Do not make mailboxes from the labels of Google Takeout
+        /// Do not create mailboxes from the labels of Google Takeout
         #[arg(long)]
         ignore_labels: bool,
     },
