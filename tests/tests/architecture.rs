@@ -67,7 +67,7 @@ const EDGES: &[(&str, &str)] = &[
     (
         "server",
         "access antispam api api-types auth cli cluster delivery directory \
-        filter inbound mailbox mailstore outbound peers queue raft reactor storage types",
+        filter inbound mailstore outbound peers raft reactor storage types",
     ),
 ];
 

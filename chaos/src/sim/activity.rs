@@ -16,7 +16,7 @@ use std::time::Duration;
 use tracing::{Event, Level, Subscriber, span};
 
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(50);
-/// A run that transfers more snapshots is in a livelock. Healthy runs transfer a few dozen.
+/// A run that transfers more snapshots is in a livelock. Healthy runs transfer about four.
 const SNAPSHOTS_MAX: u64 = 500;
 /// The crates whose log lines are traced.
 const TRACED: [&str; 3] = ["estafette_cluster", "estafette_mailstore", "estafette_peers"];

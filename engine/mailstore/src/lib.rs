@@ -36,6 +36,7 @@ mod settings;
 mod shard;
 mod spool;
 mod store;
+pub mod verify;
 
 pub use blob_fetch::HEDGE_DELAY;
 pub use error::Error;

@@ -87,9 +87,7 @@ enum CommandError {
     #[error(transparent)]
     Directory(#[from] estafette_directory::Error),
     #[error(transparent)]
-    Mailbox(#[from] estafette_mailbox::Error),
-    #[error(transparent)]
-    Queue(#[from] estafette_queue::Error),
+    Mail(#[from] estafette_mailstore::Error),
 }
 
 /// Parses the arguments of the process and runs the command.

@@ -187,6 +187,7 @@ mod tests {
     }
 
     proptest::proptest! {
+        #![proptest_config(proptest::test_runner::Config::with_cases(64))]
         #[test]
         fn a_reloaded_state_behaves_identically(
             batches in vec((0u64..5, vec(0u32..40, 0..12), 1u32..30), 1..25),

@@ -1,0 +1,176 @@
+//! Verifies a whole store that nothing is writing to.
+//!
+//! The rows of the mailboxes and of the queue are cross-checked, every blob is checked against its
+//! hash, and every reference count against the rows that refer to the blob. Problems are reported
+//! and never repaired.
+
+use crate::Error;
+use estafette_directory::Directory;
+use estafette_storage::{Problem, Progress, View};
+use estafette_types::ShardId;
+use serde::Serialize;
+
+/// The result of [`verify`].
+#[derive(Debug, Default, Serialize)]
+pub struct Report {
+    /// Whether no problem was found.
+    pub good: bool,
+    /// The size of the directory.
+    pub directory: DirectoryCounts,
+    /// The contents of each shard.
+    pub shards: Vec<ShardReport>,
+    /// The number of blobs.
+    pub blobs: u64,
+    /// The total size of the blobs.
+    pub blob_bytes: u64,
+    /// The references from rows to blobs.
+    pub references: u64,
+    /// The references from Raft log entries to blobs.
+    pub log_references: u64,
+    /// The number of unfinished uploads.
+    pub spooled: u64,
+    /// The number of problems, which may exceed the length of `problems`.
+    pub problem_count: u64,
+    /// The first problems of each kind.
+    pub problems: Vec<ProblemReport>,
+}
+
+/// The number of records in the directory.
+#[derive(Debug, Default, Serialize)]
+pub struct DirectoryCounts {
+    /// Hosted domains.
+    pub domains: usize,
+    /// Accounts, including operators.
+    pub accounts: usize,
+    /// Aliases.
+    pub aliases: usize,
+}
+
+/// The contents of a shard.
+#[derive(Debug, Serialize)]
+pub struct ShardReport {
+    /// The shard ID.
+    pub shard: u32,
+    /// Entries in its queue.
+    pub queue_entries: u64,
+    /// Accounts that have rows in it.
+    pub accounts: u64,
+    /// Mailboxes of those accounts.
+    pub mailboxes: u64,
+    /// Messages in those mailboxes.
+    pub messages: u64,
+    /// The total size of those messages.
+    pub bytes: u64,
+    /// Rows that were read.
+    pub rows: u64,
+}
+
+/// An inconsistency or damage.
+#[derive(Debug, Serialize)]
+pub struct ProblemReport {
+    /// `mailbox`, `queue` or `blob`.
+    pub part: &'static str,
+    /// The key of the row, or the hash of the blob.
+    pub location: String,
+    /// What is wrong.
+    pub description: String,
+}
+
+impl Report {
+    fn add(&mut self, part: &'static str, location: String, description: String) {
+        self.problems.push(ProblemReport { part, location, description });
+    }
+}
+
+/// Verifies all shards of `directory` and all blobs. This reads the whole store, and blocks.
+///
+/// # Errors
+/// Fails if the store cannot be read at all. Damaged rows and blobs are problems in the report.
+pub fn verify(
+    view: &View,
+    directory: &Directory,
+    progress: &mut dyn FnMut(Progress),
+) -> Result<Report, Error> {
+    let (mut report, mut references) = (Report::default(), Vec::new());
+    for shard in directory.shards() {
+        check_shard(view, *shard, &mut report, &mut references)?;
+    }
+    let blobs = view.verify(references.into_iter().map(Ok), progress)?;
+    for (location, description) in blobs.problems.iter().map(blob_problem) {
+        report.add("blob", location, description);
+    }
+    let (domains, accounts, aliases) = directory.counts();
+    let problem_count = report.problem_count + blobs.problem_count;
+    Ok(Report {
+        good: problem_count == 0,
+        directory: DirectoryCounts { domains, accounts, aliases },
+        blobs: blobs.blobs,
+        blob_bytes: blobs.bytes,
+        references: blobs.references,
+        log_references: blobs.holds,
+        spooled: blobs.in_flight,
+        problem_count,
+        ..report
+    })
+}
+
+fn check_shard(
+    view: &View,
+    shard: ShardId,
+    report: &mut Report,
+    references: &mut Vec<(u32, estafette_storage::BlobHash)>,
+) -> Result<(), Error> {
+    let mut note = |hash, _| references.push((shard.0, hash));
+    let mail = estafette_mailbox::check(view, shard, &mut note)?;
+    report.problem_count += mail.problem_count;
+    for problem in mail.problems {
+        report.add("mailbox", problem.key.to_string(), problem.what);
+    }
+    let queue = estafette_queue::check(view, shard, &mut note)?;
+    report.problem_count += queue.problem_count;
+    for problem in queue.problems {
+        report.add("queue", problem.key.to_string(), problem.what);
+    }
+    report.shards.push(ShardReport {
+        shard: shard.0,
+        queue_entries: queue.entries,
+        accounts: mail.accounts,
+        mailboxes: mail.mailboxes,
+        messages: mail.messages,
+        bytes: mail.bytes,
+        rows: mail.rows + queue.rows,
+    });
+    Ok(())
+}
+
+fn blob_problem(problem: &Problem) -> (String, String) {
+    match problem {
+        Problem::Damaged { hash, reason } => (hash.to_string(), format!("damaged: {reason}")),
+        Problem::ToFetch { hash } => {
+            (hash.to_string(), "missing; waiting for repair from another node".to_owned())
+        }
+        Problem::Missing { hash, scope: Some(shard) } => {
+            (hash.to_string(), format!("missing, but referenced by shard {shard}"))
+        }
+        Problem::Missing { hash, scope: None } => {
+            (hash.to_string(), "missing, but referenced by a Raft log entry".to_owned())
+        }
+        Problem::WrongCount { hash, scope, stored, counted } => {
+            let description =
+                format!("shard {scope} has a reference count of {stored}, but {counted} references");
+            (hash.to_string(), description)
+        }
+        Problem::Unreferenced { hash, bytes } => (
+            hash.to_string(),
+            format!("unreferenced, but not scheduled for garbage collection ({bytes} bytes)"),
+        ),
+        Problem::StrayChunk { key } => (
+            estafette_mailbox::HexKey(key.clone()).to_string(),
+            "chunk of a blob that does not exist".to_owned(),
+        ),
+        Problem::Unreadable { family, reason } => {
+            (format!("column family {family}"), format!("rows cannot be read: {reason}"))
+        }
+        other => (String::new(), format!("{other:?}")),
+    }
+}
