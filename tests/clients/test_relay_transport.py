@@ -125,6 +125,13 @@ def test_u_label_domain_is_sent_as_a_label(node, relay, header):
     assert parsed(found["text"])["To"] == ("Jörg <info@xn--bcher-kva.test>" if "To:" in header else None)
 
 
+def test_comments_in_addresses_are_encoded(node, relay):
+    header = "To: (Jörg <old@elsewhere.test>) <a@elsewhere.test>, b@elsewhere.test (Köln)"
+    found = relayed(node, relay, f"{header}\r\n\r\ntext\r\n".encode(), options=["SMTPUTF8"])
+    assert found["text"].isascii()
+    assert [to.addr_spec for to in parsed(found["text"])["To"].addresses] == ["a@elsewhere.test", "b@elsewhere.test"]
+
+
 @pytest.mark.needs("openssl")
 @pytest.mark.parametrize("version", [ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3])
 def test_opportunistic_tls_accepts_a_version_1_certificate(node, relay, tmp_path, version):

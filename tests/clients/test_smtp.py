@@ -157,7 +157,7 @@ def test_foreign_originators_are_refused(server, account):
         f"Resent-From: {own}\r\nFrom: {FOREIGN}", f"Resent-From: {FOREIGN}\r\nFrom: {own}",
         f"Resent-Sender: {FOREIGN}\r\nFrom: {own}", f"Subject: x\nFrom: {FOREIGN}",
         f"From {own} Mon\r\nFrom: {FOREIGN}", "From: The Bank", "From: Team:;", "From: <>",
-        "\r\n".join([f"From: {own}"] * 21),
+        "\r\n".join([f"From: {own}"] * 21), f'From:"{"x" * 991}" <{own}>',
     ]
     with connect(server, "submission", account) as client:
         replies = {header: submit(client, account, header) for header in headers}

@@ -9,6 +9,8 @@
 //! | addresses with failures for one subject | distributed guessing | the account, at new addresses |
 //!
 //! However often one client repeats a stale password, it adds only one to the last two counts.
+//! The addresses of one IPv6 site count as one against clients elsewhere, because otherwise a single
+//! home connection could lock any account.
 
 use crate::Settings;
 use estafette_directory::Login;
@@ -19,6 +21,8 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 const FIRST_ADDRESS: IpAddr = IpAddr::V4(Ipv4Addr::UNSPECIFIED);
 const LAST_ADDRESS: IpAddr = IpAddr::V6(Ipv6Addr::from_bits(u128::MAX));
+/// The length of the IPv6 prefix that one customer usually gets at most (RFC 6177).
+const SITE_PREFIX_BITS: u32 = 48;
 
 /// The target of a login attempt. The order of the variants is part of the Raft log format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -129,16 +133,17 @@ pub(crate) struct Counts {
     pub(crate) failures: u32,
     /// The subjects with failures from the address.
     pub(crate) subjects: u32,
-    /// The addresses with failures for the subject.
+    /// The addresses with failures for the subject. Each site but the client's own counts as one.
     pub(crate) addresses: u32,
 }
 
 impl Counts {
     pub(crate) fn of(pair: Pair, tallies: &[&Tally]) -> Counts {
+        let merged = |address| if site(address) == site(pair.0) { address } else { site(address) };
         Counts {
             failures: tallies.iter().fold(0, |sum, tally| tally.get(pair).saturating_add(sum)),
             subjects: distinct(tallies.iter().flat_map(|tally| tally.subjects_of(pair.0))),
-            addresses: distinct(tallies.iter().flat_map(|tally| tally.addresses_of(pair.1))),
+            addresses: distinct(tallies.iter().flat_map(|tally| tally.addresses_of(pair.1)).map(merged)),
         }
     }
 
@@ -147,6 +152,14 @@ impl Counts {
     pub(crate) fn is_blocked(self, settings: &Settings, familiar: bool) -> bool {
         self.failures.max(self.subjects) >= settings.failures_per_address
             || (!familiar && self.addresses >= settings.addresses_per_account)
+    }
+}
+
+/// Returns an IPv4 address as it is, and the /48 of an IPv6 address.
+fn site(address: IpAddr) -> IpAddr {
+    match address {
+        IpAddr::V4(_) => address,
+        IpAddr::V6(six) => IpAddr::V6((six.to_bits() & !(u128::MAX >> SITE_PREFIX_BITS)).into()),
     }
 }
 

@@ -19,6 +19,9 @@ use std::collections::BTreeSet;
 const ORIGINATOR_FIELDS: [&str; 4] = ["From", "Sender", "Resent-From", "Resent-Sender"];
 /// The most originator fields in a header. Each address costs a directory lookup.
 const ORIGINATOR_FIELDS_MAX: usize = 20;
+/// The most bytes without white space in an originator field. More do not fit on a folded line
+/// (RFC 5322 §2.1.1), so a server would cut them, and could change the addresses after the check.
+const WORD_MAX_BYTES: usize = 997;
 
 impl Inbound {
     /// Returns the first of `addresses` that the account may not send as.
@@ -87,17 +90,20 @@ impl Pipeline<'_> {
 
 /// The distinct addresses in all originator fields.
 fn header_addresses(text: &Text) -> Result<Vec<Address>, Reply> {
-    let named = text.header_fields().filter_map(|field| {
-        Some((ORIGINATOR_FIELDS.into_iter().find(|name| field.is(name))?, field.value()))
-    });
+    let named = text
+        .header_fields()
+        .filter_map(|field| Some((ORIGINATOR_FIELDS.into_iter().find(|name| field.is(name))?, field)));
     let mut addresses = BTreeSet::new();
-    for (count, (name, value)) in named.enumerate() {
+    for (count, (name, field)) in named.enumerate() {
         if count == ORIGINATOR_FIELDS_MAX {
             return Err(rejected(format!("Error: too many {name} headers")));
         }
+        if field.raw().split(u8::is_ascii_whitespace).any(|word| word.len() > WORD_MAX_BYTES) {
+            return Err(rejected(format!("Error: line too long in {name} header")));
+        }
         let malformed =
             || rejected(format!("Error: malformed {name} header; write it as \"Name\" <user@domain>"));
-        for address in originators(value).ok_or_else(malformed)? {
+        for address in originators(field.value()).ok_or_else(malformed)? {
             addresses.insert(Address::parse(&address).map_err(|_| malformed())?);
         }
     }

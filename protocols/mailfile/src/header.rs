@@ -89,7 +89,11 @@ impl State {
         };
         let mut state = State::default();
         if has("X-Mozilla-Status") && (writer == Writer::Thunderbird || is_prepended("X-Mozilla-Status")) {
-            state.expunged = state.add_mozilla(message) & MOZILLA_EXPUNGED != 0;
+            // A field below a trace field came with the message, so its sender may have written it.
+            let mut above_trace =
+                header(message).take_while(|field| !is_any(field, &["Received", "Return-Path"]));
+            state.expunged = state.add_mozilla(message) & MOZILLA_EXPUNGED != 0
+                && above_trace.any(|field| field.is("X-Mozilla-Status"));
             state.date_ms = date_ms(message);
             return state;
         }

@@ -63,6 +63,19 @@ async fn distributed_guessing_blocks_new_addresses_but_not_the_owner() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn one_ipv6_site_blocks_an_account_only_for_itself() {
+    let fixture = Fixture::new(Settings { addresses_per_account: 3, ..quick() }).await;
+    for client in ["2001:db8:1:1::1", "2001:db8:1:2::1", "2001:db8:1:3::1"] {
+        assert_eq!(fixture.login_from(client, NAME, "guess").await, "wrong");
+    }
+    assert_eq!(fixture.login_from("2001:db8:1:4::1", NAME, RIGHT).await, "rate limited");
+    for client in ["2001:db8:2::1", "198.51.100.1"] {
+        assert_eq!(fixture.login_from(client, NAME, RIGHT).await, "success", "{client}");
+    }
+    fixture.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_exempt_network_is_neither_counted_nor_blocked() {
     let exempt_networks = ["192.0.2.0/24".parse().unwrap()].into_iter().collect();
     let settings = Settings { failures_per_address: 2, addresses_per_account: 2, exempt_networks, ..quick() };

@@ -1,6 +1,9 @@
 //! Rewrites a UTF-8 header field in ASCII (RFC 6857 §3.1): domains become A-labels, and text
 //! becomes encoded words (RFC 2047). A local part has no ASCII form.
+//!
+//! Invariant: a rewritten field names the same addresses, because submission has checked them.
 
+use super::LINE_MAX_BYTES;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use estafette_mime::{Field, decode_words};
@@ -43,13 +46,15 @@ pub(super) fn to_ascii(field: &Field<'_>) -> Option<String> {
     }
     let (name, value) = (str::from_utf8(field.name()).ok()?, str::from_utf8(field.value()).ok()?);
     let value = if ADDRESS_FIELDS.iter().any(|known| field.is(known)) {
-        with_a_labels(&with_encoded_names(value))
+        with_a_labels(&with_encoded_names(value)?)
     } else if STRUCTURED_FIELDS.iter().any(|known| field.is(known)) {
         with_a_labels(value)
     } else {
         encoded_words(value)
     };
-    Some(format!("{name}: {}\r\n", value.trim())).filter(|field| field.is_ascii())
+    // A word that has outgrown a line would be cut, which can change its meaning.
+    let fits = |field: &str| field.split_ascii_whitespace().all(|word| word.len() < LINE_MAX_BYTES);
+    Some(format!("{name}: {}\r\n", value.trim())).filter(|field| field.is_ascii() && fits(field))
 }
 
 /// Replaces each U-label domain that follows an `@`.
@@ -66,12 +71,20 @@ fn with_a_labels(value: &str) -> String {
     out
 }
 
-/// Encodes the display names and group names of an address list.
-fn with_encoded_names(value: &str) -> String {
+/// Encodes the display names, group names and comments of an address list. Returns `None` if a
+/// comment is not closed.
+fn with_encoded_names(value: &str) -> Option<String> {
     // The text since the last separator, as it is written and without its quoting.
     let (mut out, mut written, mut name) = (String::new(), String::new(), String::new());
     let (mut is_quoted, mut is_escaped) = (false, false);
-    for c in value.chars() {
+    let mut chars = value.chars();
+    while let Some(c) = chars.next() {
+        if !is_quoted && c == '(' {
+            let (raw, text) = comment(&mut chars)?;
+            written.extend(["(", &if raw.is_ascii() { raw } else { encoded_words(&text) }, ")"]);
+            name.extend(["(", &text, ")"]);
+            continue;
+        }
         if !is_quoted && matches!(c, '<' | ':' | '>' | ',' | ';') {
             match matches!(c, '<' | ':') && !written.is_ascii() {
                 true => out.extend([" ", &encoded_words(&name), " "]),
@@ -90,7 +103,25 @@ fn with_encoded_names(value: &str) -> String {
             _ => name.push(c),
         }
     }
-    out + &written
+    Some(out + &written)
+}
+
+/// Reads a comment after its opening parenthesis. Returns its content as it is written, and without
+/// its quoting.
+fn comment(chars: &mut std::str::Chars<'_>) -> Option<(String, String)> {
+    let (mut raw, mut text, mut depth) = (String::new(), String::new(), 1_usize);
+    loop {
+        let mut c = chars.next()?;
+        match c {
+            '(' => depth += 1,
+            ')' if depth == 1 => return Some((raw, text)),
+            ')' => depth -= 1,
+            '\\' => raw.push(std::mem::replace(&mut c, chars.next()?)),
+            _ => {}
+        }
+        raw.push(c);
+        text.push(c);
+    }
 }
 
 /// Encodes a text, which may be folded and may already contain encoded words.

@@ -65,6 +65,26 @@ fn utf8_headers_become_ascii_unless_a_local_part_prevents_it() {
     assert_eq!(converted(impossible, SEVEN_BIT), impossible);
 }
 
+#[test]
+fn a_comment_stays_a_comment() {
+    for (given, expected) in [
+        ("a@x.test (é)", "a@x.test (=?utf-8?b?w6k=?=)"),
+        ("(é <b@y.test>) <a@x.test>", "(=?utf-8?b?w6kgPGJAeS50ZXN0Pg==?=) <a@x.test>"),
+        ("é (\") <a@x.test>", "=?utf-8?b?w6kgKCIp?= <a@x.test>"),
+        ("(a, (b) \\) c:) <a@bücher.test>", "(a, (b) \\) c:) <a@xn--bcher-kva.test>"),
+        ("(é <a@x.test>", "(é <a@x.test>"),
+    ] {
+        let out = converted(format!("From: {given}\r\n\r\n").as_bytes(), SEVEN_BIT);
+        assert_eq!(String::from_utf8(out).unwrap(), format!("From: {expected}\r\n\r\n"));
+    }
+}
+
+#[test]
+fn a_labels_never_make_a_word_too_long_for_a_line() {
+    let given = format!("From: {}\r\n\r\n", vec!["a@bücher.test"; 60].join(","));
+    assert_eq!(converted(given.as_bytes(), SEVEN_BIT), given.as_bytes());
+}
+
 fn content() -> impl Strategy<Value = String> {
     "(\r\n|\r|\n|\0| |=|é|x{72}|y--b|z{1000}){0,12}"
 }

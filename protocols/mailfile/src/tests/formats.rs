@@ -153,6 +153,8 @@ fn only_the_writers_own_state_fields_count() {
     let twice = "X-Mozilla-Status: 0000\r\nStatus: RO\r\nX-Mozilla-Status: 0009\r\n";
     assert_eq!(state(twice, Writer::Thunderbird), State::default());
     assert!(state("X-Mozilla-Status: 0009\r\n", Writer::Other).expunged);
+    assert!(state("X-Mozilla-Status: 0009\r\nReceived: x\r\n", Writer::Thunderbird).expunged);
+    assert!(!state("Received: x\r\nX-Mozilla-Status: 0009\r\n", Writer::Thunderbird).expunged);
     assert!(!state("Return-Path: <>\r\nX-Mozilla-Status: 0008\r\n", Writer::Other).expunged);
     assert_eq!(state("X-Mozilla-Status: 0009\r\nX-UID: 4\r\n", Writer::Other), State::default());
     assert_eq!(state("Return-Path: <>\r\nX-Gmail-Labels: Trash\r\n", Writer::Other), State::default());
