@@ -224,7 +224,7 @@ def test_dovecot_mbox(dovecot, target):
     whole = (dovecot.mail / "inbox").read_bytes()
     assert target.load("mbox", write(dovecot.home / "inbox.bz2", bz2.compress(whole)))["duplicates"] == 2
     summary = target.load("mbox", write(dovecot.home / "cut", whole[:-10]), status=1)
-    assert "missing in the source" in summary["problems"][0]["reason"]
+    assert summary["imported"] == 1 and "missing in the source" in summary["problems"][0]["reason"]
     summary = target.load("mbox", write(dovecot.home / "cut.gz", gzip.compress(whole)[:-10]), status=1)
     assert "gzip" in summary["problems"][0]["reason"]
 

@@ -75,6 +75,7 @@ TESTS = {
     "test_imap_syntax.py": "default",
     "test_import.py": "default three_nodes any_driver",
     "test_import.py::test_a_profile_of_thunderbird": "long",
+    "test_import.py::test_offlineimap_tree": "full",
     "test_inbox.py": "default three_nodes",
     "test_inbox.py::test_a_large_inbox_is_renamed_whole": "full three_nodes",
     "test_large.py": "full serial",

@@ -4,8 +4,8 @@
 //!
 //! - A line with a date, or `From -` alone, is a separator after an empty line or before a header
 //!   field. `From ` alone is one after an empty line.
-//! - Any other such line is a separator between an empty line and a header field, if it names a
-//!   sender or if the file's first separator has no date either.
+//! - Any other such line is a separator before a header field if two of these are true: it follows
+//!   an empty line, it names a sender, and the file's first separator has no date either.
 //!
 //! The empty line before a separator is not part of the message. mutt and Dovecot do not quote
 //! `From ` lines, and give the size of the body in `Content-Length`. That size is trusted only if a
@@ -146,14 +146,13 @@ impl<R: BufRead> Mbox<R> {
         }
         let first = input.line(0);
         let undated = separator_date(first).is_none();
-        if !(first.starts_with(b"From ") && first.ends_with(b"\n")) {
-            let is_empty = first.is_empty();
-            input.end()?;
-            if !is_empty {
-                return Ok(None);
-            }
+        let (is_empty, is_whole) = (first.is_empty(), first.ends_with(b"\n"));
+        let mut mbox = Mbox { input, limit, quoting, undated, counted: false };
+        if is_whole && mbox.is_separator(0, true) {
+            return Ok(Some(mbox));
         }
-        Ok(Some(Mbox { input, limit, quoting, undated, counted: false }))
+        mbox.input.end()?;
+        Ok(is_empty.then_some(mbox))
     }
 
     /// The number of bytes that were consumed so far.
@@ -196,7 +195,7 @@ impl<R: BufRead> Mbox<R> {
         let mut text =
             Partial { body: Vec::new(), limit, too_large: false, pending_blank: false, line_start: true };
         let was_counted = std::mem::take(&mut self.counted);
-        let (mut in_header, mut length, mut announced_end) = (true, None, 0);
+        let (mut in_header, mut length) = (true, None);
         loop {
             if text.line_start && self.is_separator(0, text.pending_blank || text.is_empty()) {
                 return Ok((text, false));
@@ -204,24 +203,34 @@ impl<R: BufRead> Mbox<R> {
             let chunk = self.input.line(0);
             if chunk.is_empty() {
                 self.input.end()?;
-                let truncated = was_counted && !text.pending_blank && self.input.offset() < announced_end;
-                return Ok((text, truncated));
+                return Ok((text, false));
             }
             // Thunderbird and Takeout quote. In their files, the field is the sender's own.
             if in_header && text.line_start && writer == Writer::Other {
-                length = content_length(chunk).or(length);
+                length =
+                    content_length(chunk).filter(|length| *length <= LENGTH_MAX_BYTES.max(limit)).or(length);
             }
             text.append(chunk, self.quoting);
             let read = chunk.len();
             self.input.consume(read);
             in_header &= !text.pending_blank;
             if let Some(length) = length.take_if(|_| !in_header) {
-                announced_end = self.input.offset().saturating_add(length as u64);
                 if let Some(gap) = self.gap_after(length) {
                     self.read_counted(&mut text, length);
                     self.input.consume(gap);
                     self.counted = true;
                     return Ok((text, false));
+                }
+                // A complete file ends with an empty line.
+                let rest = self.input.peek(length);
+                if was_counted
+                    && rest.len() < length
+                    && !rest.ends_with(b"\n\n")
+                    && !rest.ends_with(b"\n\r\n")
+                {
+                    self.read_counted(&mut text, length);
+                    self.input.end()?;
+                    return Ok((text, true));
                 }
             }
         }
@@ -229,9 +238,6 @@ impl<R: BufRead> Mbox<R> {
 
     /// If a message can end `length` bytes ahead, returns the size of the empty line after it.
     fn gap_after(&mut self, length: usize) -> Option<usize> {
-        if length > LENGTH_MAX_BYTES.max(self.limit) {
-            return None;
-        }
         let body = Some(self.input.peek(length)).filter(|body| body.len() == length)?;
         let ends_line = body.last().is_none_or(|byte| *byte == b'\n');
         let next = self.input.line(length);
@@ -240,7 +246,7 @@ impl<R: BufRead> Mbox<R> {
         (at_end || (gap > 0 || ends_line) && self.is_separator(length + gap, gap > 0)).then_some(gap)
     }
 
-    /// Appends a body of `left` bytes, which have been peeked at.
+    /// Appends a body of `left` bytes, or the rest of the file if that is less.
     fn read_counted(&mut self, text: &mut Partial, mut left: usize) {
         let quoting = if self.quoting == Quoting::Auto { Quoting::None } else { self.quoting };
         while let Some(chunk) = Some(self.input.line(0)).filter(|chunk| left > 0 && !chunk.is_empty()) {
@@ -274,7 +280,7 @@ impl<R: BufRead> Mbox<R> {
         if is_plain {
             after_blank || before_field
         } else {
-            after_blank && before_field && (has_sender || self.undated)
+            before_field && if after_blank { has_sender || self.undated } else { has_sender && self.undated }
         }
     }
 }

@@ -234,7 +234,7 @@ impl<'a> Walk<'a> {
     }
 
     fn mboxes(&mut self, directory: &Path, depth: usize) {
-        if is_maildir(directory) {
+        if maildir::is_part(&directory.join("cur")) {
             return self.remark(directory, Remark::OtherMaildir);
         }
         for (path, kind) in self.children(directory, depth) {

@@ -26,6 +26,8 @@ fn undated_and_unspaced_separators_split() {
             "{separator}"
         );
     }
+    assert_eq!(bodies(b"From a@b\nA: 1\n\nx\nFrom a@b\nA: 2\n").len(), 2);
+    assert!(Mbox::open(b"From here on\nprose\n".as_slice(), LIMIT, Quoting::Auto).unwrap().is_none());
     assert_eq!(bodies(format!("{FROM}A: 1\n\nx\n{FROM}A: 2\n").as_bytes()).len(), 2);
     assert_eq!(bodies(format!("{FROM}A: 1\n\nx\n{FROM}prose\n").as_bytes()).len(), 1);
     assert_eq!(bodies(format!("{FROM}A: 1\n\nFrom the agenda\nTopic: x\n").as_bytes()).len(), 1);
@@ -53,7 +55,7 @@ fn a_correct_content_length_protects_the_body() {
 
 #[test]
 fn a_file_that_ends_inside_a_counted_message_is_truncated() {
-    let text = format!("{FROM}Content-Length: 2\n\nx\n\n{FROM}Content-Length: 50\n\ncut");
+    let text = format!("{FROM}Content-Length: 2\n\nx\n\n{FROM}Content-Length: 500\n\nx\n\n{FROM}A: cut");
     let truncated = |entry| matches!(entry, Entry::Message(message) if message.truncated);
     assert_eq!(
         read_all(text.as_bytes(), LIMIT).into_iter().map(truncated).collect::<Vec<_>>(),
