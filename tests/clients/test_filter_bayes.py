@@ -58,13 +58,13 @@ def store(node, account, messages, flag, mailbox="INBOX"):
 
 
 def expect(node, spam, ham):
-    """Waits until the shared classifier has these numbers of messages."""
+    """Waits until each node's classifier has these numbers of messages."""
     def learned():
-        found = metrics(node)
-        return [found.get(f'estafette_filter_bayes_training_messages{{class="{name}"}}') for name in ("spam", "ham")]
+        name = 'estafette_filter_bayes_training_messages{{class="{}"}}'
+        return {(found[name.format("spam")], found[name.format("ham")]) for found in map(metrics, node.nodes)}
 
-    until(lambda: learned() == [spam, ham], 30)
-    assert learned() == [spam, ham]
+    until(lambda: learned() == {(spam, ham)}, 30)
+    assert learned() == {(spam, ham)}
 
 
 def test_phishing_and_office_letters_do_not_junk_newsletters(tmp_path):
