@@ -243,6 +243,7 @@ async fn imap_sessions_are_proxied_to_the_shard() {
     other.send("a APPEND INBOX {3+}\r\nnew").await;
     other.line("a OK").await;
     client.line("* 2 EXISTS").await;
+    client.line("* 2 RECENT").await;
     client.send("DONE\r\nf FETCH 1 BODY[]\r\ng LOGOUT").await;
     client.line("e OK").await;
     client.line("* 1 FETCH (").await;

@@ -65,7 +65,9 @@ pub fn recipient(arguments: &str) -> Result<Recipient, Error> {
         if name.eq_ignore_ascii_case("NOTIFY") {
             notify = Some(seen.value("NOTIFY", value, dsn_notify)?);
         } else if name.eq_ignore_ascii_case("ORCPT") {
-            let is_dropped = |text: &str| text.len() > ORCPT_MAX || text.ends_with(';');
+            let has_no_address =
+                |text: &str| text.split_once(';').is_some_and(|(_, address)| address.is_empty());
+            let is_dropped = |text: &str| text.len() > ORCPT_MAX || has_no_address(text);
             let read =
                 |text: &str| if is_dropped(text) { Some(None) } else { original_recipient(text).map(Some) };
             original = seen.value("ORCPT", value, read)?;
@@ -239,6 +241,7 @@ mod tests {
         assert_eq!((envelope.declared_size, envelope.auth, envelope.dsn_envelope_id), (Some(2), None, None));
         let original = |value: &str| recipient(&format!("TO:<b@c.d> ORCPT=rfc822;{value}")).unwrap().original;
         assert_eq!(original("SRS0=x=y@c.d"), Some(("rfc822".into(), "SRS0=x=y@c.d".into())));
+        assert_eq!(original("a;"), Some(("rfc822".into(), "a;".into())));
         assert_eq!((original(""), original(&"x".repeat(500))), (None, None));
     }
 
