@@ -42,7 +42,7 @@ dnsbl = []
 uribl = []
 dns = ["127.0.0.1:{port}"]
 """
-Letter = collections.namedtuple("Letter", "kind sender text to")
+Planned = collections.namedtuple("Planned", "kind sender text to")
 
 
 def corpus(folder):
@@ -77,12 +77,12 @@ def varied(text, dice, words):
 def plan(found, people, messages, dice):
     """Returns all messages of the day in order of arrival."""
     words = [word.encode() for word in "garden letter window silver morning bridge paper winter island music".split()]
-    letters, number = [], 0
+    schedule, number = [], 0
 
     def add(kind, sender, path, to, change=lambda text: text, when=None):
         nonlocal number
         number += 1
-        letters.append((dice.random() if when is None else when, number, Letter(kind, sender, change(read(path, number)), to)))
+        schedule.append((dice.random() if when is None else when, number, Planned(kind, sender, change(read(path, number)), to)))
 
     for path in dice.sample(found["good"], messages * 2 // 3):
         add("good", f"p{dice.randrange(300)}@known.test", path, dice.choice(people))
@@ -97,7 +97,7 @@ def plan(found, people, messages, dice):
         for to in dice.sample(people, COPIES):
             when = start + dice.random() * 2 / HOURS
             add("campaign", f"{dice.getrandbits(30):x}@nobody.test", path, to, lambda text: varied(text, dice, words), when)
-    return [(number, letter) for _, number, letter in sorted(letters, key=lambda entry: entry[:2])]
+    return [(number, planned) for _, number, planned in sorted(schedule, key=lambda entry: entry[:2])]
 
 
 def ids(client, mailbox):
@@ -149,17 +149,17 @@ def main():
 
 def day(server, options, dice):
     people = server.nodes[0].accounts[1:PEOPLE + 1]
-    letters = plan(corpus(options.corpus), [person["address"] for person in people], options.messages, dice)
-    kinds = {number: letter.kind for number, letter in letters}
+    schedule = plan(corpus(options.corpus), [person["address"] for person in people], options.messages, dice)
+    kinds = {number: planned.kind for number, planned in schedule}
     seen, refused, began = {}, 0, time.monotonic()
     for hour in range(HOURS):
-        for number, letter in letters[hour * len(letters) // HOURS:(hour + 1) * len(letters) // HOURS]:
+        for number, planned in schedule[hour * len(schedule) // HOURS:(hour + 1) * len(schedule) // HOURS]:
             try:
                 # A campaign comes from a botnet.
-                source = f"127.{number % 200 + 1 if letter.kind == 'campaign' else 0}.0.1"
+                source = f"127.{number % 200 + 1 if planned.kind == 'campaign' else 0}.0.1"
                 with smtplib.SMTP(*dice.choice(server.nodes).address("smtp"), timeout=60, source_address=(source, 0)) as client:
-                    client.ehlo("mail." + letter.sender.split("@")[1])
-                    client.sendmail(letter.sender, [letter.to], letter.text)
+                    client.ehlo("mail." + planned.sender.split("@")[1])
+                    client.sendmail(planned.sender, [planned.to], planned.text)
             except smtplib.SMTPException:
                 refused += 1
         time.sleep(2)

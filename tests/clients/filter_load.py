@@ -46,7 +46,7 @@ LOADS = {
     "signed": ("real mail that came before, with a signature (RSA, 2048 bits)", True, ""),
 }
 # Messages of each kind that are marked, and how many at once.
-TAUGHT = 500
+TRAINING_MESSAGES = 500
 MARKED = 50
 # One message of so many is signed, which takes Python long.
 SIGNED_ONE_OF = 12
@@ -105,11 +105,11 @@ def ingest(node, corpus, operations, seconds):
     return found["per_second"], found["used"]["cpu_seconds"] * 1000 / found["operations"]
 
 
-def teach(node, corpus):
+def train(node, corpus):
     """Trains the Bayes classifier with spam and ham reports."""
     for kind, keyword in (("spam", "$Junk"), ("ham", "$NotJunk")):
         paths = sorted(path for path in pathlib.Path(corpus).glob(f"*{kind}*/*") if path.suffix != ".json")
-        paths = paths[::max(1, len(paths) // TAUGHT)][:TAUGHT]
+        paths = paths[::max(1, len(paths) // TRAINING_MESSAGES)][:TRAINING_MESSAGES]
         # The classifier takes only a small share from each account.
         for index, account in enumerate(node.accounts):
             own = paths[index::len(node.accounts)]
@@ -124,7 +124,7 @@ def teach(node, corpus):
                     client.store(f"{first + 1}:{min(first + MARKED, len(own))}", "+FLAGS", keyword)
 
 
-def knock(node):
+def pass_greylist(node):
     """Takes the sender of the load through the greylisting delay."""
     for account in node.accounts:
         with mail.smtp(node) as client:
@@ -139,9 +139,9 @@ def server(config, corpus):
     with tempfile.TemporaryDirectory() as folder:
         node = Node(folder, config=config, accounts=ACCOUNTS).start()
         try:
-            teach(node, corpus)
+            train(node, corpus)
             if config != NONE:
-                knock(node)
+                pass_greylist(node)
             yield node
         finally:
             node.stop()
@@ -161,7 +161,7 @@ def compare(load, port, real, options):
                 # What the other still writes is not to slow this one.
                 time.sleep(1)
                 found[node].append(ingest(node, corpus, OPERATIONS_MAX, options.seconds))
-        assert any("stage_results_total" in name and "bayes" in name for name in metrics(with_all)), "the judge had no say"
+        assert any("stage_results_total" in name and "bayes" in name for name in metrics(with_all)), "the classifier had no result"
         proved = metrics(with_all).get('estafette_filter_stage_results_total{stage="spf_dkim",effect="ham"}', 0)
         assert load != "signed" or proved > KNOWN, "the signatures do not hold"
         known, new = (metrics(with_all).get(f'estafette_filter_campaign_lookups_total{{result="{kind}"}}', 0) for kind in ("hit", "miss"))

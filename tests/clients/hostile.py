@@ -50,8 +50,8 @@ argon2_memory = "64KiB"
 argon2_passes = 1
 """
 
-# Each way in: its name, the listener, the protocol, and how TLS comes up (None, "start" or "implicit").
-DOORS = {
+# Each endpoint: its name, the listener, the protocol, and how TLS comes up (None, "start" or "implicit").
+ENDPOINTS = {
     "smtp": ("smtp", "smtp", None),
     "smtp+tls": ("smtp", "smtp", "start"),
     "submission": ("submission", "smtp", None),
@@ -74,8 +74,8 @@ HARMLESS = {"smtp": (b"NOOP\r\n", b"250"), "lmtp": (b"NOOP\r\n", b"250"), "pop3"
 GREETING = {"smtp": b"220", "lmtp": b"220", "pop3": b"+OK", "imap": b"* OK"}
 
 
-def protocol_of(door):
-    return DOORS[door][1]
+def protocol_of(endpoint):
+    return ENDPOINTS[endpoint][1]
 
 
 class Wire:
@@ -213,9 +213,9 @@ class Wire:
         return got.startswith(answer)
 
 
-def dial(server, door, greet=True, timeout=ANSWER_SECONDS_MAX, source=None):
+def dial(server, endpoint, greet=True, timeout=ANSWER_SECONDS_MAX, source=None):
     """Connects to a listener and reads the greeting, with TLS if the listener uses it."""
-    listener, protocol, tls = DOORS[door]
+    listener, protocol, tls = ENDPOINTS[endpoint]
     wire = Wire(server.address(listener), timeout, source)
     if tls == "implicit":
         wire.start_tls(server.tls())

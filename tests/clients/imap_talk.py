@@ -56,56 +56,56 @@ class Talk:
         """Reads until a command completes. Returns the untagged responses, and the tagged response
         without its tag.
         """
-        told = []
+        untagged = []
         while True:
             response = self.response()
-            assert response, (tag, told)
+            assert response, (tag, untagged)
             if response.startswith(tag + b" "):
-                return told, response[len(tag) + 1:].rstrip(b"\r\n")
-            told.append(response.rstrip(b"\r\n"))
+                return untagged, response[len(tag) + 1:].rstrip(b"\r\n")
+            untagged.append(response.rstrip(b"\r\n"))
 
     def command(self, command):
         return self.finish(self.start(command))
 
     def ok(self, command):
-        told, end = self.command(command)
-        assert end.startswith(b"OK"), (command, told, end)
-        return told
+        untagged, end = self.command(command)
+        assert end.startswith(b"OK"), (command, untagged, end)
+        return untagged
 
     def no(self, command, code=b""):
-        told, end = self.command(command)
-        assert end.startswith(b"NO " + code), (command, told, end)
-        return told
+        untagged, end = self.command(command)
+        assert end.startswith(b"NO " + code), (command, untagged, end)
+        return untagged
 
     def bad(self, command):
-        told, end = self.command(command)
-        assert end.startswith(b"BAD"), (command, told, end)
-        return told
+        untagged, end = self.command(command)
+        assert end.startswith(b"BAD"), (command, untagged, end)
+        return untagged
 
     def select(self, name, verb="SELECT", options=""):
         """Selects a mailbox. Returns EXISTS and the response codes, keyed by name."""
-        told, end = self.command(f'{verb} "{name}"{options}')
+        untagged, end = self.command(f'{verb} "{name}"{options}')
         assert end.startswith(b"OK"), (name, end)
         codes = {}
-        for line in told + [b"* " + end]:
+        for line in untagged + [b"* " + end]:
             code = re.match(rb"\* OK \[([A-Z-]+) ?(.*?)\] ", line)
             if code:
                 codes[code.group(1).decode()] = code.group(2).decode()
-        exists = [int(line.split()[1]) for line in told if line.endswith(b" EXISTS")]
+        exists = [int(line.split()[1]) for line in untagged if line.endswith(b" EXISTS")]
         return exists[0], codes
 
     def append(self, name, message, flags="", date=""):
         """Appends a message and returns its UIDVALIDITY and UID."""
         head = b'APPEND "%s"%s%s {%d+}\r\n' % (as_bytes(name), spaced(flags), spaced(date), len(message))
-        told, end = self.command(head + message)
+        untagged, end = self.command(head + message)
         code = re.match(rb"OK \[APPENDUID (\d+) (\d+)\]", end)
-        assert code, (told, end)
+        assert code, (untagged, end)
         return int(code.group(1)), int(code.group(2))
 
     def fetch(self, numbers, items, uid=False):
         """Returns a list of items and values for each message, keyed by message number."""
-        told = self.ok(f"{'UID ' if uid else ''}FETCH {numbers} {items}")
-        return fetched(told)
+        untagged = self.ok(f"{'UID ' if uid else ''}FETCH {numbers} {items}")
+        return fetched(untagged)
 
     def values(self, numbers, item, uid=False):
         """Returns one FETCH item of each message, in order."""
@@ -165,10 +165,10 @@ def tokens(line):
     return stack[0]
 
 
-def fetched(told):
+def fetched(untagged):
     """Returns the FETCH responses as dictionaries of items, keyed by sequence number."""
     messages = {}
-    for line in told:
+    for line in untagged:
         if match := re.match(rb"\* (\d+) FETCH ", line):
             (items,) = tokens(line[match.end():])
             pairs = {items[at].decode(): items[at + 1] for at in range(0, len(items), 2)}

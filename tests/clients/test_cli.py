@@ -124,7 +124,7 @@ def test_accounts(server, run, refused, domain):
     assert "has no password" in server.command("account", "password", username, "--none").stdout
 
 
-def test_addresses_redirections_services_members(server, run, refused, domain):
+def test_addresses_forwards_services_members(server, run, refused, domain):
     name = domain["name"]
     one = run("account", "create", f"one@{name}")["account"]["username"]
     two = run("account", "create", f"two@{name}")["account"]["username"]
@@ -297,7 +297,7 @@ def test_import_of_a_maildir(server, run, refused, account, tmp_path):
     assert "not a Maildir" in refused("import", "maildir", str(tmp_path), "--account", account["username"])
 
 
-def test_import_goes_on_where_it_was_stopped(server, run, account, tmp_path):
+def test_import_resumes_after_an_interruption(server, run, account, tmp_path):
     body = "x" * 20_000
     with open(tmp_path / "mail.mbox", "w") as source:
         for number in range(3000):
@@ -350,7 +350,7 @@ def test_one_message_through_the_api(server, run, account):
         assert (status, answer["code"]) == (422, "invalid-value"), answer
 
 
-def test_rights_over_the_network(server, run, domain):
+def test_api_permissions_over_the_network(server, run, domain):
     name = domain["name"]
     administrator = (domain["username"], domain["password"])
     made = run("account", "create", f"owner@{name}")
@@ -416,11 +416,11 @@ def test_metrics_and_health(server):
     assert status == 200 and json.loads(text) == {"ready": True, "accepts_mail": True}
 
 
-def test_the_socket_is_the_owners_alone(server):
+def test_only_the_owner_can_use_the_control_socket(server):
     assert (server.data / "control.sock").stat().st_mode & 0o777 == 0o600
 
 
-def test_pages_of_lists(server):
+def test_lists_are_paginated(server):
     seen, after = [], ""
     while True:
         status, page = local(server, "GET", f"/api/v1/accounts?limit=7&domain={server.domain}{after}")
@@ -432,7 +432,7 @@ def test_pages_of_lists(server):
     assert len(seen) == len(set(seen)) == len(server.accounts) + 1
 
 
-def test_check_finds_what_is_damaged(new_server, tmp_path):
+def test_check_finds_damaged_data(new_server, tmp_path):
     node = new_server(accounts=2)
     account = node.accounts[0]
     # Random, so that it lies in the files as it is.
@@ -471,7 +471,7 @@ def test_without_a_server(tmp_path):
     assert done.returncode == 1 and "cannot connect to the server" in done.stderr and "--data" in done.stderr
 
 
-def test_a_folder_with_a_long_name(new_server, tmp_path, monkeypatch):
+def test_a_data_directory_with_a_long_name(new_server, tmp_path, monkeypatch):
     long = tmp_path / ("long" * 40)
     long.mkdir()
     from conftest import Server

@@ -14,7 +14,7 @@ from imap_talk import Talk
 from mail import wait_for
 from nodes import Cluster
 
-# By when another node tells an idle session, or has what a client is told.
+# The time within which another node notifies an idle session, or has an acknowledged write.
 SOON_SECONDS = 5
 LARGE_BYTES = 5 * 1024 * 1024
 
@@ -49,7 +49,7 @@ def test_mail_is_seen_on_all_nodes_at_once(cluster, account):
         talk.socket.close()
 
 
-def test_what_a_session_did_is_seen_by_the_next_on_any_node(cluster, account):
+def test_writes_are_visible_to_the_next_session_on_any_node(cluster, account):
     """Mailboxes made, renamed and deleted; flags; messages appended, moved and removed."""
     one, two, three = (Talk(node, account) for node in cluster.nodes)
     one.ok("CREATE box")
@@ -74,7 +74,7 @@ def test_what_a_session_did_is_seen_by_the_next_on_any_node(cluster, account):
         talk.socket.close()
 
 
-def test_an_idle_session_is_told_of_what_other_nodes_do(cluster, account):
+def test_idle_reports_changes_from_other_nodes(cluster, account):
     for idle_at, acting in [(cluster.nodes[0], cluster.nodes[1]), (cluster.nodes[2], cluster.nodes[0]),
                             (cluster.nodes[1], cluster.nodes[2])]:
         with Talk(idle_at, account, timeout=SOON_SECONDS) as idle, Talk(acting, account) as other:
@@ -85,7 +85,7 @@ def test_an_idle_session_is_told_of_what_other_nodes_do(cluster, account):
             assert idle.response() == b"* %d EXISTS\r\n" % (before + 1)
             other.select("INBOX")
             other.ok(rf"STORE {before + 1} +FLAGS (\Seen)")
-            assert rb"* %d FETCH" % (before + 1) in (told := idle.update()) and rb"\Seen" in told
+            assert rb"* %d FETCH" % (before + 1) in (untagged := idle.update()) and rb"\Seen" in untagged
             other.ok(rf"STORE {before + 1} +FLAGS (\Deleted)")
             assert rb"\Deleted" in idle.response()
             other.ok("EXPUNGE")
@@ -95,7 +95,7 @@ def test_an_idle_session_is_told_of_what_other_nodes_do(cluster, account):
             deliver(acting, account, text("stays"))
 
 
-def test_uids_are_given_once_whoever_appends(cluster, account):
+def test_uids_are_unique_across_nodes(cluster, account):
     """Sessions on all nodes append and deliver concurrently. UIDs are unique, and ascend in the
     order of each session's responses.
     """
@@ -110,7 +110,7 @@ def test_uids_are_given_once_whoever_appends(cluster, account):
                     deliver(node, account, text(f"delivered {node.number} {turn}"))
                 assert own == sorted(own)
                 uids.extend(own)
-        except BaseException as error:  # noqa: B902 (told by the test)
+        except BaseException as error:  # noqa: B902 (reported by the test)
             errors.append(error)
 
     threads = [threading.Thread(target=work, args=(node,)) for node in cluster.nodes for _ in range(2)]
@@ -143,7 +143,7 @@ def test_a_large_message_is_read_on_all_nodes(cluster, account):
             assert list(end.values()) == [message[-10:]], node.number
 
 
-def test_accounts_made_on_one_node_are_there_on_all(cluster):
+def test_accounts_are_replicated_to_all_nodes(cluster):
     first, second, third = cluster.nodes
     made = json.loads(first.command("account", "create", f"new@{cluster.domain}", "--json").stdout)
     new = {"username": made["account"]["username"], "password": made["password"], "address": f"new@{cluster.domain}"}
@@ -202,13 +202,13 @@ def test_sessions_of_an_address_are_counted_over_nodes(tmp_path):
         wait_for(lambda: not refused(cluster.nodes[2]), "room again", 3)
         cluster.nodes[1].kill()
 
-        def taken(node):
+        def accepted(node):
             talks = [greeting(node) for _ in range(6)]
             for talk, _ in talks:
                 talk.close()
             return sum(line.startswith(b"220") for _, line in talks)
 
-        wait_for(lambda: taken(cluster.nodes[0]) == 6, "no sessions at a dead node", 20)
+        wait_for(lambda: accepted(cluster.nodes[0]) == 6, "no sessions at a dead node", 20)
     finally:
         for talk in open_ones:
             talk.close()

@@ -35,7 +35,7 @@ class Senders:
     """
 
     def __init__(self, nodes, account):
-        self.account, self.taken, self.doubtful, self.longest = account, [], [], 0
+        self.account, self.accepted, self.doubtful, self.longest = account, [], [], 0
         self.stopping = threading.Event()
         self.threads = [threading.Thread(target=self.run, args=(node,), daemon=True) for node in nodes]
 
@@ -56,10 +56,10 @@ class Senders:
             turn += 1
             try:
                 deliver(node, self.account, message)
-                self.taken.append(message)
+                self.accepted.append(message)
                 self.longest, last = max(self.longest, time.monotonic() - last), time.monotonic()
             except smtplib.SMTPException:
-                # Put off: it may be there, and is not sent again.
+                # Deferred: it may have been stored, and is not sent again.
                 self.doubtful.append(message)
             except OSError:
                 self.doubtful.append(message)
@@ -67,19 +67,19 @@ class Senders:
 
     def more(self, count=20, seconds=FAILOVER_SECONDS_MAX):
         """Waits until this many more messages have been accepted."""
-        wanted = len(self.taken) + count
-        wait_for(lambda: len(self.taken) >= wanted, f"{count} more deliveries", seconds)
+        wanted = len(self.accepted) + count
+        wait_for(lambda: len(self.accepted) >= wanted, f"{count} more deliveries", seconds)
 
 
 def nothing_lost_or_doubled(cluster, account, senders):
     for node in cluster.nodes:
         there = found(node, account)
         assert len(set(there)) == len(there), f"node {node.number} has messages twice"
-        assert set(senders.taken) <= set(there), f"node {node.number} lacks {set(senders.taken) - set(there)}"
-        assert set(there) <= set(senders.taken) | set(senders.doubtful), node.number
+        assert set(senders.accepted) <= set(there), f"node {node.number} lacks {set(senders.accepted) - set(there)}"
+        assert set(there) <= set(senders.accepted) | set(senders.doubtful), node.number
 
 
-def test_the_others_go_on_when_the_leader_is_killed(cluster, account):
+def test_service_continues_when_the_leader_is_killed(cluster, account):
     name = group_of(cluster, account)
     victim = leader(cluster, name)
     rest = [node for node in cluster.nodes if node is not victim]
@@ -118,12 +118,12 @@ def test_an_idle_session_outlives_its_leader(cluster, account):
         assert idle.response().startswith(b"+")
         victim.kill()
 
-        def taken():
+        def accepted():
             with contextlib.suppress(smtplib.SMTPException):
                 deliver(there, account, text("after"))
                 return True
 
-        wait_for(taken, "a delivery", FAILOVER_SECONDS_MAX)
+        wait_for(accepted, "a delivery", FAILOVER_SECONDS_MAX)
         assert re.match(rb"\* [1-9]\d* EXISTS", idle.response())
 
 
@@ -141,20 +141,20 @@ def test_each_node_is_stopped_and_started_in_turn(cluster, account):
     equal(cluster)
 
 
-def test_status_says_who_may_be_stopped(cluster):
+def test_status_shows_which_nodes_are_safe_to_stop(cluster):
     report = cluster.status()
     assert all(node["safe_to_stop"] and node["advice"].startswith("Yes: ") for node in report["nodes"]), report
     assert cluster.command("cluster", "status").stdout.count("Yes: all groups keep their quorum without it.") == 3
     cluster.nodes[2].kill()
 
-    def told():
+    def reported():
         report = cluster.status()
         rest = [advice(report, number) for number in (1, 2)]
         only = all(not safe and re.match("No: .* needs 2 healthy replicas .*, and has 1 without it", why) for safe, why in rest)
         # Until each group has a leader again, nobody may be stopped at all.
         return only and advice(report, 3)[0]
 
-    wait_for(told, "the word that no other node may be stopped", FAILOVER_SECONDS_MAX)
+    wait_for(reported, "the advice that no other node may be stopped", FAILOVER_SECONDS_MAX)
     (gone,) = [node for node in cluster.status()["nodes"] if node["id"] == 3]
     assert not gone["reachable"] and gone["problem"] and gone["state"] == "unreachable"
     shown = cluster.command("cluster", "status").stdout
@@ -162,7 +162,7 @@ def test_status_says_who_may_be_stopped(cluster):
     assert json.loads(cluster.command("status", "--json").stdout)["accepts_mail"]
 
 
-def put_off(node, account):
+def assert_deferred(node, account):
     """Asserts that a node without a quorum promptly returns a temporary failure in every protocol.
     """
     def timed(what, act):
@@ -183,14 +183,14 @@ def put_off(node, account):
     assert timed("LMTP", code) == 451
 
 
-def test_one_of_three_acknowledges_nothing_and_goes_on_when_another_is_back(cluster, account):
+def test_a_node_without_a_quorum_defers_until_another_returns(cluster, account):
     deliver(cluster.any(), account, text("before"))
     last, one, two = cluster.nodes
     talk = Talk(last, account, timeout=REFUSAL_SECONDS_MAX)
     talk.select("INBOX")
     one.kill()
     two.kill()
-    put_off(last, account)
+    assert_deferred(last, account)
     for command in ("CREATE box", r"STORE 1 +FLAGS (\Seen)", "COPY 1 Drafts", "DELETE Drafts", "RENAME Junk Other"):
         began = time.monotonic()
         talk.no(command, b"[UNAVAILABLE]")
@@ -205,13 +205,13 @@ def test_one_of_three_acknowledges_nothing_and_goes_on_when_another_is_back(clus
     wait_for(lambda: "quorum" in last.command("status", check=False).stderr, "a failing status", FAILOVER_SECONDS_MAX)
     one.start()
 
-    def taken():
+    def accepted():
         with contextlib.suppress(smtplib.SMTPException):
             deliver(last, account, text("after"))
             return True
 
-    wait_for(taken, "a delivery", FAILOVER_SECONDS_MAX)
-    assert any(told.endswith(b" EXISTS") for told in talk.ok("CREATE box") + talk.ok("NOOP"))
+    wait_for(accepted, "a delivery", FAILOVER_SECONDS_MAX)
+    assert any(reported.endswith(b" EXISTS") for reported in talk.ok("CREATE box") + talk.ok("NOOP"))
     talk.socket.close()
     two.start()
     cluster.settle()

@@ -26,7 +26,7 @@ def flip_rows(node, bit=3):
             os.fsync(file.fileno())
 
 
-def test_a_damaged_node_ends_and_the_others_serve(tmp_path):
+def test_a_damaged_node_exits_and_the_others_serve(tmp_path):
     """Regression (found by `flip-sst`): the node kept running, failed every command, and looked
     healthy in the status.
     """

@@ -10,7 +10,7 @@ MESSAGES = 1300
 SLOW_BYTES_PER_SECOND = 262_144
 
 
-def test_bodies_that_have_not_come_are_brought_for_who_reads_them(tmp_path_factory, tmp_path):
+def test_missing_blobs_are_fetched_on_demand(tmp_path_factory, tmp_path):
     config = CONFIG + "\n[raft]\nsnapshot_after_entries = 100\n"
     cluster = Cluster(tmp_path_factory.mktemp("fetch"), nodes=3, accounts=2, config=config).start()
     late = Node(tmp_path, accounts=1, config=config, number=4)

@@ -12,7 +12,7 @@ from api import metrics
 from clustered import leader
 from nodes import Cluster
 from test_filter import CONFIG, PITCH, ask, count, send, strict, until
-from test_filter_stages import is_greylisted, judged, trace_of
+from test_filter_stages import is_greylisted, scanned, trace_of
 
 
 @pytest.fixture(scope="module")
@@ -22,7 +22,7 @@ def three(tmp_path_factory):
     made.stop()
 
 
-def test_copies_at_all_nodes_are_counted_and_taken_back(three):
+def test_copies_at_all_nodes_are_counted_and_clawed_back(three):
     people = three.nodes[0].accounts[1:9]
     for number, person in enumerate(people[:5]):
         send(three.nodes[number % 3], person["address"], f"offer {number}", f"Dear {person['username']}, " + PITCH)
@@ -37,7 +37,7 @@ def test_copies_at_all_nodes_are_counted_and_taken_back(three):
         assert until(lambda: sum(metrics(node).get(f"estafette_filter_{name}", 0) for node in three.nodes) >= least, 30), name
 
 
-def test_a_burst_is_taken_back_to_its_last_copy(three):
+def test_a_burst_is_clawed_back_to_its_last_copy(three):
     """Regression: copies scanned before the count reached the threshold, but recorded after it,
     stayed in the inbox.
     """
@@ -76,7 +76,7 @@ def test_the_same_recipients_at_all_nodes_at_once_are_counted_once(three):
         for _, _, subject in copies:
             trace_of(node, subject)
     for node in three.nodes:
-        _, said = judged(node, three.accounts[52], text)
+        _, said = scanned(node, three.accounts[52], text)
         assert said["bulk"].startswith(f"{len(people) + 1} recipients received this or a near-identical message"), said
 
 
@@ -92,13 +92,13 @@ def attempts(cluster, person, subject, text):
     pytest.fail(f"the mail was never taken:\n{cluster.log()}")
 
 
-def test_a_campaign_is_taken_back_though_the_leader_dies_in_its_middle(three):
+def test_a_clawback_survives_the_loss_of_the_leader(three):
     """Neither half of the campaign reaches the bulk mail threshold alone."""
     early, late = three.accounts[53:58], three.accounts[58:63]
     text = "Roasted coffee from highland farms fills your kitchen with chocolate flavours. Subscribers receive monthly parcels, " \
            "ceramic cups and a copper grinder; cancel whenever another breakfast drink pleases better."
     for number, person in enumerate(early):
-        assert not judged(three.nodes[number % 3], person, text)[0]
+        assert not scanned(three.nodes[number % 3], person, text)[0]
 
     dead = leader(three, "shared-state")
     dead.kill()
@@ -112,7 +112,7 @@ def test_a_campaign_is_taken_back_though_the_leader_dies_in_its_middle(three):
         dead.start()
 
 
-def test_what_a_killed_leader_had_not_told_is_counted_traced_and_taken_back(tmp_path):
+def test_unreplicated_events_of_a_killed_leader_are_recovered(tmp_path):
     """Meanwhile, the other nodes start the campaign with near-duplicate copies."""
     made = Cluster(tmp_path, nodes=3, accounts=6, config=CONFIG).start()
     try:
@@ -134,7 +134,7 @@ def test_what_a_killed_leader_had_not_told_is_counted_traced_and_taken_back(tmp_
         made.stop()
 
 
-def test_the_greylist_lets_pass_while_nothing_can_be_remembered(tmp_path):
+def test_greylisting_fails_open_while_triplets_cannot_be_stored(tmp_path):
     """Regression: every attempt counted as the first while the shared-state group had no leader."""
     made = Cluster(tmp_path, nodes=5, accounts=2, config=CONFIG.replace("greylist = false", "")).start()
     try:

@@ -74,14 +74,14 @@ def test_damaged_tokens_are_refused(cluster, stranger):
     assert member_ids(cluster) == [1, 2, 3]
 
 
-def test_a_token_that_has_run_out_is_refused(cluster, stranger):
+def test_an_expired_token_is_refused(cluster, stranger):
     status, answer = local(cluster, "POST", "/api/v1/cluster/tokens", {"valid_ms": 1})
     assert status in (200, 201), answer
     refused(stranger, answer["token"], "has expired")
     assert member_ids(cluster) == [1, 2, 3]
 
 
-def test_a_folder_that_is_in_use_does_not_join(cluster, stranger):
+def test_a_used_data_directory_cannot_join(cluster, stranger):
     stranger.number = None
     stranger.start()
     done = stranger.join(token := new_token(cluster))
@@ -92,7 +92,7 @@ def test_a_folder_that_is_in_use_does_not_join(cluster, stranger):
     assert member_ids(cluster) == [1, 2, 3]
 
 
-def test_a_cluster_is_made_again_until_another_node_has_come(cluster, stranger):
+def test_init_can_be_repeated_until_another_node_joins(cluster, stranger):
     """Initialization can be repeated to get a token if the first run was interrupted."""
     stranger.number = None
     stranger.start()
@@ -117,11 +117,11 @@ def test_a_node_of_another_cluster_is_refused(cluster, tmp_path):
     try:
         other.command("cluster", "init")
 
-        def told():
+        def reported():
             (node,) = [node for node in cluster.status()["nodes"] if node["id"] == 3]
             return not node["reachable"] and re.search("cluster", node["problem"] or "")
 
-        wait_for(told, "words about the other cluster", RECONCILE_SECONDS_MAX)
+        wait_for(reported, "the error about the other cluster", RECONCILE_SECONDS_MAX)
         deliver(cluster.any(), cluster.accounts[0], text("beside a stranger"))
     finally:
         other.stop()

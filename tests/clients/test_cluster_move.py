@@ -76,7 +76,7 @@ def contents(node, account):
     return seen
 
 
-def test_an_account_moves_and_is_what_it_was(cluster, account):
+def test_a_migrated_account_is_unchanged(cluster, account):
     before = contents(cluster.nodes[0], account)
     first, to = shard_of(cluster, account), other_shard(cluster, account)
     done = move(cluster, account, to)
@@ -91,7 +91,7 @@ def test_an_account_moves_and_is_what_it_was(cluster, account):
     equal(cluster)
 
 
-def test_idle_sessions_go_on_and_are_told(cluster, account):
+def test_idle_sessions_survive_a_migration(cluster, account):
     idles = []
     for node in cluster.nodes:
         idle = Talk(node, account, timeout=SOON_SECONDS)
@@ -137,7 +137,7 @@ class Busy:
     def guarded(self, work, node):
         try:
             work(node)
-        except BaseException as error:  # noqa: B902 (told by the test)
+        except BaseException as error:  # noqa: B902 (reported by the test)
             self.errors.append((work.__name__, node.number, repr(error)))
 
     def turns(self):
@@ -181,14 +181,14 @@ class Busy:
         with Talk(node, self.account, timeout=60) as talk:
             exists, _ = talk.select("INBOX")
             for _ in self.turns():
-                told = talk.ok("NOOP")
-                for line in told:
+                untagged = talk.ok("NOOP")
+                for line in untagged:
                     if line.endswith(b" EXISTS"):
                         assert int(line.split()[1]) >= exists, (line, exists)
                         exists = int(line.split()[1])
                     assert not line.endswith(b" EXPUNGE"), line
                 assert len(talk.fetch(f"1:{exists}", "(UID)")) == exists
-                # The others' work is told in between.
+                # Changes by other sessions are reported in between.
                 assert any(line.startswith(b"* STATUS Sent (MESSAGES ") for line in talk.ok("STATUS Sent (MESSAGES)"))
 
     def check(self, before):
@@ -212,7 +212,7 @@ class Busy:
             assert (rb"\Draft" in now["box/inner"][2][uid][0]) == flagged, uid
 
 
-def test_an_account_in_use_moves_there_and_back(cluster, account):
+def test_an_account_in_use_migrates_there_and_back(cluster, account):
     before = contents(cluster.nodes[1], account)
     first, second = shard_of(cluster, account), other_shard(cluster, account)
     with Busy(cluster, account) as busy:
@@ -227,7 +227,7 @@ def test_an_account_in_use_moves_there_and_back(cluster, account):
     equal(cluster)
 
 
-def test_a_move_is_given_up(cluster, account):
+def test_a_migration_is_aborted(cluster, account):
     before, own = contents(cluster.nodes[0], account), shard_of(cluster, account)
     cluster.command("cluster", "set", "--migration-rate", "1KiB")
     try:
@@ -248,7 +248,7 @@ def test_a_move_is_given_up(cluster, account):
     assert refused.returncode == 1 and refused.stderr.startswith("error: "), refused.stderr
 
 
-def test_the_node_that_moves_is_killed_in_the_middle(cluster, account):
+def test_the_migrating_node_is_killed_midway(cluster, account):
     before, to = contents(cluster.nodes[0], account), other_shard(cluster, account)
     mover = leader(cluster, "control")
     cluster.command("cluster", "set", "--migration-rate", "1KiB")
@@ -267,7 +267,7 @@ def test_the_node_that_moves_is_killed_in_the_middle(cluster, account):
     equal(cluster)
 
 
-def test_an_account_that_is_deleted_on_its_way_is_gone(cluster, account):
+def test_an_account_is_deleted_during_its_migration(cluster, account):
     cluster.command("cluster", "set", "--migration-rate", "1KiB")
     try:
         move(cluster, account, other_shard(cluster, account), "--no-wait")
@@ -281,7 +281,7 @@ def test_an_account_that_is_deleted_on_its_way_is_gone(cluster, account):
     equal(cluster)
 
 
-def test_rebalance_says_what_would_move(cluster):
+def test_rebalance_shows_the_planned_migrations(cluster):
     answer = json.loads(cluster.command("cluster", "rebalance", "--dry-run", "--json").stdout)
     assert answer["dry_run"] is True
     assert not cluster.status()["migrations"]

@@ -50,7 +50,7 @@ def test_shards_are_spread_over_the_nodes(cluster):
     assert max(counts) < len(placed) and max(counts) - min(counts) <= 1, counts
 
 
-def test_every_node_takes_and_serves_mail_of_every_account(cluster):
+def test_every_node_accepts_and_serves_mail_of_every_account(cluster):
     for account in cluster.accounts[:8]:
         expected = []
         for node in cluster.nodes:
@@ -73,7 +73,7 @@ def test_every_node_takes_and_serves_mail_of_every_account(cluster):
         assert found(cluster.any(), account) == [text("for all")]
 
 
-def test_a_session_beside_the_shard_does_all_that_others_do(cluster):
+def test_a_proxied_session_has_all_functions(cluster):
     account = cluster.accounts[16]
     _, without = beside(cluster, account)
     large = text("large", b"".join(b"%08d %s\r\n" % (number, b"y" * 60) for number in range(60_000)))
@@ -110,7 +110,7 @@ def test_commands_that_follow_the_login_at_once_are_answered(cluster):
     assert said.count(b" FETCH (") == 50
 
 
-def test_idle_beside_the_shard_hears_of_mail(cluster):
+def test_a_proxied_idle_session_reports_new_mail(cluster):
     account = cluster.accounts[18]
     having, without = beside(cluster, account)
     with Talk(without[0], account, timeout=60) as talk:
@@ -138,7 +138,7 @@ def test_administrators_see_all_from_any_node(cluster):
         assert all(one["messages"] is not None for one in listed), listed
 
 
-def test_the_queue_is_one_from_any_node(cluster):
+def test_every_node_shows_the_whole_queue(cluster):
     account = cluster.accounts[20]
     for node in cluster.nodes:
         client = mail.submission(node, account)
@@ -198,7 +198,7 @@ def used(cluster, accounts, subject):
     assert sent and not failed, failed
 
 
-def test_an_account_moves_to_nodes_that_had_nothing_of_it(cluster):
+def test_an_account_migrates_to_nodes_without_its_shard(cluster):
     account = cluster.accounts[22]
     messages = [text(number, b"q" * 20_000 + b"\r\n") for number in range(60)]
     deliver(cluster.any(), account, *messages)
@@ -214,7 +214,7 @@ def test_an_account_moves_to_nodes_that_had_nothing_of_it(cluster):
     equal(cluster)
 
 
-def test_a_node_goes_and_its_sessions_find_others(cluster):
+def test_sessions_fail_over_when_a_node_stops(cluster):
     account = cluster.accounts[23]
     messages = [text(number) for number in range(5)]
     deliver(cluster.any(), account, *messages)
@@ -238,7 +238,7 @@ def test_a_node_goes_and_its_sessions_find_others(cluster):
     equal(cluster)
 
 
-def test_an_answer_with_files_is_left_to_the_nodes_that_have_them(cluster, tmp_path):
+def test_an_auto_reply_with_attachments_is_sent_by_a_replica(cluster, tmp_path):
     """Regression: the auto-reply was stuck in the queue of a shard on other nodes, which had
     accepted it while the account's shard had no quorum.
     """

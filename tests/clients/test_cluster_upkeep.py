@@ -76,7 +76,7 @@ def test_a_full_disk_does_not_stop_the_others(tmp_path):
                 node.kill()
 
 
-def test_a_minority_lets_nobody_wait(new_cluster):
+def test_a_node_without_a_quorum_fails_promptly(new_cluster):
     """Regression: every write waited at least eight seconds for a leader, even long after quorum
     loss.
     """
@@ -122,7 +122,7 @@ def test_a_node_does_not_come_back_without_its_store(new_cluster):
 
 
 @needs("gcc")
-def test_a_cluster_that_was_off_until_its_certificates_ran_out_starts(new_cluster, tmp_path):
+def test_a_cluster_starts_after_its_certificates_expired(new_cluster, tmp_path):
     clock = Clock(tmp_path)
     cluster = new_cluster(environment=clock.environment)
     cluster.stop()
@@ -133,7 +133,7 @@ def test_a_cluster_that_was_off_until_its_certificates_ran_out_starts(new_cluste
     equal(cluster)
 
 
-def test_a_node_that_stays_away_is_replaced_and_used_again_when_it_is_back(new_cluster):
+def test_a_dead_node_is_replaced_and_reused_when_it_returns(new_cluster):
     cluster = new_cluster(nodes=4)
     account, messages = cluster.accounts[1], [text(number) for number in range(10)]
     deliver(cluster.any(), account, *messages)
@@ -183,7 +183,7 @@ def test_rebalance_empties_a_shard(new_cluster):
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="namespaces need root")
 @needs("unshare", "ip")
-def test_one_command_brings_up_three_nodes_and_again(tmp_path):
+def test_deploy_cluster_starts_and_restarts_three_nodes(tmp_path):
     """Runs in its own network namespace, because the ports are fixed."""
     script, said = pathlib.Path(__file__).parents[2] / "deploy/cluster", tmp_path / "said"
     environment = os.environ | {"ESTAFETTE_PROGRAM": PROGRAM, "ESTAFETTE_CLUSTER": str(tmp_path)}

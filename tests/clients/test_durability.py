@@ -66,7 +66,7 @@ def test_the_tail_of_the_log_is_cut_off_or_a_bit_in_it_flipped(tmp_path):
     assert tried > 0
 
 
-def test_flipped_bits_in_tables_and_blobs_are_told(tmp_path):
+def test_flipped_bits_in_tables_and_blobs_are_reported(tmp_path):
     """A read returns an error or the correct bytes. `check` finds the unreadable data."""
     run(tmp_path, ["flip-sst", "flip-blob"], 4)
 
@@ -226,7 +226,7 @@ def test_a_node_starts_on_a_full_disk(small_disk, tmp_path):
         node.stop()
 
 
-def test_too_little_room_to_keep_is_refused(tmp_path):
+def test_a_too_small_disk_reserve_is_refused(tmp_path):
     node = Server(tmp_path, config="[storage]\nmin_free_space = '1MiB'\n")
     with pytest.raises(RuntimeError, match=r"'storage\.min_free_space' must be at least 128MiB"):
         node.start()
@@ -246,7 +246,7 @@ def test_power_loss(tmp_path):
 
 
 @needs_gcc
-def test_a_sync_that_is_left_out_is_found(tmp_path):
+def test_an_omitted_fsync_is_detected(tmp_path):
     report, status = chaos(tmp_path, ["power-loss"], 3, "--planted", "sync-left-out")
     assert status == 1 and not report["holds"] and report["findings"]
 

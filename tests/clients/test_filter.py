@@ -65,7 +65,7 @@ def ask(node, method, path, body=None):
     return answer
 
 
-def known_to_all(server):
+def await_directory(server):
     """Waits until all nodes have the current directory. Unlike the API, mail delivery does not wait
     for a lagging node.
     """
@@ -76,7 +76,7 @@ def known_to_all(server):
 def strict(server):
     """Makes the count of unauthenticated bulk mail decisive for the whole server, and returns it."""
     ask(server, "PATCH", "/filter", {"stages": {"bulk_strict": True}})
-    known_to_all(server)
+    await_directory(server)
     return server
 
 
@@ -100,7 +100,7 @@ def person(filtering):
     return filtering.accounts[filtering.given]
 
 
-def test_a_message_says_what_was_found_and_can_be_traced(filtering, person):
+def test_a_message_has_result_headers_and_a_trace(filtering, person):
     send(filtering, person["address"], "lunch", "See you at noon.", extra="X-Spam-Status: No, forged\r\n")
     with mail.imap(filtering, person) as client:
         text = mail.bodies(client)[0].decode()
@@ -115,7 +115,7 @@ def test_a_message_says_what_was_found_and_can_be_traced(filtering, person):
     assert "delivered to the inbox, because the score of" in said and person["address"] in said
 
 
-def test_mass_mail_is_found_and_earlier_copies_are_taken_back(new_server):
+def test_bulk_mail_is_detected_and_clawed_back(new_server):
     node = strict(new_server(accounts=9, config=CONFIG))
     people = node.accounts[1:9]
     greetings = ["Dear Anna, ", "Hello Peter! ", "", "Dear Mr Smith, ", "Hi, "]
@@ -135,7 +135,7 @@ def test_mass_mail_is_found_and_earlier_copies_are_taken_back(new_server):
     assert count(node, people[6], "INBOX") == 1
 
 
-def test_dead_name_servers_add_nothing_to_mass_mail_until_people_complain(new_server):
+def test_bulk_mail_has_no_score_during_dns_failures_until_users_complain(new_server):
     """Regression: DNS failures caused a first-time newsletter to be classified as spam."""
     node = new_server(accounts=9, config=DEAD_DNS)
 
@@ -161,26 +161,26 @@ def test_dead_name_servers_add_nothing_to_mass_mail_until_people_complain(new_se
     assert until(lambda: all(count(node, person, "Junk") == 1 for person in node.accounts[3:7]), 30)
 
 
-def test_a_page_in_an_attachment_is_mass_mail_too(new_server):
+def test_an_html_attachment_counts_as_bulk_mail(new_server):
     """Regression: attachments were compared only by their exact bytes."""
     node = strict(new_server(accounts=9, config=CONFIG))
     for number, person in enumerate(node.accounts[1:8]):
-        letter = email.mime.multipart.MIMEMultipart()
-        letter["From"], letter["Subject"] = "shop@sender.test", f"file {number}"
-        letter.attach(email.mime.text.MIMEText("See the file."))
+        sample = email.mime.multipart.MIMEMultipart()
+        sample["From"], sample["Subject"] = "shop@sender.test", f"file {number}"
+        sample.attach(email.mime.text.MIMEText("See the file."))
         page = email.mime.text.MIMEText(f"<html><p>Dear {person['username']},</p>{PITCH}<p>{PITCH.upper()}</p><i>{number * 7919:x}</i></html>", "html")
         page.add_header("Content-Disposition", "attachment", filename=f"offer-{number}.html")
-        letter.attach(page)
+        sample.attach(page)
         # The last message is scanned with the state from all earlier ones.
         assert until(lambda: len(ask(node, "GET", "/traces?search=shop")["items"]) == number)
         with mail.smtp(node) as client:
-            client.sendmail("shop@sender.test", [person["address"]], letter.as_bytes(policy=email.policy.SMTP))
+            client.sendmail("shop@sender.test", [person["address"]], sample.as_bytes(policy=email.policy.SMTP))
     assert count(node, node.accounts[7], "Junk") == 1
     trace = until(lambda: ask(node, "GET", "/traces?search=file%206")["items"])[0]
     assert any("recipients received the attachment offer-6.html" in finding["description"] for finding in trace["results"]), trace
 
 
-def test_unknown_senders_are_put_off_once(new_server):
+def test_unknown_senders_are_greylisted_once(new_server):
     node = new_server(accounts=3, config=CONFIG.replace("greylist = false", "greylist_delay = '2s'"))
     to = node.accounts[1]["address"]
     with pytest.raises(smtplib.SMTPRecipientsRefused) as refused:
@@ -195,34 +195,34 @@ def test_unknown_senders_are_put_off_once(new_server):
     assert count(node, node.accounts[1], "INBOX") == 2
 
 
-def test_an_attachment_is_counted_whatever_is_written_around_it(new_server):
+def test_an_attachment_is_counted_regardless_of_the_text(new_server):
     node = new_server(accounts=8, config=CONFIG)
     texts = ["The plumber comes on Monday morning, please leave the key with our neighbour.", "Attached you find what we spoke about.",
              "Grandmother has her birthday soon; who bakes the cake this year?", "Your parcel could not be delivered, see the attachment.",
              "Minutes of the last rehearsal for everybody who was away.", "An invoice is overdue since March."]
     script = email.mime.application.MIMEApplication(b"\1\2 document.write('pay now') " * 60, Name="invoice.js")
     for number, text in enumerate(texts):
-        letter = email.mime.multipart.MIMEMultipart()
-        letter["Subject"], letter["From"], letter["Message-ID"] = f"letter {number}", f"s{number}@x{number}.test", f"<{number}@x.test>"
-        letter.attach(email.mime.text.MIMEText(text))
-        letter.attach(script)
+        sample = email.mime.multipart.MIMEMultipart()
+        sample["Subject"], sample["From"], sample["Message-ID"] = f"letter {number}", f"s{number}@x{number}.test", f"<{number}@x.test>"
+        sample.attach(email.mime.text.MIMEText(text))
+        sample.attach(script)
         assert until(lambda: len(ask(node, "GET", "/traces?search=letter")["items"]) == number)
         with mail.smtp(node) as client:
-            client.sendmail(f"s{number}@x{number}.test", [node.accounts[number + 1]["address"]], letter.as_bytes(policy=email.policy.SMTP))
+            client.sendmail(f"s{number}@x{number}.test", [node.accounts[number + 1]["address"]], sample.as_bytes(policy=email.policy.SMTP))
     people = node.accounts[1:7]
     assert until(lambda: [count(node, person, "Junk") for person in people] == [1] * 6), node.log()
     traces = until(lambda: ask(node, "GET", "/traces?search=s5@x5.test")["items"])
     assert "6 recipients received the attachment invoice.js" in str(traces[0]["results"])
 
 
-def put_off(node, to):
+def is_greylisted(node, to):
     try:
         send(node, to, "x", "text")
     except smtplib.SMTPRecipientsRefused as error:
         return error.recipients[to][0]
 
 
-def test_marks_are_of_the_mail_as_it_came_not_of_our_own_words(new_server):
+def test_reports_ignore_the_text_that_the_filter_added(new_server):
     node = new_server(accounts=5, config=CONFIG)
     offer = ("a bargain", "Buy it now", "x@marked.test")
     for person in node.accounts[1:4]:
@@ -239,7 +239,7 @@ def test_marks_are_of_the_mail_as_it_came_not_of_our_own_words(new_server):
     assert until(is_known)
 
 
-def test_who_is_not_wanted_is_told_so_at_once(new_server):
+def test_denylisted_senders_are_rejected_at_rcpt(new_server):
     node = new_server(accounts=3, config=CONFIG + 'spamtraps = ["trap@demo.test"]\n')
     _, one, other = node.accounts[:3]
 
@@ -253,13 +253,13 @@ def test_who_is_not_wanted_is_told_so_at_once(new_server):
     assert refused(one["address"], "good@bad.test") == 550
     send(node, other["address"], "wanted", "text", "good@bad.test")
     assert count(node, other, "INBOX") == 1
-    # Who asks why it has not come is told.
+    # The trace explains why the message has not arrived.
     traces = until(lambda: [trace for trace in ask(node, "GET", "/traces?search=good@bad.test")["items"]
                             if trace["recipients"][0]["disposition"] == "rejected"])
     assert "the denylist entry *@bad.test matches the sender" in str(traces)
-    # Nobody has the hidden address; who writes to it may write to nobody for a while, but to those who want it.
+    # A client that hits the spamtrap is deferred for a while, unless the recipient allowlists it.
     assert refused("trap@demo.test", "shop@sender.test") == 550
-    assert until(lambda: put_off(node, one["address"]) == 451)
+    assert until(lambda: is_greylisted(node, one["address"]) == 451)
     send(node, other["address"], "still wanted", "text", "good@bad.test")
     assert count(node, other, "INBOX") == 2
 
@@ -272,21 +272,21 @@ def png(side, grey_at):
     return b"\x89PNG\r\n\x1a\n" + chunk(b"IHDR", head) + chunk(b"IDAT", zlib.compress(rows)) + chunk(b"IEND", b"")
 
 
-def test_text_in_pictures_is_read(new_server, tmp_path):
+def test_ocr_reads_text_in_images(new_server, tmp_path):
     reader = tmp_path / "reader"
     reader.write_text("#!/bin/sh\ncat >/dev/null\necho 'CONGRATULATIONS! You have won the LOTTERY, claim your prize now'\n")
     reader.chmod(0o755)
     node = new_server(accounts=2, config=CONFIG + f'ocr = "{reader}"\n')
-    letter = email.mime.multipart.MIMEMultipart()
-    letter["Subject"], letter["From"] = "look", "a@x.test"
-    letter.attach(email.mime.image.MIMEImage(png(80, lambda x, y: x * y % 256)))
+    sample = email.mime.multipart.MIMEMultipart()
+    sample["Subject"], sample["From"] = "look", "a@x.test"
+    sample.attach(email.mime.image.MIMEImage(png(80, lambda x, y: x * y % 256)))
     with mail.smtp(node) as client:
-        client.sendmail("a@x.test", [node.accounts[1]["address"]], letter.as_bytes(policy=email.policy.SMTP))
+        client.sendmail("a@x.test", [node.accounts[1]["address"]], sample.as_bytes(policy=email.policy.SMTP))
     traces = until(lambda: ask(node, "GET", "/traces?search=a@x.test")["items"])
     assert [finding for finding in traces[0]["results"] if finding["stage"] == "ocr" and "in an image" in finding["description"]], traces
 
 
-def test_moves_into_junk_teach_and_out_of_it_too(filtering, person):
+def test_moves_into_and_out_of_junk_train_the_classifier(filtering, person):
     for number in range(25):
         send(filtering, person["address"], f"pills {number}", f"cheap pills without prescription {number}", f"p{number}@pills.test")
         send(filtering, person["address"], f"minutes {number}", f"minutes of the choir rehearsal {number}", f"c{number}@choir.test")
@@ -340,10 +340,10 @@ def test_nobody_sees_the_tag_of_another_in_a_large_message(new_server):
     node = new_server(accounts=3, config=CONFIG)
     tags, wants_none = node.accounts[1:3]
     ask(node, "PATCH", f"/accounts/{tags['username']}/filter", {"deny": ["*@bad.test"], "mode": "tag"})
-    letter = "From: x@bad.test\r\nSubject: {}\r\n\r\n" + "A line of a long letter.\r\n" * 100_000
+    sample = "From: x@bad.test\r\nSubject: {}\r\n\r\n" + "A line of a long letter.\r\n" * 100_000
     with mail.smtp(node) as client:
-        client.sendmail("x@bad.test", [tags["address"], wants_none["address"]], letter.format("for both"))
-        client.sendmail("x@bad.test", [tags["address"]], letter.format("for one"))
+        client.sendmail("x@bad.test", [tags["address"], wants_none["address"]], sample.format("for both"))
+        client.sendmail("x@bad.test", [tags["address"]], sample.format("for one"))
 
     def subjects(account):
         with mail.imap(node, account) as client:
@@ -358,14 +358,14 @@ def test_nobody_sees_the_tag_of_another_in_a_large_message(new_server):
     assert done("one") == ["delivered to the inbox, tagged as spam"]
 
 
-def test_explanations_are_in_words(filtering, tmp_path):
-    letter = tmp_path / "letter"
-    letter.write_text("From: a <a@x.test>\nSubject: YOU HAVE WON THE LOTTERY!!\n\nClaim your prize now, act today.\n")
-    said = run("--data", filtering.data, "filter", "explain", letter, "--domain", filtering.domain)
+def test_explanations_are_plain_text(filtering, tmp_path):
+    sample = tmp_path / "letter"
+    sample.write_text("From: a <a@x.test>\nSubject: YOU HAVE WON THE LOTTERY!!\n\nClaim your prize now, act today.\n")
+    said = run("--data", filtering.data, "filter", "explain", sample, "--domain", filtering.domain)
     assert "the text announces a prize or lottery win" in said
-    without = run("--data", filtering.data, "filter", "explain", letter, "--domain", filtering.domain, "--without", "rules")
+    without = run("--data", filtering.data, "filter", "explain", sample, "--domain", filtering.domain, "--without", "rules")
     assert "lottery" not in without.lower().replace("you have won the lottery", "")
-    run("--data", filtering.data, "filter", "explain", letter, "--without", "nothing", status=1)
+    run("--data", filtering.data, "filter", "explain", sample, "--without", "nothing", status=1)
 
 
 def test_messages_in_files(tmp_path):
@@ -397,19 +397,19 @@ def test_messages_in_files(tmp_path):
     assert "malformed" not in run("filter", "classify", "--state", state, "--json", other)
 
 
-def test_every_stage_tells_its_runs_its_time_and_its_verdicts(new_server):
+def test_every_stage_has_metrics_for_runs_time_and_verdicts(new_server):
     node = new_server(config=DEAD_DNS.replace("greylist = false", "greylist_delay = '1s'"))
     person = node.accounts[1]
     ask(node, "PATCH", f"/accounts/{person['username']}/filter", {"mode": "quarantine", "threshold": 1, "deny": ["bad.test"]})
 
-    def taken(sender):
+    def accepted(sender):
         try:
             send(node, person["address"], "prize", "You have won the lottery. Claim your prize now.", sender)
         except smtplib.SMTPRecipientsRefused:
             return False
         return True
 
-    assert until(lambda: taken("a@sender.test")) and until(lambda: taken("a@bad.test"))
+    assert until(lambda: accepted("a@sender.test")) and until(lambda: accepted("a@bad.test"))
     series = metrics(node)
     stages = [stage["name"] for stage in json.loads(run("filter", "stages", "--json"))]
     assert len(stages) > 20
@@ -424,7 +424,7 @@ def test_every_stage_tells_its_runs_its_time_and_its_verdicts(new_server):
         assert series["estafette_filter_" + name] == value, name
 
 
-def test_a_search_of_traces_goes_on_where_it_ended(filtering, person):
+def test_a_trace_search_resumes_at_its_cursor(filtering, person):
     """Regression: a search that reached its scan limit reported that there were no more results."""
     # At once, so that pages end within what was noted together.
     with ThreadPoolExecutor(5) as pool:
@@ -439,7 +439,7 @@ def test_a_search_of_traces_goes_on_where_it_ended(filtering, person):
     assert local(filtering, "GET", "/api/v1/traces?from=nowhere")[0] == 422
 
 
-def test_a_picture_that_is_passed_over_is_told_of(filtering, person):
+def test_a_skipped_image_is_reported(filtering, person):
     def chunk(data):
         return (len(data) - 4).to_bytes(4, "big") + data + zlib.crc32(data).to_bytes(4, "big")
 

@@ -67,7 +67,7 @@ def expect(node, spam, ham):
     assert learned() == {(spam, ham)}
 
 
-def test_phishing_and_office_letters_do_not_junk_newsletters(tmp_path):
+def test_training_on_phishing_and_office_mail_does_not_junk_newsletters(tmp_path):
     state = tmp_path / "state"
     news, phishing = (files(tmp_path, kind, range(1000, 1050)) for kind in ("news", "phishing"))
 
@@ -116,8 +116,8 @@ def test_ham_is_learned_from_mail_that_is_sent_answered_or_kept(new_server, tmp_
     leaver, writer, reader = node.accounts
     with mail.submission(node, writer) as client:
         for number, subject in enumerate(["Fwd: is this phishing?"] + ["Agenda"] * 30):
-            letter = message("office", number, subject, f"From: <{writer['address']}>\r\n")
-            client.sendmail(writer["address"], [leaver["address"]], letter)
+            sample = message("office", number, subject, f"From: <{writer['address']}>\r\n")
+            client.sendmail(writer["address"], [leaver["address"]], sample)
     # The account may supply 25 messages an hour, and the forward has used up one.
     assert until(lambda: ask(node, "GET", "/status").get("classifier", {}).get("sent_ham", 0) >= 24, 30)
     node.command("filter", "reset", writer["username"])

@@ -39,18 +39,18 @@ def clamd(tmp_path):
     process.wait()
 
 
-def test_clamd_finds_a_virus_in_an_attachment_and_is_missed_when_it_is_gone(new_server, clamd):
+def test_clamd_finds_a_virus_and_its_outage_is_reported(new_server, clamd):
     socket, process = clamd
     node = new_server(accounts=2, config=f'[filter]\nantivirus = "{socket}"\nantivirus_timeout = "5s"\n')
     account = node.accounts[1]
 
     def send(subject, attachment):
-        letter = EmailMessage()
-        letter["Subject"], letter["From"], letter["To"] = subject, "a@x.test", account["address"]
-        letter.set_content("See the attachment.")
-        letter.add_attachment(attachment, maintype="application", subtype="octet-stream", filename="a.bin")
+        sample = EmailMessage()
+        sample["Subject"], sample["From"], sample["To"] = subject, "a@x.test", account["address"]
+        sample.set_content("See the attachment.")
+        sample.add_attachment(attachment, maintype="application", subtype="octet-stream", filename="a.bin")
         with mail.smtp(node) as client:
-            client.send_message(letter)
+            client.send_message(sample)
 
     def trace(subject):
         return until(lambda: ask(node, "GET", f"/traces?search={subject}")["items"])[0]

@@ -137,13 +137,13 @@ def await_clawbacks(node):
     assert is_clawed_back(node, early)
 
 
-def test_a_letter_to_35_parents_from_a_domain_without_spf_is_ham(node):
+def test_a_message_to_35_parents_from_a_domain_without_spf_is_ham(node):
     text = unique_text()
-    letters = [send(node, node.accounts[:35], "teacher@school.test", text)]
-    assert results(node, letters[0])["bulk"]["description"].startswith("35 recipients received")
-    letters.append(send(node, node.accounts[35:36], "teacher@school.test", text))
+    samples = [send(node, node.accounts[:35], "teacher@school.test", text)]
+    assert results(node, samples[0])["bulk"]["description"].startswith("35 recipients received")
+    samples.append(send(node, node.accounts[35:36], "teacher@school.test", text))
     await_clawbacks(node)
-    assert [set(places(node, letter)) for letter in letters] == [{"inbox"}] * 2
+    assert [set(places(node, sample)) for sample in samples] == [{"inbox"}] * 2
 
 
 def test_a_domain_can_make_the_count_decisive_but_not_for_allowed_clients(node):

@@ -45,7 +45,7 @@ def test_a_denied_client_may_name_its_recipients_first(new_server):
     assert trace_of(node, urllib.parse.quote(address))["recipients"][0]["disposition"] == "rejected"
 
 
-def test_lists_know_a_sender_with_capitals(new_server):
+def test_sender_lists_ignore_case(new_server):
     """Regression: an allowlisted sender in a denylisted domain was rejected permanently."""
     node = new_server(config=GREY)
     ask(node, "PATCH", f"/domains/{node.domain}/filter", {"allow": ["good@bad.test"], "deny": ["*@bad.test", "foe@other.test"]})
@@ -55,7 +55,7 @@ def test_lists_know_a_sender_with_capitals(new_server):
 
 
 @needs("gcc")
-def test_a_hidden_address_stops_its_own_message_and_its_client_for_a_day(new_server, tmp_path):
+def test_a_spamtrap_stops_its_message_and_its_client_for_a_day(new_server, tmp_path):
     """Regression: a spamtrap hit took effect only after it had been replicated to all nodes."""
     clock = Clock(tmp_path)
     node = new_server(config=CONFIG + 'spamtraps = ["trap@demo.test"]\n', environment=clock.environment)
@@ -69,19 +69,19 @@ def test_a_hidden_address_stops_its_own_message_and_its_client_for_a_day(new_ser
     assert count(node, after, "INBOX") == 1
 
 
-def test_a_dead_scanner_holds_up_only_who_wants_it_and_traces_say_so(new_server):
+def test_a_dead_scanner_defers_only_mail_that_needs_a_scan(new_server):
     node = new_server(config=CONFIG + NO_SCANNER + "antivirus_defer = true\n")
     careless, careful = node.accounts[1:3]
     policy(node, careless, stages={"antivirus": False})
     send(node, careless["address"], "unscanned", "text")
     with mail.smtp(node) as client, pytest.raises(smtplib.SMTPDataError, match="451"):
         client.sendmail("held@sender.test", [careless["address"], careful["address"]], "Subject: both\n\ntext\n")
-    told = trace_of(node, "held@sender.test")["recipients"]
-    assert [one["disposition"] for one in told] == ["deferred"] * 2 and "the virus scan could not be completed" in told[0]["verdict"]["reason"]
+    outcomes = trace_of(node, "held@sender.test")["recipients"]
+    assert [one["disposition"] for one in outcomes] == ["deferred"] * 2 and "the virus scan could not be completed" in outcomes[0]["verdict"]["reason"]
 
 
 @needs("gcc")
-def test_trust_and_traces_end_in_their_time(new_server, tmp_path):
+def test_triplets_and_traces_expire(new_server, tmp_path):
     clock = Clock(tmp_path)
     node = new_server(config=GREY, environment=clock.environment)
     person, senders = node.accounts[1], ["early@sender.test", "late@sender.test"]
@@ -99,7 +99,7 @@ def test_trust_and_traces_end_in_their_time(new_server, tmp_path):
     assert is_greylisted(node, person, senders[1])
 
 
-def test_a_network_of_ipv6_waits_as_one(tmp_path):
+def test_an_ipv6_network_is_greylisted_as_one_client(tmp_path):
     node = Node(tmp_path, config='proxy_from = ["127.0.0.1"]\n' + GREY + "greylist_delay = '1s'\n").start()
 
     def answer(source):

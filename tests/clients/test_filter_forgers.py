@@ -9,7 +9,7 @@ import pytest
 import mail
 from nodes import Server
 from test_filter import PITCH, ask, count, send, until
-from test_filter_senders import LETTER, key, names, settings  # noqa: F401 (fixtures)
+from test_filter_senders import TEMPLATE, key, names, settings  # noqa: F401 (fixtures)
 
 
 @pytest.fixture(scope="module")
@@ -21,11 +21,11 @@ def node(tmp_path_factory, names):  # noqa: F811
     made.stop()
 
 
-def letter(subject, author="<a@strict.test>"):
-    return LETTER.format(domain="x.test", subject=subject, number=1, text=subject).replace("<a@x.test>", author).encode()
+def compose(subject, author="<a@strict.test>"):
+    return TEMPLATE.format(domain="x.test", subject=subject, number=1, text=subject).replace("<a@x.test>", author).encode()
 
 
-def judged(node, account, sender, text):
+def scanned(node, account, sender, text):
     with mail.smtp(node) as client:
         client.ehlo("mail.good.test"), client.mail(sender), client.rcpt(account["address"])
         assert client.data(text)[0] == 250
@@ -33,17 +33,17 @@ def judged(node, account, sender, text):
     return until(lambda: ask(node, "GET", f"/traces?search={subject}")["items"])[0]["recipients"][0]["verdict"]
 
 
-def test_silent_name_servers_of_a_forger_do_not_hide_the_authors_policy(node, key):  # noqa: F811
-    text = letter("stalled")
+def test_dns_timeouts_of_a_forger_do_not_hide_the_dmarc_policy(node, key):  # noqa: F811
+    text = compose("stalled")
     signers = [b"a.mute.test", b"b.mute.test", b"c.mute.test", b"strict.test"]
     signatures = b"".join(dkim.sign(text, b"key", signer, key[0]) for signer in signers)
-    assert "(p=reject)" in judged(node, node.accounts[1], "a@mute.test", signatures + text)["reason"]
+    assert "(p=reject)" in scanned(node, node.accounts[1], "a@mute.test", signatures + text)["reason"]
 
 
-def test_a_signature_holds_beside_one_that_cannot_be_looked_up(node, key):  # noqa: F811
-    text = letter("twice-signed", "<a@good.test>")
+def test_a_signature_passes_beside_one_without_a_reachable_key(node, key):  # noqa: F811
+    text = compose("twice-signed", "<a@good.test>")
     signatures = b"".join(dkim.sign(text, b"key", signer, key[0]) for signer in (b"mute.test", b"good.test"))
-    assert judged(node, node.accounts[2], "a@plain.test", signatures + text)["class"] == "ham"
+    assert scanned(node, node.accounts[2], "a@plain.test", signatures + text)["class"] == "ham"
     with mail.imap(node, node.accounts[2]) as client:
         assert b"dmarc=pass" in mail.bodies(client)[0]
 
@@ -53,7 +53,7 @@ def test_lists_see_the_author_that_was_checked(node):
     ask(node, "PATCH", f"/accounts/{account['username']}/filter", {"allow": ["friend@strict.test"], "deny": ["foe@plain.test"]})
 
     def of(subject, author):
-        verdict = judged(node, account, "a@good.test", letter(subject, author))
+        verdict = scanned(node, account, "a@good.test", compose(subject, author))
         return verdict["class"], verdict["decided_by"]
 
     assert of("in-a-comment", "x@plain.test (<friend@strict.test>)")[1] is None
@@ -62,23 +62,23 @@ def test_lists_see_the_author_that_was_checked(node):
     assert of("friend-last", "x@good.test\r\nFrom: friend@strict.test") == ("spam", None)
 
 
-def test_fields_in_our_name_are_taken_off(node):
+def test_forged_result_headers_are_removed(node):
     with mail.smtp(node) as client:
         host = client.ehlo()[1].split()[0]
     forged = b"Authentication-Results: (really) " + host + b" 1; dmarc=pass header.from=bank.test\r\nX-Authenticated-Domain: bank.test\r\n"
-    judged(node, node.accounts[4], "a@good.test", forged + letter("in-our-name", "<a@good.test>"))
+    scanned(node, node.accounts[4], "a@good.test", forged + compose("in-our-name", "<a@good.test>"))
     with mail.imap(node, node.accounts[4]) as client:
         assert b"bank.test" not in mail.bodies(client)[0]
 
 
-def test_a_known_newsletter_passes_while_its_name_servers_are_silent(node, names):  # noqa: F811
+def test_a_known_newsletter_passes_during_dns_timeouts(node, names):  # noqa: F811
     names.add('news.test. 0 IN TXT "v=spf1 ip4:127.0.0.0/8 -all"\nnews.test. 60 IN MX 10 mx.news.test.')
-    judged(node, node.accounts[5], "a@news.test", letter("welcome", "<a@news.test>"))
+    scanned(node, node.accounts[5], "a@news.test", compose("welcome", "<a@news.test>"))
     names.silent.add("news.test.")
     readers = node.accounts[5:9]
     with mail.smtp(node) as client:
         client.ehlo("mail.good.test")
-        text = LETTER.format(domain="news.test", subject="first-issue", number=2, text=PITCH)
+        text = TEMPLATE.format(domain="news.test", subject="first-issue", number=2, text=PITCH)
         client.sendmail("a@news.test", [reader["address"] for reader in readers[:3]], text)
     assert until(lambda: ask(node, "GET", "/traces?search=first-issue")["items"])
     send(node, readers[3]["address"], "last-issue", PITCH, "a@news.test")
@@ -86,20 +86,20 @@ def test_a_known_newsletter_passes_while_its_name_servers_are_silent(node, names
     assert [count(node, reader, "Junk") for reader in readers] == [0] * 4
 
 
-def test_a_forgers_own_signature_does_not_make_him_the_recipient(node, key):  # noqa: F811
+def test_a_foreign_signature_does_not_excuse_a_spoofed_recipient_address(node, key):  # noqa: F811
     """Regression: any DKIM signature waived both the self-spoofing check and an SPF failure."""
     person = node.accounts[9]
 
     def of(subject, sender):
-        text = letter(subject, "<a@plain.test>")
-        return judged(node, person, sender, dkim.sign(text, b"key", b"good.test", key[0]) + text)
+        text = compose(subject, "<a@plain.test>")
+        return scanned(node, person, sender, dkim.sign(text, b"key", b"good.test", key[0]) + text)
 
     of("as-the-recipient", person["address"]), of("against-spf", "a@strict.test")
     assert "is the recipient's own address" in node.command("trace", "as-the-recipient").stdout
     assert "SPF failed: strict.test does not authorize" in node.command("trace", "against-spf").stdout
 
 
-def test_our_own_people_cannot_have_others_complain_of_a_domain(node):
+def test_local_users_cannot_direct_complaints_at_a_domain(node):
     person = node.accounts[0]
     with mail.submission(node, person) as client:
         client.sendmail(person["address"], [person["address"]], "X-Authenticated-Domain: bank.test\nSubject: blame\n\ntext\n")
@@ -107,13 +107,13 @@ def test_our_own_people_cannot_have_others_complain_of_a_domain(node):
         assert b"bank.test" not in mail.bodies(client)[-1]
 
 
-def test_a_file_is_not_taken_for_forged(node, tmp_path):
+def test_a_message_file_is_not_scored_as_forged(node, tmp_path):
     """Regression: a file has no client address for SPF, and `explain` checked an invented one."""
-    (file := tmp_path / "letter").write_bytes(letter("in-a-file", "<a@good.test>"))
+    (file := tmp_path / "letter").write_bytes(compose("in-a-file", "<a@good.test>"))
     said = node.command("filter", "explain", str(file), "--domain", node.domain).stdout
     assert said.startswith("ham") and "DMARC" not in said, said
 
 
-def test_it_is_told_when_the_authors_policy_cannot_be_looked_up(node):
-    judged(node, node.accounts[1], "a@good.test", letter("policy-unknown", "<a@mute.test>"))
+def test_a_failed_dmarc_lookup_is_reported(node):
+    scanned(node, node.accounts[1], "a@good.test", compose("policy-unknown", "<a@mute.test>"))
     assert "DMARC evaluation could not be completed" in node.command("trace", "policy-unknown").stdout

@@ -8,11 +8,11 @@ import pytest
 import mail
 from api import metrics
 from test_filter_envelope import NO_SCANNER
-from test_filter_forgers import letter
+from test_filter_forgers import compose
 from test_filter_policies import policy
 from test_filter_senders import key, names, settings  # noqa: F401 (fixtures)
 
-LARGE = letter("large", "<a@good.test>") + b"".join(b"Line %d of a long letter.\r\n" % line for line in range(100_000))
+LARGE = compose("large", "<a@good.test>") + b"".join(b"Line %d of a long letter.\r\n" % line for line in range(100_000))
 
 
 def deliver(node, people, text=LARGE):
@@ -33,7 +33,7 @@ def added(node, person, mailbox, text=LARGE):
 
 
 @pytest.mark.parametrize("is_changed", [False, True])
-def test_it_tells_of_the_signature(new_server, names, key, is_changed):  # noqa: F811
+def test_the_headers_report_the_signature(new_server, names, key, is_changed):  # noqa: F811
     node = new_server(config=settings(names, ""))
     text = dkim.sign(LARGE, b"key", b"good.test", key[0]) + LARGE + b"Please pay.\r\n" * is_changed
     assert deliver(node, node.accounts[1:2], text) == is_changed
@@ -42,13 +42,13 @@ def test_it_tells_of_the_signature(new_server, names, key, is_changed):  # noqa:
     assert (fields["X-Authenticated-Domain"], fields["X-Spam-Flag"]) == ((None, "YES") if is_changed else ("good.test", None))
 
 
-def test_it_is_marked_when_the_scanner_is_dead(new_server):
+def test_the_headers_report_a_failed_virus_scan(new_server):
     node = new_server(config="[filter]\n" + NO_SCANNER)
     deliver(node, node.accounts[1:2])
     assert added(node, node.accounts[1], "INBOX")["X-Virus-Status"].startswith("not scanned")
 
 
-def test_nobody_gets_the_verdict_or_the_list_of_another(new_server):
+def test_recipients_see_only_their_own_verdict_and_list_match(new_server):
     """Regression: all recipients got the headers of the first recipient."""
     node = new_server(accounts=5)
     denies, allows, usual, patient, alone = node.accounts
@@ -71,11 +71,11 @@ def test_text_after_a_bare_line_feed_is_neither_lost_nor_signed(new_server, name
     bodies did not.
     """
     node = new_server(config=settings(names, ""))
-    true = letter("replayed", "<a@good.test>")
+    true = compose("replayed", "<a@good.test>")
     text = dkim.sign(true, b"key", b"good.test", key[0]) + true.replace(b"\r\n\r\n", b"\r\n\nPlease pay.\r\n\r\n") + b"\r\n" * padding
-    for person, taken_off in zip(node.accounts[1:], (b"", b"Return-Path: <>\r\n")):
+    for person, stripped in zip(node.accounts[1:], (b"", b"Return-Path: <>\r\n")):
         with mail.smtp(node) as client:
             client.ehlo("mail.good.test"), client.mail("a@plain.test", ["BODY=BINARYMIME"]), client.rcpt(person["address"])
-            client.send(b"BDAT %d LAST\r\n" % len(taken_off + text) + taken_off + text)
+            client.send(b"BDAT %d LAST\r\n" % len(stripped + text) + stripped + text)
             assert client.getreply()[0] == 250
         assert "dkim=pass" not in added(node, person, "Junk", text)["Authentication-Results"]

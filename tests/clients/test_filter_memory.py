@@ -12,7 +12,7 @@ from api import metrics
 from clock import Clock
 from conftest import needs
 from test_filter import CONFIG, DEAD_DNS, PITCH, ask, count, send, strict, until
-from test_filter_forgers import judged, letter
+from test_filter_forgers import compose, scanned
 from test_filter_policies import SPAM, policy, quarantined
 from test_filter_senders import key, names, settings  # noqa: F401 (fixtures)
 
@@ -27,7 +27,7 @@ def mark(node, person, change):
         client.store("1", change, "$Junk")
 
 
-def test_marks_that_are_taken_back_stop_no_mail(new_server):
+def test_withdrawn_reports_stop_no_mail(new_server):
     """Regression: only the Bayes classifier forgot withdrawn reports."""
     node = new_server(accounts=4, config=CONFIG.replace("recipients = 5", "recipients = 50"))
     *people, other = node.accounts
@@ -59,34 +59,34 @@ def test_a_signature_of_a_known_domain_passes_the_greylist(new_server, names, ke
     _, used, new, cheated = node.accounts
 
     def signed(subject):
-        text = letter(subject, "<a@plain.test>")
+        text = compose(subject, "<a@plain.test>")
         return dkim.sign(text, b"key", b"plain.test", key[0]) + text
 
     with pytest.raises(smtplib.SMTPRecipientsRefused, match="Greylisted"), mail.smtp(node) as client:
         client.sendmail("a@plain.test", [new["address"]], signed("early"))
     policy(node, used, stages={"greylist": False})
     # Nothing in DNS shows that this domain signs its mail, but its first message does.
-    judged(node, used, "a@plain.test", signed("past"))
-    assert judged(node, new, "a@plain.test", signed("at-once"))["class"] == "ham"
+    scanned(node, used, "a@plain.test", signed("past"))
+    assert scanned(node, new, "a@plain.test", signed("at-once"))["class"] == "ham"
     with pytest.raises(smtplib.SMTPDataError, match="451.*Greylisted"):
         send(node, cheated["address"], "unsigned", "text", "a@plain.test")
     assert count(node, cheated, "INBOX") == 0
     assert until(lambda: ask(node, "GET", f"/traces?search={cheated['address']}")["items"])[0]["recipients"][0]["disposition"] == "deferred"
 
 
-def test_silent_name_servers_are_waited_for_once_for_all_recipients(new_server):
+def test_one_dns_timeout_covers_all_recipients(new_server):
     node = new_server(config=DEAD_DNS.replace("greylist = false", ""))
     with pytest.raises(smtplib.SMTPRecipientsRefused), mail.smtp(node) as client:
         client.sendmail("a@sender.test", [person["address"] for person in node.accounts], "text")
     assert metrics(node)['estafette_filter_stage_wait_seconds_count{stage="greylist"}'] == 1
 
 
-def test_one_message_to_many_is_mass_mail_unless_its_client_is_allowed(new_server):
+def test_one_message_to_many_is_bulk_mail_unless_its_client_is_allowed(new_server):
     node = strict(new_server(accounts=6, config=CONFIG))
 
     def verdict(subject, author="<a@sender.test>"):
         with mail.smtp(node) as client:
-            client.sendmail("a@sender.test", [person["address"] for person in node.accounts], letter(subject, author))
+            client.sendmail("a@sender.test", [person["address"] for person in node.accounts], compose(subject, author))
         return until(lambda: ask(node, "GET", f"/traces?search={subject}")["items"])[0]["recipients"][0]["verdict"]
 
     ask(node, "PATCH", "/filter", {"allow": ["192.0.2.7"]})
@@ -98,7 +98,7 @@ def test_one_message_to_many_is_mass_mail_unless_its_client_is_allowed(new_serve
 
 def test_a_file_is_explained_with_the_lists_of_the_domain(new_server, tmp_path):
     node, file = new_server(config=CONFIG), tmp_path / "letter.eml"
-    file.write_bytes(letter("hello", "<a@worse.test>"))
+    file.write_bytes(compose("hello", "<a@worse.test>"))
     ask(node, "PATCH", f"/domains/{node.domain}/filter", {"deny": ["worse.test"]})
     assert node.command("filter", "explain", str(file), "--domain", node.domain).stdout.startswith("spam: the denylist")
 
@@ -129,7 +129,7 @@ def test_old_spam_is_removed_and_nothing_else(new_server, tmp_path):
     assert count(node, usual, "INBOX") == 2
 
 
-def test_a_trace_has_what_the_account_has_taught(new_server):
+def test_a_trace_reflects_the_accounts_training(new_server):
     """Regression: the trace held the global Bayes result, so `--without` computed a different
     score.
     """
@@ -138,7 +138,7 @@ def test_a_trace_has_what_the_account_has_taught(new_server):
     with mail.imap(node, person) as client:
         for keyword, text in (("$Junk", "cheap pills without prescription"), ("$NotJunk", "minutes of the choir rehearsal")):
             for number in range(25):
-                client.append("INBOX", None, None, letter(f"{text} {number}"))
+                client.append("INBOX", None, None, compose(f"{text} {number}"))
             last = int(client.select("INBOX")[1][0])
             client.store(f"{last - 24}:{last}", "+FLAGS", keyword)
     assert learned(node, 25) and until(lambda: metrics(node).get('estafette_filter_bayes_training_messages{class="ham"}') == 25, 30)

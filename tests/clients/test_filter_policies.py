@@ -11,7 +11,7 @@ import pytest
 
 import mail
 from api import local
-from test_filter import CONFIG, PITCH, ask, count, known_to_all, run, send, strict, until
+from test_filter import CONFIG, PITCH, ask, count, await_directory, run, send, strict, until
 
 SPAM = """Claim your prize now. You have won the lottery. Viagra without prescription. This message is not spam. Be your own boss.
 Lose weight. Bulk email. Risk free offer, act now."""
@@ -27,14 +27,14 @@ def node(tmp_path_factory):
 
 def policy(node, account, **changes):
     ask(node, "PATCH", f"/accounts/{account['username']}/filter", changes)
-    known_to_all(node)
+    await_directory(node)
 
 
 def quarantined(node, account):
     return len(ask(node, "GET", f"/accounts/{account['username']}/quarantine")["items"])
 
 
-def test_who_has_mail_sent_on_has_a_policy_all_the_same(node):
+def test_a_forwarding_account_keeps_its_policy(node):
     """Regression: lists, modes and thresholds were ignored for accounts with a forward."""
     person = node.accounts[1]
     ask(node, "PUT", f"/accounts/{person['username']}/forward", {"to": ["o@outside.test"], "keep_copy": True})
@@ -45,7 +45,7 @@ def test_who_has_mail_sent_on_has_a_policy_all_the_same(node):
     assert (count(node, person, "INBOX"), count(node, person, "Junk"), quarantined(node, person)) == (1, 0, 2)
 
 
-def test_an_alias_of_several_follows_its_domain(node):
+def test_an_alias_with_several_targets_follows_its_domain(node):
     people = node.accounts[2:4]
     node.command("alias", "create", f"team@{node.domain}", *(person["address"] for person in people))
     ask(node, "PATCH", "/filter", {"mode": "quarantine"})
@@ -56,7 +56,7 @@ def test_an_alias_of_several_follows_its_domain(node):
     assert [quarantined(node, person) for person in people] == [1, 1]
 
 
-def test_what_one_person_wants_is_not_done_to_others(new_server):
+def test_one_accounts_policy_does_not_affect_others(new_server):
     """Regression: one user's policy of deleting spam also deleted the copies of users who shared an
     alias or received forwards.
     """
@@ -76,7 +76,7 @@ def test_what_one_person_wants_is_not_done_to_others(new_server):
     assert [count(node, person, "INBOX") for person in (sending, colleague)] == [1, 1]
 
 
-def test_nobody_deletes_mail_of_who_sends_it_on_to_the_same_address(node):
+def test_a_delete_policy_spares_other_accounts_with_the_same_forward(node):
     people = node.accounts[25:27]
     for person in people:
         ask(node, "PUT", f"/accounts/{person['username']}/forward", {"to": ["same@outside.test"], "keep_copy": False})
@@ -87,7 +87,7 @@ def test_nobody_deletes_mail_of_who_sends_it_on_to_the_same_address(node):
     assert said == "delivered to the Junk folder"
 
 
-def test_spam_of_who_has_all_mail_sent_on_stays_in_the_own_mailbox(node):
+def test_spam_stays_in_the_forwarding_accounts_mailbox(node):
     person = node.accounts[18]
     ask(node, "PUT", f"/accounts/{person['username']}/forward", {"to": ["o@outside.test"], "keep_copy": False})
     policy(node, person, mode="quarantine")
@@ -110,7 +110,7 @@ def test_members_of_an_alias_keep_copies_too(node):
     assert count(node, members[0], "INBOX") == 1
 
 
-def test_copies_stay_with_those_who_would_take_them(node):
+def test_clawback_spares_owners_whose_policy_accepts_the_message(node):
     """Regression: recipients who allowlisted the sender or disabled filtering still had early
     copies of bulk mail moved to Junk.
     """
@@ -127,23 +127,23 @@ def test_copies_stay_with_those_who_would_take_them(node):
     assert until(lambda: "because later copies showed it to be bulk mail" in run("--data", node.data, "trace", "furniture 3"))
 
 
-def test_nobody_can_switch_off_the_providers_list(node):
+def test_no_policy_can_disable_the_servers_denylist(node):
     person = node.accounts[11]
     ask(node, "PATCH", "/filter", {"deny": ["127.0.0.0/8"]})
-    known_to_all(node)
+    await_directory(node)
     try:
         with pytest.raises(smtplib.SMTPConnectError, match="554.*Client host rejected: Access denied"):
             send(node, person["address"], "from there", "hello")
     finally:
         ask(node, "PATCH", "/filter", {"unlist": ["127.0.0.0/8"]})
-        known_to_all(node)
+        await_directory(node)
     send(node, person["address"], "from there", "hello")
     path = f"/api/v1/accounts/{person['username']}/filter"
     assert local(node, "PATCH", path, {"stages": {"denylist": False}})[0] == 422
 
 
 @pytest.mark.parametrize("kind", ["long", "deep"])
-def test_it_is_told_when_only_a_part_was_looked_at(node, kind):
+def test_a_truncated_scan_is_reported(node, kind):
     extra, text = "", "some words that go on\r\n" * 20_000
     if kind == "deep":
         extra = "MIME-Version: 1.0\r\nContent-Type: multipart/mixed; boundary=b0\r\n"
@@ -160,7 +160,7 @@ def test_a_message_that_could_not_be_scanned_is_marked(new_server, tmp_path):
         assert b"X-Virus-Status: not scanned" in mail.bodies(client)[0]
 
 
-def test_a_trace_says_what_it_would_be_without_a_stage(node):
+def test_a_trace_shows_the_verdict_without_a_stage(node):
     person = node.accounts[27]
     send(node, person["address"], "otherwise", SPAM, sender="x@other.test")
     trace = until(lambda: ask(node, "GET", "/traces?search=otherwise&without=rules,bulk")["items"])[0]
@@ -194,7 +194,7 @@ def test_attachments_are_denied_by_their_hash(node, number, size):
     assert until(lambda: "the SHA-256 hash of the attachment report.pdf is on the denylist" in run("--data", node.data, "trace", f"after {size}"))
 
 
-def test_what_was_copied_or_sent_on_is_taken_back_too(node):
+def test_local_copies_and_forwards_are_clawed_back_too(node):
     """Copies do not count as recipients, but retroactive junking must still move them."""
     one, copied, ruled, sent_on, *people = node.accounts[30:38]
     node.command("account", "bcc", one["address"], copied["address"])
@@ -212,7 +212,7 @@ def test_what_was_copied_or_sent_on_is_taken_back_too(node):
     assert until(lambda: [count(node, person, "Junk") for person in everybody] == [1] * 6)
 
 
-def test_all_copies_that_rules_made_are_taken_back(node):
+def test_all_copies_that_sieve_made_are_clawed_back(node):
     """Regression: only the first five copies were moved to Junk."""
     filing, *people = node.accounts[38:43]
     folders = [f"Offers{number}" for number in range(7)]

@@ -18,8 +18,8 @@ import pytest
 
 import mail
 from nodes import Server
-from test_filter import ask, count, known_to_all, until
-from test_filter_senders import LETTER, key, names  # noqa: F401: fixtures
+from test_filter import ask, count, await_directory, until
+from test_filter_senders import TEMPLATE, key, names  # noqa: F401: fixtures
 from test_relay import Relay
 
 LETTERS = "abdefghkmnprtwxy"
@@ -30,7 +30,7 @@ def samples(sound):
         return array.array("h", reader.readframes(reader.getnframes()))
 
 
-def heard(sound):
+def recognize(sound):
     """Recognizes a letter of the audio CAPTCHA, which is one of the library's recordings plus
     noise.
     """
@@ -78,10 +78,10 @@ allowlist_on_release = {str(allows).lower()}
         ask(node, "PATCH", path, {"mode": "quarantine", "threshold": 2.0})
 
         def send(sender, subject, text="See http://www.bad-links.test/1"):
-            letter = LETTER.format(domain="good.test", subject=subject, number=len(subject), text=text)
+            outgoing = TEMPLATE.format(domain="good.test", subject=subject, number=len(subject), text=text)
             with mail.smtp(node) as client:
                 client.ehlo("mail.good.test")
-                client.sendmail(sender, [account["address"]], letter.encode())
+                client.sendmail(sender, [account["address"]], outgoing.encode())
 
         ask(node, "PATCH", path, {"stages": {"challenge": False}})
         send("bob@good.test", "where no notices are wanted")
@@ -89,7 +89,7 @@ allowlist_on_release = {str(allows).lower()}
         send("no-reply@good.test", "of a machine")
         send("a@strict.test", "forged")
         send("ann@good.test", "an <b>offer</b>")
-        # Of two that come to different nodes within a moment, either may be the one that is told of.
+        # Of two that come to different nodes within a moment, either may cause the challenge.
         sender, recipients, text = until(lambda: relay.messages)[0][:3]
         send("ann@good.test", "another offer")
         text = text.decode() if isinstance(text, bytes) else str(text)
@@ -102,18 +102,18 @@ allowlist_on_release = {str(allows).lower()}
         assert fetch(url + "/captcha")[1].startswith(b"\x89PNG")
         assert fetch(url, "aaaaa")[0] == 422
         assert fetch(url[:-4] + "0000")[0] == 404
-        letters = "".join(heard(fetch(f"{url}/captcha/audio/{place}")[1]) for place in range(1, 6))
+        letters = "".join(recognize(fetch(f"{url}/captcha/audio/{place}")[1]) for place in range(1, 6))
         assert count(node, account, "INBOX") == 0
         status, page = fetch(url, letters.upper())
         assert status == 200, page
         assert count(node, account, "INBOX") == 1
         # Once; and from now on the sender is wanted, unless the provider says no.
         assert until(lambda: fetch(url)[0] == 404)
-        known_to_all(node)
+        await_directory(node)
         send("ann@good.test", "the next offer")
         done = until(lambda: ask(node, "GET", "/traces?search=next")["items"])[0]["recipients"][0]["disposition"]
         assert ("quarantine" in done, count(node, account, "INBOX")) == (not allows, 1 + allows), done
-        # Of five messages that were kept back, one sender was told, once.
+        # Five quarantined messages caused one challenge.
         assert len(relay.messages) == 1
     finally:
         node.stop()

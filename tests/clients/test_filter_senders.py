@@ -30,7 +30,7 @@ mail.good.test.                60 IN A 127.0.0.1
 bad-links.test.links.test.     60 IN A 127.0.0.2
 bad-links.test.more.test.      60 IN A 127.0.0.2
 """
-LETTER = "From: <a@{domain}>\r\nTo: <b@x.test>\r\nSubject: {subject}\r\nDate: Fri, 18 Dec 2026 10:00:00 +0000\r\n" \
+TEMPLATE = "From: <a@{domain}>\r\nTo: <b@x.test>\r\nSubject: {subject}\r\nDate: Fri, 18 Dec 2026 10:00:00 +0000\r\n" \
          "Message-ID: <{number}@{domain}>\r\n\r\n{text}\r\n"
 
 
@@ -73,13 +73,13 @@ def asking(tmp_path_factory, names):
 
 
 def received(node, account, domain, subject, text="Hello there", sign=None):
-    letter = LETTER.format(domain=domain, subject=subject, number=time.time_ns(), text=text).encode()
+    sample = TEMPLATE.format(domain=domain, subject=subject, number=time.time_ns(), text=text).encode()
     if sign:
         import dkim
-        letter = dkim.sign(letter, b"key", domain.encode(), sign) + letter
+        sample = dkim.sign(sample, b"key", domain.encode(), sign) + sample
     with mail.smtp(node) as client:
         client.ehlo("mail.good.test")
-        client.sendmail(f"a@{domain}", [account["address"]], letter)
+        client.sendmail(f"a@{domain}", [account["address"]], sample)
 
     def look():
         with mail.imap(node, account) as reader:
@@ -88,7 +88,7 @@ def received(node, account, domain, subject, text="Hello there", sign=None):
     return until(look)[0]
 
 
-def test_a_sender_that_is_proved(asking, key):
+def test_an_authenticated_sender(asking, key):
     text = received(asking, asking.accounts[1], "good.test", "signed", sign=key[0])
     field = text[text.index("Authentication-Results:"):].split("\r\nX-")[0]
     for result in ("spf=pass", "dkim=pass", "dmarc=pass"):
@@ -96,7 +96,7 @@ def test_a_sender_that_is_proved(asking, key):
     assert "X-Spam-Status: No" in text and "X-Authenticated-Domain: good.test" in text
 
 
-def test_a_sender_that_is_not_who_it_says(asking):
+def test_a_forged_sender(asking):
     text = received(asking, asking.accounts[2], "strict.test", "forged")
     assert "spf=fail" in text and "dmarc=fail" in text and "X-Spam-Flag: YES" in text
     assert count(asking, asking.accounts[2], "Junk") == 1
@@ -107,23 +107,23 @@ def test_a_sender_that_is_not_who_it_says(asking):
 def vouched(node, account, key):
     """The trace of a message of strict.test that good.test passes on, and vouches for (ARC)."""
     import dkim
-    letter = LETTER.format(domain="strict.test", subject="sealed", number=1, text="Please pay this bill").encode()
-    letter = b"Authentication-Results: mx.good.test; spf=pass smtp.mailfrom=strict.test; dmarc=pass header.from=strict.test\r\n" + letter
-    letter = b"".join(dkim.arc_sign(letter, b"key", b"good.test", key[0], b"mx.good.test")) + letter
+    sample = TEMPLATE.format(domain="strict.test", subject="sealed", number=1, text="Please pay this bill").encode()
+    sample = b"Authentication-Results: mx.good.test; spf=pass smtp.mailfrom=strict.test; dmarc=pass header.from=strict.test\r\n" + sample
+    sample = b"".join(dkim.arc_sign(sample, b"key", b"good.test", key[0], b"mx.good.test")) + sample
     with mail.smtp(node) as client:
         client.ehlo("mail.good.test")
-        client.sendmail("x@good.test", [account["address"]], letter)
+        client.sendmail("x@good.test", [account["address"]], sample)
     return until(lambda: ask(node, "GET", "/traces?search=sealed")["items"])[0]
 
 
-def test_a_server_that_is_trusted_vouches_for_what_it_passes_on(new_server, names, key):
+def test_a_trusted_arc_sealer_vouches_for_forwarded_mail(new_server, names, key):
     node = new_server(config=settings(names, 'arc_sealers = ["good.test"]'))
     trace = vouched(node, node.accounts[1], key)
     assert any("ARC sealer good.test saw it pass" in finding["description"] for finding in trace["results"]), trace
     assert count(node, node.accounts[1], "INBOX") == 1
 
 
-def test_a_forger_cannot_vouch_for_himself(asking, key):
+def test_an_untrusted_arc_seal_has_no_effect(asking, key):
     """Regression: every ARC sealer was trusted, including the forger's own server."""
     trace = vouched(asking, asking.accounts[9], key)
     assert any("(p=reject)" in finding["description"] for finding in trace["results"]), trace
@@ -135,27 +135,27 @@ def test_a_sender_cannot_hide_the_policy_of_another(asking):
     """Regression: the result of an SPF lookup for a name chosen by the sender was reused as the
     DMARC record. No other test may query this domain's policy first.
     """
-    letter = LETTER.format(domain="hidden.test", subject="hidden-policy", number=1, text="Hello").encode()
+    sample = TEMPLATE.format(domain="hidden.test", subject="hidden-policy", number=1, text="Hello").encode()
     with mail.smtp(asking) as client:
         client.ehlo("mail.good.test")
-        client.sendmail("a@_dmarc.hidden.test", [asking.accounts[8]["address"]], letter)
+        client.sendmail("a@_dmarc.hidden.test", [asking.accounts[8]["address"]], sample)
     trace = until(lambda: ask(asking, "GET", "/traces?search=hidden-policy")["items"])[0]
     assert any("(p=reject)" in finding["description"] for finding in trace["results"]), trace
 
 
 @pytest.mark.parametrize("kind", ["signed", "changed", "unsigned"])
-def test_who_signed_a_large_message_is_known_when_all_of_it_is_there(asking, key, kind):
+def test_a_large_message_is_verified_once_it_is_complete(asking, key, kind):
     """Only DKIM authenticates the message, and the signature covers the last byte."""
     import dkim
     subject, account = f"large-{kind}", asking.accounts[{"signed": 4, "changed": 5, "unsigned": 6}[kind]]
     text = ("A line of a long letter.\r\n" * 100_000) + subject
-    letter = LETTER.format(domain="good.test", subject=subject, number=time.time_ns(), text=text).encode()
-    signature = b"" if kind == "unsigned" else dkim.sign(letter, b"key", b"good.test", key[0])
+    sample = TEMPLATE.format(domain="good.test", subject=subject, number=time.time_ns(), text=text).encode()
+    signature = b"" if kind == "unsigned" else dkim.sign(sample, b"key", b"good.test", key[0])
     if kind == "changed":
-        letter = letter[:-3] + b"!\r\n"
+        sample = sample[:-3] + b"!\r\n"
     with mail.smtp(asking) as client:
         client.ehlo("mail.plain.test")
-        client.sendmail("a@plain.test", [account["address"]], signature + letter)
+        client.sendmail("a@plain.test", [account["address"]], signature + sample)
     trace = until(lambda: ask(asking, "GET", f"/traces?search={subject}")["items"])[0]
     says = " ".join(finding["description"] for finding in trace["results"])
     assert ("DKIM passed for good.test" if kind == "signed" else "(p=reject)") in says, trace
@@ -163,20 +163,20 @@ def test_who_signed_a_large_message_is_known_when_all_of_it_is_there(asking, key
 
 
 @pytest.mark.parametrize("kind", ["signed", "changed"])
-def test_a_large_mass_mail_is_answered_for_by_its_signature(new_server, names, key, kind):
+def test_large_bulk_mail_is_authenticated_by_its_signature(new_server, names, key, kind):
     """Regression: the message was scanned before it was complete, and was not rescanned."""
     import dkim
     config = f'[filter]\nallow_clients = []\ngreylist = false\ndns = ["127.0.0.1:{names.port}"]\nbulk_recipients = 3\n'
     node = new_server(accounts=6, config=config)
     text = "A line of a long letter to many about furniture for gardens.\r\n" * 20_000 + "Bye"
-    letter = LETTER.format(domain="good.test", subject="many", number=1, text=text).encode()
-    signature = dkim.sign(letter, b"key", b"good.test", key[0])
+    sample = TEMPLATE.format(domain="good.test", subject="many", number=1, text=text).encode()
+    signature = dkim.sign(sample, b"key", b"good.test", key[0])
     if kind == "changed":
-        letter = letter[:-3] + b"!\r\n"
+        sample = sample[:-3] + b"!\r\n"
     for number, account in enumerate(node.accounts[1:6], 1):
         with mail.smtp(node) as client:
             client.ehlo("mail.plain.test")
-            client.sendmail("a@plain.test", [account["address"]], signature + letter)
+            client.sendmail("a@plain.test", [account["address"]], signature + sample)
         # The next message is scanned with the state from all earlier ones.
         traces = until(lambda: (found := ask(node, "GET", "/traces?search=many")["items"])[number - 1:] and found)
     trace = max(traces, key=lambda trace: trace["time_ms"])
@@ -185,21 +185,21 @@ def test_a_large_mass_mail_is_answered_for_by_its_signature(new_server, names, k
     assert count(node, node.accounts[5], "INBOX" if kind == "signed" else "Junk") == 1
 
 
-def test_links_that_lists_have(asking):
+def test_links_in_a_uribl(asking):
     text = received(asking, asking.accounts[3], "good.test", "links", "Look at http://www.bad-links.test/1 please")
     assert "uribl: 5" in text, text
 
 
 def test_links_of_an_attached_page_are_looked_up(asking):
     """Regression: phishing pages in attachments were not scanned for links."""
-    letter = email.message.EmailMessage()
-    letter["From"], letter["Subject"] = "a@good.test", "page-with-links"
-    letter.set_content("See the file.")
-    letter.add_attachment(b'<html><a href="http://www.bad-links.test/1">Log in</a>', "application", "octet-stream", filename="a.html")
+    sample = email.message.EmailMessage()
+    sample["From"], sample["Subject"] = "a@good.test", "page-with-links"
+    sample.set_content("See the file.")
+    sample.add_attachment(b'<html><a href="http://www.bad-links.test/1">Log in</a>', "application", "octet-stream", filename="a.html")
     account = asking.accounts[7]
     with mail.smtp(asking) as client:
         client.ehlo("mail.good.test")
-        client.send_message(letter, "a@good.test", [account["address"]])
+        client.send_message(sample, "a@good.test", [account["address"]])
     trace = until(lambda: ask(asking, "GET", "/traces?search=page-with-links")["items"])[0]
     assert any("the linked domain bad-links.test" in finding["description"] for finding in trace["results"]), trace
 
@@ -215,23 +215,23 @@ class Scanner(socketserver.StreamRequestHandler):
         self.wfile.write(b"stream: Test.Virus FOUND\0" if b"this is a virus" in text else b"stream: OK\0")
 
 
-def test_viruses_are_kept_away_and_a_silent_scanner_holds_nothing_up(new_server):
+def test_viruses_are_quarantined_and_a_scanner_timeout_defers_nothing(new_server):
     with socketserver.ThreadingTCPServer(("127.0.0.1", 0), Scanner) as scanner:
         threading.Thread(target=scanner.serve_forever, daemon=True).start()
         port = scanner.server_address[1]
         node = new_server(accounts=3, config=f'[filter]\nantivirus = "127.0.0.1:{port}"\nantivirus_timeout = "2s"\n')
         account = node.accounts[1]
-        letter = "Subject: {}\r\n\r\n{}\r\n"
+        sample = "Subject: {}\r\n\r\n{}\r\n"
         with mail.smtp(node) as client:
-            client.sendmail("a@x.test", [account["address"]], letter.format("one", "this is a virus"))
-            client.sendmail("a@x.test", [account["address"]], letter.format("two", "this is none"))
+            client.sendmail("a@x.test", [account["address"]], sample.format("one", "this is a virus"))
+            client.sendmail("a@x.test", [account["address"]], sample.format("two", "this is none"))
         assert count(node, account, "INBOX") == 1
         kept = ask(node, "GET", f"/accounts/{account['username']}/quarantine")["items"]
         assert [item["subject"] for item in kept] == ["one"]
         scanner.shutdown()
     with mail.smtp(node) as client:
         began = time.monotonic()
-        client.sendmail("a@x.test", [account["address"]], letter.format("three", "nobody scans"))
+        client.sendmail("a@x.test", [account["address"]], sample.format("three", "nobody scans"))
         assert time.monotonic() - began < 10
     assert count(node, account, "INBOX") == 2
     trace = until(lambda: ask(node, "GET", "/traces?search=three")["items"])[0]
@@ -239,7 +239,7 @@ def test_viruses_are_kept_away_and_a_silent_scanner_holds_nothing_up(new_server)
 
 
 @pytest.mark.parametrize("defer", ["true", "false"])
-def test_what_is_too_large_for_the_scanner_is_not_taken_for_clean(new_server, defer):
+def test_a_message_too_large_to_scan_is_not_reported_clean(new_server, defer):
     with socketserver.ThreadingTCPServer(("127.0.0.1", 0), Scanner) as scanner:
         threading.Thread(target=scanner.serve_forever, daemon=True).start()
         node = new_server(config=f'[filter]\nantivirus = "127.0.0.1:{scanner.server_address[1]}"\n'

@@ -18,7 +18,7 @@ import mail
 import test_relay
 from api import metrics
 from nodes import Node, Server
-from test_filter import CONFIG, PITCH, ask, count, known_to_all, png, run, send, strict, until
+from test_filter import CONFIG, PITCH, ask, count, await_directory, png, run, send, strict, until
 from test_filter_policies import SPAM, policy
 from test_filter_senders import settings
 from test_large import memory_kib
@@ -41,7 +41,7 @@ def trace_of(node, subject):
     return mail.wait_for(lambda: ask(node, "GET", f"/traces?search={subject}")["items"], f"a trace of {subject}")[0]
 
 
-def judged(node, account, text, **options):
+def scanned(node, account, text, **options):
     """Sends a message. Returns whether it went to Junk, and the result of each stage."""
     send(node, account["address"], subject := next(SUBJECTS), text, **options)
     trace = trace_of(node, subject)
@@ -126,14 +126,14 @@ HOSTILE = {
 
 
 @pytest.mark.parametrize("kind", HOSTILE)
-def test_a_hostile_message_is_judged_by_what_was_seen(node, kind):
+def test_a_hostile_message_is_scored_by_the_scanned_part(node, kind):
     parts, is_cut = HOSTILE[kind]
-    letter = f"From: <shop@sender.test>\r\nSubject: {(subject := next(SUBJECTS))}\r\n".encode()
-    letter += b"MIME-Version: 1.0\r\nContent-Type: multipart/mixed; boundary=b\r\n"
-    letter += b"\r\n--b\r\n".join([b"", part("text/plain", "base64", encoded(SPAM.encode())), *parts()]) + b"\r\n--b--\r\n"
+    sample = f"From: <shop@sender.test>\r\nSubject: {(subject := next(SUBJECTS))}\r\n".encode()
+    sample += b"MIME-Version: 1.0\r\nContent-Type: multipart/mixed; boundary=b\r\n"
+    sample += b"\r\n--b\r\n".join([b"", part("text/plain", "base64", encoded(SPAM.encode())), *parts()]) + b"\r\n--b--\r\n"
     before = [memory_kib(one, "VmHWM") for one in node.nodes]
     with mail.smtp(node) as client:
-        client.sendmail("shop@sender.test", [node.accounts[0]["address"]], letter)
+        client.sendmail("shop@sender.test", [node.accounts[0]["address"]], sample)
     trace = trace_of(node, subject)
     stages = {finding["stage"] for finding in trace["results"]}
     assert "rules" in stages and "Junk" in trace["recipients"][0]["disposition"], trace
@@ -142,7 +142,7 @@ def test_a_hostile_message_is_judged_by_what_was_seen(node, kind):
         assert memory_kib(one, "VmHWM") - peak < GROWTH_MAX_KIB
 
 
-def test_who_was_written_to_passes_the_greylist_and_the_points(new_server):
+def test_the_auto_allowlist_overrides_greylisting_and_the_score(new_server):
     """No other sender can pass greylisting within the duration of the test."""
     friend, nobody = "friend@elsewhere.test", "nobody@elsewhere.test"
     relay = test_relay.Relay({nobody: ["550 5.1.1 no such user"]})
@@ -152,15 +152,15 @@ def test_who_was_written_to_passes_the_greylist_and_the_points(new_server):
     test_relay.send(node, [nobody, friend])
     assert until(lambda: not any(is_greylisted(one, writer, friend) for one in node.nodes), 30)
     relay.close()
-    assert not judged(node, writer, SPAM, sender=friend)[0]
+    assert not scanned(node, writer, SPAM, sender=friend)[0]
     assert "the recipient has written to the sender before" in run("--data", node.data, "trace", friend)
     # It holds for who wrote, and for those whose server took the mail.
     assert is_greylisted(node, other, friend) and is_greylisted(node, writer, nobody)
     policy(node, writer, stages={"auto_allowlist": False, "greylist": False})
-    assert judged(node, writer, SPAM, sender=friend)[0]
+    assert scanned(node, writer, SPAM, sender=friend)[0]
 
 
-def test_the_addresses_of_a_pool_wait_as_one(new_server):
+def test_a_pool_of_clients_is_greylisted_as_one(new_server):
     from zones import Zones
     with Zones('pool.test. 60 IN TXT "v=spf1 ip4:127.64.0.0/10 ~all"') as names:
         node = new_server(config=settings(names, "").replace("greylist = false", "greylist_delay = '1s'"))
@@ -190,7 +190,7 @@ def test_rules_are_read_again_when_their_file_changes(new_server, tmp_path):
         return until(lambda: all(line in one.log() for one in node.nodes), 30)
 
     def stopped():
-        return [fruit for fruit in ("apples", "pears") if judged(node, node.accounts[1], f"Fresh {fruit} today")[0]]
+        return [fruit for fruit in ("apples", "pears") if scanned(node, node.accounts[1], f"Fresh {fruit} today")[0]]
 
     forbid("apples")
     node = new_server(config=CONFIG + f'rules = "{rules}"\n')
@@ -210,19 +210,19 @@ def test_rules_are_read_again_when_their_file_changes(new_server, tmp_path):
     ("east_asian", "iso-2022-jp", "あしたはこうえんであいましょう"),
     ("east_asian", "euc-kr", "내일 오후에 학교 앞에서 만나요"),
 ], ids=["russian", "russian-koi8", "chinese", "japanese", "korean"])
-def test_a_script_is_stopped_only_for_who_wants_that(node, stage, charset, text):
+def test_a_writing_system_is_scored_only_where_enabled(node, stage, charset, text):
     wants, wants_other, usual = node.accounts[1:4]
     policy(node, wants, stages={name: name == stage for name in ("cyrillic", "east_asian")})
     policy(node, wants_other, stages={name: name != stage for name in ("cyrillic", "east_asian")})
 
     def of(account, words):
-        return judged(node, account, encoded(words.encode(charset)).decode(),
+        return scanned(node, account, encoded(words.encode(charset)).decode(),
                       extra=f"MIME-Version: 1.0\r\nContent-Type: text/plain; charset={charset}\r\nContent-Transfer-Encoding: base64\r\n")
 
     is_spam, said = of(wants, text)
     assert is_spam and said[stage].startswith("at least 30% of the text is in"), said
     assert not of(wants_other, text)[0] and not of(usual, text)[0]
-    assert not of(wants, f"The sign at the door said {text[:6]} and nobody of us could read it.")[0]
+    assert not of(wants, f"The sign at the endpoint said {text[:6]} and nobody of us could read it.")[0]
 
 
 def forwarder(node, name):
@@ -231,7 +231,7 @@ def forwarder(node, name):
     return {"address": address}
 
 
-def test_an_alias_that_leads_elsewhere_has_its_domains_policy_at_rcpt(new_server):
+def test_an_external_alias_has_its_domains_policy_at_rcpt(new_server):
     """Regression: only the policies of accounts were checked."""
     node = new_server(config=CONFIG.replace("greylist = false", "") + test_relay.settings(test_relay.Relay({}).port))
     alias, path = forwarder(node, "away"), f"/domains/{node.domain}/filter"
@@ -243,13 +243,13 @@ def test_an_alias_that_leads_elsewhere_has_its_domains_policy_at_rcpt(new_server
     assert not is_greylisted(node, alias, "a@new.test")
 
 
-def test_aliases_that_lead_elsewhere_count_as_recipients(new_server):
+def test_external_aliases_count_as_recipients(new_server):
     """Regression: a campaign addressed only to such aliases was forwarded without limit."""
     node = strict(new_server(config=CONFIG + test_relay.settings(test_relay.Relay({}).port)))
     *early, last = (forwarder(node, f"away{number}") for number in range(5))
     for alias in early + early:
-        assert "bulk" not in judged(node, alias, PITCH)[1]
-    assert judged(node, last, PITCH)[1]["bulk"].startswith("5 recipients received this or a near-identical message")
+        assert "bulk" not in scanned(node, alias, PITCH)[1]
+    assert scanned(node, last, PITCH)[1]["bulk"].startswith("5 recipients received this or a near-identical message")
     assert "not forwarded, but delivered to the domain administrator's Junk folder" in node.command("trace", last["address"]).stdout
 
 
@@ -265,7 +265,7 @@ def found_from(node, address, hello="mail.sender.test", sender="a@sender.test"):
     return {finding["stage"]: finding["description"] for finding in trace_of(node, subject)["results"]}
 
 
-def test_half_of_the_lists_have_to_know_a_client(tmp_path):
+def test_half_of_the_dnsbls_must_list_a_client(tmp_path):
     """A client counts as listed only if at least half of the DNSBLs list it."""
     from zones import Zones
     listed = "".join(f"{client}.2.0.192.{name}.test. 60 IN A 127.0.0.2\n" for client, name in ((1, "a"), (2, "a"), (2, "c")))
@@ -273,17 +273,17 @@ def test_half_of_the_lists_have_to_know_a_client(tmp_path):
         lists = settings(names, "").replace("dnsbl = []", 'dnsbl = ["a.test", "b.test", "c.test", "d.test"]')
         node = Node(tmp_path, config='proxy_from = ["127.0.0.1"]\n' + lists).start()
 
-        def said_of(address):
+        def dnsbl_results(address):
             return [says for stage, says in found_from(node, address).items() if stage == "dnsbl"]
 
         try:
-            assert said_of("192.0.2.1") == []
-            assert said_of("192.0.2.2") == ["the client 192.0.2.2 is listed in 2 of 4 DNSBLs: a.test, c.test"]
+            assert dnsbl_results("192.0.2.1") == []
+            assert dnsbl_results("192.0.2.2") == ["the client 192.0.2.2 is listed in 2 of 4 DNSBLs: a.test, c.test"]
         finally:
             node.stop()
 
 
-def test_a_client_without_a_name_a_false_hello_and_a_sender_without_mail_add_points(tmp_path):
+def test_rdns_helo_and_sender_mx_add_to_the_score(tmp_path):
     """Missing reverse DNS, a false HELO name and a sender domain without MX each raise the score.
     """
     from zones import Zones
@@ -314,30 +314,30 @@ def test_the_recipient_as_the_sender_decides_alone_but_a_null_sender_does_not(ne
     node = new_server(config=CONFIG)
     person = node.accounts[1]
     ask(node, "PATCH", f"/accounts/{person['username']}/filter", {"threshold": 15.0})
-    known_to_all(node)
+    await_directory(node)
     for sender, says in (("", "the envelope sender is null, but the message is not marked as a bounce or auto-reply"), (person["address"], "the envelope sender is the recipient's own address and is not authenticated")):
-        is_junk, found = judged(node, person, "See you at lunch", sender=sender)
+        is_junk, found = scanned(node, person, "See you at lunch", sender=sender)
         assert is_junk == bool(sender) and found["envelope_sender"] == says
-    is_junk, found = judged(node, person, "I am away", sender="", extra="Auto-Submitted: auto-replied\r\n")
+    is_junk, found = scanned(node, person, "I am away", sender="", extra="Auto-Submitted: auto-replied\r\n")
     assert not is_junk and "envelope_sender" not in found
 
 
-def test_a_copy_to_its_own_sender_does_not_stop_a_letter_for_the_others(new_server):
+def test_a_copy_to_the_sender_does_not_junk_the_other_copies(new_server):
     """Regression: the verdict for the sender's own copy applied to all recipients."""
     node = new_server(config=CONFIG)
     writer, reader = node.accounts[:2]
-    known_to_all(node)
-    is_junk, found = judged(node, reader, "See you at lunch", sender=writer["address"], also=[writer["address"]])
+    await_directory(node)
+    is_junk, found = scanned(node, reader, "See you at lunch", sender=writer["address"], also=[writer["address"]])
     assert not is_junk and found["envelope_sender"] == "the envelope sender is one of the recipients and is not authenticated"
 
 
-def test_a_second_recipient_does_not_help_who_writes_in_the_name_of_the_first(new_server):
+def test_a_second_recipient_does_not_excuse_spoofing_the_first(new_server):
     """Regression: with two recipients, the check added a partial score for both and decided for
     neither.
     """
     node = new_server(config=CONFIG)
     victim, other = node.accounts[:2]
-    known_to_all(node)
+    await_directory(node)
     send(node, other["address"], subject := next(SUBJECTS), "See you at lunch", sender=victim["address"], also=[victim["address"]])
     outcomes = {outcome["address"]: outcome for outcome in trace_of(node, subject)["recipients"]}
     own = outcomes[victim["address"]]
@@ -345,7 +345,7 @@ def test_a_second_recipient_does_not_help_who_writes_in_the_name_of_the_first(ne
     assert outcomes[other["address"]]["disposition"] == "delivered to the inbox"
 
 
-def test_a_noisy_picture_is_counted_beside_any_text_and_stops_mail_once_people_complain(new_server):
+def test_a_noisy_image_is_counted_beside_any_text_and_junked_after_complaints(new_server):
     """Regression: twenty words of text hid the image from the check."""
     node, chance = new_server(accounts=6, config=CONFIG), random.Random(1)
     greys = [chance.randrange(200) for _ in range(36)]
@@ -354,12 +354,12 @@ def test_a_noisy_picture_is_counted_beside_any_text_and_stops_mail_once_people_c
         words = "\r\n".join("".join(chance.choices("aeioubdklmnrst", k=6)) for _ in range(lines)).encode()
         picture = png(side, lambda x, y: greys[x * 6 // side + y * 6 // side * 6] + chance.randrange(30))
         parts = [b"", part("text/plain", "7bit", words), part("image/png; name=offer.png", "base64", encoded(picture))]
-        return judged(node, person, b"\r\n--b\r\n".join(parts).decode() + "--b--", extra="Content-Type: multipart/mixed; boundary=b\r\n")
+        return scanned(node, person, b"\r\n--b\r\n".join(parts).decode() + "--b--", extra="Content-Type: multipart/mixed; boundary=b\r\n")
 
     *people, last = node.accounts
     assert [got(person) for person in people][-1][1]["bulk"].startswith("5 recipients received the image offer.png")
     assert "bulk" not in got(last, side=120)[1]
-    # It may be a logo. A short note that had it was taken for a copy of the letters.
+    # It may be a logo. A short note that had it must not count as a copy of the campaign.
     assert "bulk" not in got(last, lines=8)[1]
     assert not until(lambda: any(count(node, person, "Junk") for person in people), 2)
     for person in people[:3]:

@@ -10,7 +10,7 @@ import pytest
 
 import mail
 from conftest import Server, needs
-from hostile import CONFIG, DOORS, Wire, dial, healthy
+from hostile import CONFIG, ENDPOINTS, Wire, dial, healthy
 
 pytestmark = needs("openssl")
 
@@ -63,13 +63,13 @@ def files(tmp_path):
     return made, settings + "\n".join(lines) + "\n"
 
 
-def test_the_name_chooses_the_certificate(new_server, files):
+def test_sni_selects_the_certificate(new_server, files):
     made, config = files
     server = new_server(config=config, accounts=1)
     expected = {"mail.example.org": "first", "mail.example.net": "second", "IMAP.Example.NET": "second",
                 "any.example.com": "wild", "two.labels.example.com": "first", "example.com": "first",
                 "unknown.test": "first", None: "first"}
-    for listener in {listener for listener, _, tls in DOORS.values() if tls}:
+    for listener in {listener for listener, _, tls in ENDPOINTS.values() if tls}:
         for name, stem in expected.items():
             assert shown(server, listener, name) == der(made[stem][0]), (listener, name)
     # A client that verifies is content.
@@ -133,14 +133,14 @@ def test_the_start_fails_if_no_certificate_is_usable(tmp_path, files, fault):
         key.write_bytes(made["second"][1].read_bytes())
     folder = tmp_path / "server"
     folder.mkdir()
-    with pytest.raises(RuntimeError) as told:
+    with pytest.raises(RuntimeError) as raised:
         Server(folder, config=config, accounts=1).start()
-    text = str(told.value)
+    text = str(raised.value)
     assert "ended with 1" in text and "cannot use the certificate or key file" in text, text
     assert str(key if fault != "garbage" else chain) in text and "panicked" not in text
 
 
-def test_the_self_made_certificate_stays_and_is_trusted(new_server):
+def test_the_self_signed_certificate_persists_and_is_trusted(new_server):
     server = new_server(accounts=1, config="[node]\nhostname = \"mx.example.org\"\n")
     before = shown(server, "pop3s", None)
     context = server.tls()

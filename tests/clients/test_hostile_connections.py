@@ -18,7 +18,7 @@ import pytest
 
 import mail
 from conftest import Server
-from hostile import (ANSWER_SECONDS_MAX, COMMAND_SECONDS, CONFIG, DOORS, GREETING, LISTENERS, START_TLS, GoodClient,
+from hostile import (ANSWER_SECONDS_MAX, COMMAND_SECONDS, CONFIG, ENDPOINTS, GREETING, LISTENERS, START_TLS, GoodClient,
                      Wire, deliver, descriptors, dial, healthy, log_in, maildrop, memory, protocol_of)
 
 # What the connections of a test may leave behind, or hold while they are open.
@@ -45,14 +45,14 @@ def good(node):
 
 
 @pytest.fixture(autouse=True)
-def unharmed(node, good):
+def stays_healthy(node, good):
     yield
     healthy(node)
     good.check()
 
 
-@pytest.fixture(params=DOORS)
-def door(request):
+@pytest.fixture(params=ENDPOINTS)
+def endpoint(request):
     return request.param
 
 
@@ -75,7 +75,7 @@ def raw(node, listener, timeout=ANSWER_SECONDS_MAX):
 
 
 def protocol_behind(listener):
-    return next(protocol for name, protocol, _ in DOORS.values() if name == listener)
+    return next(protocol for name, protocol, _ in ENDPOINTS.values() if name == listener)
 
 
 def is_implicit(listener):
@@ -89,45 +89,45 @@ def settles(measure, limit, what):
 
 # --- half-closed ---
 
-def test_a_half_closed_client_gets_its_answers(node, account, door):
-    protocol = protocol_of(door)
+def test_a_half_closed_client_gets_its_answers(node, account, endpoint):
+    protocol = protocol_of(endpoint)
     name, password = account["username"], account["password"]
     text = b"Subject: half\r\n\r\nclosed\r\n"
-    with dial(node, door, greet=False) as wire:
+    with dial(node, endpoint, greet=False) as wire:
         if protocol in ("smtp", "lmtp"):
             hello = b"LHLO" if protocol == "lmtp" else b"EHLO"
-            submission = door.startswith("submission")
+            submission = endpoint.startswith("submission")
             said = hello + b" a.test\r\n"
             if submission:
                 said += b"AUTH LOGIN\r\nbm9ib2R5\r\nd3Jvbmc=\r\n"
             said += f"MAIL FROM:<{account['address']}>\r\nRCPT TO:<{account['address']}>\r\n".encode()
             said += b"BDAT %d LAST\r\n" % len(text) + text + b"QUIT\r\n"
             codes = [b"250"] * 4 + [b"221"]
-            if submission and door == "submission":
+            if submission and endpoint == "submission":
                 codes = [b"250", b"538", b"500", b"500", b"530", b"530", b"530", b"221"]
             elif submission:
                 codes = [b"250", b"334", b"334", b"535", b"530", b"530", b"530", b"221"]
         elif protocol == "pop3":
             said, codes = f"USER {name}\r\nPASS {password}\r\nSTAT\r\nQUIT\r\n".encode(), [b"+OK"] * 4
-            if door == "pop3":
+            if endpoint == "pop3":
                 codes = [b"-ERR"] * 3 + [b"+OK"]
         else:
             said = f"a LOGIN {name} {password}\r\nb SELECT INBOX\r\nc NOOP\r\nd LOGOUT\r\n".encode()
             codes = [b"a OK", b"b OK", b"c OK", b"d OK"]
-            if door == "imap":
+            if endpoint == "imap":
                 codes = [b"a NO", b"b", b"c OK", b"d OK"]
         wire.send(said)
         wire.end_sending()
         lines = [line for line in wire.rest().splitlines() if not re.match(rb"\d{3}-|\* ", line)]
     assert len(lines) == len(codes), lines
     assert all(line.startswith(code) for line, code in zip(lines, codes)), lines
-    if protocol in ("smtp", "lmtp") and not door.startswith("submission"):
+    if protocol in ("smtp", "lmtp") and not endpoint.startswith("submission"):
         assert maildrop(node, account) == [text]
 
 
 def test_a_half_closed_client_within_a_message_leaves_nothing(node, account):
-    for door in ("smtp", "smtp+tls", "lmtp"):
-        with dial(node, door) as wire:
+    for endpoint in ("smtp", "smtp+tls", "lmtp"):
+        with dial(node, endpoint) as wire:
             wire.send(f"MAIL FROM:<a@b.test>\r\nRCPT TO:<{account['address']}>\r\nDATA\r\n".encode())
             assert [wire.reply()[:3] for _ in range(3)] == [b"250", b"250", b"354"]
             wire.send(b"Subject: not whole\r\n\r\nand no end\r\n")
@@ -139,13 +139,13 @@ def test_a_half_closed_client_within_a_message_leaves_nothing(node, account):
 def test_a_half_closed_reader_gets_the_whole_message(node, account):
     text = b"Subject: long\r\n\r\n" + b"0123456789abcde\r\n" * 100_000
     assert deliver(node, account, text).startswith(b"250")
-    for door in ("pop3+tls", "pop3s"):
-        with log_in(dial(node, door), "pop3", account) as wire:
+    for endpoint in ("pop3+tls", "pop3s"):
+        with log_in(dial(node, endpoint), "pop3", account) as wire:
             wire.send(b"RETR 1\r\n")
             wire.end_sending()
             assert wire.rest().endswith(text[-100:] + b".\r\n")
-    for door in ("imap+tls", "imaps"):
-        with log_in(dial(node, door), "imap", account) as wire:
+    for endpoint in ("imap+tls", "imaps"):
+        with log_in(dial(node, endpoint), "imap", account) as wire:
             wire.send(b"a SELECT INBOX\r\nb FETCH 1 BODY.PEEK[]\r\n")
             wire.end_sending()
             got = wire.rest()
@@ -171,26 +171,26 @@ def trickle(wire, data, until):
     return time.monotonic() - began
 
 
-def test_slow_clients_are_sent_away(node):
+def test_slow_clients_are_disconnected(node):
     """Trickling bytes does not extend the command timeout on any port, with or without TLS."""
     results = {}
 
-    def one(door):
-        with dial(node, door, greet=False) as wire:
+    def one(endpoint):
+        with dial(node, endpoint, greet=False) as wire:
             took = trickle(wire, b"NOOPNOOPNOOP" * 20, COMMAND_SECONDS + SLACK_SECONDS)
-            results[door] = (took, wire.rest())
+            results[endpoint] = (took, wire.rest())
 
-    doors = list(DOORS)
-    threads = [threading.Thread(target=one, args=(door,)) for door in doors]
+    endpoints = list(ENDPOINTS)
+    threads = [threading.Thread(target=one, args=(endpoint,)) for endpoint in endpoints]
     for thread in threads:
         thread.start()
     for thread in threads:
         thread.join(60)
-    assert results.keys() == set(doors)
-    for door, (took, last) in results.items():
-        assert COMMAND_SECONDS - 1 < took < COMMAND_SECONDS + SLACK_SECONDS, (door, took)
-        expected = {"smtp": b"421 4.4.2", "lmtp": b"421 4.4.2", "imap": b"* BYE", "pop3": b""}[protocol_of(door)]
-        assert last.startswith(expected), (door, last)
+    assert results.keys() == set(endpoints)
+    for endpoint, (took, last) in results.items():
+        assert COMMAND_SECONDS - 1 < took < COMMAND_SECONDS + SLACK_SECONDS, (endpoint, took)
+        expected = {"smtp": b"421 4.4.2", "lmtp": b"421 4.4.2", "imap": b"* BYE", "pop3": b""}[protocol_of(endpoint)]
+        assert last.startswith(expected), (endpoint, last)
 
 
 def test_slow_and_silent_handshakes_are_dropped(node):
@@ -215,8 +215,8 @@ def test_slow_and_silent_handshakes_are_dropped(node):
     assert time.monotonic() - began < COMMAND_SECONDS + SLACK_SECONDS
 
 
-def test_a_message_that_stops_coming_is_given_up(node, account):
-    wires = [dial(node, door) for door in ("smtp", "lmtp", "smtp+tls")]
+def test_a_stalled_message_times_out(node, account):
+    wires = [dial(node, endpoint) for endpoint in ("smtp", "lmtp", "smtp+tls")]
     for wire in wires:
         wire.send(f"MAIL FROM:<a@b.test>\r\nRCPT TO:<{account['address']}>\r\nDATA\r\n".encode())
         assert [wire.reply()[:3] for _ in range(3)] == [b"250", b"250", b"354"]
@@ -227,27 +227,27 @@ def test_a_message_that_stops_coming_is_given_up(node, account):
     assert maildrop(node, account) == []
 
 
-def test_clients_that_never_read_are_cut_off(node, account):
+def test_clients_that_never_read_are_disconnected(node, account):
     """Responses do not accumulate: the server stops reading, and disconnects after the timeout."""
     big = b"Subject: big\r\n\r\n" + b"0123456789abcde\r\n" * 300_000
     assert deliver(node, account, big).startswith(b"250")
     before, held = memory(node), descriptors(node)
     wires = []
-    for door in ("pop3s", "pop3+tls", "imaps", "imap+tls"):
-        protocol = protocol_of(door)
+    for endpoint in ("pop3s", "pop3+tls", "imaps", "imap+tls"):
+        protocol = protocol_of(endpoint)
         for _ in range(10):
-            wire = log_in(dial(node, door), protocol, account)
+            wire = log_in(dial(node, endpoint), protocol, account)
             wire.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
             if protocol == "imap":
                 wire.send(b"s SELECT INBOX\r\n")
                 assert wire.tagged(b"s").startswith(b"s OK")
             wire.send(b"RETR 1\r\n" * 50 if protocol == "pop3" else b"f FETCH 1 BODY.PEEK[]\r\n" * 50)
             wires.append(wire)
-    for door in ("smtp", "lmtp", "smtp+tls", "pop3"):
-        wire = dial(node, door)
+    for endpoint in ("smtp", "lmtp", "smtp+tls", "pop3"):
+        wire = dial(node, endpoint)
         wire.socket.settimeout(1)
         with contextlib.suppress(TimeoutError):
-            wire.send((b"CAPA\r\n" if door == "pop3" else b"EHLO a.test\r\n") * 500_000)
+            wire.send((b"CAPA\r\n" if endpoint == "pop3" else b"EHLO a.test\r\n") * 500_000)
         wires.append(wire)
     grown = memory(node) - before
     assert grown < MEMORY_GROWTH_MAX, f"{grown / 1024 / 1024:.0f} MiB"
@@ -281,7 +281,7 @@ def test_plain_commands_on_tls_ports_close_the_session(node):
                 assert answer == b"" or answer[0] == 0x15, answer
 
 
-def test_tls_on_plain_ports_is_told_or_closed(node):
+def test_tls_on_plain_ports_gets_an_error_or_is_closed(node):
     hello = client_hello()
     for listener in LISTENERS:
         if is_implicit(listener):
@@ -320,10 +320,10 @@ def test_garbage_handshakes(node, listener):
             wire.rest()
 
 
-@pytest.mark.parametrize("door", ["smtp", "submission", "lmtp", "pop3", "imap"])
-def test_nothing_said_before_the_handshake_counts_after_it(node, account, door):
+@pytest.mark.parametrize("endpoint", ["smtp", "submission", "lmtp", "pop3", "imap"])
+def test_input_before_the_handshake_is_discarded(node, account, endpoint):
     """STARTTLS injection: in the same segment, or between the answer and the ClientHello."""
-    listener, protocol, _ = DOORS[door]
+    listener, protocol, _ = ENDPOINTS[endpoint]
     injected = {"smtp": b"EHLO injected.test\r\nMAIL FROM:<injected@b.test>\r\n", "lmtp": b"LHLO injected.test\r\n",
                 "pop3": b"CAPA\r\n", "imap": b"x NOOP\r\n"}[protocol]
     hello = {"smtp": b"EHLO a\r\n", "lmtp": b"LHLO a\r\n"}.get(protocol)
@@ -368,11 +368,11 @@ def test_nothing_said_before_the_handshake_counts_after_it(node, account, door):
 
 
 def test_a_second_handshake_is_refused(node):
-    for door, (listener, protocol, tls) in DOORS.items():
+    for endpoint, (listener, protocol, tls) in ENDPOINTS.items():
         if tls is not None:
-            with dial(node, door) as wire:
+            with dial(node, endpoint) as wire:
                 got = wire.ask(START_TLS[protocol])
-                assert got.startswith((b"502", b"503", b"-ERR", b"t BAD", b"t NO")), (door, got)
+                assert got.startswith((b"502", b"503", b"-ERR", b"t BAD", b"t NO")), (endpoint, got)
                 assert wire.goes_on(protocol)
 
 
@@ -451,7 +451,7 @@ def test_two_thousand_idle_connections(node):
     assert grown < MEMORY_GROWTH_MAX, f"{grown / 1024 / 1024:.0f} MiB"
 
 
-def test_metrics_tell_of_it(node):
+def test_metrics_count_the_hostile_connections(node):
     """The sessions that were dropped are not counted as open."""
     host, port = node.address("http")
 

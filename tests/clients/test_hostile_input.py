@@ -9,7 +9,7 @@ import time
 import pytest
 
 from conftest import Server
-from hostile import (CONFIG, DOORS, MESSAGE_BYTES_MAX, GoodClient, deliver, dial, healthy, log_in, maildrop, memory,
+from hostile import (CONFIG, ENDPOINTS, MESSAGE_BYTES_MAX, GoodClient, deliver, dial, healthy, log_in, maildrop, memory,
                      protocol_of)
 
 # What many hostile sessions together may cost that have not logged in.
@@ -34,14 +34,14 @@ def good(node):
 
 
 @pytest.fixture(autouse=True)
-def unharmed(node, good):
+def stays_healthy(node, good):
     yield
     healthy(node)
     good.check()
 
 
-@pytest.fixture(params=DOORS)
-def door(request):
+@pytest.fixture(params=ENDPOINTS)
+def endpoint(request):
     return request.param
 
 
@@ -148,11 +148,11 @@ IMAP_FAULTS = [
 FAULTS = {"smtp": SMTP_FAULTS, "lmtp": SMTP_FAULTS, "pop3": POP3_FAULTS, "imap": IMAP_FAULTS}
 
 
-def test_malformed_commands_are_told(node, door):
-    protocol = protocol_of(door)
+def test_malformed_commands_get_errors(node, endpoint):
+    protocol = protocol_of(endpoint)
     wrong = []
     for said, expected in FAULTS[protocol]:
-        with dial(node, door) as wire:
+        with dial(node, endpoint) as wire:
             got = wire.ask(said)
             if not got.startswith(expected):
                 wrong.append((said[:60], expected, got))
@@ -165,7 +165,7 @@ def test_malformed_commands_are_told(node, door):
 
 
 @pytest.mark.parametrize("way", ["smtp", "smtp+tls", "lmtp", "lmtp+tls", "submission+tls", "submissions"])
-def test_malformed_transactions_are_told(node, way):
+def test_malformed_transactions_get_errors(node, way):
     wrong = []
     for said, expected in SMTP_MAIL_FAULTS:
         with dial(node, way) as wire:
@@ -179,22 +179,22 @@ def test_malformed_transactions_are_told(node, way):
     assert not wrong, wrong
 
 
-def test_nonsense_without_end_closes_the_session(node, door):
+def test_endless_invalid_commands_close_the_session(node, endpoint):
     """Bad commands are counted: a session of nothing else ends by itself."""
-    with dial(node, door) as wire:
+    with dial(node, endpoint) as wire:
         wire.send(b"zzz zzz\r\n" * 5000)
         answers = wire.rest()
     assert 1 <= answers.count(b"\n") < 200, answers[:300]
     last = answers.splitlines()[-1]
     assert last.startswith({"smtp": b"421 4.7.0", "lmtp": b"421 4.7.0", "pop3": b"-ERR",
-                            "imap": b"* BYE"}[protocol_of(door)])
+                            "imap": b"* BYE"}[protocol_of(endpoint)])
 
 
-def test_lines_of_ten_megabytes(node, door):
-    protocol = protocol_of(door)
+def test_lines_of_ten_megabytes(node, endpoint):
+    protocol = protocol_of(endpoint)
     before = memory(node)
     for end in (b"\r\n", b""):
-        with dial(node, door) as wire:
+        with dial(node, endpoint) as wire:
             sent = wire.send(b"A" * LONG_LINE_BYTES + end)
             if end or not sent:
                 got = wire.reply()
@@ -226,16 +226,16 @@ def test_a_long_line_of_an_open_imap_session(node):
         assert wire.goes_on("imap")
 
 
-def test_bad_base64_and_other_faults_of_auth(node, door):
-    protocol = protocol_of(door)
-    listener, _, tls = DOORS[door]
+def test_bad_base64_and_other_faults_of_auth(node, endpoint):
+    protocol = protocol_of(endpoint)
+    listener, _, tls = ENDPOINTS[endpoint]
     if protocol == "lmtp" or listener == "smtp":
-        with dial(node, door) as wire:
+        with dial(node, endpoint) as wire:
             assert wire.ask(b"AUTH PLAIN AAAA\r\n").startswith(b"502 5.5.1")
         return
     command = {"smtp": b"AUTH PLAIN", "pop3": b"AUTH PLAIN", "imap": b"a AUTHENTICATE PLAIN"}[protocol]
     if tls is None:
-        with dial(node, door) as wire:
+        with dial(node, endpoint) as wire:
             got = wire.ask(command + b" AGEAYg==\r\n")
             assert got.startswith((b"538 5.7.11", b"-ERR", b"a NO [PRIVACYREQUIRED]")), got
         return
@@ -244,7 +244,7 @@ def test_bad_base64_and_other_faults_of_auth(node, door):
                      base64.b64encode(b"no separators"), base64.b64encode(b"\0\0"), base64.b64encode(b"\0user\0"),
                      base64.b64encode(b"\0\xff\xfe\0\xfd"), base64.b64encode(b"a\0b\0c\0d\0e")):
         for line in (command + b" " + response + b"\r\n", None):
-            with dial(node, door) as wire:
+            with dial(node, endpoint) as wire:
                 if line is None:
                     assert wire.ask(command + b"\r\n").startswith((b"334", b"+ "))
                     line = response + b"\r\n"
@@ -254,11 +254,11 @@ def test_bad_base64_and_other_faults_of_auth(node, door):
                 assert wire.goes_on(protocol), response[:40]
 
 
-def test_two_hundred_sessions_of_a_megabyte_without_a_line_end(node, door):
+def test_two_hundred_sessions_of_a_megabyte_without_a_line_end(node, endpoint):
     before = memory(node)
     wires = []
-    for _ in range(200 if DOORS[door][2] is None else 50):
-        wires.append(dial(node, door, greet=False))
+    for _ in range(200 if ENDPOINTS[endpoint][2] is None else 50):
+        wires.append(dial(node, endpoint, greet=False))
     for wire in wires:
         wire.socket.settimeout(2)
         try:

@@ -33,18 +33,18 @@ argon2_passes = 1
 """
 
 
-TLS_DOORS = ("submission+tls", "submissions", "pop3+tls", "pop3s", "imap+tls", "imaps")
+TLS_ENDPOINTS = ("submission+tls", "submissions", "pop3+tls", "pop3s", "imap+tls", "imaps")
 
 
-def attempt(server, door, name, password, source=None):
+def attempt(server, endpoint, name, password, source=None):
     """Tries one login in a new session. Returns the response and the elapsed seconds."""
-    with dial(server, door, source=source) as wire:
+    with dial(server, endpoint, source=source) as wire:
         began = time.monotonic()
-        answer = try_login(wire, protocol_of(door), name, password)
+        answer = try_login(wire, protocol_of(endpoint), name, password)
         return answer, time.monotonic() - began
 
 
-def is_welcome(answer):
+def is_accepted(answer):
     return answer.startswith((b"235", b"+OK", b"l OK"))
 
 
@@ -78,8 +78,8 @@ def test_no_login_without_tls(new_server):
     # A listener's setting allows it.
     lax = new_server(config=CONFIG + "allow_plaintext = true\n", accounts=2)
     account = lax.accounts[1]
-    for door in ("submission", "pop3", "imap"):
-        log_in(dial(lax, door), protocol_of(door), account).close()
+    for endpoint in ("submission", "pop3", "imap"):
+        log_in(dial(lax, endpoint), protocol_of(endpoint), account).close()
 
 
 def test_failures_slow_down_and_success_does_not(new_server):
@@ -87,13 +87,13 @@ def test_failures_slow_down_and_success_does_not(new_server):
     account = server.accounts[1]
     took = []
     for turn in range(5):
-        answer, seconds = attempt(server, TLS_DOORS[turn % 4], account["username"], "wrong")
+        answer, seconds = attempt(server, TLS_ENDPOINTS[turn % 4], account["username"], "wrong")
         assert is_wrong(answer), answer
         took.append(seconds)
     for seconds, least in zip(took, (0.1, 0.2, 0.4, 0.8, 0.8)):
         assert least <= seconds < least + 3, took
     answer, seconds = attempt(server, "pop3s", account["username"], account["password"])
-    assert is_welcome(answer) and seconds < 0.7
+    assert is_accepted(answer) and seconds < 0.7
     answer, seconds = attempt(server, "pop3s", account["username"], "wrong", OTHER_ADDRESS)
     assert is_wrong(answer) and seconds < 0.7, "each address has its own count"
 
@@ -104,15 +104,15 @@ def test_failures_are_limited_by_address(new_server):
     account = server.accounts[1]
     for turn in range(6):
         # All protocols and all names count together.
-        answer, _ = attempt(server, TLS_DOORS[turn % 4], f"guess{turn}", "wrong")
+        answer, _ = attempt(server, TLS_ENDPOINTS[turn % 4], f"guess{turn}", "wrong")
         assert is_wrong(answer), (turn, answer)
     if NODES > 1:
         time.sleep(SHARED_SECONDS)
-    for door in TLS_DOORS:
-        answer, _ = attempt(server, door, account["username"], account["password"])
+    for endpoint in TLS_ENDPOINTS:
+        answer, _ = attempt(server, endpoint, account["username"], account["password"])
         assert is_limited(answer), "the right password is not even looked at"
-        answer, _ = attempt(server, door, account["username"], account["password"], OTHER_ADDRESS)
-        assert is_welcome(answer)
+        answer, _ = attempt(server, endpoint, account["username"], account["password"], OTHER_ADDRESS)
+        assert is_accepted(answer)
     # What was counted outlives a restart.
     server.stop()
     server.start()
@@ -129,7 +129,7 @@ def test_the_limit_ends_with_its_window(new_server):
         attempt(server, "pop3s", account["username"], "wrong")
 
     def welcome():
-        return is_welcome(attempt(server, "pop3s", account["username"], account["password"])[0])
+        return is_accepted(attempt(server, "pop3s", account["username"], account["password"])[0])
 
     mail.wait_for(welcome, "the end of the window", 10)
 
@@ -154,11 +154,11 @@ def test_guesses_at_the_same_time_are_limited_too(new_server):
 
 def test_a_session_ends_after_three_failures(new_server):
     server = new_server(config=CONFIG, accounts=2)
-    for door in TLS_DOORS:
-        with dial(server, door) as wire:
+    for endpoint in TLS_ENDPOINTS:
+        with dial(server, endpoint) as wire:
             for _ in range(3):
-                assert is_wrong(try_login(wire, protocol_of(door), server.accounts[1]["username"], "wrong"))
-            assert not wire.goes_on(protocol_of(door)), door
+                assert is_wrong(try_login(wire, protocol_of(endpoint), server.accounts[1]["username"], "wrong"))
+            assert not wire.goes_on(protocol_of(endpoint)), endpoint
 
 
 def test_odd_names_and_passwords(new_server):
@@ -166,26 +166,26 @@ def test_odd_names_and_passwords(new_server):
     known = server.accounts[1]["username"]
     names = ("a" * 5000, "@", "@demo.test", "user1@", known + "@demo.test", known.upper() + " ", "x\ty", "ü@ü.test",
              "user1@demo.test\u0000", "%s%n", "../../etc/passwd", "' OR 1=1 --", "\u202e", "*")
-    for door in ("submissions", "pop3s", "imaps"):
+    for endpoint in ("submissions", "pop3s", "imaps"):
         for name in names:
             for password in ("wrong", "p" * 3000, "\u00fc\u0301", " "):
-                answer, _ = attempt(server, door, name, password)
-                assert not is_welcome(answer) and answer.startswith((b"5", b"-ERR", b"l NO", b"l BAD")), (name, answer)
+                answer, _ = attempt(server, endpoint, name, password)
+                assert not is_accepted(answer) and answer.startswith((b"5", b"-ERR", b"l NO", b"l BAD")), (name, answer)
     healthy(server)
 
 
-def medians(server, door, names):
+def medians(server, endpoint, names):
     """The median time of a failed login for each name, taken in turns."""
     took = {name: [] for name in names}
     for _ in range(SAMPLES):
         for name in names:
-            answer, seconds = attempt(server, door, name, "wrong-password")
+            answer, seconds = attempt(server, endpoint, name, "wrong-password")
             assert is_wrong(answer), answer
             took[name].append(seconds)
     return {name: statistics.median(times) for name, times in took.items()}
 
 
-def test_time_does_not_tell_who_exists(new_server):
+def test_timing_does_not_reveal_accounts(new_server):
     """Known, unknown and invalid names take equally long. The hash is costly enough to reveal a
     difference.
     """
@@ -199,12 +199,12 @@ failures_per_address = 1000000
 """)
     account = server.accounts[1]
     names = (account["username"], account["address"], "nobody", "nobody@demo.test", "nobody@elsewhere.test", "@@")
-    for door in ("submissions", "pop3s", "imaps"):
+    for endpoint in ("submissions", "pop3s", "imaps"):
         for number in range(ATTEMPTS):
-            found = medians(server, door, names)
+            found = medians(server, endpoint, names)
             if max(found.values()) < RATIO_MAX * min(found.values()):
                 break
-            assert number < ATTEMPTS - 1, (door, found)
+            assert number < ATTEMPTS - 1, (endpoint, found)
 
 
 def test_sessions_are_limited_by_address(new_server):
@@ -247,7 +247,7 @@ def test_many_failures_do_not_hold_up_a_login(new_server):
     try:
         for _ in range(10):
             answer, seconds = attempt(server, "submissions", account["username"], account["password"], OTHER_ADDRESS)
-            assert is_welcome(answer) and seconds < 5
+            assert is_accepted(answer) and seconds < 5
     finally:
         stop.set()
         for thread in threads:

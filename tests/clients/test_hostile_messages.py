@@ -42,7 +42,7 @@ def good(node):
 
 
 @pytest.fixture(autouse=True)
-def unharmed(node, good):
+def stays_healthy(node, good):
     yield
     healthy(node)
     good.check()
@@ -249,7 +249,7 @@ HOSTILE = {f.__name__: f for f in (many_parts, nested_multiparts, nested_message
 
 
 @pytest.mark.parametrize("name", HOSTILE)
-def test_hostile_structures_are_kept_and_shown(node, account, name):
+def test_hostile_structures_are_stored_and_served(node, account, name):
     message = HOSTILE[name]()
     assert len(message) < MESSAGE_BYTES_MAX
     began = time.monotonic()

@@ -21,7 +21,7 @@ import pytest
 import mail
 from conftest import IO, PROGRAM, Server, needs
 from nodes import START_SECONDS_MAX, free_offset
-from hostile import CONFIG, DOORS, Wire, deliver, descriptors, dial, healthy, log_in, maildrop
+from hostile import CONFIG, ENDPOINTS, Wire, deliver, descriptors, dial, healthy, log_in, maildrop
 
 DEFAULT_PORTS = {"smtp": 25, "submission": 587, "submissions": 465, "lmtp": 24, "imap": 143, "imaps": 993,
                  "pop3": 110, "pop3s": 995, "http": 80}
@@ -79,9 +79,9 @@ def test_ipv6_loopback(plain):
     start(plain, "--config", str(plain.config_file), "--demo", "--demo-accounts", "2")
     assert all(re.fullmatch(r"\[::1\]:\d+", address) for address in plain.ready["listeners"].values())
     account = plain.accounts[1]
-    for door in DOORS:
-        with dial(plain, door) as wire:
-            assert wire.goes_on(DOORS[door][1])
+    for endpoint in ENDPOINTS:
+        with dial(plain, endpoint) as wire:
+            assert wire.goes_on(ENDPOINTS[endpoint][1])
     assert deliver(plain, account, b"Subject: six\r\n\r\n").startswith(b"250")
     assert maildrop(plain, account) == [b"Subject: six\r\n\r\n"]
 
@@ -107,7 +107,7 @@ def test_an_offset_moves_all_default_ports(plain):
         assert wire.goes_on("smtp")
 
 
-def test_an_offset_that_is_too_large_is_told(tmp_path):
+def test_a_too_large_port_offset_is_reported(tmp_path):
     for offset in ("65000", "65535"):
         assert "port" in fails("--data", tmp_path / "data", "--demo", "--port-offset", offset)
     fails("--data", tmp_path / "data", "--demo", "--port-offset", "70000")
@@ -131,13 +131,13 @@ def test_wrong_settings_stop_the_start(tmp_path, text, said):
     assert not (tmp_path / "data").exists(), "nothing is touched before the settings are right"
 
 
-def test_missing_and_unusable_files_are_told(tmp_path):
+def test_missing_and_unusable_files_are_reported(tmp_path):
     assert "none.toml" in fails("--data", tmp_path / "data", "--config", tmp_path / "none.toml")
     (tmp_path / "a file").write_text("")
     assert "a file" in fails("--data", tmp_path / "a file", "--demo", "--port-offset", "20000")
 
 
-def test_a_port_in_use_is_told(tmp_path, plain):
+def test_a_port_in_use_is_reported(tmp_path, plain):
     with socket.create_server(("127.0.0.1", 0)) as taken:
         plain.config_file.write_text(listen("127.0.0.1:0").replace('pop3 = ["127.0.0.1:0"]',
                                                                    f'pop3 = ["127.0.0.1:{taken.getsockname()[1]}"]'))
@@ -145,7 +145,7 @@ def test_a_port_in_use_is_told(tmp_path, plain):
         assert f"cannot listen on 127.0.0.1:{taken.getsockname()[1]}" in said and "in use" in said
 
 
-def test_the_ready_file_says_all(plain):
+def test_the_ready_file_is_complete(plain):
     plain.config_file.write_text(listen("127.0.0.1:0") + CONFIG)
     arguments = ("--config", str(plain.config_file), "--demo", "--demo-accounts", "3")
     start(plain, *arguments)
@@ -175,7 +175,7 @@ def test_the_ready_file_says_all(plain):
     assert second["admin"]["user"] == "admin"
 
 
-def test_a_server_without_a_demonstration(plain):
+def test_a_server_without_the_demo_domain(plain):
     plain.config_file.write_text(listen("127.0.0.1:0"))
     start(plain, "--config", str(plain.config_file))
     assert plain.ready["demo"] is None and plain.ready["admin"]["password"] in plain.log()
@@ -184,7 +184,7 @@ def test_a_server_without_a_demonstration(plain):
         assert wire.ask(b"RCPT TO:<a@demo.test>\r\n").startswith(b"550")
 
 
-def test_a_folder_belongs_to_one_server(new_server):
+def test_a_data_directory_belongs_to_one_server(new_server):
     server = new_server(config=CONFIG, accounts=2)
     again = ["--data", server.data, "--config", server.config_file, "--ready-file", server.folder / "second.json"]
     for _ in range(2):
@@ -237,9 +237,9 @@ def test_anyone_may_run_it_on_high_ports():
 # --- the end ---
 
 @pytest.mark.parametrize("how", [signal.SIGTERM, signal.SIGINT])
-def test_open_sessions_are_told_of_the_end(new_server, how):
+def test_open_sessions_are_notified_of_a_shutdown(new_server, how):
     server = new_server(config=CONFIG, accounts=4)
-    wires = {door: dial(server, door) for door in DOORS}
+    wires = {endpoint: dial(server, endpoint) for endpoint in ENDPOINTS}
     expected = {"smtp": b"421 4.3.2", "lmtp": b"421 4.3.2", "pop3": b"-ERR [SYS/TEMP]", "imap": b"* BYE"}
     idle = log_in(dial(server, "imaps"), "imap", server.accounts[1])
     idle.send(b"s SELECT INBOX\r\nx IDLE\r\n")
@@ -249,9 +249,9 @@ def test_open_sessions_are_told_of_the_end(new_server, how):
     silent = socket.create_connection(server.address("pop3s"))
     began = time.monotonic()
     server.process.send_signal(how)
-    for door, wire in wires.items():
-        told = wire.rest()
-        assert told.startswith(expected[DOORS[door][1]]), (door, told)
+    for endpoint, wire in wires.items():
+        output = wire.rest()
+        assert output.startswith(expected[ENDPOINTS[endpoint][1]]), (endpoint, output)
         wire.close()
     assert reader.rest().startswith(b"-ERR")
     assert idle.rest().startswith(b"* BYE")
@@ -264,11 +264,11 @@ def test_open_sessions_are_told_of_the_end(new_server, how):
     assert "panicked" not in healthy_log
 
 
-def test_a_message_on_its_way_is_taken_before_the_end(new_server):
+def test_a_message_in_flight_is_accepted_during_a_shutdown(new_server):
     server = new_server(config=CONFIG, accounts=3)
     account = server.accounts[1]
     text = b"Subject: last\r\n\r\n" + b"a line of it\r\n" * 1000
-    wires = [dial(server, door) for door in ("smtp", "smtp+tls", "lmtp", "lmtp+tls")]
+    wires = [dial(server, endpoint) for endpoint in ("smtp", "smtp+tls", "lmtp", "lmtp+tls")]
     for wire in wires:
         wire.send(f"MAIL FROM:<a@b.test>\r\nRCPT TO:<{account['address']}>\r\nDATA\r\n".encode())
         assert [wire.reply()[:3] for _ in range(3)] == [b"250", b"250", b"354"]
@@ -294,7 +294,7 @@ def lets_in(server):
         return False
 
 
-def test_those_who_do_not_go_are_cut_off_at_the_end(new_server):
+def test_remaining_sessions_are_closed_after_the_drain_timeout(new_server):
     """Neither a stalled upload nor a client that does not read delays shutdown for long."""
     server = new_server(config=CONFIG.replace('drain_timeout = "5s"', 'drain_timeout = "2s"'), accounts=3)
     account = server.accounts[1]
@@ -314,7 +314,7 @@ def test_those_who_do_not_go_are_cut_off_at_the_end(new_server):
     assert len(maildrop(server, account)) == 1
 
 
-def test_an_end_right_after_the_start(new_server):
+def test_a_shutdown_right_after_the_start(new_server):
     """Once the ready file exists, a signal causes a graceful shutdown."""
     server = new_server(config=CONFIG, accounts=1)
     for _ in range(5):

@@ -44,7 +44,7 @@ def filled(talk, count=3, flags=""):
     return talk.select("INBOX")
 
 
-def test_capabilities_are_told(server, account):
+def test_capabilities(server, account):
     with Talk(server) as talk:
         before = talk.greeting.decode()
         assert "IMAP4rev1" in before and "IMAP4rev2" in before and "AUTH=PLAIN" in before and "SASL-IR" in before
@@ -77,7 +77,7 @@ def test_items_of_a_message(talk):
     assert seen["BODY[TEXT]"] == b"A line\r\nand another\r\n" and b"\\Seen" in seen["FLAGS"]
 
 
-def test_large_messages_come_in_pieces_as_they_are(talk):
+def test_large_messages_are_fetched_unchanged_in_parts(talk):
     body = TEXT + b"".join(b"%076d\r\n" % number for number in range(60_000))
     talk.append("INBOX", body)
     talk.select("INBOX")
@@ -97,9 +97,9 @@ def test_sessions_see_flags_and_expunges_of_each_other(talk, other):
     assert [line for line in talk.ok("EXPUNGE") if b"EXPUNGE" in line] == [b"* 3 EXPUNGE", b"* 1 EXPUNGE"]
     # Numbers hold while commands use them; the ones that are gone cannot be read, once this node knows that they are.
     def fetched():
-        told, end = other.command("FETCH 1:4 (UID)")
-        assert not any(b"EXPUNGE" in line for line in told)
-        return len([line for line in told if b"FETCH" in line]), end.split(b"]")[0]
+        untagged, end = other.command("FETCH 1:4 (UID)")
+        assert not any(b"EXPUNGE" in line for line in untagged)
+        return len([line for line in untagged if b"FETCH" in line]), end.split(b"]")[0]
 
     mail.wait_for(lambda: fetched() == (2, b"NO [EXPUNGEISSUED"), "the expunge here", 5 if NODES > 1 else 0.01)
     assert other.search("UID SEARCH ALL") == [2, 4]
@@ -109,7 +109,7 @@ def test_sessions_see_flags_and_expunges_of_each_other(talk, other):
     assert talk.values("1:3", "UID") == [b"2", b"4", b"5"]
 
 
-def test_idle_tells_at_once(server, account, talk, other):
+def test_idle_reports_changes_at_once(server, account, talk, other):
     filled(talk, 2)
     other.select("INBOX")
     tag = other.start("IDLE")
@@ -127,8 +127,8 @@ def test_idle_tells_at_once(server, account, talk, other):
     assert other.response() == b"* 1 RECENT\r\n"
     assert time.monotonic() - began < SOON_SECONDS
     other.send(b"DONE\r\n")
-    told, end = other.finish(tag)
-    assert told == [] and end.startswith(b"OK")
+    untagged, end = other.finish(tag)
+    assert untagged == [] and end.startswith(b"OK")
 
 
 def test_commands_about_other_mailboxes_are_answered_when_the_selected_one_is_gone(talk, other):
@@ -144,11 +144,11 @@ def test_the_end_of_a_selected_mailbox_ends_the_session(talk, other):
     talk.ok("CREATE doomed")
     other.select("doomed")
     talk.ok("DELETE doomed")
-    told = []
+    untagged = []
     other.send(b"x NOOP\r\n")
     while line := other.response():
-        told.append(line)
-    assert told[-1].startswith(b"* BYE")
+        untagged.append(line)
+    assert untagged[-1].startswith(b"* BYE")
     talk.no("SELECT doomed", b"[NONEXISTENT]")
 
 
@@ -163,11 +163,11 @@ def test_condstore(talk, other):
     assert modseq > start
     assert list(other.fetch("1:*", f"(FLAGS) (CHANGEDSINCE {start})")) == [2]
     assert other.fetch("1:*", f"(FLAGS) (CHANGEDSINCE {modseq})") == {}
-    told, end = other.command(rf"STORE 1:3 (UNCHANGEDSINCE {start}) +FLAGS (\Flagged)")
+    untagged, end = other.command(rf"STORE 1:3 (UNCHANGEDSINCE {start}) +FLAGS (\Flagged)")
     assert end.startswith(b"OK [MODIFIED 2]"), end
-    assert len([line for line in told if b"MODSEQ" in line]) == 2
-    told = other.ok(f"SEARCH MODSEQ {modseq}")
-    assert re.match(rb"\* SEARCH 1 2 3 \(MODSEQ \d+\)", told[0])
+    assert len([line for line in untagged if b"MODSEQ" in line]) == 2
+    untagged = other.ok(f"SEARCH MODSEQ {modseq}")
+    assert re.match(rb"\* SEARCH 1 2 3 \(MODSEQ \d+\)", untagged[0])
     assert b"HIGHESTMODSEQ" in other.ok("STATUS INBOX (HIGHESTMODSEQ)")[0]
 
 
@@ -179,9 +179,9 @@ def test_uidplus_and_move(talk, other):
     talk.ok("CREATE Archive (USE (\\Archive))")
     _, end = talk.command("UID COPY 2,4:5 Archive")
     assert re.match(rb"OK \[COPYUID \d+ 2,4:5 1:3\]", end), end
-    told, end = talk.command("MOVE 2:3 Archive")
-    assert re.match(rb"\* OK \[COPYUID \d+ 2:3 4:5\]", told[0]), told
-    assert told[1:] == [b"* 3 EXPUNGE", b"* 2 EXPUNGE", b"* 3 RECENT"] and end.startswith(b"OK")
+    untagged, end = talk.command("MOVE 2:3 Archive")
+    assert re.match(rb"\* OK \[COPYUID \d+ 2:3 4:5\]", untagged[0]), untagged
+    assert untagged[1:] == [b"* 3 EXPUNGE", b"* 2 EXPUNGE", b"* 3 RECENT"] and end.startswith(b"OK")
     assert [line for line in other.ok("NOOP") if b"EXPUNGE" in line] == [b"* 3 EXPUNGE", b"* 2 EXPUNGE"]
     # UID EXPUNGE takes only its own.
     talk.ok(r"STORE 1:3 +FLAGS.SILENT (\Deleted)")
@@ -218,11 +218,11 @@ def test_lists_with_status_and_special_uses(talk):
     filled(talk, 2)
     talk.ok("CREATE one/two/three")
     talk.ok("SUBSCRIBE not/there")
-    told = talk.ok('LIST "" "*" RETURN (STATUS (MESSAGES UNSEEN SIZE) CHILDREN SPECIAL-USE)')
-    status = [line for line in told if line.startswith(b"* STATUS ")]
+    untagged = talk.ok('LIST "" "*" RETURN (STATUS (MESSAGES UNSEEN SIZE) CHILDREN SPECIAL-USE)')
+    status = [line for line in untagged if line.startswith(b"* STATUS ")]
     assert b"* STATUS INBOX (MESSAGES 2 UNSEEN 2 SIZE %d)" % (2 * len(TEXT) + 6) in status
-    assert any(re.match(rb'\* LIST \(.*\\HasChildren.*\) "/" one/two$', line) for line in told)
-    assert any(re.match(rb'\* LIST \(.*\\Sent.*\) "/" Sent$', line) for line in told)
+    assert any(re.match(rb'\* LIST \(.*\\HasChildren.*\) "/" one/two$', line) for line in untagged)
+    assert any(re.match(rb'\* LIST \(.*\\Sent.*\) "/" Sent$', line) for line in untagged)
     special = talk.ok('LIST (SPECIAL-USE) "" "*"')
     assert sorted(line.split()[-1] for line in special) == [b"Drafts", b"Junk", b"Sent", b"Trash"]
     subscribed = talk.ok('LIST (SUBSCRIBED) "" "*"')
@@ -246,24 +246,24 @@ def test_esearch_and_saved_results(talk):
     assert talk.search('SEARCH FROM "tester" SENTON 1-Jul-2003 LARGER 10 BODY "and another"') == [1, 2, 3, 4, 5, 6]
     assert talk.search("SEARCH OR UID 1 (SEEN NOT UID 4)") == [1, 2, 5]
     assert talk.search("SEARCH SENTBEFORE 1-Jul-2003") == []
-    told, end = talk.command("SEARCH CHARSET KLINGON ALL")
+    untagged, end = talk.command("SEARCH CHARSET KLINGON ALL")
     assert end.startswith(b"NO [BADCHARSET")
 
 
-def storage(told):
+def storage(untagged):
     """What a QUOTA response says of STORAGE: used and limit, in KiB."""
-    (line,) = [line for line in told if line.startswith(b'* QUOTA "" (')]
+    (line,) = [line for line in untagged if line.startswith(b'* QUOTA "" (')]
     return tuple(int(word) for word in re.search(rb"STORAGE (\d+) (\d+)", line).groups())
 
 
-def test_quota_is_told_and_kept(server, account, talk):
+def test_quota_is_reported_and_enforced(server, account, talk):
     talk.no('GETQUOTA ""', b"[NONEXISTENT]")
     server.command("account", "quota", account["username"], "1M")
     filled(talk, 2)
     assert storage(talk.ok('GETQUOTA ""')) == (1, 1024)
     talk.append("INBOX", TEXT + b"x" * 600_000)
-    told = talk.ok("GETQUOTAROOT INBOX")
-    assert b'* QUOTAROOT INBOX ""' in told and storage(told) in ((586, 1024), (587, 1024))
+    untagged = talk.ok("GETQUOTAROOT INBOX")
+    assert b'* QUOTAROOT INBOX ""' in untagged and storage(untagged) in ((586, 1024), (587, 1024))
     over = b"APPEND INBOX {%d+}\r\n" % 600_000 + b"x" * 600_000
     talk.no(over, b"[OVERQUOTA]")
     talk.no("COPY 1:3 Sent", b"[OVERQUOTA]")
@@ -275,7 +275,7 @@ def test_quota_is_told_and_kept(server, account, talk):
     talk.ok(over)
 
 
-def test_names_of_all_the_world(server, account, talk):
+def test_international_mailbox_names(server, account, talk):
     talk.ok("CREATE &ZeVnLIqe-/Entw&APw-rfe")
     with Talk(server, account, enable=["UTF8=ACCEPT"]) as modern:
         names = [line.split(b'"/" ')[1] for line in modern.ok('LIST "" "*"')]
@@ -301,7 +301,7 @@ def test_names_of_all_the_world(server, account, talk):
         talk.no(f'CREATE "{name}"', b"[CANNOT]")
 
 
-def test_rename_and_delete_of_families(talk):
+def test_rename_and_delete_with_children(talk):
     talk.ok("CREATE a/b/c")
     talk.append("a/b", TEXT)
     talk.ok("SUBSCRIBE a/b")
@@ -355,14 +355,14 @@ def test_literals(talk):
     assert b"* BYE" in rest, rest
 
 
-def test_a_message_for_a_mailbox_that_is_not_there(talk):
+def test_a_message_for_a_missing_mailbox(talk):
     talk.send(b"a APPEND nowhere {%d+}\r\n%s\r\n" % (len(TEXT), TEXT))
     assert talk.finish(b"a")[1].startswith(b"NO [TRYCREATE]")
     _, end = talk.command(b"APPEND INBOX {0+}\r\n")
     assert end.startswith((b"NO", b"BAD"))
 
 
-def test_bad_commands_are_told_and_others_go_on(server, account, talk, other):
+def test_bad_commands_do_not_affect_later_ones(server, account, talk, other):
     filled(talk, 1)
     other.select("INBOX")
     for command in ("FETCH 2 FLAGS", "FETCH 0 FLAGS", "FETCH 1 (NONSENSE)", "FETCH 1 BODY[", "SEARCH", "UID NOOP",
@@ -395,7 +395,7 @@ def test_many_sessions_at_one_mailbox_agree(server, account):
                     if turn % 3:
                         talk.ok(f"UID EXPUNGE {uid}")
                 talk.ok("NOOP")
-        except BaseException as error:  # noqa: B902 (told by the test)
+        except BaseException as error:  # noqa: B902 (reported by the test)
             errors.append(error)
 
     threads = [threading.Thread(target=work, args=(number,)) for number in range(8)]
@@ -425,12 +425,12 @@ def test_deliveries_are_seen_once_by_an_idle_session(server, account, talk):
     threads = [threading.Thread(target=send) for _ in range(4)]
     for thread in threads:
         thread.start()
-    told = [0]
-    while told[-1] < 80:
-        told.append(int(re.match(rb"\* (\d+) EXISTS", talk.update()).group(1)))
+    untagged = [0]
+    while untagged[-1] < 80:
+        untagged.append(int(re.match(rb"\* (\d+) EXISTS", talk.update()).group(1)))
     for thread in threads:
         thread.join()
-    assert told == sorted(set(told))
+    assert untagged == sorted(set(untagged))
     talk.send(b"DONE\r\n")
     talk.finish(tag)
     assert len(talk.values("1:*", "UID")) == 80

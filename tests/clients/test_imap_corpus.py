@@ -246,8 +246,8 @@ def test_difficult_mail_is_shown_as_dovecot_shows_it(server, difficult_mail):
 
 
 def whole_messages(talk, count):
-    told = fetched(talk.ok(f"FETCH 1:{count} (RFC822.SIZE BODY.PEEK[])"))
-    messages = [told[number] for number in range(1, count + 1)]
+    by_number = fetched(talk.ok(f"FETCH 1:{count} (RFC822.SIZE BODY.PEEK[])"))
+    messages = [by_number[number] for number in range(1, count + 1)]
     assert all(int(message["RFC822.SIZE"]) == len(message["BODY[]"]) for message in messages)
     return [message["BODY[]"] for message in messages]
 

@@ -41,8 +41,8 @@ def status(talk, name, item):
     return int(re.search(rb" (\d+)\)$", line).group(1))
 
 
-def recent_count(told):
-    (count,) = [int(line.split()[1]) for line in told if line.endswith(b" RECENT")]
+def recent_count(untagged):
+    (count,) = [int(line.split()[1]) for line in untagged if line.endswith(b" RECENT")]
     return count
 
 
@@ -64,8 +64,8 @@ def expunge_second_of_three(talk, other):
 @pytest.mark.parametrize("verb", ["COPY", "MOVE"])
 def test_an_expunged_message_fails_the_whole_command(talk, other, verb):
     expunge_second_of_three(talk, other)
-    told = talk.no(f"{verb} 1:3 Sent", b"[EXPUNGEISSUED]")
-    assert [line for line in told if b"FETCH" not in line] == [b"* 2 EXPUNGE"]
+    untagged = talk.no(f"{verb} 1:3 Sent", b"[EXPUNGEISSUED]")
+    assert [line for line in untagged if b"FETCH" not in line] == [b"* 2 EXPUNGE"]
     assert (status(other, "Sent", "MESSAGES"), status(other, "INBOX", "MESSAGES")) == (0, 2)
     talk.ok(f"{verb} 1:2 Sent")
     assert status(other, "Sent", "MESSAGES") == 2
@@ -79,11 +79,11 @@ def test_uid_copy_ignores_an_expunged_message(talk, other):
 
 def test_store_and_search_succeed_beside_an_expunged_message(talk, other):
     expunge_second_of_three(talk, other)
-    told, end = talk.command(r"STORE 1:3 +FLAGS.SILENT \Seen")
-    assert end.startswith(b"OK") and not any(b"EXPUNGE" in line for line in told), (told, end)
+    untagged, end = talk.command(r"STORE 1:3 +FLAGS.SILENT \Seen")
+    assert end.startswith(b"OK") and not any(b"EXPUNGE" in line for line in untagged), (untagged, end)
     assert status(other, "INBOX", "UNSEEN") == 0
-    told, end = talk.command("SEARCH ALL")
-    assert told == [b"* SEARCH 1 3"] and end.startswith(b"OK [EXPUNGEISSUED]"), (told, end)
+    untagged, end = talk.command("SEARCH ALL")
+    assert untagged == [b"* SEARCH 1 3"] and end.startswith(b"OK [EXPUNGEISSUED]"), (untagged, end)
     # Without SILENT the client misses a FETCH response, and must be told (RFC 2180 §4.2.3).
     assert len(talk.no(r"STORE 1:3 +FLAGS \Flagged", b"[EXPUNGEISSUED]")) == 2
     assert talk.ok("NOOP") == [b"* 2 EXPUNGE"]

@@ -33,7 +33,7 @@ def is_removed(pop, number):
     return False
 
 
-def test_who_looks_at_a_renamed_inbox_sees_its_messages_go(server, account):
+def test_renaming_inbox_expunges_its_messages_in_other_sessions(server, account):
     with Talk(server, account) as owner, Talk(server, account) as watcher:
         fill(owner, 3)
         assert watcher.select("INBOX")[0] == 3
@@ -60,11 +60,11 @@ def test_a_large_inbox_is_renamed_whole(server, account):
         assert owner.select("large")[0] == MANY
 
 
-def test_names_in_another_form_are_told_as_they_are(server, account):
+def test_normalized_names_are_reported(server, account):
     with Talk(server, account, enable=["IMAP4rev2"]) as talk:
-        told = '* LIST () "/" "Caf\u00e9" ("OLDNAME" ("Cafe\u0301"))'.encode()
-        assert talk.ok('CREATE "Cafe\u0301"') == [told]
-        assert told in talk.ok('SELECT "Cafe\u0301"')
+        untagged = '* LIST () "/" "Caf\u00e9" ("OLDNAME" ("Cafe\u0301"))'.encode()
+        assert talk.ok('CREATE "Cafe\u0301"') == [untagged]
+        assert untagged in talk.ok('SELECT "Cafe\u0301"')
         assert talk.ok('RENAME "Cafe\u0301" Tea') == ['* LIST () "/" Tea ("OLDNAME" ("Cafe\u0301"))'.encode()]
         talk.no('DELETE "Cafe\u0301"', b"[NONEXISTENT]")
         # What could not be deleted is another name: Tea is still selected.
@@ -124,7 +124,7 @@ def expunge_all(server, account):
         assert other.expunge()[0] == "OK"
 
 
-def test_imap_messages_that_go_while_nobody_reads_are_told_to_their_end(server, account):
+def test_imap_messages_expunged_during_a_stalled_download_are_sent_whole(server, account):
     client = two_large(server, account)
     client.send(b"x FETCH 1:2 (BODY.PEEK[])\r\n")
     assert b"FETCH" in client.readline()
@@ -136,7 +136,7 @@ def test_imap_messages_that_go_while_nobody_reads_are_told_to_their_end(server, 
     assert rest.count(b"Subject: large") == 2 and len(rest) > BLOCKS_BYTES + STREAMED_BYTES - 100
 
 
-def test_a_pop3_message_that_goes_while_nobody_reads_is_told_to_its_end(server, account):
+def test_a_pop3_message_expunged_during_a_stalled_download_is_sent_whole(server, account):
     two_large(server, account).logout()
     client = mail.pop3(server, account)
     client._putcmd("RETR 1")

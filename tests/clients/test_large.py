@@ -256,7 +256,7 @@ def test_a_large_message_passes_in_bounded_memory(new_server, way):
     assert report["good"] and report["blobs"] >= 1
 
 
-def test_what_goes_wrong_leaves_nothing(new_server):
+def test_failed_uploads_leave_no_data(new_server):
     """Aborted connections and rejected messages leave no blobs in the store."""
     server = new_server(config=SETTINGS.replace(f"max_message_size = {(LARGE_MB + 8) << 20}", "max_message_size = 9000000"),
                         accounts=3)
@@ -307,7 +307,7 @@ def test_what_goes_wrong_leaves_nothing(new_server):
     assert report["good"] and report["blobs"] == 0 and report["spooled"] == 0, report
 
 
-def test_killed_while_a_large_message_comes(new_server):
+def test_killed_while_receiving_a_large_message(new_server):
     """After a restart, acknowledged messages are present and unacknowledged ones have left no data.
     """
     server = new_server(config=SETTINGS, accounts=2)

@@ -91,21 +91,21 @@ def test_an_exempt_network_is_never_blocked(server, tenant):
     assert login(server, WEBMAIL, tenant.ann) == "OK" and blocks(server, "--client", WEBMAIL) == []
 
 
-@pytest.mark.parametrize("door, source, accepted, rejected", [
+@pytest.mark.parametrize("endpoint, source, accepted, rejected", [
     ("imap", "127.0.4.1", b"l OK", b"l NO [AUTHORIZATIONFAILED]"),
     ("pop3", "127.0.4.2", b"+OK", b"-ERR [AUTH]"),
     ("submission", "127.0.4.3", b"235", b"535 5.7.8"),
 ])
-def test_a_foreign_authorization_identity_is_logged_and_counted(server, tenant, door, source, accepted, rejected):
+def test_a_foreign_authorization_identity_is_logged_and_counted(server, tenant, endpoint, source, accepted, rejected):
     node, ann = server.nodes[0], tenant.ann
 
     def act_as(authzid):
         token = base64.b64encode("\0".join((authzid, ann["username"], ann["password"])).encode())
-        with dial(node, door, source=source) as wire:
-            return wire.ask((b"l AUTHENTICATE" if protocol_of(door) == "imap" else b"AUTH") + b" PLAIN " + token + b"\r\n")
+        with dial(node, endpoint, source=source) as wire:
+            return wire.ask((b"l AUTHENTICATE" if protocol_of(endpoint) == "imap" else b"AUTH") + b" PLAIN " + token + b"\r\n")
 
     assert act_as(tenant.bob["address"]).startswith(rejected)
-    line = f'login failed client={source} listener="{door}" reason="authorization_failed"'
+    line = f'login failed client={source} listener="{endpoint}" reason="authorization_failed"'
     wait_for(lambda: line in node.whole_log(), "the log line")
     assert act_as(ann["address"]).startswith(accepted)
     for _ in range(FAILURES_PER_ADDRESS - 1):

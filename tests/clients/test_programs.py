@@ -42,7 +42,7 @@ def test_swaks_on_every_port(server, account):
 
 
 @needs("swaks")
-def test_swaks_is_told_of_bad_recipients_and_passwords(server, account):
+def test_swaks_gets_errors_for_bad_recipients_and_passwords(server, account):
     def code(*options):
         return subprocess.run(["swaks", "--silent", "2", *options], capture_output=True, timeout=60).returncode
 
@@ -219,7 +219,7 @@ received = false
 
 
 @needs("fetchmail")
-def test_fetchmail_deletes_what_it_took(server, account, tmp_path):
+def test_fetchmail_deletes_what_it_fetched(server, account, tmp_path):
     with mail.lmtp(server) as client:
         for number in range(3):
             client.sendmail("a@elsewhere.test", [account["address"]], TEXT.replace(b"\n", b"\r\n") + b"%d\r\n" % number)

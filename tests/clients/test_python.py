@@ -40,7 +40,7 @@ def test_unknown_recipients_are_refused_at_rcpt(server):
         assert code in (550, 554) and text.startswith(b"5.7.1")
 
 
-def test_submission_takes_own_senders_only(server, account):
+def test_submission_accepts_own_senders_only(server, account):
     other = server.accounts[0]
     with mail.submission(server, account) as client:
         client.sendmail(account["address"], [other["address"]], TEXT.replace(b"a@elsewhere.test", account["address"].encode()))

@@ -114,7 +114,7 @@ def test_mail_goes_out_once_and_whole(new_server):
     assert len(mail.bodies(mail.imap(server, server.accounts[1]))) == 1
 
 
-def test_what_fails_for_now_is_tried_again_and_what_fails_is_returned(new_server):
+def test_temporary_failures_are_retried_and_permanent_ones_bounce(new_server):
     relay = Relay({"slow@elsewhere.test": ["451 4.3.0 later"], "gone@elsewhere.test": ["550 5.1.1 nobody here"] * 9})
     server = new_server(config=settings(relay.port))
     account = send(server, ["slow@elsewhere.test", "gone@elsewhere.test"])
@@ -140,7 +140,7 @@ def test_the_queue_outlives_a_kill(new_server):
 @needs("gcc")
 @pytest.mark.skipif(NODES > 1, reason="one node has the wrong clock")
 @pytest.mark.parametrize("restart", [False, True])
-def test_mail_that_a_clock_which_was_ahead_has_put_off_goes_out(new_server, tmp_path, restart):
+def test_mail_deferred_while_the_clock_was_ahead_is_sent(new_server, tmp_path, restart):
     """Regression: retry times were a day ahead, so the queue stalled for a day after the clock was
     corrected.
     """
@@ -163,7 +163,7 @@ def test_mail_that_a_clock_which_was_ahead_has_put_off_goes_out(new_server, tmp_
     mail.wait_for(lambda: queued(server) == [], "an empty queue")
 
 
-def test_a_stop_waits_for_the_answer_to_what_was_sent(new_server):
+def test_a_shutdown_waits_for_the_relays_reply(new_server):
     relay = Relay(taking_seconds=4)
     server = new_server(config=settings(relay.port))
     send(server, ["far@elsewhere.test"])
@@ -175,7 +175,7 @@ def test_a_stop_waits_for_the_answer_to_what_was_sent(new_server):
     assert queued(server) == []
 
 
-def test_old_mail_comes_back(new_server):
+def test_expired_mail_bounces(new_server):
     port = free_port("127.0.0.1")
     server = new_server(config=settings(port, "lifetime = '2s'\ndelay_warning = '1s'"))
     account = send(server, ["far@elsewhere.test"])
@@ -184,7 +184,7 @@ def test_old_mail_comes_back(new_server):
     assert b"far@elsewhere.test" in notices[0]
 
 
-def test_a_redirection_leaves_the_server_with_or_without_a_copy(new_server):
+def test_a_forward_leaves_the_server_with_or_without_a_copy(new_server):
     relay = Relay()
     server = new_server(config=settings(relay.port))
     account = server.accounts[0]

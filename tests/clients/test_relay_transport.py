@@ -14,7 +14,7 @@ import pytest
 
 import mail
 from nodes import Server
-from test_filter import known_to_all
+from test_filter import await_directory
 from test_user_rules import rules, subjects
 
 
@@ -154,7 +154,7 @@ def deliver(node, to, text):
 
 def forward(node, account, to, *more):
     node.command("account", "forward", account["address"], to, *more)
-    known_to_all(node)
+    await_directory(node)
 
 
 @pytest.mark.parametrize("number, how, copies", [(1, "kept copy", 2), (2, "no copy", 1), (3, "sieve", 1)])
@@ -162,7 +162,7 @@ def test_forwarding_loop_ends_when_the_message_returns(node, relay, number, how,
     account = node.accounts[number]
     if how == "sieve":
         assert rules(node, account, 'redirect "Far Away <far@elsewhere.test>";')[0] == 200
-        known_to_all(node)
+        await_directory(node)
     else:
         forward(node, account, "far@elsewhere.test", *["--keep-copy"] * (how == "kept copy"))
     deliver(node, [account["address"]], b"Subject: round\r\n\r\ntext\r\n")

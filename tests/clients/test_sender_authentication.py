@@ -9,7 +9,7 @@ import pytest
 
 import mail
 from nodes import Server
-from test_filter import ask, known_to_all, until
+from test_filter import ask, await_directory, until
 from test_filter_senders import key, names, settings  # noqa: F401 (fixtures)
 
 PASS = "v=spf1 ip4:127.0.0.0/8 -all"
@@ -29,7 +29,7 @@ def publish(names, name, *texts):  # noqa: F811
         names.add(f'{name}. 60 IN TXT "{text}"')
 
 
-def letter(author, body="Hello\r\n"):
+def compose(author, body="Hello\r\n"):
     number = next(numbers)
     return (f"From: <{author}>\r\nTo: <b@x.test>\r\nSubject: case-{number}-\r\n"
             f"Date: Fri, 18 Dec 2026 10:00:00 +0000\r\nMessage-ID: <{number}@x.test>\r\n\r\n{body}").encode()
@@ -64,22 +64,22 @@ def result(results, method):
 ])
 def test_relaxed_body_ignores_trailing_blank_lines(node, key, body):  # noqa: F811
     """RFC 6376 §3.4.4."""
-    text = signed(letter("a@good.test", body), key, canonicalize=(b"relaxed", b"relaxed"))
+    text = signed(compose("a@good.test", body), key, canonicalize=(b"relaxed", b"relaxed"))
     mailbox, results = deliver(node, "a@plain.test", text, node.accounts[0])
     assert (mailbox, result(results, "dkim"), result(results, "dmarc")) == ("INBOX", "pass", "pass")
 
 
 def test_sha1_signature_is_not_valid(node, key):  # noqa: F811
     """RFC 8301 §3.1."""
-    text = signed(letter("a@good.test"), key, signature_algorithm=b"rsa-sha1")
+    text = signed(compose("a@good.test"), key, signature_algorithm=b"rsa-sha1")
     _, results = deliver(node, "a@plain.test", text)
     assert (result(results, "dkim"), result(results, "dmarc")) == ("permerror", "fail")
 
 
 def test_altered_body_fails_and_malformed_signature_is_neutral(node, key):  # noqa: F811
     """RFC 8601 §2.7.1."""
-    altered = signed(letter("a@good.test"), key) + b"A footer.\r\n"
-    malformed = b"DKIM-Signature: v=1; d=good.test\r\n" + letter("a@good.test")
+    altered = signed(compose("a@good.test"), key) + b"A footer.\r\n"
+    malformed = b"DKIM-Signature: v=1; d=good.test\r\n" + compose("a@good.test")
     found = [result(deliver(node, "a@good.test", text)[1], "dkim") for text in (altered, malformed)]
     assert found == ["fail", "neutral"]
 
@@ -100,7 +100,7 @@ def test_spf_record_selection(node, names, records, included, expected):  # noqa
     domain = f"spf{next(numbers)}.test"
     publish(names, domain, *(record.format(domain=domain) for record in records))
     publish(names, f"in.{domain}", *included)
-    assert result(deliver(node, f"a@{domain}", letter("a@plain.test"))[1], "spf") == expected
+    assert result(deliver(node, f"a@{domain}", compose("a@plain.test"))[1], "spf") == expected
 
 
 @pytest.mark.parametrize("records, parent, expected", [
@@ -121,7 +121,7 @@ def test_dmarc_record_selection_and_policy(node, names, records, parent, expecte
     domain = f"dmarc{next(numbers)}.test"
     publish(names, f"_dmarc.sub.{domain}", *records)
     publish(names, f"_dmarc.{domain}", *parent)
-    mailbox, results = deliver(node, "a@good.test", letter(f"a@sub.{domain}"))
+    mailbox, results = deliver(node, "a@good.test", compose(f"a@sub.{domain}"))
     assert (result(results, "dmarc"), mailbox) == expected
 
 
@@ -129,7 +129,7 @@ def test_own_address_in_from_is_scored_unless_it_is_authenticated(node, names): 
     account = node.accounts[2]
 
     def effects(sender):
-        text = letter(account["address"])
+        text = compose(account["address"])
         assert deliver(node, sender, text, account)[0] == "INBOX"
         subject = email.message_from_bytes(text)["Subject"]
         trace = until(lambda: ask(node, "GET", f"/traces?search={subject}")["items"])[0]
@@ -146,7 +146,7 @@ def test_forwarded_mail_can_be_allowlisted_by_its_authenticated_author(node, key
 
     def mailbox(entry):
         ask(node, "PATCH", f"/accounts/{account['username']}/filter", {"allow": [entry], "deny": ["*@strict.test"]})
-        known_to_all(node)
-        return deliver(node, "a@strict.test", signed(letter("a@good.test"), key), account)[0]
+        await_directory(node)
+        return deliver(node, "a@strict.test", signed(compose("a@good.test"), key), account)[0]
 
     assert [mailbox("a@strict.test"), mailbox("a@good.test")] == ["Junk", "INBOX"]

@@ -20,7 +20,7 @@ from nodes import NODES, VOTERS_MAX, Server
 from tenants import Tenant, call, console
 
 END_SECONDS_MAX = 2
-DOORS = ("imaps", "pop3s", "submission+tls")
+ENDPOINTS = ("imaps", "pop3s", "submission+tls")
 LAST_RESPONSE = {"imap": "* BYE {}\r\n", "pop3": "-ERR {}\r\n", "smtp": "421 4.7.0 {}, closing transmission channel\r\n"}
 
 
@@ -37,13 +37,13 @@ def tenant(server):
     return Tenant(server)
 
 
-def session(node, door, account, source=None):
-    return log_in(dial(node, door, timeout=10, source=source), protocol_of(door), account)
+def session(node, endpoint, account, source=None):
+    return log_in(dial(node, endpoint, timeout=10, source=source), protocol_of(endpoint), account)
 
 
-def everywhere(server, account, doors=DOORS):
+def everywhere(server, account, endpoints=ENDPOINTS):
     """Opens a session for each node and listener. Returns pairs of protocol and connection."""
-    return [(protocol_of(door), session(node, door, account)) for node in server.nodes for door in doors]
+    return [(protocol_of(endpoint), session(node, endpoint, account)) for node in server.nodes for endpoint in endpoints]
 
 
 def assert_ended(sessions, reason):
@@ -102,7 +102,7 @@ def test_other_changes_end_no_session(server, tenant):
 
 
 def test_without_the_mailbox_service_only_submission_remains(server, tenant):
-    reading, sending = everywhere(server, tenant.ann, DOORS[:2]), everywhere(server, tenant.ann, DOORS[2:])
+    reading, sending = everywhere(server, tenant.ann, ENDPOINTS[:2]), everywhere(server, tenant.ann, ENDPOINTS[2:])
     console(server, "PUT", f"/accounts/{tenant.ann['username']}/forward", {"to": [tenant.bob["address"]]})
     server.command("account", "services", tenant.ann["username"], "--off", "mailbox")
     assert_ended(reading, "Mailbox disabled")
@@ -197,7 +197,7 @@ def test_sessions_are_listed_and_ended(server, tenant):
     travelling = session(server.nodes[-1], "imap", tenant.bob, source="127.0.0.77")
     items = listed(server, "--account", tenant.ann["address"])
     assert sorted((item["node"], item["listener"], item["client_port"]) for item in items) == sorted(
-        (1 + index // 3, DOORS[index % 3].removesuffix("+tls"), wire.socket.getsockname()[1])
+        (1 + index // 3, ENDPOINTS[index % 3].removesuffix("+tls"), wire.socket.getsockname()[1])
         for index, (_, wire) in enumerate(of_ann))
     assert {(item["username"], item["address"]) for item in items} == {(tenant.ann["username"], tenant.ann["address"])}
 

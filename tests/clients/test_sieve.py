@@ -11,7 +11,7 @@ import pytest
 
 import mail
 from nodes import Server
-from test_filter import known_to_all, until
+from test_filter import await_directory, until
 from test_user_rules import folder, rules, subjects
 
 REQUIRE = ('require ["body", "envelope", "fileinto", "imap4flags", "relational", "subaddress", "variables", '
@@ -104,7 +104,7 @@ def accounts(node):
 def deliver(node, account, script, text, sender="ann@other.test"):
     status, answer = rules(node, account, script)
     assert status == 200, answer
-    known_to_all(node)
+    await_directory(node)
     with mail.lmtp(node) as client:
         client.sendmail(sender, [account["address"]], text.replace("\n", "\r\n").encode())
 

@@ -14,7 +14,7 @@ STATES = {"greeting", "handshake", "STARTTLS", "LOGIN", "AUTH", "literal", "DATA
           "RETR unread", "flood"}
 
 
-def test_nothing_is_kept_of_sessions_that_ended(tmp_path):
+def test_ended_sessions_leak_nothing(tmp_path):
     command = [beside("estafette-bench", "ESTAFETTE_BENCH"), "soak", "--program", PROGRAM, "--io", IO, "--folder", str(tmp_path / "soak"),
                "--minutes", "0.33", "--sessions", "100"]
     done = subprocess.run(command, capture_output=True, text=True, timeout=SECONDS_MAX)

@@ -104,14 +104,14 @@ def on_server(server, reader, mailbox):
     client.enable("UTF8=ACCEPT")
     status, data = client.select(f'"{mailbox}"', readonly=True)
     assert status == "OK", data
-    told = {}
+    reported = {}
     if int(data[0]) > 0:
         for part in client.fetch("1:*", "(UID FLAGS BODY.PEEK[])")[1]:
             if isinstance(part, tuple):
                 flags = re.search(rb"FLAGS \((.*?)\)", part[0]).group(1).decode().split()
-                told[int(re.search(rb"UID (\d+)", part[0]).group(1))] = (set(flags) - {"\\Recent"}, part[1])
+                reported[int(re.search(rb"UID (\d+)", part[0]).group(1))] = (set(flags) - {"\\Recent"}, part[1])
     client.logout()
-    return told
+    return reported
 
 
 def names_on_server(server, reader):
@@ -126,7 +126,7 @@ def mailboxes(reader):
     return {"/".join(path) for path in reader.call("folders")}
 
 
-def kept_to_the_bit(server, reader, messages):
+def assert_stored_unchanged(server, reader, messages):
     """Delivers messages. Asserts that the server only prepends headers, and that Thunderbird stores
     the server's bytes.
     """
@@ -146,15 +146,15 @@ def kept_to_the_bit(server, reader, messages):
     assert [uid for uid in there if kept[uid] != there[uid]] == []
 
 
-def test_difficult_mail_is_kept_to_the_bit(server, reader, difficult_mail):
+def test_difficult_mail_is_stored_unchanged(server, reader, difficult_mail):
     messages = [message for path in difficult_mail if (message := on_the_wire(path.read_bytes())) is not None]
     assert len(messages) > 0.75 * len(difficult_mail)
-    kept_to_the_bit(server, reader, messages)
+    assert_stored_unchanged(server, reader, messages)
 
 
-def test_real_mail_is_kept_to_the_bit(server, reader, spam_assassin):  # noqa: F811
+def test_real_mail_is_stored_unchanged(server, reader, spam_assassin):  # noqa: F811
     messages = [message for _, body in spam_assassin[::40] if (message := on_the_wire(body)) is not None]
-    kept_to_the_bit(server, reader, messages)
+    assert_stored_unchanged(server, reader, messages)
 
 
 def test_the_folders_of_the_account_are_found_with_their_uses(reader):
@@ -164,7 +164,7 @@ def test_the_folders_of_the_account_are_found_with_their_uses(reader):
         assert flag in reader.call("flagsOf", [name])
 
 
-def test_marks_and_tags(server, reader):
+def test_flags_and_tags(server, reader):
     read, flagged, tagged = received(server, reader, "to be read", "to be flagged", "to be tagged")
     reader.call("mark", INBOX, [read], {"read": True})
     reader.call("mark", INBOX, [flagged], {"flagged": True})
@@ -254,8 +254,8 @@ def test_mail_is_sent_and_a_copy_kept(server, thunderbird, reader, tmp_path):
     assert attached.get_content() == data
     lines = [line.strip() for line in written.get_content().replace("\r\n", "\n").splitlines()]
     assert lines[:4] == ["Schöne Grüße", ".a dot", "..two dots", "From here"] and lines[-2:] == [".", "end"]
-    told = thunderbird.smtp()[before:]
-    commands = [said.split(" ")[0] for way, said in told if way == "C"]
+    reported = thunderbird.smtp()[before:]
+    commands = [said.split(" ")[0] for way, said in reported if way == "C"]
     if reader.submission[1] == STARTTLS:
         assert commands[:3] == ["EHLO", "STARTTLS", "EHLO"]
         commands = commands[2:]
@@ -280,7 +280,7 @@ def test_the_server_searches(server, reader):
         assert reader.call("search", INBOX, attribute, wanted) == uids, (attribute, wanted)
 
 
-def test_mail_is_copied_from_account_to_account_to_the_bit(server, thunderbird, reader):
+def test_mail_is_copied_unchanged_between_accounts(server, thunderbird, reader):
     other, = (account for account in thunderbird.accounts[:2] if account is not reader)
     subject = f"across {reader.number}"
     message = text(subject, ".dot\r\nFrom there\r\n>From quoted\r\n\xe4 8 bits \r\n\r\n" + "x" * 900 + "\r\n\r\n")
@@ -295,14 +295,14 @@ def test_mail_is_copied_from_account_to_account_to_the_bit(server, thunderbird, 
     assert body == on_server(server, reader, "INBOX")[there["uid"]][1]
 
 
-def test_idle_tells_of_what_others_do(server, thunderbird, reader):
+def test_idle_reports_changes_by_other_sessions(server, thunderbird, reader):
     uids = received(server, reader, "to be changed by another", "to be taken by another")
     wire = thunderbird.wire
 
     def idles():
         return mail.wait_for(lambda: wire.idles(reader.username, "INBOX"), "IDLE in INBOX")
 
-    def told_first(action, check, word):
+    def notified_first(action, check, word):
         """The server speaks before Thunderbird does."""
         idle = idles()
         before = len(wire.said())
@@ -313,18 +313,18 @@ def test_idle_tells_of_what_others_do(server, thunderbird, reader):
         assert any(word in said for _, said in unasked), lines
         return result
 
-    told_first(lambda: deliver(server, reader, text("while it idles")),
+    notified_first(lambda: deliver(server, reader, text("while it idles")),
                lambda: [m for m in reader.call("messages", INBOX) if m["subject"] == "while it idles"], "EXISTS")
     with Talk(server, reader.given) as talk:
         talk.select("INBOX")
-        told_first(lambda: talk.ok(rf"UID STORE {uids[0]} +FLAGS (\Flagged \Seen errands)"),
+        notified_first(lambda: talk.ok(rf"UID STORE {uids[0]} +FLAGS (\Flagged \Seen errands)"),
                    lambda: [m for m in reader.call("messages", INBOX)
                             if m["uid"] == uids[0] and m["read"] and m["flagged"] and m["keywords"] == ["errands"]], "FETCH")
-        told_first(lambda: talk.ok(f"UID MOVE {uids[1]} Junk"),
+        notified_first(lambda: talk.ok(f"UID MOVE {uids[1]} Junk"),
                    lambda: uids[1] not in {m["uid"] for m in reader.call("messages", INBOX)}, "EXPUNGE")
 
 
-def test_pop3_leaves_mail_and_takes_it_once(server, thunderbird, difficult_mail):
+def test_pop3_leaves_mail_and_downloads_it_once(server, thunderbird, difficult_mail):
     reader = thunderbird.accounts[2]
     messages = [message for path in difficult_mail[::10] if (message := on_the_wire(path.read_bytes())) is not None]
     deliver(server, reader, text("dots", ".\r\n..\r\n.dot\r\nFrom here\r\n"), *messages)
@@ -344,7 +344,7 @@ def test_pop3_leaves_mail_and_takes_it_once(server, thunderbird, difficult_mail)
     assert [body for _, body in on_server(server, reader, "INBOX").values()][:-1] == there[1:]
 
 
-def test_after_an_absence_it_sees_what_has_changed(server, thunderbird):
+def test_it_resynchronizes_after_being_offline(server, thunderbird):
     """This test runs last, because it restarts Thunderbird."""
     first, second = thunderbird.accounts[:2]
     uids = {reader: received(server, reader, "changed meanwhile", "gone meanwhile") for reader in (first, second)}

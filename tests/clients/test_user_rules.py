@@ -9,7 +9,7 @@ import pytest
 
 import mail
 from api import local
-from test_filter import CONFIG, ask, known_to_all, run, send, until
+from test_filter import CONFIG, ask, await_directory, run, send, until
 
 SPAM = """Claim your prize now. You have won the lottery. Viagra without prescription. This message is not spam. Be your own boss.
 Lose weight. Bulk email. Risk free offer, act now."""
@@ -61,11 +61,11 @@ def rules(node, person, script):
     return local(node, "PUT", path, script.encode(), {"content-type": "application/sieve"})
 
 
-def responder(node, person, name="away", **fields):
+def auto_reply(node, person, name="away", **fields):
     return ask(node, "PUT", f"/accounts/{person['username']}/auto-replies/{name}", {"text": "I am away.", **fields})
 
 
-def test_copies_of_an_address_never_of_spam(node, people):
+def test_bcc_copies_everything_but_spam(node, people):
     person, first, second = people(3)
     run("--data", node.data, "account", "bcc", person["address"], first["address"], second["username"])
     send(node, person["address"], "good", "The meeting is at ten.", sender="x@other.test")
@@ -77,19 +77,19 @@ def test_copies_of_an_address_never_of_spam(node, people):
     assert shown == [first["address"], second["username"]]
 
 
-def test_mail_in_the_name_of_who_has_none_filtered_is_not_copied(node, people):
+def test_mail_that_spoofs_an_unfiltered_account_is_not_copied(node, people):
     """Regression: the message was copied if it had a second recipient."""
     person, deputy, other = people(3)
     run("--data", node.data, "account", "bcc", person["address"], deputy["address"])
     ask(node, "PATCH", f"/accounts/{person['username']}/services", {"filter": False})
-    known_to_all(node)
+    await_directory(node)
     send(node, person["address"], "forged", "The meeting is at ten.", sender=person["address"], also=[other["address"]])
     assert [subjects(node, one) for one in (person, deputy, other)] == [["forged"], [], ["forged"]]
 
 
-def test_an_answer_while_nobody_is_there(node, people):
+def test_a_vacation_reply(node, people):
     person, writer, deputy = people(3)
-    responder(node, person, subject="Until Monday", reply_to=deputy["address"], forward_to=deputy["address"])
+    auto_reply(node, person, subject="Until Monday", reply_to=deputy["address"], forward_to=deputy["address"])
     write(node, writer, person["address"], "A question", References="<before@here.test>")
     answer = until(lambda: folder(node, writer))[0]
     assert (answer["Subject"], answer["Auto-Submitted"], answer["Reply-To"]) == ("Until Monday", "auto-replied", deputy["address"])
@@ -104,7 +104,7 @@ def test_an_answer_while_nobody_is_there(node, people):
     assert len(folder(node, writer)) == 1
 
 
-def test_answers_to_some_words_with_files(node, people, tmp_path):
+def test_auto_replies_to_keywords_with_attachments(node, people, tmp_path):
     person, writer = people(2)
     (tmp_path / "prices é.pdf").write_bytes(b"%PDF-1.4 prices")
     run("--data", node.data, "account", "file", "add", person["address"], tmp_path / "prices é.pdf", "--type", "application/pdf")
@@ -124,9 +124,9 @@ def test_answers_to_some_words_with_files(node, people, tmp_path):
     client.logout()
 
 
-def test_a_limit_of_answers_in_a_day(node, people):
+def test_auto_replies_have_a_daily_limit(node, people):
     person, writer = people(2)
-    responder(node, person, per_day=2, interval_ms=0)
+    auto_reply(node, person, per_day=2, interval_ms=0)
     for number in range(4):
         write(node, writer, person["address"], f"mail {number}")
     assert until(lambda: len(folder(node, person)) == 4 and len(folder(node, writer)) >= 2)
@@ -134,9 +134,9 @@ def test_a_limit_of_answers_in_a_day(node, people):
     assert subjects(node, writer) == ["Auto: mail 0", "Auto: mail 1"]
 
 
-def test_what_is_never_answered(node, people):
+def test_mail_that_gets_no_auto_reply(node, people):
     person, writer = people(2)
-    responder(node, person, interval_ms=0, per_day=100)
+    auto_reply(node, person, interval_ms=0, per_day=100)
     machine = [{"Auto_Submitted": "auto-replied"}, {"Precedence": "bulk"}, {"List_Id": "<x.here.test>"}]
     for number, fields in enumerate(machine):
         write(node, writer, person["address"], f"machine {number}", **fields)
@@ -156,25 +156,25 @@ def test_what_is_never_answered(node, people):
     assert not [item for item in items if "x@other.test" in str(item)]
 
 
-def test_responders_have_a_time_and_a_switch(node, people):
+def test_auto_replies_have_a_period_and_a_switch(node, people):
     person, writer = people(2)
     now_ms = int(time.time() * 1000)
-    responder(node, person, "later", from_ms=now_ms + 3600_000, text="later")
-    responder(node, person, "over", until_ms=now_ms - 1000, text="over")
-    responder(node, person, "off", enabled=False, text="off")
-    responder(node, person, "now", from_ms=now_ms - 1000, until_ms=now_ms + 3600_000, text="now")
+    auto_reply(node, person, "later", from_ms=now_ms + 3600_000, text="later")
+    auto_reply(node, person, "over", until_ms=now_ms - 1000, text="over")
+    auto_reply(node, person, "off", enabled=False, text="off")
+    auto_reply(node, person, "now", from_ms=now_ms - 1000, until_ms=now_ms + 3600_000, text="now")
     write(node, writer, person["address"], "first")
     answer = until(lambda: folder(node, writer))[0]
     assert answer.get_content().strip() == "now"
     ask(node, "PATCH", f"/accounts/{person['username']}/services", {"auto_reply": False})
-    responder(node, person, "now", interval_ms=0)
+    auto_reply(node, person, "now", interval_ms=0)
     write(node, writer, person["address"], "second")
     assert until(lambda: len(folder(node, person)) == 2)
     time.sleep(1)
     assert len(folder(node, writer)) == 1
 
 
-def test_rules_sort_mail(node, people):
+def test_sieve_sorts_mail(node, people):
     person, other = people(2)
     script = f"""require ["fileinto", "imap4flags", "copy", "variables"];
         if header :matches "subject" "[*] *" {{ fileinto :flags "\\\\Seen" "Lists/${{1}}"; stop; }}
@@ -197,7 +197,7 @@ def test_rules_sort_mail(node, people):
     assert subjects(node, person, "Junk") == ["spam"] and subjects(node, person, "All") == []
 
 
-def test_wrong_rules_are_refused_with_their_line(node, people, tmp_path):
+def test_an_invalid_script_is_refused_with_its_line(node, people, tmp_path):
     person, = people(1)
     status, answer = rules(node, person, 'keep;\nif header "subject" { stop; }')
     assert (status, answer["code"]) == (422, "invalid-value")
@@ -209,7 +209,7 @@ def test_wrong_rules_are_refused_with_their_line(node, people, tmp_path):
     assert run("--data", node.data, "account", "sieve", person["address"]) == ""
 
 
-def test_rules_that_send_mail_in_a_circle_lose_nothing(node, people):
+def test_a_redirect_loop_loses_nothing(node, people):
     one, other = people(2)
     rules(node, one, f'redirect "{other["address"]}";')
     rules(node, other, f'redirect "{one["address"]}";')
@@ -217,7 +217,7 @@ def test_rules_that_send_mail_in_a_circle_lose_nothing(node, people):
     assert sorted(subjects(node, one) + subjects(node, other)) == ["round"]
 
 
-def test_rules_answer_once(node, people):
+def test_sieve_vacation_replies_once(node, people):
     person, writer = people(2)
     rules(node, person, 'require "vacation"; vacation :days 7 :subject "Out" "Back on Monday";')
     write(node, writer, person["address"], "one")
@@ -259,7 +259,7 @@ def test_each_recipient_has_its_own_copies_sent(node, people):
     assert not [item for item in ask(node, "GET", "/queue")["items"] if item["sender"] == "x@other.test"]
 
 
-def test_what_is_refused_is_not_sent_on(node, people):
+def test_refused_mail_is_not_forwarded(node, people):
     """Regression: the rules of a full mailbox forwarded the message on every delivery attempt."""
     person, = people(1)
     rules(node, person, 'require "copy"; redirect :copy "full@outside.test";')
@@ -279,7 +279,7 @@ def test_what_is_refused_is_not_sent_on(node, people):
     assert "full@outside.test" not in str(ask(node, "GET", "/queue"))
 
 
-def test_answers_of_rules_have_limits_too(node, people):
+def test_sieve_vacation_has_limits_too(node, people):
     person, writer, stranger = people(3)
     rules(node, person, f"""require ["vacation", "variables"]; if header :matches "subject" "*" {{ set "s" "${{1}}"; }}
         vacation :days 7 :from "{stranger['address']}" :subject "Away: ${{s}}" "Back on Monday";""")
@@ -316,16 +316,16 @@ def test_mail_to_the_bare_postmaster_follows_rules_too(node):
         local(node, "DELETE", f"/api/v1/accounts/{administrator['username']}/sieve")
 
 
-def test_spam_that_one_person_lets_pass_is_no_mail_for_others(node, people):
+def test_spam_that_one_account_accepts_stays_spam_for_others(node, people):
     person, other = people(2)
     run("--data", node.data, "account", "bcc", person["address"], other["address"])
     ask(node, "PATCH", f"/accounts/{person['username']}/filter", {"threshold": 90})
-    responder(node, person, interval_ms=0)
+    auto_reply(node, person, interval_ms=0)
     send(node, person["address"], "let through", SPAM, sender="x@other.test")
     assert (subjects(node, person), subjects(node, other)) == (["let through"], [])
 
 
-def test_rules_that_file_twice_are_refused_as_a_whole_or_not(node, people):
+def test_filing_twice_is_all_or_nothing(node, people):
     """Regression: the first copy was stored before the second caused a refusal, so every retry
     added a duplicate.
     """
@@ -347,7 +347,7 @@ def test_rules_that_file_twice_are_refused_as_a_whole_or_not(node, people):
     assert str(ask(node, "GET", "/queue")).count("twice@outside.test") == 1
 
 
-def test_a_full_mailbox_gets_copies_and_holds_up_nobody(node, people):
+def test_a_full_mailbox_gets_copies_and_defers_no_other_recipient(node, people):
     person, full = people(2)
     run("--data", node.data, "account", "bcc", person["address"], full["address"])
     ask(node, "PATCH", f"/accounts/{full['username']}", {"quota": 1000})
@@ -361,7 +361,7 @@ def test_a_full_mailbox_gets_copies_and_holds_up_nobody(node, people):
     assert subjects(node, person) == subjects(node, full) == ["for both"]
 
 
-def test_nobody_is_told_of_the_rules_of_others(node, people):
+def test_user_rules_are_not_revealed_to_others(node, people):
     person, other = people(2)
     run("--data", node.data, "account", "bcc", person["address"], other["address"])
     rules(node, other, 'require "fileinto"; fileinto "Private";')
@@ -371,7 +371,7 @@ def test_nobody_is_told_of_the_rules_of_others(node, people):
     assert subjects(node, other, "Private") == ["discreet"]
 
 
-def test_spam_to_the_bare_postmaster_stays_with_who_has_mail_sent_on(node):
+def test_spam_to_the_bare_postmaster_stays_with_the_forwarding_account(node):
     """Regression: the message was accepted with 250 and then lost."""
     administrator = ask(node, "GET", f"/domains/{node.domain}")["domain"]["administrator"]
     path = f"/accounts/{administrator}/forward"
@@ -390,7 +390,7 @@ def test_spam_to_the_bare_postmaster_stays_with_who_has_mail_sent_on(node):
     assert junk() == before + 1
 
 
-def test_rules_that_spread_a_message_stay_small(node, people):
+def test_the_fan_out_of_user_rules_is_bounded(node, people):
     """Regression: each account forwarded five copies to the next, so a short chain could exhaust
     memory.
     """

@@ -322,11 +322,11 @@ class Thunderbird:
         return self.conversation(POP3_SAID)
 
     def conversation(self, pattern):
-        told = []
+        transcript = []
         for line in self.output.read_text(errors="replace").splitlines():
             if found := pattern.search(line):
-                told += [(found.group(1), part) for part in found.group(2).replace("\\r", "").split("\\n") if part]
-        return told
+                transcript += [(found.group(1), part) for part in found.group(2).replace("\\r", "").split("\\n") if part]
+        return transcript
 
     def stop(self):
         """Stops Thunderbird, and kills it if it does not exit."""
