@@ -46,7 +46,7 @@ pub(crate) struct Report {
     pub(crate) rounds: u64,
     pub(crate) faults: BTreeMap<Fault, OfFault>,
     /// The outcomes of all rounds.
-    pub(crate) told: Tally,
+    pub(crate) reported: Tally,
     /// The counts of the last comparison.
     pub(crate) compared: Counts,
     pub(crate) starts: u64,
@@ -69,10 +69,10 @@ pub(crate) struct OfFault {
     pub(crate) rounds: u64,
     pub(crate) skipped: u64,
     pub(crate) why_skipped: Option<&'static str>,
-    pub(crate) told: Tally,
+    pub(crate) reported: Tally,
     /// The numbers of refused and of successful starts on a corrupt data directory.
     pub(crate) refused_starts: u64,
-    pub(crate) taken_starts: u64,
+    pub(crate) accepted_starts: u64,
     /// Reads of corrupt messages or mailboxes that returned an error.
     pub(crate) errors_told: u64,
     /// The longest time that a disk took to fill up.
@@ -91,7 +91,7 @@ impl Report {
 
     fn of_cluster(&self, f: &mut fmt::Formatter<'_>, cluster: &ClusterReport) -> fmt::Result {
         write!(f, "{cluster}")?;
-        let (told, compared) = (self.told, self.compared);
+        let (reported, compared) = (self.reported, self.compared);
         writeln!(
             f,
             "{} rounds in {}, seed {}; {} acknowledged, {} put off, {} unanswered, {} removed, {} flags stored; \
@@ -99,11 +99,11 @@ impl Report {
             self.rounds,
             self.duration(),
             self.seed,
-            told.acknowledged,
-            told.put_off,
-            told.unanswered,
-            told.erased,
-            told.stored,
+            reported.acknowledged,
+            reported.deferred,
+            reported.unanswered,
+            reported.erased,
+            reported.stored,
             compared.acknowledged,
             compared.unsure_there,
             compared.unsure_absent
@@ -142,17 +142,17 @@ impl Report {
         for (fault, of) in &self.faults {
             let name = clap::ValueEnum::to_possible_value(fault).map(|value| value.get_name().to_owned());
             let name = name.unwrap_or_default();
-            let told = of.told;
+            let reported = of.reported;
             let cells = [
                 of.rounds,
-                told.messages,
-                told.acknowledged,
-                told.unanswered,
-                told.put_off + told.refused,
-                told.unfinished,
-                told.erased,
+                reported.messages,
+                reported.acknowledged,
+                reported.unanswered,
+                reported.deferred + reported.refused,
+                reported.unfinished,
+                reported.erased,
                 of.refused_starts,
-                of.taken_starts,
+                of.accepted_starts,
                 of.errors_told,
             ]
             .map(|number| number.to_string());

@@ -171,7 +171,7 @@ impl Run {
         let bar = bar(self.rounds);
         let mut node = world.start("on an empty folder").await?;
         for (round, fault) in (0..self.rounds).zip(faults.iter().cycle()) {
-            bar.set_message(format!("{fault:?}, {} acknowledged", report.told.acknowledged));
+            bar.set_message(format!("{fault:?}, {} acknowledged", report.reported.acknowledged));
             world.figures = Figures { counts: world.figures.counts, ..Figures::default() };
             let result = self.round(world, node, *fault, report).await;
             self.count(world, report, *fault);
@@ -213,15 +213,15 @@ impl Run {
         let figures = &world.figures;
         let of = report.faults.entry(fault).or_default();
         of.rounds += 1;
-        of.told += figures.tally;
+        of.reported += figures.tally;
         of.refused_starts += figures.refused_starts;
-        of.taken_starts += figures.taken_starts;
+        of.accepted_starts += figures.accepted_starts;
         of.service_restarts += figures.service_restarts;
         of.longest_fill_ms = of.longest_fill_ms.max(ms(figures.longest_fill));
         of.unsynced_bytes += figures.unsynced_bytes;
         of.errors_told += figures.errors_told;
         report.rounds += 1;
-        report.told += figures.tally;
+        report.reported += figures.tally;
         report.starts += figures.starts;
         report.longest_start_ms = report.longest_start_ms.max(ms(figures.longest_start));
     }

@@ -44,7 +44,7 @@ pub(crate) struct Figures {
     pub(crate) longest_start: Duration,
     /// The numbers of refused and of successful starts on a corrupt data directory.
     pub(crate) refused_starts: u64,
-    pub(crate) taken_starts: u64,
+    pub(crate) accepted_starts: u64,
     /// Reads of corrupt messages that returned an error.
     pub(crate) errors_told: u64,
     /// How long the disk took to fill up.

@@ -45,7 +45,7 @@ def run(folder, faults, rounds):
     skipped = {fault["why_skipped"] for fault in report["faults"].values() if fault["skipped"]}
     if skipped and all(fault["skipped"] == fault["rounds"] for fault in report["faults"].values()):
         pytest.skip("; ".join(skipped))
-    assert report["told"]["acknowledged"] > 0, "nothing was delivered, so nothing was shown"
+    assert report["reported"]["acknowledged"] > 0, "nothing was delivered, so nothing was shown"
     return report
 
 
@@ -62,7 +62,7 @@ def test_stopped_and_paused_under_load(tmp_path):
 def test_the_tail_of_the_log_is_cut_off_or_a_bit_in_it_flipped(tmp_path):
     """The server either refuses to start with a clear error, or has lost no acknowledged write."""
     report = run(tmp_path, ["cut-wal", "flip-wal"], 6)
-    tried = sum(fault["refused_starts"] + fault["taken_starts"] for fault in report["faults"].values())
+    tried = sum(fault["refused_starts"] + fault["accepted_starts"] for fault in report["faults"].values())
     assert tried > 0
 
 
@@ -235,7 +235,7 @@ def test_a_too_small_disk_reserve_is_refused(tmp_path):
 @needs_gcc
 def test_syncs_that_fail(tmp_path):
     report = run(tmp_path, ["sync-fails"], 2)
-    assert report["faults"]["sync-fails"]["told"]["put_off"] > 0, "the fault had no effect"
+    assert report["faults"]["sync-fails"]["reported"]["deferred"] > 0, "the fault had no effect"
 
 
 @needs_gcc
@@ -259,5 +259,5 @@ def test_three_nodes(tmp_path):
     report, status = chaos(tmp_path, ["kill", "cut", "power-loss"], 3, "--nodes", "3", "--probed", "2")
     assert report["findings"] == [], (report["seed"], report["cluster"]["failed"], report["findings"][:5], report["folder"])
     assert status == 0 and report["holds"]
-    assert report["told"]["acknowledged"] > 0 and report["cluster"]["probes"] > 0
+    assert report["reported"]["acknowledged"] > 0 and report["cluster"]["probes"] > 0
     shutil.rmtree(tmp_path / "chaos")

@@ -2,11 +2,13 @@
 
 import json
 import random
+import statistics
 
 import mail
 from api import metrics
 from clock import Clock
 from conftest import needs
+from corpus import spam_assassin  # noqa: F401 (a fixture)
 from test_filter import CONFIG, ask, count, run, until
 
 PHISHING = ("verify password suspended unusual activity confirm identity locked wallet urgent expires "
@@ -178,3 +180,21 @@ def test_the_classifier_decides_alone_only_with_reports_from_many_accounts(new_s
     assert is_junked("phishing", 5001) and not is_junked("news", 5002)
     assert "ready (230 spam, 230 ham)" in node.command("status").stdout
     assert metrics(node)["estafette_filter_bayes_ready"] == 1
+
+
+def test_recall_on_the_spamassassin_corpus(tmp_path, spam_assassin):  # noqa: F811
+    """Trains on random halves of the corpus, and tests on the other halves."""
+    paths = {"spam": [], "ham": []}
+    for number, (name, text) in enumerate(spam_assassin):
+        paths["spam" if "spam" in name.split("/")[0] else "ham"].append(tmp_path / str(number))
+        (tmp_path / str(number)).write_bytes(text)
+    recall = {0.001: [], 0.005: []}
+    for seed in range(7):
+        spam, ham = (random.Random(seed).sample(paths[kind], len(paths[kind])) for kind in ("spam", "ham"))
+        state = tmp_path / f"state{seed}"
+        run("filter", "learn", "--state", state, "--spam", *spam[::2], "--ham", *ham[::2])
+        spam, ham = (sorted((line["spam_probability"] or 0 for line in classify(state, half[1::2])), reverse=True)
+                     for half in (spam, ham))
+        for rate, results in recall.items():
+            results.append(sum(probability > ham[int(len(ham) * rate)] for probability in spam) / len(spam))
+    assert statistics.median(recall[0.001]) >= 0.97 and statistics.median(recall[0.005]) >= 0.99, recall

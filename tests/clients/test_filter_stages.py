@@ -303,6 +303,8 @@ closed.test.            60 IN MX 0 .
             assert found() == {}
             assert found(address="192.0.2.2") == {"rdns": "the client 192.0.2.2 has no forward-confirmed reverse DNS name"}
             assert found(hello="mail.other.test") == {"helo": "the HELO name mail.other.test does not match the reverse DNS name mail.named.test"}
+            assert found(hello="Front Desk Printer") == {"helo": 'the HELO name "front?desk?printer" is not a valid host name'}
+            assert found(hello="printer") == {"helo": 'the HELO name "printer" is not a fully qualified domain name'}
             for sender in ("a@closed.test", "a@nowhere.test"):
                 assert found(sender=sender) == {"sender_mx": f"the domain of the sender {sender} has a null MX, or no MX or address record"}
         finally:

@@ -223,6 +223,25 @@ def test_send_as_is_granted_and_revoked(server, account):
     assert "no grant" in server.command("account", "send-as", "remove", name, team, check=False).stderr
 
 
+@pytest.mark.parametrize("role", ["group member", "catch-all owner"])
+def test_receiving_for_an_address_needs_a_grant_to_send_as_it(server, account, role):
+    if role == "group member":
+        address = f"staff@{server.domain}"
+        server.command("account", "create", address)
+        server.command("account", "services", address, "--on", "group")
+        server.command("account", "members", address, "--add", account["address"])
+    else:
+        address = "anything@catch.example"
+        server.command("domain", "create", "catch.example", "--plan", "recommended")
+        account = {"address": "owner@catch.example", "username": "owner@catch.example"}
+        account["password"] = run(server, "account", "create", account["address"])["password"]
+        server.command("domain", "catch-all", "catch.example", account["address"])
+    with connect(server, "submission", account) as client:
+        assert submit(client, account, f"From: {address}").startswith("550 5.7.1")
+        server.command("account", "send-as", "add", account["username"], address)
+        assert submit(client, account, f"From: {address}", sender=address).startswith("250")
+
+
 def test_an_administrator_grants_only_its_own_domain(server, account):
     login = (account["username"], account["password"])
 

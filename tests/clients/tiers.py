@@ -37,6 +37,7 @@ TESTS = {
     "test_filter_bayes.py": "default any_driver",
     "test_filter_bayes.py::test_ham_is_learned_from_mail_that_is_sent_answered_or_kept": "full any_driver",
     "test_filter_bayes.py::test_the_classifier_decides_alone_only_with_reports_from_many_accounts": "full any_driver",
+    "test_filter_bayes.py::test_recall_on_the_spamassassin_corpus": "long",
     "test_filter_clamd.py": "long",
     "test_filter_defaults.py": "default any_driver",
     "test_filter_envelope.py": "default any_driver",

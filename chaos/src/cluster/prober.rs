@@ -60,12 +60,12 @@ impl Probes {
         let last: Arc<[_]> = (0..accounts).map(|_| Mutex::new(None)).collect();
         let mut clients = JoinSet::new();
         for (at, (login, floor)) in logins.iter().skip(first).zip(&floors).enumerate() {
-            for told in 1..=target.endpoints.len() {
+            for reported in 1..=target.endpoints.len() {
                 let client = Client {
                     target: target.clone(),
                     login: login.clone(),
-                    told,
-                    asked: told,
+                    reported,
+                    asked: reported,
                     random: random.fork(),
                     floor: Arc::clone(floor),
                     delivery: None,
@@ -101,7 +101,7 @@ struct Client {
     target: Target,
     login: crate::reader::Login,
     /// The node to deliver to, and the node to read from.
-    told: usize,
+    reported: usize,
     asked: usize,
     random: Random,
     /// The newest mailbox state reported to any session of this account.
@@ -164,12 +164,12 @@ impl Client {
     /// node shows it, the other session must show it too. The probe counts as failed in either
     /// case.
     async fn elsewhere(&mut self, mut session: Reading, id: MessageId) -> io::Result<bool> {
-        let (account, told, asked) = (self.seen.account, self.told, self.asked);
-        let mut there = self.open(told).await?;
+        let (account, reported, asked) = (self.seen.account, self.reported, self.asked);
+        let mut there = self.open(reported).await?;
         if find(&mut there, id).await?.is_some() {
             session.imap.command("NOOP", |_| ()).await?;
             if find(&mut session, id).await?.is_none() {
-                self.seen.wrong.push(Violation::Unseen { account, id, told, asked });
+                self.seen.wrong.push(Violation::Unseen { account, id, reported, asked });
             }
         }
         Ok(false)
@@ -184,7 +184,7 @@ impl Client {
         let mut connection = match self.delivery.take() {
             Some(connection) => connection,
             None => {
-                let mut connection = Connection::open_with(&self.endpoint(self.told)?.lmtp, PATIENCE).await?;
+                let mut connection = Connection::open_with(&self.endpoint(self.reported)?.lmtp, PATIENCE).await?;
                 connection.reply().await?;
                 connection.send(b"LHLO probe.test\r\n").await?;
                 connection.reply().await?;
@@ -194,21 +194,21 @@ impl Client {
         let id = MessageId(self.target.next_id.fetch_add(1, Ordering::Relaxed));
         let text = message::make(id, 400, &mut self.random);
         let account = self.seen.account;
-        let told = vec![(account, ClientOutcome::Unfinished)];
-        self.seen.sent.push(Sent { id, digest: Digest::of(&text), after_mark: false, told });
+        let reported = vec![(account, ClientOutcome::Unfinished)];
+        self.seen.sent.push(Sent { id, digest: Digest::of(&text), after_mark: false, reported });
         let address = self.target.recipients.get(account).cloned().unwrap_or_default();
-        let told = transaction(&mut connection, &address, &text).await;
-        let (said, told) = match told {
-            Ok(told) => (Ok(()), told),
+        let reported = transaction(&mut connection, &address, &text).await;
+        let (said, reported) = match reported {
+            Ok(reported) => (Ok(()), reported),
             // The last byte may have been sent.
             Err(error) => (Err(error), ClientOutcome::Unanswered),
         };
         if let Some(sent) = self.seen.sent.last_mut() {
-            sent.told = vec![(account, told)];
+            sent.reported = vec![(account, reported)];
         }
         said?;
         self.delivery = Some(connection);
-        Ok((told == ClientOutcome::Acknowledged).then_some(id))
+        Ok((reported == ClientOutcome::Acknowledged).then_some(id))
     }
 
     /// Opens a session, and checks that its mailbox state is not older than that of an earlier
@@ -263,7 +263,7 @@ async fn transaction(connection: &mut Connection, address: &str, text: &[u8]) ->
     Ok(match connection.reply().await?.0 {
         200..300 => ClientOutcome::Acknowledged,
         code @ 500..600 => ClientOutcome::Refused(code),
-        code => ClientOutcome::PutOff(code),
+        code => ClientOutcome::Deferred(code),
     })
 }
 

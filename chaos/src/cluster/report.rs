@@ -56,7 +56,7 @@ pub(crate) struct OfRound {
     /// Whether the round passed verification.
     pub(crate) verified: bool,
     pub(crate) seconds: u64,
-    pub(crate) told: Tally,
+    pub(crate) reported: Tally,
     /// Probes that succeeded.
     pub(crate) probes: u64,
     /// The longest outage of each probed account, in milliseconds.

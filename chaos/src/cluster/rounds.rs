@@ -78,12 +78,12 @@ pub(crate) async fn run(order: &Order, folder: &Path, seed: u64, report: &mut Re
     let mut verifier = Verifier::default();
     for number in 1..=order.rounds {
         let round = draw(&cluster, &faults, number, &mut random).await;
-        bar.set_message(format!("{}, {} acknowledged", round.names(), report.told.acknowledged));
+        bar.set_message(format!("{}, {} acknowledged", round.names(), report.reported.acknowledged));
         let mut of_round = OfRound { round: number, faults: round.faults(), ..OfRound::default() };
         let result = round.run(order, &cluster, &mut verifier, &mut random, &mut of_round).await;
         // Only verified rounds count.
         report.rounds += u64::from(of_round.verified);
-        report.told += of_round.told;
+        report.reported += of_round.reported;
         report.compared = verifier.counts;
         let failed = result.is_err();
         if let Some(of_cluster) = &mut report.cluster {
@@ -294,9 +294,9 @@ fn count(
     seen: &[Seen],
     (begin, end): (Instant, Instant),
 ) {
-    of_round.told = Tally::of(history);
+    of_round.reported = Tally::of(history);
     let probes: Vec<_> = seen.iter().flat_map(|client| client.sent.iter().cloned()).collect();
-    of_round.told += Tally::of(&crate::load::History { sent: probes, ..Default::default() });
+    of_round.reported += Tally::of(&crate::load::History { sent: probes, ..Default::default() });
     of_round.probes = seen.iter().map(|client| client.successes.len() as u64).sum();
     let ms = |gap: Duration| u64::try_from(gap.as_millis()).unwrap_or(u64::MAX);
     of_round.gaps_ms = gaps::longest(seen, begin, end).into_iter().map(ms).collect();

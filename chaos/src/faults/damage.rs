@@ -65,7 +65,7 @@ async fn log_trial(world: &mut World, trial: &Path, what: String) -> Result<(), 
     match world.try_start(trial).await? {
         Started::Serving(node) => {
             world.verify_copy(&node, Tolerance::None).await?;
-            world.figures.taken_starts += 1;
+            world.figures.accepted_starts += 1;
             node.kill();
             Ok(())
         }
@@ -116,7 +116,7 @@ async fn file_trial(world: &mut World, trial: &Path, what: String) -> Result<(),
     let unreadable = match world.try_start(trial).await? {
         Started::Serving(node) => {
             let unreadable = world.verify_copy(&node, Tolerance::Errors).await?;
-            world.figures.taken_starts += 1;
+            world.figures.accepted_starts += 1;
             node.kill();
             unreadable
         }

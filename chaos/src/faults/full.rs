@@ -154,11 +154,11 @@ async fn filled(world: &mut World, disk: &Disk) -> Result<(), Stop> {
     let (watched, had_room) = disk.kept_full(watch(world, load)).await?;
     let Watched { marked, removed, codes } = watched;
     let was_full = had_room.is_none_or(|last| last + ROOM_LINGERS < marked);
-    let (taken, put_off) = (codes.get(&250).copied().unwrap_or(0), codes.get(&452).copied().unwrap_or(0));
+    let (taken, deferred) = (codes.get(&250).copied().unwrap_or(0), codes.get(&452).copied().unwrap_or(0));
     // Reads must still work, and no mail may be missing.
     world.verify_to(&mut node, Depth::All).await?;
-    if (was_full && taken > 0) || put_off == 0 {
-        return Err(Finding::FullDiskTaken { count: taken, refused: put_off }.into());
+    if (was_full && taken > 0) || deferred == 0 {
+        return Err(Finding::FullDiskTaken { count: taken, refused: deferred }.into());
     }
     disk.relieve()?;
     if node.log_says(&["the store is read-only"]) {

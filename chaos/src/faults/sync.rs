@@ -41,8 +41,8 @@ async fn failing(world: &mut World, node: &mut Node, trigger: &Path) -> Result<(
     load.mark();
     tokio::time::sleep(FAILING).await;
     let history = world.end_load(load).await;
-    let told = history.sent.iter().filter(|sent| sent.after_mark).flat_map(|sent| &sent.told);
-    let taken = told.filter(|(_, told)| told.must_be_there()).count();
+    let reported = history.sent.iter().filter(|sent| sent.after_mark).flat_map(|sent| &sent.reported);
+    let taken = reported.filter(|(_, reported)| reported.must_be_there()).count();
     let removed = history.erased.iter().filter(|erased| erased.after_mark && erased.sure).count();
     let count = (taken + removed) as u64;
     if count > 0 {

@@ -47,7 +47,7 @@ impl Flagger {
 
     async fn round(&mut self, account: Account) -> io::Result<()> {
         let Some(login) = self.target.logins.get(account).cloned() else { return Ok(()) };
-        let (told, endpoint) = self.target.numbered_door(&mut self.random)?;
+        let (reported, endpoint) = self.target.numbered_door(&mut self.random)?;
         let mut session = Imap::open(&endpoint.imap, &login, self.target.patience).await?;
         let opened = session.select("SELECT").await?;
         let present = session.list(opened.exists).await?;
@@ -61,13 +61,13 @@ impl Flagger {
                 return Err(error);
             }
             self.history.stored.push(stored);
-            self.look(&login, stored, told).await?;
+            self.look(&login, stored, reported).await?;
         }
         Ok(())
     }
 
     /// Checks that another session sees the stored flags, unless the message was deleted.
-    async fn look(&mut self, login: &Login, stored: Stored, told: usize) -> io::Result<()> {
+    async fn look(&mut self, login: &Login, stored: Stored, reported: usize) -> io::Result<()> {
         let (asked, endpoint) = self.target.numbered_door(&mut self.random)?;
         let mut session = Imap::open(&endpoint.imap, login, self.target.patience).await?;
         session.select("EXAMINE").await?;
@@ -82,7 +82,7 @@ impl Flagger {
             return Ok(());
         }
         let (flags, now) = (flags.to_string(), now.to_string());
-        self.history.unseen.push(Violation::FlagsUnseen { account, uid, told, asked, flags, now });
+        self.history.unseen.push(Violation::FlagsUnseen { account, uid, reported, asked, flags, now });
         Ok(())
     }
 }

@@ -150,7 +150,7 @@ impl Load {
 pub(crate) struct Tally {
     pub(crate) messages: u64,
     pub(crate) acknowledged: u64,
-    pub(crate) put_off: u64,
+    pub(crate) deferred: u64,
     pub(crate) unanswered: u64,
     pub(crate) refused: u64,
     pub(crate) unfinished: u64,
@@ -165,10 +165,10 @@ impl Tally {
         let (messages, erased) = (history.sent.len() as u64, history.erased.len() as u64);
         let stored = history.stored.iter().filter(|stored| stored.sure).count() as u64;
         let mut tally = Tally { messages, erased, stored, ..Tally::default() };
-        for (_, told) in history.sent.iter().flat_map(|sent| &sent.told) {
-            match told {
+        for (_, reported) in history.sent.iter().flat_map(|sent| &sent.reported) {
+            match reported {
                 ClientOutcome::Acknowledged => tally.acknowledged += 1,
-                ClientOutcome::PutOff(_) => tally.put_off += 1,
+                ClientOutcome::Deferred(_) => tally.deferred += 1,
                 ClientOutcome::Unanswered => tally.unanswered += 1,
                 ClientOutcome::Refused(_) => tally.refused += 1,
                 ClientOutcome::Unfinished => tally.unfinished += 1,
@@ -182,7 +182,7 @@ impl std::ops::AddAssign for Tally {
     fn add_assign(&mut self, other: Tally) {
         self.messages += other.messages;
         self.acknowledged += other.acknowledged;
-        self.put_off += other.put_off;
+        self.deferred += other.deferred;
         self.unanswered += other.unanswered;
         self.refused += other.refused;
         self.unfinished += other.unfinished;
@@ -194,10 +194,10 @@ impl std::ops::AddAssign for Tally {
 /// Counts the reply codes of marked messages. 0 stands for no reply and 250 for any success.
 pub(crate) fn codes_after_mark(history: &History) -> BTreeMap<u16, u64> {
     let mut codes = BTreeMap::new();
-    for (_, told) in history.sent.iter().filter(|sent| sent.after_mark).flat_map(|sent| &sent.told) {
-        let code = match told {
+    for (_, reported) in history.sent.iter().filter(|sent| sent.after_mark).flat_map(|sent| &sent.reported) {
+        let code = match reported {
             ClientOutcome::Acknowledged => 250,
-            ClientOutcome::PutOff(code) | ClientOutcome::Refused(code) => *code,
+            ClientOutcome::Deferred(code) | ClientOutcome::Refused(code) => *code,
             ClientOutcome::Unanswered | ClientOutcome::Unfinished => 0,
         };
         *codes.entry(code).or_default() += 1;

@@ -75,11 +75,11 @@ impl Session {
         let bytes = message::size(&mut self.random);
         let text = message::make(id, bytes, &mut self.random);
         let after_mark = self.shared.marked();
-        let told =
+        let reported =
             self.recipients().into_iter().map(|account| (account, ClientOutcome::Unfinished)).collect();
-        let mut sent = Sent { id, digest: Digest::of(&text), after_mark, told };
-        let result = self.transaction(connection, &text, &mut sent.told).await;
-        let acknowledged = sent.told.iter().filter(|(_, told)| told.must_be_there()).count();
+        let mut sent = Sent { id, digest: Digest::of(&text), after_mark, reported };
+        let result = self.transaction(connection, &text, &mut sent.reported).await;
+        let acknowledged = sent.reported.iter().filter(|(_, reported)| reported.must_be_there()).count();
         self.shared.acknowledged.fetch_add(acknowledged as u64, Ordering::Relaxed);
         if acknowledged == 0 {
             tokio::time::sleep(PAUSE).await;
@@ -105,31 +105,31 @@ impl Session {
         &mut self,
         connection: &mut Connection,
         text: &[u8],
-        told: &mut [(Account, ClientOutcome)],
+        reported: &mut [(Account, ClientOutcome)],
     ) -> io::Result<()> {
-        if !self.envelope(connection, text.len(), told).await? {
+        if !self.envelope(connection, text.len(), reported).await? {
             return Ok(());
         }
         let broken = self.random.one_in(BROKEN_ONE_IN);
         let sent = if self.random.one_in(BDAT_ONE_IN) {
-            self.bdat(connection, text, told, broken).await?
+            self.bdat(connection, text, reported, broken).await?
         } else {
-            data(connection, text, told, broken).await?
+            data(connection, text, reported, broken).await?
         };
         if !sent {
             return reset(connection).await;
         }
         let mut one_for_all = None;
-        for (_, told) in told.iter_mut().filter(|(_, told)| *told == ClientOutcome::Unanswered) {
+        for (_, reported) in reported.iter_mut().filter(|(_, reported)| *reported == ClientOutcome::Unanswered) {
             let code = match (self.protocol, one_for_all) {
                 (Protocol::Smtp, Some(code)) => code,
                 _ => connection.reply().await?.0,
             };
             one_for_all = Some(code);
-            *told = match code {
+            *reported = match code {
                 200..300 => ClientOutcome::Acknowledged,
                 500..600 => ClientOutcome::Refused(code),
-                _ => ClientOutcome::PutOff(code),
+                _ => ClientOutcome::Deferred(code),
             };
         }
         Ok(())
@@ -141,22 +141,22 @@ impl Session {
         &mut self,
         connection: &mut Connection,
         bytes: usize,
-        told: &mut [(Account, ClientOutcome)],
+        reported: &mut [(Account, ClientOutcome)],
     ) -> io::Result<bool> {
         let mut commands = format!("MAIL FROM:<a@load.test> SIZE={bytes}\r\n");
-        for (account, _) in told.iter() {
+        for (account, _) in reported.iter() {
             let address = self.target.recipients.get(*account).map_or("", String::as_str);
             commands.push_str(&format!("RCPT TO:<{address}>\r\n"));
         }
         connection.send(commands.as_bytes()).await?;
         let (mail, _) = connection.reply().await?;
         let mut accepted = false;
-        for (_, told) in told.iter_mut() {
+        for (_, reported) in reported.iter_mut() {
             let (rcpt, _) = connection.reply().await?;
             match (mail, rcpt) {
                 (250, 250..252) => accepted = true,
-                (250, code) => *told = ClientOutcome::Refused(code),
-                (code, _) => *told = ClientOutcome::Refused(code),
+                (250, code) => *reported = ClientOutcome::Refused(code),
+                (code, _) => *reported = ClientOutcome::Refused(code),
             }
         }
         if !accepted && mail == 250 {
@@ -170,7 +170,7 @@ impl Session {
         &mut self,
         connection: &mut Connection,
         text: &[u8],
-        told: &mut [(Account, ClientOutcome)],
+        reported: &mut [(Account, ClientOutcome)],
         broken: bool,
     ) -> io::Result<bool> {
         let mut rest = text;
@@ -185,12 +185,12 @@ impl Session {
             let command = format!("BDAT {}{}\r\n", chunk.len(), if last { " LAST" } else { "" });
             connection.send(&[command.as_bytes(), chunk].concat()).await?;
             if last {
-                all_sent(told);
+                all_sent(reported);
                 return Ok(true);
             }
             let (code, _) = connection.reply().await?;
             if code != 250 {
-                refused(told, code);
+                refused(reported, code);
                 return Err(io::ErrorKind::Interrupted.into());
             }
             rest = after;
@@ -208,13 +208,13 @@ async fn reset(connection: &mut Connection) -> io::Result<()> {
 async fn data(
     connection: &mut Connection,
     text: &[u8],
-    told: &mut [(Account, ClientOutcome)],
+    reported: &mut [(Account, ClientOutcome)],
     broken: bool,
 ) -> io::Result<bool> {
     connection.send(b"DATA\r\n").await?;
     let (code, _) = connection.reply().await?;
     if code != 354 {
-        refused(told, code);
+        refused(reported, code);
         return Ok(false);
     }
     let stuffed = stuff(text);
@@ -224,19 +224,19 @@ async fn data(
     }
     connection.send(&stuffed).await?;
     connection.send(b".\r\n").await?;
-    all_sent(told);
+    all_sent(reported);
     Ok(true)
 }
 
-fn all_sent(told: &mut [(Account, ClientOutcome)]) {
-    for (_, told) in told.iter_mut().filter(|(_, told)| *told == ClientOutcome::Unfinished) {
-        *told = ClientOutcome::Unanswered;
+fn all_sent(reported: &mut [(Account, ClientOutcome)]) {
+    for (_, reported) in reported.iter_mut().filter(|(_, reported)| *reported == ClientOutcome::Unfinished) {
+        *reported = ClientOutcome::Unanswered;
     }
 }
 
-fn refused(told: &mut [(Account, ClientOutcome)], code: u16) {
-    for (_, told) in told.iter_mut().filter(|(_, told)| *told == ClientOutcome::Unfinished) {
-        *told = ClientOutcome::Refused(code);
+fn refused(reported: &mut [(Account, ClientOutcome)], code: u16) {
+    for (_, reported) in reported.iter_mut().filter(|(_, reported)| *reported == ClientOutcome::Unfinished) {
+        *reported = ClientOutcome::Refused(code);
     }
 }
 
@@ -263,11 +263,11 @@ mod tests {
 
     #[test]
     fn only_what_was_wholly_sent_may_arrive() {
-        let mut told = [(0, ClientOutcome::Unfinished), (1, ClientOutcome::Refused(550))];
-        all_sent(&mut told);
-        assert_eq!(told, [(0, ClientOutcome::Unanswered), (1, ClientOutcome::Refused(550))]);
-        let mut told = [(0, ClientOutcome::Unfinished)];
-        refused(&mut told, 452);
-        assert_eq!(told, [(0, ClientOutcome::Refused(452))]);
+        let mut reported = [(0, ClientOutcome::Unfinished), (1, ClientOutcome::Refused(550))];
+        all_sent(&mut reported);
+        assert_eq!(reported, [(0, ClientOutcome::Unanswered), (1, ClientOutcome::Refused(550))]);
+        let mut reported = [(0, ClientOutcome::Unfinished)];
+        refused(&mut reported, 452);
+        assert_eq!(reported, [(0, ClientOutcome::Refused(452))]);
     }
 }

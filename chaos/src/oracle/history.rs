@@ -13,7 +13,7 @@ pub(crate) enum ClientOutcome {
     /// 2xx after the data: the message must exist.
     Acknowledged,
     /// 4xx after the data: the message may exist.
-    PutOff(u16),
+    Deferred(u16),
     /// Completely sent but unanswered: the message may exist.
     Unanswered,
     /// Rejected permanently, or before the data: the message must not exist.
@@ -28,7 +28,7 @@ impl ClientOutcome {
     }
 
     pub(crate) fn may_be_there(self) -> bool {
-        matches!(self, ClientOutcome::Acknowledged | ClientOutcome::PutOff(_) | ClientOutcome::Unanswered)
+        matches!(self, ClientOutcome::Acknowledged | ClientOutcome::Deferred(_) | ClientOutcome::Unanswered)
     }
 }
 
@@ -39,7 +39,7 @@ pub(crate) struct Sent {
     pub(crate) digest: Digest,
     /// Whether the transaction began after the load's mark was set.
     pub(crate) after_mark: bool,
-    pub(crate) told: Vec<(Account, ClientOutcome)>,
+    pub(crate) reported: Vec<(Account, ClientOutcome)>,
 }
 
 /// A message that a client removed from a mailbox.

@@ -83,7 +83,7 @@ pub(crate) enum Outcome {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Oracle {
     sent: BTreeMap<MessageId, Digest>,
-    told: BTreeMap<Account, BTreeMap<MessageId, ClientOutcome>>,
+    reported: BTreeMap<Account, BTreeMap<MessageId, ClientOutcome>>,
     mailboxes: BTreeMap<Account, Mailbox>,
 }
 
@@ -121,8 +121,8 @@ impl Oracle {
     pub(crate) fn record(&mut self, sent: impl IntoIterator<Item = Sent>) {
         for sent in sent {
             self.sent.insert(sent.id, sent.digest);
-            for (account, told) in sent.told {
-                self.told.entry(account).or_default().insert(sent.id, told);
+            for (account, reported) in sent.reported {
+                self.reported.entry(account).or_default().insert(sent.id, reported);
             }
         }
     }

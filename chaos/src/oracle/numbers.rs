@@ -33,9 +33,9 @@ impl Bench<'_> {
 
     /// MODSEQ and flags.
     pub(super) fn states(&mut self, reading: &Reading) {
-        let (account, told) = (self.account, self.known.told_modseq);
-        if let Some(now) = reading.highest_modseq.filter(|now| *now < told) {
-            self.breach(Violation::ModSeqFell { account, before: told, now });
+        let (account, reported) = (self.account, self.known.told_modseq);
+        if let Some(now) = reading.highest_modseq.filter(|now| *now < reported) {
+            self.breach(Violation::ModSeqFell { account, before: reported, now });
         }
         for Found { uid, state, .. } in &reading.found {
             if let Some(state) = *state {
@@ -50,8 +50,8 @@ impl Bench<'_> {
         if let Some(flags) = known.and_then(|known| known.flags) {
             let may = known.is_some_and(|known| known.unsure.contains(&now.flags));
             if now.flags != flags && !may {
-                let (told, now) = (flags.to_string(), now.flags.to_string());
-                self.breach(Violation::FlagsLost { account, uid, told, now });
+                let (reported, now) = (flags.to_string(), now.flags.to_string());
+                self.breach(Violation::FlagsLost { account, uid, reported, now });
             }
         }
         // A new or changed message needs a MODSEQ above the HIGHESTMODSEQ of the last reading.

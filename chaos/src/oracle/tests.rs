@@ -8,8 +8,8 @@ fn digest(id: u64) -> Digest {
     Digest::of(&id.to_be_bytes())
 }
 
-fn sent(id: u64, told: &[(Account, ClientOutcome)]) -> Sent {
-    Sent { id: MessageId(id), digest: digest(id), after_mark: false, told: told.to_vec() }
+fn sent(id: u64, reported: &[(Account, ClientOutcome)]) -> Sent {
+    Sent { id: MessageId(id), digest: digest(id), after_mark: false, reported: reported.to_vec() }
 }
 
 fn ours(uid: u32, id: u64) -> Found {
@@ -34,7 +34,7 @@ fn oracle() -> Oracle {
         sent(2, &[(0, ClientOutcome::Unanswered)]),
         sent(3, &[(0, ClientOutcome::Refused(550))]),
         sent(4, &[(0, ClientOutcome::Unfinished)]),
-        sent(5, &[(0, ClientOutcome::PutOff(451))]),
+        sent(5, &[(0, ClientOutcome::Deferred(451))]),
     ]);
     oracle
 }

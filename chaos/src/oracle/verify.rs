@@ -60,10 +60,10 @@ impl Oracle {
             match outcome {
                 Outcome::Read(reading) => {
                     let account = reading.account;
-                    let told = self.told.get(&account).unwrap_or(&nothing);
+                    let reported = self.reported.get(&account).unwrap_or(&nothing);
                     let known = self.mailboxes.get(&account).unwrap_or(&unknown);
                     let mut bench =
-                        Bench { oracle: self, known, told, tolerance, account, verdict: &mut verdict };
+                        Bench { oracle: self, known, reported, tolerance, account, verdict: &mut verdict };
                     bench.reading(reading);
                     read.push(account);
                 }
@@ -78,7 +78,7 @@ impl Oracle {
                 }
             }
         }
-        let unread = self.told.keys().filter(|account| !read.contains(account));
+        let unread = self.reported.keys().filter(|account| !read.contains(account));
         verdict.violations.extend(unread.map(|account| Violation::Unread { account: *account }));
         verdict
     }
@@ -88,7 +88,7 @@ impl Oracle {
 pub(super) struct Bench<'a> {
     oracle: &'a Oracle,
     pub(super) known: &'a Mailbox,
-    told: &'a BTreeMap<MessageId, ClientOutcome>,
+    reported: &'a BTreeMap<MessageId, ClientOutcome>,
     tolerance: Tolerance,
     pub(super) account: Account,
     verdict: &'a mut Verdict,
@@ -171,29 +171,29 @@ impl Bench<'_> {
             if count > 1 {
                 self.breach(Violation::Doubled { account, id, count });
             }
-            match self.told.get(&id) {
+            match self.reported.get(&id) {
                 None if self.oracle.sent.contains_key(&id) => {
                     self.breach(Violation::Misdelivered { account, id })
                 }
-                Some(told) if !told.may_be_there() => self.breach(Violation::Unwanted { account, id }),
+                Some(reported) if !reported.may_be_there() => self.breach(Violation::Unwanted { account, id }),
                 _ => {}
             }
         }
         let erased: BTreeMap<MessageId, bool> = self.known.erased.values().copied().collect();
-        for (&id, told) in self.told {
+        for (&id, reported) in self.reported {
             let there = times.contains_key(&id);
             if erased.contains_key(&id) {
                 self.verdict.counts.erased += 1;
-            } else if told.must_be_there() {
+            } else if reported.must_be_there() {
                 self.verdict.counts.acknowledged += 1;
                 if !there && unidentified > 0 {
                     unidentified -= 1;
                 } else if !there {
                     self.breach(Violation::Lost { account, id });
                 }
-            } else if told.may_be_there() && there {
+            } else if reported.may_be_there() && there {
                 self.verdict.counts.unsure_there += 1;
-            } else if told.may_be_there() {
+            } else if reported.may_be_there() {
                 self.verdict.counts.unsure_absent += 1;
             }
         }

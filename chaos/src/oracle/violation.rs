@@ -42,20 +42,20 @@ pub(crate) enum Violation {
         "UID {uid} of account {account} is new or changed, but its MODSEQ {modseq} is not above {before}"
     )]
     ModSeqStale { account: Account, uid: u32, modseq: u64, before: u64 },
-    #[error("UID {uid} of account {account} was told to have the flags ({told}) and has ({now})")]
-    FlagsLost { account: Account, uid: u32, told: String, now: String },
+    #[error("UID {uid} of account {account} was told to have the flags ({reported}) and has ({now})")]
+    FlagsLost { account: Account, uid: u32, reported: String, now: String },
     #[error("account {account} is not the same on node {one} and node {other}: {what}")]
     Differs { account: Account, one: usize, other: usize, what: String },
     #[error(
-        "message {id} of account {account} was found by a session at node {told}, and one that asked node {asked} \
+        "message {id} of account {account} was found by a session at node {reported}, and one that asked node {asked} \
          later did not find it"
     )]
-    Unseen { account: Account, id: MessageId, told: usize, asked: usize },
+    Unseen { account: Account, id: MessageId, reported: usize, asked: usize },
     #[error(
-        "flags ({flags}) of UID {uid} of account {account} were stored at node {told}, and a session that asked node \
+        "flags ({flags}) of UID {uid} of account {account} were stored at node {reported}, and a session that asked node \
          {asked} later found ({now})"
     )]
-    FlagsUnseen { account: Account, uid: u32, told: usize, asked: usize, flags: String, now: String },
+    FlagsUnseen { account: Account, uid: u32, reported: usize, asked: usize, flags: String, now: String },
     #[error(
         "a session at node {asked} was told an older state of account {account} than one before it: {what}"
     )]

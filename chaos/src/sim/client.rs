@@ -156,9 +156,9 @@ impl Client {
         self.cluster.history().messages.insert(hash, sent);
     }
 
-    fn told(&self, hash: BlobHash, told: ClientOutcome) {
+    fn reported(&self, hash: BlobHash, reported: ClientOutcome) {
         if let Some(sent) = self.cluster.history().messages.get_mut(&hash) {
-            sent.there.or(told);
+            sent.there.or(reported);
         }
     }
 
@@ -173,7 +173,7 @@ impl Client {
         let hash = BlobHash::of(std::slice::from_ref(&bytes));
         let id = DeliveryId { message: self.name(), recipient: 0 };
         self.begin(hash, account);
-        let mut told = ClientOutcome::No;
+        let mut reported = ClientOutcome::No;
         for _ in 0..TRIES_MAX {
             if let Some(live) = self.node()
                 && let Some(body) = self.body(&live, &bytes)
@@ -181,11 +181,11 @@ impl Client {
                 let message = Client::new_message(&bytes, hash);
                 let action = Action::Deliver { id, target: Target::Inbox, message, quota: None };
                 // Other clients may read the message before the response arrives.
-                self.told(hash, ClientOutcome::Maybe);
-                let first_sent = (told == ClientOutcome::No).then(Instant::now);
+                self.reported(hash, ClientOutcome::Maybe);
+                let first_sent = (reported == ClientOutcome::No).then(Instant::now);
                 match sort(live.ask(live.mail.execute(account, action, vec![body])).await) {
                     Answer::Given((home, Response::Delivered(place) | Response::Duplicate(place))) => {
-                        told = ClientOutcome::Yes;
+                        reported = ClientOutcome::Yes;
                         if first_sent.is_some_and(|sent| sent.elapsed() < PROMPT) {
                             read::check_replicated(&self.cluster, hash);
                         }
@@ -197,16 +197,16 @@ impl Client {
                     }
                     Answer::Given(other) => self.odd(format_args!("Deliver: {other:?}")),
                     Answer::Refused => {}
-                    Answer::Unknown => told = ClientOutcome::Maybe,
+                    Answer::Unknown => reported = ClientOutcome::Maybe,
                 }
             }
             tokio::time::sleep(Duration::from_millis(self.random.within(50..1_500))).await;
         }
-        self.cluster.trace().say(format_args!("deliver {hash:?} to {}: {told:?}", account.account.0));
+        self.cluster.trace().say(format_args!("deliver {hash:?} to {}: {reported:?}", account.account.0));
         let mut history = self.cluster.history();
-        history.count(told);
+        history.count(reported);
         if let Some(sent) = history.messages.get_mut(&hash) {
-            sent.there = told;
+            sent.there = reported;
         }
     }
 
@@ -218,12 +218,12 @@ impl Client {
         let hash = BlobHash::of(std::slice::from_ref(&bytes));
         let Some(body) = self.body(live, &bytes) else { return };
         self.begin(hash, account);
-        self.told(hash, ClientOutcome::Maybe);
+        self.reported(hash, ClientOutcome::Maybe);
         let messages = vec![Client::new_message(&bytes, hash)];
         let action = Action::Append { mailbox: at.mailbox, messages, quota: None };
         let answer = sort(live.ask(live.mail.execute(account, action, vec![body])).await);
         let mut history = self.cluster.history();
-        let told = match answer {
+        let reported = match answer {
             Answer::Given((home, Response::Appended { uid_validity, uids })) => {
                 let at = home.mailbox(at.mailbox);
                 history.validity(at, uid_validity);
@@ -235,9 +235,9 @@ impl Client {
             Answer::Given(_) | Answer::Refused => ClientOutcome::No,
             Answer::Unknown => ClientOutcome::Maybe,
         };
-        history.count(told);
+        history.count(reported);
         if let Some(sent) = history.messages.get_mut(&hash) {
-            sent.there = told;
+            sent.there = reported;
         }
     }
 
@@ -336,30 +336,30 @@ impl Client {
         let text = format!("F{}-{}", self.number, self.made);
         self.made += 1;
         let Ok(name) = MailboxName::parse(&text) else { return };
-        let mut told = ClientOutcome::No;
+        let mut reported = ClientOutcome::No;
         for _ in 0..TRIES_MAX {
             if let Some(live) = self.node() {
                 let action = Action::Create { name: name.clone(), special_use: None };
                 match sort(live.ask(live.mail.execute(account, action, Vec::new())).await) {
                     Answer::Given((_, Response::Created { mailbox, uid_validity })) => {
-                        told = ClientOutcome::Yes;
+                        reported = ClientOutcome::Yes;
                         self.cluster.history().validity(account.mailbox(mailbox), uid_validity);
                         break;
                     }
                     Answer::Given((_, Response::Refused(Refusal::Exists))) => {
-                        told = ClientOutcome::Yes;
+                        reported = ClientOutcome::Yes;
                         break;
                     }
                     Answer::Given(other) => self.odd(format_args!("Create: {other:?}")),
                     Answer::Refused => {}
-                    Answer::Unknown => told = ClientOutcome::Maybe,
+                    Answer::Unknown => reported = ClientOutcome::Maybe,
                 }
             }
             tokio::time::sleep(Duration::from_millis(self.random.within(50..1_500))).await;
         }
         let mut history = self.cluster.history();
-        history.count(told);
-        history.folders.insert((account.account, text), told);
+        history.count(reported);
+        history.folders.insert((account.account, text), reported);
     }
 
     /// Adds an entry to the queue.
@@ -394,11 +394,11 @@ impl Client {
         let there = Queued { there: ClientOutcome::Maybe, gone: ClientOutcome::No };
         self.cluster.history().items.insert(EntryId(message), there);
         let answer = sort(live.ask(live.queue.enqueue(item, vec![body])).await);
-        let told = told_of(&answer);
+        let reported = told_of(&answer);
         let mut history = self.cluster.history();
-        history.count(told);
+        history.count(reported);
         if let Some(item) = history.items.get_mut(&EntryId(message)) {
-            item.there = told;
+            item.there = reported;
         }
     }
 
@@ -432,14 +432,14 @@ impl Client {
         let Some(change) = super::setup::create_account(&live, &text, self.some_shard(&live)) else { return };
         self.cluster.history().accounts.insert(text.clone(), ClientOutcome::Maybe);
         let answer = live.ask(live.peers().system_change(change)).await;
-        let told = match answer {
+        let reported = match answer {
             Some(Ok(_)) => ClientOutcome::Yes,
             Some(Err(error)) if !super::setup::is_uncertain(&error) => ClientOutcome::No,
             _ => ClientOutcome::Maybe,
         };
         let mut history = self.cluster.history();
-        history.count(told);
-        history.accounts.insert(text, told);
+        history.count(reported);
+        history.accounts.insert(text, reported);
     }
 
     /// Traces an unexpected response, which is not a violation.

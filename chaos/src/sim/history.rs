@@ -155,8 +155,8 @@ impl History {
     }
 
     /// Counts the outcome of a request.
-    pub(super) fn count(&mut self, told: ClientOutcome) {
-        match told {
+    pub(super) fn count(&mut self, reported: ClientOutcome) {
+        match reported {
             ClientOutcome::Yes => self.counts.acknowledged += 1,
             ClientOutcome::Maybe => self.counts.unanswered += 1,
             ClientOutcome::No => self.counts.refused += 1,

@@ -244,9 +244,9 @@ fn finish(mut child: Child, seed: u64, trace: bool) -> Result<Outcome, ChaosErro
     let (text, words) = (lines.join().unwrap_or_default(), words.join().unwrap_or_default());
     let outcome = text.lines().find_map(|line| line.strip_prefix(OUTCOME));
     if trace {
-        let told = text.lines().filter(|line| !line.starts_with(OUTCOME));
+        let reported = text.lines().filter(|line| !line.starts_with(OUTCOME));
         let mut out = std::io::stdout().lock();
-        told.for_each(|line| drop(writeln!(out, "{line}")));
+        reported.for_each(|line| drop(writeln!(out, "{line}")));
     }
     match outcome.map(serde_json::from_str) {
         Some(Ok(outcome)) => Ok(outcome),

@@ -25,7 +25,7 @@ pub(crate) struct Report {
     pub(super) seconds: f64,
     pub(super) seeds_an_hour: u64,
     pub(super) simulated_seconds: u64,
-    pub(super) told: Counts,
+    pub(super) reported: Counts,
     pub(super) activity: Activity,
     /// The kinds of controller work that no seed exercised.
     pub(super) not_exercised: Vec<&'static str>,
@@ -50,7 +50,7 @@ impl Report {
     pub(super) fn add(&mut self, outcome: Outcome) {
         self.seeds += 1;
         self.simulated_seconds += outcome.virtual_ms / 1000;
-        self.told += outcome.told;
+        self.reported += outcome.reported;
         self.activity += outcome.activity;
         self.requests += outcome.requests;
         self.lost_bytes += outcome.lost_bytes;
@@ -101,12 +101,12 @@ impl fmt::Display for Report {
             f,
             "clients: {} requests acknowledged, {} without a clear answer, {} refused; {} readings; {} \
              answers before the node could show what they say, {} bodies seen before they could be read",
-            self.told.acknowledged,
-            self.told.unanswered,
-            self.told.refused,
-            self.told.reads,
-            self.told.lagging,
-            self.told.absent
+            self.reported.acknowledged,
+            self.reported.unanswered,
+            self.reported.refused,
+            self.reported.reads,
+            self.reported.lagging,
+            self.reported.absent
         )?;
         let faults: Vec<String> =
             self.faults.iter().map(|(fault, times)| format!("{fault} {times}")).collect();

@@ -48,7 +48,7 @@ pub(super) struct Outcome {
     /// The hash of the event trace.
     pub(super) trace: String,
     pub(super) virtual_ms: u64,
-    pub(super) told: Counts,
+    pub(super) reported: Counts,
     pub(super) activity: Activity,
     pub(super) requests: u64,
     pub(super) lost_bytes: u64,
@@ -105,14 +105,14 @@ impl Seed {
             return Err(error);
         }
         let history = cluster.history();
-        let (told, violations, lost_bytes) =
+        let (reported, violations, lost_bytes) =
             (history.counts, history.violations.clone(), disks.lock().lost_bytes);
         Ok(Outcome {
             seed: self.seed,
             nodes,
             trace: trace.hash(),
             virtual_ms: trace.now_ms(),
-            told,
+            reported,
             activity: observer.activity(),
             requests: cluster.network().sent(),
             lost_bytes,

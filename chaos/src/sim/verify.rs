@@ -276,13 +276,13 @@ fn items(cluster: &Cluster, nodes: &[Arc<Live>], rank: usize) {
 fn folders(cluster: &Cluster, live: &Live, account: AccountRef) {
     let mut history = cluster.history();
     let mut violations = Vec::new();
-    for ((_, name), told) in history.folders.iter().filter(|((owner, _), _)| *owner == account.account) {
+    for ((_, name), reported) in history.folders.iter().filter(|((owner, _), _)| *owner == account.account) {
         let there = MailboxName::parse(name)
             .ok()
             .and_then(|name| estafette_mailbox::read::name(&live.store, account, &name).ok().flatten())
             .is_some();
-        if let Some(rule) = wrong(*told, there) {
-            violations.push((rule, format!("mailbox {name} of {account:?} on node {}: {told:?}", live.id)));
+        if let Some(rule) = wrong(*reported, there) {
+            violations.push((rule, format!("mailbox {name} of {account:?} on node {}: {reported:?}", live.id)));
         }
     }
     violations.into_iter().for_each(|(rule, what)| history.violation(rule, what));
@@ -292,17 +292,17 @@ fn folders(cluster: &Cluster, live: &Live, account: AccountRef) {
 fn directory_accounts(cluster: &Cluster, live: &Live) {
     let mut history = cluster.history();
     let mut violations = Vec::new();
-    for (name, told) in &history.accounts {
+    for (name, reported) in &history.accounts {
         let there = super::setup::knows(live, name);
-        if let Some(rule) = wrong(*told, there) {
-            violations.push((rule, format!("account {name} on node {}: {told:?}", live.id)));
+        if let Some(rule) = wrong(*reported, there) {
+            violations.push((rule, format!("account {name} on node {}: {reported:?}", live.id)));
         }
     }
     violations.into_iter().for_each(|(rule, what)| history.violation(rule, what));
 }
 
-fn wrong(told: ClientOutcome, there: bool) -> Option<Rule> {
-    match (told, there) {
+fn wrong(reported: ClientOutcome, there: bool) -> Option<Rule> {
+    match (reported, there) {
         (ClientOutcome::Yes, false) => Some(Rule::Lost),
         (ClientOutcome::No, true) => Some(Rule::Unwanted),
         _ => None,

@@ -80,7 +80,7 @@ pub enum CliError {
         reason: &'static str,
     },
     /// An import skipped some messages.
-    #[error("the import is incomplete: {count} messages or folders were skipped or are damaged")]
+    #[error("the import is incomplete: messages or folders were skipped or are damaged ({count} in all)")]
     Incomplete {
         /// The number of skipped messages and folders.
         count: u64,

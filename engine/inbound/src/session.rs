@@ -153,7 +153,10 @@ impl SmtpService {
         };
         match self.inbound.first_forbidden(identity.account, std::slice::from_ref(address)).await? {
             None => Ok(()),
-            Some(_) => Err(Reply::new(553, (5, 7, 1), "Sender address rejected: not owned by user")),
+            Some(_) => {
+                tracing::info!(account = %identity.account, address = address.to_string(), "sender address not owned by user");
+                Err(Reply::new(553, (5, 7, 1), "Sender address rejected: not owned by user"))
+            }
         }
     }
 

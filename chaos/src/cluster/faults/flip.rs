@@ -49,7 +49,7 @@ pub(super) async fn flip(mut scene: Scene, ending: &str) -> Result<(), Stop> {
         if flipped == 0 {
             return Err(Finding::NoStart { after: "nothing was flipped", log }.into());
         }
-        clear(&log, &told(scene.victim, &places), &CLEAR)?;
+        clear(&log, &reported(scene.victim, &places), &CLEAR)?;
         scene.cluster.replaced.fetch_add(1, Ordering::SeqCst);
         wipe::empty_and_join(&mut scene).await?;
     }
@@ -69,7 +69,7 @@ fn draw(scene: &mut Scene, files: &[(PathBuf, u64)]) -> Places {
 }
 
 /// Describes the flips for a finding: the first one in each file and the number of others.
-fn told(victim: usize, places: &Places) -> String {
+fn reported(victim: usize, places: &Places) -> String {
     let of_file = |(path, bits): (&PathBuf, &BTreeSet<(u64, u8)>)| {
         let (at, bit) = bits.first().copied().unwrap_or_default();
         let more = if bits.len() > 1 { format!(" and {} more", bits.len() - 1) } else { String::new() };

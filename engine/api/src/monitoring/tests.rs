@@ -32,7 +32,8 @@ event. The gauges of the queue, the filter, the caches and the store are sampled
 ";
 
 fn root() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
+    // Read at run time, because checkouts that share a target folder share this program.
+    Path::new(&std::env::var("CARGO_MANIFEST_DIR").unwrap()).join("../..")
 }
 
 fn type_name(kind: Kind) -> &'static str {
