@@ -184,7 +184,8 @@ impl Client {
         let mut connection = match self.delivery.take() {
             Some(connection) => connection,
             None => {
-                let mut connection = Connection::open_with(&self.endpoint(self.reported)?.lmtp, PATIENCE).await?;
+                let mut connection =
+                    Connection::open_with(&self.endpoint(self.reported)?.lmtp, PATIENCE).await?;
                 connection.reply().await?;
                 connection.send(b"LHLO probe.test\r\n").await?;
                 connection.reply().await?;

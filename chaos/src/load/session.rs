@@ -120,7 +120,9 @@ impl Session {
             return reset(connection).await;
         }
         let mut one_for_all = None;
-        for (_, reported) in reported.iter_mut().filter(|(_, reported)| *reported == ClientOutcome::Unanswered) {
+        for (_, reported) in
+            reported.iter_mut().filter(|(_, reported)| *reported == ClientOutcome::Unanswered)
+        {
             let code = match (self.protocol, one_for_all) {
                 (Protocol::Smtp, Some(code)) => code,
                 _ => connection.reply().await?.0,

@@ -175,7 +175,9 @@ impl Bench<'_> {
                 None if self.oracle.sent.contains_key(&id) => {
                     self.breach(Violation::Misdelivered { account, id })
                 }
-                Some(reported) if !reported.may_be_there() => self.breach(Violation::Unwanted { account, id }),
+                Some(reported) if !reported.may_be_there() => {
+                    self.breach(Violation::Unwanted { account, id })
+                }
                 _ => {}
             }
         }

@@ -282,7 +282,8 @@ fn folders(cluster: &Cluster, live: &Live, account: AccountRef) {
             .and_then(|name| estafette_mailbox::read::name(&live.store, account, &name).ok().flatten())
             .is_some();
         if let Some(rule) = wrong(*reported, there) {
-            violations.push((rule, format!("mailbox {name} of {account:?} on node {}: {reported:?}", live.id)));
+            violations
+                .push((rule, format!("mailbox {name} of {account:?} on node {}: {reported:?}", live.id)));
         }
     }
     violations.into_iter().for_each(|(rule, what)| history.violation(rule, what));
