@@ -7,11 +7,13 @@ import random
 import re
 import smtplib
 import socket
+import time
 
 import dkim
 import pytest
 
 import mail
+from api import metrics
 from clock import Clock
 from conftest import needs
 from nodes import Node
@@ -21,7 +23,7 @@ from test_filter_stages import PROXY_TCP4, spoil_reputation, trace_of
 from zones import Zones
 
 OUTSIDE, LISTED, INSIDE, BALANCER = "192.0.2.1", "192.0.2.66", "10.0.0.7", "127.0.0.9"
-WITH_SPF = ["phish", "company", "shop", "bounce.shop", "bounce.spoiled", "links", "spoiled", "serial", "young"]
+WITH_SPF = ["phish", "company", "shop", "bounce.shop", "bounce.spoiled", "links", "spoiled", "serial", "young", "framed"]
 SIGNERS = ["shop", "spoiled", "only-dkim", "only-dmarc", "verp"]
 ZONE = """
 forged.test.               60 IN TXT "v=spf1 -all"
@@ -227,6 +229,33 @@ def test_complaints_about_a_promotion_spare_the_sign_in_codes(node):
     assert "the sender is authenticated" in results(node, codes[-1])["bulk"]["description"]
 
 
+def test_reports_on_uploaded_messages_are_no_complaints(node):
+    text, recipients = unique_text(), node.accounts[:40]
+    campaign = send(node, recipients, "news@framed.test", text)
+    assert set(places(node, campaign)) == {"inbox"}
+    with mail.imap(node, recipients[0]) as client:
+        (copy,) = [body for body in mail.bodies(client) if campaign.encode() in body]
+    assert b"X-Authenticated-Domain: framed.test" in copy
+    trained = 'estafette_filter_bayes_training_messages{class="spam"}'
+    # Other accounts upload an exact copy, and recipients upload other text under its genuine header.
+    uploads = [(person, copy) for person in node.accounts[50:56]]
+    uploads += [(person, copy.replace(text.encode(), unique_text().encode())) for person in recipients[30:36]]
+    before = metrics(node).get(trained, 0)
+    for person, message in uploads:
+        with mail.imap(node, person) as client:
+            client.create("Uploaded")
+            # With an older date, the report does not wait for the record of a delivery.
+            client.append("Uploaded", None, time.time() - 60, message)
+            client.store(client.select("Uploaded")[1][0].decode(), "+FLAGS", "$Junk")
+    assert until(lambda: metrics(node).get(trained, 0) >= before + 7, 30), "the reports still train the classifier"
+    await_clawbacks(node)
+    later = send(node, node.accounts[40:41], "news@framed.test", text)
+    assert set(places(node, campaign) + places(node, later)) == {"inbox"}
+    assert not {"reputation", "reported_hash"} & results(node, later).keys()
+    report(node, recipients[:3], campaign)
+    assert until(lambda: set(places(node, campaign)[3:]) == {"clawback"}, 30)
+
+
 def test_complaints_about_several_campaigns_count_against_the_sender(node):
     for person in node.accounts[:3]:
         subject = send(node, [person], "a@serial.test", unique_text())
@@ -273,7 +302,7 @@ def test_an_authenticated_sender_is_not_greylisted(greylisting, key, sender, sig
 
 def test_other_senders_are_still_greylisted(greylisting, key):  # noqa: F811
     person = greylisting.accounts[0]
-    spoil_reputation(greylisting, "spoiled.test")
+    spoil_reputation(greylisting, lambda to, text: send(greylisting, [to], "offers@spoiled.test", text))
     for sender in ("a@school.test", "a@forged.test", "a@spoiled.test"):
         with pytest.raises(smtplib.SMTPRecipientsRefused, match="Greylisted"):
             send(greylisting, [person], sender, "Hello")

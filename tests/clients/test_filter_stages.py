@@ -57,16 +57,15 @@ def is_greylisted(node, account, sender, source="127.0.0.1"):
     return code == 451
 
 
-def spoil_reputation(node, domain):
-    """Lets three users report mail of a domain that has sent no ham, and waits for the reports."""
+def spoil_reputation(node, deliver):
+    """Lets three users report the message that `deliver(person, text)` sends them, and waits for the reports."""
     reports = 'estafette_filter_bayes_training_messages{class="spam"}'
     before = metrics(node).get(reports, 0)
     for person in node.accounts[:3]:
+        deliver(person, f"An offer for {person['username']}")
         with mail.imap(node, person) as client:
-            client.create("Reported")
-            text = f"X-Authenticated-Domain: {domain}\r\nSubject: offer\r\n\r\nFrom {domain} for {person['username']}\r\n"
-            client.append("Reported", None, None, text.encode())
-            client.store(client.select("Reported")[1][0].decode(), "+FLAGS", "$Junk")
+            client.select("INBOX")
+            assert client.uid("MOVE", "*", "Junk")[0] == "OK"
     assert until(lambda: all(metrics(one).get(reports, 0) >= before + 3 for one in node.nodes), 30)
 
 
@@ -164,8 +163,15 @@ def test_a_pool_of_clients_is_greylisted_as_one(new_server):
     from zones import Zones
     with Zones('pool.test. 60 IN TXT "v=spf1 ip4:127.64.0.0/10 ~all"') as names:
         node = new_server(config=settings(names, "").replace("greylist = false", "greylist_delay = '1s'"))
+
+        def offer(person, text):
+            with smtplib.SMTP(*node.address("smtp"), "mail.pool.test", timeout=30, source_address=("127.127.0.1", 0)) as client:
+                header = f"From: <offers@pool.test>\nTo: <{person['address']}>\nSubject: offer\n" \
+                         f"Date: Fri, 18 Dec 2026 10:00:00 +0000\nMessage-ID: <{next(SUBJECTS)}@pool.test>\n"
+                client.sendmail("offers@pool.test", [person["address"]], f"{header}\n{text}\n")
+
         # Otherwise the senders that pass SPF would not wait at all.
-        spoil_reputation(node, "pool.test")
+        spoil_reputation(node, offer)
 
         def waits(source):
             return is_greylisted(node, node.accounts[1], "news@pool.test", source)

@@ -4,17 +4,18 @@ The limits are the defaults. Each test uses its own accounts and client addresse
 """
 
 import base64
+import ipaddress
 import json
 
 import pytest
 
-from hostile import dial, protocol_of, try_login
+from hostile import Wire, dial, protocol_of, try_login
 from mail import wait_for
-from nodes import Server
+from nodes import Node, Server
 from tenants import Tenant, call, console
 
 FAILURES_PER_ADDRESS = 20
-ADDRESSES_PER_ACCOUNT = 10
+ADDRESSES_PER_ACCOUNT = 100
 WEBMAIL = "127.0.9.1"
 CONFIG = '[login]\nfailure_delay = 0\nallow_plaintext = true\nexempt_networks = ["127.0.9.0/24"]\n'
 
@@ -72,7 +73,7 @@ def test_spraying_blocks_the_address(server, tenant):
 
 
 def test_distributed_guessing_blocks_only_new_addresses(server, tenant):
-    home, new, ann = "127.0.3.100", "127.0.3.101", tenant.ann
+    home, new, ann = "127.0.3.200", "127.0.3.201", tenant.ann
     on_all_nodes(server, "OK", home, ann)
     for number in range(1, ADDRESSES_PER_ACCOUNT + 1):
         assert login(server, f"127.0.3.{number}", ann, "guess") == "AUTHENTICATIONFAILED"
@@ -82,6 +83,28 @@ def test_distributed_guessing_blocks_only_new_addresses(server, tenant):
         assert results == ["LIMIT", "OK", "OK"] and login(node, new, tenant.bob) == "OK"
     server.command("login-block", "lift", "--account", ann["address"])
     on_all_nodes(server, "OK", new, ann)
+
+
+def test_the_block_of_one_ipv6_site_is_listed_as_such(tmp_path):
+    node = Node(tmp_path, config='proxy_from = ["127.0.0.1"]\n' + CONFIG + "addresses_per_account = 3\n").start()
+    ann = node.accounts[1]
+
+    def is_accepted(client, password):
+        addresses = ipaddress.ip_address(client).packed + ipaddress.ip_address("::1").packed
+        with Wire(node.address("imap"), 30, None) as wire:
+            wire.send(b"\r\n\r\n\0\r\nQUIT\n\x21\x21\0\x24" + addresses + b"\x40\0\0\x8f")
+            wire.line()
+            return try_login(wire, "imap", ann["username"], password).startswith(b"l OK")
+
+    try:
+        assert not any(is_accepted(f"2001:db8:1:{number}::1", "guess") for number in range(3))
+        assert [is_accepted(client, ann["password"]) for client in ("2001:db8:1:9::1", "2001:db8:2::1")] == [False, True]
+        assert blocks(node) == [("site-and-account", "2001:db8:1::/48", ann["username"])]
+        assert "(new addresses in 2001:db8:1::/48)" in node.command("login-block", "list").stdout
+        assert not any(is_accepted(f"2001:db8:{number}::1", "guess") for number in (3, 4))
+        assert blocks(node) == [("account", None, ann["username"])]
+    finally:
+        node.stop()
 
 
 def test_an_exempt_network_is_never_blocked(server, tenant):

@@ -1,5 +1,9 @@
 //! Trains the filter from users' spam and ham reports: moves into and out of Junk, the keywords
 //! `$Junk` and `$NotJunk`, and releases from quarantine.
+//!
+//! Invariant: a report counts for or against a campaign, a domain or a checksum only if the account
+//! has a delivery receipt for exactly these bytes. Users can store any message with any headers, so
+//! other reports only train the classifier. Withdrawing one's own report needs no receipt.
 
 use super::scan::author_of;
 use crate::Antispam;
@@ -8,13 +12,14 @@ use estafette_delivery::compose::Text;
 use estafette_filter::bayes::Excerpt;
 use estafette_filter::network::is_domain;
 use estafette_filter::sketch::{Checksum, Checksums, counted_files};
-use estafette_filter::state::{Complaint, Event, Feedback, Scope};
+use estafette_filter::state::{Complaint, Event, Feedback, Scope, TraceKey};
 use estafette_filter::{Attachment, Message, READ_MAX_BYTES};
 use estafette_mailbox::{FlagChange, Keyword, MailboxRef, SpecialUse, read};
 use estafette_mailstore::{Error, FeedbackObserver};
-use estafette_storage::BlobHash;
+use estafette_storage::{BlobHash, Family, Read, now_ms};
 use estafette_types::{AccountId, UidSet};
 use std::sync::Arc;
+use std::time::Duration;
 
 /// The header that records the authenticated domain. A later spam report is charged to this domain.
 pub const AUTHENTICATED_DOMAIN_HEADER: &str = "X-Authenticated-Domain";
@@ -23,6 +28,21 @@ pub const AUTHENTICATED_DOMAIN_HEADER: &str = "X-Authenticated-Domain";
 const REPORTED_MAX: usize = 50;
 /// Smaller attachments (by encoded size) are too generic to be recorded as spam.
 const SIGNIFICANT_FILE_MIN_BYTES: usize = 256;
+/// The age up to which the delivery receipt of a message may still be on its way to this node.
+const RECEIPT_DELAY_MAX_MS: u64 = 30_000;
+/// The first pause before looking for a receipt again. It doubles, to about 25 seconds in total.
+const RECEIPT_PAUSE: Duration = Duration::from_millis(100);
+const RECEIPT_RETRIES: u32 = 8;
+
+/// A message in the mailbox of the account that reports it.
+#[derive(Clone, Copy)]
+struct Reported {
+    account: AccountId,
+    blob: BlobHash,
+    size: u64,
+    /// The INTERNALDATE, which for a delivered message is the time of delivery.
+    date_ms: u64,
+}
 
 /// A user's feedback on messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -114,25 +134,53 @@ impl Antispam {
     ///
     /// # Errors
     /// If the messages cannot be read from the local store.
-    pub fn mark(&self, at: MailboxRef, uids: &UidSet, marked: Report) -> Result<usize, Error> {
+    pub fn mark(self: &Arc<Self>, at: MailboxRef, uids: &UidSet, marked: Report) -> Result<usize, Error> {
         let uids: Vec<_> = uids.iter().take(REPORTED_MAX).collect();
         let messages = read::messages_of(self.mail.store(), at, &uids)?;
-        for message in &messages {
-            self.report_blob(at.owner().account, message.row.blob, message.row.size, marked)?;
+        for read::Message { row, .. } in &messages {
+            let date_ms = u64::try_from(row.internal_date_ms).unwrap_or(0);
+            let reported = Reported { account: at.owner().account, blob: row.blob, size: row.size, date_ms };
+            self.report(reported, marked, now_ms().abs_diff(date_ms) < RECEIPT_DELAY_MAX_MS)?;
         }
         Ok(messages.len())
     }
 
-    fn report_blob(
-        &self,
-        account: AccountId,
-        body: BlobHash,
-        size: u64,
-        marked: Report,
-    ) -> Result<(), Error> {
-        let pieces = self.mail.store().blob_with_len(body, size).read(0..size.min(READ_MAX_BYTES as u64))?;
+    /// Whether the filter has recorded the delivery of this message to this account.
+    fn has_receipt(&self, reported: Reported) -> Result<bool, Error> {
+        let keys = TraceKey::receipts(reported.account.0, &reported.blob.0, reported.date_ms);
+        let view = self.mail.store().view();
+        let rows = view.read_many(Family::SharedState, &keys)?;
+        Ok(rows.iter().any(Option::is_some))
+    }
+
+    /// Records a report in the background, once the receipt has arrived or is overdue.
+    fn report_later(self: Arc<Self>, reported: Reported, marked: Report) {
+        tokio::spawn(async move {
+            for retry in 0..RECEIPT_RETRIES {
+                tokio::time::sleep(RECEIPT_PAUSE * (1 << retry)).await;
+                if !matches!(self.has_receipt(reported), Ok(false)) {
+                    break;
+                }
+            }
+            tokio::task::spawn_blocking(move || {
+                if let Err(error) = self.report(reported, marked, false) {
+                    tracing::warn!(%error, "cannot train on a reported message");
+                }
+            });
+        });
+    }
+
+    fn report(self: &Arc<Self>, reported: Reported, marked: Report, may_wait: bool) -> Result<(), Error> {
+        let Reported { account, blob, size, .. } = reported;
+        let pieces = self.mail.store().blob_with_len(blob, size).read(0..size.min(READ_MAX_BYTES as u64))?;
         let bytes = self.without_spam_tag(pieces);
         let message = Message::read(&bytes, size <= READ_MAX_BYTES as u64);
+        let has_receipt = self.has_receipt(reported)?;
+        // Every message that gets a receipt has a queue ID.
+        if !has_receipt && may_wait && message.field("X-Queue-ID").is_some() {
+            Arc::clone(self).report_later(reported, marked);
+            return Ok(());
+        }
         let (by, name) = (Scope::Account(account.0), Checksum::of(message.body()));
         let (is_spam, is_learned) = match marked {
             Report::Spam => (true, true),
@@ -143,10 +191,23 @@ impl Antispam {
         if is_learned && self.state.read().training().is_reported(by, name, is_spam) {
             return Ok(());
         }
-        let checksums = Checksums::of(&message);
+        let excerpt = is_learned.then(|| Excerpt::of(&message));
+        let mut feedback =
+            Feedback { by, message: name, is_spam, excerpt, files: Vec::new(), campaigns: Vec::new() };
+        if has_receipt || !is_learned {
+            (feedback.files, feedback.campaigns) = self.checksums_and_campaigns(&message);
+            self.report_domain(account, &message, marked, &feedback.campaigns);
+        }
+        self.publish(Event::Reported(Box::new(feedback)));
+        Ok(())
+    }
+
+    /// Returns the checksums and the campaigns that a report on a message applies to.
+    fn checksums_and_campaigns(&self, message: &Message<'_>) -> (Vec<Checksum>, Vec<u64>) {
+        let checksums = Checksums::of(message);
         let limits = self.limits();
         let counted =
-            counted_files(&message, &checksums).map(|(_, checksums)| checksums).chain([checksums.clone()]);
+            counted_files(message, &checksums).map(|(_, checksums)| checksums).chain([checksums.clone()]);
         let counted: Vec<_> = counted.collect();
         let campaigns: Vec<u64> = {
             let state = self.state.read();
@@ -158,7 +219,12 @@ impl Antispam {
         let is_significant =
             |file: &&Attachment<'_>| !file.is_image() && file.encoded_bytes() >= SIGNIFICANT_FILE_MIN_BYTES;
         let files = message.files().iter().filter(is_significant).map(Checksum::of_attachment);
-        let marked_whole = checksums.of_author(&author_of(&message));
+        let marked_whole = checksums.of_author(&author_of(message));
+        (files.chain([marked_whole]).collect(), campaigns)
+    }
+
+    /// Makes or withdraws a complaint against the authenticated domain of a message.
+    fn report_domain(&self, account: AccountId, message: &Message<'_>, marked: Report, campaigns: &[u64]) {
         // Forged headers were not removed from a header section that exceeds the read limit.
         let is_endless = message.header().len() >= READ_MAX_BYTES;
         match (
@@ -168,23 +234,13 @@ impl Antispam {
             (Some(domain), Report::Spam) => self.publish(Event::Complained(Complaint {
                 account: account.0,
                 domain,
-                campaigns: campaigns.clone(),
+                campaigns: campaigns.to_vec(),
             })),
             (Some(domain), Report::Ham | Report::Withdrawn { was_spam: true }) => {
                 self.publish(Event::ComplaintWithdrawn(account.0, domain))
             }
             _ => {}
         }
-        let mark = Feedback {
-            by,
-            message: name,
-            is_spam,
-            excerpt: is_learned.then(|| Excerpt::of(&message)),
-            files: files.chain([marked_whole]).collect(),
-            campaigns,
-        };
-        self.publish(Event::Reported(Box::new(mark)));
-        Ok(())
     }
 
     /// Removes the subject tag and the warning part that this server adds to tagged spam.

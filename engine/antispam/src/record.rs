@@ -1,12 +1,15 @@
-//! Records a delivered message in the shared state: its trace, its campaign and its sender's reputation.
+//! Records a delivered message in the shared state: its trace, its delivery receipts, its campaign
+//! and its sender's reputation.
 
 use crate::scan::CampaignRefs;
 use crate::stats::{count_result, count_verdict};
 use crate::{Antispam, Caller, ScanResult};
 use estafette_filter::stages::{self, Prospect};
-use estafette_filter::state::{CampaignCopy, CampaignRef, DomainUpdate, Event, Outcome, Trace, Trigger};
+use estafette_filter::state::{
+    CampaignCopy, CampaignRef, DomainUpdate, Event, Outcome, Trace, TraceKey, Trigger,
+};
 use estafette_filter::verdict::{Class, EffectivePolicy, class_of};
-use estafette_storage::now_ms;
+use estafette_storage::{BlobHash, now_ms};
 use estafette_types::AccountId;
 use std::collections::BTreeSet;
 
@@ -20,6 +23,8 @@ pub struct Record {
     pub accounts: Vec<u64>,
     /// Other accounts that received it through Bcc or a Sieve redirect.
     pub indirect: Vec<u64>,
+    /// Each account that the message was delivered to, with the hash of its copy.
+    pub copies: Vec<(u64, BlobHash)>,
     /// The outcome for each recipient.
     pub recipients: Vec<Outcome>,
 }
@@ -27,12 +32,16 @@ pub struct Record {
 impl Antispam {
     /// Counts a message in the metrics, and queues the events about it for replication.
     pub fn record(&self, caller: &Caller<'_>, mut scan: ScanResult, record: Record) {
-        let Record { message, size, accounts, indirect, recipients } = record;
+        let Record { message, size, accounts, indirect, copies, recipients } = record;
         let sender = caller.sender.to_string();
         scan.results.iter().for_each(count_result);
         recipients.iter().for_each(|recipient| count_verdict(&recipient.verdict));
         let is_ham = |recipient: &&Outcome| recipient.verdict.class == Class::Ham;
         let mut events = Vec::new();
+        if !copies.is_empty() {
+            let receipts = copies.iter().map(|(account, blob)| (*account, TraceKey::receipt(&blob.0)));
+            events.push(Event::Moved(receipts.collect()));
+        }
         if !accounts.is_empty() {
             if let Some(domain) =
                 scan.authenticated.clone().filter(|_| recipients.iter().all(|one| is_ham(&one)))

@@ -95,6 +95,8 @@ pub enum LoginBlockScope {
     Account,
     /// The logins to one account from one client address.
     ClientAndAccount,
+    /// Like `account`, but only the logins from one IPv6 /48.
+    SiteAndAccount,
 }
 
 /// A block after too many failed logins.
@@ -102,7 +104,8 @@ pub enum LoginBlockScope {
 pub struct LoginBlock {
     /// The logins that are rejected.
     pub scope: LoginBlockScope,
-    /// The IPv4 address, or the first address of the IPv6 /64. Absent for the scope `account`.
+    /// The IPv4 address, or the first address of the IPv6 /64. For the scope `site-and-account`,
+    /// the /48 in CIDR notation. Absent for the scope `account`.
     pub client: Option<String>,
     /// The username. Absent for the scope `client`, and for a login name that does not exist.
     pub account: Option<String>,

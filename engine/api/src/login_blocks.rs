@@ -8,7 +8,7 @@ use super::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
-use estafette_auth::{Block, Subject};
+use estafette_auth::{Block, SITE_PREFIX_BITS, Subject};
 use estafette_directory::Directory;
 use estafette_types::{AccountId, client_network};
 use std::net::IpAddr;
@@ -49,13 +49,15 @@ async fn visible_blocks(api: &Api, caller: Caller) -> Result<Vec<Block>, ApiErro
 
 fn to_wire(directory: &Directory, block: &Block) -> wire::LoginBlock {
     let account = account_of(block).and_then(|account| directory.account(account));
+    let site = block.site.map(|site| format!("{site}/{SITE_PREFIX_BITS}"));
     wire::LoginBlock {
         scope: match (block.address, block.subject) {
             (Some(_), Some(_)) => wire::LoginBlockScope::ClientAndAccount,
             (Some(_), None) => wire::LoginBlockScope::Client,
+            (None, _) if site.is_some() => wire::LoginBlockScope::SiteAndAccount,
             (None, _) => wire::LoginBlockScope::Account,
         },
-        client: block.address.map(|address| address.to_string()),
+        client: block.address.map(|address| address.to_string()).or(site),
         account: account.map(|account| account.username.to_string()),
         failures: block.failures,
     }

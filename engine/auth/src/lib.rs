@@ -23,7 +23,7 @@ mod tests;
 
 pub use cache::CredentialCache;
 pub use failures::{FailureMachine, FailureView};
-pub use limits::{Block, Subject};
+pub use limits::{Block, SITE_PREFIX_BITS, Subject};
 pub use sessions::{Purpose, SessionInfo, SessionLogin, SessionRegistry, revocation};
 pub use settings::Settings;
 

@@ -22,7 +22,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 const FIRST_ADDRESS: IpAddr = IpAddr::V4(Ipv4Addr::UNSPECIFIED);
 const LAST_ADDRESS: IpAddr = IpAddr::V6(Ipv6Addr::from_bits(u128::MAX));
 /// The length of the IPv6 prefix that one customer usually gets at most (RFC 6177).
-const SITE_PREFIX_BITS: u32 = 48;
+pub const SITE_PREFIX_BITS: u32 = 48;
 
 /// The target of a login attempt. The order of the variants is part of the Raft log format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -172,6 +172,8 @@ fn distinct<T: Ord>(items: impl Iterator<Item = T>) -> u32 {
 pub struct Block {
     /// The blocked IPv4 address or IPv6 /64, or `None` for all addresses that are new to the account.
     pub address: Option<IpAddr>,
+    /// If the block of an account affects only the new addresses in one IPv6 /48, its first address.
+    pub site: Option<IpAddr>,
     /// The blocked account or login name, or `None` for all.
     pub subject: Option<Subject>,
     /// The failed logins that led to the block.
@@ -187,13 +189,12 @@ pub(crate) fn blocks(tallies: &[&Tally], settings: &Settings) -> Vec<Block> {
     }
     let of_addresses =
         reaching(pairs.iter().map(|(pair, count)| (pair.0, *count)), settings.failures_per_address)
-            .map(|(address, failures)| Block { address: Some(address), subject: None, failures });
-    let of_subjects =
-        reaching(pairs.iter().map(|(pair, count)| (pair.1, *count)), settings.addresses_per_account)
-            .map(|(subject, failures)| Block { address: None, subject: Some(subject), failures });
+            .map(|(address, failures)| Block { address: Some(address), site: None, subject: None, failures });
+    let of_subjects = subject_blocks(&pairs, settings.addresses_per_account);
     let of_pairs = pairs.iter().filter(|(_, count)| **count >= settings.failures_per_address).map(
         |((address, subject), count)| Block {
             address: Some(*address),
+            site: None,
             subject: Some(*subject),
             failures: *count,
         },
@@ -203,6 +204,29 @@ pub(crate) fn blocks(tallies: &[&Tally], settings: &Settings) -> Vec<Block> {
             && !block.address.is_some_and(|address| settings.exempt_networks.contain(address))
     };
     of_addresses.chain(of_subjects).chain(of_pairs).filter(is_in_force).collect()
+}
+
+/// Returns the blocks of subjects at new addresses, which are counted as in [`Counts::of`].
+fn subject_blocks(pairs: &BTreeMap<Pair, u32>, limit: u32) -> Vec<Block> {
+    // For each subject: its failures, and the number of failed addresses in each site.
+    let mut subjects: BTreeMap<Subject, (u32, BTreeMap<IpAddr, usize>)> = BTreeMap::new();
+    for ((address, subject), count) in pairs {
+        let (failures, sites) = subjects.entry(*subject).or_default();
+        *failures = failures.saturating_add(*count);
+        *sites.entry(site(*address)).or_default() += 1;
+    }
+    let limit = usize::try_from(limit).unwrap_or(usize::MAX);
+    let mut blocks = Vec::new();
+    for (subject, (failures, sites)) in subjects {
+        let block = |site| Block { address: None, site, subject: Some(subject), failures };
+        if sites.len() >= limit {
+            blocks.push(block(None));
+        } else {
+            let blocked = sites.iter().filter(|(_, addresses)| sites.len() - 1 + **addresses >= limit);
+            blocks.extend(blocked.map(|(site, _)| block(Some(*site))));
+        }
+    }
+    blocks
 }
 
 /// Returns the keys that have at least `limit` counters, each with the sum of its counters.

@@ -47,7 +47,7 @@ impl Default for Settings {
         Settings {
             allow_plaintext: false,
             failures_per_address: 20,
-            addresses_per_account: 10,
+            addresses_per_account: 100,
             exempt_networks: Networks::default(),
             failure_window: TimeSpan::minutes(15),
             failure_delay: TimeSpan::from_millis(500),

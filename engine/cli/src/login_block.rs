@@ -25,11 +25,16 @@ pub struct Conditions {
     client: Option<String>,
 }
 
-const COLUMNS: [Column<wire::LoginBlock>; 3] = [
-    ("CLIENT", |v| v.client.clone().unwrap_or_else(|| "(any new address)".to_owned())),
-    ("ACCOUNT", account),
-    ("FAILURES", |v| v.failures.to_string()),
-];
+const COLUMNS: [Column<wire::LoginBlock>; 3] =
+    [("CLIENT", client), ("ACCOUNT", account), ("FAILURES", |v| v.failures.to_string())];
+
+fn client(block: &wire::LoginBlock) -> String {
+    match (&block.client, block.scope) {
+        (Some(site), wire::LoginBlockScope::SiteAndAccount) => format!("(new addresses in {site})"),
+        (Some(address), _) => address.clone(),
+        (None, _) => "(any new address)".to_owned(),
+    }
+}
 
 fn account(block: &wire::LoginBlock) -> String {
     let absent = if block.scope == wire::LoginBlockScope::Client { "(any)" } else { "(unknown name)" };

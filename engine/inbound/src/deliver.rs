@@ -10,6 +10,7 @@ use estafette_queue::EntryId;
 use estafette_raft::NewBlob;
 use estafette_smtp::Reply;
 use estafette_smtp::server::Kind;
+use estafette_storage::BlobHash;
 use estafette_types::Envelope;
 
 /// The number of recipient addresses that the log line of a message lists.
@@ -29,6 +30,8 @@ pub(crate) struct Delivered {
     pub(crate) outcomes: Vec<Outcome>,
     /// Accounts that received the message through Bcc or a Sieve redirect.
     indirect: Vec<u64>,
+    /// Each account that got a filtered variant, with the hash of that variant.
+    copies: Vec<(u64, BlobHash)>,
 }
 
 impl Pipeline<'_> {
@@ -42,14 +45,19 @@ impl Pipeline<'_> {
         let mut message = [0; 16];
         getrandom::fill(&mut message).map_err(|_| replies::of_error(Error::Random))?;
         let all = &self.envelope.recipients;
-        let mut delivered =
-            Delivered { message, outcomes: vec![Outcome::Done; all.len()], indirect: Vec::new() };
+        let mut delivered = Delivered {
+            message,
+            outcomes: vec![Outcome::Done; all.len()],
+            indirect: Vec::new(),
+            copies: Vec::new(),
+        };
         for (part, Variant { group, blob }) in (0..).zip(variants) {
             if group.is_some_and(|group| group.disposition == Disposition::Delete) {
                 continue;
             }
             let indexes = group.map_or_else(|| (0..all.len()).collect(), |group| group.recipients.clone());
             let submitted = self.client.identity.as_ref().map(|identity| (identity.account, blob.clone()));
+            let hash = blob.hash();
             let incoming = Incoming {
                 envelope: Envelope { recipients: pick(all, &indexes), ..self.envelope.clone() },
                 routes: pick(&recipients.routes, &indexes),
@@ -68,6 +76,13 @@ impl Pipeline<'_> {
                 self.inbound.antispam.learn_sent(account, blob);
             }
             delivered.indirect.extend(indirect.iter().map(|account| account.0));
+            if group.is_some() {
+                let done = indexes.iter().zip(&outcomes).filter(|(_, outcome)| outcome.is_done());
+                let direct = done.filter_map(|(index, _)| recipients.resolved.get(*index));
+                let direct = direct.flat_map(|resolved| resolved.accounts.iter().copied());
+                let accounts = direct.chain(indirect.iter().map(|account| account.0));
+                delivered.copies.extend(accounts.map(|account| (account, hash)));
+            }
             for (index, outcome) in indexes.into_iter().zip(outcomes) {
                 if let Some(slot) = delivered.outcomes.get_mut(index) {
                     *slot = outcome;
@@ -97,8 +112,8 @@ impl Pipeline<'_> {
                 let mut indirect = delivered.indirect.clone();
                 indirect.retain(|account| !recipients.accounts.contains(account));
                 let accounts = if is_accepted { recipients.accounts } else { Vec::new() };
-                let record =
-                    Record { message: delivered.message, size, accounts, indirect, recipients: traced };
+                let (message, copies) = (delivered.message, delivered.copies.clone());
+                let record = Record { message, size, accounts, indirect, copies, recipients: traced };
                 self.inbound.antispam.record(&self.caller(), *scan, record);
             }
             // Without a trace, the log says what Sieve scripts did.

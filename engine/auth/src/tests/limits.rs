@@ -35,7 +35,10 @@ async fn spraying_blocks_the_address_until_the_block_is_lifted() {
     assert_eq!((fixture.login(RIGHT).await, fixture.auth.blocks()), ("success", vec![]));
     assert_eq!(fixture.login_from("192.0.2.1", "c", "guess").await, "wrong");
     assert_eq!(fixture.login(RIGHT).await, "rate limited");
-    assert_eq!(fixture.auth.blocks(), [Block { address: Some(from()), subject: None, failures: 4 }]);
+    assert_eq!(
+        fixture.auth.blocks(),
+        [Block { address: Some(from()), site: None, subject: None, failures: 4 }]
+    );
     fixture.auth.reset_failures(Some(from()), Some(fixture.account)).await.unwrap();
     assert_eq!(fixture.login(RIGHT).await, "rate limited", "the failures concern other names");
     fixture.auth.reset_failures(Some(from()), None).await.unwrap();
@@ -55,7 +58,8 @@ async fn distributed_guessing_blocks_new_addresses_but_not_the_owner() {
     }
     assert_eq!(fixture.login(RIGHT).await, "success");
     fixture.auth.flush().await;
-    let block = Block { address: None, subject: Some(Subject::Account(fixture.account)), failures: 3 };
+    let block =
+        Block { address: None, site: None, subject: Some(Subject::Account(fixture.account)), failures: 3 };
     assert!(fixture.auth.blocks().contains(&block));
     fixture.auth.reset_failures(None, Some(fixture.account)).await.unwrap();
     assert_eq!(fixture.login_from("198.51.100.4", NAME, RIGHT).await, "success");
@@ -72,6 +76,9 @@ async fn one_ipv6_site_blocks_an_account_only_for_itself() {
     for client in ["2001:db8:2::1", "198.51.100.1"] {
         assert_eq!(fixture.login_from(client, NAME, RIGHT).await, "success", "{client}");
     }
+    fixture.auth.flush().await;
+    let (site, subject) = ("2001:db8:1::".parse().ok(), Some(Subject::Account(fixture.account)));
+    assert_eq!(fixture.auth.blocks(), [Block { address: None, site, subject, failures: 3 }]);
     fixture.end().await;
 }
 

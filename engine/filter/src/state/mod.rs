@@ -78,7 +78,8 @@ pub enum Event {
     /// The sender released the message of this challenge.
     Released([u8; 16]),
     /// Copies were moved after delivery. Each is an account ID with the delivery ID (clawback) or
-    /// with [`TraceKey::released`] (release from quarantine).
+    /// with [`TraceKey::released`] (release from quarantine). With [`TraceKey::receipt`], it records
+    /// the delivery itself.
     Moved(Vec<(u64, [u8; 16])>),
     /// Clawback processed these copies. Others may have arrived since.
     ClawbackDone(Clawback),

@@ -109,6 +109,23 @@ impl TraceKey {
         name
     }
 
+    /// Derives from the hash of a stored message the identifier of its delivery receipts.
+    pub fn receipt(blob: &[u8; 32]) -> [u8; 16] {
+        let mut name = [0; 16];
+        blake3::Hasher::new_derive_key("estafette: delivery receipts")
+            .update(blob)
+            .finalize_xof()
+            .fill(&mut name);
+        name
+    }
+
+    /// Returns the possible keys of the receipt for a message that `account` got at `time_ms`. The
+    /// receipt has the day of its log entry, which can be the one before or after.
+    pub fn receipts(account: u64, blob: &[u8; 32], time_ms: u64) -> [Vec<u8>; 3] {
+        let (day, name) = (period(time_ms, DAY_MS), TraceKey::receipt(blob));
+        [day.saturating_sub(1), day, day.saturating_add(1)].map(|day| moved_key(day, (account, name)))
+    }
+
     /// Returns the account ID in a key from the range of [`TraceKey::moved`].
     pub fn account(key: &[u8]) -> Option<u64> {
         key.last_chunk().copied().map(u64::from_be_bytes)
@@ -127,7 +144,7 @@ fn moved_key(day: u32, (account, message): (u64, [u8; 16])) -> Vec<u8> {
     Kind::Moved.key(&[&day.to_be_bytes(), &message, &account.to_be_bytes()])
 }
 
-/// Records copies that were moved after delivery.
+/// Records copies that were moved after delivery, and delivery receipts.
 pub(super) fn moved(time_ms: u64, copies: Vec<(u64, [u8; 16])>, rows: &mut dyn Rows) {
     for copy in copies {
         rows.put(moved_key(period(time_ms, DAY_MS), copy), Vec::new());
