@@ -154,16 +154,25 @@ def test_dovecot_compressed_maildir(dovecot, target):
         dovecot.save(message)
     files = list(dovecot.mail.glob("new/*"))
     assert all(any(file.read_bytes().startswith(magic) for file in files) for magic in formats.values())
-    messages.append(text("xz"))
-    write(dovecot.mail / "cur/1:2,S", lzma.compress(messages[-1]))
-    assert target.load("maildir", dovecot.mail)["imported"] == 5
+    assert target.load("maildir", dovecot.mail)["imported"] == 4
     assert sorted(target.bodies()) == sorted(map(crlf, messages))
     # A copy that broke off is never taken for a shorter message.
-    files.append(dovecot.mail / "cur/1:2,S")
     for file in files:
         file.write_bytes(file.read_bytes()[:-20])
     summary = target.load("maildir", dovecot.mail, status=1)
     assert summary["imported"] == 0 and named(summary["problems"]).keys() == {file.name for file in files}
+
+
+@pytest.mark.parametrize("kind", ["maildir", "mbox"])
+def test_binary_part_is_kept_and_xz_is_named(target, tmp_path, kind):
+    before = b"Content-Type: multipart/mixed; boundary=b\n\n--b\nContent-Transfer-Encoding: binary\n\n"
+    content, after = b"\x89PNG\r\n\x1a\n\n\r\n\xff\n", b"--b\n\ntext\n--b--\n"
+    folder, start, end = (tmp_path / "cur", b"", b"") if kind == "maildir" else (tmp_path, SEPARATOR, b"\n")
+    write(folder / "INBOX", start + before + content + after + end)
+    write(folder / "packed", lzma.compress(start + text("xz") + end))
+    summary = target.load(kind, tmp_path, status=1)
+    assert "xz compression is not supported" in str(named(summary["problems"])["packed"])
+    assert target.bodies() == [crlf(before) + content + crlf(after)]
 
 
 @needs("doveadm", "openssl")

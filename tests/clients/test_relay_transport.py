@@ -66,7 +66,7 @@ def relay(listener):
 @pytest.fixture(scope="module")
 def node(tmp_path_factory, listener):
     config = f'[relay]\nhost = "127.0.0.1:{listener.server_address[1]}"\n[queue]\nmin_backoff = "1s"\n'
-    made = Server(tmp_path_factory.mktemp("transport"), accounts=6, config=config).start()
+    made = Server(tmp_path_factory.mktemp("transport"), accounts=10, config=config).start()
     yield made
     made.stop()
 
@@ -185,3 +185,39 @@ def test_each_forwarded_copy_names_only_its_own_recipient(node, relay):
     copies = [received(relay) for _ in accounts]
     found = sorted((copy["commands"][-2], parsed(copy["text"]).get_all("Delivered-To")) for copy in copies)
     assert found == [(f"RCPT TO:<far{n}@elsewhere.test>", [account["address"]]) for n, account in enumerate(accounts)]
+
+
+def assert_nothing_more_is_relayed(node, relay):
+    mail.wait_for(lambda: node.command("queue", "list", "--json").stdout.strip() == "[]", "an empty queue")
+    assert relay.received.empty()
+
+
+def test_foreign_headers_suppress_neither_forward_nor_bcc(node, relay):
+    account, archive = node.accounts[6:8]
+    address = account["address"]
+    node.command("account", "bcc", address, archive["address"], "archive@elsewhere.test")
+    forward(node, account, "far@elsewhere.test")
+
+    def forwarded(header):
+        deliver(node, [address], f"{header}\r\nSubject: s\r\n\r\ntext\r\n".encode())
+        copy = received(relay)
+        assert {"RCPT TO:<far@elsewhere.test>", "RCPT TO:<archive@elsewhere.test>"} <= {
+            command.split(" ORCPT")[0] for command in copy["commands"]}
+        return copy["text"].decode().split("\r\nSubject: ")[0]
+
+    # A server in front, then the headers of a real copy on another message, then a wrong hash.
+    real = forwarded(f"Delivered-To: {address}\r\nMessage-ID: <1@other.test>")
+    forwarded(real.replace("<1@other.test>", "<2@other.test>"))
+    forwarded(real.replace(parsed(real.encode())["X-Loop-Token"].split()[1], "0" * 32))
+    assert subjects(node, archive) == ["s"] * 3 and subjects(node, account) == []
+    assert_nothing_more_is_relayed(node, relay)
+
+
+def test_loop_through_an_outside_bcc_ends(node, relay):
+    account, archive = node.accounts[8:10]
+    node.command("account", "bcc", account["address"], archive["address"], "archive@elsewhere.test")
+    known_to_all(node)
+    deliver(node, [account["address"]], b"Subject: round\r\n\r\ntext\r\n")
+    deliver(node, [account["address"]], b"Message-ID: <added@elsewhere.test>\r\n" + received(relay)["text"])
+    assert subjects(node, account) == subjects(node, archive) == ["round"] * 2
+    assert_nothing_more_is_relayed(node, relay)

@@ -373,6 +373,9 @@ impl Acceptor {
                     let is_loop =
                         !targets.outside.is_empty() && forwarded.is_loop(self.directory(), &recipient.path);
                     if is_loop || options.place != Place::Inbox || (targets.is_empty() && !is_elsewhere) {
+                        if options.place != Place::Inbox {
+                            targets.without_bcc();
+                        }
                         self.keep_local(&recipient.path, &mut targets);
                         if targets.is_empty() {
                             plan.settle(&[index], Some(Problem::Disabled));
@@ -388,12 +391,11 @@ impl Acceptor {
         plan
     }
 
-    /// Removes remote and Bcc targets. If no mailbox remains, adds that of the forwarding account,
-    /// or else that of the domain's administrator.
+    /// Removes remote targets. If no mailbox remains apart from Bcc recipients, adds that of the
+    /// forwarding account, or else that of the domain's administrator.
     fn keep_local(&self, path: &ForwardPath, targets: &mut Targets) {
-        targets.without_bcc();
         targets.outside.clear();
-        if !targets.mailboxes.is_empty() {
+        if targets.mailboxes.iter().any(|mailbox| !mailbox.is_bcc) {
             return;
         }
         let directory = self.directory().read();
@@ -406,6 +408,7 @@ impl Acceptor {
         let account = targets.named.filter(has_mailbox).or_else(administrator);
         let shard = account.and_then(|account| directory.account(account)?.shard);
         if let (Some(account), Some(shard)) = (account, shard) {
+            targets.mailboxes.retain(|mailbox| mailbox.account != account);
             targets.mailboxes.push(MailboxTarget { account, shard, detail: None, is_bcc: false });
         }
     }

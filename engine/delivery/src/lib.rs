@@ -31,6 +31,7 @@ pub mod user_rules;
 pub use accept::{
     Accepted, Acceptor, Incoming, Outcome, Place, Problem, Route, delivery, delivery_id, problem,
 };
+pub use loops::forwarding_headers;
 
 use estafette_types::{AccountId, Address};
 

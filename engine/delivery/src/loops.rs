@@ -1,19 +1,83 @@
-//! Detects forwarding loops by the `Delivered-To` header (RFC 9228).
+//! Detects forwarding loops.
 //!
-//! A copy that is forwarded to another server names the local recipient in `Delivered-To`. If it
-//! returns to that recipient, it is stored and not forwarded again. It is not bounced, because
-//! anybody can forge the header and would then cause backscatter.
+//! A copy that is forwarded to another server names the local recipient in `Delivered-To`
+//! (RFC 9228). That header proves nothing, because senders and servers in front of this one write it
+//! too. So the copy also gets `X-Loop-Token: TIME HASH ADDRESS`, where the keyed hash covers the
+//! time, the address and the `Message-ID`, and only that header is believed.
+//!
+//! If the copy returns to that recipient, it is stored and not forwarded again. It is not bounced,
+//! which would cause backscatter. A token that has expired, or whose key is gone, costs one more
+//! round of the loop, in which the copy gets a new token.
 
-use crate::compose::Text;
+use crate::compose::{self, Text};
+use bytes::Bytes;
 use estafette_directory::{Directory, Resolution, View};
 use estafette_raft::NewBlob;
 use estafette_types::{AccountId, Address, ForwardPath};
-use std::sync::OnceLock;
+use std::sync::{LazyLock, OnceLock};
 
 /// The number of bytes that are searched. Each hop prepends its headers, so ours is near the top.
 const SEARCHED_BYTES: u64 = 64 * 1024;
-/// The number of `Delivered-To` headers that are read. The hop limit ends any longer loop.
+/// The number of tokens that are read. The hop limit ends any longer loop.
 const HEADERS_MAX: usize = 30;
+/// The name of the header that holds a token.
+const TOKEN_HEADER: &str = "X-Loop-Token";
+/// How long a token is valid. This limits its reuse by somebody who has seen a forwarded copy.
+const TOKEN_LIFETIME_SECONDS: u64 = 24 * 60 * 60;
+/// The number of hexadecimal digits of the hash in a token.
+const HASH_DIGITS: usize = 32;
+
+/// Builds the `Delivered-To` and `X-Loop-Token` headers of a copy that is forwarded for `recipient`.
+/// `message` is the start of the copy as it will be sent.
+pub fn forwarding_headers(directory: &View, recipient: &Address, message: Vec<Bytes>) -> Bytes {
+    let mut headers = compose::delivered_to(recipient).to_vec();
+    let text = Text::split(message);
+    if let (Some(key), Some(header)) = (key(directory), text.pieces().next()) {
+        let address = compose::header_address(recipient);
+        let token = token(&key, estafette_storage::now_ms() / 1000, &address, &message_id(header));
+        headers.extend_from_slice(format!("{TOKEN_HEADER}: {token}\r\n").as_bytes());
+    }
+    headers.into()
+}
+
+/// The key of the tokens. The nodes of a cluster derive it from the secret that they share. A
+/// standalone node uses a random key until it restarts, and has none if the system cannot supply it.
+fn key(directory: &View) -> Option<[u8; 32]> {
+    static STANDALONE: LazyLock<Option<[u8; 32]>> = LazyLock::new(|| {
+        let mut key = [0; 32];
+        getrandom::fill(&mut key).ok().map(|()| key)
+    });
+    match directory.read().cluster() {
+        Some(cluster) => Some(blake3::derive_key("Estafette loop token 1", cluster.authority_key.as_bytes())),
+        None => *STANDALONE,
+    }
+}
+
+fn message_id(header: &[u8]) -> Vec<u8> {
+    estafette_mime::field_values(header, "Message-ID")
+        .next()
+        .map(estafette_mime::unfolded)
+        .unwrap_or_default()
+}
+
+fn token(key: &[u8; 32], seconds: u64, address: &str, message_id: &[u8]) -> String {
+    let hash = blake3::keyed_hash(key, &[format!("{seconds} {address}\n").as_bytes(), message_id].concat());
+    format!("{seconds} {:.HASH_DIGITS$} {address}", hash.to_hex().as_str())
+}
+
+/// Returns the address in the token `value` if the token is valid for this message at `now_seconds`.
+fn verify(key: &[u8; 32], now_seconds: u64, value: &[u8], message_id: &[u8]) -> Option<Address> {
+    let value = String::from_utf8(estafette_mime::unfolded(value)).ok()?.replace('\t', " ");
+    let mut words = value.splitn(3, ' ');
+    let (seconds, address) = (words.next()?.parse().ok()?, words.nth(1)?);
+    // Hashes are compared in constant time.
+    let given = blake3::hash(value.as_bytes());
+    let is_for = |id: &[u8]| blake3::hash(token(key, seconds, address, id).as_bytes()) == given;
+    // Another server may have added a missing Message-ID.
+    let is_valid =
+        now_seconds.abs_diff(seconds) <= TOKEN_LIFETIME_SECONDS && (is_for(message_id) || is_for(b""));
+    Address::parse(address).ok().filter(|_| is_valid)
+}
 
 /// The recipients for which a message has already been forwarded. The header is read on first use,
 /// so that mail without forwarding does not pay for it.
@@ -47,13 +111,14 @@ impl Forwarded {
     fn read(&self, directory: &View) -> Vec<(Address, Option<AccountId>)> {
         // An unreadable message cannot be forwarded either, and delivery reports the error.
         let text = Text::split(self.message.read(0..SEARCHED_BYTES).unwrap_or_default());
-        let Some(header) = text.pieces().next() else { return Vec::new() };
+        let (Some(key), Some(header)) = (key(directory), text.pieces().next()) else { return Vec::new() };
+        let (now_seconds, message_id) = (estafette_storage::now_ms() / 1000, message_id(header));
         let parse = |value: &[u8]| {
-            let address = Address::parse(str::from_utf8(value).ok()?.trim().trim_matches(['<', '>'])).ok()?;
+            let address = verify(&key, now_seconds, value, &message_id)?;
             let account = addressee(&directory.read(), &address);
             Some((address, account))
         };
-        estafette_mime::field_values(header, "Delivered-To").take(HEADERS_MAX).filter_map(parse).collect()
+        estafette_mime::field_values(header, TOKEN_HEADER).take(HEADERS_MAX).filter_map(parse).collect()
     }
 }
 
@@ -61,5 +126,21 @@ fn addressee(directory: &Directory, address: &Address) -> Option<AccountId> {
     match directory.resolve(address) {
         Resolution::Deliver(targets) => targets.addressee(),
         _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn token_is_bound_to_key_time_address_and_message() {
+        let (key, id) = ([1; 32], b"<1@example.net>");
+        let made = token(&key, 100, "a@example.org", id);
+        assert_eq!(verify(&key, 100, made.as_bytes(), id), Some(Address::parse("a@example.org").unwrap()));
+        assert_eq!(verify(&[2; 32], 100, made.as_bytes(), id), None);
+        assert_eq!(verify(&key, 101 + TOKEN_LIFETIME_SECONDS, made.as_bytes(), id), None);
+        assert_eq!(verify(&key, 100, made.replace("a@", "b@").as_bytes(), id), None);
+        assert_eq!(verify(&key, 100, made.as_bytes(), b"<2@example.net>"), None);
     }
 }

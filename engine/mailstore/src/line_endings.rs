@@ -1,11 +1,9 @@
-//! Converts bare LF in an appended message to CRLF, the only line ending of RFC 5322 §2.3.
+//! Chooses whether bare LF in an appended message becomes CRLF, by [`CrlfConverter`].
 //!
-//! The stored size is then the size that every protocol transmits. The result does not depend on how
-//! the message is split into pieces. A bare CR, and the content of a part with
-//! `Content-Transfer-Encoding: binary`, are never changed.
+//! The stored size is then the size that every protocol transmits.
 
 use bytes::Bytes;
-use estafette_mime::Scanner;
+use estafette_mime::{CrlfConverter, Scanner};
 
 /// The treatment of the line endings of a new message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -16,50 +14,10 @@ pub enum LineEndings {
     Crlf,
 }
 
-/// The state of a conversion between two pieces.
-#[derive(Debug, Default)]
-pub(crate) struct Converter {
-    after_cr: bool,
-}
-
-impl Converter {
-    /// Converts the next piece, and feeds the result to `scanner`, which has seen all earlier results.
-    /// A piece without bare LF is not copied.
-    pub(crate) fn convert(&mut self, piece: &Bytes, scanner: &mut Scanner) -> Bytes {
-        let (mut converted, mut copied, mut scanned) = (Vec::new(), 0, 0);
-        for at in self.bare_line_feeds(piece) {
-            scanner.feed(piece.get(scanned..at).unwrap_or_default());
-            scanned = at;
-            if !scanner.is_in_binary_content() {
-                scanner.feed(b"\r");
-                converted.extend_from_slice(piece.get(copied..at).unwrap_or_default());
-                converted.push(b'\r');
-                copied = at;
-            }
-        }
-        scanner.feed(piece.get(scanned..).unwrap_or_default());
-        if converted.is_empty() {
-            return piece.clone();
-        }
-        converted.extend_from_slice(piece.get(copied..).unwrap_or_default());
-        converted.into()
-    }
-
-    /// The offsets of the bare line feeds in the next piece.
-    fn bare_line_feeds<'a>(&mut self, piece: &'a [u8]) -> impl Iterator<Item = usize> + use<'a> {
-        let after_cr = self.after_cr;
-        self.after_cr = piece.last().map_or(after_cr, |last| *last == b'\r');
-        memchr::memchr_iter(b'\n', piece).filter(move |at| match at.checked_sub(1) {
-            Some(before) => piece.get(before) != Some(&b'\r'),
-            None => !after_cr,
-        })
-    }
-}
-
 impl LineEndings {
     /// Whether a whole message may need conversion. This is much cheaper than converting it.
     pub(crate) fn may_change(self, pieces: &[Bytes]) -> bool {
-        let mut converter = Converter::default();
+        let mut converter = CrlfConverter::default();
         self == LineEndings::Crlf
             && pieces.iter().any(|piece| converter.bare_line_feeds(piece).next().is_some())
     }
@@ -69,7 +27,7 @@ impl LineEndings {
         if !self.may_change(&pieces) {
             return pieces;
         }
-        let (mut converter, mut scanner) = (Converter::default(), Scanner::new());
+        let (mut converter, mut scanner) = (CrlfConverter::default(), Scanner::new());
         pieces.iter().map(|piece| converter.convert(piece, &mut scanner)).collect()
     }
 }
@@ -82,7 +40,7 @@ mod tests {
     fn assert_converted(input: &str, expected: &str) {
         for size in 1..=input.len() {
             let pieces: Vec<Bytes> = input.as_bytes().chunks(size).map(Bytes::copy_from_slice).collect();
-            let (mut converter, mut scanner) = (Converter::default(), Scanner::new());
+            let (mut converter, mut scanner) = (CrlfConverter::default(), Scanner::new());
             let streamed: Vec<Bytes> =
                 pieces.iter().map(|one| converter.convert(one, &mut scanner)).collect();
             assert_eq!(String::from_utf8_lossy(&streamed.concat()), expected, "pieces of {size}");

@@ -5,11 +5,10 @@
 //!
 //! The methods write to disk, so they must not run on a session thread.
 
-use crate::line_endings::Converter;
 use crate::{Error, LineEndings};
 use bytes::Bytes;
 use estafette_mailbox::Structures;
-use estafette_mime::Scanner;
+use estafette_mime::{CrlfConverter, Scanner};
 use estafette_raft::NewBlob;
 use estafette_storage::{SpoolWriter, Store};
 
@@ -18,7 +17,7 @@ use estafette_storage::{SpoolWriter, Store};
 pub struct Spool {
     writer: SpoolWriter,
     scanner: Scanner,
-    converter: Option<Converter>,
+    converter: Option<CrlfConverter>,
 }
 
 impl Spool {
@@ -32,7 +31,7 @@ impl Spool {
 
     /// Sets the treatment of line endings in an empty spool. The default is [`LineEndings::Keep`].
     pub(crate) fn with_line_endings(self, line_endings: LineEndings) -> Spool {
-        Spool { converter: (line_endings == LineEndings::Crlf).then(Converter::default), ..self }
+        Spool { converter: (line_endings == LineEndings::Crlf).then(CrlfConverter::default), ..self }
     }
 
     /// Appends the next pieces of the message. This call blocks.

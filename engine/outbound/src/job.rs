@@ -10,7 +10,7 @@ use super::settings::Settings;
 use crate::Error;
 use crate::dsn::{self, Inputs, Returned};
 use estafette_delivery::Outcome as Accepted;
-use estafette_delivery::{Acceptor, Incoming, Problem, compose};
+use estafette_delivery::{Acceptor, Incoming, Problem, forwarding_headers};
 use estafette_mailbox::{AccountRef, Target};
 use estafette_queue::{
     Command, DsnKind, Entry, EntryId, EntryKey, FileTarget, LastReply, LocalAction, Recipient, Response,
@@ -322,7 +322,9 @@ impl Job<'_> {
             return Ok(Sent::unreadable(recipients.len()));
         };
         if let Some(forwarder) = recipients.first().and_then(|(index, _)| forwarder(entry, *index)) {
-            message.body.insert(0, compose::delivered_to(forwarder));
+            let headers =
+                forwarding_headers(self.context.acceptor.directory(), forwarder, message.body.clone());
+            message.body.insert(0, headers);
         }
         Ok(connection.send((message, reader), &self.hold).await)
     }

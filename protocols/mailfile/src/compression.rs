@@ -1,8 +1,10 @@
-//! Unpacks mail files that are compressed with gzip, bzip2, xz, zstd or Dovecot's LZ4 framing.
+//! Unpacks mail files that are compressed with gzip, bzip2, zstd or Dovecot's LZ4 framing.
 //!
 //! Dovecot does not mark compression in file names, so only the first bytes decide. Data is unpacked
 //! as it is read. Truncated data, a wrong checksum and data above the caller's limit are read
 //! errors, never an early end.
+//!
+//! xz is recognized and refused, because a small file can demand a dictionary of 4 GiB.
 
 use ruzstd::decoding::{BlockDecodingStrategy, FrameDecoder};
 use std::io::{self, BufRead, BufReader, Cursor, ErrorKind, Read};
@@ -23,7 +25,7 @@ const ENCRYPTED: [&[u8]; 4] =
 /// `limit` bytes, after which reading fails with [`ErrorKind::FileTooLarge`].
 ///
 /// # Errors
-/// Fails if the start of the source cannot be read.
+/// Fails if the start of the source cannot be read, and with [`ErrorKind::Unsupported`] for xz.
 pub fn unpack<'a>(mut source: impl Read + 'a, limit: u64) -> io::Result<Option<Box<dyn Read + 'a>>> {
     let mut magic = Vec::new();
     source.by_ref().take(MAGIC_MAX_BYTES).read_to_end(&mut magic)?;
@@ -38,7 +40,8 @@ pub fn unpack<'a>(mut source: impl Read + 'a, limit: u64) -> io::Result<Option<B
             ("bzip2", Box::new(bzip2::bufread::MultiBzDecoder::new(buffered(whole))))
         }
         [0xfd, b'7', b'z', b'X', b'Z', 0, ..] => {
-            ("xz", Box::new(lzma_rust2::XzReader::new(buffered(whole), true)))
+            let advice = "xz compression is not supported; unpack the file with xz -d";
+            return Err(io::Error::new(ErrorKind::Unsupported, advice));
         }
         [0x28, 0xb5, 0x2f, 0xfd, ..] => {
             ("zstd", Box::new(Zstd { source: buffered(whole), frame: FrameDecoder::new() }))

@@ -5,8 +5,8 @@
 //! [`maildir`] read the messages of one folder, which [`compression`] unpacks. [`header`] extracts
 //! the state that mail programs keep in header fields, including the labels of [`gmail`].
 //!
-//! - Messages are returned unchanged except for line endings, where a bare LF becomes CRLF, and for
-//!   the quoting of mbox.
+//! - Messages are returned unchanged except for line endings, where a bare LF becomes CRLF outside
+//!   binary MIME parts, and for the quoting of mbox.
 //! - Anything that may be mail and is not returned is reported to the caller.
 //! - The input is untrusted: memory use is bounded, and symbolic links are not followed.
 //!

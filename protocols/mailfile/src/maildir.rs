@@ -195,7 +195,7 @@ pub fn content(path: &Path, limit: usize) -> io::Result<Content> {
         return Ok(Content::Encrypted);
     };
     let mut chunk = vec![0; CHUNK_BYTES];
-    let (mut body, mut size) = (Vec::new(), 0);
+    let mut body = Vec::new();
     loop {
         let read = match file.read(&mut chunk) {
             Ok(0) => break,
@@ -203,11 +203,15 @@ pub fn content(path: &Path, limit: usize) -> io::Result<Content> {
             Err(error) if error.kind() == io::ErrorKind::Interrupted => continue,
             Err(error) => return Err(error),
         };
-        size += read as u64;
-        push(&mut body, chunk.get(..read).unwrap_or_default());
+        body.extend_from_slice(chunk.get(..read).unwrap_or_default());
         if body.len() > limit {
             return Ok(Content::TooLarge);
         }
+    }
+    let size = body.len() as u64;
+    let body = estafette_mime::to_crlf(body);
+    if body.len() > limit {
+        return Ok(Content::TooLarge);
     }
     if body.is_empty() {
         return Ok(Content::Empty);
@@ -219,18 +223,4 @@ pub fn content(path: &Path, limit: usize) -> io::Result<Content> {
     let announced = attribute(&file_name(path), ",S=");
     let truncated = announced.is_some_and(|announced| size < announced && body.len() as u64 != announced);
     Ok(Content::Body { body, date_ms, truncated })
-}
-
-/// Appends bytes and converts each bare LF to CRLF.
-fn push(body: &mut Vec<u8>, bytes: &[u8]) {
-    for line in bytes.split_inclusive(|byte| *byte == b'\n') {
-        match line.strip_suffix(b"\n") {
-            Some(text) => {
-                body.extend_from_slice(text);
-                let end: &[u8] = if body.last() == Some(&b'\r') { b"\n" } else { b"\r\n" };
-                body.extend_from_slice(end);
-            }
-            None => body.extend_from_slice(line),
-        }
-    }
 }

@@ -11,8 +11,8 @@
 //! `From ` lines, and give the size of the body in `Content-Length`. That size is trusted only if a
 //! separator or the end of the file follows it.
 //!
-//! Memory use is bounded by one message, up to the size limit, and by twice the largest
-//! `Content-Length` that is checked.
+//! Memory use is bounded by one message, up to the size limit, before and after the conversion of
+//! line endings, and by twice the largest `Content-Length` that is checked.
 
 use crate::header::{self, Writer};
 use crate::lookahead::{CHUNK_MAX_BYTES, Lookahead};
@@ -44,7 +44,7 @@ pub enum Quoting {
 pub struct Message {
     /// The byte offset of its separator.
     pub offset: u64,
-    /// The message with CRLF line endings.
+    /// The message with CRLF line endings, except in binary MIME parts.
     pub body: Vec<u8>,
     /// The date of the separator in milliseconds since the Unix epoch. A date without a numeric zone
     /// is taken as UTC.
@@ -68,13 +68,13 @@ pub enum Entry {
     },
 }
 
-/// The text of a message that is being read.
+/// The text of a message that is being read, with the line endings of the file.
 struct Partial {
     body: Vec<u8>,
     limit: usize,
     too_large: bool,
-    /// An empty line was read. It belongs to the message only if more text follows.
-    pending_blank: bool,
+    /// An empty line that was read. It belongs to the message only if more text follows.
+    pending_blank: Option<&'static [u8]>,
     /// The next chunk starts a line.
     line_start: bool,
 }
@@ -89,14 +89,9 @@ impl Partial {
         }
     }
 
-    fn push_line_end(&mut self) {
-        let end: &[u8] = if self.body.last() == Some(&b'\r') { b"\n" } else { b"\r\n" };
-        self.push(end);
-    }
-
     fn keep_blank(&mut self) {
-        if std::mem::take(&mut self.pending_blank) {
-            self.push_line_end();
+        if let Some(blank) = self.pending_blank.take() {
+            self.push(blank);
         }
     }
 
@@ -104,16 +99,12 @@ impl Partial {
     fn append(&mut self, chunk: &[u8], quoting: Quoting) {
         self.keep_blank();
         if self.line_start && is_blank(chunk) {
-            self.pending_blank = true;
+            self.pending_blank = Some(if chunk == b"\n" { b"\n" } else { b"\r\n" });
             return;
         }
         let chunk = if self.line_start { unquoted(chunk, quoting) } else { chunk };
-        let text = chunk.strip_suffix(b"\n");
-        self.line_start = text.is_some();
-        self.push(text.unwrap_or(chunk));
-        if self.line_start {
-            self.push_line_end();
-        }
+        self.line_start = chunk.ends_with(b"\n");
+        self.push(chunk);
     }
 
     fn is_empty(&self) -> bool {
@@ -174,17 +165,12 @@ impl<R: BufRead> Mbox<R> {
             let (length, date_ms, writer) = (separator.len(), separator_date(separator), writer(separator));
             self.input.consume(length);
             let (text, truncated) = self.read_text(writer)?;
-            if text.too_large {
+            let body = estafette_mime::to_crlf(text.body);
+            if text.too_large || body.len() > self.limit {
                 return Ok(Some(Entry::TooLarge { offset }));
             }
-            if !text.body.is_empty() {
-                return Ok(Some(Entry::Message(Message {
-                    offset,
-                    body: text.body,
-                    date_ms,
-                    writer,
-                    truncated,
-                })));
+            if !body.is_empty() {
+                return Ok(Some(Entry::Message(Message { offset, body, date_ms, writer, truncated })));
             }
         }
     }
@@ -193,11 +179,11 @@ impl<R: BufRead> Mbox<R> {
     fn read_text(&mut self, writer: Writer) -> io::Result<(Partial, bool)> {
         let limit = self.limit;
         let mut text =
-            Partial { body: Vec::new(), limit, too_large: false, pending_blank: false, line_start: true };
+            Partial { body: Vec::new(), limit, too_large: false, pending_blank: None, line_start: true };
         let was_counted = std::mem::take(&mut self.counted);
         let (mut in_header, mut length) = (true, None);
         loop {
-            if text.line_start && self.is_separator(0, text.pending_blank || text.is_empty()) {
+            if text.line_start && self.is_separator(0, text.pending_blank.is_some() || text.is_empty()) {
                 return Ok((text, false));
             }
             let chunk = self.input.line(0);
@@ -213,7 +199,7 @@ impl<R: BufRead> Mbox<R> {
             text.append(chunk, self.quoting);
             let read = chunk.len();
             self.input.consume(read);
-            in_header &= !text.pending_blank;
+            in_header &= text.pending_blank.is_none();
             if let Some(length) = length.take_if(|_| !in_header) {
                 if let Some(gap) = self.gap_after(length) {
                     self.read_counted(&mut text, length);

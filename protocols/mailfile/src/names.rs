@@ -121,7 +121,7 @@ pub fn mbox_levels(relative: &Path) -> Option<Vec<String>> {
     let parent =
         relative.parent().filter(|parent| is_apple && parent.extension().is_some_and(|e| e == "mbox"));
     let level = |name: &str| {
-        let suffixes = [".sbd", ".gz", ".bz2", ".xz", ".zst", ".mbox"];
+        let suffixes = [".sbd", ".gz", ".bz2", ".zst", ".mbox"];
         decode(suffixes.iter().fold(name, |name, suffix| {
             name.strip_suffix(suffix).filter(|stem| !stem.is_empty()).unwrap_or(name)
         }))

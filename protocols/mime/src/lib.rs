@@ -3,8 +3,8 @@
 //!
 //! [`Scanner`] reads a message in one pass and in linear time, from chunks that it never
 //! concatenates. Parsing cannot fail: every byte sequence yields a [`Structure`]. The crate also
-//! splits headers, decodes text for searching, and serializes structures for caching. It performs
-//! no I/O, never modifies a message, and has no unbounded recursion.
+//! splits headers, decodes text for searching, converts line endings, and serializes structures for
+//! caching. It performs no I/O and has no unbounded recursion.
 //!
 //! Where the RFCs are silent, as on broken boundaries, missing types and malformed addresses, the
 //! parser follows Dovecot, so that a mailbox looks the same after a migration.
@@ -28,6 +28,7 @@ mod envelope;
 mod fields;
 mod file_name;
 mod gather;
+mod line_endings;
 mod part;
 mod scan;
 mod text;
@@ -38,6 +39,7 @@ pub use body::{BodyDecoder, Decoded, decode_body, decode_page, decode_text, is_g
 pub use codec::DecodeError;
 pub use envelope::{Envelope, EnvelopeAddress};
 pub use fields::{Field, Fields, Select, field_values, fields, select_fields, unfolded};
+pub use line_endings::{CrlfConverter, to_crlf};
 pub use part::{
     Disposition, Global, HeaderBlock, Kind, PRINTED_MAX_BYTES, Parameter, Part, PartRef, Structure,
 };

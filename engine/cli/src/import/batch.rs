@@ -12,7 +12,7 @@ const ID_CONTEXT: &str = "estafette import of messages, 1";
 /// A message that was read from the source.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Message {
-    /// The message with CRLF line endings.
+    /// The message with CRLF line endings, except in binary MIME parts.
     pub(super) body: Vec<u8>,
     pub(super) flags: Vec<String>,
     pub(super) date_ms: Option<i64>,

@@ -1,6 +1,6 @@
 //! `estafette import`: imports mbox files and Maildir directories into an account.
 //!
-//! - Messages are stored unchanged, except that a bare LF becomes CRLF.
+//! - Messages are stored unchanged, except that a bare LF becomes CRLF outside binary MIME parts.
 //! - Whatever is left out or damaged is named in the summary, and fails the command. What the source
 //!   itself marks as deleted, or as not being mail, is only noted.
 //! - The account remembers the import ID of every message, so an import is idempotent.

@@ -262,3 +262,23 @@ fn whatever_a_maildir_tree_leaves_out_has_a_remark() {
     assert_eq!(remarks, wanted);
     assert_eq!(maildir::entries(&root.join(".A")).unwrap().len(), 1);
 }
+
+#[test]
+fn binary_parts_keep_their_line_endings() {
+    let before = "Content-Type: multipart/mixed; boundary=b\n\n--b\nContent-Transfer-Encoding: binary\n\n";
+    let (content, after) = ("\n\0\n\r\n\nx\r\n\n", "--b\n\ntext\n--b--\n");
+    let message = [before, content, after].concat();
+    let expected = [&before.replace('\n', "\r\n"), content, &after.replace('\n', "\r\n")].concat();
+    assert_eq!(bodies(format!("{FROM}{message}\n{FROM}{message}\n").as_bytes()), [expected.as_str(); 2]);
+    let mut file = tempfile::NamedTempFile::new().unwrap();
+    file.write_all(message.as_bytes()).unwrap();
+    let Content::Body { body, .. } = maildir::content(file.path(), LIMIT).unwrap() else { panic!() };
+    assert_eq!(body, expected.as_bytes());
+    assert!(matches!(maildir::content(file.path(), expected.len() - 1).unwrap(), Content::TooLarge));
+}
+
+#[test]
+fn xz_is_refused() {
+    let error = unpack(b"\xfd7zXZ\0\0\x04".as_slice(), u64::MAX).err().unwrap();
+    assert_eq!(error.kind(), ErrorKind::Unsupported);
+}
