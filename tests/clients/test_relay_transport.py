@@ -216,7 +216,7 @@ def test_foreign_headers_suppress_neither_forward_nor_bcc(node, relay):
 def test_loop_through_an_outside_bcc_ends(node, relay):
     account, archive = node.accounts[8:10]
     node.command("account", "bcc", account["address"], archive["address"], "archive@elsewhere.test")
-    known_to_all(node)
+    await_directory(node)
     deliver(node, [account["address"]], b"Subject: round\r\n\r\ntext\r\n")
     deliver(node, [account["address"]], b"Message-ID: <added@elsewhere.test>\r\n" + received(relay)["text"])
     assert subjects(node, account) == subjects(node, archive) == ["round"] * 2
