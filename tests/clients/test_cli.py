@@ -337,7 +337,7 @@ def test_one_message_through_the_api(server, run, account):
     _, data = client.fetch("1", "(FLAGS)")
     assert b"work" in data[0] and b"\\Seen" in data[0]
     base = f"/api/v1/accounts/{account['username']}/messages"
-    for query, code in [("?id=zz", "invalid-value"), (f"?id={'0b' * 16}&mailbox=a*", "invalid-mailbox-name"),
+    for query, code in [("?id=zz", "invalid-value"), (f"?id={'0b' * 16}&mailbox=a%01", "invalid-mailbox-name"),
                         (f"?id={'0b' * 16}&flags=a(b", "invalid-value"), ("", "invalid-query"), ("?id=x&y=z", "invalid-query")]:
         assert local(server, "POST", base + query, body, headers)[1]["code"] == code
     assert local(server, "POST", base + f"?id={'0b' * 16}", body, {"content-type": "text/plain"})[0] == 415
