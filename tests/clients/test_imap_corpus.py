@@ -296,7 +296,7 @@ def test_difficult_mail_comes_back_as_it_was_appended(server, difficult_mail):
 
 def assert_appended_unchanged(server, messages):
     """APPEND keeps every byte, including bare CR and a missing final line end. Only bare LF becomes
-    CRLF, and NUL is served as 0x80.
+    CRLF, except in a body that is declared binary, and NUL is served as 0x80.
     """
     messages = [message for message in messages if message]
 
@@ -306,5 +306,10 @@ def assert_appended_unchanged(server, messages):
             talk.select("INBOX")
             return whole_messages(talk, len(part))
 
-    expected = [crlf(message).replace(b"\0", b"\x80") for message in messages]
+    def stored(message):
+        header, blank, body = message.partition(b"\n\n")
+        is_binary = re.search(rb"(?im)^Content-Transfer-Encoding: binary$", header) and b"boundary=" not in header
+        return crlf(header + blank) + body if is_binary else crlf(message)
+
+    expected = [stored(message).replace(b"\0", b"\x80") for message in messages]
     assert in_parts(server, messages, work) == expected
