@@ -1,0 +1,2 @@
+//! Certificates by ACME.
+#![forbid(unsafe_code)]

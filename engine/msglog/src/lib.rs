@@ -1,0 +1,2 @@
+//! The message log of a shard.
+#![forbid(unsafe_code)]

@@ -1,0 +1,2 @@
+//! DNS look-ups and guarded connections to hosts on the internet.
+#![forbid(unsafe_code)]

@@ -1,0 +1,2 @@
+//! DMARC aggregate reports and TLS reports.
+#![forbid(unsafe_code)]

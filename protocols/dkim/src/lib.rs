@@ -1,0 +1,2 @@
+//! DKIM keys and signing.
+#![forbid(unsafe_code)]

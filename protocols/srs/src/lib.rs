@@ -1,0 +1,2 @@
+//! The Sender Rewriting Scheme.
+#![forbid(unsafe_code)]
