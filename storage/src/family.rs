@@ -30,8 +30,8 @@ pub enum Family {
     RaftLog,
     /// The votes, applied indexes and snapshot markers of all groups.
     RaftMeta,
-    /// Quarantined mail.
-    Quarantine,
+    /// The message log and the daily counters. Its name on disk is `quarantine`.
+    MessageLog,
 }
 
 impl Family {
@@ -47,10 +47,10 @@ impl Family {
         Family::SharedState,
         Family::RaftLog,
         Family::RaftMeta,
-        Family::Quarantine,
+        Family::MessageLog,
     ];
 
-    /// Returns the name used on disk and in metrics.
+    /// Returns the name used on disk.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -64,7 +64,15 @@ impl Family {
             Family::SharedState => "traffic",
             Family::RaftLog => "raft_log",
             Family::RaftMeta => "raft_meta",
-            Family::Quarantine => "quarantine",
+            Family::MessageLog => "quarantine",
+        }
+    }
+
+    /// Returns the name used in metrics.
+    pub(crate) const fn label(self) -> &'static str {
+        match self {
+            Family::MessageLog => "message_log",
+            other => other.name(),
         }
     }
 

@@ -29,7 +29,7 @@ pub fn record_metrics(store: &Store) {
             ("estafette_storage_pending_compaction_bytes", read("rocksdb.estimate-pending-compaction-bytes")),
         ] {
             if let Some(value) = value {
-                metrics::gauge!(name, "column_family" => family.name()).set(value as f64);
+                metrics::gauge!(name, "column_family" => family.label()).set(value as f64);
             }
         }
     }

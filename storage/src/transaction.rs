@@ -196,7 +196,7 @@ impl Transaction {
             shared_state,
             raft_log,
             raft_meta,
-            quarantine,
+            message_log,
         ] = &mut self.overlays;
         match family {
             Family::Blob => blob,
@@ -209,7 +209,7 @@ impl Transaction {
             Family::SharedState => shared_state,
             Family::RaftLog => raft_log,
             Family::RaftMeta => raft_meta,
-            Family::Quarantine => quarantine,
+            Family::MessageLog => message_log,
         }
     }
 
