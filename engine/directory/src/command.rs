@@ -13,6 +13,7 @@ use crate::model::{
 use crate::password::PasswordHash;
 use crate::refusal::Refusal;
 use crate::send_as::SenderPattern;
+use crate::sending::{DomainSendingChange, LimitChanges};
 use crate::user_rules::Responder;
 use estafette_raft::NodeId;
 use estafette_types::{AccountId, Address, Domain, DomainId, LocalPart, ShardId, Username};
@@ -347,6 +348,32 @@ pub enum Change {
         /// False revokes the grant.
         granted: bool,
     },
+    /// Updates the sending settings of a domain.
+    ChangeDomainSending {
+        /// The domain.
+        domain: DomainId,
+        /// The fields to update.
+        change: DomainSendingChange,
+    },
+    /// Updates the sending limits of an account.
+    ChangeAccountLimits {
+        /// The account.
+        account: AccountId,
+        /// The limits to set or remove.
+        limits: LimitChanges,
+    },
+    /// Holds the outgoing mail of an account. Idempotent.
+    HoldSending {
+        /// The account.
+        account: AccountId,
+        /// The reason, for the operator. May be empty.
+        reason: String,
+    },
+    /// Ends the hold on the outgoing mail of an account. Idempotent.
+    ReleaseSending {
+        /// The account.
+        account: AccountId,
+    },
 }
 
 /// The arguments of [`Change::InitCluster`].
@@ -578,6 +605,10 @@ impl Change {
             Change::SetResponder { .. } => "account.responder",
             Change::SetSieve { .. } => "account.rules",
             Change::SetSendAs { .. } => "account.send-as",
+            Change::ChangeDomainSending { .. } => "domain.sending",
+            Change::ChangeAccountLimits { .. } => "account.limits",
+            Change::HoldSending { .. } => "account.hold",
+            Change::ReleaseSending { .. } => "account.release",
         }
     }
 }

@@ -44,6 +44,7 @@ mod resolve;
 mod rights;
 mod rows;
 mod send_as;
+mod sending;
 mod tables;
 mod user_rules;
 mod view;
@@ -77,6 +78,10 @@ pub use resolve::{
 };
 pub use rows::{RowSource, Rows, Visit, key_range};
 pub use send_as::SenderPattern;
+pub use sending::{
+    AccountSending, DomainSending, DomainSendingChange, Language, LimitChanges, MtaSts, MtaStsMode,
+    SendingHold, SendingLimit, SendingLimits, UNLIMITED,
+};
 pub use tables::Directory;
 pub use user_rules::{Responder, SieveScript, TRACKED_MAX, UserRules};
 pub use view::View;

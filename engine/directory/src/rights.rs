@@ -36,6 +36,7 @@ impl Directory {
             | Change::DeleteDomain { domain }
             | Change::AddDomainAlias { domain, .. }
             | Change::CreateAccount { domain, .. }
+            | Change::ChangeDomainSending { domain, .. }
             | Change::SetCatchAll { domain, .. } => Some(*domain),
             Change::ChangeFilter { scope: FilterScope::Domain(domain), .. } => Some(*domain),
             Change::RemoveDomainAlias { name } => self.names.get(name).copied(),
@@ -129,6 +130,9 @@ fn account_of(change: &Change) -> Option<AccountId> {
         | Change::SetResponder { account, .. }
         | Change::SetSieve { account, .. }
         | Change::SetSendAs { account, .. }
+        | Change::ChangeAccountLimits { account, .. }
+        | Change::HoldSending { account, .. }
+        | Change::ReleaseSending { account }
         | Change::ChangeMembers { group: account, .. } => Some(*account),
         _ => None,
     }
@@ -150,6 +154,7 @@ fn owner_may(change: &Change) -> bool {
 fn administrator_may(change: &Change) -> bool {
     match change {
         Change::ChangeDomain { change, .. } => change.plan.is_none() && change.suspended.is_none(),
+        Change::ChangeDomainSending { change, .. } => change.pool.is_none(),
         Change::CreateAccount { .. }
         | Change::ChangeAccount { .. }
         | Change::DeleteAccount { .. }
@@ -168,6 +173,7 @@ fn administrator_may(change: &Change) -> bool {
         | Change::SetResponder { .. }
         | Change::SetSieve { .. }
         | Change::SetSendAs { .. }
+        | Change::ChangeAccountLimits { .. }
         | Change::SetCatchAll { .. } => true,
         _ => false,
     }

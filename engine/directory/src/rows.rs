@@ -11,6 +11,7 @@ use crate::error::Error;
 use crate::filter::{FilterRecord, FilterScope};
 use crate::model::{Account, Alias, AliasId, Counters, HostedDomain, Plan, PlanId, Prefix, Settings};
 use crate::send_as::SendAsRecord;
+use crate::sending::{AccountSending, DomainSending};
 use crate::user_rules::UserRulesRecord;
 use estafette_raft::NodeId;
 use estafette_types::{AccountId, Domain, DomainId, ShardId};
@@ -83,6 +84,8 @@ enum Kind {
     Filter = 20,
     UserRules = 21,
     SendAs = 22,
+    DomainSending = 23,
+    AccountSending = 24,
 }
 
 impl Kind {
@@ -100,7 +103,7 @@ impl Kind {
             MigrationRate,
             LastMigration,
         ];
-        let later = [Filter, UserRules, SendAs];
+        let later = [Filter, UserRules, SendAs, DomainSending, AccountSending];
         mail.into_iter().chain(cluster).chain(later).find(|kind| *kind as u8 == byte)
     }
 
@@ -140,6 +143,8 @@ pub(crate) enum Record {
     Filter(FilterRecord),
     UserRules(UserRulesRecord),
     SendAs(SendAsRecord),
+    DomainSending(DomainId, DomainSending),
+    AccountSending(AccountId, AccountSending),
 }
 
 /// An alternative name of a domain.
@@ -164,6 +169,8 @@ pub(crate) enum RecordName {
     Filter(FilterScope),
     UserRules(AccountId),
     SendAs(AccountId),
+    DomainSending(DomainId),
+    AccountSending(AccountId),
 }
 
 impl RecordName {
@@ -188,6 +195,8 @@ impl RecordName {
             }
             RecordName::UserRules(account) => Kind::UserRules.key(&account.0.to_be_bytes()),
             RecordName::SendAs(account) => Kind::SendAs.key(&account.0.to_be_bytes()),
+            RecordName::DomainSending(domain) => Kind::DomainSending.key(&domain.0.to_be_bytes()),
+            RecordName::AccountSending(account) => Kind::AccountSending.key(&account.0.to_be_bytes()),
         }
     }
 }
@@ -239,6 +248,12 @@ impl Record {
             Record::SendAs(r) => {
                 (RecordName::SendAs(r.account).key(), encode(ROW_VERSION, "send-as grants", r)?)
             }
+            Record::DomainSending(id, r) => {
+                (RecordName::DomainSending(*id).key(), encode(ROW_VERSION, "sending settings", &(id, r))?)
+            }
+            Record::AccountSending(id, r) => {
+                (RecordName::AccountSending(*id).key(), encode(ROW_VERSION, "sending settings", &(id, r))?)
+            }
         })
     }
 
@@ -277,6 +292,12 @@ impl Record {
             Kind::Filter => Record::Filter(decode(ROW_VERSION, "a filter policy", value)?),
             Kind::UserRules => Record::UserRules(decode(ROW_VERSION, "the user rules of an account", value)?),
             Kind::SendAs => Record::SendAs(decode(ROW_VERSION, "send-as grants", value)?),
+            Kind::DomainSending => {
+                decode(ROW_VERSION, "sending settings", value).map(|(id, r)| Record::DomainSending(id, r))?
+            }
+            Kind::AccountSending => {
+                decode(ROW_VERSION, "sending settings", value).map(|(id, r)| Record::AccountSending(id, r))?
+            }
         }))
     }
 }

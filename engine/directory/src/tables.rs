@@ -12,6 +12,7 @@ use crate::model::{
 };
 use crate::rows::{DomainAlias, Record, RecordName, RowSource, Rows, record_ranges};
 use crate::send_as::{Grants, SendAsRecord};
+use crate::sending::{AccountSending, DomainSending};
 use crate::user_rules::{UserRules, UserRulesRecord};
 use estafette_types::{AccountId, Domain, DomainId, LocalPart, ShardId, Username};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -40,6 +41,8 @@ pub struct Directory {
     pub(crate) filters: BTreeMap<FilterScope, Arc<FilterPolicy>>,
     pub(crate) user_rules: HashMap<AccountId, Arc<UserRules>>,
     pub(crate) send_as: HashMap<AccountId, Grants>,
+    pub(crate) domain_sending: HashMap<DomainId, DomainSending>,
+    pub(crate) account_sending: BTreeMap<AccountId, AccountSending>,
 }
 
 /// A prefix and its accounts, by the number in their usernames.
@@ -237,6 +240,8 @@ impl Directory {
                 self.user_rules.insert(account, Arc::new(user_rules));
             }
             Record::SendAs(SendAsRecord { account, grants }) => drop(self.send_as.insert(account, grants)),
+            Record::DomainSending(domain, sending) => drop(self.domain_sending.insert(domain, sending)),
+            Record::AccountSending(account, sending) => drop(self.account_sending.insert(account, sending)),
         }
         Ok(())
     }
@@ -269,6 +274,8 @@ impl Directory {
             RecordName::Filter(scope) => drop(self.filters.remove(scope)),
             RecordName::UserRules(account) => self.forget_user_rules(*account),
             RecordName::SendAs(account) => drop(self.send_as.remove(account)),
+            RecordName::DomainSending(domain) => drop(self.domain_sending.remove(domain)),
+            RecordName::AccountSending(account) => drop(self.account_sending.remove(account)),
         }
         Ok(())
     }

@@ -14,13 +14,14 @@ mod members;
 mod plans;
 mod removal;
 mod send_as;
+mod sending;
 mod shards;
 mod user_rules;
 
 use crate::audit::{AuditDraft, AuditEntry};
 use crate::command::{Actor, Applied, At, Change, Command, Reply};
 use crate::error::Error;
-use crate::model::{Account, Alias, AliasId, Counters, Destination, HostedDomain, PlanId};
+use crate::model::{Account, Alias, AliasId, Counters, Destination, HostedDomain, PlanId, Role};
 use crate::refusal::Refusal;
 use crate::rows::{Record, RecordName, Rows, audit_range, audit_row};
 use crate::tables::{Directory, DomainEntry, Holder};
@@ -41,6 +42,8 @@ struct Draft<'a> {
     directory: &'a Directory,
     time_ms: u64,
     actor: String,
+    /// Whether the actor has the permissions of an operator.
+    by_operator: bool,
     counters: Counters,
     writes: Vec<Write>,
     audit: AuditDraft,
@@ -116,8 +119,12 @@ impl Directory {
             }
         };
         let audit = AuditDraft { domain: self.domain_of(&command.change), ..AuditDraft::default() };
-        let mut draft =
-            Draft { directory: self, time_ms, actor, counters: self.counters, writes: Vec::new(), audit };
+        let by_operator = match command.actor {
+            Actor::System | Actor::Console => true,
+            Actor::Account(id) => self.need_account(id)?.role == Role::Operator,
+        };
+        let (counters, writes) = (self.counters, Vec::new());
+        let mut draft = Draft { directory: self, time_ms, actor, by_operator, counters, writes, audit };
         let reply = draft.change(&command.change)?;
         Ok((draft, reply))
     }
@@ -160,6 +167,7 @@ impl Directory {
 }
 
 impl Draft<'_> {
+    #[allow(clippy::too_many_lines, reason = "one arm for each command")]
     fn change(&mut self, change: &Change) -> Result<Reply, Refusal> {
         match change {
             Change::CreatePlan(fields) => self.create_plan(fields),
@@ -227,6 +235,10 @@ impl Draft<'_> {
             }
             Change::SetSieve { account, rules } => self.set_sieve(*account, rules.as_deref()),
             Change::SetSendAs { account, sender, granted } => self.set_send_as(*account, sender, *granted),
+            Change::ChangeDomainSending { domain, change } => self.change_domain_sending(*domain, change),
+            Change::ChangeAccountLimits { account, limits } => self.change_account_limits(*account, limits),
+            Change::HoldSending { account, reason } => self.hold_sending(*account, reason),
+            Change::ReleaseSending { account } => self.release_sending(*account),
         }
     }
 

@@ -91,6 +91,9 @@ impl Draft<'_> {
         if self.directory.filter_policy(FilterScope::Domain(id)).is_some() {
             self.remove(RecordName::Filter(FilterScope::Domain(id)));
         }
+        if self.directory.domain_sending.contains_key(&id) {
+            self.remove(RecordName::DomainSending(id));
+        }
         self.remove(RecordName::Domain(id));
         let removed = entry.accounts.iter().filter_map(|id| self.directory.account(*id));
         Ok(Reply::Removed(removed.flat_map(|account| self.removed(account)).collect()))
@@ -153,6 +156,9 @@ impl Draft<'_> {
             }
             if self.directory.send_as.contains_key(id) {
                 self.remove(RecordName::SendAs(*id));
+            }
+            if self.directory.account_sending.contains_key(id) {
+                self.remove(RecordName::AccountSending(*id));
             }
         }
         Ok(())

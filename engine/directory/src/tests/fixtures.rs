@@ -16,6 +16,10 @@ use crate::password::PasswordHash;
 use crate::refusal::LimitKind;
 use crate::rows::{DomainAlias, Record, RecordName, audit_row, read_audit};
 use crate::send_as::{SendAsRecord, SenderPattern};
+use crate::sending::{
+    AccountSending, DomainSending, DomainSendingChange, Language, MtaSts, MtaStsMode, SendingHold,
+    SendingLimit, SendingLimits,
+};
 use crate::user_rules::UserRulesRecord;
 use crate::{Applied, Responder, Settings, SieveScript, UserRules};
 use estafette_raft::NodeId;
@@ -215,6 +219,35 @@ fn send_as() -> Record {
     Record::SendAs(SendAsRecord { account: AccountId(258), grants })
 }
 
+fn sending() -> Vec<Record> {
+    let limits = SendingLimits {
+        operator: SendingLimit::RATES.into_iter().zip(1..).collect(),
+        administrator: [(SendingLimit::MessageSize, 300)].into(),
+    };
+    let mta_sts = MtaSts { mode: MtaStsMode::Enforce, max_age_seconds: 300 };
+    let domain = DomainSending { limits, language: Language::Fr, pool: Some("p".into()), mta_sts };
+    let hold = Some(SendingHold { since_ms: 300, by: "a".into(), reason: "b".into() });
+    let account = AccountSending { limits: SendingLimits::default(), hold, released_ms: 5 };
+    vec![Record::DomainSending(DomainId(3), domain), Record::AccountSending(AccountId(258), account)]
+}
+
+fn changes_of_sending() -> Vec<Change> {
+    let account = AccountId(258);
+    let change = DomainSendingChange {
+        limits: vec![(SendingLimit::MessageSize, Some(300))],
+        language: Some(Language::En),
+        pool: Some(None),
+        mta_sts_mode: Some(MtaStsMode::Testing),
+        mta_sts_max_age_seconds: Some(300),
+    };
+    vec![
+        Change::ChangeDomainSending { domain: DomainId(3), change },
+        Change::ChangeAccountLimits { account, limits: vec![(SendingLimit::MessagesPerDay, None)] },
+        Change::HoldSending { account, reason: "a".into() },
+        Change::ReleaseSending { account },
+    ]
+}
+
 fn user_rules() -> UserRules {
     UserRules {
         bcc: [("j".to_owned(), vec![to("x@example.net")])].into(),
@@ -252,7 +285,7 @@ fn rows() {
         fields: vec![AuditField { name: "to".into(), before: None, after: Some("x".into()) }],
     };
     let entries = origins().map(entry);
-    let records = [records(), records_of_cluster(), vec![send_as()]].concat();
+    let records = [records(), records_of_cluster(), vec![send_as()], sending()].concat();
     let record_rows = records.iter().map(|record| record.row().unwrap());
     let made: Vec<_> = record_rows.chain(entries.iter().map(|entry| audit_row(entry).unwrap())).collect();
     let made: Vec<_> =
@@ -267,7 +300,7 @@ fn rows() {
     }
     // Every kind of row is there: records, the audit (10), records of the cluster.
     let kinds: HashSet<u8> = lines(ROWS).iter().map(|line| hex::decode(line[0]).unwrap()[1]).collect();
-    assert_eq!(kinds, (1..=22).collect());
+    assert_eq!(kinds, (1..=24).collect());
     let removed = RecordName::DomainAlias(name("example.test"));
     assert!(lines(ROWS).iter().any(|line| hex::decode(line[0]).unwrap() == removed.key()));
 }
@@ -440,7 +473,8 @@ fn filter_change() -> FilterChange {
 
 #[test]
 fn commands() {
-    let changes = [changes_of_domains(), changes_of_accounts(), changes_of_cluster()].concat();
+    let changes =
+        [changes_of_domains(), changes_of_accounts(), changes_of_cluster(), changes_of_sending()].concat();
     let kinds: HashSet<_> = changes.iter().map(discriminant).collect();
     assert_eq!(kinds.len(), variants::<Change>(), "a change has no line");
     let actors = [Actor::System, Actor::Console, Actor::Account(AccountId(300))];

@@ -14,6 +14,7 @@ mod properties;
 mod resolution;
 mod rights;
 mod send_as;
+mod sending;
 mod user_rules;
 
 use crate::command::{
