@@ -4,6 +4,7 @@
 //! - [`server`] is an [`estafette_machine::Machine`] that replies to the client and sends requests
 //!   to the engine.
 //! - [`client`] sends messages to another server, and reports one outcome per recipient.
+//! - [`BounceClass`] names the cause of a negative reply.
 //!
 //! This crate opens no socket, reads no clock and knows nothing about mailboxes.
 //!
@@ -18,12 +19,14 @@
 //! ```
 #![forbid(unsafe_code)]
 
+mod bounce;
 pub mod client;
 pub mod codec;
 mod error;
 mod reply;
 pub mod server;
 
+pub use bounce::BounceClass;
 pub use error::Error;
 pub use estafette_sasl::Secret;
 pub use reply::{REPLY_LINES_MAX, REPLY_TEXT_MAX, Reply, ReplyClass};
