@@ -72,6 +72,14 @@ def account(server):
     return server.accounts[server.given]
 
 
+@pytest.fixture(scope="module")
+def internet(tmp_path_factory):
+    """A private internet, inside which all later tests of the file run; see `internet.py`."""
+    from internet import Internet  # Its libraries are slow to import, and most files do not need them.
+    with Internet(tmp_path_factory.mktemp("internet")) as made:
+        yield made
+
+
 def beside(name, variable):
     """Finds a harness program through an environment variable, or next to the server binary."""
     named = os.environ.get(variable)

@@ -79,6 +79,7 @@ TESTS = {
     "test_import.py::test_offlineimap_tree": "full",
     "test_inbox.py": "default three_nodes",
     "test_inbox.py::test_a_large_inbox_is_renamed_whole": "full three_nodes",
+    "test_internet.py": "default any_driver",
     "test_large.py": "full serial",
     "test_login_blocks.py": "default three_nodes any_driver",
     "test_monitoring.py": "full cluster",

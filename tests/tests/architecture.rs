@@ -35,6 +35,7 @@ const EDGES: &[(&str, &str)] = &[
     ("filter", "message mime"),
     ("reactor", "machine proxy types"),
     ("mesh", ""),
+    ("net", "types"),
     ("api-types", ""),
     // Layer 2.
     ("queue", "mailbox raft smtp storage types"),
@@ -60,14 +61,14 @@ const EDGES: &[(&str, &str)] = &[
     (
         "api",
         "antispam api-types auth cluster delivery directory filter mailbox \
-        mailstore mesh peers queue raft sieve storage types",
+        mailstore mesh net peers queue raft sieve storage types",
     ),
     // The program.
     ("cli", "api-types mailfile types"),
     (
         "server",
         "access antispam api api-types auth cli cluster delivery directory \
-        filter inbound mailstore outbound peers raft reactor storage types",
+        filter inbound mailstore net outbound peers raft reactor storage types",
     ),
 ];
 

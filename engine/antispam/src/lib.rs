@@ -215,7 +215,7 @@ impl Antispam {
     fn network(&self) -> Option<Arc<Network>> {
         let start = || {
             let settings = estafette_filter::network::Settings {
-                servers: self.settings().dns.clone(),
+                servers: self.settings().resolvers().to_vec(),
                 hostname: self.hostname.clone(),
                 dnsbl: self.settings().dnsbl.clone(),
                 uribl: self.settings().uribl.clone(),

@@ -32,9 +32,13 @@ pub struct Settings {
     /// How long after its last message a sender that passed greylisting stays exempt. Range: 1d to
     /// 3650d.
     pub greylist_lifetime: TimeSpan,
-    /// The DNS resolvers, each as "address:port". If empty, those of the system are used. DNS
-    /// checks apply to clients in `allow_clients` only if resolvers are listed here.
+    /// The DNS resolvers of the filter, each as "address:port". If empty, `dns.resolvers` or those
+    /// of the system are used. DNS checks apply to clients in `allow_clients` only if resolvers are
+    /// listed here.
     pub dns: Vec<SocketAddr>,
+    /// The value of `dns.resolvers`.
+    #[serde(skip)]
+    pub default_dns: Vec<SocketAddr>,
     /// The timeout for all DNS lookups of one message together. Range: 50ms to 30s.
     pub dns_timeout: TimeSpan,
     /// The DNS blocklists of client IP addresses (RFC 5782). A client counts as listed if at least
@@ -110,6 +114,7 @@ impl Default for Settings {
             greylist_delay: TimeSpan::minutes(15),
             greylist_lifetime: TimeSpan::days(36),
             dns: Vec::new(),
+            default_dns: Vec::new(),
             dns_timeout: TimeSpan::seconds(3),
             dnsbl: ["zen.spamhaus.org", "bl.spamcop.net", "psbl.surriel.com"].map(str::to_owned).into(),
             uribl: ["dbl.spamhaus.org", "multi.surbl.org", "multi.uribl.com"].map(str::to_owned).into(),
@@ -140,6 +145,11 @@ impl Default for Settings {
 }
 
 impl Settings {
+    /// Returns the resolvers that the filter asks. If empty, those of the system apply.
+    pub(crate) fn resolvers(&self) -> &[SocketAddr] {
+        if self.dns.is_empty() { &self.default_dns } else { &self.dns }
+    }
+
     /// Checks the ranges of all values.
     ///
     /// # Errors

@@ -97,6 +97,8 @@ pub struct Services {
     pub peers: Arc<Peers>,
     /// The mailboxes and queues.
     pub mail: Arc<MailStore>,
+    /// The DNS resolver and guarded connections to the internet.
+    pub net: estafette_net::Net,
     /// Checks logins and hashes passwords.
     pub auth: Arc<Authenticator>,
     /// The spam filter.

@@ -36,6 +36,7 @@ pub(crate) fn start(
     };
     let sender = Sender::new(mail.store().clone(), acceptor.clone(), Arc::clone(mail.wakeup()), settings)?;
     peers.start(tasks);
+    tasks.spawn(services.net.resolver().clone().monitor());
     auth.start(tasks);
     antispam.start(acceptor, tasks);
     cluster.start(tasks);

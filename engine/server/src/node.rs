@@ -60,6 +60,8 @@ pub(crate) enum StartError {
     #[error(transparent)]
     Peers(#[from] estafette_peers::Error),
     #[error(transparent)]
+    Net(#[from] estafette_net::Error),
+    #[error(transparent)]
     Cluster(#[from] estafette_cluster::Error),
     #[error("cannot install the signal handlers: {0}")]
     Signals(std::io::Error),

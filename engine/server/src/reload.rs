@@ -81,6 +81,7 @@ fn reloadable(running: &Config, wanted: &Config) -> Config {
     let mut new = Config { smtp, imap, pop3, relay, queue, filter, ..running.clone() };
     (new.tls.certificates, new.log.filter) = (tls.certificates, log.filter);
     (new.filter.ocr, new.filter.rules) = (running.filter.ocr.clone(), running.filter.rules.clone());
+    new.filter.default_dns.clone_from(&running.dns.resolvers);
     let Settings { max_concurrent_hashes, cache_ttl, cache_entries, argon2_memory, argon2_passes, .. } =
         running.login;
     new.login =

@@ -72,6 +72,7 @@ pub(crate) async fn open(
         peers,
         mail,
         auth,
+        net: estafette_net::Net::new(&config.dns, &config.egress)?,
         antispam,
         membership,
         shared_state,

@@ -63,6 +63,16 @@ const NODE: &[Metric] = &[
         &[],
         "1 if the node accepts mail: every Raft group has a leader, and the store is writable.",
     ),
+    counter(
+        "estafette_dns_lookups_total",
+        &[("result", &["answered", "failed"])],
+        "DNS look-ups that missed the cache, except the spam filter's. An absent name counts as answered.",
+    ),
+    gauge(
+        "estafette_dnssec_available",
+        &[],
+        "1 if a trusted resolver validates DNSSEC, which DANE requires.",
+    ),
     gauge(
         "estafette_directory_entries",
         &[("kind", &["domains", "accounts", "aliases"])],

@@ -28,6 +28,8 @@ pub(crate) struct Config {
     pub(crate) listen: Listen,
     pub(crate) tls: TlsConfig,
     pub(crate) sessions: SessionsConfig,
+    pub(crate) dns: estafette_net::DnsSettings,
+    pub(crate) egress: estafette_net::EgressSettings,
     pub(crate) login: estafette_auth::Settings,
     pub(crate) smtp: estafette_inbound::Settings,
     pub(crate) filter: estafette_antispam::Settings,
@@ -259,8 +261,9 @@ impl Config {
         let table: toml::Table =
             text.parse().map_err(|e: toml::de::Error| ConfigError::Syntax(e.to_string()))?;
         known::check(&table)?;
-        let config: Config =
+        let mut config: Config =
             table.try_into().map_err(|e: toml::de::Error| ConfigError::Value(e.to_string()))?;
+        config.filter.default_dns.clone_from(&config.dns.resolvers);
         config.validate()?;
         crate::logging::filter(&config.log.filter)?;
         Ok(config)
@@ -273,6 +276,7 @@ impl Config {
         ) -> impl Fn(E) -> ConfigError {
             move |error| ConfigError::Unusable { key, source: Box::new(error) }
         }
+        self.egress.check().map_err(unusable("egress.ca"))?;
         self.tls
             .files()
             .iter()
@@ -288,6 +292,7 @@ impl Config {
         let is_name = hostname.is_empty() || estafette_types::Domain::parse(hostname).is_ok();
         check_range("node.hostname", is_name, "a domain name, or empty")?;
         check_range("node.shards", self.node.shards <= 256, "at most 256")?;
+        self.dns.validate()?;
         self.smtp.validate()?;
         self.imap.validate()?;
         self.login.validate()?;

@@ -175,6 +175,7 @@ async fn services(node: &TestNode, config: &Config) -> Services {
         cluster: ClusterController::new(cluster, Arc::clone(&mail)),
         membership: Membership::new(Arc::clone(&peers), Arc::clone(&node.network), config.cluster.clone()),
         peers,
+        net: estafette_net::Net::new(&config.dns, &config.egress).unwrap(),
         mail,
         shared_state: group,
         hostname: "mail.example.org".into(),
