@@ -20,6 +20,8 @@ const EDGES: &[(&str, &str)] = &[
     ("mime", ""),
     ("sasl", ""),
     ("proxy", ""),
+    ("srs", ""),
+    ("dkim", "mime"),
     ("message", "mime"),
     ("smtp", "machine sasl types"),
     ("imap", "machine mime sasl types"),
@@ -44,7 +46,7 @@ const EDGES: &[(&str, &str)] = &[
     ("mailstore", "directory mailbox mesh mime peers queue raft storage types"),
     // Layer 4.
     ("auth", "directory peers raft reactor storage types"),
-    ("delivery", "directory filter machine mailbox mailstore mime queue raft sieve storage types"),
+    ("delivery", "directory filter machine mailbox mailstore mime queue raft sieve srs storage types"),
     // Layer 5.
     ("antispam", "delivery directory filter mailbox mailstore mime queue raft sieve smtp storage types"),
     ("outbound", "delivery mailbox mailstore mime queue raft smtp storage types"),

@@ -220,6 +220,8 @@ impl Antispam {
             targets.outside.first().filter(|_| accounts.is_empty()).map(|target| match target.via {
                 Via::Alias(alias) => alias.0 | OF_ALIAS,
                 Via::Group(account) | Via::Forwarding(account) | Via::Copy(account) => account.0,
+                // No alias has this ID.
+                Via::Srs => u64::MAX,
             });
         ResolvedRecipient { owner, accounts, is_shared: targets.sole().is_none(), forwarder }
     }

@@ -35,6 +35,7 @@ mod plan;
 mod queue;
 mod send_as;
 mod session;
+mod signing;
 pub mod socket;
 mod status;
 mod user_rules;
@@ -73,6 +74,9 @@ pub use send_as::SendAsGrant;
 pub use session::{
     EndSessionsQuery, EndedSessions, LiftedBlocks, LoginBlock, LoginBlockQuery, LoginBlockScope, Session,
     SessionPage, SessionQuery,
+};
+pub use signing::{
+    DkimAlgorithm, DkimImport, DkimKey, DkimRotation, DkimState, NewSrsSecrets, Srs, SrsUpdate,
 };
 pub use status::{
     ClassifierStatus, DiskSpace, GroupStatus, Limits, Liveness, NodeStatus, Readiness, ShardLoad,

@@ -27,6 +27,12 @@ fn names_of_variants_match_their_json() {
     for role in [Role::Owner, Role::DomainAdministrator, Role::Operator] {
         assert_eq!(to_value(role).unwrap(), role.as_str());
     }
+    for algorithm in [DkimAlgorithm::Rsa, DkimAlgorithm::Ed25519] {
+        assert_eq!(to_value(algorithm).unwrap(), algorithm.as_str());
+    }
+    for state in [DkimState::Pending, DkimState::Active, DkimState::Retired, DkimState::Removable] {
+        assert_eq!(to_value(state).unwrap(), state.as_str());
+    }
     for action in SpamAction::ALL {
         assert_eq!(to_value(action).unwrap(), action.as_str());
     }

@@ -262,6 +262,8 @@ fn refusal_status(refusal: &Refusal) -> StatusCode {
         | Refusal::HasSubdomains
         | Refusal::AdministratorNeeded { .. }
         | Refusal::LastOperator
+        | Refusal::DkimKeyActive { .. }
+        | Refusal::DkimKeyPending { .. }
         | Refusal::DefaultAddress { .. }
         | Refusal::PrimaryAddress
         | Refusal::ShardInUse { .. }

@@ -48,6 +48,9 @@ pub enum DomainCommand {
     /// Manage domain aliases
     #[command(subcommand)]
     Alias(DomainAliasCommand),
+    /// Manage the DKIM keys of a domain or domain alias
+    #[command(subcommand)]
+    Dkim(crate::signing::DkimCommand),
     /// Set the recipient of mail to unknown addresses
     CatchAll {
         /// The name of the domain
@@ -192,6 +195,7 @@ impl DomainCommand {
         let alias_path = |name: &str, alias: &str| format!("{}/aliases/{}", path(name), escape(alias));
         let (details, sentence): (wire::DomainDetails, String) = match self {
             DomainCommand::Create(create) => return create.run(context, &mut client).await,
+            DomainCommand::Dkim(command) => return command.run(context, &mut client).await,
             DomainCommand::List { search } => {
                 let items = client.list("/domains", None, &search, |domain: &wire::Domain| domain.id).await?;
                 return context.output.list(&items, &COLUMNS);

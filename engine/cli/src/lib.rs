@@ -37,6 +37,7 @@ mod plan;
 mod queue;
 mod send_as;
 mod session;
+mod signing;
 mod status;
 mod trace;
 mod units;
@@ -90,6 +91,9 @@ pub enum Command {
     /// Manage the delivery queue
     #[command(subcommand)]
     Queue(queue::QueueCommand),
+    /// Manage the rewriting of senders on forwarded mail (SRS)
+    #[command(subcommand)]
+    Srs(signing::SrsCommand),
     /// List and end the sessions of logged-in clients
     #[command(subcommand)]
     Session(session::SessionCommand),
@@ -130,6 +134,7 @@ impl Command {
                 Command::Operator(command) => command.run(context).await,
                 Command::Mailbox(command) => command.run(context).await,
                 Command::Queue(command) => command.run(context).await,
+                Command::Srs(command) => command.run(context).await,
                 Command::Session(command) => command.run(context).await,
                 Command::LoginBlock(command) => command.run(context).await,
                 Command::Import(command) => command.run(context).await,

@@ -137,6 +137,8 @@ pub enum Problem {
     Bounce,
     /// Alias expansion loops or yields too many targets (5.4.6).
     Loop,
+    /// The SRS address is malformed, forged or expired (5.1.1).
+    Srs(estafette_srs::Error),
     /// The account is over quota (4.2.2).
     OverQuota,
     /// The mailbox has reached a limit other than the quota (4.2.2).
@@ -156,6 +158,7 @@ impl Problem {
             }
             Problem::Suspended | Problem::OverQuota | Problem::MailboxFull | Problem::DiskFull => true,
             Problem::Fault(_) => true,
+            Problem::Srs(_) => false,
         }
     }
 }
@@ -251,6 +254,12 @@ impl Acceptor {
         Route { targets: self.targets(path, relay), revision }
     }
 
+    /// Returns whether `path` is an SRS address and `sender` cannot be that of a bounce.
+    pub fn is_misused_srs(&self, sender: &estafette_types::ReversePath, path: &ForwardPath) -> bool {
+        let ForwardPath::Address(address) = path else { return false };
+        crate::srs::is_srs(&self.directory().read(), address) && !crate::srs::is_bounce_sender(sender)
+    }
+
     /// Returns `known` if the directory has not changed since it was resolved, and resolves otherwise.
     pub fn refresh(&self, known: Option<Route>, path: &ForwardPath, relay: bool) -> Route {
         let current = known.filter(|route| route.revision == self.directory().revision());
@@ -261,7 +270,7 @@ impl Acceptor {
         let directory = self.directory().read();
         let resolution = match self.unless_postmaster(path, &directory) {
             None => directory.resolve_postmaster(),
-            Some(address) => directory.resolve(address),
+            Some(address) => crate::srs::resolve(&directory, address)?,
         };
         match resolution {
             Resolution::Deliver(targets) => Ok(targets),

@@ -26,6 +26,7 @@ mod accept;
 pub mod compose;
 mod loops;
 mod plan;
+mod srs;
 pub mod user_rules;
 
 pub use accept::{

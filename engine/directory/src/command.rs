@@ -5,6 +5,7 @@
 //! readable.
 
 use crate::cluster::{AuthorityKey, Migration, NodeState};
+use crate::dkim::DkimChange;
 use crate::filter::{FilterChange, FilterScope};
 use crate::model::{
     AliasId, AliasOptions, CatchAll, Destination, Forwarding, PlanFields, PlanId, PlanSource, Role, Services,
@@ -14,6 +15,7 @@ use crate::password::PasswordHash;
 use crate::refusal::Refusal;
 use crate::send_as::SenderPattern;
 use crate::sending::{DomainSendingChange, LimitChanges};
+use crate::srs::SrsChange;
 use crate::user_rules::Responder;
 use estafette_raft::NodeId;
 use estafette_types::{AccountId, Address, Domain, DomainId, LocalPart, ShardId, Username};
@@ -374,6 +376,15 @@ pub enum Change {
         /// The account.
         account: AccountId,
     },
+    /// Changes the DKIM keys of a domain or a domain alias.
+    Dkim {
+        /// The name that the keys sign for.
+        name: Domain,
+        /// The change.
+        change: DkimChange,
+    },
+    /// Changes the settings or the secrets of SRS.
+    Srs(SrsChange),
 }
 
 /// The arguments of [`Change::InitCluster`].
@@ -583,6 +594,9 @@ impl Change {
             Change::ChangeAlias { .. } => "alias.change",
             Change::DeleteAlias { .. } => "alias.delete",
             Change::SetCatchAll { .. } => "domain.catch-all",
+            Change::Dkim { change, .. } => change.code(),
+            Change::Srs(SrsChange::Update { .. }) => "srs.change",
+            Change::Srs(_) => "srs.secrets",
             Change::SetShards { .. } => "cluster.shards",
             Change::AssignShard { .. } => "account.shard",
             Change::SetSettings(_) => "cluster.settings",

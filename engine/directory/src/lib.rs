@@ -30,6 +30,7 @@ mod audit;
 mod cluster;
 mod command;
 mod decide;
+mod dkim;
 mod encoding;
 mod error;
 mod filter;
@@ -45,6 +46,7 @@ mod rights;
 mod rows;
 mod send_as;
 mod sending;
+mod srs;
 mod tables;
 mod user_rules;
 mod view;
@@ -60,6 +62,7 @@ pub use command::{
     AccountChange, Actor, Administrator, Applied, At, Change, Command, DomainChange, NewAccount, NewAlias,
     NewCluster, NewDomain, NodeChange, Origin, QuotaChoice, Removed, Reply,
 };
+pub use dkim::{DkimAlgorithm, DkimChange, DkimKey, DkimState, NewDkimKey, SigningSecret};
 pub use error::Error;
 pub use filter::{FILE_ENTRY, FilterChange, FilterPolicy, FilterScope, SpamMode, matches_entry};
 pub use info::{
@@ -82,6 +85,7 @@ pub use sending::{
     AccountSending, DomainSending, DomainSendingChange, Language, LimitChanges, MtaSts, MtaStsMode,
     SendingHold, SendingLimit, SendingLimits, UNLIMITED,
 };
+pub use srs::{SrsChange, SrsSettings};
 pub use tables::Directory;
 pub use user_rules::{Responder, SieveScript, TRACKED_MAX, UserRules};
 pub use view::View;

@@ -279,6 +279,27 @@ pub enum Refusal {
         /// The address or pattern.
         sender: String,
     },
+    /// The domain has no DKIM key with this selector.
+    #[error("the domain has no DKIM key with the selector {selector}")]
+    UnknownDkimKey {
+        /// The selector.
+        selector: String,
+    },
+    /// The active RSA key cannot be removed.
+    #[error("the DKIM key {selector} signs the domain's mail; rotate to a new key first")]
+    DkimKeyActive {
+        /// The selector.
+        selector: String,
+    },
+    /// Another key of the same algorithm is pending.
+    #[error("the DKIM key {selector} is still pending; publish its record, or remove it")]
+    DkimKeyPending {
+        /// The selector of the pending key.
+        selector: String,
+    },
+    /// The selector is not valid in the DNS.
+    #[error("a selector consists of letters, digits, '-', '_' and '.', and must fit into a DNS name")]
+    InvalidSelector,
 }
 
 impl Refusal {
@@ -335,6 +356,10 @@ impl Refusal {
             Refusal::NotMigrating => "no-migration",
             Refusal::UnknownResponder { .. } => "unknown-auto-reply",
             Refusal::UnknownGrant { .. } => "unknown-grant",
+            Refusal::UnknownDkimKey { .. } => "unknown-dkim-key",
+            Refusal::DkimKeyActive { .. } => "dkim-key-active",
+            Refusal::DkimKeyPending { .. } => "dkim-key-pending",
+            Refusal::InvalidSelector => "invalid-selector",
         }
     }
 
@@ -348,6 +373,7 @@ impl Refusal {
                 | Refusal::UnknownAlias
                 | Refusal::UnknownResponder { .. }
                 | Refusal::UnknownGrant { .. }
+                | Refusal::UnknownDkimKey { .. }
                 | Refusal::UnknownNode { .. }
                 | Refusal::UnknownToken
         )

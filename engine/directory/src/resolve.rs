@@ -93,6 +93,8 @@ pub enum Via {
     Forwarding(AccountId),
     /// The Bcc list of one of the account's addresses.
     Copy(AccountId),
+    /// A bounce to an SRS address, which returns to the original sender.
+    Srs,
 }
 
 /// A vertex of the expansion graph.
@@ -568,7 +570,7 @@ impl Targets {
         let sent_on =
             self.outside.iter().filter(|target| !target.is_bcc).filter_map(|target| match target.via {
                 Via::Forwarding(account) => Some(account),
-                Via::Alias(_) | Via::Group(_) | Via::Copy(_) => None,
+                Via::Alias(_) | Via::Group(_) | Via::Copy(_) | Via::Srs => None,
             });
         let mailboxes = self.mailboxes.iter().filter(|mailbox| !mailbox.is_bcc);
         let mut accounts: Vec<_> = mailboxes.map(|mailbox| mailbox.account).chain(sent_on).collect();

@@ -39,7 +39,7 @@ impl Directory {
             | Change::ChangeDomainSending { domain, .. }
             | Change::SetCatchAll { domain, .. } => Some(*domain),
             Change::ChangeFilter { scope: FilterScope::Domain(domain), .. } => Some(*domain),
-            Change::RemoveDomainAlias { name } => self.names.get(name).copied(),
+            Change::RemoveDomainAlias { name } | Change::Dkim { name, .. } => self.names.get(name).copied(),
             Change::CreateAlias(alias) => Some(alias.domain),
             Change::ChangeAlias { alias, .. } | Change::DeleteAlias { alias } => {
                 self.alias(*alias).map(|alias| alias.domain)
@@ -166,6 +166,7 @@ fn administrator_may(change: &Change) -> bool {
         | Change::SetForwarding { .. }
         | Change::ChangeMembers { .. }
         | Change::CreateAlias(_)
+        | Change::Dkim { .. }
         | Change::ChangeAlias { .. }
         | Change::DeleteAlias { .. }
         | Change::ChangeFilter { .. }

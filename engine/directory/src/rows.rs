@@ -6,12 +6,14 @@
 
 use crate::audit::AuditEntry;
 use crate::cluster::{Cluster, ClusterNode, FormerNode, JoinToken, Migration, Placement};
+use crate::dkim::DkimRecord;
 use crate::encoding::{decode, encode};
 use crate::error::Error;
 use crate::filter::{FilterRecord, FilterScope};
 use crate::model::{Account, Alias, AliasId, Counters, HostedDomain, Plan, PlanId, Prefix, Settings};
 use crate::send_as::SendAsRecord;
 use crate::sending::{AccountSending, DomainSending};
+use crate::srs::SrsSettings;
 use crate::user_rules::UserRulesRecord;
 use estafette_raft::NodeId;
 use estafette_types::{AccountId, Domain, DomainId, ShardId};
@@ -86,6 +88,8 @@ enum Kind {
     SendAs = 22,
     DomainSending = 23,
     AccountSending = 24,
+    Dkim = 25,
+    Srs = 26,
 }
 
 impl Kind {
@@ -103,7 +107,7 @@ impl Kind {
             MigrationRate,
             LastMigration,
         ];
-        let later = [Filter, UserRules, SendAs, DomainSending, AccountSending];
+        let later = [Filter, UserRules, SendAs, DomainSending, AccountSending, Dkim, Srs];
         mail.into_iter().chain(cluster).chain(later).find(|kind| *kind as u8 == byte)
     }
 
@@ -142,6 +146,8 @@ pub(crate) enum Record {
     LastMigration(u64),
     Filter(FilterRecord),
     UserRules(UserRulesRecord),
+    Dkim(DkimRecord),
+    Srs(SrsSettings),
     SendAs(SendAsRecord),
     DomainSending(DomainId, DomainSending),
     AccountSending(AccountId, AccountSending),
@@ -160,6 +166,7 @@ pub(crate) enum RecordName {
     Plan(PlanId),
     Domain(DomainId),
     DomainAlias(Domain),
+    Dkim(Domain),
     Account(AccountId),
     Alias(AliasId),
     Node(NodeId),
@@ -179,6 +186,7 @@ impl RecordName {
             RecordName::Plan(id) => Kind::Plan.key(&id.0.to_be_bytes()),
             RecordName::Domain(id) => Kind::Domain.key(&id.0.to_be_bytes()),
             RecordName::DomainAlias(name) => Kind::DomainAlias.key(name.as_str().as_bytes()),
+            RecordName::Dkim(name) => Kind::Dkim.key(name.as_str().as_bytes()),
             RecordName::Account(id) => Kind::Account.key(&id.0.to_be_bytes()),
             RecordName::Alias(id) => Kind::Alias.key(&id.0.to_be_bytes()),
             RecordName::Node(id) => Kind::Node.key(&id.0.to_be_bytes()),
@@ -215,6 +223,8 @@ impl Record {
                 let key = RecordName::DomainAlias(r.name.clone()).key();
                 (key, encode(ROW_VERSION, "a domain alias", r)?)
             }
+            Record::Dkim(r) => (RecordName::Dkim(r.name.clone()).key(), encode(ROW_VERSION, "DKIM keys", r)?),
+            Record::Srs(r) => (Kind::Srs.key(&[]), encode(ROW_VERSION, "the SRS settings", r)?),
             Record::Account(r) => (RecordName::Account(r.id).key(), encode(ROW_VERSION, "an account", r)?),
             Record::Alias(r) => (RecordName::Alias(r.id).key(), encode(ROW_VERSION, "an alias", r)?),
             Record::Cluster(r) => (Kind::Cluster.key(&[]), encode(ROW_VERSION, "the row of the cluster", r)?),
@@ -279,6 +289,8 @@ impl Record {
             Kind::DomainAlias => Record::DomainAlias(decode(ROW_VERSION, "a domain alias", value)?),
             Kind::Account => Record::Account(decode(ROW_VERSION, "an account", value)?),
             Kind::Alias => Record::Alias(decode(ROW_VERSION, "an alias", value)?),
+            Kind::Dkim => Record::Dkim(decode(ROW_VERSION, "DKIM keys", value)?),
+            Kind::Srs => Record::Srs(decode(ROW_VERSION, "the SRS settings", value)?),
             Kind::Audit => return Ok(None),
             Kind::Cluster => Record::Cluster(decode(ROW_VERSION, "the row of the cluster", value)?),
             Kind::Node => Record::Node(decode(ROW_VERSION, "a node", value)?),

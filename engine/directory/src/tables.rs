@@ -4,6 +4,7 @@
 //! the indexes through the same functions.
 
 use crate::cluster::ClusterTables;
+use crate::dkim::{DkimKey, DkimRecord};
 use crate::error::Error;
 use crate::filter::{FilterPolicy, FilterRecord, FilterScope};
 use crate::model::{
@@ -13,6 +14,7 @@ use crate::model::{
 use crate::rows::{DomainAlias, Record, RecordName, RowSource, Rows, record_ranges};
 use crate::send_as::{Grants, SendAsRecord};
 use crate::sending::{AccountSending, DomainSending};
+use crate::srs::SrsSettings;
 use crate::user_rules::{UserRules, UserRulesRecord};
 use estafette_types::{AccountId, Domain, DomainId, LocalPart, ShardId, Username};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -38,6 +40,8 @@ pub struct Directory {
     pub(crate) mentions: HashMap<AccountId, BTreeSet<Mention>>,
     pub(crate) shard_load: BTreeMap<ShardId, u64>,
     pub(crate) cluster: ClusterTables,
+    pub(crate) dkim: HashMap<Domain, Vec<DkimKey>>,
+    pub(crate) srs: SrsSettings,
     pub(crate) filters: BTreeMap<FilterScope, Arc<FilterPolicy>>,
     pub(crate) user_rules: HashMap<AccountId, Arc<UserRules>>,
     pub(crate) send_as: HashMap<AccountId, Grants>,
@@ -220,6 +224,8 @@ impl Directory {
                 self.link_alias(&alias)?;
                 self.aliases.insert(alias.id, Arc::new(alias));
             }
+            Record::Dkim(DkimRecord { name, keys }) => drop(self.dkim.insert(name, keys)),
+            Record::Srs(srs) => self.srs = srs,
             Record::Cluster(cluster) => self.cluster.cluster = Some(cluster),
             Record::Node(node) => drop(self.cluster.nodes.insert(node.id, node)),
             Record::FormerNode(node) => drop(self.cluster.former_nodes.insert(node.id, node)),
@@ -267,6 +273,7 @@ impl Directory {
                     self.unlink_alias(&old);
                 }
             }
+            RecordName::Dkim(name) => drop(self.dkim.remove(name)),
             RecordName::Node(id) => drop(self.cluster.nodes.remove(id)),
             RecordName::JoinToken(secret_hash) => drop(self.cluster.tokens.remove(secret_hash)),
             RecordName::Placement(shard) => drop(self.cluster.placements.remove(shard)),

@@ -16,6 +16,7 @@ pub(crate) fn of_problem(problem: &Problem) -> Reply {
         }
         Problem::Bounce => Reply::new(550, (5, 7, 1), "Recipient address rejected: Access denied"),
         Problem::Loop => Reply::new(550, (5, 4, 6), "Recipient address rejected: Mail forwarding loop"),
+        Problem::Srs(error) => Reply::new(550, (5, 1, 1), format!("Recipient address rejected: {error}")),
         Problem::OverQuota => over_quota(),
         Problem::MailboxFull => Reply::new(452, (4, 2, 2), "Mailbox full, try again later"),
         Problem::DiskFull => disk_full(),
@@ -27,6 +28,11 @@ pub(crate) fn of_problem(problem: &Problem) -> Reply {
             temporary()
         }
     }
+}
+
+/// Ordinary mail to an SRS address is not relayed.
+pub(crate) fn not_a_bounce() -> Reply {
+    Reply::new(550, (5, 7, 1), "Recipient address rejected: SRS addresses accept only bounces")
 }
 
 /// The reply for a failure of the store or of a shard.

@@ -204,6 +204,9 @@ impl SmtpService {
             route = self.inbound.acceptor.refresh(Some(route), &recipient.path, relay);
         }
         let targets = route.targets.as_ref().map_err(replies::of_problem)?;
+        if !relay && self.inbound.acceptor.is_misused_srs(&envelope.reverse_path, &recipient.path) {
+            return Err(replies::not_a_bounce());
+        }
         self.check_restrictions(recipient, envelope, client, targets).await?;
         if let Some(at) = targets.sole().and_then(|sole| self.inbound.mail.account_ref(sole)) {
             self.check_quota(at, envelope.declared_size.unwrap_or(0)).await?;

@@ -248,6 +248,7 @@ impl Draft<'_> {
         self.audit.object = domain.name.to_string();
         self.audit.changed("alias", Some(name), None);
         self.remove(RecordName::DomainAlias(name.clone()));
+        self.forget_name(name);
         Ok(Reply::Done)
     }
 

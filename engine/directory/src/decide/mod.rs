@@ -16,6 +16,7 @@ mod removal;
 mod send_as;
 mod sending;
 mod shards;
+mod signing;
 mod user_rules;
 
 use crate::audit::{AuditDraft, AuditEntry};
@@ -205,6 +206,8 @@ impl Draft<'_> {
             }
             Change::DeleteAlias { alias } => self.delete_alias(*alias),
             Change::SetCatchAll { domain, to } => self.set_catch_all(*domain, *to),
+            Change::Dkim { name, change } => self.change_dkim(name, change),
+            Change::Srs(change) => self.change_srs(change),
             Change::SetShards { shards } => self.set_shards(shards),
             Change::AssignShard { account, shard } => self.assign_shard(*account, *shard),
             Change::SetSettings(settings) => self.set_settings(settings),

@@ -80,7 +80,9 @@ impl Draft<'_> {
         for name in &entry.domain_aliases {
             self.audit.changed("alias", Some(name), None);
             self.remove(RecordName::DomainAlias(name.clone()));
+            self.forget_name(name);
         }
+        self.forget_name(&entry.record.name);
         if let Some(prefix) = self.directory.prefixes.get(&entry.record.prefix) {
             self.put(Record::Prefix(Prefix { domain: None, ..prefix.record.clone() }));
         }

@@ -248,6 +248,43 @@ fn changes_of_sending() -> Vec<Change> {
     ]
 }
 
+fn signing() -> Vec<Record> {
+    let key = |state| crate::DkimKey {
+        selector: "s".into(),
+        algorithm: crate::DkimAlgorithm::Ed25519,
+        private_key: signing::secret("k"),
+        public_key: vec![7],
+        state,
+        created_ms: 5,
+        since_ms: 300,
+    };
+    let keys =
+        [crate::DkimState::Pending, crate::DkimState::Active, crate::DkimState::Retired].map(key).into();
+    let srs =
+        crate::SrsSettings { disabled: true, domain: Some(name("a.b")), secrets: vec![signing::secret("k")] };
+    vec![Record::Dkim(crate::dkim::DkimRecord { name: name("a.b"), keys }), Record::Srs(srs)]
+}
+
+fn changes_of_signing() -> Vec<Change> {
+    use crate::{DkimChange, SrsChange};
+    let (key, selector) = (|| signing::key("s", crate::DkimAlgorithm::Rsa), || "s".to_owned());
+    let dkim = [
+        DkimChange::Initialize(key()),
+        DkimChange::Add { key: key(), activate: true },
+        DkimChange::Confirm { selector: selector(), public_key: vec![7] },
+        DkimChange::Activate { selector: selector() },
+        DkimChange::Remove { selector: selector() },
+    ];
+    let srs = [
+        SrsChange::Initialize(signing::secret("k")),
+        SrsChange::AddSecrets(vec![signing::secret("k")]),
+        SrsChange::RemoveOldSecrets,
+        SrsChange::Update { enabled: Some(true), domain: Some(Some(name("a.b"))) },
+    ];
+    let dkim = dkim.map(|change| Change::Dkim { name: name("a.b"), change });
+    dkim.into_iter().chain(srs.map(Change::Srs)).collect()
+}
+
 fn user_rules() -> UserRules {
     UserRules {
         bcc: [("j".to_owned(), vec![to("x@example.net")])].into(),
@@ -285,7 +322,7 @@ fn rows() {
         fields: vec![AuditField { name: "to".into(), before: None, after: Some("x".into()) }],
     };
     let entries = origins().map(entry);
-    let records = [records(), records_of_cluster(), vec![send_as()], sending()].concat();
+    let records = [records(), records_of_cluster(), vec![send_as()], sending(), signing()].concat();
     let record_rows = records.iter().map(|record| record.row().unwrap());
     let made: Vec<_> = record_rows.chain(entries.iter().map(|entry| audit_row(entry).unwrap())).collect();
     let made: Vec<_> =
@@ -300,7 +337,7 @@ fn rows() {
     }
     // Every kind of row is there: records, the audit (10), records of the cluster.
     let kinds: HashSet<u8> = lines(ROWS).iter().map(|line| hex::decode(line[0]).unwrap()[1]).collect();
-    assert_eq!(kinds, (1..=24).collect());
+    assert_eq!(kinds, (1..=26).collect());
     let removed = RecordName::DomainAlias(name("example.test"));
     assert!(lines(ROWS).iter().any(|line| hex::decode(line[0]).unwrap() == removed.key()));
 }
@@ -473,8 +510,14 @@ fn filter_change() -> FilterChange {
 
 #[test]
 fn commands() {
-    let changes =
-        [changes_of_domains(), changes_of_accounts(), changes_of_cluster(), changes_of_sending()].concat();
+    let changes = [
+        changes_of_domains(),
+        changes_of_accounts(),
+        changes_of_cluster(),
+        changes_of_sending(),
+        changes_of_signing(),
+    ]
+    .concat();
     let kinds: HashSet<_> = changes.iter().map(discriminant).collect();
     assert_eq!(kinds.len(), variants::<Change>(), "a change has no line");
     let actors = [Actor::System, Actor::Console, Actor::Account(AccountId(300))];
@@ -567,6 +610,10 @@ fn refusals() -> Vec<Refusal> {
         NotMigrating,
         UnknownResponder { name: a() },
         UnknownGrant { sender: a() },
+        UnknownDkimKey { selector: a() },
+        DkimKeyActive { selector: a() },
+        DkimKeyPending { selector: a() },
+        InvalidSelector,
     ]
 }
 

@@ -15,6 +15,7 @@ mod resolution;
 mod rights;
 mod send_as;
 mod sending;
+mod signing;
 mod user_rules;
 
 use crate::command::{

@@ -4,6 +4,8 @@
 
 mod directory_apply;
 mod directory_command_decode;
+mod dkim_key;
+mod dkim_sign;
 mod dns_policy;
 mod filter_message;
 mod imap_command;
@@ -34,6 +36,7 @@ mod smtp_arguments;
 mod smtp_body;
 mod smtp_client_session;
 mod smtp_server_session;
+mod srs_address;
 mod types_address;
 
 /// The body of a fuzz target.
@@ -43,6 +46,8 @@ pub type Target = fn(&[u8]);
 pub const TARGETS: &[(&str, Target)] = &[
     ("directory_apply", directory_apply::run),
     ("directory_command_decode", directory_command_decode::run),
+    ("dkim_key", dkim_key::run),
+    ("dkim_sign", dkim_sign::run),
     ("dns_policy", dns_policy::run),
     ("filter_message", filter_message::run),
     ("imap_command", imap_command::run),
@@ -73,5 +78,6 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("smtp_body", smtp_body::run),
     ("smtp_client_session", smtp_client_session::run),
     ("smtp_server_session", smtp_server_session::run),
+    ("srs_address", srs_address::run),
     ("types_address", types_address::run),
 ];
