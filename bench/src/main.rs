@@ -17,6 +17,7 @@ mod load;
 mod message;
 mod micro;
 mod process;
+mod relay;
 mod report;
 mod servers;
 
@@ -63,6 +64,10 @@ enum What {
     Soak(concurrency::Soak),
     /// Compare Estafette, Dovecot, and Postfix with Dovecot under the same workloads.
     Compare(compare::Compare),
+    /// Compare the relaying of outgoing mail with Postfix.
+    Relay(relay::Relay),
+    /// Measure outgoing mail beside a large backlog for a dead destination.
+    Backlog(relay::Backlog),
     /// Compare a three-node cluster with a single node.
     Cluster(cluster::Cluster),
     /// Measure the accuracy and speed of the spam filter on a corpus of real mail.
@@ -103,6 +108,8 @@ async fn run(what: What) -> Result<(), BenchError> {
         What::Worker(worker) => worker.run().await,
         What::Soak(soak) => soak.run().await,
         What::Compare(compare) => compare.run().await,
+        What::Relay(relay) => relay.run().await,
+        What::Backlog(backlog) => backlog.run().await,
         What::Cluster(cluster) => cluster.run().await,
         What::Filter(filter) => filter.run(),
         What::Micro(micro) => micro.run(),

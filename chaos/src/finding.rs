@@ -9,6 +9,8 @@ use serde::Serialize;
 pub(crate) enum Finding {
     #[error("{0}")]
     Mail(Violation),
+    #[error("outgoing mail to {recipient}: {problem}")]
+    Outbound { recipient: String, problem: &'static str },
     #[error("the node did not start again {after}: {log}")]
     NoStart { after: &'static str, log: String },
     #[error("the node was not ready after {seconds} s {after}: {log}")]
@@ -63,7 +65,7 @@ impl Finding {
     /// Whether mail was lost, duplicated or corrupted.
     pub(crate) fn is_mail(&self) -> bool {
         match self {
-            Finding::Mail(_) => true,
+            Finding::Mail(_) | Finding::Outbound { .. } => true,
             Finding::OfNode { found, .. } => found.is_mail(),
             _ => false,
         }

@@ -16,6 +16,7 @@ mod load;
 mod message;
 mod node;
 mod oracle;
+mod outbound;
 mod random;
 mod reader;
 mod report;

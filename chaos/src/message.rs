@@ -65,8 +65,13 @@ pub(crate) fn size(random: &mut Random) -> u64 {
 
 /// Generates a message of about `bytes` bytes that ends with CRLF.
 pub(crate) fn make(id: MessageId, bytes: u64, random: &mut Random) -> Vec<u8> {
+    make_from("a@load.test", id, bytes, random)
+}
+
+/// As [`make`], with the given author.
+pub(crate) fn make_from(author: &str, id: MessageId, bytes: u64, random: &mut Random) -> Vec<u8> {
     let mut rest = format!(
-        "From: <a@load.test>\r\nDate: Sat, 21 Nov 2026 12:00:00 +0000\r\n\r\n{:x}\r\n",
+        "From: <{author}>\r\nMessage-ID: <{id}@load.test>\r\nDate: Sat, 21 Nov 2026 12:00:00 +0000\r\n\r\n{:x}\r\n",
         random.next()
     );
     let bytes = usize::try_from(bytes).unwrap_or_default().saturating_sub(80);

@@ -80,7 +80,13 @@ pub(crate) fn endpoint(address: Ipv4Addr, service: &str) -> String {
 /// Returns the addresses of a cluster node's mail services.
 pub(crate) fn endpoints(address: Ipv4Addr) -> MailEndpoints {
     let at = |service| endpoint(address, service);
-    MailEndpoints { smtp: at("smtp"), lmtp: at("lmtp"), pop3: at("pop3"), imap: at("imap") }
+    MailEndpoints {
+        smtp: at("smtp"),
+        submission: at("submission"),
+        lmtp: at("lmtp"),
+        pop3: at("pop3"),
+        imap: at("imap"),
+    }
 }
 
 /// How a node is to be started.
@@ -380,6 +386,7 @@ impl Node {
         Ok(Target {
             endpoints: Arc::new([MailEndpoints {
                 smtp: self.listener("smtp")?,
+                submission: self.listener("submission")?,
                 lmtp: self.listener("lmtp")?,
                 pop3: self.listener("pop3")?,
                 // The IMAP listener is optional.
@@ -389,6 +396,7 @@ impl Node {
             logins: self.logins().into(),
             recipients,
             next_id: Arc::clone(next_id),
+            outbound: None,
         })
     }
 

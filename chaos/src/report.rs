@@ -6,6 +6,7 @@ use crate::finding::Finding;
 use crate::head::Head;
 use crate::load::Tally;
 use crate::oracle::Counts;
+use crate::outbound::Totals;
 use comfy_table::{CellAlignment, Table, presets};
 use serde::Serialize;
 use std::collections::BTreeMap;
@@ -49,6 +50,8 @@ pub(crate) struct Report {
     pub(crate) reported: Tally,
     /// The counts of the last comparison.
     pub(crate) compared: Counts,
+    /// The totals of outgoing mail, if the load included it.
+    pub(crate) outbound: Option<Totals>,
     pub(crate) starts: u64,
     pub(crate) longest_start_ms: u64,
     /// The result of the final `estafette check`.
@@ -176,6 +179,12 @@ impl fmt::Display for Report {
         match &self.cluster {
             Some(cluster) => self.of_cluster(f, cluster)?,
             None => self.of_node(f)?,
+        }
+        if let Some(Totals { acknowledged, relayed, bounced, duplicates }) = self.outbound {
+            writeln!(
+                f,
+                "outgoing: {acknowledged} acknowledged, {relayed} relayed, {bounced} bounced, {duplicates} duplicates"
+            )?;
         }
         for finding in &self.findings {
             writeln!(f, "FOUND: {finding}")?;

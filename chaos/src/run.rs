@@ -8,12 +8,14 @@ use crate::faults::{Fault, Planted};
 use crate::finding::Finding;
 use crate::head::Head;
 use crate::node::Node;
+use crate::outbound::Outbound;
 use crate::random::Random;
 use crate::reader::Depth;
 use crate::report::Report;
 use crate::world::{Checked, Figures, Settings, World, check};
 use clap::{Args, ValueEnum};
 use indicatif::{ProgressBar, ProgressStyle};
+use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -58,6 +60,9 @@ pub(crate) struct Run {
     /// Number of bits that each `flip-*` fault flips (clusters only)
     #[arg(long, default_value_t = 1)]
     flips: u64,
+    /// Also submit mail for an unreliable relay host, and verify that it is relayed or bounced
+    #[arg(long)]
+    outbound: bool,
     /// Plant a bug that the oracle must detect
     #[arg(long, value_enum)]
     planted: Option<Planted>,
@@ -129,6 +134,7 @@ impl Run {
             probed: self.probed.min(self.accounts.saturating_sub(1)),
             load_ms_max: self.load_ms_max,
             flips: self.flips.max(1),
+            outbound: self.outbound,
             planted: self.planted,
         })
     }
@@ -143,6 +149,10 @@ impl Run {
             planted: self.planted,
         };
         let mut world = World::new(settings, folder, &folder.join("data"), Random::new(seed));
+        if self.outbound {
+            world.outbound =
+                Some(Outbound::start(Ipv4Addr::LOCALHOST, Ipv4Addr::LOCALHOST, world.random.fork()).await?);
+        }
         let result = self.rounds(&mut world, report).await;
         report.compared = world.figures.counts;
         result
@@ -170,6 +180,9 @@ impl Run {
         let faults = self.faults()?;
         let bar = bar(self.rounds);
         let mut node = world.start("on an empty folder").await?;
+        if self.outbound {
+            Outbound::create_sender(&world.settings.program, &world.data).await?;
+        }
         for (round, fault) in (0..self.rounds).zip(faults.iter().cycle()) {
             bar.set_message(format!("{fault:?}, {} acknowledged", report.reported.acknowledged));
             world.figures = Figures { counts: world.figures.counts, ..Figures::default() };
@@ -229,6 +242,9 @@ impl Run {
     /// Verifies every message byte for byte, and runs `estafette check`.
     async fn end(&self, world: &mut World, mut node: Node, report: &mut Report) -> Result<(), Stop> {
         world.verify_to(&mut node, Depth::All).await?;
+        if let Some(outbound) = &world.outbound {
+            report.outbound = Some(outbound.verify(&node.listener("imap")?).await?);
+        }
         node.stop().await?;
         match check(&world.settings.program, &world.data).await? {
             Checked::Clean => report.check = Some("clean"),

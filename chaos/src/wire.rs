@@ -30,6 +30,13 @@ impl Connection {
         Ok(Connection { stream: BufReader::with_capacity(64 * 1024, stream), patience })
     }
 
+    /// Wraps a connection that a listener accepted.
+    pub(crate) fn accepted(stream: TcpStream) -> Connection {
+        // Without this option, replies are only slower.
+        let _ = stream.set_nodelay(true);
+        Connection { stream: BufReader::new(stream), patience: ANSWER_WAIT }
+    }
+
     pub(crate) async fn send(&mut self, bytes: &[u8]) -> Result<()> {
         timed(self.patience, self.stream.get_mut().write_all(bytes)).await
     }

@@ -4,9 +4,10 @@
 use crate::error::{ChaosError, Stop};
 use crate::faults::Planted;
 use crate::finding::Finding;
-use crate::load::{History, Load, Tally};
+use crate::load::{History, Load, Tally, Target};
 use crate::node::{Home, Node, Plan, Started};
 use crate::oracle::{Counts, Oracle, Tolerance, Verdict, Violation};
+use crate::outbound::Outbound;
 use crate::random::Random;
 use crate::reader::{self, Depth, Wanted};
 use std::collections::BTreeMap;
@@ -62,6 +63,8 @@ pub(crate) struct World {
     pub(crate) data: PathBuf,
     pub(crate) random: Random,
     pub(crate) figures: Figures,
+    /// Present if the load includes outgoing mail.
+    pub(crate) outbound: Option<Arc<Outbound>>,
     oracle: Oracle,
     /// Violations that sessions detected during the load.
     unseen: Vec<Violation>,
@@ -77,6 +80,7 @@ impl World {
             data: data.to_owned(),
             random,
             figures: Figures::default(),
+            outbound: None,
             oracle: Oracle::default(),
             unseen: Vec::new(),
             next_id: Arc::new(AtomicU64::new(1)),
@@ -88,22 +92,26 @@ impl World {
     pub(crate) fn plan(&mut self, data: &Path) -> Plan {
         self.runs += 1;
         let snapshot = self.random.pick(&[500, 5000, 50_000]).copied().unwrap_or(5000);
-        let company = self.random.pick(&[0, 1, 20]).copied().unwrap_or(1);
+        let batch_delay = self.random.pick(&[0, 1, 20]).copied().unwrap_or(1);
         let collect = self.random.pick(&[5, 3600]).copied().unwrap_or(3600);
         let mut storage = vec![format!("gc_grace = \"{collect}s\"")];
         // Make the largest messages of the load go through the spool.
         storage.push(format!("spool_threshold = {STAGE_FROM_BYTES}"));
         storage.extend(self.settings.min_free_bytes.map(|bytes| format!("min_free_space = {bytes}")));
-        let settings = BTreeMap::from([
+        let mut settings = BTreeMap::from([
             ("storage", storage),
             (
                 "raft",
                 vec![
                     format!("snapshot_after_entries = {snapshot}"),
-                    format!("batch_delay = \"{company}ms\""),
+                    format!("batch_delay = \"{batch_delay}ms\""),
                 ],
             ),
         ]);
+        // A node on a damaged copy of the data must not send mail.
+        settings.extend(
+            self.outbound.iter().filter(|_| data == self.data).flat_map(|outbound| outbound.settings()),
+        );
         Plan {
             program: self.settings.program.clone(),
             data: data.to_owned(),
@@ -137,7 +145,7 @@ impl World {
 
     /// Starts a load against the node.
     pub(crate) fn load(&mut self, node: &Node) -> Result<Load, Stop> {
-        let target = node.target(&self.next_id)?;
+        let target = Target { outbound: self.outbound.clone(), ..node.target(&self.next_id)? };
         Ok(Load::start(&target, self.settings.sessions, &mut self.random))
     }
 

@@ -35,9 +35,9 @@ def chaos(folder, faults, rounds, *options):
     return json.loads(done.stdout), done.returncode
 
 
-def run(folder, faults, rounds):
+def run(folder, faults, rounds, *options):
     """Runs the given number of rounds, asserts that the oracle passes, and returns the report."""
-    report, status = chaos(folder, faults, rounds)
+    report, status = chaos(folder, faults, rounds, *options)
     assert report["findings"] == [], (report["seed"], report["failed_round"], report["findings"][:5], report["folder"])
     assert status == 0 and report["holds"]
     assert report["rounds"] == rounds
@@ -50,13 +50,16 @@ def run(folder, faults, rounds):
 
 
 def test_killed_at_random_moments(tmp_path):
-    report = run(tmp_path, ["kill"], 5)
+    report = run(tmp_path, ["kill"], 5, "--outbound")
+    assert report["outbound"]["relayed"] > 0
     assert report["compared"]["acknowledged"] > 0
     assert report["check"] == "clean"
 
 
 def test_stopped_and_paused_under_load(tmp_path):
-    run(tmp_path, ["term", "pause"], 4)
+    outbound = run(tmp_path, ["term", "pause"], 4, "--outbound")["outbound"]
+    assert outbound["relayed"] > 0 and outbound["bounced"] > 0
+    assert outbound["duplicates"] == 0, "only a crash may repeat a delivery"
 
 
 def test_the_tail_of_the_log_is_cut_off_or_a_bit_in_it_flipped(tmp_path):
@@ -241,7 +244,7 @@ def test_syncs_that_fail(tmp_path):
 @needs_gcc
 def test_power_loss(tmp_path):
     """Simulates power loss by discarding unsynced writes."""
-    report = run(tmp_path, ["power-loss"], 2)
+    report = run(tmp_path, ["power-loss"], 2, "--outbound")
     assert report["faults"]["power-loss"]["unsynced_bytes"] > 0, "nothing was taken away, so nothing was shown"
 
 
@@ -256,8 +259,9 @@ def test_an_omitted_fsync_is_detected(tmp_path):
 @needs("nft", "ip", "unshare", "nsenter", "mkfs.ext4")
 def test_three_nodes(tmp_path):
     """Runs a cluster under overlapping faults. `estafette-chaos run` is the long form."""
-    report, status = chaos(tmp_path, ["kill", "cut", "power-loss"], 3, "--nodes", "3", "--probed", "2")
+    report, status = chaos(tmp_path, ["kill", "cut", "power-loss"], 3, "--nodes", "3", "--probed", "2", "--outbound")
     assert report["findings"] == [], (report["seed"], report["cluster"]["failed"], report["findings"][:5], report["folder"])
     assert status == 0 and report["holds"]
     assert report["reported"]["acknowledged"] > 0 and report["cluster"]["probes"] > 0
+    assert report["outbound"]["relayed"] > 0 and report["outbound"]["bounced"] > 0
     shutil.rmtree(tmp_path / "chaos")

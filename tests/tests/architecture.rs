@@ -49,7 +49,7 @@ const EDGES: &[(&str, &str)] = &[
     ("delivery", "directory filter machine mailbox mailstore mime queue raft sieve srs storage types"),
     // Layer 5.
     ("antispam", "delivery directory filter mailbox mailstore mime queue raft sieve smtp storage types"),
-    ("outbound", "delivery mailbox mailstore mime queue raft smtp storage types"),
+    ("outbound", "delivery directory mailbox mailstore mime queue raft smtp storage types"),
     ("cluster", "api-types directory mailbox mailstore mesh peers raft reactor storage types"),
     // Layer 6.
     (
@@ -67,10 +67,11 @@ const EDGES: &[(&str, &str)] = &[
     ),
     // The program.
     ("cli", "api-types mailfile types"),
+    ("filter-cli", "api api-types cli filter"),
     (
         "server",
         "access antispam api api-types auth cli cluster delivery directory \
-        filter inbound mailstore net outbound peers raft reactor storage types",
+        filter-cli inbound mailstore net outbound peers raft reactor storage types",
     ),
 ];
 

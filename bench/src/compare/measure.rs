@@ -4,8 +4,8 @@ use super::works::{LARGE_BYTES, SMALL_BYTES, Work};
 use super::{Compare, Running};
 use crate::error::BenchError;
 use crate::load::{
-    Clients, Connect, ConnectKind, IDLE_STEPS, Idle, Imap, Ingest, LoadResult, Mail, Mailbox, Pop3, Protocol,
-    Readers, Span, Storm, Target,
+    Clients, Connect, ConnectKind, IDLE_STEPS, Idle, Imap, Ingest, Mail, Mailbox, Pop3, Protocol, Readers,
+    Span, Storm, Target,
 };
 use crate::process::Meter;
 use crate::report::{Failure, Figures, Report};
@@ -77,18 +77,18 @@ impl Compare {
                 let mail = peer.mail(Protocol::Lmtp, address, SMALL_BYTES, peer.meter.clone());
                 let (senders, few, many) = (STORM_SESSIONS, STORM_FEW, STORM_RECIPIENTS);
                 let storm = Storm { shape, mail, senders, few, many };
-                Ok(Some(figures(&storm.run().await?)))
+                Ok(Some(Figures::of(&storm.run().await?)))
             }
             Work::Imap { profile, size } => {
                 let Some(address) = server.services().imap.as_deref() else { return Ok(None) };
                 let from = if size == SMALL_BYTES { 0 } else { READERS };
                 let load = Imap { readers: peer.readers(Target::plain(address), from), profile, size };
-                Ok(Some(figures(&load.run().await?)))
+                Ok(Some(Figures::of(&load.run().await?)))
             }
             Work::Pop3 => {
                 let Some(address) = server.services().pop3.as_deref() else { return Ok(None) };
                 let load = Pop3 { readers: peer.readers(Target::plain(address), 0) };
-                Ok(Some(figures(&load.run().await?)))
+                Ok(Some(Figures::of(&load.run().await?)))
             }
             Work::Login { protocol, tls } => peer.connect(protocol, ConnectKind::Login, tls).await,
             Work::Handshake { kind } => peer.connect(Mailbox::Imap, kind, true).await,
@@ -160,7 +160,7 @@ impl Peer<'_> {
         let meter = if queues { Meter::default() } else { self.meter.clone() };
         let load = Ingest::of(self.mail(protocol, address, size, meter), sessions);
         if !queues {
-            return Ok(Some(figures(&load.run().await?)));
+            return Ok(Some(Figures::of(&load.run().await?)));
         }
         let before = self.meter.read_at_rest().await?;
         let began = Instant::now();
@@ -169,7 +169,7 @@ impl Peer<'_> {
         result.seconds = began.elapsed().as_secs_f64();
         result.per_second = result.operations as f64 / result.seconds;
         result.used = self.meter.read_at_rest().await?.since(before);
-        Ok(Some(figures(&result)))
+        Ok(Some(Figures::of(&result)))
     }
 
     async fn connect(
@@ -193,7 +193,7 @@ impl Peer<'_> {
             clients: self.clients(if tls { Target::tls(address) } else { Target::plain(address) }),
         };
         let result = load.run().await?;
-        let mut figures = figures(&result.load);
+        let mut figures = Figures::of(&result.load);
         if kind == ConnectKind::Resume {
             figures.resumed_share = Some(result.resumed as f64 / (result.load.operations.max(1) as f64));
         }
@@ -205,19 +205,5 @@ fn address_of(server: &dyn Server, protocol: Protocol) -> Option<&str> {
     match protocol {
         Protocol::Lmtp => server.services().lmtp.as_deref(),
         Protocol::Smtp => server.services().smtp.as_deref(),
-    }
-}
-
-fn figures(result: &LoadResult) -> Figures {
-    let each = |total: f64| Some(total / (result.operations.max(1) as f64));
-    Figures {
-        per_second: Some(result.per_second),
-        cpu_ms_each: each(result.used.cpu_seconds * 1000.0),
-        written_kib_each: each(result.used.written_bytes as f64 / 1024.0),
-        disk_kib_each: each(result.used.disk_bytes as f64 / 1024.0),
-        flushes_each: each(result.used.flushes as f64),
-        p50_ms: Some(result.p50_ms),
-        p99_ms: Some(result.p99_ms),
-        ..Figures::default()
     }
 }

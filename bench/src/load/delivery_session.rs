@@ -1,7 +1,7 @@
 //! An LMTP session that delivers on demand, for callers that time each message themselves.
 
 use super::connection::Connection;
-use super::ingest::{Protocol, transaction};
+use super::ingest::{Protocol, Sender, transaction};
 use super::target::Target;
 use crate::error::BenchError;
 use crate::message::Messages;
@@ -28,7 +28,8 @@ impl DeliverySession {
         self.message.extend_from_slice(b".\r\n");
         let began = Instant::now();
         let recipients = std::iter::once(recipient);
-        transaction(&mut self.connection, Protocol::Lmtp, 0, recipients, &self.message).await?;
+        transaction(&mut self.connection, Protocol::Lmtp, Sender::Numbered(0), recipients, &self.message)
+            .await?;
         Ok(began.elapsed())
     }
 }

@@ -4,6 +4,7 @@ use super::connection::Connection;
 use super::ingest::Protocol;
 use super::target::Dialer;
 use crate::error::BenchError;
+use base64::prelude::{BASE64_STANDARD, Engine};
 use std::io::Write;
 
 /// A name and its password, as `user:password`.
@@ -34,6 +35,17 @@ impl Connection {
                 return Ok(());
             }
         }
+    }
+
+    /// Logs in to a submission service, and returns the user name.
+    pub(super) async fn authenticate(
+        &mut self,
+        Login { user, password }: Login,
+    ) -> Result<String, BenchError> {
+        let plain = BASE64_STANDARD.encode(format!("\0{user}\0{password}"));
+        self.send(format!("AUTH PLAIN {plain}\r\n").as_bytes()).await?;
+        self.reply(b"235").await?;
+        Ok(user)
     }
 
     /// Reads a POP3 status line and requires `+OK`.

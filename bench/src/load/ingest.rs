@@ -2,6 +2,7 @@
 
 use super::LoadResult;
 use super::connection::Connection;
+use super::greeting::Login;
 use super::run::{self, Latencies, Span, Turns};
 use super::target::Target;
 use crate::corpus;
@@ -61,12 +62,15 @@ pub(crate) struct Ingest {
     /// `filter`.
     #[arg(long)]
     pub(crate) corpus: Option<PathBuf>,
+    /// Log in and send as these accounts, given as address:password and used round-robin.
+    #[arg(long, value_delimiter = ',')]
+    pub(crate) logins: Vec<String>,
 }
 
 impl Ingest {
     /// One sender, and one recipient for each message.
     pub(crate) fn of(mail: Mail, sessions: usize) -> Ingest {
-        Ingest { mail, recipients_each: 1, senders: 1, sessions, corpus: None }
+        Ingest { mail, recipients_each: 1, senders: 1, sessions, corpus: None, logins: Vec::new() }
     }
 
     /// Runs it.
@@ -104,6 +108,9 @@ impl Ingest {
         turns: Turns,
     ) -> Result<Latencies, BenchError> {
         let mut messages = Messages::new(worker);
+        if !self.logins.is_empty() {
+            messages.author = Some(connection.authenticate(Login::of(&self.logins, worker)).await?);
+        }
         let mut message = Vec::new();
         let mut latencies = Vec::new();
         while let Some((turn, began)) = turns.next() {
@@ -112,7 +119,8 @@ impl Ingest {
                 messages.write(self.mail.size, &mut message);
                 message.extend_from_slice(b".\r\n");
             }
-            self.deliver(&mut connection, turn, letter.unwrap_or(&message)).await?;
+            self.deliver(&mut connection, turn, messages.author.as_deref(), letter.unwrap_or(&message))
+                .await?;
             latencies.push(began.elapsed());
         }
         connection.send(b"QUIT\r\n").await?;
@@ -123,6 +131,7 @@ impl Ingest {
         &self,
         connection: &mut Connection,
         turn: usize,
+        author: Option<&str>,
         message: &[u8],
     ) -> Result<(), BenchError> {
         let first = turn.wrapping_mul(self.recipients_each);
@@ -130,21 +139,34 @@ impl Ingest {
             let at = first.wrapping_add(number) % self.mail.recipients.len().max(1);
             self.mail.recipients.get(at).map(String::as_str).unwrap_or_default()
         });
-        transaction(connection, self.mail.protocol, turn % self.senders.max(1), recipients, message).await
+        let sender = author.map_or(Sender::Numbered(turn % self.senders.max(1)), Sender::Address);
+        transaction(connection, self.mail.protocol, sender, recipients, message).await
     }
+}
+
+/// The envelope sender of a transaction.
+#[derive(Clone, Copy)]
+pub(super) enum Sender<'a> {
+    /// An outside address with this number.
+    Numbered(usize),
+    /// The address of the account that has logged in.
+    Address(&'a str),
 }
 
 /// Runs one mail transaction and reads all replies. `message` must end with the terminating dot.
 pub(super) async fn transaction(
     connection: &mut Connection,
     protocol: Protocol,
-    sender: usize,
+    sender: Sender<'_>,
     recipients: impl ExactSizeIterator<Item = &str>,
     message: &[u8],
 ) -> Result<(), BenchError> {
     let count = recipients.len();
     let commands = connection.command();
-    write!(commands, "MAIL FROM:<sender{sender}@load.test>\r\n")?;
+    match sender {
+        Sender::Numbered(number) => write!(commands, "MAIL FROM:<sender{number}@load.test>\r\n")?,
+        Sender::Address(address) => write!(commands, "MAIL FROM:<{address}>\r\n")?,
+    }
     for recipient in recipients {
         write!(commands, "RCPT TO:<{recipient}>\r\n")?;
     }

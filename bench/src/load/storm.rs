@@ -44,6 +44,6 @@ impl Storm {
             }
             Shape::ManyRecipients => (1, self.many.min(mail.recipients.len())),
         };
-        Ingest { mail, recipients_each, senders, sessions: senders, corpus: None }.run().await
+        Ingest { recipients_each, senders, ..Ingest::of(mail, senders) }.run().await
     }
 }

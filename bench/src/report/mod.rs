@@ -8,6 +8,7 @@ pub(crate) mod text;
 
 pub(crate) use rows::{Goal, Row, Verdict, Wanted, rows};
 
+use crate::load::LoadResult;
 use crate::servers::Kind;
 use serde::{Deserialize, Serialize};
 use std::path::Path;
@@ -145,6 +146,23 @@ pub(crate) struct Figures {
     /// The share of TLS handshakes that resumed a session.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) resumed_share: Option<f64>,
+}
+
+impl Figures {
+    /// Derives the figures from the result of a load.
+    pub(crate) fn of(result: &LoadResult) -> Figures {
+        let each = |total: f64| Some(total / (result.operations.max(1) as f64));
+        Figures {
+            per_second: Some(result.per_second),
+            cpu_ms_each: each(result.used.cpu_seconds * 1000.0),
+            written_kib_each: each(result.used.written_bytes as f64 / 1024.0),
+            disk_kib_each: each(result.used.disk_bytes as f64 / 1024.0),
+            flushes_each: each(result.used.flushes as f64),
+            p50_ms: Some(result.p50_ms),
+            p99_ms: Some(result.p99_ms),
+            ..Figures::default()
+        }
+    }
 }
 
 /// A measurement by which servers are compared.

@@ -8,11 +8,11 @@ mod postfix;
 
 pub(crate) use estafette::{Estafette, Plan};
 pub(crate) use inotify::InotifyLimit;
+pub(crate) use postfix::Postfix;
 
 use crate::error::BenchError;
 use clap::ValueEnum;
 use dovecot::{Dovecot, Flavour};
-use postfix::Postfix;
 use std::net::{Ipv4Addr, TcpListener};
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -126,7 +126,7 @@ pub(crate) trait Server {
 }
 
 /// A port that nobody listens on at the moment.
-fn free_port() -> Result<u16, BenchError> {
+pub(crate) fn free_port() -> Result<u16, BenchError> {
     free_port_of(Ipv4Addr::LOCALHOST)
 }
 
@@ -136,7 +136,7 @@ pub(crate) fn free_port_of(host: Ipv4Addr) -> Result<u16, BenchError> {
 }
 
 /// Waits until `ready` says true.
-fn wait_for(server: &'static str, mut ready: impl FnMut() -> bool) -> Result<(), BenchError> {
+pub(crate) fn wait_for(server: &'static str, mut ready: impl FnMut() -> bool) -> Result<(), BenchError> {
     let end = Instant::now() + Duration::from_secs(START_SECONDS_MAX);
     while !ready() {
         if Instant::now() > end {
@@ -150,7 +150,8 @@ fn wait_for(server: &'static str, mut ready: impl FnMut() -> bool) -> Result<(),
     Ok(())
 }
 
-fn answers(port: u16) -> bool {
+/// Whether a port of 127.0.0.1 accepts connections.
+pub(crate) fn answers(port: u16) -> bool {
     std::net::TcpStream::connect(("127.0.0.1", port)).is_ok()
 }
 

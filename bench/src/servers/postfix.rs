@@ -1,4 +1,4 @@
-//! Runs Debian's Postfix, which delivers to Dovecot over LMTP.
+//! Runs Debian's Postfix, which delivers to Dovecot over LMTP or relays all mail.
 
 use super::dovecot::{Dovecot, Flavour};
 use super::{Server, Services, answers, free_port, pid_in, wait_for};
@@ -12,12 +12,12 @@ const SETTLE_SECONDS_MAX: u64 = 600;
 /// The queues in which a message can be.
 const QUEUES: [&str; 4] = ["maildrop", "incoming", "active", "deferred"];
 
-/// A private Postfix with its Dovecot.
-pub(super) struct Postfix {
+/// A private Postfix, with its Dovecot unless it relays.
+pub(crate) struct Postfix {
     folder: PathBuf,
     pid: u32,
     services: Services,
-    dovecot: Dovecot,
+    dovecot: Option<Dovecot>,
     stopped: bool,
 }
 
@@ -27,15 +27,27 @@ impl Postfix {
         let dovecot_folder = folder.join("dovecot");
         std::fs::create_dir_all(&dovecot_folder)?;
         let dovecot = Dovecot::start(&dovecot_folder, accounts, Flavour::AsShipped)?;
+        let lmtp = dovecot.services().lmtp.as_deref().unwrap_or_default();
+        let routing = format!(
+            "virtual_mailbox_domains = load.test\nvirtual_mailbox_maps = static:ok\n\
+             virtual_transport = lmtp:inet:{lmtp}\n"
+        );
+        Postfix::launch(folder, &routing, Some(dovecot))
+    }
+
+    /// Starts Postfix in an empty directory, with a relay host on a port of 127.0.0.1.
+    pub(crate) fn start_relay(folder: &Path, port: u16) -> Result<Postfix, BenchError> {
+        // By default, Postfix pauses for a second per message while its queue grows.
+        Postfix::launch(folder, &format!("relayhost = [127.0.0.1]:{port}\nin_flow_delay = 0\n"), None)
+    }
+
+    fn launch(folder: &Path, routing: &str, dovecot: Option<Dovecot>) -> Result<Postfix, BenchError> {
         let smtp = free_port()?;
         let config = folder.join("postfix");
         for part in ["postfix", "queue", "lib"] {
             std::fs::create_dir_all(folder.join(part))?;
         }
-        std::fs::write(
-            config.join("main.cf"),
-            main_cf(folder, dovecot.services().lmtp.as_deref().unwrap_or_default()),
-        )?;
+        std::fs::write(config.join("main.cf"), main_cf(folder, routing))?;
         std::fs::write(config.join("master.cf"), master_cf(smtp)?)?;
         let _ = Command::new("chown").arg("postfix").arg(folder.join("lib")).status()?;
         let words = folder.join("start.txt");
@@ -68,13 +80,12 @@ impl Postfix {
     }
 }
 
-fn main_cf(folder: &Path, lmtp: &str) -> String {
+fn main_cf(folder: &Path, routing: &str) -> String {
     let folder = folder.display();
     format!(
         "compatibility_level = 3.6\nqueue_directory = {folder}/queue\ndata_directory = {folder}/lib\n\
          mail_owner = postfix\nmyhostname = mx.load.test\ninet_interfaces = 127.0.0.1\ninet_protocols = ipv4\n\
-         mydestination =\nmynetworks = 127.0.0.0/8\nvirtual_mailbox_domains = load.test\nvirtual_mailbox_maps = static:ok\n\
-         virtual_transport = lmtp:inet:{lmtp}\nsmtpd_recipient_restrictions = permit\n\
+         mydestination =\nmynetworks = 127.0.0.0/8\n{routing}smtpd_recipient_restrictions = permit\n\
          smtpd_client_connection_count_limit = 0\nmaillog_file_prefixes = {folder}\nmaillog_file = {folder}/mail.log\n"
     )
 }
@@ -103,16 +114,16 @@ fn master_cf(smtp: u16) -> Result<String, BenchError> {
 
 impl Server for Postfix {
     fn pids(&self) -> Vec<u32> {
-        [vec![self.pid], self.dovecot.pids()].concat()
+        self.dovecot.iter().flat_map(Dovecot::pids).chain([self.pid]).collect()
     }
     fn services(&self) -> &Services {
         &self.services
     }
     fn recipients(&self) -> Vec<String> {
-        self.dovecot.recipients()
+        self.dovecot.iter().flat_map(Dovecot::recipients).collect()
     }
     fn logins(&self) -> Vec<String> {
-        self.dovecot.logins()
+        self.dovecot.iter().flat_map(Dovecot::logins).collect()
     }
     fn queues(&self) -> bool {
         true
@@ -132,7 +143,7 @@ impl Server for Postfix {
             return;
         }
         let _ = Command::new("postfix").arg("-c").arg(self.folder.join("postfix")).arg("stop").status();
-        self.dovecot.stop();
+        self.dovecot.iter_mut().for_each(Dovecot::stop);
     }
 }
 

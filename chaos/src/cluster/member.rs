@@ -7,12 +7,14 @@ use crate::error::{ChaosError, Stop};
 use crate::faults::Planted;
 use crate::folder;
 use crate::node::{Home, Plan, Process, Started};
+use crate::outbound::Outbound;
 use crate::random::Random;
 use crate::shim;
 use rustix::process::Signal;
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 const SYNC: &str = include_str!("../../shim/sync.c");
 const CLOCK: &str = include_str!("../../shim/clock.c");
@@ -34,6 +36,8 @@ pub(crate) struct Manner {
     /// False for a standalone node.
     pub(crate) mesh: bool,
     pub(crate) planted: Option<Planted>,
+    /// Present if the load includes outgoing mail.
+    pub(crate) outbound: Option<Arc<Outbound>>,
 }
 
 /// A node, running or not.
@@ -105,6 +109,7 @@ impl Member {
         // for it.
         let queue = vec!["min_backoff = \"1s\"".to_owned(), "max_backoff = \"4s\"".to_owned()];
         let mut settings = BTreeMap::from([("storage", storage), ("raft", raft), ("queue", queue)]);
+        settings.extend(self.manner.outbound.iter().flat_map(|outbound| outbound.settings()));
         if self.manner.mesh {
             let address = |address| format!("\"{address}:{MESH_PORT}\"");
             settings.insert(

@@ -29,6 +29,7 @@ use crate::error::{ChaosError, Stop};
 use crate::finding::Finding;
 use crate::load::Target;
 use crate::node;
+use crate::outbound::Outbound;
 use crate::random::Random;
 use control::Status;
 use member::{Accounts, Manner, Member};
@@ -113,6 +114,9 @@ impl Cluster {
         if !cluster.settle(SPREAD_WAIT).await {
             let status = cluster.status().await.map_or_else(|| "none".to_owned(), |status| status.text);
             return Err(Finding::NotSettled { seconds: SPREAD_WAIT.as_secs(), status }.into());
+        }
+        if cluster.manner.outbound.is_some() {
+            Outbound::create_sender(cluster.program(), &cluster.data(1)).await?;
         }
         Ok(cluster)
     }
@@ -201,6 +205,7 @@ impl Cluster {
             logins: logins.into_iter().take(kept).collect(),
             recipients: self.accounts.addresses.clone().into(),
             next_id: Arc::clone(&self.next_id),
+            outbound: self.manner.outbound.clone(),
         }
     }
 }

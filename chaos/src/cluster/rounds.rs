@@ -8,15 +8,17 @@ use super::prober::{Probes, Seen};
 use super::repairs;
 use super::report::{ClusterReport, OfRound};
 use super::verify::{Sight, Verifier};
-use super::{Cluster, enter, operator};
+use super::{Cluster, enter, net, operator};
 use crate::error::{ChaosError, Stop};
 use crate::faults::Planted;
 use crate::finding::Finding;
 use crate::load::{Load, Tally};
+use crate::outbound::Outbound;
 use crate::random::Random;
 use crate::report::Report;
 use clap::ValueEnum;
 use indicatif::ProgressBar;
+use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -48,6 +50,8 @@ pub(crate) struct Order {
     pub(crate) load_ms_max: u64,
     /// The number of bits that each flip fault flips.
     pub(crate) flips: u64,
+    /// Whether the load includes outgoing mail.
+    pub(crate) outbound: bool,
     pub(crate) planted: Option<Planted>,
 }
 
@@ -65,7 +69,13 @@ pub(crate) async fn run(order: &Order, folder: &Path, seed: u64, report: &mut Re
     let faults = order.draw_from()?;
     enter::obey_signals()?;
     let mut random = Random::new(seed);
+    // The harness has its own network namespace, whose address does not exist yet.
+    let outbound = match order.outbound {
+        true => Some(Outbound::start(Ipv4Addr::UNSPECIFIED, net::own(0), random.fork()).await?),
+        false => None,
+    };
     let manner = Manner {
+        outbound,
         program: order.program.clone(),
         folder: folder.to_owned(),
         accounts: order.accounts,
@@ -94,6 +104,9 @@ pub(crate) async fn run(order: &Order, folder: &Path, seed: u64, report: &mut Re
         }
         result?;
         bar.inc(1);
+    }
+    if let Some(outbound) = &cluster.manner.outbound {
+        report.outbound = Some(outbound.verify(&crate::node::endpoint(net::own(1), "imap")).await?);
     }
     finish(&cluster, &mut verifier, &mut random, &bar).await?;
     report.compared = verifier.counts;

@@ -7,6 +7,7 @@ mod session;
 pub(crate) use session::Protocol;
 
 use crate::oracle::{ClientOutcome, Erased, Sent, Stored, Violation};
+use crate::outbound::Outbound;
 use crate::random::Random;
 use crate::reader::Login;
 use eraser::Eraser;
@@ -19,6 +20,9 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 use tokio::task::{JoinHandle, JoinSet};
 
+/// The number of sessions that submit outgoing mail.
+const SUBMISSION_SESSIONS: usize = 3;
+
 /// State shared by all sessions.
 #[derive(Debug, Default)]
 pub(crate) struct Shared {
@@ -30,7 +34,7 @@ pub(crate) struct Shared {
 }
 
 impl Shared {
-    fn stopped(&self) -> bool {
+    pub(crate) fn stopped(&self) -> bool {
         self.stop.load(Ordering::SeqCst)
     }
 
@@ -43,6 +47,7 @@ impl Shared {
 #[derive(Clone, Debug)]
 pub(crate) struct MailEndpoints {
     pub(crate) smtp: String,
+    pub(crate) submission: String,
     pub(crate) lmtp: String,
     pub(crate) pop3: String,
     pub(crate) imap: String,
@@ -61,6 +66,8 @@ pub(crate) struct Target {
     pub(crate) recipients: Arc<[String]>,
     /// The number of the next message.
     pub(crate) next_id: Arc<AtomicU64>,
+    /// Present if the load includes outgoing mail.
+    pub(crate) outbound: Option<Arc<Outbound>>,
 }
 
 impl Target {
@@ -106,6 +113,14 @@ impl Load {
             let protocol = if number % 2 == 0 { Protocol::Lmtp } else { Protocol::Smtp };
             let session = Session::new(protocol, target.clone(), Arc::clone(&shared), random.fork());
             set.spawn(session.run());
+        }
+        for outbound in target.outbound.iter().cycle().take(SUBMISSION_SESSIONS) {
+            let session = Arc::clone(outbound).submit(target.clone(), Arc::clone(&shared), random.fork());
+            // These sessions keep a history of their own.
+            set.spawn(async move {
+                session.await;
+                Vec::new()
+            });
         }
         let eraser = Eraser::new(target.clone(), Arc::clone(&shared), random.fork());
         let imap = target.endpoints.iter().all(|endpoint| !endpoint.imap.is_empty());

@@ -437,6 +437,7 @@ impl Job<'_> {
             hostname: &self.context.settings.hostname,
             now_ms: estafette_storage::now_ms(),
             retry_until_ms: schedule.end_ms(entry),
+            language: dsn::language(&self.context.acceptor.directory().read(), entry),
         };
         let returned = Returned::of(kind, entry, &self.body(entry)?)?;
         if let Some((envelope, body)) = dsn::compose(&inputs, &returned) {

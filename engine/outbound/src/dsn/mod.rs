@@ -15,6 +15,7 @@ mod tests;
 
 use bytes::Bytes;
 use estafette_delivery::compose;
+use estafette_directory::{Directory, Language};
 use estafette_queue::{DsnKind, Entry, EntryId, EntryKey};
 use estafette_storage::{Blob, Error as StorageError};
 use estafette_types::{BodyType, DsnReturn, Envelope, ForwardPath, Recipient, ReversePath};
@@ -40,6 +41,14 @@ pub(crate) struct Inputs<'a> {
     pub(crate) now_ms: u64,
     /// The time at which a delayed message expires, in ms since 1970.
     pub(crate) retry_until_ms: u64,
+    /// The language of the subject and the explanation; see [`language`].
+    pub(crate) language: Language,
+}
+
+/// Returns the language of the sender's domain if that is hosted, and English otherwise.
+pub(crate) fn language(directory: &Directory, entry: &Entry) -> Language {
+    let ReversePath::Address(sender) = &entry.reverse_path else { return Language::default() };
+    directory.sending_of(sender.domain()).map(|sending| sending.language).unwrap_or_default()
 }
 
 impl Inputs<'_> {
@@ -67,7 +76,8 @@ impl Returned {
             Some(DsnReturn::Headers) => 0,
             None => RETURN_WHOLE_MAX_BYTES,
         };
-        let whole = kind == DsnKind::Failure && body.len() <= limit;
+        // RFC 8689 §5: the DSN itself may travel without TLS.
+        let whole = kind == DsnKind::Failure && !entry.require_tls && body.len() <= limit;
         // A BINARYMIME message cannot be embedded in an 8bit part.
         if whole && entry.body_type != BodyType::BinaryMime {
             return Ok(Returned::Whole(without_return_path(body.all()?)));
@@ -125,6 +135,7 @@ pub(crate) fn compose(inputs: &Inputs<'_>, returned: &Returned) -> Option<(Envel
     let envelope = Envelope {
         body_type: if eight_bit { BodyType::EightBitMime } else { BodyType::SevenBit },
         smtputf8: sender.needs_smtputf8(),
+        require_tls: inputs.entry.require_tls,
         ..Envelope::new(ReversePath::Null, vec![recipient])
     };
     Some((envelope, body))

@@ -4,7 +4,7 @@ use super::{Inputs, Returned, text};
 use bytes::Bytes;
 use estafette_delivery::compose;
 use estafette_mime::{field_values, unfolded};
-use estafette_queue::{DsnKind, LastReply, Recipient, State};
+use estafette_queue::{DsnKind, EntryId, LastReply, Recipient, State};
 use estafette_types::Address;
 use std::fmt::Write as _;
 
@@ -19,11 +19,13 @@ pub(super) fn message(inputs: &Inputs<'_>, sender: &Address, returned: &Returned
     let mut top = head(inputs, sender, returned, name, &boundary);
     let text = text::text(inputs, &recipients, returned);
     let encoding = if text.is_ascii() { "7bit" } else { "8bit" };
+    let language = inputs.language.as_str();
     // Writing to a String cannot fail.
     let _ = write!(
         top,
         "\r\n--{boundary}\r\nContent-Type: text/plain; charset=utf-8\r\n\
-         Content-Transfer-Encoding: {encoding}\r\nContent-Description: Notification\r\n\r\n{text}\r\n\
+         Content-Language: {language}\r\nContent-Transfer-Encoding: {encoding}\r\n\
+         Content-Description: Notification\r\n\r\n{text}\r\n\
          --{boundary}\r\nContent-Type: message/delivery-status\r\n\
          Content-Description: Delivery report\r\n\r\n"
     );
@@ -56,7 +58,7 @@ fn head(inputs: &Inputs<'_>, sender: &Address, returned: &Returned, name: &str, 
         "Date: {}\r\nFrom: Mail Delivery System <postmaster@{hostname}>\r\nTo: <{sender}>\r\n\
          Subject: {}\r\nMessage-ID: <{name}@{hostname}>\r\n",
         compose::date(inputs.now_ms),
-        text::subject(inputs.kind),
+        text::subject(inputs),
     );
     if let Some(id) = message_id(returned.start()) {
         let _ = write!(head, "In-Reply-To: {id}\r\nReferences: {id}\r\n");
@@ -93,6 +95,7 @@ fn per_message(inputs: &Inputs<'_>) -> String {
         inputs.hostname,
         compose::date(inputs.entry.created_ms)
     );
+    let _ = write!(fields, "X-Estafette-Queue-ID: {}\r\n", EntryId(inputs.entry.message));
     fields
 }
 

@@ -34,6 +34,7 @@ fn inputs<'a>(kind: DsnKind, entry: &'a Entry, indexes: &'a [u32]) -> Inputs<'a>
         hostname: "mx.example.org",
         now_ms: 1_800_000_100_000,
         retry_until_ms: 1_800_432_000_000,
+        language: Language::En,
     }
 }
 
@@ -116,6 +117,29 @@ fn a_failure() {
     assert_eq!(field(1, "Will-Retry-Until"), None);
     assert_eq!(field(2, "Final-Recipient"), Some("rfc822; eve@example.com"));
     assert_eq!(field(2, "Original-Recipient"), None);
+}
+
+#[test]
+fn the_cause_is_explained_in_the_language_of_the_domain() {
+    let read = |language, kind, state, last: LastReply| {
+        let entry = entry(vec![Queued { state, last: Some(last), ..failed("bob@example.net") }]);
+        let text = text(&Inputs { language, ..inputs(kind, &entry, &[0]) }, &whole());
+        let parsed = MessageParser::default().parse(text.as_bytes()).unwrap();
+        let body = parsed.body_text(0).unwrap();
+        assert!(body.lines().all(|line| line.chars().count() <= 76), "{body}");
+        format!("{} {}", parsed.subject().unwrap(), body.split_whitespace().collect::<Vec<_>>().join(" "))
+    };
+    let full = LastReply::new("mx.example.net", &Reply::new(452, (4, 2, 2), "Over quota".to_owned()));
+    let expired = read(Language::Fr, DsnKind::Failure, State::Expired, full.clone());
+    assert!(expired.starts_with("Message non distribué "), "{expired}");
+    assert!(expired.contains("destinataire est pleine. Prévenez") && expired.contains("452 4.2.2 Over quota"));
+    let delayed = read(Language::En, DsnKind::Delay, State::Pending, full);
+    assert!(delayed.contains("until 2027-01-20 08:00 UTC.") && delayed.contains("mailbox is full."), "{delayed}");
+    assert!(!delayed.contains("again later"), "a delay needs no action");
+    for (status, words) in [((5, 1, 2), "spelling of the domain"), ((5, 0, 0), "cancelled the delivery")] {
+        let failed = read(Language::En, DsnKind::Failure, State::Failed, LastReply::own(550, status, "Spam"));
+        assert!(failed.contains(words), "{failed}");
+    }
 }
 
 #[test]
@@ -208,6 +232,8 @@ fn returned_content_follows_ret_and_size() {
     assert!(is_whole(DsnKind::Failure, None, &small) && !is_whole(DsnKind::Failure, None, &large));
     assert!(is_whole(DsnKind::Failure, full, &large) && !is_whole(DsnKind::Failure, headers, &small));
     assert!(!is_whole(DsnKind::Delay, full, &small) && !is_whole(DsnKind::Success, full, &small));
+    let secret = Entry { require_tls: true, dsn_return: full, ..entry(vec![]) };
+    assert!(matches!(Returned::of(DsnKind::Failure, &secret, &small).unwrap(), Returned::Header(_)));
     let binary = Entry { body_type: BodyType::BinaryMime, ..entry(vec![]) };
     let Returned::Header(header) = Returned::of(DsnKind::Failure, &binary, &small).unwrap() else { panic!() };
     assert!(header.starts_with(b"Received: from x\r\n") && header.ends_with(b"Subject: hello\r\n"));

@@ -1,63 +1,157 @@
-//! The subject and the human-readable part of a DSN, in English.
+//! The subject and the human-readable part of a DSN, in English or French.
+//!
+//! The texts are in `locales/`. Each recipient gets the cause in plain words, then the reply itself.
 
 use super::{Inputs, Returned};
-use estafette_delivery::compose;
-use estafette_queue::{DsnKind, LastReply, Recipient, State};
-use std::fmt::Write as _;
+use base64::prelude::{BASE64_STANDARD, Engine};
+use estafette_directory::Language;
+use estafette_queue::{DsnKind, EntryId, LastReply, Recipient, State};
+use estafette_smtp::BounceClass;
+use fluent_bundle::concurrent::FluentBundle;
+use fluent_bundle::{FluentArgs, FluentResource};
+use std::sync::LazyLock;
 
-pub(super) fn subject(kind: DsnKind) -> &'static str {
-    match kind {
-        DsnKind::Failure => "Undelivered Mail Returned to Sender",
-        DsnKind::Delay => "Delayed Mail (still being retried)",
-        DsnKind::Success => "Successful Mail Delivery Report",
+const ENGLISH: &str = include_str!("locales/en.ftl");
+const FRENCH: &str = include_str!("locales/fr.ftl");
+/// The number of characters after which lines are wrapped (RFC 5322 §2.1.1).
+const LINE_WIDTH: usize = 76;
+const INDENT: &str = "    ";
+
+/// The texts of one language.
+struct Texts(FluentBundle<FluentResource>);
+
+impl Texts {
+    fn of(language: Language) -> &'static Texts {
+        static EN: LazyLock<Texts> = LazyLock::new(|| Texts::load(Language::En, ENGLISH));
+        static FR: LazyLock<Texts> = LazyLock::new(|| Texts::load(Language::Fr, FRENCH));
+        match language {
+            Language::En => &EN,
+            Language::Fr => &FR,
+        }
     }
+
+    /// The sources are constants, and a test checks that they have no errors.
+    fn load(language: Language, source: &str) -> Texts {
+        let locale: unic_langid::LanguageIdentifier = language.as_str().parse().unwrap_or_default();
+        let mut bundle = FluentBundle::new_concurrent(vec![locale]);
+        // Mail readers show the bidirectional isolates of plain text as boxes.
+        bundle.set_use_isolating(false);
+        bundle.add_resource_overriding(FluentResource::try_new(source.to_owned()).unwrap_or_else(|(valid, _)| valid));
+        Texts(bundle)
+    }
+
+    fn get(&self, id: &str, arguments: &[(&str, &str)]) -> String {
+        let Some(pattern) = self.0.get_message(id).and_then(|message| message.value()) else {
+            return id.to_owned();
+        };
+        let arguments: FluentArgs<'_> = arguments.iter().copied().collect();
+        self.0.format_pattern(pattern, Some(&arguments), &mut Vec::new()).into_owned()
+    }
+}
+
+/// Returns the value of the Subject header, as an encoded word if necessary (RFC 2047).
+pub(super) fn subject(inputs: &Inputs<'_>) -> String {
+    let subject = Texts::of(inputs.language).get(&format!("subject-{}", inputs.kind.word()), &[]);
+    if subject.is_ascii() { subject } else { format!("=?utf-8?B?{}?=", BASE64_STANDARD.encode(subject)) }
 }
 
 /// Builds the first part of the multipart/report.
 pub(super) fn text(inputs: &Inputs<'_>, recipients: &[&Recipient], returned: &Returned) -> String {
-    let mut text = format!("This is the mail system at {}.\r\n\r\n", inputs.hostname);
-    // Writing to a String cannot fail.
-    match inputs.kind {
-        DsnKind::Failure => {
-            text.push_str("Your message could not be delivered to one or more recipients.\r\n");
-            text.push_str(match returned {
-                Returned::Whole(_) => "The message is attached below.\r\n",
-                Returned::Header(_) => "The headers of the message are attached below.\r\n",
-            });
-        }
-        DsnKind::Delay => {
-            text.push_str("Your message could not yet be delivered to one or more recipients.\r\n");
-            let _ =
-                write!(text, "Delivery will be retried until {}.\r\n", compose::date(inputs.retry_until_ms));
-            text.push_str("This is a warning only. You do not need to resend your message.\r\n");
-        }
-        DsnKind::Success => {
-            text.push_str("This is the delivery report that you requested for your message.\r\n");
-        }
-    }
+    let texts = Texts::of(inputs.language);
+    let mut text = wrapped("", &texts.get("greeting", &[("host", inputs.hostname)])) + "\r\n";
+    text += &wrapped("", &texts.get(&format!("intro-{}", inputs.kind.word()), &[]));
+    text += &match (inputs.kind, returned) {
+        (DsnKind::Failure, Returned::Whole(_)) => wrapped("", &texts.get("attached-message", &[])),
+        (DsnKind::Failure, Returned::Header(_)) => wrapped("", &texts.get("attached-headers", &[])),
+        (DsnKind::Delay, _) => wrapped("", &texts.get("retry-until", &[("date", &date(inputs.retry_until_ms))])),
+        (DsnKind::Success, _) => String::new(),
+    };
     for recipient in recipients {
-        let _ = write!(text, "\r\n<{}>:\r\n", recipient.address);
-        text.push_str(&became(recipient));
+        text += &format!("\r\n<{}>:\r\n", recipient.address);
+        text.extend(explanation(texts, recipient).iter().map(|paragraph| wrapped(INDENT, paragraph)));
     }
-    text
+    let id = EntryId(inputs.entry.message).to_string();
+    text + "\r\n" + &wrapped("", &texts.get("queue-id", &[("id", &id)]))
 }
 
-fn became(recipient: &Recipient) -> String {
-    let said = |reply: &LastReply| match reply.server.as_str() {
-        "" => format!("    {reply}\r\n"),
-        server => format!("    {server} said: {reply}\r\n"),
+/// Returns the paragraphs about one recipient.
+fn explanation(texts: &Texts, recipient: &Recipient) -> Vec<String> {
+    let mut paragraphs = match recipient.state {
+        State::Delivered => return vec![texts.get("delivered", &[])],
+        State::Relayed | State::Passed => vec![texts.get("relayed", &[])],
+        State::Expired => vec![texts.get("expired", &[])],
+        State::Failed | State::Pending => Vec::new(),
     };
-    let mut text = String::new();
-    match recipient.state {
-        State::Delivered => text.push_str("    delivered to mailbox\r\n"),
-        State::Relayed | State::Passed => {
-            text.push_str("    relayed to a server that does not send delivery reports\r\n");
+    let Some(last) = &recipient.last else { return paragraphs };
+    if !recipient.state.is_delivered() {
+        let parts: &[&str] = if recipient.is_pending() { &["cause"] } else { &["cause", "advice"] };
+        let sentences = parts.iter().map(|part| texts.get(&format!("{part}-{}", cause(last)), &[]));
+        paragraphs.push(sentences.collect::<Vec<_>>().join(" "));
+    }
+    let id = if last.server.is_empty() { "local-reply" } else { "remote-reply" };
+    paragraphs.push(texts.get(id, &[("server", &last.server), ("reply", &last.to_string())]));
+    paragraphs
+}
+
+/// Names the cause of a failure. Some statuses have a more exact explanation than their class.
+fn cause(reply: &LastReply) -> &'static str {
+    let is_local = reply.server.is_empty();
+    match reply.status.map(|status| (status.subject, status.detail)) {
+        Some((1, 2 | 10)) if is_local => "domain",
+        Some((0, 0)) if is_local && reply.code >= 500 => "cancelled",
+        Some((4, 6)) => "loop",
+        _ => BounceClass::of(reply.code, reply.status, &reply.text).name(),
+    }
+}
+
+/// Formats a time in a way that reads the same in every language.
+fn date(time_ms: u64) -> String {
+    let seconds = i64::try_from(time_ms / 1000).unwrap_or_default();
+    let time = time::OffsetDateTime::from_unix_timestamp(seconds).unwrap_or(time::OffsetDateTime::UNIX_EPOCH);
+    format!("{} {:02}:{:02} UTC", time.date(), time.hour(), time.minute())
+}
+
+/// Wraps a paragraph into indented lines that end with CRLF. Control characters separate words, so
+/// a quoted reply cannot start a line of its own.
+fn wrapped(indent: &str, paragraph: &str) -> String {
+    let (mut text, mut column) = (String::new(), 0);
+    for word in paragraph.split(|c: char| c == ' ' || c.is_control()).filter(|word| !word.is_empty()) {
+        let width = word.chars().count();
+        if column > 0 && column + 1 + width > LINE_WIDTH {
+            text.push_str("\r\n");
+            column = 0;
         }
-        State::Expired => text.push_str("    delivery time expired\r\n"),
-        State::Failed | State::Pending => {}
+        let gap = if column == 0 { indent } else { " " };
+        text.extend([gap, word]);
+        column += gap.len() + width;
     }
-    if let Some(reply) = recipient.last.as_ref().filter(|_| recipient.state != State::Delivered) {
-        text.push_str(&said(reply));
+    text + "\r\n"
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn ids(source: &str) -> Vec<&str> {
+        assert!(FluentResource::try_new(source.to_owned()).is_ok());
+        source.lines().filter_map(|line| Some(line.split_once(" = ")?.0)).collect()
     }
-    text
+
+    #[test]
+    fn every_text_exists_in_both_languages() {
+        use BounceClass::*;
+        assert_eq!(ids(ENGLISH), ids(FRENCH));
+        let classes = [Recipient, Quota, Size, Policy, Reputation, Authentication, Tls, Connection, Other];
+        for cause in classes.map(BounceClass::name).into_iter().chain(["domain", "cancelled", "loop"]) {
+            assert!(["cause", "advice"].iter().all(|part| ids(ENGLISH).contains(&&*format!("{part}-{cause}"))));
+        }
+    }
+
+    #[test]
+    fn subjects_fit_one_encoded_word() {
+        for id in ids(FRENCH).into_iter().filter(|id| id.starts_with("subject-")) {
+            // RFC 2047 §2: 76 characters in the line, of which the name and the delimiters take 21.
+            assert!(BASE64_STANDARD.encode(Texts::of(Language::Fr).get(id, &[])).len() <= 55, "{id}");
+        }
+    }
 }

@@ -7,8 +7,6 @@
 mod check;
 mod cluster;
 mod config;
-mod filter;
-mod filter_offline;
 mod serve;
 
 #[cfg(test)]
@@ -53,7 +51,7 @@ enum Command {
     Check,
     /// Manage, train and test the spam filter
     #[command(subcommand)]
-    Filter(filter::FilterCommand),
+    Filter(estafette_filter_cli::FilterCommand),
     /// Work with the settings file
     #[command(subcommand)]
     Config(config::ConfigCommand),

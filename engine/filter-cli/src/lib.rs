@@ -1,6 +1,10 @@
 //! `estafette filter`: combines the offline commands with those that use a running server.
+#![forbid(unsafe_code)]
 
-use super::filter_offline::{self, ClassifyArguments, LearnArguments, SketchArguments};
+mod offline;
+
+pub use offline::{ClassifyArguments, LearnArguments, SketchArguments};
+
 use clap::Subcommand;
 use estafette_cli::output::{Column, yes_no};
 use estafette_cli::{CliError, Context, ExplainArguments};
@@ -9,8 +13,9 @@ use estafette_filter::stages::{Needs, POLICY_STAGES, STAGES, is_stage};
 use serde::Serialize;
 use std::io::Write;
 
+/// Manage, train and test the spam filter
 #[derive(Debug, Subcommand)]
-pub(super) enum FilterCommand {
+pub enum FilterCommand {
     /// Train a Bayes classifier in a state directory from message files; needs no server
     Learn(LearnArguments),
     /// Classify message files; needs no server
@@ -23,12 +28,17 @@ pub(super) enum FilterCommand {
     Stages,
     /// Print the built-in rules, as a starting point for a custom rules file
     Rules,
+    /// The commands that only call the API
     #[command(flatten)]
     Client(estafette_cli::FilterCommand),
 }
 
 impl FilterCommand {
-    pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
+    /// Runs the command.
+    ///
+    /// # Errors
+    /// [`CliError`] if an argument is invalid, a file cannot be read or the server refuses.
+    pub fn run(self, context: &Context) -> Result<(), CliError> {
         match self {
             FilterCommand::Learn(arguments) => arguments.run(context),
             FilterCommand::Classify(arguments) => arguments.run(context),
@@ -38,7 +48,7 @@ impl FilterCommand {
                     let reason = format!("unknown filter stage '{unknown}'; see `estafette filter stages`");
                     return Err(CliError::argument("without", reason));
                 }
-                arguments.run(context, |message| filter_offline::explain(message, &arguments.without))
+                arguments.run(context, |message| offline::explain(message, &arguments.without))
             }
             FilterCommand::Stages => list_stages(context),
             FilterCommand::Rules => Ok(std::io::stdout().write_all(SHIPPED.as_bytes())?),

@@ -25,8 +25,9 @@ const STATE_FILE: &str = "bayes.state";
 /// The file that holds the excerpts from which the model is built.
 const CORPUS_FILE: &str = "bayes.corpus";
 
+/// The arguments of `estafette filter learn`.
 #[derive(Args, Debug)]
-pub(super) struct LearnArguments {
+pub struct LearnArguments {
     /// The state directory; an existing model is trained further
     #[arg(long, value_name = "DIR")]
     state: PathBuf,
@@ -38,8 +39,9 @@ pub(super) struct LearnArguments {
     ham: Vec<PathBuf>,
 }
 
+/// The arguments of `estafette filter classify`.
 #[derive(Args, Debug)]
-pub(super) struct ClassifyArguments {
+pub struct ClassifyArguments {
     /// The state directory that `estafette filter learn` wrote; without a model, the other stages decide
     #[arg(long, value_name = "DIR")]
     state: Option<PathBuf>,
@@ -47,8 +49,9 @@ pub(super) struct ClassifyArguments {
     paths: Vec<PathBuf>,
 }
 
+/// The arguments of `estafette filter sketch`.
 #[derive(Args, Debug)]
-pub(super) struct SketchArguments {
+pub struct SketchArguments {
     /// The reference messages: files or directories, ended by `--` or another option. If no other
     /// paths are given at all, only the first is a reference
     #[arg(long, value_name = "PATHS", num_args = 1..)]
