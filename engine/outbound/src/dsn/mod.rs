@@ -48,7 +48,7 @@ pub(crate) struct Inputs<'a> {
 /// Returns the language of the sender's domain if that is hosted, and English otherwise.
 pub(crate) fn language(directory: &Directory, entry: &Entry) -> Language {
     let ReversePath::Address(sender) = &entry.reverse_path else { return Language::default() };
-    directory.sending_of(sender.domain()).map(|sending| sending.language).unwrap_or_default()
+    directory.sending_of(&sender.domain).map(|sending| sending.language).unwrap_or_default()
 }
 
 impl Inputs<'_> {

@@ -132,9 +132,14 @@ fn the_cause_is_explained_in_the_language_of_the_domain() {
     let full = LastReply::new("mx.example.net", &Reply::new(452, (4, 2, 2), "Over quota".to_owned()));
     let expired = read(Language::Fr, DsnKind::Failure, State::Expired, full.clone());
     assert!(expired.starts_with("Message non distribué "), "{expired}");
-    assert!(expired.contains("destinataire est pleine. Prévenez") && expired.contains("452 4.2.2 Over quota"));
+    assert!(
+        expired.contains("destinataire est pleine. Prévenez") && expired.contains("452 4.2.2 Over quota")
+    );
     let delayed = read(Language::En, DsnKind::Delay, State::Pending, full);
-    assert!(delayed.contains("until 2027-01-20 08:00 UTC.") && delayed.contains("mailbox is full."), "{delayed}");
+    assert!(
+        delayed.contains("until 2027-01-20 08:00 UTC.") && delayed.contains("mailbox is full."),
+        "{delayed}"
+    );
     assert!(!delayed.contains("again later"), "a delay needs no action");
     for (status, words) in [((5, 1, 2), "spelling of the domain"), ((5, 0, 0), "cancelled the delivery")] {
         let failed = read(Language::En, DsnKind::Failure, State::Failed, LastReply::own(550, status, "Spam"));

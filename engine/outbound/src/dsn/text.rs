@@ -36,7 +36,9 @@ impl Texts {
         let mut bundle = FluentBundle::new_concurrent(vec![locale]);
         // Mail readers show the bidirectional isolates of plain text as boxes.
         bundle.set_use_isolating(false);
-        bundle.add_resource_overriding(FluentResource::try_new(source.to_owned()).unwrap_or_else(|(valid, _)| valid));
+        bundle.add_resource_overriding(
+            FluentResource::try_new(source.to_owned()).unwrap_or_else(|(valid, _)| valid),
+        );
         Texts(bundle)
     }
 
@@ -63,7 +65,9 @@ pub(super) fn text(inputs: &Inputs<'_>, recipients: &[&Recipient], returned: &Re
     text += &match (inputs.kind, returned) {
         (DsnKind::Failure, Returned::Whole(_)) => wrapped("", &texts.get("attached-message", &[])),
         (DsnKind::Failure, Returned::Header(_)) => wrapped("", &texts.get("attached-headers", &[])),
-        (DsnKind::Delay, _) => wrapped("", &texts.get("retry-until", &[("date", &date(inputs.retry_until_ms))])),
+        (DsnKind::Delay, _) => {
+            wrapped("", &texts.get("retry-until", &[("date", &date(inputs.retry_until_ms))]))
+        }
         (DsnKind::Success, _) => String::new(),
     };
     for recipient in recipients {
@@ -143,7 +147,9 @@ mod tests {
         assert_eq!(ids(ENGLISH), ids(FRENCH));
         let classes = [Recipient, Quota, Size, Policy, Reputation, Authentication, Tls, Connection, Other];
         for cause in classes.map(BounceClass::name).into_iter().chain(["domain", "cancelled", "loop"]) {
-            assert!(["cause", "advice"].iter().all(|part| ids(ENGLISH).contains(&&*format!("{part}-{cause}"))));
+            assert!(
+                ["cause", "advice"].iter().all(|part| ids(ENGLISH).contains(&&*format!("{part}-{cause}")))
+            );
         }
     }
 
