@@ -122,6 +122,7 @@ impl NewQueueEntry {
             delay_dsn_sent: false,
             recipients,
             local_actions: BTreeMap::new(),
+            control: estafette_queue::Control::default(),
         }
     }
 }
@@ -225,6 +226,22 @@ impl QueueClient {
         Ok(Response::decode(&self.shards.queue(shard, command, blobs.to_vec(), deadline).await?)?)
     }
 
+    /// Applies commands to a shard in batches, and returns the number of those whose entry exists.
+    ///
+    /// # Errors
+    /// [`Error::Raft`] or [`Error::NoShard`] if the shard is unavailable. Earlier batches then
+    /// remain applied.
+    pub async fn execute(&self, shard: ShardId, commands: Vec<Command>) -> Result<u64, Error> {
+        let mut changed = 0;
+        for batch in Command::batches(commands) {
+            let response = self.propose(shard, &batch.encode(), &[], self.shards.deadline()).await?;
+            if let Response::Counted(count) = response {
+                changed += u64::from(count);
+            }
+        }
+        Ok(changed)
+    }
+
     /// Schedules an entry for immediate delivery. Returns false if it does not exist.
     ///
     /// # Errors
@@ -288,10 +305,7 @@ impl QueueClient {
     pub fn count<R: Read + ?Sized>(&self, rows: &R) -> Result<Counters, Error> {
         let mut sum = Counters::default();
         for shard in self.shards.all() {
-            let of_shard = read::counters(rows, shard)?;
-            sum.entries += of_shard.entries;
-            sum.recipients += of_shard.recipients;
-            sum.bytes += of_shard.bytes;
+            sum.add_all(&read::counters(rows, shard)?);
         }
         Ok(sum)
     }

@@ -9,7 +9,7 @@ use estafette_mailbox::AccountRef;
 use estafette_mailbox::read::{self as mailboxes, Listed};
 use estafette_mesh::BoxFuture;
 use estafette_peers::{RequestHandler, Service};
-use estafette_queue::{Counters, EntryId, EntryInfo, EntryKey, read};
+use estafette_queue::{Counters, EntryId, EntryInfo, EntryKey, Filter, Selection, Transcript, read, select};
 use estafette_raft::{Channel, NodeId};
 use estafette_types::{AccountId, ShardId};
 use futures_util::future::join_all;
@@ -82,6 +82,9 @@ enum Query {
         limit: u32,
     },
     QueueEntry(EntryId),
+    QueueSelect {
+ filter: Filter, after: Option<EntryId>, limit: usize },
+    QueueTranscripts(EntryId),
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -99,6 +102,8 @@ enum Response {
     QueueEntry(Option<EntryInfo>),
     /// The node lacks the shard or cannot read it now.
     Unavailable,
+    QueueSelect(Selection),
+    QueueTranscripts(Vec<Transcript>),
 }
 
 impl MailStore {
@@ -173,6 +178,35 @@ impl MailStore {
         }
     }
 
+    /// Lists up to `limit` queue entries of a shard that match `filter`, starting after `after`.
+    /// One call examines a bounded number of entries, so a page can be empty before the end.
+    ///
+    /// # Errors
+    /// [`Error::NoShard`] if no replica responds; [`Error::Queue`].
+    pub async fn queue_select(
+        &self,
+        shard: ShardId,
+        filter: Filter,
+        after: Option<EntryId>,
+        limit: usize,
+    ) -> Result<Selection, Error> {
+        match self.query(shard, Query::QueueSelect { filter, after, limit }).await? {
+            Response::QueueSelect(selection) => Ok(selection),
+            _ => Err(Error::NoShard(shard)),
+        }
+    }
+
+    /// Returns the transcript of the last unsuccessful attempt for each destination of an entry.
+    ///
+    /// # Errors
+    /// [`Error::NoShard`] if no replica responds; [`Error::Queue`].
+    pub async fn queue_transcripts(&self, key: EntryKey) -> Result<Vec<Transcript>, Error> {
+        match self.query(key.shard, Query::QueueTranscripts(key.id)).await? {
+            Response::QueueTranscripts(transcripts) => Ok(transcripts),
+            _ => Err(Error::NoShard(key.shard)),
+        }
+    }
+
     /// Runs a query locally, or on the first replica that responds.
     async fn query(&self, shard: ShardId, query: Query) -> Result<Response, Error> {
         let request = Request { shard, query };
@@ -229,6 +263,10 @@ impl MailStore {
                     let info = |(id, item)| EntryInfo::new(EntryKey { shard, id }, &item);
                     Response::QueuePage(items.into_iter().map(info).collect())
                 }
+                Query::QueueSelect { filter, after, limit } => {
+                    Response::QueueSelect(select(&view, shard, &filter, after, limit)?)
+                }
+                Query::QueueTranscripts(id) => Response::QueueTranscripts(read::transcripts(&view, shard, id)?),
                 Query::QueueEntry(id) => {
                     let key = EntryKey { shard, id };
                     Response::QueueEntry(

@@ -36,14 +36,14 @@ pub struct ShardMachine {
     watchers: Arc<Watchers>,
     wakeup: Arc<queue::Wakeup>,
     notifications: Vec<Notification>,
-    queue_changed: bool,
+    queue_notices: Vec<queue::Notice>,
 }
 
 impl ShardMachine {
     /// Creates the state machine of `shard`. It reports mailbox changes to `watchers` and queue
     /// changes to `wakeup`.
     pub fn new(shard: ShardId, watchers: Arc<Watchers>, wakeup: Arc<queue::Wakeup>) -> ShardMachine {
-        ShardMachine { shard, watchers, wakeup, notifications: Vec::new(), queue_changed: false }
+        ShardMachine { shard, watchers, wakeup, notifications: Vec::new(), queue_notices: Vec::new() }
     }
 
     fn mailbox(
@@ -57,6 +57,22 @@ impl ShardMachine {
         let response = estafette_mailbox::apply(&context, &command, tx, &mut self.notifications)
             .map_err(|error| fatal(error.into()))?;
         Ok(response.encode().into())
+    }
+
+    fn queue(
+        &mut self,
+        context: &Context,
+        command: &[u8],
+        blobs: &[BlobHash],
+        tx: &mut Transaction,
+    ) -> Result<Bytes, MachineError> {
+        let mut changes = Vec::new();
+        let response = queue::apply(self.shard, context, command, blobs, tx, &mut changes)
+            .map_err(|error| fatal(error.into()))?;
+        for queue::Change { id, due, .. } in changes {
+            self.queue_notices.extend(due.into_iter().map(|(lane, due_ms)| queue::Notice { lane, due_ms, id }));
+        }
+        Ok(response)
     }
 }
 
@@ -104,19 +120,15 @@ impl Machine for ShardMachine {
                 }
                 Ok(pack(&responses).into())
             }
-            Some((&QUEUE, command)) => {
-                self.queue_changed = true;
-                queue::apply(self.shard, context, command, blobs, tx).map_err(|error| fatal(error.into()))
-            }
+            Some((&QUEUE, command)) => self.queue(context, command, blobs, tx),
             other => Err(MachineError::BadCommand { version: other.map_or(0, |(part, _)| *part) }),
         }
     }
 
     fn written(&mut self) {
         self.watchers.wake(&mut self.notifications);
-        if std::mem::take(&mut self.queue_changed) {
-            self.wakeup.wake(self.shard);
-        }
+        self.wakeup.publish(self.shard, &self.queue_notices);
+        self.queue_notices.clear();
     }
 
     fn ranges(&self) -> Vec<(Family, Range<Vec<u8>>)> {
@@ -136,7 +148,13 @@ impl Machine for ShardMachine {
         Some(References { scope: shard.0, walk: Box::new(walk) })
     }
 
-    fn load(&mut self, _: &dyn Read) -> Result<(), MachineError> {
+    fn load(&mut self, rows: &dyn Read) -> Result<(), MachineError> {
+        if queue::read::has_old_entries(rows, self.shard).map_err(|error| fatal(error.into()))? {
+            return Err(MachineError::Inconsistent(
+                "the queue holds mail in the format of an earlier version; \
+                 start that version and let it empty the queue before you upgrade",
+            ));
+        }
         self.wakeup.wake(self.shard);
         Ok(())
     }

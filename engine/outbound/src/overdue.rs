@@ -96,7 +96,8 @@ struct Page {
 fn page(context: &Context, shard: ShardId, after: Option<(u64, EntryId)>) -> Result<Page, Error> {
     let now_ms = estafette_storage::now_ms();
     let from = after.unwrap_or((now_ms.saturating_add(CLOCK_SKEW_MS), EntryId([0; 16])));
-    let later = read::due_after(&context.store, shard, from, PAGE_MAX)?;
+    let all = read::due(&context.store, shard, u64::MAX, usize::MAX)?.entries;
+    let later: Vec<_> = all.into_iter().filter(|position| *position > from).take(PAGE_MAX).collect();
     let mut overdue = Vec::new();
     for (_, id) in &later {
         let entry = read::entry(&context.store, shard, *id)?;

@@ -40,7 +40,7 @@ const STOP_MAX: Duration = Duration::from_secs(8);
 /// guarantees.
 pub struct Sender {
     context: Arc<Context>,
-    wakeup: Arc<Wakeup>,
+    wakeup: Arc<estafette_queue::Subscription>,
     tasks: JoinSet<Done>,
     busy: HashMap<Id, (EntryKey, Arc<Hold>)>,
     leases: Leases,
@@ -108,7 +108,7 @@ impl Sender {
             leases,
             led: BTreeSet::new(),
             overdue,
-            wakeup,
+            wakeup: wakeup.subscribe(),
             tasks: JoinSet::new(),
             busy: HashMap::new(),
             held: HashMap::new(),
@@ -138,7 +138,7 @@ impl Sender {
                 Ok(()) = reloads.changed() => self.reload(),
                 Some(ended) = self.tasks.join_next_with_id(), if !self.tasks.is_empty() => self.ended(ended),
                 () = self.leases.completed() => {}
-                () = self.wakeup.woken() => {}
+                _ = self.wakeup.next() => {}
                 () = sleep_until(look) => {}
             }
             self.close_idle(IDLE_MAX);

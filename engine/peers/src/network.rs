@@ -31,6 +31,8 @@ pub enum Service {
     DirectoryBarrier = 5,
     /// A request to list or end the authenticated sessions of the node.
     Sessions = 6,
+    /// Outgoing connections, message rates and slow-downs, for the limits of destinations.
+    Shaping = 10,
 }
 
 /// The first byte of a stream's head. The values are part of the wire format.

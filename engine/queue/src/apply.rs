@@ -5,11 +5,12 @@
 //! - After its removal, its ID is kept for [`KNOWN_MS`] to twice that time, so that a repeated
 //!   proposal adds nothing.
 //! - An entry holds one reference to its blob.
+//! - An entry has one due row in each of its lanes.
 //! - A lease is deleted when its attempt ends or its entry is removed.
 
 use super::command::{AttemptResult, Command, Response};
 use super::read::{self, Counters, LeaseRow};
-use super::{DsnKind, Entry, EntryId, LastReply, State, key};
+use super::{Cause, Change, Entry, EntryId, LastReply, Retry, Transcript, edit, key};
 use crate::Error;
 use bytes::Bytes;
 use estafette_raft::Context;
@@ -18,11 +19,15 @@ use estafette_types::ShardId;
 
 /// The minimum time for which the ID of a removed entry is kept, in ms of log time.
 pub const KNOWN_MS: u64 = 7 * 24 * 3600 * 1000;
+/// The maximum number of destinations of one entry whose transcripts are stored.
+const TRANSCRIPTS_MAX: usize = 32;
+/// The reason for a cancellation if the operator gave none.
+const REMOVED: &str = "removed from the queue by an operator";
 /// The value of rows that consist only of a key.
 pub(super) const EMPTY_ROW: [u8; 1] = [1];
 
 /// Applies one encoded [`Command`] to `tx`, and returns the encoded [`Response`]. `bodies` lists
-/// the blobs that came with the log entry.
+/// the blobs that came with the log entry. The effects on entries are appended to `changes`.
 ///
 /// # Errors
 /// Fails if the command or a row cannot be decoded, or if the store cannot be read.
@@ -32,43 +37,19 @@ pub fn apply(
     command: &[u8],
     bodies: &[BlobHash],
     tx: &mut Transaction,
+    changes: &mut Vec<Change>,
 ) -> Result<Bytes, Error> {
-    let mut work = Work { shard, time_ms: context.time_ms, index: context.index, tx };
+    let mut work = Work { shard, time_ms: context.time_ms, index: context.index, bodies, tx, changes };
     let response = match Command::decode(command)? {
-        Command::Enqueue { id, entry } => work.enqueue(id, *entry, bodies)?,
-        Command::Attempted { id, attempt, next_ms, replies, results } => {
-            work.change(id, |entry, time_ms| {
-                entry.attempts = entry.attempts.max(attempt);
-                entry.next_ms = next_ms;
-                attempted(entry, time_ms, &replies, &results);
-            })?
-        }
-        Command::DsnSent { id, kind, indexes } => {
-            work.change(id, |entry, _| dsn_sent(entry, kind, &indexes))?
-        }
-        // Time 0 is due by every clock.
-        Command::RetryNow { id } => work.change(id, |entry, _| entry.next_ms = 0)?,
-        Command::Remove { id, bounce } => work.change(id, |entry, time_ms| cancel(entry, time_ms, bounce))?,
-        Command::Lease { node, token, entries } => work.lease(node, token, &entries)?,
-        Command::Release { entries } => work.release(&entries)?,
-        Command::Reported { id, token, ends, attempt, next_ms, replies, mut results } => {
-            let held = read::lease(work.tx, shard, id)?.is_some_and(|lease| lease.token == token);
-            if held && ends {
-                work.tx.delete(Family::Queue, key::lease(shard, id));
+        Command::Batch(commands) => {
+            let mut changed = 0_u32;
+            for command in commands {
+                let response = work.execute(Command::decode(&command)?)?;
+                changed = changed.saturating_add((response == Response::Changed).into());
             }
-            if !held {
-                // The lease has passed to another node, but completed deliveries must not be
-                // repeated.
-                results.retain(|result| result.state.is_delivered());
-            }
-            work.change(id, |entry, time_ms| {
-                if held {
-                    entry.attempts = entry.attempts.max(attempt);
-                    entry.next_ms = next_ms;
-                }
-                attempted(entry, time_ms, &replies, &results);
-            })?
+            Response::Counted(changed)
         }
+        command => work.execute(command)?,
     };
     Ok(response.encode().into())
 }
@@ -77,40 +58,148 @@ struct Work<'a> {
     shard: ShardId,
     time_ms: u64,
     index: u64,
+    bodies: &'a [BlobHash],
     tx: &'a mut Transaction,
+    changes: &'a mut Vec<Change>,
 }
 
 impl Work<'_> {
-    fn enqueue(&mut self, id: EntryId, mut entry: Entry, bodies: &[BlobHash]) -> Result<Response, Error> {
+    fn execute(&mut self, command: Command) -> Result<Response, Error> {
+        let time_ms = self.time_ms;
+        match command {
+            Command::Enqueue { id, entry } => self.enqueue(id, *entry),
+            Command::Attempted { id, attempt, next_ms, replies, results } => {
+                self.attempted(id, (None, false), &replies, results, |entry, _| {
+                    edit::schedule_all(entry, Retry { attempts: attempt, next_ms });
+                })
+            }
+            Command::Reported { id, token, ends, attempt, next_ms, replies, results } => {
+                self.attempted(id, (Some(token), ends), &replies, results, |entry, _| {
+                    edit::schedule_all(entry, Retry { attempts: attempt, next_ms });
+                })
+            }
+            Command::Recorded { id, token, ends, attempt, next_ms, replies, results } => {
+                self.attempted(id, (token, ends), &replies, results, |entry, results| {
+                    edit::schedule(entry, Retry { attempts: attempt, next_ms }, results);
+                })
+            }
+            Command::DsnSent { id, kind, indexes } => {
+                self.change(id, Cause::DsnSent(kind), |entry| edit::dsn_sent(entry, kind, indexes))
+            }
+            Command::RetryNow { id } => self.change(id, Cause::Retried, |entry| edit::retry_now(entry, None)),
+            Command::Remove { id, bounce } => self.change(id, Cause::Cancelled { bounce }, |entry| {
+                edit::cancel(entry, time_ms, None, bounce, LastReply::own(550, (5, 7, 0), REMOVED))
+            }),
+            Command::Cancel { id, domain, bounce, reason } => {
+                let reply = LastReply::own(550, (5, 0, 0), if reason.is_empty() { REMOVED } else { &reason });
+                self.change(id, Cause::Cancelled { bounce }, |entry| {
+                    edit::cancel(entry, time_ms, domain.as_ref(), bounce, reply)
+                })
+            }
+            Command::Hold { id, reason } => {
+                self.change(id, Cause::Held, |entry| edit::hold(entry, time_ms, &reason))
+            }
+            Command::Unhold { id } => self.change(id, Cause::Unheld, |entry| edit::unhold(entry, time_ms)),
+            Command::Reroute { id, domain, host } => self
+                .change(id, Cause::Rerouted, |entry| edit::reroute(entry, domain.as_ref(), host.as_deref())),
+            Command::Delayed { id } => self.change(id, Cause::Other, |entry| {
+                entry.control.delay_dsn_due = true;
+                Vec::new()
+            }),
+            Command::Transcribe { id, destination, text } => {
+                self.transcribe(id, &Transcript { destination, time_ms, text })
+            }
+            Command::Lease { node, token, entries } => self.lease(node, token, &entries),
+            Command::Release { entries } => self.release(&entries),
+            Command::Batch(_) => Ok(Response::Refused),
+        }
+    }
+
+    fn enqueue(&mut self, id: EntryId, mut entry: Entry) -> Result<Response, Error> {
         if read::entry(self.tx, self.shard, id)?.is_some() || self.is_known(id)? {
             return Ok(Response::Known);
         }
-        if entry.is_settled() || !bodies.contains(&entry.body) {
+        if entry.is_settled() || !self.bodies.contains(&entry.body) {
             return Ok(Response::Refused);
         }
         entry.created_ms = self.time_ms;
         // The log's time never goes back, so a leader with a wrong clock can leave it far ahead.
         let given_ms = if entry.next_ms == 0 { self.time_ms } else { entry.next_ms };
         entry.next_ms = given_ms.min(self.time_ms);
+        if let Some(hold) = &mut entry.control.hold {
+            hold.since_ms = self.time_ms;
+        }
         self.tx.add_blob_ref(entry.body, self.shard.0, 1);
-        self.replace(id, None, Some(&entry))?;
+        let recipients = edit::pending_in(&entry, None);
+        self.replace(id, Cause::Enqueued, None, entry, recipients)?;
         Ok(Response::Added)
     }
 
-    fn change(&mut self, id: EntryId, change: impl FnOnce(&mut Entry, u64)) -> Result<Response, Error> {
+    /// Records results under the lease `token`, if there is one, which `ends` deletes.
+    fn attempted(
+        &mut self,
+        id: EntryId,
+        (token, ends): (Option<u64>, bool),
+        replies: &[LastReply],
+        mut results: Vec<AttemptResult>,
+        schedule: impl FnOnce(&mut Entry, &[AttemptResult]),
+    ) -> Result<Response, Error> {
+        let mut is_holder = true;
+        if let Some(token) = token {
+            is_holder = read::lease(self.tx, self.shard, id)?.is_some_and(|lease| lease.token == token);
+            if is_holder && ends {
+                self.tx.delete(Family::Queue, key::lease(self.shard, id));
+            }
+        }
+        // If the lease has passed to another node, completed deliveries must still not be repeated.
+        results.retain(|result| is_holder || result.state.is_delivered());
+        let time_ms = self.time_ms;
+        self.change(id, Cause::Attempted, |entry| {
+            if is_holder {
+                schedule(entry, &results);
+            }
+            edit::results(entry, time_ms, replies, &results)
+        })
+    }
+
+    fn transcribe(&mut self, id: EntryId, transcript: &Transcript) -> Result<Response, Error> {
+        let mut is_listed = false;
+        let response = self.change(id, Cause::Other, |entry| {
+            let listed = &mut entry.control.transcripts;
+            if listed.len() < TRANSCRIPTS_MAX {
+                listed.insert(transcript.destination.clone());
+            }
+            is_listed = listed.contains(&transcript.destination);
+            Vec::new()
+        })?;
+        if is_listed {
+            let key = key::transcript(self.shard, id, &transcript.destination);
+            self.tx.put(Family::Queue, key, transcript.encode());
+        }
+        Ok(response)
+    }
+
+    /// Edits an entry. `edit` returns the indexes of the recipients that it affected.
+    fn change(
+        &mut self,
+        id: EntryId,
+        cause: Cause,
+        edit: impl FnOnce(&mut Entry) -> Vec<u32>,
+    ) -> Result<Response, Error> {
         let Some(before) = read::entry(self.tx, self.shard, id)? else { return Ok(Response::Gone) };
         let mut entry = before.clone();
-        change(&mut entry, self.time_ms);
+        let recipients = edit(&mut entry);
         if entry.is_settled() {
             self.tx.add_blob_ref(entry.body, self.shard.0, -1);
-            self.replace(id, Some(&before), None)?;
             self.remember(id)?;
             if read::lease(self.tx, self.shard, id)?.is_some() {
                 self.tx.delete(Family::Queue, key::lease(self.shard, id));
             }
-        } else {
-            self.replace(id, Some(&before), Some(&entry))?;
+            for destination in &entry.control.transcripts {
+                self.tx.delete(Family::Queue, key::transcript(self.shard, id, destination));
+            }
         }
+        self.replace(id, cause, Some(before), entry, recipients)?;
         Ok(Response::Changed)
     }
 
@@ -143,26 +232,41 @@ impl Work<'_> {
         Ok(Response::Changed)
     }
 
-    /// Updates the entry, its due row and the counters.
-    fn replace(&mut self, id: EntryId, before: Option<&Entry>, after: Option<&Entry>) -> Result<(), Error> {
-        let (old, new) = (before.map(Entry::due_ms), after.map(Entry::due_ms));
-        if old != new {
-            if let Some(time_ms) = old {
-                self.tx.delete(Family::Queue, key::due(self.shard, time_ms, id));
+    /// Updates the entry, its due rows and the counters, and reports the change.
+    fn replace(
+        &mut self,
+        id: EntryId,
+        cause: Cause,
+        before: Option<Entry>,
+        mut after: Entry,
+        recipients: Vec<u32>,
+    ) -> Result<(), Error> {
+        after.normalize();
+        let (old, new) = (before.as_ref().map(Entry::lanes).unwrap_or_default(), after.lanes());
+        for (lane, time_ms) in old.iter().filter(|(lane, time_ms)| new.get(lane) != Some(time_ms)) {
+            self.tx.delete(Family::Queue, key::due(self.shard, lane, *time_ms, id));
+        }
+        let mut due = Vec::new();
+        for (lane, time_ms) in new {
+            let is_new = old.get(&lane) != Some(&time_ms);
+            if is_new {
+                self.tx.put(Family::Queue, key::due(self.shard, &lane, time_ms, id), EMPTY_ROW);
             }
-            if let Some(time_ms) = new {
-                self.tx.put(Family::Queue, key::due(self.shard, time_ms, id), EMPTY_ROW);
+            // A repeated retry changes no row, but must end the backoff of the destination.
+            if is_new || cause == Cause::Retried {
+                due.push((lane, time_ms));
             }
         }
-        let row = key::entry(self.shard, id);
-        match after {
-            Some(entry) => self.tx.put(Family::Queue, row, entry.encode()),
-            None => self.tx.delete(Family::Queue, row),
+        let (row, removed) = (key::entry(self.shard, id), after.is_settled());
+        match removed {
+            false => self.tx.put(Family::Queue, row, after.encode()),
+            true => self.tx.delete(Family::Queue, row),
         }
         let mut counters = read::counters(self.tx, self.shard)?;
-        counters.subtract(before);
-        counters.add(after);
+        counters.subtract(before.as_ref());
+        counters.add((!removed).then_some(&after));
         self.put_counters(&counters);
+        self.changes.push(Change { id, cause, before, after, removed, recipients, due });
         Ok(())
     }
 
@@ -197,47 +301,4 @@ impl Work<'_> {
 /// Returns the number of the deduplication period that contains a time.
 fn period_of(time_ms: u64) -> u32 {
     u32::try_from(time_ms / KNOWN_MS).unwrap_or(u32::MAX)
-}
-
-/// Applies results to pending recipients. A final state never changes.
-fn attempted(entry: &mut Entry, time_ms: u64, replies: &[LastReply], results: &[AttemptResult]) {
-    for result in results {
-        let index = usize::try_from(result.index).unwrap_or(usize::MAX);
-        let Some(recipient) = entry.recipients.get(index).filter(|recipient| recipient.is_pending()) else {
-            continue;
-        };
-        let owed = entry.owed(recipient, result.state);
-        let reply = usize::try_from(result.reply).ok().and_then(|reply| replies.get(reply)).cloned();
-        if let Some(recipient) = entry.recipients.get_mut(index) {
-            recipient.state = result.state;
-            recipient.owed = owed;
-            recipient.last = reply;
-            recipient.last_ms = time_ms;
-        }
-    }
-}
-
-fn dsn_sent(entry: &mut Entry, kind: DsnKind, indexes: &[u32]) {
-    if kind == DsnKind::Delay {
-        entry.delay_dsn_sent = true;
-        return;
-    }
-    for index in indexes {
-        let recipient = usize::try_from(*index).ok().and_then(|index| entry.recipients.get_mut(index));
-        if let Some(recipient) = recipient.filter(|recipient| recipient.owed == Some(kind)) {
-            recipient.owed = None;
-        }
-    }
-}
-
-fn cancel(entry: &mut Entry, time_ms: u64, bounce: bool) {
-    let reply = LastReply::own(550, (5, 7, 0), "removed from the queue by an operator");
-    let results: Vec<AttemptResult> =
-        entry.pending().map(|(index, _)| AttemptResult { index, state: State::Failed, reply: 0 }).collect();
-    attempted(entry, time_ms, &[reply], &results);
-    if !bounce {
-        for recipient in &mut entry.recipients {
-            recipient.owed = None;
-        }
-    }
 }

@@ -5,12 +5,11 @@
 use super::apply::EMPTY_ROW;
 use super::key::{self, Parsed, shard_range};
 use super::read::{Counters, LeaseRow};
-use super::{Entry, EntryId};
+use super::{Entry, Transcript};
 use crate::Error;
 use estafette_mailbox::{HexKey, Problem};
 use estafette_storage::{BlobHash, Direction, Family, Read};
 use estafette_types::ShardId;
-use std::collections::BTreeMap;
 
 /// The maximum number of problems that a report lists.
 pub const PROBLEMS_MAX: usize = 1000;
@@ -42,7 +41,7 @@ impl Report {
 }
 
 /// Checks all rows of a shard's queue in one snapshot. Calls `reference` with the blob and size of
-/// each entry. Uses about 24 bytes of memory per entry.
+/// each entry.
 ///
 /// # Errors
 /// Fails only if the store cannot be read. Inconsistencies are listed in the report.
@@ -54,8 +53,9 @@ pub fn check<R: Read + ?Sized>(
     let mut report = Report::default();
     let mut stored = Counters::default();
     let mut counted = Counters::default();
-    // Entries sort before due rows, so any entry left here at the end has no due row.
-    let mut due: BTreeMap<EntryId, u64> = BTreeMap::new();
+    let entry = |id| -> Result<Option<Entry>, Error> {
+        Ok(rows.read(Family::Queue, &key::entry(shard, id))?.and_then(|value| Entry::decode(&value)))
+    };
     for row in rows.scan(Family::Queue, shard_range(shard), Direction::Forward)? {
         let row = row?;
         report.rows += 1;
@@ -72,12 +72,22 @@ pub fn check<R: Read + ?Sized>(
                     }
                     reference(entry.body, entry.size);
                     counted.add(Some(&entry));
-                    due.insert(id, entry.due_ms());
+                    for (lane, time_ms) in entry.lanes() {
+                        if rows.read(Family::Queue, &key::due(shard, &lane, time_ms, id))?.is_none() {
+                            report.problem(&row.key, "queue entry has no due row");
+                        }
+                    }
                 }
                 None => report.problem(&row.key, "damaged queue entry row"),
             },
-            Some(Parsed::Due { time_ms, id }) => {
-                if due.remove(&id) != Some(time_ms) {
+            Some(Parsed::Transcript { id, destination }) => {
+                let is_listed = entry(id)?.is_some_and(|one| one.control.transcripts.contains(&destination));
+                if !is_listed || Transcript::decode(&row.value).is_none() {
+                    report.problem(&row.key, "transcript is damaged or matches no queue entry");
+                }
+            }
+            Some(Parsed::Due { lane, time_ms, id }) => {
+                if entry(id)?.and_then(|entry| entry.lanes().remove(&lane)) != Some(time_ms) {
                     report.problem(&row.key, "due row matches no queue entry");
                 }
                 empty(&mut report, &row.key, &row.value);
@@ -98,12 +108,7 @@ pub fn check<R: Read + ?Sized>(
             }
         }
     }
-    for id in due.into_keys() {
-        report.problem(&key::entry(shard, id), "queue entry has no due row");
-    }
-    let equal = (stored.entries, stored.recipients, stored.bytes)
-        == (counted.entries, counted.recipients, counted.bytes);
-    if !equal {
+    if stored != (Counters { period: stored.period, ..counted }) {
         report.problem(
             &key::counters(shard),
             format!("counter mismatch: stored {stored:?}, counted {counted:?}"),

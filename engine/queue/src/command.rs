@@ -1,13 +1,16 @@
 //! The commands and responses of a shard's queue, and their encoding in the Raft log.
 
-use super::{DsnKind, Entry, EntryId, LastReply, State};
+use super::{Control, DsnKind, Entry, EntryId, LastReply, State};
 use crate::Error;
+use estafette_types::Domain;
 use serde::{Deserialize, Serialize};
 use std::collections::HashMap;
 
 const COMMAND_VERSION: u8 = 1;
 /// The version of an `Enqueue` that is followed by the entry's local actions.
 const LOCAL_ACTIONS_VERSION: u8 = 2;
+/// The version of an `Enqueue` that is followed by the local actions and the [`Control`].
+const CONTROL_VERSION: u8 = 3;
 const RESPONSE_VERSION: u8 = 1;
 /// The size limit of a command with attempt results. Commands up to 16 KiB are accepted even on a
 /// nearly full disk, and a delivery must always be recorded.
@@ -26,7 +29,8 @@ pub enum Command {
         /// The envelope and the blob.
         entry: Box<Entry>,
     },
-    /// Records the results of a delivery attempt. Returns `Changed` or `Gone`.
+    /// Records the results of a delivery attempt, and the schedule of all recipients.
+    /// Returns `Changed` or `Gone`.
     Attempted {
         /// The entry.
         id: EntryId,
@@ -92,6 +96,72 @@ pub enum Command {
         /// Each entry, with the token of its lease.
         entries: Vec<(EntryId, u64)>,
     },
+    /// Like `Reported`, but schedules only the recipients that have a result. Returns `Changed` or
+    /// `Gone`.
+    Recorded {
+        /// The entry.
+        id: EntryId,
+        /// The token of the lease, if the shard needs leases.
+        token: Option<u64>,
+        /// Whether this ends the lease.
+        ends: bool,
+        /// As in `Attempted`.
+        attempt: u32,
+        /// As in `Attempted`.
+        next_ms: u64,
+        /// As in `Attempted`.
+        replies: Vec<LastReply>,
+        /// As in `Attempted`.
+        results: Vec<AttemptResult>,
+    },
+    /// Stores the transcript of an unsuccessful attempt. Returns `Changed` or `Gone`.
+    Transcribe {
+        /// The entry.
+        id: EntryId,
+        /// The recipient domain, whose earlier transcript is replaced.
+        destination: String,
+        /// The transcript.
+        text: String,
+    },
+    /// Makes the delay DSN due, unless it was sent. Returns `Changed` or `Gone`.
+    Delayed {
+        /// The entry.
+        id: EntryId,
+    },
+    /// Holds an entry. An attempt that has begun is not interrupted. Returns `Changed` or `Gone`.
+    Hold {
+        /// The entry.
+        id: EntryId,
+        /// The reason, for operators.
+        reason: String,
+    },
+    /// Ends the hold of an entry, and makes it due. Returns `Changed` or `Gone`.
+    Unhold {
+        /// The entry.
+        id: EntryId,
+    },
+    /// Sets the next hop of remote recipients, and makes them due. Returns `Changed` or `Gone`.
+    Reroute {
+        /// The entry.
+        id: EntryId,
+        /// Limits the command to the recipients of this domain.
+        domain: Option<Domain>,
+        /// The next hop as `host:port`. `None` restores the normal route.
+        host: Option<String>,
+    },
+    /// Fails pending recipients on an operator's request. Returns `Changed` or `Gone`.
+    Cancel {
+        /// The entry.
+        id: EntryId,
+        /// Limits the command to the recipients of this domain.
+        domain: Option<Domain>,
+        /// Whether the sender gets a DSN.
+        bounce: bool,
+        /// The reason that the DSN gives. If it is empty, a standard text is used.
+        reason: String,
+    },
+    /// Applies encoded commands in order. Returns `Counted`. A batch within a batch is ignored.
+    Batch(Vec<Vec<u8>>),
 }
 
 /// The result of a delivery attempt for one recipient.
@@ -118,12 +188,17 @@ pub enum Response {
     Gone,
     /// The entry is invalid: it has nothing pending, or its blob was not in the proposal.
     Refused,
+    /// The number of commands in a batch that returned `Changed`.
+    Counted(u32),
 }
 
 impl Command {
     /// The bytes in the log, beginning with a version byte.
     pub fn encode(&self) -> Vec<u8> {
         match self {
+            Command::Enqueue { entry, .. } if entry.control != Control::default() => {
+                super::encode_with(CONTROL_VERSION, self, &(&entry.local_actions, &entry.control))
+            }
             Command::Enqueue { entry, .. } if !entry.local_actions.is_empty() => {
                 super::encode_with(LOCAL_ACTIONS_VERSION, self, &entry.local_actions)
             }
@@ -137,14 +212,42 @@ impl Command {
     /// [`Error::Undecodable`] for damaged bytes or an unknown version.
     pub fn decode(bytes: &[u8]) -> Result<Command, Error> {
         let bad = Error::Undecodable { what: "a command" };
-        if bytes.first() != Some(&LOCAL_ACTIONS_VERSION) {
-            return super::decode(COMMAND_VERSION, bytes).ok_or(bad);
-        }
-        match super::decode_with(LOCAL_ACTIONS_VERSION, bytes) {
-            Some((Command::Enqueue { id, entry }, local_actions)) => {
-                Ok(Command::Enqueue { id, entry: Box::new(Entry { local_actions, ..*entry }) })
+        let decoded = match bytes.first() {
+            Some(&CONTROL_VERSION) => super::decode_with(CONTROL_VERSION, bytes),
+            Some(&LOCAL_ACTIONS_VERSION) => super::decode_with(LOCAL_ACTIONS_VERSION, bytes)
+                .map(|(command, local_actions)| (command, (local_actions, Control::default()))),
+            _ => return super::decode(COMMAND_VERSION, bytes).ok_or(bad),
+        };
+        match decoded {
+            Some((Command::Enqueue { id, entry }, (local_actions, control))) => {
+                Ok(Command::Enqueue { id, entry: Box::new(Entry { local_actions, control, ..*entry }) })
             }
             _ => Err(bad),
+        }
+    }
+
+    /// Packs commands, in order, into batches that are accepted even on a nearly full disk.
+    pub fn batches(commands: impl IntoIterator<Item = Command>) -> Vec<Command> {
+        let (mut batches, mut batch, mut bytes) = (Vec::new(), Vec::new(), 0);
+        for encoded in commands.into_iter().map(|command| command.encode()) {
+            if bytes + encoded.len() > ATTEMPT_BYTES_MAX && !batch.is_empty() {
+                batches.push(Command::Batch(std::mem::take(&mut batch)));
+                bytes = 0;
+            }
+            bytes += encoded.len() + 2;
+            batch.push(encoded);
+        }
+        batches.extend((!batch.is_empty()).then_some(Command::Batch(batch)));
+        batches
+    }
+
+    /// Converts `Attempted` into `Recorded`. Other commands are unchanged.
+    pub fn recorded(self, token: Option<u64>, ends: bool) -> Command {
+        match self {
+            Command::Attempted { id, attempt, next_ms, replies, results } => {
+                Command::Recorded { id, token, ends, attempt, next_ms, replies, results }
+            }
+            other => other,
         }
     }
 

@@ -2,6 +2,7 @@
 //!
 //! The encoding begins with a version byte, and all older versions must remain readable.
 
+use super::control::Control;
 use super::local_action::LocalAction;
 use estafette_storage::BlobHash;
 use estafette_types::{AccountId, Address, BodyType, DsnNotify, DsnReturn, EnhancedStatus, ReversePath};
@@ -11,6 +12,8 @@ use std::collections::BTreeMap;
 const VERSION: u8 = 1;
 /// The version of an entry that is followed by its local actions.
 const LOCAL_ACTIONS_VERSION: u8 = 2;
+/// The version of an entry that is followed by its local actions and its [`Control`].
+const CONTROL_VERSION: u8 = 3;
 /// The maximum length of a stored reply text in bytes.
 pub const REPLY_TEXT_MAX: usize = 512;
 
@@ -40,7 +43,7 @@ pub struct Entry {
     pub size: u64,
     /// The log's time at queueing, in ms since 1970.
     pub created_ms: u64,
-    /// The number of delivery attempts.
+    /// The highest number of delivery attempts for any recipient.
     pub attempts: u32,
     /// The time of the next attempt in ms since 1970, or 0 for immediately. In `Enqueue`, this is
     /// the arrival time on the accepting node's clock.
@@ -52,6 +55,9 @@ pub struct Entry {
     /// Actions by recipient index, for recipients that need more than plain delivery or relaying.
     #[serde(skip)]
     pub local_actions: BTreeMap<u32, LocalAction>,
+    /// Holds, routes and the schedule of each recipient.
+    #[serde(skip)]
+    pub control: Control,
 }
 
 /// A recipient and its delivery state.
@@ -201,13 +207,10 @@ impl Entry {
         self.recipients.iter().all(|recipient| !recipient.is_pending() && recipient.owed.is_none())
     }
 
-    /// Returns the time at which the entry is due, in ms since 1970. It is 0 while a DSN is
-    /// pending.
-    pub fn due_ms(&self) -> u64 {
-        if self.recipients.iter().any(|recipient| recipient.owed.is_some()) { 0 } else { self.next_ms }
-    }
-
     pub(crate) fn encode(&self) -> Vec<u8> {
+        if self.control != Control::default() {
+            return super::encode_with(CONTROL_VERSION, self, &(&self.local_actions, &self.control));
+        }
         if self.local_actions.is_empty() {
             return super::encode(VERSION, self);
         }
@@ -215,6 +218,10 @@ impl Entry {
     }
 
     pub(crate) fn decode(bytes: &[u8]) -> Option<Entry> {
+        if bytes.first() == Some(&CONTROL_VERSION) {
+            let (entry, (local_actions, control)): (Entry, _) = super::decode_with(CONTROL_VERSION, bytes)?;
+            return Some(Entry { local_actions, control, ..entry });
+        }
         if bytes.first() != Some(&LOCAL_ACTIONS_VERSION) {
             return super::decode(VERSION, bytes);
         }

@@ -1,6 +1,6 @@
 //! Serializable summaries of queue entries, for listings.
 
-use super::{Entry, EntryKey, LastReply, Recipient, State};
+use super::{Entry, EntryId, EntryKey, Hold, LastReply, Recipient, State};
 use serde::{Deserialize, Serialize};
 
 /// A summary of a queue entry.
@@ -8,6 +8,10 @@ use serde::{Deserialize, Serialize};
 pub struct EntryInfo {
     /// The [`EntryKey`] as text.
     pub id: String,
+    /// The queue ID of the message, as 32 hexadecimal digits.
+    pub queue_id: String,
+    /// Set while the entry is held.
+    pub hold: Option<Hold>,
     /// The envelope sender. It is empty for a DSN or an auto-reply.
     pub sender: String,
     /// The account that submitted the message.
@@ -37,6 +41,10 @@ pub struct RecipientInfo {
     pub last_reply: Option<String>,
     /// The time of the last attempt, in ms since 1970.
     pub last_attempt_ms: Option<u64>,
+    /// The time of the next attempt for a pending recipient, in ms since 1970; 0 means at once.
+    pub next_ms: Option<u64>,
+    /// The `host:port` to which an operator has rerouted the recipient.
+    pub route: Option<String>,
 }
 
 /// One page of a queue listing.
@@ -54,19 +62,21 @@ impl EntryInfo {
     pub fn new(key: EntryKey, entry: &Entry) -> EntryInfo {
         EntryInfo {
             id: key.to_string(),
+            queue_id: EntryId(entry.message).to_string(),
+            hold: entry.control.hold.clone(),
             sender: entry.reverse_path.to_string(),
             submitter: entry.submitter.map(|account| account.0),
             size: entry.size,
             created_ms: entry.created_ms,
             attempts: entry.attempts,
             next_ms: entry.next_ms,
-            recipients: entry.recipients.iter().map(RecipientInfo::new).collect(),
+            recipients: (0..).zip(&entry.recipients).map(|(at, one)| RecipientInfo::new(entry, at, one)).collect(),
         }
     }
 }
 
 impl RecipientInfo {
-    fn new(recipient: &Recipient) -> RecipientInfo {
+    fn new(entry: &Entry, index: u32, recipient: &Recipient) -> RecipientInfo {
         let state = match recipient.state {
             State::Pending => "waiting",
             State::Delivered => "delivered",
@@ -80,6 +90,8 @@ impl RecipientInfo {
             state: state.to_owned(),
             last_reply: recipient.last.as_ref().map(LastReply::to_string),
             last_attempt_ms: recipient.last.is_some().then_some(recipient.last_ms),
+            next_ms: recipient.is_pending().then(|| entry.retry(index).next_ms),
+            route: entry.route(index).map(str::to_owned),
         }
     }
 }

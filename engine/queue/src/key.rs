@@ -1,6 +1,6 @@
 //! The keys of queue rows: shard, row kind, and a kind-specific suffix. Numbers are big-endian.
 
-use super::EntryId;
+use super::{EntryId, Lane};
 use estafette_storage::{Key, prefix_range};
 use estafette_types::ShardId;
 use std::ops::Range;
@@ -13,12 +13,16 @@ pub(crate) enum Kind {
     Counters = 1,
     /// `id` → the entry.
     Entry = 2,
-    /// `time (u64) ‖ id` → empty: the index of due times.
-    Due = 3,
+    /// The index of due times before there were lanes. A store that has such rows is refused.
+    OldDue = 3,
     /// `period (u32) ‖ id` → empty: a removed entry, for deduplication.
     Known = 4,
     /// `id` → the lease on the entry.
     Lease = 5,
+    /// `lane (postcard) ‖ time (u64) ‖ id` → empty: the index of due times.
+    Due = 6,
+    /// `id ‖ destination` → a transcript.
+    Transcript = 7,
 }
 
 impl Kind {
@@ -26,7 +30,8 @@ impl Kind {
         match self {
             Kind::Counters => "counters",
             Kind::Entry => "entry",
-            Kind::Due => "due time",
+            Kind::OldDue | Kind::Due => "due time",
+            Kind::Transcript => "transcript",
             Kind::Known => "deduplication",
             Kind::Lease => "lease",
         }
@@ -54,13 +59,22 @@ pub(crate) fn entry(shard: ShardId, id: EntryId) -> Vec<u8> {
     start(shard, Kind::Entry).bytes(&id.0).build()
 }
 
-pub(crate) fn due(shard: ShardId, time_ms: u64, id: EntryId) -> Vec<u8> {
-    start(shard, Kind::Due).u64(time_ms).bytes(&id.0).build()
+fn lane_start(shard: ShardId, lane: &Lane) -> Key {
+    // Encoding plain values into memory cannot fail. No encoding is a prefix of another.
+    start(shard, Kind::Due).bytes(&postcard::to_allocvec(lane).unwrap_or_default())
 }
 
-/// Returns the range of due rows at or after a time.
-pub(crate) fn due_from(shard: ShardId, time_ms: u64) -> Range<Vec<u8>> {
-    start(shard, Kind::Due).u64(time_ms).build()..kind_range(shard, Kind::Due).end
+pub(crate) fn due(shard: ShardId, lane: &Lane, time_ms: u64, id: EntryId) -> Vec<u8> {
+    lane_start(shard, lane).u64(time_ms).bytes(&id.0).build()
+}
+
+/// Returns the range of the due rows of a lane.
+pub(crate) fn lane_range(shard: ShardId, lane: &Lane) -> Range<Vec<u8>> {
+    prefix_range(&lane_start(shard, lane).build())
+}
+
+pub(crate) fn transcript(shard: ShardId, id: EntryId, destination: &str) -> Vec<u8> {
+    start(shard, Kind::Transcript).bytes(&id.0).bytes(destination.as_bytes()).build()
 }
 
 pub(crate) fn known(shard: ShardId, period: u32, id: EntryId) -> Vec<u8> {
@@ -77,11 +91,12 @@ pub(crate) fn lease(shard: ShardId, id: EntryId) -> Vec<u8> {
 }
 
 /// A decoded key.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Parsed {
     Counters,
     Entry(EntryId),
-    Due { time_ms: u64, id: EntryId },
+    Due { lane: Lane, time_ms: u64, id: EntryId },
+    Transcript { id: EntryId, destination: String },
     Known { period: u32 },
     Lease(EntryId),
 }
@@ -95,8 +110,15 @@ impl Parsed {
             kind if kind == Kind::Entry as u8 => Some(Parsed::Entry(EntryId(tail.try_into().ok()?))),
             kind if kind == Kind::Lease as u8 => Some(Parsed::Lease(EntryId(tail.try_into().ok()?))),
             kind if kind == Kind::Due as u8 => {
+                let (lane, tail) = postcard::take_from_bytes(tail).ok()?;
                 let (time, id) = tail.split_first_chunk::<8>()?;
-                Some(Parsed::Due { time_ms: u64::from_be_bytes(*time), id: EntryId(id.try_into().ok()?) })
+                let id = EntryId(id.try_into().ok()?);
+                Some(Parsed::Due { lane, time_ms: u64::from_be_bytes(*time), id })
+            }
+            kind if kind == Kind::Transcript as u8 => {
+                let (id, destination) = tail.split_first_chunk::<16>()?;
+                let destination = String::from_utf8(destination.to_vec()).ok()?;
+                Some(Parsed::Transcript { id: EntryId(*id), destination })
             }
             kind if kind == Kind::Known as u8 => {
                 let (period, id) = tail.split_first_chunk::<4>()?;
@@ -112,18 +134,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn keys_have_the_layout_of_version_one() {
+    fn keys_keep_their_layout() {
         let (shard, id) = (ShardId(0x0102), EntryId([9; 16]));
         assert_eq!(counters(shard), [0, 0, 1, 2, 1]);
-        let key = due(shard, 0x0A0B, id);
-        assert_eq!(key.get(..13), Some(&[0, 0, 1, 2, 3, 0, 0, 0, 0, 0, 0, 0x0A, 0x0B][..]));
-        assert_eq!(Parsed::of(&key), Some(Parsed::Due { time_ms: 0x0A0B, id }));
+        let lane = crate::samples::entry(vec![]).local_lane();
+        let key = due(shard, &lane, 0x0A0B, id);
+        assert_eq!(key.get(..17), Some(&[0, 0, 1, 2, 6, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0x0A, 0x0B][..]));
+        assert_eq!(Parsed::of(&key), Some(Parsed::Due { lane: lane.clone(), time_ms: 0x0A0B, id }));
         assert_eq!(Parsed::of(&entry(shard, id)), Some(Parsed::Entry(id)));
         assert_eq!(Parsed::of(&lease(shard, id)), Some(Parsed::Lease(id)));
         assert_eq!(lease(shard, id).get(..6), Some(&[0, 0, 1, 2, 5, 9][..]));
         assert_eq!(Parsed::of(&known(shard, 3, id)), Some(Parsed::Known { period: 3 }));
         assert!(shard_range(shard).contains(&key) && !shard_range(ShardId(0x0103)).contains(&key));
-        assert!(due_from(shard, 0x0A0B).contains(&key) && !due_from(shard, 0x0A0C).contains(&key));
+        assert!(lane_range(shard, &lane).contains(&key));
+        assert!(!lane_range(shard, &Lane { forwarded: true, ..lane }).contains(&key));
         assert!(known_before(shard, 4).contains(&known(shard, 3, id)));
         assert!(!known_before(shard, 3).contains(&known(shard, 3, id)));
         for bad in [&[][..], &[0, 0, 0, 1], &[0, 0, 0, 1, 9], &[0, 0, 0, 1, 2, 3], &[0, 0, 0, 1, 3, 3]] {

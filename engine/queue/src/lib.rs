@@ -1,7 +1,8 @@
 //! The mail queue: a state machine that is replicated with the mailboxes of each shard.
 //!
-//! The rows in [`estafette_storage::Family::Queue`] hold the entries, an index of due times,
-//! counters, the IDs of removed entries, and leases. [`check`] verifies their consistency.
+//! The rows in [`estafette_storage::Family::Queue`] hold the entries, an index of due times by
+//! [`Lane`], counters, the IDs of removed entries, leases and transcripts.
+//! [`check`] verifies their consistency.
 //!
 //! Invariants:
 //! - An entry is added once, however often it is proposed.
@@ -20,22 +21,30 @@
 #![forbid(unsafe_code)]
 
 mod apply;
+mod change;
 mod check;
 mod command;
+mod control;
+mod edit;
 mod entry;
 mod error;
 mod id;
 mod info;
 mod key;
+mod lane;
 mod local_action;
 pub mod read;
 #[cfg(any(test, feature = "samples"))]
 pub mod samples;
+mod select;
 #[cfg(test)]
 mod tests;
 mod wakeup;
 
 pub use apply::{KNOWN_MS, apply};
+pub use change::{Cause, Change};
+pub use control::{Control, Hold, Retry, Transcript};
+pub use lane::{Destination, Lane};
 pub use check::{PROBLEMS_MAX, Report, check};
 pub use command::{AttemptResult, Command, Response};
 pub use entry::{DsnKind, Entry, LastReply, REPLY_TEXT_MAX, Recipient, State};
@@ -45,7 +54,8 @@ pub use info::{EntryInfo, EntryPage, RecipientInfo};
 pub use key::shard_range;
 pub use local_action::{AutoReply, FileTarget, LocalAction, TextKind};
 pub use read::{Counters, LeaseRow};
-pub use wakeup::Wakeup;
+pub use select::{Filter, Selection, select};
+pub use wakeup::{News, Notice, Subscription, Wakeup};
 
 use serde::{Deserialize, Serialize};
 

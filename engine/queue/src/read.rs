@@ -1,7 +1,7 @@
 //! Reads a shard's queue from a store, a snapshot or a transaction. Reads never wait for writers.
 
 use super::key::{self, Kind, Parsed};
-use super::{Entry, EntryId};
+use super::{Entry, EntryId, Lane, Transcript};
 use crate::Error;
 use estafette_mailbox::HexKey;
 use estafette_storage::{Direction, Family, Read};
@@ -9,6 +9,8 @@ use estafette_types::ShardId;
 use serde::{Deserialize, Serialize};
 
 const VERSION: u8 = 1;
+/// The version of counters that include held entries.
+const HELD_VERSION: u8 = 2;
 
 /// The totals of a shard's queue.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -21,6 +23,8 @@ pub struct Counters {
     pub bytes: u64,
     /// The deduplication period of the most recently removed entry.
     pub period: u32,
+    /// The number of held entries.
+    pub held: u64,
 }
 
 impl Counters {
@@ -29,6 +33,7 @@ impl Counters {
         self.entries = self.entries.saturating_add(1);
         self.recipients = self.recipients.saturating_add(entry.pending().count() as u64);
         self.bytes = self.bytes.saturating_add(entry.size);
+        self.held = self.held.saturating_add(entry.control.hold.is_some().into());
     }
 
     pub(super) fn subtract(&mut self, entry: Option<&Entry>) {
@@ -36,6 +41,7 @@ impl Counters {
         self.entries = self.entries.saturating_sub(1);
         self.recipients = self.recipients.saturating_sub(entry.pending().count() as u64);
         self.bytes = self.bytes.saturating_sub(entry.size);
+        self.held = self.held.saturating_sub(entry.control.hold.is_some().into());
     }
 
     /// Adds the totals of another shard.
@@ -43,14 +49,21 @@ impl Counters {
         self.entries = self.entries.saturating_add(other.entries);
         self.recipients = self.recipients.saturating_add(other.recipients);
         self.bytes = self.bytes.saturating_add(other.bytes);
+        self.held = self.held.saturating_add(other.held);
     }
 
     pub(super) fn encode(&self) -> Vec<u8> {
-        super::encode(VERSION, self)
+        match self.held {
+            0 => super::encode(VERSION, &(self.entries, self.recipients, self.bytes, self.period)),
+            _ => super::encode(HELD_VERSION, self),
+        }
     }
 
-    pub(super) fn decode(bytes: &[u8]) -> Option<Counters> {
-        super::decode(VERSION, bytes)
+    pub(super) fn decode(row: &[u8]) -> Option<Counters> {
+        let Some((entries, recipients, bytes, period)) = super::decode(VERSION, row) else {
+            return super::decode(HELD_VERSION, row);
+        };
+        Some(Counters { entries, recipients, bytes, period, held: 0 })
     }
 }
 
@@ -141,68 +154,107 @@ pub fn list<R: Read + ?Sized>(
     Ok(found)
 }
 
-/// The entries that are due.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Due {
-    /// The due time in ms since 1970 and the ID of each entry, oldest first.
-    pub entries: Vec<(u64, EntryId)>,
-    /// The earliest due time in the future, in ms since 1970.
-    pub next_ms: Option<u64>,
-}
-
-/// Lists up to `limit` entries that are due at `now_ms`.
+/// Reads the transcripts of an entry, in order of destination.
 ///
 /// # Errors
 /// Fails if the store cannot be read or a row is damaged.
-pub fn due<R: Read + ?Sized>(rows: &R, shard: ShardId, now_ms: u64, limit: usize) -> Result<Due, Error> {
+pub fn transcripts<R: Read + ?Sized>(rows: &R, shard: ShardId, id: EntryId) -> Result<Vec<Transcript>, Error> {
     let mut found = Vec::new();
-    let range = key::kind_range(shard, Kind::Due);
-    for row in rows.scan(Family::Queue, range, Direction::Forward)? {
-        let row = row?;
-        let Some(Parsed::Due { time_ms, id }) = Parsed::of(&row.key) else {
-            return Err(damaged(Kind::Due, &row.key));
-        };
-        if time_ms > now_ms {
-            return Ok(Due { entries: found, next_ms: Some(time_ms) });
-        }
-        if found.len() == limit {
-            break;
-        }
-        found.push((time_ms, id));
-    }
-    Ok(Due { entries: found, next_ms: next_after(rows, shard, now_ms)? })
-}
-
-/// Lists up to `limit` entries in order of due time and ID, starting after the given pair.
-///
-/// # Errors
-/// Fails if the store cannot be read or a row is damaged.
-pub fn due_after<R: Read + ?Sized>(
-    rows: &R,
-    shard: ShardId,
-    (time_ms, id): (u64, EntryId),
-    limit: usize,
-) -> Result<Vec<(u64, EntryId)>, Error> {
-    let mut range = key::due_from(shard, time_ms);
-    range.start = key::due(shard, time_ms, id);
-    range.start.push(0);
-    let mut found = Vec::new();
-    for row in rows.scan(Family::Queue, range, Direction::Forward)?.take(limit) {
-        let row = row?;
-        match Parsed::of(&row.key) {
-            Some(Parsed::Due { time_ms, id }) => found.push((time_ms, id)),
-            _ => return Err(damaged(Kind::Due, &row.key)),
+    for destination in entry(rows, shard, id)?.into_iter().flat_map(|entry| entry.control.transcripts) {
+        let key = key::transcript(shard, id, &destination);
+        if let Some(value) = rows.read(Family::Queue, &key)? {
+            found.push(Transcript::decode(&value).ok_or_else(|| damaged(Kind::Transcript, &key))?);
         }
     }
     Ok(found)
 }
 
-fn next_after<R: Read + ?Sized>(rows: &R, shard: ShardId, now_ms: u64) -> Result<Option<u64>, Error> {
-    let range = key::due_from(shard, now_ms.saturating_add(1));
-    let Some(row) = rows.scan(Family::Queue, range, Direction::Forward)?.next() else { return Ok(None) };
-    let row = row?;
-    match Parsed::of(&row.key) {
-        Some(Parsed::Due { time_ms, .. }) => Ok(Some(time_ms)),
-        _ => Err(damaged(Kind::Due, &row.key)),
+impl Transcript {
+    pub(super) fn encode(&self) -> Vec<u8> {
+        super::encode(VERSION, self)
     }
+
+    pub(super) fn decode(bytes: &[u8]) -> Option<Transcript> {
+        super::decode(VERSION, bytes)
+    }
+}
+
+/// A place in a lane: the due time in ms since 1970, and the entry.
+pub type Position = (u64, EntryId);
+
+/// Returns the lane that follows `after` in the index, or the first, with its earliest entry. This
+/// takes one seek, however long the lanes are.
+///
+/// # Errors
+/// Fails if the store cannot be read or a row is damaged.
+pub fn next_lane<R: Read + ?Sized>(
+    rows: &R,
+    shard: ShardId,
+    after: Option<&Lane>,
+) -> Result<Option<(Lane, Position)>, Error> {
+    let mut range = key::kind_range(shard, Kind::Due);
+    if let Some(after) = after {
+        range.start = key::lane_range(shard, after).end;
+    }
+    let Some(row) = rows.scan(Family::Queue, range, Direction::Forward)?.next() else { return Ok(None) };
+    due_row(&row?.key).map(Some)
+}
+
+/// Lists up to `limit` entries of a lane in order of due time, starting at `from`.
+///
+/// # Errors
+/// Fails if the store cannot be read or a row is damaged.
+pub fn lane<R: Read + ?Sized>(
+    rows: &R,
+    shard: ShardId,
+    lane: &Lane,
+    from: Position,
+    limit: usize,
+) -> Result<Vec<Position>, Error> {
+    let range = key::due(shard, lane, from.0, from.1)..key::lane_range(shard, lane).end;
+    let found = rows.scan(Family::Queue, range, Direction::Forward)?.take(limit);
+    found.map(|row| Ok(due_row(&row?.key)?.1)).collect()
+}
+
+fn due_row(key: &[u8]) -> Result<(Lane, Position), Error> {
+    match Parsed::of(key) {
+        Some(Parsed::Due { lane, time_ms, id }) => Ok((lane, (time_ms, id))),
+        _ => Err(damaged(Kind::Due, key)),
+    }
+}
+
+/// Returns whether the shard has entries that a version without lanes queued. They are in no lane,
+/// and would never be sent.
+///
+/// # Errors
+/// Fails if the store cannot be read.
+pub fn has_old_entries<R: Read + ?Sized>(rows: &R, shard: ShardId) -> Result<bool, Error> {
+    let mut old = rows.scan(Family::Queue, key::kind_range(shard, Kind::OldDue), Direction::Forward)?;
+    Ok(old.next().transpose()?.is_some())
+}
+
+/// The entries that are due.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Due {
+    /// The earliest due time and the ID of each entry, oldest first.
+    pub entries: Vec<Position>,
+    /// The earliest due time of any other entry, in ms since 1970.
+    pub next_ms: Option<u64>,
+}
+
+/// Lists up to `limit` entries that are due at `now_ms`. This reads the whole index.
+///
+/// # Errors
+/// Fails if the store cannot be read or a row is damaged.
+pub fn due<R: Read + ?Sized>(rows: &R, shard: ShardId, now_ms: u64, limit: usize) -> Result<Due, Error> {
+    let mut entries = Vec::new();
+    for row in rows.scan(Family::Queue, key::kind_range(shard, Kind::Due), Direction::Forward)? {
+        entries.push(due_row(&row?.key)?.1);
+    }
+    entries.sort_unstable();
+    let mut seen = std::collections::HashSet::new();
+    entries.retain(|(_, id)| seen.insert(*id));
+    let later = entries.split_off(entries.partition_point(|(time_ms, _)| *time_ms <= now_ms));
+    entries.truncate(limit);
+    Ok(Due { entries, next_ms: later.first().map(|(time_ms, _)| *time_ms) })
 }

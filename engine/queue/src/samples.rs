@@ -44,5 +44,6 @@ pub fn entry(recipients: Vec<Recipient>) -> Entry {
         delay_dsn_sent: false,
         recipients,
         local_actions: std::collections::BTreeMap::new(),
+        control: crate::Control::default(),
     }
 }

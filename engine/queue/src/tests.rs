@@ -1,5 +1,6 @@
 //! Tests the queue against a reference model, and checks the encoding of its rows.
 
+mod control;
 mod fixtures;
 mod leases;
 
@@ -25,7 +26,7 @@ fn run(store: &Store, time_ms: u64, command: &Command) -> Response {
     let mut tx = store.transaction();
     let context = Context { time_ms, index: 1, ordinal: 0, seed: [0; 16] };
     let bodies = [BlobHash([1; 32])];
-    let response = apply(SHARD, &context, &command.encode(), &bodies, &mut tx).unwrap();
+    let response = apply(SHARD, &context, &command.encode(), &bodies, &mut tx, &mut Vec::new()).unwrap();
     store.apply(tx).unwrap();
     Response::decode(&response).unwrap()
 }
@@ -163,7 +164,7 @@ fn invalid_entries_are_rejected() {
     assert!(rows(&store).is_empty());
     let mut tx = store.transaction();
     let context = Context { time_ms: 1, index: 1, ordinal: 0, seed: [0; 16] };
-    assert!(apply(SHARD, &context, &[99], &[], &mut tx).is_err());
+    assert!(apply(SHARD, &context, &[99], &[], &mut tx, &mut Vec::new()).is_err());
 }
 
 #[test]
@@ -197,15 +198,16 @@ fn damage_is_found() {
     run(&store, 1000, &enqueue(1, 2));
     run(&store, 1000, &enqueue(2, 2));
     let (first, second) = (EntryId([1; 16]), EntryId([2; 16]));
+    let lane = entry(vec![]).lane(0, &recipient("r@example.net"));
     let damage = |change: &dyn Fn(&mut estafette_storage::Transaction)| {
         let mut tx = store.transaction();
         change(&mut tx);
         check(&tx, SHARD, &mut |_, _| {}).unwrap().problem_count
     };
     assert_eq!(damage(&|_| {}), 0);
-    assert_eq!(damage(&|tx| tx.delete(Family::Queue, key::due(SHARD, 1000, first))), 1);
-    assert_eq!(damage(&|tx| tx.put(Family::Queue, key::due(SHARD, 7, first), [1])), 1 + 1);
-    assert_eq!(damage(&|tx| tx.put(Family::Queue, key::due(SHARD, 1000, first), [2])), 1);
+    assert_eq!(damage(&|tx| tx.delete(Family::Queue, key::due(SHARD, &lane, 1000, first))), 1);
+    assert_eq!(damage(&|tx| tx.put(Family::Queue, key::due(SHARD, &lane, 7, first), [1])), 1);
+    assert_eq!(damage(&|tx| tx.put(Family::Queue, key::due(SHARD, &lane, 1000, first), [2])), 1);
     assert_eq!(damage(&|tx| tx.put(Family::Queue, key::entry(SHARD, second), [1, 2])), 3);
     assert_eq!(damage(&|tx| tx.delete(Family::Queue, key::entry(SHARD, second))), 2);
     assert_eq!(damage(&|tx| tx.put(Family::Queue, [0, 0, 0, 3, 99], [1])), 1);
@@ -280,6 +282,7 @@ fn fixtures() {
             last_ms: 5000,
         }],
         local_actions: std::collections::BTreeMap::new(),
+        control: Control::default(),
     };
     let hex = |bytes: Vec<u8>| bytes.iter().map(|byte| format!("{byte:02x}")).collect::<String>();
     assert_eq!(hex(full.encode()), include_str!("fixtures/item_1.hex").trim());

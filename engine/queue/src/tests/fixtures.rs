@@ -12,7 +12,9 @@ use std::mem::discriminant;
 
 const COMMANDS: &str = include_str!("../fixtures/commands_1.hex");
 const RESPONSES: &str = include_str!("../fixtures/answers_1.hex");
-const ROWS: &str = include_str!("../fixtures/rows_1.hex");
+/// The rows of the first 14 commands before there were lanes.
+const OLD_ROWS: &str = include_str!("../fixtures/rows_1.hex");
+const ROWS: &str = include_str!("../fixtures/rows_2.hex");
 
 fn hex(bytes: &[u8]) -> String {
     bytes.iter().map(|byte| format!("{byte:02x}")).collect()
@@ -103,6 +105,10 @@ fn script() -> Vec<Command> {
         AttemptResult { index: 0, state: State::Relayed, reply: 0 },
         AttemptResult { index: 1, state: State::Pending, reply: 1 },
     ];
+    let (fifth, domain) = (EntryId([5; 16]), address("a@example.com").domain);
+    let mut held = entry(vec![recipient("a@example.net"), recipient("b@example.com")]);
+    held.control.hold = Some(Hold { reason: "new".into(), since_ms: 0 });
+    held.control.generated = true;
     vec![
         Command::Enqueue { id: first, entry: Box::new(full()) },
         Command::Enqueue { id: second, entry: Box::new(bounce) },
@@ -118,6 +124,15 @@ fn script() -> Vec<Command> {
         Command::Lease { node: 300, token: 400, entries: vec![(second, None), (first, Some(500))] },
         attempted(2, 3, 2_000_000, vec![result(1, State::Pending)]).by(401, true),
         Command::Release { entries: vec![(first, 500)] },
+        Command::Enqueue { id: fifth, entry: Box::new(held) },
+        Command::Unhold { id: fifth },
+        Command::Reroute { id: fifth, domain: Some(domain.clone()), host: Some("h.example:26".into()) },
+        attempted(5, 1, 800_000, vec![result(0, State::Pending)]).recorded(None, true),
+        Command::Transcribe { id: fifth, destination: "example.net".into(), text: "< 450 later".into() },
+        Command::Delayed { id: fifth },
+        Command::Cancel { id: fifth, domain: Some(domain), bounce: true, reason: "why".into() },
+        Command::Hold { id: fifth, reason: "look".into() },
+        Command::Batch(vec![Command::Unhold { id: second }.encode()]),
     ]
 }
 
@@ -141,14 +156,25 @@ fn commands_lead_to_the_same_rows() {
     let store = store(folder.path());
     for (number, (_, bytes)) in (0..).zip(lines(COMMANDS)) {
         let response = run(&store, 70_000 + number, &Command::decode(&unhex(bytes)).unwrap());
-        assert!(matches!(response, Response::Added | Response::Changed), "{response:?} to line {number}");
+        assert!(matches!(response, Response::Added | Response::Changed | Response::Counted(1)), "{response:?} to line {number}");
     }
     let line = |(key, value): &(Vec<u8>, Vec<u8>)| format!("{} {}", hex(key), hex(value));
     same(&rows(&store).iter().map(line).collect::<Vec<_>>(), ROWS);
 }
 
 #[test]
-fn rows_of_version_1_are_readable() {
+fn rows_without_lanes_are_recognized() {
+    let folder = tempfile::tempdir().unwrap();
+    let store = store(folder.path());
+    let mut tx = store.transaction();
+    lines(OLD_ROWS).for_each(|(key, value)| tx.put(Family::Queue, unhex(key), unhex(value)));
+    assert!(read::has_old_entries(&tx, SHARD).unwrap());
+    assert_eq!(read::list(&tx, SHARD, None, 9).unwrap().len(), 3);
+    assert_eq!(read::counters(&tx, SHARD).unwrap().bytes, 320);
+}
+
+#[test]
+fn rows_of_version_2_are_readable() {
     let folder = tempfile::tempdir().unwrap();
     let store = store(folder.path());
     let mut tx = store.transaction();
@@ -158,22 +184,24 @@ fn rows_of_version_1_are_readable() {
         tx.put(Family::Queue, unhex(key), unhex(value));
     }
     store.apply(tx).unwrap();
-    assert_eq!(kinds, [1, 2, 3, 4, 5].into());
-    assert_eq!(checked(&store), 3);
+    assert_eq!(kinds, [1, 2, 4, 5, 6, 7].into());
+    assert!(!read::has_old_entries(&store, SHARD).unwrap());
+    assert_eq!(checked(&store), 4);
     let mut expected = full();
     expected.created_ms = 70_000;
     expected.recipients[3].owed = None;
+    expected.control.reporting = [4, 5].into();
     assert_eq!(read::entry(&store, SHARD, EntryId([1; 16])).unwrap(), Some(expected));
     let counters = read::counters(&store, SHARD).unwrap();
-    assert_eq!((counters.entries, counters.recipients, counters.bytes), (3, 2, 320));
+    assert_eq!((counters.entries, counters.recipients, counters.bytes), (4, 3, 330));
     let due = read::due(&store, SHARD, 70_100, 9).unwrap();
-    assert_eq!(due.entries, [(0, EntryId([1; 16])), (0, EntryId([4; 16]))]);
+    assert_eq!(due.entries, [(0, EntryId([1; 16])), (0, EntryId([4; 16])), (0, EntryId([5; 16]))]);
     assert_eq!(due.next_ms, Some(1_000_000));
 }
 
 #[test]
 fn responses() {
-    let all = [Response::Added, Response::Known, Response::Changed, Response::Gone, Response::Refused];
+    let all = [Response::Added, Response::Known, Response::Changed, Response::Gone, Response::Refused, Response::Counted(300)];
     assert_eq!(all.len(), variants::<Response>(), "an answer has no line");
     same(&all.map(|response| format!("{} {}", word(&response), hex(&response.encode()))), RESPONSES);
     for ((name, bytes), response) in lines(RESPONSES).zip(all) {

@@ -1,0 +1,110 @@
+//! The scheduling state of a queue entry, and what operators have decided about it.
+
+use crate::{DsnKind, Entry};
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The part of an [`Entry`] that version 3 of its encoding added. Maps are by recipient index.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Control {
+    /// Whether this server wrote the message: a DSN, an auto-reply or a report.
+    pub generated: bool,
+    /// Set while the entry is held. A held entry is neither sent nor expired.
+    pub hold: Option<Hold>,
+    /// The time that the entry spent in earlier holds, in ms. It does not count as lifetime.
+    pub held_ms: u64,
+    /// The schedule of pending recipients. One that is absent follows the entry's.
+    pub retries: BTreeMap<u32, Retry>,
+    /// The `host:port` to which an operator has rerouted a recipient.
+    pub routes: BTreeMap<u32, String>,
+    /// The recipients that the next DSNs report on. Later results wait for these DSNs, so that a
+    /// DSN that is repeated after a crash covers the same recipients and has the same ID.
+    pub reporting: BTreeSet<u32>,
+    /// Whether the delay DSN is due.
+    pub delay_dsn_due: bool,
+    /// The destinations for which a [`Transcript`] is stored.
+    pub transcripts: BTreeSet<String>,
+}
+
+/// Why and since when an entry is held.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Hold {
+    /// The reason, in one line.
+    pub reason: String,
+    /// The log's time at the start of the hold, in ms since 1970.
+    pub since_ms: u64,
+}
+
+/// The retry schedule of one recipient.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Retry {
+    /// The number of delivery attempts so far.
+    pub attempts: u32,
+    /// The time of the next attempt in ms since 1970, or 0 for immediately.
+    pub next_ms: u64,
+}
+
+/// The record of the last unsuccessful attempt for one destination of an entry.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Transcript {
+    /// The recipient domain.
+    pub destination: String,
+    /// The log's time after the attempt, in ms since 1970.
+    pub time_ms: u64,
+    /// The look-ups, commands and replies, one in each line.
+    pub text: String,
+}
+
+impl Entry {
+    /// Returns the schedule of the pending recipient at `index`.
+    pub fn retry(&self, index: u32) -> Retry {
+        let shared = Retry { attempts: self.attempts, next_ms: self.next_ms };
+        self.control.retries.get(&index).copied().unwrap_or(shared)
+    }
+
+    /// Returns the `host:port` to which the recipient at `index` is rerouted.
+    pub fn route(&self, index: u32) -> Option<&str> {
+        self.control.routes.get(&index).map(String::as_str)
+    }
+
+    /// Returns the time from which the entry's lifetime is counted, in ms since 1970.
+    pub fn start_ms(&self) -> u64 {
+        self.created_ms.saturating_add(self.control.held_ms)
+    }
+
+    /// Returns whether any DSN is pending.
+    pub fn owes_dsn(&self) -> bool {
+        self.control.delay_dsn_due || self.recipients.iter().any(|recipient| recipient.owed.is_some())
+    }
+
+    /// Returns the indexes of the recipients that the next DSN of this kind reports on.
+    pub fn next_dsn(&self, kind: DsnKind) -> Vec<u32> {
+        let mut indexes = self.owing(kind);
+        indexes.retain(|index| self.control.reporting.contains(index));
+        indexes
+    }
+
+    /// Gives every pending recipient a schedule of its own, before those of some are changed.
+    pub(crate) fn split_schedule(&mut self) {
+        self.control.retries = self.pending().map(|(index, _)| (index, self.retry(index))).collect();
+    }
+
+    /// Restores the invariants of the derived fields after a change.
+    pub(crate) fn normalize(&mut self) {
+        let pending: BTreeSet<u32> = self.pending().map(|(index, _)| index).collect();
+        self.control.retries.retain(|index, _| pending.contains(index));
+        if !self.control.retries.is_empty() {
+            self.split_schedule();
+        }
+        if let Some(next_ms) = self.control.retries.values().map(|retry| retry.next_ms).min() {
+            self.next_ms = next_ms;
+        }
+        self.control.delay_dsn_due &= !self.delay_dsn_sent && !pending.is_empty();
+        let owed = (0..).zip(&self.recipients).filter(|(_, recipient)| recipient.owed.is_some());
+        let owed: BTreeSet<u32> = owed.map(|(index, _)| index).collect();
+        self.control.reporting.retain(|index| owed.contains(index));
+        if self.control.reporting.is_empty() {
+            self.control.reporting = owed;
+        }
+    }
+}

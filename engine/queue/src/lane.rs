@@ -1,0 +1,80 @@
+//! Lanes: the unit by which the queue is indexed and scheduled.
+//!
+//! A lane holds the mail of one owner for one destination, in order of due time. An entry is in one
+//! lane for each destination of its pending recipients, so a slow destination delays neither other
+//! entries nor the other recipients of the same entry (decision 035).
+
+use crate::{Entry, LocalAction, Recipient};
+use estafette_types::{AccountId, Domain, ReversePath};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+/// Where the mail of a lane goes. The order of the variants and their fields is on disk.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub enum Destination {
+    /// Work that needs no remote server: local recipients, auto-replies and DSNs.
+    Local,
+    /// A remote domain.
+    Remote {
+        /// The domain of the recipients.
+        domain: Domain,
+        /// The `host:port` to which an operator has rerouted them.
+        via: Option<String>,
+    },
+}
+
+/// The mail of one owner for one destination. The order of the fields is on disk.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub struct Lane {
+    /// Where the mail goes.
+    pub destination: Destination,
+    /// The account that submitted the mail.
+    pub account: Option<AccountId>,
+    /// The domain on whose behalf remote mail is sent: that of the forwarding address, or else that
+    /// of the envelope sender. It selects the relay host and the source address pool.
+    pub sender: Option<Domain>,
+    /// Whether the mail is forwarded.
+    pub forwarded: bool,
+}
+
+impl Entry {
+    /// Returns the lane of this entry's local recipients and DSNs.
+    pub fn local_lane(&self) -> Lane {
+        Lane { destination: Destination::Local, account: self.submitter, sender: None, forwarded: false }
+    }
+
+    /// Returns the lane of `recipient`, which has this `index` in the entry.
+    pub fn lane(&self, index: u32, recipient: &Recipient) -> Lane {
+        if recipient.local.is_some() {
+            return self.local_lane();
+        }
+        let sender = match (self.local_actions.get(&index), &self.reverse_path) {
+            (Some(LocalAction::Forward(address)), _) | (_, ReversePath::Address(address)) => {
+                Some(address.domain.clone())
+            }
+            (_, ReversePath::Null) => None,
+        };
+        let (domain, via) = (recipient.address.domain.clone(), self.route(index).map(str::to_owned));
+        Lane {
+            destination: Destination::Remote { domain, via },
+            account: self.submitter,
+            sender,
+            forwarded: recipient.forwarded,
+        }
+    }
+
+    /// Returns the lanes that hold this entry, each with the due time in ms since 1970. A held
+    /// entry is in no lane, unless a DSN is pending.
+    pub fn lanes(&self) -> BTreeMap<Lane, u64> {
+        let mut lanes = BTreeMap::new();
+        for (index, recipient) in self.pending().filter(|_| self.control.hold.is_none()) {
+            let next_ms = self.retry(index).next_ms;
+            let due_ms = lanes.entry(self.lane(index, recipient)).or_insert(next_ms);
+            *due_ms = next_ms.min(*due_ms);
+        }
+        if self.owes_dsn() {
+            lanes.insert(self.local_lane(), 0);
+        }
+        lanes
+    }
+}

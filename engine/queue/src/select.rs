@@ -1,0 +1,120 @@
+//! Selects queue entries for operators, page by page and in bounded time.
+
+use crate::{Entry, EntryId, EntryInfo, EntryKey, Error, read};
+use estafette_storage::Read;
+use estafette_types::{AccountId, Address, Domain, ReversePath, ShardId};
+use serde::{Deserialize, Serialize};
+
+/// The maximum number of entries that one call examines.
+const EXAMINED_MAX: usize = 10_000;
+/// The number of entries that are in memory at one time.
+const READ_ENTRIES: usize = 250;
+
+/// The conditions that an entry must all meet. The default selects every entry.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Filter {
+    /// The queue ID of the message.
+    pub message: Option<[u8; 16]>,
+    /// The envelope sender: an address, a domain, or `<>` for the null sender.
+    pub sender: Option<String>,
+    /// The account that submitted the message.
+    pub account: Option<AccountId>,
+    /// The address or the domain of a pending recipient.
+    pub destination: Option<String>,
+    /// Whether the entry is held.
+    pub held: Option<bool>,
+    /// A part of the sender or of a recipient, in any case.
+    pub search: String,
+}
+
+/// One page of selected entries. It may be empty although further pages follow.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Selection {
+    /// The entries, in ID order.
+    pub entries: Vec<EntryInfo>,
+    /// The `after` of the next page, or `None` at the end.
+    pub next: Option<EntryId>,
+}
+
+/// An address or a domain to compare with.
+enum Pattern {
+    Null,
+    Address(Address),
+    Domain(Domain),
+    Invalid,
+}
+
+impl Pattern {
+    fn parse(text: &str) -> Pattern {
+        if text == "<>" {
+            return Pattern::Null;
+        }
+        let domain = |_| Domain::parse(text.trim_start_matches('@')).map(Pattern::Domain);
+        Address::parse(text).map(Pattern::Address).or_else(domain).unwrap_or(Pattern::Invalid)
+    }
+
+    fn matches(&self, address: Option<&Address>) -> bool {
+        match (self, address) {
+            (Pattern::Null, None) => true,
+            (Pattern::Domain(domain), Some(address)) => address.domain == *domain,
+            (Pattern::Address(one), Some(other)) => {
+                one.domain == other.domain && one.local.folded() == other.local.folded()
+            }
+            _ => false,
+        }
+    }
+}
+
+impl Filter {
+    fn predicate(&self) -> impl Fn(&Entry) -> bool {
+        let sender = self.sender.as_deref().map(Pattern::parse);
+        let destination = self.destination.as_deref().map(Pattern::parse);
+        let search = self.search.to_lowercase();
+        move |entry| {
+            let from = match &entry.reverse_path {
+                ReversePath::Address(address) => Some(address),
+                ReversePath::Null => None,
+            };
+            let goes_to = |to: &Pattern| entry.pending().any(|(_, one)| to.matches(Some(&one.address)));
+            let mut addresses = entry.recipients.iter().map(|recipient| &recipient.address).chain(from);
+            self.message.is_none_or(|message| message == entry.message)
+                && self.account.is_none_or(|account| Some(account) == entry.submitter)
+                && self.held.is_none_or(|held| held == entry.control.hold.is_some())
+                && sender.as_ref().is_none_or(|sender| sender.matches(from))
+                && destination.as_ref().is_none_or(goes_to)
+                && (search.is_empty() || addresses.any(|one| one.to_string().to_lowercase().contains(&search)))
+        }
+    }
+}
+
+/// Lists up to `limit` entries (at least one) that match `filter`, starting after `after`.
+///
+/// # Errors
+/// Fails if the store cannot be read or a row is damaged.
+pub fn select<R: Read + ?Sized>(
+    rows: &R,
+    shard: ShardId,
+    filter: &Filter,
+    after: Option<EntryId>,
+    limit: usize,
+) -> Result<Selection, Error> {
+    let matches = filter.predicate();
+    let mut selection = Selection { entries: Vec::new(), next: after };
+    for _ in 0..EXAMINED_MAX / READ_ENTRIES {
+        let page = read::list(rows, shard, selection.next, READ_ENTRIES)?;
+        for (id, entry) in &page {
+            if matches(entry) {
+                if selection.entries.len() >= limit.max(1) {
+                    return Ok(selection);
+                }
+                selection.entries.push(EntryInfo::new(EntryKey { shard, id: *id }, entry));
+            }
+            selection.next = Some(*id);
+        }
+        if page.len() < READ_ENTRIES {
+            selection.next = None;
+            break;
+        }
+    }
+    Ok(selection)
+}
