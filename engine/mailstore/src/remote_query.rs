@@ -83,7 +83,10 @@ enum Query {
     },
     QueueEntry(EntryId),
     QueueSelect {
- filter: Filter, after: Option<EntryId>, limit: usize },
+        filter: Filter,
+        after: Option<EntryId>,
+        limit: usize,
+    },
     QueueTranscripts(EntryId),
 }
 
@@ -266,7 +269,9 @@ impl MailStore {
                 Query::QueueSelect { filter, after, limit } => {
                     Response::QueueSelect(select(&view, shard, &filter, after, limit)?)
                 }
-                Query::QueueTranscripts(id) => Response::QueueTranscripts(read::transcripts(&view, shard, id)?),
+                Query::QueueTranscripts(id) => {
+                    Response::QueueTranscripts(read::transcripts(&view, shard, id)?)
+                }
                 Query::QueueEntry(id) => {
                     let key = EntryKey { shard, id };
                     Response::QueueEntry(

@@ -70,7 +70,11 @@ impl ShardMachine {
         let response = queue::apply(self.shard, context, command, blobs, tx, &mut changes)
             .map_err(|error| fatal(error.into()))?;
         for queue::Change { id, due, .. } in changes {
-            self.queue_notices.extend(due.into_iter().map(|(lane, due_ms)| queue::Notice { lane, due_ms, id }));
+            self.queue_notices.extend(due.into_iter().map(|(lane, due_ms)| queue::Notice {
+                lane,
+                due_ms,
+                id,
+            }));
         }
         Ok(response)
     }

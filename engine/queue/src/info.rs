@@ -70,7 +70,10 @@ impl EntryInfo {
             created_ms: entry.created_ms,
             attempts: entry.attempts,
             next_ms: entry.next_ms,
-            recipients: (0..).zip(&entry.recipients).map(|(at, one)| RecipientInfo::new(entry, at, one)).collect(),
+            recipients: (0..)
+                .zip(&entry.recipients)
+                .map(|(at, one)| RecipientInfo::new(entry, at, one))
+                .collect(),
         }
     }
 }

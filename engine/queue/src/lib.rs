@@ -43,15 +43,15 @@ mod wakeup;
 
 pub use apply::{KNOWN_MS, apply};
 pub use change::{Cause, Change};
-pub use control::{Control, Hold, Retry, Transcript};
-pub use lane::{Destination, Lane};
 pub use check::{PROBLEMS_MAX, Report, check};
 pub use command::{AttemptResult, Command, Response};
+pub use control::{Control, Hold, Retry, Transcript};
 pub use entry::{DsnKind, Entry, LastReply, REPLY_TEXT_MAX, Recipient, State};
 pub use error::Error;
 pub use id::{EntryId, EntryKey, EntryKeyError};
 pub use info::{EntryInfo, EntryPage, RecipientInfo};
 pub use key::shard_range;
+pub use lane::{Destination, Lane};
 pub use local_action::{AutoReply, FileTarget, LocalAction, TextKind};
 pub use read::{Counters, LeaseRow};
 pub use select::{Filter, Selection, select};

@@ -158,7 +158,11 @@ pub fn list<R: Read + ?Sized>(
 ///
 /// # Errors
 /// Fails if the store cannot be read or a row is damaged.
-pub fn transcripts<R: Read + ?Sized>(rows: &R, shard: ShardId, id: EntryId) -> Result<Vec<Transcript>, Error> {
+pub fn transcripts<R: Read + ?Sized>(
+    rows: &R,
+    shard: ShardId,
+    id: EntryId,
+) -> Result<Vec<Transcript>, Error> {
     let mut found = Vec::new();
     for destination in entry(rows, shard, id)?.into_iter().flat_map(|entry| entry.control.transcripts) {
         let key = key::transcript(shard, id, &destination);

@@ -82,7 +82,8 @@ impl Filter {
                 && self.held.is_none_or(|held| held == entry.control.hold.is_some())
                 && sender.as_ref().is_none_or(|sender| sender.matches(from))
                 && destination.as_ref().is_none_or(goes_to)
-                && (search.is_empty() || addresses.any(|one| one.to_string().to_lowercase().contains(&search)))
+                && (search.is_empty()
+                    || addresses.any(|one| one.to_string().to_lowercase().contains(&search)))
         }
     }
 }

@@ -91,7 +91,11 @@ fn transcripts_are_replaced_and_leave_with_the_entry() {
     let folder = tempfile::tempdir().unwrap();
     let store = queued(folder.path());
     for text in ["old", "new"] {
-        run(&store, 1100, &Command::Transcribe { id: ID, destination: "one.example".into(), text: text.into() });
+        run(
+            &store,
+            1100,
+            &Command::Transcribe { id: ID, destination: "one.example".into(), text: text.into() },
+        );
     }
     let want = Transcript { destination: "one.example".into(), time_ms: 1100, text: "new".into() };
     assert_eq!(read::transcripts(&store, SHARD, ID).unwrap(), [want]);
@@ -104,7 +108,8 @@ fn batch_reports_each_change() {
     let folder = tempfile::tempdir().unwrap();
     let store = queued(folder.path());
     let nested = Command::Batch(vec![Command::Remove { id: ID, bounce: false }.encode()]);
-    let commands = [nested, recorded(0, State::Relayed), recorded(1, State::Passed), Command::Unhold { id: ID }];
+    let commands =
+        [nested, recorded(0, State::Relayed), recorded(1, State::Passed), Command::Unhold { id: ID }];
     let (mut tx, mut changes) = (store.transaction(), Vec::new());
     let context = Context { time_ms: 2000, index: 1, ordinal: 0, seed: [0; 16] };
     let batch = Command::batches(commands).remove(0).encode();

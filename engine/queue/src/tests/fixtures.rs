@@ -156,7 +156,10 @@ fn commands_lead_to_the_same_rows() {
     let store = store(folder.path());
     for (number, (_, bytes)) in (0..).zip(lines(COMMANDS)) {
         let response = run(&store, 70_000 + number, &Command::decode(&unhex(bytes)).unwrap());
-        assert!(matches!(response, Response::Added | Response::Changed | Response::Counted(1)), "{response:?} to line {number}");
+        assert!(
+            matches!(response, Response::Added | Response::Changed | Response::Counted(1)),
+            "{response:?} to line {number}"
+        );
     }
     let line = |(key, value): &(Vec<u8>, Vec<u8>)| format!("{} {}", hex(key), hex(value));
     same(&rows(&store).iter().map(line).collect::<Vec<_>>(), ROWS);
@@ -201,7 +204,14 @@ fn rows_of_version_2_are_readable() {
 
 #[test]
 fn responses() {
-    let all = [Response::Added, Response::Known, Response::Changed, Response::Gone, Response::Refused, Response::Counted(300)];
+    let all = [
+        Response::Added,
+        Response::Known,
+        Response::Changed,
+        Response::Gone,
+        Response::Refused,
+        Response::Counted(300),
+    ];
     assert_eq!(all.len(), variants::<Response>(), "an answer has no line");
     same(&all.map(|response| format!("{} {}", word(&response), hex(&response.encode()))), RESPONSES);
     for ((name, bytes), response) in lines(RESPONSES).zip(all) {

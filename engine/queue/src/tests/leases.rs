@@ -14,7 +14,8 @@ fn lease(token: u64, entries: &[(u8, Option<u64>)]) -> Command {
 fn run_at(store: &Store, index: u64, command: &Command) -> Response {
     let mut tx = store.transaction();
     let context = Context { time_ms: 5000, index, ordinal: 0, seed: [0; 16] };
-    let response = apply(SHARD, &context, &command.encode(), &[BlobHash([1; 32])], &mut tx, &mut Vec::new()).unwrap();
+    let response =
+        apply(SHARD, &context, &command.encode(), &[BlobHash([1; 32])], &mut tx, &mut Vec::new()).unwrap();
     store.apply(tx).unwrap();
     checked(store);
     Response::decode(&response).unwrap()
