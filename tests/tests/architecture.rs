@@ -42,8 +42,10 @@ const EDGES: &[(&str, &str)] = &[
     // Layer 2.
     ("queue", "mailbox raft smtp storage types"),
     ("peers", "directory mesh raft storage types"),
+    ("web", "directory types"),
     // Layer 3.
     ("mailstore", "directory mailbox mesh mime peers queue raft storage types"),
+    ("acme", "api-types directory net peers raft reactor types"),
     // Layer 4.
     ("auth", "directory peers raft reactor storage types"),
     ("delivery", "directory filter machine mailbox mailstore mime queue raft sieve srs storage types"),
@@ -62,7 +64,8 @@ const EDGES: &[(&str, &str)] = &[
     ),
     (
         "api",
-        "antispam api-types auth cluster delivery directory filter mailbox \
+        "acme proxy reactor web \
+        antispam api-types auth cluster delivery directory filter mailbox \
         mailstore mesh net peers queue raft sieve storage types",
     ),
     // The program.
@@ -70,7 +73,8 @@ const EDGES: &[(&str, &str)] = &[
     ("filter-cli", "api api-types cli filter"),
     (
         "server",
-        "access antispam api api-types auth cli cluster delivery directory \
+        "acme web \
+        access antispam api api-types auth cli cluster delivery directory \
         filter-cli inbound mailstore net outbound peers raft reactor storage types",
     ),
 ];

@@ -23,8 +23,8 @@ pub(crate) struct Estafette {
     services: Services,
 }
 
-const LISTENERS: [&str; 9] =
-    ["smtp", "submission", "submissions", "lmtp", "imap", "imaps", "pop3", "pop3s", "http"];
+const LISTENERS: [&str; 10] =
+    ["smtp", "submission", "submissions", "lmtp", "imap", "imaps", "pop3", "pop3s", "http", "https"];
 
 /// The options for starting and restarting a node.
 #[derive(Clone, Debug)]

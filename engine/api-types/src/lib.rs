@@ -24,6 +24,7 @@ mod account;
 mod alias;
 mod audit;
 pub mod batch;
+mod certificate;
 mod cluster;
 mod domain;
 mod error;
@@ -50,6 +51,9 @@ pub use account::{
 };
 pub use alias::{Alias, AliasOptions, AliasUpdate, NewAlias};
 pub use audit::{AuditEntry, AuditField, AuditQuery};
+pub use certificate::{
+    Certificate, CertificateQuery, CertificateRequest, CertificateSource, CertificateState, NewCertificate,
+};
 pub use cluster::{
     AbortedMigration, ClusterGroup, ClusterNode, ClusterStatus, ClusterUpdate, Comparison, GroupComparison,
     JoinToken, Migration, NewJoinToken, NewMigration, NodeRef, NodeState, NodeUpdate, PlannedMigration,

@@ -28,6 +28,9 @@ pub(crate) enum ApiError {
     /// The mailbox state machine rejected the command.
     #[error(transparent)]
     Mail(#[from] MailRefusal),
+    /// A request about certificates failed, with the status and the code of the response.
+    #[error("{0}")]
+    Certificate(estafette_acme::Error, StatusCode, &'static str),
     /// The password violates the password policy.
     #[error(transparent)]
     Password(#[from] PasswordProblem),
@@ -180,6 +183,7 @@ impl ApiError {
             ApiError::Cluster(error) => cluster_status(error),
             ApiError::Store(error) => store_status(error),
             ApiError::Mail(refusal) => mail_status(*refusal),
+            ApiError::Certificate(_, status, code) => (*status, *code),
             ApiError::Password(problem) => (StatusCode::UNPROCESSABLE_ENTITY, problem.code()),
             ApiError::MailboxName(_) => (StatusCode::UNPROCESSABLE_ENTITY, "invalid-mailbox-name"),
             ApiError::Field { .. } => (StatusCode::UNPROCESSABLE_ENTITY, "invalid-value"),

@@ -1,4 +1,4 @@
-//! The HTTP API, served on the control socket and on the `http` listener.
+//! The HTTP API, served on the control socket and on the `http` and `https` listeners.
 //!
 //! `docs/reference/api.md` describes the endpoints, and `estafette-api-types` defines their bodies. Handlers
 //! import that crate as `wire`, because many of its names also exist in the directory.
@@ -26,6 +26,7 @@ mod aliases;
 mod attachments;
 mod audit;
 mod caller;
+mod certificates;
 mod cluster;
 mod convert;
 mod domains;
@@ -44,6 +45,7 @@ mod operators;
 mod passwords;
 mod plans;
 mod proxy;
+mod public;
 mod purge;
 mod quarantine;
 mod queue;
@@ -63,6 +65,7 @@ pub use convert::explanation;
 pub use listen::{serve_local, serve_network};
 pub use monitoring::{recorder, sample_metrics};
 pub use proxy::serve_proxied;
+pub use public::PublicServer;
 
 use axum::Router;
 use axum::extract::{DefaultBodyLimit, Request, State};
@@ -107,6 +110,10 @@ pub struct Services {
     pub cluster: Arc<ClusterController>,
     /// Initializes the cluster and issues join tokens.
     pub membership: Arc<Membership>,
+    /// The public host names and ports, and the MTA-STS policies.
+    pub public: Arc<estafette_web::Public>,
+    /// The certificates in the directory.
+    pub certificates: Arc<estafette_acme::CertificateService>,
     /// The shared-state group, for its status.
     pub shared_state: Group,
     /// The node's host name.
@@ -124,6 +131,8 @@ pub(crate) enum Access {
     LocalSocket,
     /// The `http` listener, which requires a login.
     Network,
+    /// The `https` listener, which requires a login for `/metrics` too.
+    Internet,
     /// A stream from another node, which has authenticated the caller.
     OtherNode,
 }
@@ -164,9 +173,10 @@ impl Shared {
     }
 }
 
-/// Builds the router of all endpoints. With [`Access::Network`], each request must carry the
-/// client's address as [`axum::extract::ConnectInfo`], which [`serve_network`] adds.
+/// Builds the router of all endpoints. A request from the network must carry the client's address
+/// as [`axum::extract::ConnectInfo`], which the listeners add.
 pub(crate) fn router(services: Arc<Services>, access: Access) -> Router {
+    let documents = estafette_web::router(&services.public).merge(services.certificates.challenge_router());
     let api = Api(Arc::new(Shared {
         services,
         access,
@@ -188,6 +198,7 @@ pub(crate) fn router(services: Arc<Services>, access: Access) -> Router {
         .method_not_allowed_fallback(async || ApiError::NoSuchMethod)
         .layer(DefaultBodyLimit::max(JSON_MAX_BYTES))
         .with_state(api)
+        .merge(documents)
 }
 
 /// Middleware that makes reads of the directory linearizable, including the checks before a change.
@@ -230,6 +241,9 @@ fn directory_paths(api: &Api) -> Router<Api> {
         .route("/accounts/{account}/members", patch(services::change_members))
         .route("/aliases", get(aliases::list).post(aliases::create))
         .route("/aliases/{alias}", get(aliases::show).patch(aliases::change).delete(aliases::delete))
+        .route("/certificates", get(certificates::list).post(certificates::import))
+        .route("/certificates/{name}", delete(certificates::delete))
+        .route("/certificate-requests", post(certificates::request))
         .route("/audit", get(audit::list))
         .route("/filter", get(filter::show).patch(filter::change))
         .route("/filter/training", delete(filter::reset_cluster_training))

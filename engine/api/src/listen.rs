@@ -37,7 +37,7 @@ const HEADER_TIMEOUT: Duration = Duration::from_secs(60);
 /// The maximum size of a request header.
 const HEADER_MAX_BYTES: usize = 64 * 1024;
 /// The backoff after `accept` fails, for example for lack of file descriptors.
-const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
+pub(crate) const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 
 /// Serves the control socket in the data directory.
 ///
@@ -75,7 +75,7 @@ where
 
 /// The other end of a connection.
 #[derive(Clone, Copy)]
-enum Peer {
+pub(crate) enum Peer {
     Local,
     Client(SocketAddr),
     Node(Option<Caller>),
@@ -119,7 +119,11 @@ where
     }
 }
 
-async fn handle(request: Request<Incoming>, peer: Peer, mut router: Router) -> Result<Response, Infallible> {
+pub(crate) async fn handle(
+    request: Request<Incoming>,
+    peer: Peer,
+    mut router: Router,
+) -> Result<Response, Infallible> {
     let expects_continue = request.headers().contains_key(EXPECT);
     let drain = Drain::default();
     let mut request = request.map(|body| drain.wrap(body));

@@ -19,6 +19,7 @@ mod account;
 mod account_settings;
 mod alias;
 mod audit;
+mod certificate;
 mod client;
 mod cluster;
 mod confirm;
@@ -85,6 +86,9 @@ pub enum Command {
     /// Manage operators, who have all permissions
     #[command(subcommand)]
     Operator(operator::OperatorCommand),
+    /// Manage TLS certificates
+    #[command(subcommand)]
+    Certificate(certificate::CertificateCommand),
     /// Inspect the mailboxes of an account
     #[command(subcommand)]
     Mailbox(mailbox::MailboxCommand),
@@ -132,6 +136,7 @@ impl Command {
                 Command::Account(command) => command.run(context).await,
                 Command::Alias(command) => command.run(context).await,
                 Command::Operator(command) => command.run(context).await,
+                Command::Certificate(command) => command.run(context).await,
                 Command::Mailbox(command) => command.run(context).await,
                 Command::Queue(command) => command.run(context).await,
                 Command::Srs(command) => command.run(context).await,

@@ -4,6 +4,7 @@
 //! Changing an existing variant needs a new encoding version, and the old version must stay
 //! readable.
 
+use crate::certificates::CertificateChange;
 use crate::cluster::{AuthorityKey, Migration, NodeState};
 use crate::dkim::DkimChange;
 use crate::filter::{FilterChange, FilterScope};
@@ -385,6 +386,8 @@ pub enum Change {
     },
     /// Changes the settings or the secrets of SRS.
     Srs(SrsChange),
+    /// Changes a TLS certificate, or the state of its issuance.
+    Certificate(CertificateChange),
 }
 
 /// The arguments of [`Change::InitCluster`].
@@ -571,6 +574,7 @@ impl Change {
     /// A stable action name for the audit log, such as `account.create`.
     pub fn code(&self) -> &'static str {
         match self {
+            Change::Certificate(change) => change.code(),
             Change::CreatePlan(_) => "plan.create",
             Change::ChangePlan { .. } => "plan.change",
             Change::DeletePlan { .. } => "plan.delete",

@@ -27,6 +27,7 @@
 #![forbid(unsafe_code)]
 
 mod audit;
+mod certificates;
 mod cluster;
 mod command;
 mod decide;
@@ -55,6 +56,9 @@ mod view;
 mod tests;
 
 pub use audit::{AUDIT_PAGE_MAX, AuditEntry, AuditField, AuditQuery, audit};
+pub use certificates::{
+    CertificateChange, CertifiedHost, IssuanceCause, IssuanceFailure, NodeNames, SecretText, StoredCertificate,
+};
 pub use cluster::{
     AuthorityKey, Cluster, ClusterNode, FormerNode, JoinToken, Migration, NodeState, Placement,
 };

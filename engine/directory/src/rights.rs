@@ -1,5 +1,6 @@
 //! Authorization of changes by role. Every command from a logged-in account is checked here.
 
+use crate::certificates::CertificateChange;
 use crate::cluster::Migration;
 use crate::command::{Change, NewDomain};
 use crate::filter::FilterScope;
@@ -40,6 +41,7 @@ impl Directory {
             | Change::SetCatchAll { domain, .. } => Some(*domain),
             Change::ChangeFilter { scope: FilterScope::Domain(domain), .. } => Some(*domain),
             Change::RemoveDomainAlias { name } | Change::Dkim { name, .. } => self.names.get(name).copied(),
+            Change::Certificate(CertificateChange::Request { domain, .. }) => *domain,
             Change::CreateAlias(alias) => Some(alias.domain),
             Change::ChangeAlias { alias, .. } | Change::DeleteAlias { alias } => {
                 self.alias(*alias).map(|alias| alias.domain)
@@ -153,6 +155,7 @@ fn owner_may(change: &Change) -> bool {
 
 fn administrator_may(change: &Change) -> bool {
     match change {
+        Change::Certificate(change) => matches!(change, CertificateChange::Request { .. }),
         Change::ChangeDomain { change, .. } => change.plan.is_none() && change.suspended.is_none(),
         Change::ChangeDomainSending { change, .. } => change.pool.is_none(),
         Change::CreateAccount { .. }

@@ -5,6 +5,7 @@
 //! refers to.
 
 use crate::audit::AuditEntry;
+use crate::certificates::{CertificateKey, CertificateRecord};
 use crate::cluster::{Cluster, ClusterNode, FormerNode, JoinToken, Migration, Placement};
 use crate::dkim::DkimRecord;
 use crate::encoding::{decode, encode};
@@ -90,6 +91,7 @@ enum Kind {
     AccountSending = 24,
     Dkim = 25,
     Srs = 26,
+    Certificate = 30,
 }
 
 impl Kind {
@@ -97,6 +99,7 @@ impl Kind {
         use Kind::*;
         let mail = [Counters, Settings, Shards, Plan, Prefix, Domain, DomainAlias, Account, Alias, Audit];
         let cluster = [
+            Certificate,
             Cluster,
             Node,
             FormerNode,
@@ -132,6 +135,7 @@ pub(crate) enum Record {
     DomainAlias(DomainAlias),
     Account(Account),
     Alias(Alias),
+    Certificate(CertificateRecord),
     Cluster(Cluster),
     Node(ClusterNode),
     FormerNode(FormerNode),
@@ -169,6 +173,7 @@ pub(crate) enum RecordName {
     Dkim(Domain),
     Account(AccountId),
     Alias(AliasId),
+    Certificate(CertificateKey),
     Node(NodeId),
     JoinToken([u8; 32]),
     Placement(ShardId),
@@ -189,6 +194,7 @@ impl RecordName {
             RecordName::Dkim(name) => Kind::Dkim.key(name.as_str().as_bytes()),
             RecordName::Account(id) => Kind::Account.key(&id.0.to_be_bytes()),
             RecordName::Alias(id) => Kind::Alias.key(&id.0.to_be_bytes()),
+            RecordName::Certificate(key) => Kind::Certificate.key(&key.bytes()),
             RecordName::Node(id) => Kind::Node.key(&id.0.to_be_bytes()),
             RecordName::JoinToken(secret_hash) => Kind::JoinToken.key(secret_hash),
             RecordName::Placement(shard) => Kind::Placement.key(&shard.0.to_be_bytes()),
@@ -227,6 +233,9 @@ impl Record {
             Record::Srs(r) => (Kind::Srs.key(&[]), encode(ROW_VERSION, "the SRS settings", r)?),
             Record::Account(r) => (RecordName::Account(r.id).key(), encode(ROW_VERSION, "an account", r)?),
             Record::Alias(r) => (RecordName::Alias(r.id).key(), encode(ROW_VERSION, "an alias", r)?),
+            Record::Certificate(r) => {
+                (RecordName::Certificate(r.key()).key(), encode(ROW_VERSION, "a certificate", r)?)
+            }
             Record::Cluster(r) => (Kind::Cluster.key(&[]), encode(ROW_VERSION, "the row of the cluster", r)?),
             Record::Node(r) => (RecordName::Node(r.id).key(), encode(ROW_VERSION, "a node", r)?),
             Record::FormerNode(r) => {
@@ -292,6 +301,7 @@ impl Record {
             Kind::Dkim => Record::Dkim(decode(ROW_VERSION, "DKIM keys", value)?),
             Kind::Srs => Record::Srs(decode(ROW_VERSION, "the SRS settings", value)?),
             Kind::Audit => return Ok(None),
+            Kind::Certificate => Record::Certificate(decode(ROW_VERSION, "a certificate", value)?),
             Kind::Cluster => Record::Cluster(decode(ROW_VERSION, "the row of the cluster", value)?),
             Kind::Node => Record::Node(decode(ROW_VERSION, "a node", value)?),
             Kind::FormerNode => Record::FormerNode(decode(ROW_VERSION, "a former node", value)?),

@@ -3,6 +3,7 @@
 //! Invariant: every index is a function of the records. Applying a command and loading rows update
 //! the indexes through the same functions.
 
+use crate::certificates::CertificateTables;
 use crate::cluster::ClusterTables;
 use crate::dkim::{DkimKey, DkimRecord};
 use crate::error::Error;
@@ -39,6 +40,7 @@ pub struct Directory {
     /// For each account, the records that name it as a destination.
     pub(crate) mentions: HashMap<AccountId, BTreeSet<Mention>>,
     pub(crate) shard_load: BTreeMap<ShardId, u64>,
+    pub(crate) certificates: CertificateTables,
     pub(crate) cluster: ClusterTables,
     pub(crate) dkim: HashMap<Domain, Vec<DkimKey>>,
     pub(crate) srs: SrsSettings,
@@ -226,6 +228,7 @@ impl Directory {
             }
             Record::Dkim(DkimRecord { name, keys }) => drop(self.dkim.insert(name, keys)),
             Record::Srs(srs) => self.srs = srs,
+            Record::Certificate(record) => self.certificates.set(record),
             Record::Cluster(cluster) => self.cluster.cluster = Some(cluster),
             Record::Node(node) => drop(self.cluster.nodes.insert(node.id, node)),
             Record::FormerNode(node) => drop(self.cluster.former_nodes.insert(node.id, node)),
@@ -274,6 +277,7 @@ impl Directory {
                 }
             }
             RecordName::Dkim(name) => drop(self.dkim.remove(name)),
+            RecordName::Certificate(key) => self.certificates.remove(key),
             RecordName::Node(id) => drop(self.cluster.nodes.remove(id)),
             RecordName::JoinToken(secret_hash) => drop(self.cluster.tokens.remove(secret_hash)),
             RecordName::Placement(shard) => drop(self.cluster.placements.remove(shard)),

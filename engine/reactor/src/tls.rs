@@ -4,6 +4,9 @@
 //! Certificates are loaded independently: one with missing or invalid files does not affect the
 //! others, and its last good version stays in use.
 //!
+//! A server name selects, in this order: a file whose setting lists the name, a file whose
+//! certificate has the name, a certificate from the [`CertificateSource`], and the default.
+//!
 //! All listeners share one TLS configuration, so a client can resume a session on any of them.
 //! Resumption is stateless: the client holds a ticket, encrypted under keys that only this process
 //! has. A certificate change leaves tickets valid, because a ticket attests to a completed
@@ -26,9 +29,13 @@ use std::collections::HashMap;
 use std::fs;
 use std::io::Write;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::SystemTime;
 use tokio_rustls::TlsAcceptor;
+use x509_parser::extensions::GeneralName;
+
+/// The ALPN protocol with which a CA validates a `tls-alpn-01` challenge (RFC 8737 §4).
+pub const ACME_PROTOCOL: &[u8] = b"acme-tls/1";
 
 /// The size of the session cache for TLS 1.2 clients without ticket support. The oldest entry is
 /// evicted.
@@ -44,7 +51,64 @@ pub struct CertificateFiles {
     /// The SNI names (`mail.example.org`, `*.example.org`). May be empty for the default
     /// certificate.
     pub names: Vec<String>,
+    /// Whether [`self_signed`] generated the files. Any other certificate is preferred to them.
+    pub generated: bool,
 }
+
+/// Certificates that do not come from files. The methods are called during handshakes, with names in
+/// lower case, and must not block.
+pub trait CertificateSource: std::fmt::Debug + Send + Sync {
+    /// The certificate for a server name.
+    fn certificate(&self, name: &str) -> Option<Arc<CertifiedKey>>;
+    /// The certificate for clients that send no server name, or an unknown one.
+    fn default_certificate(&self) -> Option<Arc<CertifiedKey>>;
+    /// The certificate that answers the pending `tls-alpn-01` challenge of a name (RFC 8737 §3).
+    fn challenge(&self, name: &str) -> Option<Arc<CertifiedKey>>;
+}
+
+/// The public facts of a certificate.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct CertificateDetails {
+    /// The DNS names among the subject alternative names, in lower case.
+    pub names: Vec<String>,
+    /// The distinguished name of the issuer.
+    pub issuer: String,
+    /// The start of the validity, as Unix time in seconds.
+    pub not_before: i64,
+    /// The end of the validity, as Unix time in seconds.
+    pub not_after: i64,
+}
+
+impl CertificateDetails {
+    /// Parses a DER certificate. Returns `None` if it is malformed.
+    pub fn parse(certificate: &[u8]) -> Option<CertificateDetails> {
+        let (_, parsed) = x509_parser::parse_x509_certificate(certificate).ok()?;
+        let alternative = parsed.subject_alternative_name().ok().flatten();
+        let names = alternative.iter().flat_map(|names| &names.value.general_names).filter_map(|name| {
+            let GeneralName::DNSName(name) = name else { return None };
+            Some(name.to_ascii_lowercase())
+        });
+        Some(CertificateDetails {
+            names: names.collect(),
+            issuer: parsed.issuer().to_string(),
+            not_before: parsed.validity().not_before.timestamp(),
+            not_after: parsed.validity().not_after.timestamp(),
+        })
+    }
+}
+
+/// The state of a configured certificate.
+#[derive(Clone, Debug)]
+pub struct FileStatus {
+    /// The files.
+    pub files: CertificateFiles,
+    /// The version in use; `None` if the files were never usable.
+    pub details: Option<CertificateDetails>,
+    /// Why the files could not be read at the last attempt.
+    pub error: Option<String>,
+}
+
+type SharedSource = Arc<OnceLock<Arc<dyn CertificateSource>>>;
 
 /// The current certificates, and the TLS configuration that serves them.
 #[derive(Debug)]
@@ -52,6 +116,7 @@ pub struct Certificates {
     entries: Mutex<Vec<Entry>>,
     current: Arc<ArcSwap<Loaded>>,
     config: Arc<ServerConfig>,
+    source: SharedSource,
 }
 
 /// A configured certificate.
@@ -62,13 +127,24 @@ struct Entry {
     key: Option<Arc<CertifiedKey>>,
     /// The modification times of the chain and the key at the last attempt to read them.
     modified: [Option<SystemTime>; 2],
-    failed: bool,
+    error: Option<String>,
 }
 
 #[derive(Debug)]
 struct Loaded {
     by_name: HashMap<String, Arc<CertifiedKey>>,
+    by_subject: HashMap<String, Arc<CertifiedKey>>,
     fallback: Arc<CertifiedKey>,
+    is_generated: bool,
+}
+
+impl Loaded {
+    fn find(&self, name: &str) -> Option<&Arc<CertifiedKey>> {
+        let wild = name.split_once('.').map(|(_, parent)| format!("*.{parent}"));
+        [&self.by_name, &self.by_subject]
+            .into_iter()
+            .find_map(|index| index.get(name).or_else(|| index.get(wild.as_ref()?)))
+    }
 }
 
 impl CertificateFiles {
@@ -91,8 +167,29 @@ impl Certificates {
     pub fn load(files: Vec<CertificateFiles>) -> Result<Arc<Certificates>, Error> {
         let (entries, loaded) = read_all(files, &[])?;
         let current = Arc::new(ArcSwap::from_pointee(loaded));
-        let config = Arc::new(config(Resolver(Arc::clone(&current)))?);
-        Ok(Arc::new(Certificates { entries: Mutex::new(entries), current, config }))
+        let source = SharedSource::default();
+        let config = Arc::new(config(Resolver { files: Arc::clone(&current), source: Arc::clone(&source) })?);
+        Ok(Arc::new(Certificates { entries: Mutex::new(entries), current, config, source }))
+    }
+
+    /// Adds the source of further certificates. Only the first call has an effect.
+    pub fn add_source(&self, source: Arc<dyn CertificateSource>) {
+        let _ = self.source.set(source);
+    }
+
+    /// Whether a configured file serves this lower-case server name, other than as the default.
+    pub fn has_file_for(&self, name: &str) -> bool {
+        self.current.load().find(name).is_some()
+    }
+
+    /// Returns the state of each configured certificate. This function blocks during a reload.
+    pub fn files(&self) -> Vec<FileStatus> {
+        let status = |entry: &Entry| FileStatus {
+            files: entry.files.clone(),
+            details: entry.details(),
+            error: entry.error.clone(),
+        };
+        self.entries.lock().iter().map(status).collect()
     }
 
     /// Reads the certificates whose files have changed or were unusable, and returns whether any
@@ -103,7 +200,7 @@ impl Certificates {
         for entry in entries.iter_mut() {
             let changed = modified(&entry.files) != entry.modified;
             // A corrected permission changes no modification time.
-            if changed || entry.failed {
+            if changed || entry.error.is_some() {
                 match entry.read() {
                     Ok(()) => renewed = true,
                     Err(error) if changed => entry.warn(&error),
@@ -138,6 +235,14 @@ impl Certificates {
     pub fn acceptor(&self) -> TlsAcceptor {
         TlsAcceptor::from(Arc::clone(&self.config))
     }
+
+    /// Returns an acceptor that negotiates HTTP/1.1 or [`ACME_PROTOCOL`] by ALPN. A connection with
+    /// the latter must be closed after the handshake.
+    pub fn https_acceptor(&self) -> TlsAcceptor {
+        let mut config = ServerConfig::clone(&self.config);
+        config.alpn_protocols = vec![b"http/1.1".to_vec(), b"http/1.0".to_vec(), ACME_PROTOCOL.to_vec()];
+        TlsAcceptor::from(Arc::new(config))
+    }
 }
 
 fn config(certificates: Resolver) -> Result<ServerConfig, Error> {
@@ -155,17 +260,21 @@ fn config(certificates: Resolver) -> Result<ServerConfig, Error> {
 }
 
 #[derive(Debug)]
-struct Resolver(Arc<ArcSwap<Loaded>>);
+struct Resolver {
+    files: Arc<ArcSwap<Loaded>>,
+    source: SharedSource,
+}
 
 impl ResolvesServerCert for Resolver {
     fn resolve(&self, hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
-        let loaded = self.0.load();
-        let found = hello.server_name().and_then(|name| {
-            let name = name.to_ascii_lowercase();
-            let wild = name.split_once('.').map(|(_, parent)| format!("*.{parent}"));
-            loaded.by_name.get(&name).or_else(|| wild.and_then(|wild| loaded.by_name.get(&wild))).cloned()
-        });
-        Some(found.unwrap_or_else(|| Arc::clone(&loaded.fallback)))
+        let (files, source) = (self.files.load(), self.source.get());
+        let name = hello.server_name().map(str::to_ascii_lowercase);
+        if hello.alpn().is_some_and(|protocols| protocols.eq([ACME_PROTOCOL])) {
+            return source?.challenge(&name?);
+        }
+        name.and_then(|name| files.find(&name).cloned().or_else(|| source?.certificate(&name)))
+            .or_else(|| source.filter(|_| files.is_generated)?.default_certificate())
+            .or_else(|| Some(Arc::clone(&files.fallback)))
     }
 }
 
@@ -173,9 +282,13 @@ impl Entry {
     fn read(&mut self) -> Result<(), Error> {
         self.modified = modified(&self.files);
         let result = read(&self.files).map(|key| self.key = Some(Arc::new(key)));
-        self.failed = result.is_err();
-        record_metrics(&self.files, self.key.as_deref(), self.failed);
+        self.error = result.as_ref().err().map(ToString::to_string);
+        record_metrics(&self.files, self.key.as_deref(), result.is_err());
         result
+    }
+
+    fn details(&self) -> Option<CertificateDetails> {
+        CertificateDetails::parse(self.key.as_ref()?.cert.first()?)
     }
 
     fn warn(&self, error: &Error) {
@@ -202,7 +315,7 @@ fn read_all(files: Vec<CertificateFiles>, previous: &[Entry]) -> Result<(Vec<Ent
     let (mut entries, mut errors) = (Vec::new(), Vec::new());
     for files in files {
         let key = previous.iter().find(|old| old.files.chain == files.chain).and_then(|old| old.key.clone());
-        let mut entry = Entry { files, key, modified: [None; 2], failed: false };
+        let mut entry = Entry { files, key, modified: [None; 2], error: None };
         errors.push(entry.read().err());
         entries.push(entry);
     }
@@ -225,25 +338,24 @@ fn index(entries: &[Entry]) -> Option<Loaded> {
     let usable = || entries.iter().filter_map(|entry| Some((&entry.files.names, entry.key.as_ref()?)));
     let named = usable()
         .flat_map(|(names, key)| names.iter().map(|name| (name.to_ascii_lowercase(), Arc::clone(key))));
-    Some(Loaded { by_name: named.collect(), fallback: Arc::clone(usable().next()?.1) })
+    let mut by_subject = HashMap::new();
+    for entry in entries.iter().filter(|entry| !entry.files.generated) {
+        let (Some(key), Some(details)) = (&entry.key, entry.details()) else { continue };
+        for name in details.names {
+            by_subject.entry(name).or_insert_with(|| Arc::clone(key));
+        }
+    }
+    Some(Loaded {
+        by_name: named.collect(),
+        by_subject,
+        fallback: Arc::clone(usable().next()?.1),
+        is_generated: entries.iter().all(|entry| entry.files.generated),
+    })
 }
 
 /// Returns the end of a DER certificate's validity as Unix time in seconds (RFC 5280 §4.1.2.5).
 fn not_after(certificate: &[u8]) -> Option<i64> {
-    /// The tag of the optional first field of `TBSCertificate`.
-    const VERSION_TAG: u8 = 0xa0;
-    let fields = |der: &[u8]| yasna::parse_der(der, |der| der.collect_sequence_of(|der| der.read_der())).ok();
-    let signed = fields(fields(certificate)?.first()?)?;
-    // The serial number, the signature algorithm and the issuer precede the validity.
-    let validity = signed.iter().skip_while(|field| field.first() == Some(&VERSION_TAG)).nth(3)?;
-    let time = fields(validity)?.pop()?;
-    yasna::parse_der(&time, |der| der.read_utctime())
-        .map(|time| time.datetime().unix_timestamp())
-        .or_else(|_| {
-            yasna::parse_der(&time, |der| der.read_generalized_time())
-                .map(|time| time.datetime().unix_timestamp())
-        })
-        .ok()
+    CertificateDetails::parse(certificate).map(|details| details.not_after)
 }
 
 fn read(files: &CertificateFiles) -> Result<CertifiedKey, Error> {
@@ -270,8 +382,12 @@ fn read(files: &CertificateFiles) -> Result<CertifiedKey, Error> {
 /// # Errors
 /// [`Error::Certificate`] if the certificates cannot be generated or written.
 pub fn self_signed(folder: &Path, names: &[String]) -> Result<(CertificateFiles, PathBuf), Error> {
-    let files =
-        CertificateFiles { chain: folder.join("cert.pem"), key: folder.join("key.pem"), names: Vec::new() };
+    let files = CertificateFiles {
+        chain: folder.join("cert.pem"),
+        key: folder.join("key.pem"),
+        names: Vec::new(),
+        generated: true,
+    };
     let authority = folder.join("ca.pem");
     if files.chain.exists() && files.key.exists() && authority.exists() {
         return Ok((files, authority));

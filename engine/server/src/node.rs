@@ -176,6 +176,7 @@ impl Node {
         let certificates = tls::Certificates::load(files)?;
         let (stop, stopping) = watch::channel(false);
         let mut tasks = tokio::task::JoinSet::new();
+        services.certificates.start(&certificates, &mut tasks);
         let mut session_settings = config.sessions.clone();
         session_settings.max = session_settings.max.min(limits.sessions);
         let sessions = session_settings.share(threads, stopping.clone());

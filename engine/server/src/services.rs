@@ -3,6 +3,7 @@
 use crate::config::Config;
 use crate::node::StartError;
 use crate::shared_state::SharedStateMachine;
+use estafette_acme::CertificateService;
 use estafette_antispam::Antispam;
 use estafette_api::Services;
 use estafette_auth::{Authenticator, CredentialCache};
@@ -67,12 +68,17 @@ pub(crate) async fn open(
         repair_bytes_per_second: config.cluster.repair_rate.bytes(),
         scrub_bytes_per_second: config.storage.scrub_rate.bytes(),
     };
+    let net = estafette_net::Net::new(&config.dns, &config.egress)?;
+    let public = estafette_web::Public::new(&config.public, &hostname, peers.directory().clone());
+    let names = public.configured_names();
     Ok(Services {
+        certificates: CertificateService::new(&config.acme, names, Arc::clone(&peers), net.clone()),
+        public,
         cluster: ClusterController::new(settings, Arc::clone(&mail)),
         peers,
         mail,
         auth,
-        net: estafette_net::Net::new(&config.dns, &config.egress)?,
+        net,
         antispam,
         membership,
         shared_state,

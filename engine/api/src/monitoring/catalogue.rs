@@ -89,6 +89,22 @@ const NODE: &[Metric] = &[
         "1 if the files of a listener certificate are missing or invalid, by the path of its chain file.",
     ),
     gauge(
+        "estafette_stored_certificate_expiry_timestamp_seconds",
+        &[("kind", &["server", "domain", "imported"])],
+        "Unix time of the earliest expiry among the certificates in the directory: by ACME for the server, by ACME for hosted domains, or imported.",
+    ),
+    gauge(
+        "estafette_acme_failing_names",
+        &[],
+        "Host names whose certificate is missing or due, and whose last attempt failed. Every node reports the whole cluster.",
+    ),
+    counter("estafette_acme_orders_total", &[("result", &["issued", "failed"])], "Orders at the ACME CA."),
+    counter(
+        "estafette_http_connections_refused_total",
+        &[],
+        "Connections to `https` and `http_public` that were closed because of a connection limit.",
+    ),
+    gauge(
         "estafette_config_last_reload_successful",
         &[],
         "0 if the settings file was rejected at the last SIGHUP, otherwise 1.",

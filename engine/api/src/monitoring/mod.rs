@@ -18,9 +18,11 @@ mod queue;
 #[cfg(test)]
 mod tests;
 
-use super::{Api, ApiError, Services};
-use axum::extract::State;
+use super::caller::Caller;
+use super::{Access, Api, ApiError, Services};
+use axum::extract::{FromRequestParts, State};
 use axum::http::header;
+use axum::http::request::Parts;
 use axum::response::IntoResponse;
 use catalogue::Kind;
 use metrics_exporter_prometheus::{Matcher, PrometheusBuilder, PrometheusHandle};
@@ -99,8 +101,13 @@ pub fn sample_metrics(services: &Arc<Services>, tasks: &mut JoinSet<()>) {
     });
 }
 
-/// Renders all metrics in the Prometheus text format.
-pub(super) async fn metrics(State(api): State<Api>) -> Result<impl IntoResponse, ApiError> {
+/// Renders all metrics in the Prometheus text format. On the `https` listener, only operators may
+/// read them.
+pub(super) async fn metrics(State(api): State<Api>, mut parts: Parts) -> Result<impl IntoResponse, ApiError> {
+    if api.access == Access::Internet {
+        let caller = Caller::from_request_parts(&mut parts, &api).await?;
+        caller.require_operator(&api.directory())?;
+    }
     let text = tokio::task::spawn_blocking(move || render(&api)).await?;
     Ok(([(header::CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8")], text))
 }

@@ -4,6 +4,7 @@
 //! restart.
 
 use super::{DAY_MS, Draft, check_range, check_text};
+use crate::certificates::CertificateKey;
 use crate::cluster::{Cluster, ClusterNode, FormerNode, JoinToken, NodeState, token_name};
 use crate::command::{NewCluster, NodeChange, Reply};
 use crate::refusal::Refusal;
@@ -241,6 +242,7 @@ impl Draft<'_> {
         self.directory.need_active_beside(id)?;
         self.audit.changed("address", Some(&node.address), None);
         self.remove(RecordName::Node(id));
+        self.remove(RecordName::Certificate(CertificateKey::Node(id)));
         let removed_ms = self.time_ms;
         self.put(Record::FormerNode(FormerNode { id, key_hash: node.key_hash, removed_ms }));
         Ok(Reply::Done)

@@ -6,6 +6,7 @@
 
 mod accounts;
 mod aliases;
+mod certificates;
 mod cluster;
 mod domains;
 mod filters;
@@ -71,6 +72,15 @@ impl Directory {
             Err(refusal) => return Ok(Err(refusal)),
         };
         let Draft { mut counters, writes, audit, actor, .. } = draft;
+        for write in writes {
+            match write {
+                Write::Put(record) => self.put(record, rows)?,
+                Write::Remove(name) => self.remove(&name, rows)?,
+            }
+        }
+        if matches!(&command.change, Change::Certificate(change) if change.is_bookkeeping()) {
+            return Ok(Ok(reply));
+        }
         let entry = AuditEntry {
             time_ms: at.time_ms,
             sequence: counters.audit,
@@ -86,12 +96,6 @@ impl Directory {
             fields: audit.fields,
         };
         counters.audit = counters.audit.saturating_add(1);
-        for write in writes {
-            match write {
-                Write::Put(record) => self.put(record, rows)?,
-                Write::Remove(name) => self.remove(&name, rows)?,
-            }
-        }
         let (key, value) = audit_row(&entry)?;
         rows.put(key, value)?;
         self.expire_audit(at.time_ms, &mut counters, rows)?;
@@ -171,6 +175,7 @@ impl Draft<'_> {
     #[allow(clippy::too_many_lines, reason = "one arm for each command")]
     fn change(&mut self, change: &Change) -> Result<Reply, Refusal> {
         match change {
+            Change::Certificate(change) => self.change_certificate(change),
             Change::CreatePlan(fields) => self.create_plan(fields),
             Change::ChangePlan { plan, fields } => self.change_plan(*plan, fields),
             Change::DeletePlan { plan } => self.delete_plan(*plan),

@@ -516,6 +516,7 @@ fn commands() {
         changes_of_cluster(),
         changes_of_sending(),
         changes_of_signing(),
+        vec![Change::Certificate(crate::CertificateChange::Remove { name: "a".into() })],
     ]
     .concat();
     let kinds: HashSet<_> = changes.iter().map(discriminant).collect();

@@ -2,6 +2,7 @@
 
 mod accounts;
 mod audit;
+mod certificates;
 mod cluster;
 mod cluster_properties;
 mod domains;

@@ -34,6 +34,13 @@ pub(crate) struct Listen {
     pub(crate) pop3s: Vec<Endpoint>,
     /// The HTTP API and `/metrics`. This listener has no TLS, so expose it only to trusted hosts.
     pub(crate) http: Vec<Endpoint>,
+    /// The HTTP API, the release pages, MTA-STS policies and client configuration, with TLS.
+    pub(crate) https: Vec<Endpoint>,
+    /// HTTP for the internet, with nothing but ACME challenges, autoconfig and a redirect to HTTPS.
+    pub(crate) http_public: Vec<Endpoint>,
+    /// Whether `https` has its default value, so that the node may start without it.
+    #[serde(skip)]
+    pub(crate) https_is_default: bool,
     /// The addresses or networks of load balancers, such as "192.0.2.0/24". Their connections to
     /// any listener except `http` must begin with a PROXY protocol version 2 header, which supplies
     /// the client address. These hosts can therefore impersonate any client. The header is not
@@ -53,13 +60,16 @@ impl Default for Listen {
             pop3: vec![Endpoint::all(110)],
             pop3s: vec![Endpoint::all(995)],
             http: vec![Endpoint::loopback(80)],
+            https: vec![Endpoint::all(443)],
+            http_public: Vec::new(),
+            https_is_default: false,
             proxy_from: Networks::default(),
         }
     }
 }
 
 impl Listen {
-    fn each(&mut self) -> [&mut Vec<Endpoint>; 9] {
+    fn each(&mut self) -> [&mut Vec<Endpoint>; 11] {
         [
             &mut self.smtp,
             &mut self.submission,
@@ -70,6 +80,8 @@ impl Listen {
             &mut self.pop3,
             &mut self.pop3s,
             &mut self.http,
+            &mut self.https,
+            &mut self.http_public,
         ]
     }
 
@@ -77,6 +89,7 @@ impl Listen {
     /// would exceed 65535.
     pub(crate) fn shift_default_ports(&mut self, offset: u16) -> Result<(), ConfigError> {
         let mut defaults = Listen::default();
+        self.https_is_default = self.https == defaults.https;
         for (endpoints, default) in self.each().into_iter().zip(defaults.each()) {
             if endpoints == default {
                 for endpoint in endpoints {
@@ -98,6 +111,7 @@ impl Listen {
             &self.imaps,
             &self.pop3,
             &self.pop3s,
+            &self.https,
         ];
         let named = all.into_iter().flatten().filter_map(|endpoint| endpoint.address);
         named.filter(|address| !address.is_unspecified()).collect()

@@ -26,7 +26,9 @@ use tokio::sync::watch;
 pub(crate) struct Config {
     pub(crate) node: NodeConfig,
     pub(crate) listen: Listen,
+    pub(crate) public: estafette_web::Settings,
     pub(crate) tls: TlsConfig,
+    pub(crate) acme: estafette_acme::Settings,
     pub(crate) sessions: SessionsConfig,
     pub(crate) dns: estafette_net::DnsSettings,
     pub(crate) egress: estafette_net::EgressSettings,
@@ -131,7 +133,12 @@ impl Default for TlsConfig {
 impl TlsConfig {
     /// Returns the files of the configured certificates.
     pub(crate) fn files(&self) -> Vec<CertificateFiles> {
-        let files = |CertificateConfig { chain, key, names }| CertificateFiles { chain, key, names };
+        let files = |CertificateConfig { chain, key, names }| CertificateFiles {
+            chain,
+            key,
+            names,
+            generated: false,
+        };
         self.certificates.iter().cloned().map(files).collect()
     }
 }
@@ -294,6 +301,8 @@ impl Config {
         check_range("node.shards", self.node.shards <= 256, "at most 256")?;
         self.dns.validate()?;
         self.smtp.validate()?;
+        self.public.validate()?;
+        self.acme.validate()?;
         self.imap.validate()?;
         self.login.validate()?;
         self.storage.validate()?;

@@ -6,7 +6,7 @@ mod tests;
 use crate::config::Config;
 use crate::node::StartError;
 use estafette_access::Access;
-use estafette_api::Services;
+use estafette_api::{PublicServer, Services};
 use estafette_api_types::socket::socket_path;
 use estafette_delivery::Acceptor;
 use estafette_inbound::{Inbound, Kind};
@@ -111,6 +111,22 @@ impl Opener<'_> {
         Ok(())
     }
 
+    fn open_http(
+        &mut self,
+        name: &str,
+        endpoints: &[Endpoint],
+        mut serve: impl FnMut(tokio::net::TcpListener),
+    ) -> Result<(), StartError> {
+        for endpoint in endpoints {
+            let sockets = bind_first(*endpoint, 1, self.sessions.limits.write_timeout)?;
+            self.note(name, &sockets)?;
+            for socket in sockets {
+                serve(tokio::net::TcpListener::from_std(socket).map_err(estafette_reactor::Error::from)?);
+            }
+        }
+        Ok(())
+    }
+
     fn note(&mut self, name: &str, sockets: &[TcpListener]) -> Result<(), StartError> {
         if let Some(socket) = sockets.first() {
             let address = socket.local_addr().map_err(estafette_reactor::Error::from)?;
@@ -166,13 +182,15 @@ pub(crate) fn start(
     opener.open("pop3", &listen.pop3, false, |listener| Access::serve_pop3(access, listener, sessions))?;
     opener.open("pop3s", &listen.pop3s, true, |listener| Access::serve_pop3(access, listener, sessions))?;
     opener.bound.tasks.spawn(Access::serve_proxied(access, sessions));
-    for endpoint in &listen.http {
-        let sockets = bind_first(*endpoint, 1, sessions.limits.write_timeout)?;
-        opener.note("http", &sockets)?;
-        for socket in sockets {
-            let socket = tokio::net::TcpListener::from_std(socket).map_err(estafette_reactor::Error::from)?;
-            estafette_api::serve_network(services, socket, tasks);
+    opener.open_http("http", &listen.http, |socket| estafette_api::serve_network(services, socket, tasks))?;
+    let public = PublicServer::new(services, certificates, sessions, Arc::clone(&opener.proxy_from));
+    opener.open_http("http_public", &listen.http_public, |socket| public.serve(socket, false, tasks))?;
+    match opener.open_http("https", &listen.https, |socket| public.serve(socket, true, tasks)) {
+        // A web server on the same host must not keep mail from being served.
+        Err(error) if listen.https_is_default && !config.acme.enabled => {
+            tracing::warn!(%error, "starting without HTTPS; set listen.https to a free address, or to []");
         }
+        result => result?,
     }
     estafette_api::serve_proxied(services, tasks);
     let socket_error = |source| StartError::File { path: socket_path(data), source };

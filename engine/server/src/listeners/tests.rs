@@ -52,6 +52,7 @@ fn settings() -> Config {
             pop3: any("127.0.0.1:0"),
             pop3s: Vec::new(),
             http: any("127.0.0.1:0"),
+            https: Vec::new(),
             ..Listen::default()
         },
         ..Config::default()
@@ -161,7 +162,15 @@ async fn services(node: &TestNode, config: &Config) -> Services {
         repair_bytes_per_second: 1,
         scrub_bytes_per_second: 0,
     };
+    let net = estafette_net::Net::new(&config.dns, &config.egress).unwrap();
     Services {
+        certificates: estafette_acme::CertificateService::new(
+            &config.acme,
+            vec![],
+            peers.clone(),
+            net.clone(),
+        ),
+        public: estafette_web::Public::new(&config.public, "mail.example.org", peers.directory().clone()),
         auth: Authenticator::new(&config.login, cache, Arc::clone(&peers), group.clone(), failures).unwrap(),
         antispam: Antispam::new(
             &config.filter,
@@ -175,7 +184,7 @@ async fn services(node: &TestNode, config: &Config) -> Services {
         cluster: ClusterController::new(cluster, Arc::clone(&mail)),
         membership: Membership::new(Arc::clone(&peers), Arc::clone(&node.network), config.cluster.clone()),
         peers,
-        net: estafette_net::Net::new(&config.dns, &config.egress).unwrap(),
+        net,
         mail,
         shared_state: group,
         hostname: "mail.example.org".into(),

@@ -2,6 +2,7 @@
 //!
 //! To add a target, add its module here, list it in `TARGETS`, and put seeds into `seeds/NAME/`.
 
+mod autodiscover_request;
 mod directory_apply;
 mod directory_command_decode;
 mod dkim_key;
@@ -44,6 +45,7 @@ pub type Target = fn(&[u8]);
 
 /// Every target with its name, which is also the name of its seed folder and its dictionary.
 pub const TARGETS: &[(&str, Target)] = &[
+    ("autodiscover_request", autodiscover_request::run),
     ("directory_apply", directory_apply::run),
     ("directory_command_decode", directory_command_decode::run),
     ("dkim_key", dkim_key::run),

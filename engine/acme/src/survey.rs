@@ -1,0 +1,112 @@
+//! Joins the host names that need certificates with the records of the directory.
+
+use crate::CertificateService;
+use crate::schedule::renewal_ms;
+use crate::source::wildcard;
+use estafette_directory::{CertifiedHost, IssuanceCause, StoredCertificate};
+use estafette_types::{Domain, DomainId};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// The labels of the host names that each hosted domain has.
+const DOMAIN_LABELS: [&str; 3] = ["mta-sts", "autoconfig", "autodiscover"];
+/// The longest host name (RFC 1035 §2.3.4).
+const NAME_MAX_BYTES: usize = 253;
+
+/// What is known about one host name.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Host {
+    /// Whether a node has listed the name as its own.
+    pub(crate) is_server: bool,
+    /// The hosted domain to which the name belongs.
+    pub(crate) domain: Option<DomainId>,
+    /// Whether the certificate is to be obtained by ACME.
+    pub(crate) is_managed: bool,
+    pub(crate) record: Option<Arc<CertifiedHost>>,
+}
+
+impl Host {
+    pub(crate) fn certificate(&self) -> Option<&StoredCertificate> {
+        self.record.as_ref()?.certificate.as_ref()
+    }
+
+    pub(crate) fn is_imported(&self) -> bool {
+        self.certificate().is_some_and(|certificate| certificate.imported)
+    }
+
+    pub(crate) fn is_requested(&self) -> bool {
+        self.record.as_ref().is_some_and(|record| record.requested)
+    }
+
+    pub(crate) fn cause(&self) -> Option<IssuanceCause> {
+        Some(self.record.as_ref()?.failure.as_ref()?.cause)
+    }
+
+    /// Whether the name has no certificate, or one that should have been renewed by `now_ms`.
+    pub(crate) fn needs_order(&self, now_ms: u64) -> bool {
+        self.certificate().is_none_or(|certificate| renewal_ms(certificate) <= now_ms)
+    }
+
+    /// Whether the name is that of a customer's domain which points elsewhere. That is no fault.
+    pub(crate) fn is_elsewhere(&self) -> bool {
+        !self.is_server && self.cause() == Some(IssuanceCause::Dns)
+    }
+}
+
+/// All host names that have a record or are to get a certificate, ordered by name.
+pub(crate) type Survey = BTreeMap<String, Host>;
+
+impl CertificateService {
+    /// Takes time in proportion to the number of domains, but little of it under the directory's lock.
+    pub(crate) fn survey(&self) -> Survey {
+        let mut survey = Survey::new();
+        let directory = self.peers.directory().read();
+        let records: Vec<_> = directory.certified_hosts().cloned().collect();
+        let hosted = directory.hosted_names().filter(|_| self.settings.enabled && self.settings.domains);
+        let domains: Vec<(Domain, DomainId)> = hosted.map(|(name, id)| (name.clone(), id)).collect();
+        for name in directory.node_names().flat_map(|(_, names)| &names.certificate_names) {
+            survey.insert(name.clone(), Host { is_server: true, is_managed: true, ..Host::default() });
+        }
+        drop(directory);
+        for (domain, id) in domains {
+            let domain = domain.to_ascii();
+            let names = DOMAIN_LABELS.iter().map(|label| format!("{label}.{domain}"));
+            for name in names.filter(|name| name.len() <= NAME_MAX_BYTES && !self.has_file_for(name)) {
+                let host = survey.entry(name).or_default();
+                (host.domain, host.is_managed) = (Some(id), true);
+            }
+        }
+        for record in records {
+            survey.entry(record.name.clone()).or_default().record = Some(Arc::clone(&record));
+        }
+        exclude_imported(&mut survey);
+        survey
+    }
+}
+
+/// Withdraws from ACME the names that an imported certificate serves.
+fn exclude_imported(survey: &mut Survey) {
+    let is_imported = |name: &str| survey.get(name).is_some_and(Host::is_imported);
+    let served = |name: &&String| is_imported(name) || wildcard(name).is_some_and(|name| is_imported(&name));
+    for name in survey.keys().filter(served).cloned().collect::<Vec<_>>() {
+        survey.entry(name).or_default().is_managed = false;
+    }
+    survey.retain(|_, host| host.is_managed || host.record.is_some());
+}
+
+/// Updates the gauges. They summarize the certificates, because there may be thousands.
+pub(crate) fn record_metrics(survey: &Survey, now_ms: u64) {
+    let renewed = |host: &Host| host.is_managed && !host.is_elsewhere();
+    let earliest = |label: &'static str, belongs: &dyn Fn(&Host) -> bool| {
+        let certificates = survey.values().filter(|host| belongs(host)).filter_map(Host::certificate);
+        let expiry_ms = certificates.map(|certificate| certificate.not_after_ms).min();
+        metrics::gauge!("estafette_stored_certificate_expiry_timestamp_seconds", "kind" => label)
+            .set(expiry_ms.map_or(f64::NAN, |ms| (ms / 1000) as f64));
+    };
+    earliest("server", &|host| renewed(host) && host.is_server);
+    earliest("domain", &|host| renewed(host) && !host.is_server);
+    earliest("imported", &Host::is_imported);
+    let failing =
+        survey.values().filter(|host| renewed(host) && host.needs_order(now_ms) && host.cause().is_some());
+    metrics::gauge!("estafette_acme_failing_names").set(failing.count() as f64);
+}

@@ -1,0 +1,88 @@
+//! Handlers for `/certificates`.
+//!
+//! Operators manage all certificates. Domain administrators see and request those of their domains.
+
+use super::caller::Caller;
+use super::extract::{JsonBody, PathParams, QueryParams};
+use super::{Api, ApiError};
+use axum::Json;
+use axum::extract::State;
+use axum::http::StatusCode;
+use estafette_acme::Error;
+use estafette_api_types as wire;
+use estafette_directory::PAGE_MAX;
+use estafette_types::Domain;
+
+type Certificates = Json<wire::Page<wire::Certificate>>;
+
+impl From<Error> for ApiError {
+    fn from(error: Error) -> ApiError {
+        match error {
+            Error::Peers(error) => ApiError::Peers(error),
+            Error::Invalid(_) => ApiError::field("certificate", error),
+            Error::Disabled => ApiError::Certificate(error, StatusCode::CONFLICT, "acme-disabled"),
+            Error::NotManaged(_) | Error::NotStored(_) => {
+                ApiError::Certificate(error, StatusCode::NOT_FOUND, "unknown-certificate")
+            }
+        }
+    }
+}
+
+/// Lists the certificates in the directory, the host names that are to get one by ACME, and the
+/// certificate files of the node that answers.
+pub(super) async fn list(
+    State(api): State<Api>,
+    caller: Caller,
+    QueryParams(params): QueryParams<wire::CertificateQuery>,
+) -> Result<Certificates, ApiError> {
+    let domain = match &params.domain {
+        Some(name) => Some(caller.domain(&api.directory(), name)?.id),
+        None => caller.require_operator(&api.directory()).map(|()| None)?,
+    };
+    let mut items = tokio::task::spawn_blocking(move || api.certificates.list(domain)).await?;
+    items.retain(|item| params.after.as_ref().is_none_or(|after| item.id > *after));
+    let more = items.len() > PAGE_MAX;
+    items.truncate(PAGE_MAX);
+    Ok(Json(wire::Page { items, more }))
+}
+
+/// Orders certificates by ACME at once. The orders run in the background; an entry's `requested`
+/// is true until its order has ended.
+pub(super) async fn request(
+    State(api): State<Api>,
+    caller: Caller,
+    JsonBody(input): JsonBody<wire::CertificateRequest>,
+) -> Result<(StatusCode, Certificates), ApiError> {
+    let is_operator = caller.is_operator(&api.directory());
+    if input.renew {
+        caller.require_operator(&api.directory())?;
+    } else if !is_operator {
+        caller.domain(&api.directory(), &input.name)?;
+    }
+    let name = Domain::parse(&input.name).map_err(|error| ApiError::field("name", error))?;
+    let items =
+        api.certificates.request((caller.actor, caller.origin), &name, is_operator, input.renew).await?;
+    Ok((StatusCode::ACCEPTED, Json(wire::Page::complete(items))))
+}
+
+/// Stores a certificate in the directory, so that every node serves it for its DNS names.
+pub(super) async fn import(
+    State(api): State<Api>,
+    caller: Caller,
+    JsonBody(input): JsonBody<wire::NewCertificate>,
+) -> Result<(StatusCode, Certificates), ApiError> {
+    caller.require_operator(&api.directory())?;
+    let items = api.certificates.import((caller.actor, caller.origin), input.chain, input.key).await?;
+    Ok((StatusCode::CREATED, Json(wire::Page::complete(items))))
+}
+
+/// Removes the certificate of a host name from the directory, without revoking it.
+pub(super) async fn delete(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+) -> Result<Json<wire::Empty>, ApiError> {
+    caller.require_operator(&api.directory())?;
+    api.certificates.remove((caller.actor, caller.origin), &name).await?;
+    Ok(Json(wire::Empty {}))
+}

@@ -1,0 +1,145 @@
+//! `estafette certificate`: lists, requests, imports and deletes TLS certificates.
+
+use crate::client::{Client, escape, with_query};
+use crate::output::{Column, joined, optional, timestamp};
+use crate::{CliError, Context};
+use clap::{Args, Subcommand};
+use estafette_api_types as wire;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+/// How long `--wait` waits for the orders, and how often it asks.
+const WAIT_TIMEOUT: Duration = Duration::from_secs(600);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+
+#[derive(Debug, Subcommand)]
+pub enum CertificateCommand {
+    /// List the certificates, and the host names that are to get one by ACME
+    List {
+        /// Only the host names of this domain
+        #[arg(long)]
+        domain: Option<String>,
+    },
+    /// Order missing and overdue certificates by ACME now
+    ///
+    /// A domain stands for its mta-sts, autoconfig and autodiscover hosts, and for the server's own
+    /// host names. A name is skipped while another order would exceed the CA's rate limits.
+    Request(Order),
+    /// Replace certificates by ACME now, even if they are not due
+    Renew(Order),
+    /// Store a certificate, so that every node serves it for its DNS names
+    ///
+    /// ACME leaves these names alone until the certificate is deleted.
+    Import {
+        /// The PEM file with the chain, starting with the server's certificate
+        chain: PathBuf,
+        /// The PEM file with the private key
+        key: PathBuf,
+    },
+    /// Delete the stored certificate of a host name, without revoking it
+    Delete {
+        /// The host name, as `certificate list` shows it
+        name: String,
+    },
+}
+
+#[derive(Args, Debug)]
+pub struct Order {
+    /// A hosted domain, or a host name
+    name: String,
+    /// Wait for the result. The exit status is 1 if a certificate was not obtained
+    #[arg(long)]
+    wait: bool,
+}
+
+const COLUMNS: [Column<wire::Certificate>; 6] = [
+    ("NAMES", |v| if v.names.is_empty() { v.id.clone() } else { joined(&v.names) }),
+    ("SOURCE", |v| source(v.source).to_owned()),
+    ("STATE", |v| state(v).to_owned()),
+    ("EXPIRES", |v| timestamp(v.expires_ms.unwrap_or(0))),
+    ("NEXT ORDER", |v| timestamp(v.renews_ms.unwrap_or(0))),
+    ("LAST ERROR", |v| optional(v.error.as_ref())),
+];
+
+fn source(source: wire::CertificateSource) -> &'static str {
+    match source {
+        wire::CertificateSource::File => "file",
+        wire::CertificateSource::SelfSigned => "self-signed",
+        wire::CertificateSource::Imported => "imported",
+        wire::CertificateSource::Acme => "acme",
+    }
+}
+
+fn state(certificate: &wire::Certificate) -> &'static str {
+    match certificate.state {
+        wire::CertificateState::Valid if certificate.requested => "renewing",
+        wire::CertificateState::Valid => "valid",
+        wire::CertificateState::Expired => "expired",
+        wire::CertificateState::Pending => "pending",
+        wire::CertificateState::WaitingForDns => "waiting for DNS",
+        wire::CertificateState::Failed => "failed",
+    }
+}
+
+impl CertificateCommand {
+    pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
+        let mut api = context.client().await?;
+        match self {
+            CertificateCommand::List { domain } => {
+                context.output.list(&list(&mut api, domain).await?, &COLUMNS)
+            }
+            CertificateCommand::Request(order) => order.run(context, &mut api, false).await,
+            CertificateCommand::Renew(order) => order.run(context, &mut api, true).await,
+            CertificateCommand::Import { chain, key } => {
+                let new = wire::NewCertificate { chain: read(&chain)?, key: read(&key)? };
+                let page: wire::Page<wire::Certificate> = api.post("/certificates", &new).await?;
+                context.output.list(&page.items, &COLUMNS)
+            }
+            CertificateCommand::Delete { name } => {
+                let result: wire::Empty = api.delete(&format!("/certificates/{}", escape(&name))).await?;
+                context.output.done(&result, &format!("the certificate of {name} was deleted"))
+            }
+        }
+    }
+}
+
+impl Order {
+    async fn run(self, context: &Context, api: &mut Client, renew: bool) -> Result<(), CliError> {
+        let request = wire::CertificateRequest { name: self.name, renew };
+        let page: wire::Page<wire::Certificate> = api.post("/certificate-requests", &request).await?;
+        let (mut items, started) = (page.items, Instant::now());
+        while self.wait && items.iter().any(|item| item.requested) && started.elapsed() < WAIT_TIMEOUT {
+            tokio::time::sleep(POLL_INTERVAL).await;
+            let mut current = list(api, None).await?;
+            current.retain(|entry| items.iter().any(|item| item.id == entry.id));
+            items = current;
+        }
+        context.output.list(&items, &COLUMNS)?;
+        let is_missing = |item: &&wire::Certificate| {
+            item.requested || item.state != wire::CertificateState::Valid || (renew && item.error.is_some())
+        };
+        let missing = joined(items.iter().filter(is_missing).map(|item| &item.id));
+        if self.wait && !missing.is_empty() {
+            let (code, message) =
+                ("not-issued".to_owned(), format!("no certificate was obtained for {missing}"));
+            return Err(CliError::Refused { code, message });
+        }
+        Ok(())
+    }
+}
+
+async fn list(api: &mut Client, domain: Option<String>) -> Result<Vec<wire::Certificate>, CliError> {
+    let (mut query, mut items) = (wire::CertificateQuery { domain, after: None }, Vec::new());
+    loop {
+        let page: wire::Page<wire::Certificate> = api.get(&with_query("/certificates", &query)?).await?;
+        query.after = page.items.last().map(|item| item.id.clone());
+        items.extend(page.items);
+        if !page.more || query.after.is_none() {
+            return Ok(items);
+        }
+    }
+}
+
+fn read(path: &Path) -> Result<String, CliError> {
+    std::fs::read_to_string(path).map_err(|source| CliError::File { path: path.to_owned(), source })
+}

@@ -1,0 +1,44 @@
+<?xml version="1.0" encoding="UTF-8"?>
+<clientConfig version="1.1">
+  <emailProvider id="{{ domain }}">
+    <domain>{{ domain }}</domain>
+    <displayName>{{ domain }}</displayName>
+    <displayShortName>{{ domain }}</displayShortName>
+{%- if let Some(port) = ports.imaps %}
+    <incomingServer type="imap">
+      <hostname>{{ hostname }}</hostname>
+      <port>{{ port }}</port>
+      <socketType>SSL</socketType>
+      <username>%EMAILADDRESS%</username>
+      <authentication>password-cleartext</authentication>
+    </incomingServer>
+{%- endif %}
+{%- if let Some(port) = ports.pop3s %}
+    <incomingServer type="pop3">
+      <hostname>{{ hostname }}</hostname>
+      <port>{{ port }}</port>
+      <socketType>SSL</socketType>
+      <username>%EMAILADDRESS%</username>
+      <authentication>password-cleartext</authentication>
+    </incomingServer>
+{%- endif %}
+{%- if let Some(port) = ports.submissions %}
+    <outgoingServer type="smtp">
+      <hostname>{{ hostname }}</hostname>
+      <port>{{ port }}</port>
+      <socketType>SSL</socketType>
+      <username>%EMAILADDRESS%</username>
+      <authentication>password-cleartext</authentication>
+    </outgoingServer>
+{%- endif %}
+{%- if let Some(port) = ports.submission %}
+    <outgoingServer type="smtp">
+      <hostname>{{ hostname }}</hostname>
+      <port>{{ port }}</port>
+      <socketType>STARTTLS</socketType>
+      <username>%EMAILADDRESS%</username>
+      <authentication>password-cleartext</authentication>
+    </outgoingServer>
+{%- endif %}
+  </emailProvider>
+</clientConfig>
