@@ -57,7 +57,8 @@ mod tests;
 
 pub use audit::{AUDIT_PAGE_MAX, AuditEntry, AuditField, AuditQuery, audit};
 pub use certificates::{
-    CertificateChange, CertifiedHost, IssuanceCause, IssuanceFailure, NodeNames, SecretText, StoredCertificate,
+    CertificateChange, CertifiedHost, IssuanceCause, IssuanceFailure, NodeNames, SecretText,
+    StoredCertificate,
 };
 pub use cluster::{
     AuthorityKey, Cluster, ClusterNode, FormerNode, JoinToken, Migration, NodeState, Placement,

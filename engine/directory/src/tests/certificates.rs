@@ -117,7 +117,11 @@ fn encodings_are_stable() {
             "0100016101016306736563726574016901ac020101016b0102016d02030401",
         ),
         (CertificateRecord::Account { authority, credentials }, "0161", "01010161016b"),
-        (CertificateRecord::Node { node: NodeId(2), names: names() }, "020000000000000002", "0102020161010162"),
+        (
+            CertificateRecord::Node { node: NodeId(2), names: names() },
+            "020000000000000002",
+            "0102020161010162",
+        ),
     ] {
         let record = Record::Certificate(record);
         let row = record.row().unwrap();
