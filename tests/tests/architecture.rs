@@ -49,9 +49,13 @@ const EDGES: &[(&str, &str)] = &[
     // Layer 4.
     ("auth", "directory peers raft reactor storage types"),
     ("delivery", "directory filter machine mailbox mailstore mime queue raft sieve srs storage types"),
+    ("signing", "directory dkim net peers srs storage types"),
     // Layer 5.
     ("antispam", "delivery directory filter mailbox mailstore mime queue raft sieve smtp storage types"),
-    ("outbound", "delivery directory mailbox mailstore mime queue raft smtp storage types"),
+    (
+        "outbound",
+        "delivery directory dkim mailbox mailstore message mime queue raft signing smtp storage types",
+    ),
     ("cluster", "api-types directory mailbox mailstore mesh peers raft reactor storage types"),
     // Layer 6.
     (
@@ -66,7 +70,7 @@ const EDGES: &[(&str, &str)] = &[
         "api",
         "acme proxy reactor web \
         antispam api-types auth cluster delivery directory filter mailbox \
-        mailstore mesh net peers queue raft sieve storage types",
+        mailstore mesh net peers queue raft sieve signing storage types",
     ),
     // The program.
     ("cli", "api-types mailfile types"),
@@ -75,7 +79,7 @@ const EDGES: &[(&str, &str)] = &[
         "server",
         "acme web \
         access antispam api api-types auth cli cluster delivery directory \
-        filter-cli inbound mailstore net outbound peers raft reactor storage types",
+        filter-cli inbound mailstore net outbound peers raft reactor signing storage types",
     ),
 ];
 

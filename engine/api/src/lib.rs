@@ -53,6 +53,7 @@ mod release;
 mod send_as;
 mod services;
 mod sessions;
+mod signing;
 mod socket;
 mod status;
 mod traces;
@@ -104,6 +105,8 @@ pub struct Services {
     pub net: estafette_net::Net,
     /// Checks logins and hashes passwords.
     pub auth: Arc<Authenticator>,
+    /// The DKIM keys and the SRS secret.
+    pub keyring: Arc<estafette_signing::Keyring>,
     /// The spam filter.
     pub antispam: Arc<Antispam>,
     /// Reports on the cluster and its migrations.
@@ -255,6 +258,7 @@ fn directory_paths(api: &Api) -> Router<Api> {
         .route("/accounts/{account}/mailboxes", get(mailboxes::list).post(mailboxes::create))
         .route("/accounts/{account}/messages", post(import::one))
         .route("/accounts/{account}/messages/batch", post(import::batch))
+        .merge(signing::paths())
         .merge(mailbox_paths(api))
         .route_layer(middleware::from_fn_with_state(api.clone(), read_barrier))
 }

@@ -5,6 +5,7 @@
 use super::connection::{Connection, Relay, Sent};
 use super::leases::Hold;
 use super::message_reader::{HELD_BYTES, MessageReader};
+use super::origin::Origin;
 use super::prepare::{CONVERTING_KIB_MAX, Prepared, prepare};
 use super::settings::Settings;
 use crate::Error;
@@ -317,9 +318,22 @@ impl Job<'_> {
         recipients: &[(u32, &Recipient)],
     ) -> Result<Sent, Error> {
         let (message, reader) = MessageReader::open(body, envelope(entry, recipients))?;
-        let prepared = prepare(message, &reader, connection.extensions(), &self.context.converting).await;
-        let Some(Prepared { mut message, memory: _memory }) = prepared else {
-            return Ok(Sent::unreadable(recipients.len()));
+        let recipient_index = recipients.first().map_or(0, |(index, _)| *index);
+        let origin = Origin { entry, recipient_index, keyring: self.context.settings.keyring.as_deref() };
+        let Prepared { mut message, memory: _memory } = match prepare(
+            message,
+            &reader,
+            connection.extensions(),
+            &self.context.converting,
+            origin,
+        )
+        .await
+        {
+            Ok(prepared) => prepared,
+            Err(reply) => {
+                let outcomes = vec![Outcome::Transient(reply); recipients.len()];
+                return Ok(Sent { outcomes, ..Sent::unreadable(0) });
+            }
         };
         if let Some(forwarder) = recipients.first().and_then(|(index, _)| forwarder(entry, *index)) {
             let headers =

@@ -25,6 +25,7 @@
 //!     schedule: Schedule::default(),
 //!     leases: LeaseSettings::default(),
 //!     observer: None,
+//!     keyring: None,
 //! };
 //! Sender::new(store, acceptor, wakeup, settings)?.run(stopping).await;
 //! # Ok(())
@@ -41,6 +42,7 @@ mod error;
 mod job;
 mod leases;
 mod message_reader;
+mod origin;
 mod overdue;
 mod prepare;
 mod sender;

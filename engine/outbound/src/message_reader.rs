@@ -3,6 +3,7 @@
 use crate::convert::{Survey, Surveying};
 use crate::dsn;
 use bytes::Bytes;
+use estafette_dkim::Digester;
 use estafette_smtp::client::Outgoing;
 use estafette_storage::{Blob, CHUNK_BYTES, Error as StorageError};
 use estafette_types::Envelope;
@@ -54,6 +55,25 @@ impl MessageReader {
             return survey(&body, start).inspect_err(|error| unreadable(error)).ok();
         }
         blocking(move || survey(&body, start)).await
+    }
+
+    /// Hashes `message` for DKIM, on a blocking thread if it is large. It is either complete in
+    /// memory, or the beginning that this reader continues. Returns `None` on a read error.
+    pub(super) async fn digest(&self, message: &Outgoing) -> Option<Digester> {
+        let (start, body, rest) = (message.body.clone(), self.body.clone(), self.at..self.at + message.rest);
+        let digest = move || {
+            let mut digester = Digester::default();
+            start.iter().for_each(|piece| digester.update(piece));
+            for from in rest.clone().step_by(CHUNK_BYTES) {
+                let pieces = body.read(from..rest.end.min(from.saturating_add(CHUNK_BYTES as u64)))?;
+                pieces.iter().for_each(|piece| digester.update(piece));
+            }
+            Ok(digester)
+        };
+        if message.size() <= CHUNK_BYTES as u64 {
+            return digest().inspect_err(|error| unreadable(error)).ok();
+        }
+        blocking(digest).await
     }
 
     /// Applies `convert` to the whole message on a blocking thread. Returns `None` on a read error.

@@ -191,6 +191,8 @@ pub struct Settings {
     pub leases: LeaseSettings,
     /// Is notified of each submitted message that a remote server accepted.
     pub observer: Option<Arc<dyn SentObserver>>,
+    /// The keys for DKIM and SRS. Without them, mail is neither signed nor rewritten.
+    pub keyring: Option<Arc<estafette_signing::Keyring>>,
 }
 
 pub(crate) fn ms(duration: Duration) -> u64 {

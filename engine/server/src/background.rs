@@ -33,6 +33,7 @@ pub(crate) fn start(
         schedule: config.queue.schedule(),
         leases: LeaseSettings { node: peers.id(), ..LeaseSettings::default() },
         observer: Some(Arc::clone(antispam) as _),
+        keyring: Some(Arc::clone(&services.keyring)),
     };
     let sender = Sender::new(mail.store().clone(), acceptor.clone(), Arc::clone(mail.wakeup()), settings)?;
     peers.start(tasks);
@@ -41,6 +42,7 @@ pub(crate) fn start(
     antispam.start(acceptor, tasks);
     cluster.start(tasks);
     membership.start(tasks);
+    tasks.spawn(Arc::clone(&services.keyring).run());
     tasks.spawn(collect_garbage(mail.store().clone()));
     estafette_api::sample_metrics(services, tasks);
     tasks.spawn(reload(certificates, config.tls.reload_interval.get().max(Duration::from_secs(1))));

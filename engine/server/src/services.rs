@@ -74,6 +74,7 @@ pub(crate) async fn open(
     Ok(Services {
         certificates: CertificateService::new(&config.acme, names, Arc::clone(&peers), net.clone()),
         public,
+        keyring: estafette_signing::Keyring::new(config.dkim.clone(), Arc::clone(&peers), net.resolver()),
         cluster: ClusterController::new(settings, Arc::clone(&mail)),
         peers,
         mail,

@@ -258,6 +258,11 @@ const MAIL_FLOW: &[Metric] = &[
         &[("kind", &["failure", "delay", "success"])],
         "Delivery status notifications (RFC 3464) that were generated.",
     ),
+    counter(
+        "estafette_dkim_signatures_total",
+        &[("algorithm", &["rsa", "ed25519"])],
+        "DKIM signatures that were made. Each delivery attempt signs anew.",
+    ),
     counter("estafette_auto_replies_total", &[], "Auto-replies that were generated."),
 ];
 

@@ -103,6 +103,7 @@ async fn partitioned_node_aborts_after_lease_expiry() {
         schedule: quick(),
         leases: leases(1, 4_000),
         observer: None,
+        keyring: None,
     };
     let slow = node.work_by_way_of(&shards, settings);
     until("it is leased", || node.leases() == 1).await;

@@ -219,7 +219,14 @@ impl Node {
     ) -> Working {
         self.work_by_way_of(
             &self.shards,
-            Settings { hostname: "mx.example.org".into(), relay, schedule, leases, observer: None },
+            Settings {
+                hostname: "mx.example.org".into(),
+                relay,
+                schedule,
+                leases,
+                observer: None,
+                keyring: None,
+            },
         )
     }
 

@@ -130,6 +130,7 @@ async fn invalid_settings_fail_at_startup() {
             schedule: quick(),
             leases: Default::default(),
             observer: None,
+            keyring: None,
         };
         let sender =
             Sender::new(node.store.clone(), node.acceptor.clone(), Arc::clone(&node.wakeup), settings);

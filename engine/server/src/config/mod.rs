@@ -39,6 +39,7 @@ pub(crate) struct Config {
     pub(crate) pop3: estafette_access::Pop3Settings,
     pub(crate) relay: estafette_outbound::RelaySettings,
     pub(crate) queue: estafette_outbound::QueueSettings,
+    pub(crate) dkim: estafette_signing::Settings,
     pub(crate) storage: estafette_mailstore::Settings,
     pub(crate) raft: RaftConfig,
     pub(crate) cluster: estafette_peers::Settings,
@@ -322,6 +323,7 @@ impl Config {
         check_range("raft.row_cache_size", row_cache_size <= Size::mib(16), "at most 16MiB")?;
         self.filter.validate()?;
         self.cluster.validate()?;
+        self.dkim.validate()?;
         self.queue.validate()
     }
 }

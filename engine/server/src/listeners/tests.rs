@@ -171,6 +171,7 @@ async fn services(node: &TestNode, config: &Config) -> Services {
             net.clone(),
         ),
         public: estafette_web::Public::new(&config.public, "mail.example.org", peers.directory().clone()),
+        keyring: estafette_signing::Keyring::new(config.dkim.clone(), Arc::clone(&peers), net.resolver()),
         auth: Authenticator::new(&config.login, cache, Arc::clone(&peers), group.clone(), failures).unwrap(),
         antispam: Antispam::new(
             &config.filter,
