@@ -390,6 +390,7 @@ impl Client {
             dsn_return: None,
             dsn_envelope_id: None,
             submitter: None,
+            generated: false,
         };
         let there = Queued { there: ClientOutcome::Maybe, gone: ClientOutcome::No };
         self.cluster.history().items.insert(EntryId(message), there);

@@ -177,8 +177,8 @@ struct Options {
     message: EntryId,
     /// Whether recipients in other domains are accepted.
     relay: bool,
-    /// Whether quotas are enforced.
-    quotas: bool,
+    /// Whether this server wrote the message. Quotas do not apply to such mail.
+    generated: bool,
     /// The preferred shard for the queue entry.
     shard: Option<ShardId>,
     /// The deadline for all proposals.
@@ -303,7 +303,7 @@ impl Acceptor {
             incoming.submitter.and_then(|account| self.directory().read().account(account)?.shard);
         let (relay, wait) = (incoming.submitter.is_some(), self.shards().deadline());
         let place = incoming.place.clone();
-        self.take(incoming, Options { message, relay, quotas: true, shard: submitter, wait, place }).await
+        self.take(incoming, Options { message, relay, generated: false, shard: submitter, wait, place }).await
     }
 
     /// Delivers a DSN or an auto-reply. Relaying is allowed and quotas are ignored. If the message
@@ -316,7 +316,7 @@ impl Acceptor {
     ) -> Vec<Outcome> {
         let (shard, wait) = (Some(shard), self.shards().deadline());
         let place = Place::Inbox;
-        self.take(incoming, Options { message, relay: true, quotas: false, shard, wait, place })
+        self.take(incoming, Options { message, relay: true, generated: true, shard, wait, place })
             .await
             .outcomes
     }
@@ -370,7 +370,7 @@ impl Acceptor {
     fn plan(&self, incoming: &mut Incoming, forwarded: &Forwarded, options: &Options) -> Plan {
         let mut routes = std::mem::take(&mut incoming.routes).into_iter();
         let recipients = &incoming.envelope.recipients;
-        let strict = options.quotas && incoming.strict_quota;
+        let strict = !options.generated && incoming.strict_quota;
         let mut plan = Plan::new(recipients.len());
         for (index, recipient) in recipients.iter().enumerate() {
             match self.refresh(routes.next(), &recipient.path, options.relay).targets {
@@ -591,6 +591,7 @@ impl Job<'_> {
             dsn_return: envelope.dsn_return,
             dsn_envelope_id: envelope.dsn_envelope_id.clone(),
             submitter: job.submitter,
+            generated: job.options.generated,
         }
     }
 }

@@ -47,6 +47,8 @@ pub struct NewQueueEntry {
     pub dsn_envelope_id: Option<String>,
     /// The authenticated submitter, if any.
     pub submitter: Option<AccountId>,
+    /// Whether this server wrote the message, which entitles it to a DKIM signature.
+    pub generated: bool,
 }
 
 /// A recipient of a queue entry.
@@ -122,7 +124,7 @@ impl NewQueueEntry {
             delay_dsn_sent: false,
             recipients,
             local_actions: BTreeMap::new(),
-            control: estafette_queue::Control::default(),
+            control: estafette_queue::Control { generated: self.generated, ..Default::default() },
         }
     }
 }

@@ -134,6 +134,7 @@ impl Job<'_> {
             dsn_return: None,
             dsn_envelope_id: None,
             submitter: entry.submitter,
+            generated: false,
         };
         let (acceptor, body) = (&self.context.acceptor, NewBlob::stored(&self.body(entry)?));
         acceptor.queue().enqueue_in(&[at.shard], new, &[body], acceptor.shards().deadline()).await?;

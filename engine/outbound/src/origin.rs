@@ -27,16 +27,8 @@ pub(crate) struct Origin<'a> {
 impl Origin<'_> {
     /// Returns whether the message may get a signature, depending on its From.
     pub(crate) fn may_sign(&self) -> bool {
-        self.keyring.is_some_and(Keyring::signs) && (self.is_generated() || self.entry.submitter.is_some())
-    }
-
-    /// Other mail without a submitter leaves only through a forward.
-    fn is_generated(&self) -> bool {
-        self.entry.submitter.is_none() && self.recipient().is_some_and(|recipient| !recipient.forwarded)
-    }
-
-    fn recipient(&self) -> Option<&estafette_queue::Recipient> {
-        self.entry.recipients.get(usize::try_from(self.recipient_index).ok()?)
+        self.keyring.is_some_and(Keyring::signs)
+            && (self.entry.control.generated || self.entry.submitter.is_some())
     }
 
     /// Returns the `DKIM-Signature` fields, or `None` if no hosted domain vouches for the message.
@@ -51,7 +43,7 @@ impl Origin<'_> {
     fn signing_domain(&self, directory: &Directory, header: &[u8]) -> Option<Domain> {
         let authors = estafette_message::originators(estafette_mime::field_values(header, "From").next()?)?;
         let mut authors = authors.iter().filter_map(|author| Address::parse(author).ok());
-        if self.is_generated() {
+        if self.entry.control.generated {
             // A DSN comes from the host name, and a parent domain is aligned with that for DMARC.
             let author = authors.next()?;
             let names =
@@ -80,7 +72,7 @@ impl Origin<'_> {
     }
 
     fn srs_domain(&self, directory: &Directory, sender: &Address) -> Option<Domain> {
-        let recipient = self.recipient()?;
+        let recipient = self.entry.recipients.get(usize::try_from(self.recipient_index).ok()?)?;
         // A hosted sender is kept only if it logged in. Otherwise anybody could borrow the SPF
         // record of one hosted domain through a forward in another.
         let is_own = self.entry.submitter.is_some() && directory.is_local_domain(&sender.domain);
