@@ -99,6 +99,9 @@ impl ScanResult {
         self.authenticated = found.and_then(Authentication::domain).map(str::to_owned);
         self.auth_results = found.map(|found| found.auth_results.clone());
         self.is_forged = found.is_some_and(|found| found.is_author_forged(&self.author, sealers));
+        self.is_author_authenticated = found.is_some_and(|found| found.is_of_author(&self.author));
+        self.dmarc_evaluation = found.and_then(|found| found.dmarc_evaluation.clone());
+        self.trusted_sealer = found.and_then(|found| found.trusted_sealer(sealers)).map(str::to_owned);
         self.is_sender_forged = found.is_some_and(Authentication::is_sender_forged);
         self.may_challenge = found.is_some_and(|found| backscatter::may_challenge(sender, message, found));
     }

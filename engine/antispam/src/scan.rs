@@ -11,7 +11,7 @@ use estafette_directory::{FILE_ENTRY, FilterScope};
 use estafette_filter::attachment_hashes::denied_files;
 use estafette_filter::bayes::{Prediction, Sample};
 use estafette_filter::builtin_rules::matching_builtins;
-use estafette_filter::evidence::{Answer, Authentication, Bulk, History, Lookups};
+use estafette_filter::evidence::{Answer, Authentication, Bulk, DmarcEvaluation, History, Lookups};
 use estafette_filter::network::{LINKS_MAX, Query, SignedInput, is_domain};
 use estafette_filter::rules::{Hit, Rules};
 use estafette_filter::signed::BodyHashes;
@@ -69,6 +69,12 @@ pub struct ScanResult {
     pub is_forged: bool,
     /// Whether the envelope sender appears to be forged. It then matches no allowlist entry.
     pub is_sender_forged: bool,
+    /// Whether SPF or DKIM authenticates the domain of the From address.
+    pub is_author_authenticated: bool,
+    /// The details of the DMARC evaluation, if the record asks for aggregate reports.
+    pub dmarc_evaluation: Option<Box<DmarcEvaluation>>,
+    /// The trusted ARC sealer that saw DMARC pass.
+    pub trusted_sealer: Option<String>,
     /// The value of the `Authentication-Results` header (RFC 8601).
     pub auth_results: Option<String>,
     /// The first From address, in lower case.
@@ -198,6 +204,9 @@ impl Antispam {
             allowlisted_client: self.allowlisted_client(input.client),
             is_forged: false,
             is_sender_forged: false,
+            is_author_authenticated: false,
+            dmarc_evaluation: None,
+            trusted_sealer: None,
             auth_results: None,
             author,
             subject: cut(message.subject()),

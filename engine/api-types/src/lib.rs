@@ -34,6 +34,7 @@ mod list;
 mod mailbox;
 mod plan;
 mod queue;
+mod report;
 mod send_as;
 mod session;
 mod signing;
@@ -74,6 +75,10 @@ pub use list::{ConfirmQuery, Deletion, Empty, ListQuery, Page};
 pub use mailbox::{CreatedMailbox, Mailbox, MailboxList, NewMailbox};
 pub use plan::{NewPlan, Plan, PlanUpdate};
 pub use queue::{CancelQuery, QueueEntry, QueuePage, QueueQuery, QueueRecipient};
+pub use report::{
+    DmarcAuthResult, DmarcPolicy, DmarcReason, DmarcRecord, DmarcSource, Report, ReportDetails, ReportInfo,
+    ReportKind, ReportQuery, ReportSummary, ReportTotals, SentReports, TlsFailure, TlsPolicyResult,
+};
 pub use send_as::SendAsGrant;
 pub use session::{
     EndSessionsQuery, EndedSessions, LiftedBlocks, LoginBlock, LoginBlockQuery, LoginBlockScope, Session,

@@ -54,6 +54,57 @@ pub enum DmarcPolicy {
     Reject,
 }
 
+/// The tags of a DMARC record that govern its evaluation (RFC 9989 §4.7).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct PublishedPolicy {
+    /// The policy of the domain itself.
+    pub p: DmarcPolicy,
+    /// The policy of its subdomains.
+    pub sp: DmarcPolicy,
+    /// The policy of subdomains that do not exist.
+    pub np: DmarcPolicy,
+    /// `adkim=s`.
+    pub is_dkim_strict: bool,
+    /// `aspf=s`.
+    pub is_spf_strict: bool,
+    /// `t=y`, which lowers the policy by one step.
+    pub is_testing: bool,
+}
+
+/// The result of verifying one DKIM signature.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct CheckedSignature {
+    /// The `d=` tag, in lower case.
+    pub domain: String,
+    /// The `s=` tag.
+    pub selector: String,
+    /// The keyword of the result (RFC 8601 §2.7.1).
+    pub result: &'static str,
+}
+
+/// What a DMARC aggregate report says about a message (RFC 9990 §3.1).
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DmarcEvaluation {
+    /// The domain that published the record: the From domain or one of its parents, in A-labels.
+    pub policy_domain: String,
+    /// The From domain, in A-labels.
+    pub author_domain: String,
+    /// The record.
+    pub published: PublishedPolicy,
+    /// The treatment that the record requests if the message fails, with test mode applied.
+    pub requested: DmarcPolicy,
+    /// Whether an aligned DKIM signature passed.
+    pub is_dkim_aligned: bool,
+    /// Whether SPF passed for an aligned domain.
+    pub is_spf_aligned: bool,
+    /// The domain for which SPF was evaluated.
+    pub spf_domain: String,
+    /// The keyword of the SPF result (RFC 8601 §2.7.2).
+    pub spf: &'static str,
+    /// The well-formed signatures.
+    pub signatures: Vec<CheckedSignature>,
+}
+
 /// The SPF, DKIM, DMARC and ARC results of a message.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Authentication {
@@ -69,6 +120,8 @@ pub struct Authentication {
     pub dmarc: AuthResult,
     /// The DMARC policy of the From domain.
     pub dmarc_policy: DmarcPolicy,
+    /// The details of the DMARC evaluation, if the record asks for aggregate reports.
+    pub dmarc_evaluation: Option<Box<DmarcEvaluation>>,
     /// The result of validating the ARC chain (RFC 8617).
     pub arc: AuthResult,
     /// The last ARC sealer, if it reports a DMARC pass. The caller must check that it is trusted.

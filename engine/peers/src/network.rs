@@ -33,6 +33,8 @@ pub enum Service {
     Sessions = 6,
     /// Outgoing connections, message rates and slow-downs, for the limits of destinations.
     Shaping = 10,
+    /// A request to store the counts for DMARC and TLS reports, or to send those reports.
+    Reports = 12,
 }
 
 /// The first byte of a stream's head. The values are part of the wire format.

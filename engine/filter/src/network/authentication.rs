@@ -4,6 +4,7 @@
 //! signature are therefore verified concurrently and time out independently. Part of the timeout is
 //! reserved for DMARC.
 
+use super::evaluation::{describe, of_policy};
 use super::records::{Records, select_dmarc, select_spf};
 use super::{LATE, Network, Query, SignedInput};
 use crate::evidence::{Answer, AuthResult, Authentication, DmarcPolicy};
@@ -12,7 +13,6 @@ use futures_util::future::{join_all, join3};
 use mail_auth::common::crypto::Algorithm;
 use mail_auth::common::headers::HeaderWriter;
 use mail_auth::dkim::{DkimError, Signature};
-use mail_auth::dmarc::Policy;
 use mail_auth::dmarc::verify::DmarcParameters;
 use mail_auth::spf::verify::SpfParameters;
 use mail_auth::{
@@ -140,7 +140,7 @@ impl Network {
         .await;
         let (dkim, domain) = (dkim.concat(), spf_domain(hello, sender).to_ascii_lowercase());
         let parameters = || DmarcParameters::new(&message, &dkim, &domain, &spf);
-        let dmarc = self.dmarc_of(parameters, began + self.settings.within).await;
+        let (dmarc, policy_domain) = self.dmarc_of(parameters, began + self.settings.within).await;
         let author = message.from.first().map(String::as_str).unwrap_or_default();
         let results = self.results_of(query, &spf).with_dkim_results(&dkim, author).with_dmarc_result(&dmarc);
         let results = if arc.sets().is_empty() { results } else { results.with_arc_result(&arc, client) };
@@ -153,11 +153,8 @@ impl Network {
             dkim: checks.min_by_key(|check| rank(*check)).unwrap_or(AuthResult::None),
             signers: holding.filter_map(|output| Some(output.signature()?.d.to_ascii_lowercase())).collect(),
             dmarc: of_dmarc(&dmarc.result()),
-            dmarc_policy: match dmarc.policy() {
-                Policy::Quarantine => DmarcPolicy::Quarantine,
-                Policy::Reject => DmarcPolicy::Reject,
-                _ => DmarcPolicy::None,
-            },
+            dmarc_policy: of_policy(dmarc.policy()),
+            dmarc_evaluation: policy_domain.and_then(|name| describe(name, &dmarc, (&domain, &spf), &dkim)),
             arc: of_dkim(arc.result()),
             sealer: vouching.map(|set| set.seal.header.d.to_ascii_lowercase()),
             ..by_spf(query, &spf, &results)
@@ -241,32 +238,36 @@ impl Network {
         output.with_result(DkimResult::Fail(error))
     }
 
+    /// Also returns the domain whose record was applied.
     async fn dmarc_of<'a>(
         &self,
         parameters: impl Fn() -> DmarcParameters<'a>,
         until: Instant,
-    ) -> DmarcOutput {
+    ) -> (DmarcOutput, Option<String>) {
         let domain = author_domain(parameters().message);
         if let Some(output) = self.without_dmarc.find(domain) {
-            return output;
+            return (output, None);
         }
         let evaluation = async {
             let records = Records::default();
             let verify =
                 || self.authenticator.verify_dmarc(Parameters::new(parameters()).with_txt_cache(&records));
-            self.with_corrections(verify, &records, select_dmarc).await
+            let output = self.with_corrections(verify, &records, select_dmarc).await;
+            let policy_domain = output.dmarc_record().and_then(|record| records.publisher_of(record));
+            (output, policy_domain)
         };
-        let Ok(output) = timeout_at(until, Box::pin(evaluation)).await else {
+        let Ok((output, policy_domain)) = timeout_at(until, Box::pin(evaluation)).await else {
             let late = DmarcResult::TempError(late());
-            return DmarcOutput::default()
+            let output = DmarcOutput::default()
                 .with_domain(domain)
                 .with_spf_result(late.clone())
                 .with_dkim_result(late);
+            return (output, None);
         };
         if !domain.is_empty() && output.result() == DmarcResult::None {
             self.without_dmarc.keep(domain, output.clone());
         }
-        output
+        (output, policy_domain)
     }
 }
 
@@ -279,6 +280,7 @@ fn by_spf(query: Query<'_>, spf: &SpfOutput, results: &AuthenticationResults<'_>
         signers: Vec::new(),
         dmarc: AuthResult::None,
         dmarc_policy: DmarcPolicy::None,
+        dmarc_evaluation: None,
         arc: AuthResult::None,
         sealer: None,
         auth_results: field_body(results),

@@ -9,6 +9,7 @@
 mod auth_results;
 mod authentication;
 mod cache;
+mod evaluation;
 mod lists;
 mod records;
 

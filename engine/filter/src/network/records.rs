@@ -15,7 +15,7 @@ use mail_auth::{DnsError, Error, ResolverCache, Txt, Version};
 use std::borrow::Borrow;
 use std::collections::HashMap;
 use std::hash::Hash;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
 /// The most times that one evaluation is repeated. Each repetition corrects at least one record.
@@ -33,9 +33,25 @@ struct Entries {
     unchecked: Vec<(Box<str>, Txt)>,
     /// The records as the RFC selects them.
     checked: HashMap<Box<str>, Txt>,
+    /// The DMARC records as mail-auth has read them, once they are checked.
+    read: Vec<(Box<str>, Arc<Dmarc>)>,
 }
 
 impl Records {
+    /// Returns the domain that published `applied`, which mail-auth's output does not name. A parent
+    /// may publish the same text, so the record is found by its identity.
+    pub(super) fn publisher_of(&self, applied: &Dmarc) -> Option<String> {
+        let entries = self.entries();
+        let unchecked = entries.unchecked.iter().map(|(name, record)| (name, record));
+        let parsed = entries.checked.iter().chain(unchecked).filter_map(|(name, record)| match record {
+            Txt::Dmarc(record) => Some((name, record)),
+            _ => None,
+        });
+        let mut all = entries.read.iter().map(|(name, record)| (name, record)).chain(parsed);
+        let (name, _) = all.find(|(_, record)| std::ptr::eq(Arc::as_ptr(record), applied))?;
+        Some(name.strip_prefix("_dmarc.")?.trim_end_matches('.').to_ascii_lowercase())
+    }
+
     fn entries(&self) -> MutexGuard<'_, Entries> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -87,6 +103,9 @@ impl Network {
             // The text of an `exp=` modifier is not a policy.
             if matches!(read, Txt::SpfMacro(_)) {
                 continue;
+            }
+            if let Txt::Dmarc(record) = &read {
+                records.entries().read.push((name.clone(), Arc::clone(record)));
             }
             let Some(texts) = self.texts(&name).await else { continue };
             let selected = select(&texts);

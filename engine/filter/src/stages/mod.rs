@@ -215,6 +215,7 @@ mod tests {
             signers: vec!["a.example".to_owned()],
             dmarc: AuthResult::None,
             dmarc_policy: DmarcPolicy::None,
+            dmarc_evaluation: None,
             arc: AuthResult::None,
             sealer: None,
             auth_results: String::new(),

@@ -133,6 +133,8 @@ pub struct TrainingTable {
     /// The messages whose reports count for the cluster's model, with their numbers.
     shared: HashMap<Checksum, u64>,
     shared_by_age: BTreeMap<u64, Checksum>,
+    /// The last number that was given out. It has a row of its own, because the row that carried it
+    /// may be deleted, and every replica must give out the same numbers.
     next: u64,
     /// The accounts whose reports have changed in the current batch.
     changed_accounts: BTreeSet<u64>,
@@ -191,7 +193,7 @@ impl TrainingTable {
             return;
         }
         self.forget(account, message, rows);
-        let Some(excerpt) = excerpt else { return };
+        let Some(excerpt) = excerpt else { return self.store_next(rows) };
         self.unshare(message, rows);
         self.next += 1;
         rows.put(key(Scope::Cluster, message), encode(&Row { number: self.next, ..Row::default() }));
@@ -206,6 +208,7 @@ impl TrainingTable {
         rows.put(key(by, message), encode(&row));
         self.insert(account, message, &row, Source::Report);
         self.evict(account, Source::Report, rows);
+        self.store_next(rows);
     }
 
     pub(super) fn add_implicit(&mut self, ham: ImplicitHam, rows: &mut dyn Rows) {
@@ -227,6 +230,17 @@ impl TrainingTable {
             && let Some((message, account)) = self.implicit_by_age.values().next().copied()
         {
             self.forget(account, message, rows);
+        }
+        self.store_next(rows);
+    }
+
+    /// Stores the counter. An empty table starts again at 0, and leaves no row.
+    fn store_next(&mut self, rows: &mut dyn Rows) {
+        if self.votes.is_empty() && self.shared.is_empty() {
+            self.next = 0;
+            rows.delete(counter_key());
+        } else {
+            rows.put(counter_key(), encode(&self.next));
         }
     }
 
@@ -294,6 +308,7 @@ impl TrainingTable {
                 self.forget(account, message, rows);
             }
             (self.model, self.generation) = (Model::default(), Arc::default());
+            self.store_next(rows);
             return false;
         };
         let had_reports = self.messages(account, Source::Report).next().is_some();
@@ -302,6 +317,7 @@ impl TrainingTable {
                 self.forget(account, message, rows);
             }
         }
+        self.store_next(rows);
         had_reports
     }
 
@@ -322,6 +338,10 @@ impl TrainingTable {
     pub(super) fn load(scan: &Scan<'_>) -> Result<TrainingTable, StateError> {
         let mut table = TrainingTable::default();
         scan(Kind::Training.range(), &mut |key, value| {
+            if key == counter_key() {
+                table.next = table.next.max(decode(key, value)?);
+                return Ok(());
+            }
             let bad = || StateError::Row(key.to_vec());
             let (scope, message) =
                 key.get(1..).and_then(|tail| tail.split_first_chunk::<8>()).ok_or_else(bad)?;
@@ -347,6 +367,10 @@ impl Vote {
     fn example(&self) -> Example<'_> {
         Example { sample: &self.sample, is_spam: self.is_spam }
     }
+}
+
+fn counter_key() -> Vec<u8> {
+    Kind::Training.key(&[])
 }
 
 fn key(scope: Scope, message: Checksum) -> Vec<u8> {

@@ -27,6 +27,11 @@ impl Bench {
         self.table.add_implicit(ham, &mut self.rows);
     }
 
+    /// Counts the rows apart from the counter.
+    fn messages(&self) -> usize {
+        self.rows.0.keys().filter(|key| **key != counter_key()).count()
+    }
+
     /// Refits the model, and checks that a node that loads the rows agrees.
     fn census(&mut self) -> Census {
         if let Some(refit) = self.table.take_refit() {
@@ -46,7 +51,7 @@ fn one_account_supplies_25_messages_or_a_tenth() {
         bench.implicit(0, &format!("sent {number}"), true);
     }
     assert_eq!(bench.census(), Census { spam: 25, ham: 25, accounts: Some((1, 1)), ..Census::default() });
-    assert_eq!(bench.rows.0.len(), 2 * 300 + ACCOUNT_KEPT_MAX + ACCOUNT_SENT_MAX);
+    assert_eq!(bench.messages(), 2 * 300 + ACCOUNT_KEPT_MAX + ACCOUNT_SENT_MAX);
     (0..360).for_each(|number| bench.report(1 + number % 18, &format!("other {number}"), true));
     assert_eq!(bench.census().spam, 360 + 40);
 }
@@ -99,8 +104,24 @@ fn a_cluster_reset_discards_a_refit_in_progress_and_keeps_personal_reports() {
     let refit = bench.table.take_refit().unwrap();
     bench.table.reset(Scope::Cluster, &mut bench.rows);
     bench.table.install(refit.run());
-    assert_eq!((bench.table.learned(), bench.census().spam, bench.rows.0.len()), ((0, 0), 0, 1));
+    assert_eq!((bench.table.learned(), bench.census().spam, bench.messages()), ((0, 0), 0, 1));
     assert!(bench.table.is_reported(Scope::Account(1), Checksum::of(b"offer"), true));
+}
+
+#[test]
+fn a_restarted_replica_writes_the_same_rows_after_the_newest_was_deleted() {
+    let run = |restarts: bool| {
+        let mut bench = Bench::default();
+        bench.report(1, "first", true);
+        bench.report(2, "second", true);
+        bench.table.reset(Scope::Account(2), &mut bench.rows);
+        if restarts {
+            bench.table = std::mem::take(&mut bench.rows.load().training);
+        }
+        bench.report(3, "third", true);
+        bench.rows.0
+    };
+    assert_eq!(run(true), run(false));
 }
 
 /// Earlier releases stored the whole report in both scopes.
