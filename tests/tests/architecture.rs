@@ -57,10 +57,14 @@ const EDGES: &[(&str, &str)] = &[
         "delivery directory dkim mailbox mailstore message mime queue raft signing smtp storage types",
     ),
     ("cluster", "api-types directory mailbox mailstore mesh peers raft reactor storage types"),
+    (
+        "reports",
+        "antispam api-types delivery directory filter mailstore message mime net peers queue raft storage types",
+    ),
     // Layer 6.
     (
         "inbound",
-        "antispam auth delivery directory filter machine mailbox mailstore message queue raft reactor smtp storage types",
+        "antispam auth delivery directory filter machine mailbox mailstore message queue raft reactor reports smtp storage types",
     ),
     (
         "access",
@@ -70,7 +74,7 @@ const EDGES: &[(&str, &str)] = &[
         "api",
         "acme proxy reactor web \
         antispam api-types auth cluster delivery directory filter mailbox \
-        mailstore mesh net peers queue raft sieve signing storage types",
+        mailstore mesh net peers queue raft reports sieve signing storage types",
     ),
     // The program.
     ("cli", "api-types mailfile types"),
@@ -79,7 +83,7 @@ const EDGES: &[(&str, &str)] = &[
         "server",
         "acme web \
         access antispam api api-types auth cli cluster delivery directory \
-        filter-cli inbound mailstore net outbound peers raft reactor signing storage types",
+        filter-cli inbound mailstore net outbound peers raft reactor reports signing storage types",
     ),
 ];
 

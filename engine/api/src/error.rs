@@ -105,6 +105,12 @@ pub(crate) enum ApiError {
     /// The session does not exist, or the caller may not see it.
     #[error("the session does not exist, or has already ended")]
     UnknownSession,
+    /// The report does not exist.
+    #[error("the domain has no such report, or it has expired")]
+    UnknownReport,
+    /// Reports cannot be read or sent.
+    #[error(transparent)]
+    Reports(#[from] estafette_reports::Error),
     /// The attachment does not exist.
     #[error("the account has no such file")]
     NoSuchFile,
@@ -203,6 +209,8 @@ impl ApiError {
             ApiError::NoSuchPath => (StatusCode::NOT_FOUND, "no-such-path"),
             ApiError::UnknownMessage => (StatusCode::NOT_FOUND, "unknown-message"),
             ApiError::UnknownSession => (StatusCode::NOT_FOUND, "unknown-session"),
+            ApiError::UnknownReport => (StatusCode::NOT_FOUND, "unknown-report"),
+            ApiError::Reports(error) => reports_status(error),
             ApiError::NoSuchFile => (StatusCode::NOT_FOUND, "unknown-file"),
             ApiError::NoSuchMethod => (StatusCode::METHOD_NOT_ALLOWED, "method-not-allowed"),
             ApiError::OutcomeUnknown => (StatusCode::SERVICE_UNAVAILABLE, "outcome-unknown"),
@@ -214,6 +222,15 @@ impl ApiError {
 }
 
 const INTERNAL: (StatusCode, &str) = (StatusCode::INTERNAL_SERVER_ERROR, "internal");
+
+fn reports_status(error: &estafette_reports::Error) -> (StatusCode, &'static str) {
+    match error {
+        estafette_reports::Error::Disabled => (StatusCode::CONFLICT, "reports-disabled"),
+        estafette_reports::Error::Deferred(_) => (StatusCode::SERVICE_UNAVAILABLE, "unavailable"),
+        estafette_reports::Error::Raft(error) => raft_status(error),
+        _ => INTERNAL,
+    }
+}
 
 fn raft_status(error: &estafette_raft::Error) -> (StatusCode, &'static str) {
     match error {

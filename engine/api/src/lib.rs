@@ -50,6 +50,7 @@ mod purge;
 mod quarantine;
 mod queue;
 mod release;
+mod reports;
 mod send_as;
 mod services;
 mod sessions;
@@ -109,6 +110,8 @@ pub struct Services {
     pub keyring: Arc<estafette_signing::Keyring>,
     /// The spam filter.
     pub antispam: Arc<Antispam>,
+    /// Sends and stores DMARC and TLS reports.
+    pub reports: Arc<estafette_reports::Reports>,
     /// Reports on the cluster and its migrations.
     pub cluster: Arc<ClusterController>,
     /// Initializes the cluster and issues join tokens.
@@ -259,8 +262,17 @@ fn directory_paths(api: &Api) -> Router<Api> {
         .route("/accounts/{account}/messages", post(import::one))
         .route("/accounts/{account}/messages/batch", post(import::batch))
         .merge(signing::paths())
+        .merge(report_paths())
         .merge(mailbox_paths(api))
         .route_layer(middleware::from_fn_with_state(api.clone(), read_barrier))
+}
+
+fn report_paths() -> Router<Api> {
+    Router::new()
+        .route("/domains/{domain}/reports", get(reports::list))
+        .route("/domains/{domain}/reports/summary", get(reports::summary))
+        .route("/domains/{domain}/reports/{id}", get(reports::show))
+        .route("/reports/send", post(reports::send))
 }
 
 /// The endpoints that read an account's mailboxes, and are therefore proxied to its shard.

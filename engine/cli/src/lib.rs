@@ -36,6 +36,7 @@ pub mod output;
 pub mod paths;
 mod plan;
 mod queue;
+mod report;
 mod send_as;
 mod session;
 mod signing;
@@ -98,6 +99,9 @@ pub enum Command {
     /// Manage the rewriting of senders on forwarded mail (SRS)
     #[command(subcommand)]
     Srs(signing::SrsCommand),
+    /// Read the DMARC and TLS reports that domains receive, and send the pending ones
+    #[command(subcommand)]
+    Report(report::ReportCommand),
     /// List and end the sessions of logged-in clients
     #[command(subcommand)]
     Session(session::SessionCommand),
@@ -140,6 +144,7 @@ impl Command {
                 Command::Mailbox(command) => command.run(context).await,
                 Command::Queue(command) => command.run(context).await,
                 Command::Srs(command) => command.run(context).await,
+                Command::Report(command) => command.run(context).await,
                 Command::Session(command) => command.run(context).await,
                 Command::LoginBlock(command) => command.run(context).await,
                 Command::Import(command) => command.run(context).await,

@@ -270,7 +270,10 @@ impl Acceptor {
         let directory = self.directory().read();
         let resolution = match self.unless_postmaster(path, &directory) {
             None => directory.resolve_postmaster(),
-            Some(address) => crate::srs::resolve(&directory, address)?,
+            Some(address) => match crate::report_address::resolve(&directory, address) {
+                Some(resolution) => resolution,
+                None => crate::srs::resolve(&directory, address)?,
+            },
         };
         match resolution {
             Resolution::Deliver(targets) => Ok(targets),

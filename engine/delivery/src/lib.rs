@@ -26,6 +26,7 @@ mod accept;
 pub mod compose;
 mod loops;
 mod plan;
+mod report_address;
 mod srs;
 pub mod user_rules;
 
@@ -33,6 +34,7 @@ pub use accept::{
     Accepted, Acceptor, Incoming, Outcome, Place, Problem, Route, delivery, delivery_id, problem,
 };
 pub use loops::forwarding_headers;
+pub use report_address::{DMARC_REPORTS, ReportAddress, TLS_REPORTS};
 
 use estafette_types::{AccountId, Address};
 

@@ -35,19 +35,20 @@ pub(crate) struct Delivered {
 }
 
 impl Pipeline<'_> {
-    /// Commits each variant to the mailboxes and queues of its recipients.
+    /// Commits each variant to the mailboxes and queues of its recipients, except the `taken` ones.
     pub(crate) async fn deliver(
         &self,
         variants: Vec<Variant<'_>>,
         scan: Option<&ScanResult>,
         recipients: &Recipients,
+        taken: &[usize],
     ) -> Result<Delivered, Reply> {
         let mut message = [0; 16];
         getrandom::fill(&mut message).map_err(|_| replies::of_error(Error::Random))?;
         let all = &self.envelope.recipients;
         let mut delivered = Delivered {
             message,
-            outcomes: vec![Outcome::Done; all.len()],
+            outcomes: (0..all.len()).map(|index| crate::reports::outcome(taken, index)).collect(),
             indirect: Vec::new(),
             copies: Vec::new(),
         };
@@ -55,7 +56,9 @@ impl Pipeline<'_> {
             if group.is_some_and(|group| group.disposition == Disposition::Delete) {
                 continue;
             }
-            let indexes = group.map_or_else(|| (0..all.len()).collect(), |group| group.recipients.clone());
+            let mut indexes =
+                group.map_or_else(|| (0..all.len()).collect(), |group| group.recipients.clone());
+            indexes.retain(|index| !taken.contains(index));
             let submitted = self.client.identity.as_ref().map(|identity| (identity.account, blob.clone()));
             let hash = blob.hash();
             let incoming = Incoming {
@@ -137,8 +140,8 @@ impl Pipeline<'_> {
         if !group.may_be_released() {
             return;
         }
-        let mut stored =
-            group.recipients.iter().filter(|index| outcomes.get(**index).is_some_and(Outcome::is_done));
+        let is_stored = |outcome: &Outcome| outcome.is_done() && !crate::reports::is_taken(outcome);
+        let mut stored = group.recipients.iter().filter(|index| outcomes.get(**index).is_some_and(is_stored));
         let personal = stored.find_map(|index| {
             Some((recipients.resolved.get(*index)?.sole()?, recipients.addresses.get(*index)?.as_str()))
         });

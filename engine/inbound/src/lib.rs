@@ -1,9 +1,9 @@
 //! Inbound mail: serves SMTP, submission and LMTP sessions.
 //!
 //! `session` decides on AUTH, MAIL and RCPT. Every message then passes the one function in
-//! `pipeline`: receive, resolve, scan, decide, add headers, deliver, record, reply. `large` spools
-//! a message to disk while it arrives, before it enters that pipeline. `submission` checks
-//! the addresses that an authenticated user sends as.
+//! `pipeline`: receive, resolve, scan, decide, add headers, take reports, deliver, record, reply.
+//! `large` spools a message to disk while it arrives, before it enters that pipeline.
+//! `submission` checks the addresses that an authenticated user sends as.
 //!
 //! Invariant: 250 is sent only after the message is durable for every recipient that it covers.
 //!
@@ -22,6 +22,7 @@ mod headers;
 mod large;
 mod pipeline;
 mod replies;
+mod reports;
 mod session;
 mod settings;
 mod submission;
@@ -55,6 +56,8 @@ pub struct Inbound {
     pub auth: Arc<Authenticator>,
     /// The spam filter.
     pub antispam: Arc<Antispam>,
+    /// Takes DMARC and TLS reports, and counts messages for those that are sent.
+    pub reports: Arc<estafette_reports::Reports>,
     /// Resolves recipients and delivers.
     pub acceptor: Acceptor,
 }

@@ -88,7 +88,9 @@ impl Pipeline<'_> {
         let scan = self.scan(&mut content, &recipients).await;
         let groups = self.decide(scan.as_deref(), &recipients, transaction.greylist)?;
         let variants = self.add_headers(content, scan.as_deref(), &groups).await?;
-        let delivered = self.deliver(variants, scan.as_deref(), &recipients).await?;
+        let taken = self.take_reports(&variants, scan.as_deref()).await?;
+        let delivered = self.deliver(variants, scan.as_deref(), &recipients, &taken).await?;
+        self.count_for_reports(scan.as_deref(), &groups, &delivered);
         self.record(scan, &groups, recipients, &delivered, size);
         Ok(self.reply(&delivered))
     }

@@ -6,6 +6,7 @@ use crate::{Inbound, replies};
 use bytes::Bytes;
 use estafette_antispam::Caller;
 use estafette_auth::{Credentials, Outcome as Login, Purpose, SessionLogin};
+use estafette_delivery::ReportAddress;
 use estafette_directory::Targets;
 use estafette_machine::SpoolHandle;
 use estafette_mailbox::AccountRef;
@@ -208,7 +209,11 @@ impl SmtpService {
             return Err(replies::not_a_bounce());
         }
         self.check_restrictions(recipient, envelope, client, targets).await?;
-        if let Some(at) = targets.sole().and_then(|sole| self.inbound.mail.account_ref(sole)) {
+        // A report needs no room in the postmaster's mailbox.
+        let sole = targets
+            .sole()
+            .filter(|_| self.inbound.report_address(recipient) != Some(ReportAddress::Implicit));
+        if let Some(at) = sole.and_then(|sole| self.inbound.mail.account_ref(sole)) {
             self.check_quota(at, envelope.declared_size.unwrap_or(0)).await?;
         }
         self.transaction.accept(&recipient.path, route);

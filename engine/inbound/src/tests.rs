@@ -20,6 +20,7 @@ async fn service(node: &TestNode) -> SmtpService {
         estafette_auth::Settings { argon2_memory: estafette_types::Size::kib(8), ..Default::default() };
     let cache = Arc::new(CredentialCache::new(&login).unwrap());
     let filter = estafette_antispam::Settings::default();
+    let net = estafette_net::Net::new(&Default::default(), &Default::default()).unwrap();
     let inbound = Arc::new(Inbound {
         settings: Settings::default(),
         hostname: "mail.example.org".into(),
@@ -32,6 +33,13 @@ async fn service(node: &TestNode) -> SmtpService {
             FailureView::default(),
         )
         .unwrap(),
+        reports: estafette_reports::Reports::new(
+            &Default::default(),
+            "mail.example.org",
+            Arc::clone(&mail),
+            net,
+            group.clone(),
+        ),
         antispam: Antispam::new(&filter, "mail.example.org", 1, Arc::clone(&mail), group, state).unwrap(),
         acceptor: Acceptor::new(mail.locator().clone()),
         mail,

@@ -40,6 +40,7 @@ pub(crate) fn start(
     tasks.spawn(services.net.resolver().clone().monitor());
     auth.start(tasks);
     antispam.start(acceptor, tasks);
+    services.reports.start(tasks);
     cluster.start(tasks);
     membership.start(tasks);
     tasks.spawn(Arc::clone(&services.keyring).run());

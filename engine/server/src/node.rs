@@ -29,7 +29,7 @@ const TRANSFER_TIMEOUT: Duration = Duration::from_secs(2);
 /// received their signal later.
 const SHUTDOWN_SKEW: Duration = Duration::from_secs(2);
 
-/// The timeout for replicating pending login failures, and then filter events, at shutdown.
+/// The timeout for replicating pending login failures, filter events or report counts at shutdown.
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The command-line options that affect startup.
@@ -219,6 +219,7 @@ impl Node {
         // The sender applies its own shutdown timeout.
         let _ = self.sender.await;
         let _ = tokio::time::timeout(FLUSH_TIMEOUT, self.services.antispam.flush()).await;
+        let _ = tokio::time::timeout(FLUSH_TIMEOUT, self.services.reports.flush()).await;
         self.shutdown.wait_for_others(self.drain_timeout + SHUTDOWN_SKEW).await;
         self.tasks.shutdown().await;
         self.services.peers.raft().transfer_leadership(TRANSFER_TIMEOUT).await;

@@ -60,6 +60,7 @@ impl Reloader {
         self.queue.reload(new.relay.target(hostname)?, new.queue.schedule())?;
         self.services.auth.reload(new.login.clone());
         self.services.antispam.reload(new.filter.clone());
+        self.services.reports.reload(new.reports.clone());
         self.protocols.reload(&self.services, &new);
         // This fails only if the subscriber was dropped, and the global one never is.
         let _ = source.log.reload(filter);
@@ -82,6 +83,7 @@ fn reloadable(running: &Config, wanted: &Config) -> Config {
     (new.tls.certificates, new.log.filter) = (tls.certificates, log.filter);
     (new.filter.ocr, new.filter.rules) = (running.filter.ocr.clone(), running.filter.rules.clone());
     new.filter.default_dns.clone_from(&running.dns.resolvers);
+    new.reports = wanted.reports.clone();
     let Settings { max_concurrent_hashes, cache_ttl, cache_entries, argon2_memory, argon2_passes, .. } =
         running.login;
     new.login =

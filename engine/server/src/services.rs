@@ -12,6 +12,7 @@ use estafette_directory::DirectoryMachine;
 use estafette_mailstore::MailStore;
 use estafette_peers::{FIRST_NODE, MeshNetwork, Network, Peers};
 use estafette_raft::{Group, GroupClient, GroupId, Machine, Node as RaftNode};
+use estafette_reports::Reports;
 use estafette_storage::Store;
 use std::path::Path;
 use std::sync::Arc;
@@ -75,6 +76,13 @@ pub(crate) async fn open(
         certificates: CertificateService::new(&config.acme, names, Arc::clone(&peers), net.clone()),
         public,
         keyring: estafette_signing::Keyring::new(config.dkim.clone(), Arc::clone(&peers), net.resolver()),
+        reports: Reports::new(
+            &config.reports,
+            &hostname,
+            Arc::clone(&mail),
+            net.clone(),
+            shared_state.clone(),
+        ),
         cluster: ClusterController::new(settings, Arc::clone(&mail)),
         peers,
         mail,

@@ -1,11 +1,12 @@
-//! The state machine of the shared-state group, composed of its authentication and anti-spam halves.
+//! The state machine of the shared-state group, composed of those of several services.
 //!
-//! The halves own disjoint key ranges, and the first byte of a command selects one of them.
+//! The parts own disjoint key ranges, and the first byte of a command selects one of them.
 
 use bytes::Bytes;
 use estafette_antispam::StateMachine;
 use estafette_auth::FailureMachine;
 use estafette_raft::{Context, Machine, MachineError};
+use estafette_reports::StateMachine as ReportMachine;
 use estafette_storage::{BlobHash, Family, Read, Transaction};
 use std::ops::Range;
 
@@ -23,6 +24,9 @@ impl Machine for SharedStateMachine {
         blobs: &[BlobHash],
         tx: &mut Transaction,
     ) -> Result<Bytes, MachineError> {
+        if ReportMachine::handles(command) {
+            return ReportMachine.apply(context, command, blobs, tx);
+        }
         match StateMachine::handles(command) {
             true => self.antispam.apply(context, command, blobs, tx),
             false => self.auth.apply(context, command, blobs, tx),
@@ -30,7 +34,7 @@ impl Machine for SharedStateMachine {
     }
 
     fn ranges(&self) -> Vec<(Family, Range<Vec<u8>>)> {
-        [self.antispam.ranges(), self.auth.ranges()].concat()
+        [self.antispam.ranges(), self.auth.ranges(), ReportMachine.ranges()].concat()
     }
 
     fn load(&mut self, rows: &dyn Read) -> Result<(), MachineError> {

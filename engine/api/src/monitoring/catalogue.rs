@@ -325,6 +325,21 @@ const FILTER: &[Metric] = &[
         "Quarantine challenges that were sent, and messages that their senders released.",
     ),
     counter(
+        "estafette_reports_sent_total",
+        &[("kind", &["dmarc", "tls"]), ("result", &["sent", "skipped", "deferred"])],
+        "Attempts to send a report. It is skipped if its domain names no usable destination.",
+    ),
+    counter(
+        "estafette_reports_received_total",
+        &[("result", &["stored", "duplicate", "unusable", "deferred"])],
+        "Reports that arrived. A message with an unusable report is delivered to the postmaster.",
+    ),
+    counter(
+        "estafette_reports_uncounted_total",
+        &[],
+        "Messages and TLS sessions that are missing from the reports to send, because a limit was reached.",
+    ),
+    counter(
         "estafette_filter_events_dropped_total",
         &[],
         "Updates of the shared filter state that were dropped before they were replicated.",

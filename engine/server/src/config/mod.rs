@@ -40,6 +40,7 @@ pub(crate) struct Config {
     pub(crate) relay: estafette_outbound::RelaySettings,
     pub(crate) queue: estafette_outbound::QueueSettings,
     pub(crate) dkim: estafette_signing::Settings,
+    pub(crate) reports: estafette_reports::Settings,
     pub(crate) storage: estafette_mailstore::Settings,
     pub(crate) raft: RaftConfig,
     pub(crate) cluster: estafette_peers::Settings,
@@ -304,6 +305,7 @@ impl Config {
         self.smtp.validate()?;
         self.public.validate()?;
         self.acme.validate()?;
+        self.reports.validate()?;
         self.imap.validate()?;
         self.login.validate()?;
         self.storage.validate()?;

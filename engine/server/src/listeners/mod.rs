@@ -71,6 +71,7 @@ fn inbound(services: &Services, config: &Config) -> Inbound {
         mail: Arc::clone(&services.mail),
         auth: Arc::clone(&services.auth),
         antispam: Arc::clone(&services.antispam),
+        reports: Arc::clone(&services.reports),
         acceptor: Acceptor::new(services.mail.locator().clone()).with_hostname(&services.hostname),
     }
 }

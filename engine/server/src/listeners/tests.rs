@@ -157,6 +157,7 @@ async fn services(node: &TestNode, config: &Config) -> Services {
     let (failures, state) = (machine.auth.view(), machine.antispam.view());
     let group = node.open(GroupId::SHARED_STATE, machine).await;
     let cache = Arc::new(CredentialCache::new(&config.login).unwrap());
+    let net = estafette_net::Net::new(&config.dns, &config.egress).unwrap();
     let cluster = estafette_cluster::Settings {
         shards_per_node: 1,
         repair_bytes_per_second: 1,
@@ -172,6 +173,13 @@ async fn services(node: &TestNode, config: &Config) -> Services {
         ),
         public: estafette_web::Public::new(&config.public, "mail.example.org", peers.directory().clone()),
         keyring: estafette_signing::Keyring::new(config.dkim.clone(), Arc::clone(&peers), net.resolver()),
+        reports: estafette_reports::Reports::new(
+            &config.reports,
+            "",
+            Arc::clone(&mail),
+            net.clone(),
+            group.clone(),
+        ),
         auth: Authenticator::new(&config.login, cache, Arc::clone(&peers), group.clone(), failures).unwrap(),
         antispam: Antispam::new(
             &config.filter,

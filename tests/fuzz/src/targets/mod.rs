@@ -30,6 +30,8 @@ mod mime_structure;
 mod mime_words;
 mod pop3_session;
 mod proxy_header;
+mod report_file;
+mod report_record;
 mod sasl_exchange;
 mod shard_apply;
 mod sieve_script;
@@ -73,6 +75,8 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("mime_words", mime_words::run),
     ("pop3_session", pop3_session::run),
     ("proxy_header", proxy_header::run),
+    ("report_file", report_file::run),
+    ("report_record", report_record::run),
     ("sasl_exchange", sasl_exchange::run),
     ("shard_apply", shard_apply::run),
     ("sieve_script", sieve_script::run),

@@ -1,0 +1,53 @@
+//! Handlers for DMARC aggregate reports and TLS reports.
+//!
+//! Domain administrators read the reports of their domains. Only operators send reports.
+
+use super::caller::Caller;
+use super::extract::{PathParams, QueryParams};
+use super::{Api, ApiError};
+use axum::Json;
+use axum::extract::State;
+use estafette_api_types as wire;
+
+/// Lists the DMARC and TLS reports that a domain has received, the newest first.
+pub(super) async fn list(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+    QueryParams(query): QueryParams<wire::ReportQuery>,
+) -> Result<Json<wire::Page<wire::ReportInfo>>, ApiError> {
+    let domain = caller.domain(&api.directory(), &name)?.id;
+    Ok(Json(api.reports.list(domain, query).await?))
+}
+
+/// Shows a received report with all its records.
+pub(super) async fn show(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams((name, id)): PathParams<(String, String)>,
+) -> Result<Json<wire::ReportDetails>, ApiError> {
+    let domain = caller.domain(&api.directory(), &name)?.id;
+    api.reports.show(domain, id).await?.map(Json).ok_or(ApiError::UnknownReport)
+}
+
+/// Sums the reports of a domain: who sends as the domain, and which TLS sessions with it fail.
+pub(super) async fn summary(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+    QueryParams(query): QueryParams<wire::ReportQuery>,
+) -> Result<Json<wire::ReportSummary>, ApiError> {
+    let domain = caller.domain(&api.directory(), &name)?.id;
+    Ok(Json(api.reports.summary(domain, query).await?))
+}
+
+/// Sends the reports on all that was counted so far, without waiting for the end of the day.
+pub(super) async fn send(
+    State(api): State<Api>,
+    caller: Caller,
+) -> Result<Json<wire::SentReports>, ApiError> {
+    caller.require_operator(&api.directory())?;
+    let by = caller.name(&api.directory());
+    tracing::info!(by, "sending the pending reports on request");
+    Ok(Json(api.reports.send_now().await?))
+}
