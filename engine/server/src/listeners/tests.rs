@@ -157,7 +157,6 @@ async fn services(node: &TestNode, config: &Config) -> Services {
     let (failures, state) = (machine.auth.view(), machine.antispam.view());
     let group = node.open(GroupId::SHARED_STATE, machine).await;
     let cache = Arc::new(CredentialCache::new(&config.login).unwrap());
-    let net = estafette_net::Net::new(&config.dns, &config.egress).unwrap();
     let cluster = estafette_cluster::Settings {
         shards_per_node: 1,
         repair_bytes_per_second: 1,
