@@ -99,8 +99,8 @@ configs:
       imaps = ["0.0.0.0:993"]
       pop3 = ["0.0.0.0:110"]
       pop3s = ["0.0.0.0:995"]
-  node2: { content: "[cluster]\nlisten = \"0.0.0.0:7400\"\nadvertise = \"node2:7400\"\nzone = \"node2\"\n" }
-  node3: { content: "[cluster]\nlisten = \"0.0.0.0:7400\"\nadvertise = \"node3:7400\"\nzone = \"node3\"\n" }
+  node2: { content: "[cluster]\nlisten = \"0.0.0.0:7400\"\nadvertise = \"node2:7400\"\nzone = \"node2\"\n[delivery]\ndirect = false\n" }
+  node3: { content: "[cluster]\nlisten = \"0.0.0.0:7400\"\nadvertise = \"node3:7400\"\nzone = \"node3\"\n[delivery]\ndirect = false\n" }
 
 volumes:
   node1:

@@ -163,6 +163,8 @@ impl Plan {
         }
         // Use several shards regardless of the number of CPUs.
         text.push_str("[node]\nshards = 4\n");
+        // No mail may leave for the internet.
+        text.push_str("[delivery]\ndirect = false\n");
         // Use cheap password hashes, because logins are frequent and not under test.
         text.push_str("[login]\nallow_plaintext = true\nargon2_memory = \"64KiB\"\nargon2_passes = 1\n");
         text.push_str("failures_per_address = 1000000\nfailure_delay = \"10ms\"\n");

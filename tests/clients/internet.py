@@ -360,7 +360,7 @@ class PublicNode(nodes.Node):
         self.public = str(ipaddress.ip_address(public) + (number or 1) - 1)
         self.authority = None if names is None else internet.ca.path
         settings = tomllib.loads(self.config_file.read_text())
-        settings.get("delivery", {}).pop("direct", None)
+        settings["delivery"]["direct"] = True
         for name, port in ({"smtp": 25} if ports is None else ports).items():
             settings["listen"].setdefault(name, []).append(f"{self.public}:{port}")
         merge(settings, {"node": {"hostname": self.hostname},

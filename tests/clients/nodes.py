@@ -62,7 +62,7 @@ class Node:
         if number is not None:
             host = f"127.0.0.{number}"
             lines += ["[cluster]", f'listen = "{host}:{free_port(host)}"', f'zone = "node{number}"']
-        self.config_file.write_text("\n".join(lines) + "\n" + with_cheap_hash(config))
+        self.config_file.write_text("\n".join(lines) + "\n" + without_direct_delivery(with_cheap_hash(config)))
         self.process = None
 
     @property
@@ -272,6 +272,13 @@ def is_whole(report, nodes):
 
     return len(report["nodes"]) == nodes and all(node["reachable"] for node in report["nodes"]) \
         and all(good(group) for group in report["groups"])
+
+
+def without_direct_delivery(config):
+    """Keeps mail from leaving for the internet. Only the nodes of `internet.py` deliver directly."""
+    if "[delivery]\n" in config:
+        return config.replace("[delivery]\n", "[delivery]\ndirect = false\n")
+    return config + "\n[delivery]\ndirect = false\n"
 
 
 def with_cheap_hash(config):

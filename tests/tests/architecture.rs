@@ -54,7 +54,7 @@ const EDGES: &[(&str, &str)] = &[
     ("antispam", "delivery directory filter mailbox mailstore mime queue raft sieve smtp storage types"),
     (
         "outbound",
-        "delivery directory dkim mailbox mailstore message mime queue raft signing smtp storage types",
+        "delivery directory dkim mailbox mailstore message mime net queue raft signing smtp storage types",
     ),
     ("cluster", "api-types directory mailbox mailstore mesh peers raft reactor storage types"),
     (

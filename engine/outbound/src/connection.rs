@@ -1,16 +1,22 @@
-//! A connection to the relay host: drives the SMTP client state machine over a socket.
+//! A connection to a remote server: drives the SMTP client state machine over a socket.
+//!
+//! Every wait has a deadline that only a complete reply or a written block renews, so a server that
+//! sends byte by byte gains no time. Nothing is sent after a TLS handshake until the caller has
+//! judged the certificates and calls [`Connection::proceed`].
 
 use super::leases::Hold;
 use super::message_reader::MessageReader;
-use super::settings::{RelayTarget, RelayTls};
-use super::tls;
-use crate::Error;
+use crate::policy::{TlsRequirement, Trust};
+use crate::route::{Peer, Route};
+use crate::transcript::Transcript;
 use bytes::{Bytes, BytesMut};
 use estafette_smtp::Reply;
 use estafette_smtp::client::{
-    Client, ClientAction, ClientConfig, Event, Extensions, Failure, Outcome, Outgoing, Stage,
+    Client, ClientAction, ClientConfig, Event, Exchange, Extensions, Failure, Outcome, Outgoing, Stage,
 };
-use rustls_pki_types::ServerName;
+use estafette_types::ReversePath;
+use rustls_pki_types::{CertificateDer, ServerName};
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
@@ -22,15 +28,6 @@ use tokio_rustls::TlsConnector;
 const READ_BYTES: usize = 16 * 1024;
 /// The time to wait for a final reply, after QUIT or a failed write.
 const FINAL_REPLY_TIMEOUT: Duration = Duration::from_secs(1);
-
-/// Opens connections to the relay host.
-pub(super) struct Relay {
-    pub(super) target: RelayTarget,
-    connector: TlsConnector,
-    name: ServerName<'static>,
-    secure: Arc<ClientConfig>,
-    plain: Arc<ClientConfig>,
-}
 
 /// The result of one SMTP transaction.
 #[derive(Debug)]
@@ -75,14 +72,22 @@ impl<T: AsyncRead + AsyncWrite + Send + Sync + Unpin> Stream for T {}
 pub(super) struct Connection {
     client: Client,
     stream: Option<Box<dyn Stream>>,
-    connector: TlsConnector,
-    name: ServerName<'static>,
+    peer: Peer,
+    /// The server's certificates, leaf first. `None` without TLS.
+    chain: Option<Vec<CertificateDer<'static>>>,
+    trust: Trust,
+    /// The name that the server gave in its reply to EHLO.
+    server_name: Option<String>,
+    last_reply: Option<Reply>,
     input: BytesMut,
     deadline: Instant,
     /// Whether the server has sent anything since the current transaction began.
     heard: bool,
+    /// Whether the server has accepted STARTTLS, and waits for the handshake.
+    wants_tls: bool,
     ready: bool,
     closed: bool,
+    timed_out: bool,
     finished: Option<Vec<Outcome>>,
     /// The message that is being sent.
     reader: Option<MessageReader>,
@@ -90,70 +95,96 @@ pub(super) struct Connection {
     /// The lease on the current queue entry.
     hold: Option<Arc<Hold>>,
     lost: bool,
-    /// Whether the connection has carried a message.
-    pub(super) used: bool,
+    messages: u32,
 }
 
-impl Relay {
-    pub(super) fn new(target: RelayTarget) -> Result<Relay, Error> {
-        let (connector, name) = tls::connector(&target)?;
-        let (secure, plain) = (Arc::new(target.client(false)), Arc::new(target.client(true)));
-        Ok(Relay { target, connector, name, secure, plain })
-    }
-
-    /// Opens a session that is ready for MAIL. Opportunistic TLS falls back to plaintext.
-    pub(super) async fn connect(&self) -> Result<Connection, Reply> {
-        match self.connect_as(&self.secure).await {
-            Err(failure) if failure.stage == Stage::Tls && self.target.tls == RelayTls::StartTls => {
-                tracing::warn!(relay = self.target.host, reply = %failure.reply, "TLS handshake failed; retrying in plaintext");
-                self.connect_as(&self.plain).await.map_err(|failure| failure.reply)
-            }
-            other => other.map_err(|failure| failure.reply),
-        }
-    }
-
-    async fn connect_as(&self, config: &Arc<ClientConfig>) -> Result<Connection, Failure> {
-        let failed =
-            |text: String| Failure { stage: Stage::Greeting, reply: Reply::new(451, (4, 4, 1), text) };
-        let to = (self.target.host.as_str(), self.target.port);
-        let stream = match timeout(self.target.connect_timeout, TcpStream::connect(to)).await {
-            Ok(Ok(stream)) => stream,
-            Ok(Err(error)) => return Err(failed(format!("Cannot connect to relay host: {error}"))),
-            Err(_) => return Err(failed("Cannot connect to relay host: Connection timed out".to_owned())),
-        };
+/// The steps that open a session.
+impl Connection {
+    pub(super) fn new(stream: TcpStream, peer: Peer, config: ClientConfig) -> Connection {
         // Commands are written whole, so Nagle's algorithm would only add latency.
         let _ = stream.set_nodelay(true);
-        let mut connection = Connection {
-            client: Client::new(Arc::clone(config)),
-            stream: Some(Box::new(stream)),
-            connector: self.connector.clone(),
-            name: self.name.clone(),
-            input: BytesMut::new(),
+        Connection {
             deadline: Instant::now() + config.times.tls,
+            client: Client::recording(Arc::new(config)),
+            stream: Some(Box::new(stream)),
+            peer,
+            chain: None,
+            trust: Trust::None,
+            server_name: None,
+            last_reply: None,
+            input: BytesMut::new(),
             heard: false,
+            wants_tls: false,
             ready: false,
             closed: false,
+            timed_out: false,
             finished: None,
             reader: None,
             failure: None,
             hold: None,
             lost: false,
-            used: false,
-        };
-        if self.target.tls == RelayTls::Implicit {
-            if connection.start_tls().await.is_err() {
-                let reply = Reply::new(454, (4, 7, 5), "Cannot start TLS: handshake failure");
-                return Err(Failure { stage: Stage::Tls, reply });
-            }
-            connection.step(Event::Secured).await;
+            messages: 0,
         }
-        connection.step(Event::Connected).await;
-        connection.drive(|connection| connection.ready).await;
-        match connection.failure.take() {
+    }
+
+    /// Runs the session until it is ready for MAIL (`false`) or for the TLS handshake (`true`).
+    /// After a handshake, it continues from there.
+    pub(super) async fn proceed(&mut self, transcript: &mut Transcript) -> Result<bool, Failure> {
+        if self.chain.is_some() {
+            self.step(Event::Secured).await;
+        }
+        // The client ignores this event if it has been greeted.
+        self.step(Event::Connected).await;
+        self.drive(|connection| connection.ready || connection.wants_tls, transcript).await;
+        match self.failure.take() {
             Some(failure) => Err(failure),
-            None if connection.ready => Ok(connection),
-            None => Err(failed("Relay host closed the session before MAIL".to_owned())),
+            None if !self.closed => Ok(std::mem::take(&mut self.wants_tls)),
+            None => Err(Failure { stage: Stage::Hello, reply: lost_connection() }),
         }
+    }
+
+    /// Performs the TLS handshake with `name` as SNI, and accepts any certificate.
+    pub(super) async fn handshake(
+        &mut self,
+        connector: &TlsConnector,
+        name: &str,
+        transcript: &mut Transcript,
+    ) -> std::io::Result<()> {
+        let stream = self.stream.take().ok_or(std::io::ErrorKind::NotConnected)?;
+        // An address makes rustls omit SNI.
+        let name = ServerName::try_from(name.to_owned()).unwrap_or_else(|_| self.address().ip().into());
+        let stream = timeout_at(self.deadline, Box::pin(connector.connect(name, stream))).await??;
+        let session = stream.get_ref().1;
+        if let (Some(version), Some(suite)) = (session.protocol_version(), session.negotiated_cipher_suite())
+        {
+            transcript.note(format_args!("TLS established: {version:?} with cipher {:?}", suite.suite()));
+        }
+        self.chain = Some(session.peer_certificates().unwrap_or_default().to_vec());
+        self.trust = Trust::Unverified;
+        self.stream = Some(Box::new(stream));
+        Ok(())
+    }
+
+    pub(super) fn chain(&self) -> Option<&[CertificateDer<'static>]> {
+        self.chain.as_deref()
+    }
+
+    pub(super) fn set_trust(&mut self, trust: Trust) {
+        self.trust = trust;
+    }
+
+    /// Returns whether the server introduced itself as `hostname`.
+    pub(super) fn is_named(&self, hostname: &str) -> bool {
+        self.server_name.as_ref().is_some_and(|name| name.eq_ignore_ascii_case(hostname))
+    }
+
+    /// Returns whether `reply` came from the server, and was not generated by the client.
+    pub(super) fn has_received(&self, reply: &Reply) -> bool {
+        self.last_reply.as_ref() == Some(reply)
+    }
+
+    pub(super) fn has_timed_out(&self) -> bool {
+        self.timed_out
     }
 }
 
@@ -162,33 +193,74 @@ impl Connection {
     /// before the end of the data is written.
     pub(super) async fn send(
         &mut self,
-        (message, reader): (Outgoing, MessageReader),
+        (mut message, reader): (Outgoing, MessageReader),
         hold: &Arc<Hold>,
+        transcript: &mut Transcript,
     ) -> Sent {
+        if self.messages > 0 {
+            let (host, address, tls) = (self.host(), self.address(), self.tls());
+            transcript.note(format_args!("Reusing the connection to {host} at {address} (TLS: {tls})"));
+        }
+        if message.envelope.reverse_path == ReversePath::Null {
+            // A DSN is not discarded for lack of REQUIRETLS (RFC 8689 §5).
+            message.envelope.require_tls &= self.chain.is_some() && self.extensions().requiretls;
+        }
         let recipients = message.envelope.recipients.len();
         self.reader = Some(reader);
         self.hold = hold.token().is_some().then(|| Arc::clone(hold));
-        self.drive(|connection| connection.ready).await;
+        self.drive(|connection| connection.ready, transcript).await;
         if self.ready {
             (self.ready, self.heard, self.finished) = (false, false, None);
             self.step(Event::Mail(Box::new(message))).await;
-            self.drive(|connection| connection.finished.is_some()).await;
+            self.drive(|connection| connection.finished.is_some(), transcript).await;
         }
-        self.used = true;
+        self.messages = self.messages.saturating_add(1);
         (self.reader, self.hold) = (None, None);
         let closed_without_reply = self.closed && !self.heard;
-        let failure = self.failure.take();
+        let failure = self.failure.take().map(|failure| failure.reply);
+        if let Some(reply) = &failure {
+            transcript.note(format_args!("Session failed: {reply}"));
+        }
+        if self.timed_out {
+            // A host that stalls in every transaction must not keep mail from the other hosts.
+            self.peer.mark_unreachable();
+        }
         let failed = failure.is_some();
-        let lost = || {
-            failure
-                .map_or_else(|| Reply::new(451, (4, 4, 2), "Lost connection with remote server"), |f| f.reply)
-        };
         let outcomes = match self.finished.take() {
             Some(outcomes) if outcomes.len() == recipients => outcomes,
             // A lost connection is a transient failure.
-            _ => vec![Outcome::Transient(lost()); recipients],
+            _ => vec![Outcome::Transient(failure.unwrap_or_else(lost_connection)); recipients],
         };
         Sent { outcomes, dsn: self.client.extensions().dsn, closed_without_reply, failed, lost: self.lost }
+    }
+
+    /// Returns whether a message for `route` may be sent on this connection: the route includes the
+    /// host, and the session meets the TLS policy of the domain and of the message.
+    pub(super) fn satisfies(&self, route: &Route, requirement: TlsRequirement) -> bool {
+        (requirement != TlsRequirement::Required || self.extensions().requiretls)
+            && route
+                .policy_for(&self.peer, requirement)
+                .is_some_and(|policy| policy.is_met(self.chain(), self.trust))
+    }
+
+    /// The name of the MX host or relay host.
+    pub(super) fn host(&self) -> &str {
+        &self.peer.host
+    }
+
+    pub(super) fn address(&self) -> SocketAddr {
+        self.peer.address
+    }
+
+    /// How the server was authenticated when the session began: "none" (plaintext), "unverified",
+    /// "verified" or "dane".
+    pub(super) fn tls(&self) -> &'static str {
+        self.trust.as_str()
+    }
+
+    /// The number of transactions so far.
+    pub(super) fn messages(&self) -> u32 {
+        self.messages
     }
 
     /// The extensions that the server offers.
@@ -203,7 +275,7 @@ impl Connection {
 
     /// Checks that an idle connection has neither been closed nor received unsolicited data.
     pub(super) async fn is_alive(&mut self) -> bool {
-        self.drive(|connection| connection.ready).await;
+        self.drive(|connection| connection.ready, &mut Transcript::default()).await;
         let Some(stream) = self.stream.as_mut().filter(|_| self.ready) else { return false };
         let mut byte = [0; 1];
         timeout(Duration::ZERO, stream.read(&mut byte)).await.is_err()
@@ -212,16 +284,18 @@ impl Connection {
     /// Sends QUIT, and waits briefly for the reply.
     pub(super) async fn quit(mut self) {
         let quit = async {
-            self.drive(|connection| connection.ready).await;
+            let transcript = &mut Transcript::default();
+            self.drive(|connection| connection.ready, transcript).await;
             self.step(Event::Quit).await;
-            self.drive(|connection| connection.closed).await;
+            self.drive(|connection| connection.closed, transcript).await;
         };
         // The connection is dropped either way.
         let _ = timeout(FINAL_REPLY_TIMEOUT, quit).await;
     }
 
     /// Runs the session until `done` returns true or the connection closes.
-    async fn drive(&mut self, done: impl Fn(&Connection) -> bool) {
+    async fn drive(&mut self, done: impl Fn(&Connection) -> bool, transcript: &mut Transcript) {
+        self.transcribe(transcript);
         while !self.closed && !done(self) {
             let Some(stream) = &mut self.stream else {
                 self.step(Event::Closed).await;
@@ -231,7 +305,23 @@ impl Connection {
             match timeout_at(self.deadline, stream.read_buf(&mut self.input)).await {
                 Ok(Ok(0) | Err(_)) => self.step(Event::Closed).await,
                 Ok(Ok(_)) => self.received().await,
-                Err(_) => self.step(Event::TimedOut).await,
+                Err(_) => {
+                    self.timed_out = true;
+                    self.step(Event::TimedOut).await;
+                }
+            }
+            self.transcribe(transcript);
+        }
+    }
+
+    fn transcribe(&mut self, transcript: &mut Transcript) {
+        for exchange in self.client.exchanges() {
+            transcript.exchange(&exchange);
+            if let Exchange::Reply(reply) = exchange {
+                if reply.code == 250 && self.server_name.is_none() {
+                    self.server_name = reply.text.split_whitespace().next().map(str::to_owned);
+                }
+                self.last_reply = Some(reply);
             }
         }
     }
@@ -252,11 +342,11 @@ impl Connection {
     /// Performs actions and their follow-ups, until the client needs input from the server.
     async fn carry_out(&mut self, mut actions: Vec<ClientAction>) {
         loop {
-            let (mut output, mut secure, mut wanted) = (Vec::new(), false, None);
+            let (mut output, mut wanted) = (Vec::new(), None);
             for action in actions {
                 match action {
                     ClientAction::Send(bytes) => output.push(bytes),
-                    ClientAction::StartTls => secure = true,
+                    ClientAction::StartTls => self.wants_tls = true,
                     ClientAction::Read => wanted = Some(Wanted::Text),
                     ClientAction::Scan => wanted = Some(Wanted::Scan),
                     ClientAction::Arm(time) => self.deadline = Instant::now() + time,
@@ -268,15 +358,13 @@ impl Connection {
             }
             let written = if output.is_empty() { Ok(()) } else { self.write(&output).await };
             actions = if let Err(event) = written {
+                self.timed_out |= matches!(event, Event::TimedOut);
                 self.after_write_failed(event).await
             } else if let (Some(wanted), false) = (wanted, self.closed) {
                 let event = self.look_up(wanted).await;
                 self.client.step(event)
             } else if !output.is_empty() {
                 self.client.step(Event::Drained)
-            } else if secure {
-                let up = self.start_tls().await.is_ok();
-                self.client.step(if up { Event::Secured } else { Event::TlsFailed })
             } else {
                 break;
             };
@@ -343,20 +431,8 @@ impl Connection {
         actions.extend(self.client.step(event));
         actions
     }
+}
 
-    async fn start_tls(&mut self) -> std::io::Result<()> {
-        let Some(stream) = self.stream.take() else { return Err(std::io::ErrorKind::NotConnected.into()) };
-        let handshake = self.connector.connect(self.name.clone(), stream);
-        match timeout_at(self.deadline, handshake).await {
-            Ok(Ok(stream)) => {
-                self.stream = Some(Box::new(stream));
-                Ok(())
-            }
-            Ok(Err(error)) => {
-                tracing::warn!(%error, "TLS handshake with the relay host failed");
-                Err(error)
-            }
-            Err(_) => Err(std::io::ErrorKind::TimedOut.into()),
-        }
-    }
+fn lost_connection() -> Reply {
+    Reply::new(451, (4, 4, 2), "Lost connection with remote server")
 }

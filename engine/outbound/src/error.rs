@@ -33,8 +33,8 @@ pub enum Error {
         /// What is wrong with it.
         source: CaFileError,
     },
-    /// TLS cannot be configured for the relay.
-    #[error("cannot configure TLS for the relay host: {0}")]
+    /// TLS cannot be configured.
+    #[error("cannot configure TLS for outgoing mail: {0}")]
     Tls(#[from] tokio_rustls::rustls::Error),
     /// The relay's host is neither a host name nor an IP address.
     #[error("relay.host '{0}' is not a valid host name or IP address")]
@@ -42,6 +42,12 @@ pub enum Error {
     /// `relay.host` has no port.
     #[error("relay.host must be 'host:port', not '{0}'")]
     RelayPort(String),
+    /// A domain of a route is invalid.
+    #[error("'{0}' in relay.routes is neither a domain nor '*.' and a domain")]
+    RelayDomain(String),
+    /// The route with this number, from 1, would match all mail.
+    #[error("entry {0} of relay.routes needs recipient_domains or sender_domains")]
+    RelayRoute(usize),
 }
 
 /// Why a file of CA certificates cannot be used.
@@ -67,7 +73,7 @@ impl Error {
             Error::Storage(error) => error.is_fatal(),
             Error::LeaseLost(_) | Error::Dsn(_) => false,
             Error::MissingBlob(_) | Error::Authorities { .. } | Error::Tls(_) => true,
-            Error::RelayHost(_) | Error::RelayPort(_) => true,
+            Error::RelayHost(_) | Error::RelayPort(_) | Error::RelayDomain(_) | Error::RelayRoute(_) => true,
         }
     }
 }

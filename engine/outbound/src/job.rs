@@ -2,14 +2,14 @@
 //!
 //! The entry is read again between the steps, so that they start from committed state.
 
-use super::connection::{Connection, Relay, Sent};
+use super::connection::{Connection, Sent};
 use super::leases::Hold;
 use super::message_reader::{HELD_BYTES, MessageReader};
 use super::origin::Origin;
 use super::prepare::{CONVERTING_KIB_MAX, Prepared, prepare};
 use super::settings::Settings;
-use crate::Error;
 use crate::dsn::{self, Inputs, Returned};
+use crate::{Error, Source, Transcript, Undeliverable};
 use estafette_delivery::Outcome as Accepted;
 use estafette_delivery::{Acceptor, Incoming, Problem, forwarding_headers};
 use estafette_mailbox::{AccountRef, Target};
@@ -18,14 +18,12 @@ use estafette_queue::{
     State, read,
 };
 use estafette_raft::NewBlob;
-use estafette_smtp::Reply;
 use estafette_smtp::client::Outcome;
 use estafette_storage::{Blob, Store};
 use estafette_types::{
     AccountId, Address, Envelope, ForwardPath, Recipient as EnvelopeRecipient, ReversePath,
 };
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use tokio::sync::{Semaphore, SemaphorePermit};
 
@@ -35,19 +33,14 @@ const TRANSACTION_RECIPIENTS: usize = 100;
 const SENDING_KIB_MAX: u32 = 128 * 1024;
 /// The delay before a failed proposal of delivery results is retried.
 const RECORD_BACKOFF: Duration = Duration::from_secs(1);
-/// The reply text that is stored in entries deferred for lack of a relay host. It identifies them
-/// once one is configured, so it must not change.
-const NO_RELAY: &str = "no relay is configured: the message waits";
 
 /// The state that all jobs share.
 pub(super) struct Context {
     pub(super) store: Store,
     pub(super) acceptor: Acceptor,
     pub(super) settings: Settings,
-    pub(super) relay: Option<Relay>,
     pub(super) memory: Semaphore,
     converting: Semaphore,
-    pub(super) warned_no_relay: AtomicBool,
 }
 
 /// The result of a job.
@@ -74,18 +67,9 @@ pub(super) struct Job<'a> {
 
 impl Context {
     pub(super) fn new(store: Store, acceptor: Acceptor, settings: Settings) -> Result<Context, Error> {
-        let relay = settings.relay.clone().map(Relay::new).transpose()?;
         let memory = Semaphore::new(usize::try_from(SENDING_KIB_MAX).unwrap_or(usize::MAX));
         let converting = Semaphore::new(usize::try_from(CONVERTING_KIB_MAX).unwrap_or(usize::MAX));
-        Ok(Context {
-            store,
-            acceptor,
-            settings,
-            relay,
-            memory,
-            converting,
-            warned_no_relay: AtomicBool::new(false),
-        })
+        Ok(Context { store, acceptor, settings, memory, converting })
     }
 
     /// Performs all work that is due for an entry.
@@ -105,13 +89,6 @@ impl Context {
         let held = entry.size.min(HELD_BYTES) / 1024 + 1;
         let kib = u32::try_from(held).unwrap_or(u32::MAX).min(SENDING_KIB_MAX);
         self.memory.acquire_many(kib).await.ok()
-    }
-
-    /// Returns whether an entry was deferred because no relay host was configured.
-    pub(super) fn waits_for_relay(entry: &Entry) -> bool {
-        entry.pending().any(|(_, recipient)| {
-            recipient.last.as_ref().is_some_and(|reply| reply.server.is_empty() && reply.text == NO_RELAY)
-        })
     }
 }
 
@@ -223,23 +200,28 @@ impl Job<'_> {
             return Ok(());
         }
         let context = self.context;
-        let Some(relay) = &context.relay else { return self.wait_for_relay(entry, &outside).await };
         let _memory = context.memory_for(entry).await;
-        outside.sort_by_key(|(index, _)| forwarder(entry, *index));
-        let groups =
-            outside.chunk_by(|(one, _), (other, _)| forwarder(entry, *one) == forwarder(entry, *other));
+        let group = |(index, recipient): &(u32, &Recipient)| {
+            let domain = &recipient.address.domain;
+            let route = context.settings.router.relay_for(domain, None, sender_domain(entry));
+            (
+                forwarder(entry, *index),
+                route.map(|route| route.site().to_owned()).ok_or_else(|| domain.clone()),
+            )
+        };
+        outside.sort_by_cached_key(group);
+        let groups = outside.chunk_by(|one, other| group(one) == group(other));
         let chunks: Vec<_> = groups.flat_map(|group| group.chunks(TRANSACTION_RECIPIENTS)).collect();
         let mut chunks = chunks.into_iter();
         while let Some(chunk) = chunks.next() {
-            let sent = match self.transaction(relay, entry, chunk).await? {
+            let (sent, host) = match self.transaction(entry, chunk).await? {
                 Ok(sent) => sent,
-                Err(reply) => {
-                    self.relay_down = true;
-                    // The failure applies to all remaining batches too.
-                    let rest = chunk.iter().chain(chunks.by_ref().flatten());
-                    let reply = LastReply::new("", &reply);
-                    let results = rest.map(|(index, _)| (*index, State::Pending, reply.clone())).collect();
-                    return self.record(entry, next_ms, results, true).await;
+                Err(failure) => {
+                    let state = if failure.is_permanent { State::Failed } else { State::Pending };
+                    let reply = LastReply::new(&failure.server, &failure.reply);
+                    let results = chunk.iter().map(|(index, _)| (*index, state, reply.clone())).collect();
+                    self.record(entry, next_ms, results, chunks.len() == 0).await?;
+                    continue;
                 }
             };
             let results = chunk.iter().zip(&sent.outcomes);
@@ -258,7 +240,7 @@ impl Job<'_> {
                 let reply = outcome.reply();
                 metrics::counter!("estafette_queue_delivery_attempts_total", "status" => word).increment(1);
                 tracing::info!(queue_entry = %self.key, recipient = %recipient.address, %reply, "{word}");
-                (*index, state, LastReply::new(&relay.target.host, reply))
+                (*index, state, LastReply::new(&host, reply))
             });
             let (results, ends) = (results.collect(), chunks.len() == 0);
             self.record(entry, next_ms, results, ends).await?;
@@ -266,47 +248,53 @@ impl Job<'_> {
         Ok(())
     }
 
-    /// Runs one SMTP transaction, on a cached connection if possible. The inner error means that
-    /// the relay host is unreachable.
+    /// Runs one SMTP transaction, on a cached connection if possible. Returns its result and the
+    /// name of the server.
     async fn transaction(
         &mut self,
-        relay: &Relay,
         entry: &Entry,
         recipients: &[(u32, &Recipient)],
-    ) -> Result<Result<Sent, Reply>, Error> {
-        if !self.hold.is_good() {
+    ) -> Result<Result<(Sent, String), Undeliverable>, Error> {
+        let Some((_, first)) = recipients.first().filter(|_| self.hold.is_good()) else {
             return Err(Error::LeaseLost(self.key));
-        }
-        let body = self.body(entry)?;
+        };
+        let (router, body) = (&self.context.settings.router, self.body(entry)?);
+        let transcript = &mut Transcript::default();
+        let route = match router.resolve(&first.address.domain, None, sender_domain(entry), transcript).await
+        {
+            Ok(route) => route,
+            Err(failure) => return Ok(Err(failure)),
+        };
+        let requirement = route.requirement(entry, &body);
         if let Some(mut connection) = self.connection.take()
+            && connection.satisfies(&route, requirement)
             && connection.is_alive().await
         {
-            let sent = self.send_on(&mut connection, entry, &body, recipients).await?;
+            let sent = self.send_on(&mut connection, entry, &body, recipients, transcript).await?;
             if sent.lost {
                 return Err(Error::LeaseLost(self.key));
             }
             // If the server closed the idle connection, retry on a new one.
             if !sent.closed_without_reply {
-                self.keep(connection);
-                return Ok(Ok(sent));
+                return Ok(Ok((sent, self.keep(connection))));
             }
         }
-        let mut connection = match relay.connect().await {
+        let mut connection = match router.connect(&route, &Source::default(), requirement, transcript).await {
             Ok(connection) => connection,
-            Err(reply) => {
-                tracing::warn!(queue_entry = %self.key, relay = relay.target.host, %reply, "relay host is unavailable");
-                return Ok(Err(reply));
+            Err(failure) => {
+                tracing::warn!(queue_entry = %self.key, site = route.site(), reply = %failure.reply, "no session");
+                self.relay_down = route.is_relay() && failure.is_site_down;
+                return Ok(Err(failure));
             }
         };
-        let sent = self.send_on(&mut connection, entry, &body, recipients).await?;
+        let sent = self.send_on(&mut connection, entry, &body, recipients, transcript).await?;
         if sent.lost {
             return Err(Error::LeaseLost(self.key));
         }
         if sent.failed {
-            tracing::warn!(queue_entry = %self.key, relay = relay.target.host, "session with the relay host failed");
+            tracing::warn!(queue_entry = %self.key, host = connection.host(), messages = connection.messages(), "session failed");
         }
-        self.keep(connection);
-        Ok(Ok(sent))
+        Ok(Ok((sent, self.keep(connection))))
     }
 
     /// Prepares the message for the server at the other end of `connection`, and sends it.
@@ -316,6 +304,7 @@ impl Job<'_> {
         entry: &Entry,
         body: &Blob,
         recipients: &[(u32, &Recipient)],
+        transcript: &mut Transcript,
     ) -> Result<Sent, Error> {
         let (message, reader) = MessageReader::open(body, envelope(entry, recipients))?;
         let recipient_index = recipients.first().map_or(0, |(index, _)| *index);
@@ -340,28 +329,13 @@ impl Job<'_> {
                 forwarding_headers(self.context.acceptor.directory(), forwarder, message.body.clone());
             message.body.insert(0, headers);
         }
-        Ok(connection.send((message, reader), &self.hold).await)
+        Ok(connection.send((message, reader), &self.hold, transcript).await)
     }
 
-    fn keep(&mut self, connection: Connection) {
+    fn keep(&mut self, connection: Connection) -> String {
+        let host = connection.host().to_owned();
         self.connection = Some(connection).filter(Connection::is_open);
-    }
-
-    /// Defers an entry because no relay host is configured. It is due again for its delay DSN and
-    /// at its expiry.
-    async fn wait_for_relay(&self, entry: &Entry, outside: &[(u32, &Recipient)]) -> Result<(), Error> {
-        if !self.context.warned_no_relay.swap(true, Ordering::Relaxed) {
-            tracing::warn!("outgoing mail is deferred because no relay is configured; set relay.host");
-        }
-        let here = entry.pending().any(|(_, recipient)| recipient.local.is_some());
-        let now_ms = estafette_storage::now_ms();
-        let schedule = &self.context.settings.schedule;
-        let moment = schedule.deadline_ms(entry, now_ms);
-        let next_ms =
-            if here { schedule.next_ms(self.key.id, entry, entry.attempts + 1, now_ms) } else { moment };
-        let reply = LastReply::own(451, (4, 4, 4), NO_RELAY);
-        let results = outside.iter().map(|(index, _)| (*index, State::Pending, reply.clone())).collect();
-        self.record(entry, next_ms, results, true).await
+        host
     }
 
     /// Commits the results. Pending recipients expire once the entry's lifetime is over. `ends`
@@ -480,6 +454,13 @@ impl Job<'_> {
     fn is_stale(&self, entry: &Entry) -> bool {
         let life = super::settings::ms(self.context.settings.schedule.lifetime);
         estafette_storage::now_ms() >= entry.created_ms.saturating_add(life.saturating_mul(2))
+    }
+}
+
+fn sender_domain(entry: &Entry) -> Option<&estafette_types::Domain> {
+    match &entry.reverse_path {
+        ReversePath::Address(sender) => Some(&sender.domain),
+        ReversePath::Null => None,
     }
 }
 

@@ -12,8 +12,9 @@
 //! The queue's state machine decides which entries exist and which DSNs are due.
 //!
 //! ```no_run
-//! use estafette_outbound::{Error, LeaseSettings, RelayTarget, Schedule, Sender, Settings};
+//! use estafette_outbound::{Error, LeaseSettings, Router, Routing, Schedule, Sender, Settings};
 //! # async fn example(
+//! #     net: estafette_net::Net,
 //! #     store: estafette_storage::Store,
 //! #     acceptor: estafette_delivery::Acceptor,
 //! #     wakeup: std::sync::Arc<estafette_queue::Wakeup>,
@@ -21,7 +22,7 @@
 //! # ) -> Result<(), Error> {
 //! let settings = Settings {
 //!     hostname: "mx.example.org".into(),
-//!     relay: Some(RelayTarget::new("relay.example.net", 25, "mx.example.org")),
+//!     router: Router::new(net, Routing::new("mx.example.org"))?,
 //!     schedule: Schedule::default(),
 //!     leases: LeaseSettings::default(),
 //!     observer: None,
@@ -44,13 +45,24 @@ mod leases;
 mod message_reader;
 mod origin;
 mod overdue;
+pub mod policy;
 mod prepare;
+mod route;
 mod sender;
 mod settings;
 mod tls;
+mod transcript;
 
-pub use config::{QueueSettings, RelaySettings};
+pub use config::QueueSettings;
 pub use error::{CaFileError, Error};
 pub use leases::LeaseSettings;
+pub use policy::{
+    AppliedPolicy, PolicyType, ResultType, TlsFailure, TlsObserver, TlsRequirement, TlsSession,
+};
+pub use route::{
+    DeliverySettings, DomainPattern, IpVersion, RelayRule, RelaySettings, RelayTarget, RelayTls, Route,
+    RouteSettings, Router, Routing, Source, Undeliverable,
+};
 pub use sender::{Sender, SenderHandle};
-pub use settings::{RelayTarget, RelayTls, Schedule, Settings};
+pub use settings::{Schedule, Settings};
+pub use transcript::{TRANSCRIPT_BYTES_MAX, Transcript};

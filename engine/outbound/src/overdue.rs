@@ -1,7 +1,6 @@
 //! Finds queue entries that are scheduled too far in the future, and retries them at once.
 //!
-//! This happens if an entry was deferred for lack of a relay host and one is now configured. It
-//! also happens if a clock was ahead: that of this node, that of a former leader, or the log's
+//! This happens if a clock was ahead: that of this node, that of a former leader, or the log's
 //! time, which never goes back.
 //!
 //! The shards that this node leads are scanned periodically, so a failed scan is simply repeated.
@@ -107,11 +106,5 @@ fn page(context: &Context, shard: ShardId, after: Option<(u64, EntryId)>) -> Res
 }
 
 fn is_overdue(context: &Context, entry: &Entry, now_ms: u64) -> bool {
-    let is_for_here = entry.pending().any(|(_, recipient)| recipient.local.is_some());
-    match (Context::waits_for_relay(entry), context.settings.relay.is_some()) {
-        (true, true) => true,
-        // The entry rightly waits for its delay DSN or its expiry.
-        (true, false) if !is_for_here => false,
-        _ => context.settings.schedule.waits_too_long(entry, now_ms),
-    }
+    context.settings.schedule.waits_too_long(entry, now_ms)
 }

@@ -5,7 +5,7 @@ use super::job::{Context, Done};
 use super::leases::{AHEAD, Hold, Leases, Step};
 use super::overdue::Overdue;
 use super::settings::Settings;
-use crate::{Error, RelayTarget, Schedule};
+use crate::{Error, Routing, Schedule};
 use estafette_delivery::Acceptor;
 use estafette_queue::{EntryKey, LeaseRow, Wakeup, read};
 use estafette_storage::{Store, now_ms};
@@ -67,9 +67,10 @@ impl SenderHandle {
     ///
     /// # Errors
     /// As [`Sender::new`]. The previous settings then stay in use.
-    pub fn reload(&self, relay: Option<RelayTarget>, schedule: Schedule) -> Result<(), Error> {
+    pub fn reload(&self, routing: Routing, schedule: Schedule) -> Result<(), Error> {
         let old = Arc::clone(&self.0.borrow());
-        let settings = Settings { relay, schedule, ..old.settings.clone() };
+        let settings =
+            Settings { router: old.settings.router.reloaded(routing)?, schedule, ..old.settings.clone() };
         self.0.send_replace(Arc::new(Context::new(old.store.clone(), old.acceptor.clone(), settings)?));
         Ok(())
     }
@@ -165,7 +166,7 @@ impl Sender {
     }
 
     fn tasks_max(&self) -> usize {
-        self.context.settings.relay.as_ref().map_or(TASKS, |relay| relay.connections_max.max(1))
+        self.context.settings.router.relay_connections().unwrap_or(TASKS)
     }
 
     /// Starts jobs for due entries up to the concurrency limit, and returns the time of the next

@@ -1,107 +1,11 @@
-//! The runtime settings of the sender: the relay host and the retry schedule.
+//! The runtime settings of the sender: the router and the retry schedule.
 
 use super::leases::LeaseSettings;
+use crate::Router;
 use estafette_delivery::SentObserver;
 use estafette_queue::{Entry, EntryId};
-use estafette_smtp::Secret;
-use estafette_smtp::client::{ClientConfig, ClientTimes, Login, TlsPolicy};
-use serde::{Deserialize, Serialize};
-use std::fmt;
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
-
-/// The use of TLS towards the relay host.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum RelayTls {
-    /// Plaintext only.
-    None,
-    /// Opportunistic STARTTLS with any certificate. Falls back to plaintext if the handshake fails.
-    #[default]
-    StartTls,
-    /// Mandatory STARTTLS.
-    Required,
-    /// Implicit TLS (RFC 8314).
-    Implicit,
-}
-
-/// The relay host (smarthost) that receives all outgoing mail.
-#[derive(Clone)]
-pub struct RelayTarget {
-    /// The host name or IP address. The certificate is verified against it.
-    pub host: String,
-    /// The TCP port.
-    pub port: u16,
-    /// The use of TLS.
-    pub tls: RelayTls,
-    /// The PEM file of trusted CAs for [`RelayTls::Required`] and [`RelayTls::Implicit`]. With
-    /// `None`, the certificate is not verified.
-    pub authorities: Option<PathBuf>,
-    /// The username and password for SMTP AUTH.
-    pub login: Option<(String, String)>,
-    /// The maximum number of concurrent connections. 0 counts as 1.
-    pub connections_max: usize,
-    /// The name to send in EHLO.
-    pub hostname: String,
-    /// The timeout for establishing the TCP connection.
-    pub connect_timeout: Duration,
-    /// The timeouts for the server's replies.
-    pub times: ClientTimes,
-}
-
-/// Omits the password.
-impl fmt::Debug for RelayTarget {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("RelayTarget")
-            .field("host", &self.host)
-            .field("port", &self.port)
-            .field("tls", &self.tls)
-            .field("authorities", &self.authorities)
-            .field("login", &self.login.as_ref().map(|(name, _)| name))
-            .field("connections_max", &self.connections_max)
-            .field("hostname", &self.hostname)
-            .finish_non_exhaustive()
-    }
-}
-
-impl RelayTarget {
-    /// Creates a target with opportunistic STARTTLS, no authentication and 20 connections.
-    pub fn new(host: impl Into<String>, port: u16, hostname: impl Into<String>) -> RelayTarget {
-        RelayTarget {
-            host: host.into(),
-            port,
-            tls: RelayTls::StartTls,
-            authorities: None,
-            login: None,
-            connections_max: 20,
-            hostname: hostname.into(),
-            connect_timeout: Duration::from_secs(30),
-            times: ClientTimes::default(),
-        }
-    }
-
-    /// Returns the SMTP client's configuration. `plain` disables TLS, after a failed handshake.
-    pub(super) fn client(&self, plain: bool) -> ClientConfig {
-        let mut config = ClientConfig::new(self.hostname.clone());
-        config.tls = match self.tls {
-            _ if plain => TlsPolicy::Never,
-            RelayTls::None => TlsPolicy::Never,
-            RelayTls::StartTls => TlsPolicy::Opportunistic,
-            RelayTls::Required => TlsPolicy::Required,
-            RelayTls::Implicit => TlsPolicy::Implicit,
-        };
-        let login = |(name, password): &(String, String)| Login {
-            username: name.clone(),
-            password: Secret(password.clone()),
-        };
-        config.login = self.login.as_ref().map(login);
-        // Credentials together with `tls = "none"` explicitly ask for plaintext authentication.
-        config.login_without_tls = self.tls == RelayTls::None;
-        config.times = self.times;
-        config
-    }
-}
 
 /// Jitter lengthens a backoff by up to its length divided by this number.
 const JITTER_DIVISOR: u64 = 4;
@@ -183,8 +87,8 @@ impl Schedule {
 pub struct Settings {
     /// The host name of this server in DSNs and auto-replies.
     pub hostname: String,
-    /// The relay host. With `None`, remote mail stays in the queue.
-    pub relay: Option<RelayTarget>,
+    /// Finds the servers for remote mail, and connects to them.
+    pub router: Router,
     /// The retry schedule.
     pub schedule: Schedule,
     /// The leases that keep two nodes from sending the same entry.
@@ -204,14 +108,6 @@ mod tests {
     use super::*;
     use estafette_queue::samples::entry;
     use proptest::prelude::*;
-
-    #[test]
-    fn the_password_is_not_shown() {
-        let mut relay = RelayTarget::new("mx.example.net", 25, "mx.example.org");
-        relay.login = Some(("user".into(), "geheim".into()));
-        let shown = format!("{relay:?} {:?}", relay.client(false));
-        assert!(shown.contains("user") && !shown.contains("geheim"), "{shown}");
-    }
 
     fn schedule() -> Schedule {
         Schedule {

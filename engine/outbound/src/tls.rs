@@ -1,7 +1,10 @@
-//! Client-side TLS: verified against a CA file, or opportunistic and unverified (RFC 7435).
+//! Client-side TLS handshakes.
+//!
+//! A handshake accepts any certificate whose private key the server holds. The chain is judged
+//! afterwards by [`crate::policy`], before anything is sent. So one connection can be judged by the
+//! policies of several domains, and a policy in testing mode needs no second connection.
 
-use super::settings::{RelayTarget, RelayTls};
-use crate::{CaFileError, Error};
+use crate::CaFileError;
 use rustls_pki_types::pem::PemObject;
 use rustls_pki_types::{CertificateDer, ServerName, SubjectPublicKeyInfoDer, UnixTime};
 use std::path::Path;
@@ -15,29 +18,19 @@ use tokio_rustls::rustls::{
     CertificateError, ClientConfig, DigitallySignedStruct, Error as TlsError, RootCertStore, SignatureScheme,
 };
 
-/// Builds the TLS connector and the server name for a relay host.
-pub(super) fn connector(relay: &RelayTarget) -> Result<(TlsConnector, ServerName<'static>), Error> {
-    let name = ServerName::try_from(relay.host.clone()).map_err(|_| Error::RelayHost(relay.host.clone()))?;
+/// Builds the connector for all sessions.
+pub(super) fn connector() -> Result<TlsConnector, TlsError> {
     let provider = Arc::new(tokio_rustls::rustls::crypto::ring::default_provider());
-    let builder =
-        ClientConfig::builder_with_provider(Arc::clone(&provider)).with_safe_default_protocol_versions()?;
-    // With opportunistic TLS, an unverified certificate is still better than plaintext.
-    let checked = matches!(relay.tls, RelayTls::Required | RelayTls::Implicit);
-    let config = match relay.authorities.as_ref().filter(|_| checked) {
-        Some(path) => {
-            let roots =
-                authorities(path).map_err(|source| Error::Authorities { path: path.clone(), source })?;
-            builder.with_root_certificates(roots).with_no_client_auth()
-        }
-        None => builder
-            .dangerous()
-            .with_custom_certificate_verifier(Arc::new(AnyCertificate::new(&provider)))
-            .with_no_client_auth(),
-    };
-    Ok((TlsConnector::from(Arc::new(config)), name))
+    let config = ClientConfig::builder_with_provider(Arc::clone(&provider))
+        .with_safe_default_protocol_versions()?
+        .dangerous()
+        .with_custom_certificate_verifier(Arc::new(AnyCertificate::new(&provider)))
+        .with_no_client_auth();
+    Ok(TlsConnector::from(Arc::new(config)))
 }
 
-fn authorities(path: &Path) -> Result<RootCertStore, CaFileError> {
+/// Reads a PEM file of certificate authorities.
+pub(super) fn authorities(path: &Path) -> Result<RootCertStore, CaFileError> {
     let mut roots = RootCertStore::empty();
     for certificate in CertificateDer::pem_file_iter(path)? {
         roots.add(certificate?)?;
@@ -46,7 +39,7 @@ fn authorities(path: &Path) -> Result<RootCertStore, CaFileError> {
 }
 
 /// Extracts the public key of a certificate (RFC 5280 §4.1), and ignores all other fields.
-fn public_key(certificate: &[u8]) -> Result<SubjectPublicKeyInfoDer<'static>, TlsError> {
+pub(super) fn public_key(certificate: &[u8]) -> Result<SubjectPublicKeyInfoDer<'static>, TlsError> {
     /// The tag of the first field of `TBSCertificate`, which version 1 omits.
     const VERSION_TAG: u8 = 0xa0;
     /// The serial number, signature algorithm, issuer, validity and subject precede the key.

@@ -5,7 +5,7 @@ use crate::config::Config;
 use crate::node::StartError;
 use estafette_api::Services;
 use estafette_delivery::Acceptor;
-use estafette_outbound::{LeaseSettings, Sender};
+use estafette_outbound::{LeaseSettings, Router, Sender};
 use estafette_reactor::tls::Certificates;
 use estafette_storage::Store;
 use std::sync::Arc;
@@ -18,18 +18,20 @@ const GC_INTERVAL: Duration = Duration::from_secs(30);
 const GC_BLOBS_MAX: usize = 1_000;
 
 /// Spawns the background tasks, and returns the queue sender for the caller to run. Its task must be
-/// awaited rather than aborted, because it may be waiting for the relay host's reply to a message.
+/// awaited rather than aborted, because it may be waiting for a remote server's reply to a message.
 pub(crate) fn start(
     services: &Arc<Services>,
     config: &Config,
+    data: &std::path::Path,
     certificates: Arc<Certificates>,
     tasks: &mut JoinSet<()>,
 ) -> Result<Sender, StartError> {
     let Services { peers, mail, auth, antispam, cluster, membership, hostname, .. } = &**services;
     let acceptor = Acceptor::new(mail.locator().clone()).with_hostname(hostname);
+    let router = Router::new(services.net.clone(), config.relay.routing(hostname, &config.delivery)?)?;
     let settings = estafette_outbound::Settings {
         hostname: hostname.to_string(),
-        relay: config.relay.target(hostname)?,
+        router: router.with_policy_folder(data.join("mta-sts")),
         schedule: config.queue.schedule(),
         leases: LeaseSettings { node: peers.id(), ..LeaseSettings::default() },
         observer: Some(Arc::clone(antispam) as _),

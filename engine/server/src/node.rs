@@ -184,7 +184,7 @@ impl Node {
         let protocols = Protocols::new(&services, &config);
         let bound =
             listeners::start(&services, &config, &protocols, &certificates, sessions, data, &mut tasks)?;
-        let sender = background::start(&services, &config, Arc::clone(&certificates), &mut tasks)?;
+        let sender = background::start(&services, &config, data, Arc::clone(&certificates), &mut tasks)?;
         let (queue, sender) = (sender.handle(), tokio::spawn(sender.run(stopping)));
         let shutdown = Shutdown::new(Arc::clone(peers));
         let ready = Ready::new(io, &bound, first_operator.as_ref(), demo, authority);

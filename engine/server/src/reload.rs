@@ -57,7 +57,7 @@ impl Reloader {
         new.relay.check()?;
         let (filter, hostname) = (logging::filter(&new.log.filter)?, &self.services.hostname);
         self.certificates.replace(certificates(&new, hostname, &self.data)?.0)?;
-        self.queue.reload(new.relay.target(hostname)?, new.queue.schedule())?;
+        self.queue.reload(new.relay.routing(hostname, &new.delivery)?, new.queue.schedule())?;
         self.services.auth.reload(new.login.clone());
         self.services.antispam.reload(new.filter.clone());
         self.services.reports.reload(new.reports.clone());
@@ -78,8 +78,8 @@ impl Reloader {
 
 /// Returns `running` with those settings of `wanted` that can change without a restart.
 fn reloadable(running: &Config, wanted: &Config) -> Config {
-    let Config { smtp, imap, pop3, relay, queue, filter, login, tls, log, .. } = wanted.clone();
-    let mut new = Config { smtp, imap, pop3, relay, queue, filter, ..running.clone() };
+    let Config { smtp, imap, pop3, relay, delivery, queue, filter, login, tls, log, .. } = wanted.clone();
+    let mut new = Config { smtp, imap, pop3, relay, delivery, queue, filter, ..running.clone() };
     (new.tls.certificates, new.log.filter) = (tls.certificates, log.filter);
     (new.filter.ocr, new.filter.rules) = (running.filter.ocr.clone(), running.filter.rules.clone());
     new.filter.default_dns.clone_from(&running.dns.resolvers);

@@ -250,7 +250,12 @@ const MAIL_FLOW: &[Metric] = &[
     counter(
         "estafette_queue_delivery_attempts_total",
         &[("status", &["sent", "deferred", "bounced"])],
-        "Outcomes per recipient of SMTP transactions with the relay host.",
+        "Outcomes per recipient of SMTP transactions with remote servers.",
+    ),
+    counter(
+        "estafette_delivery_sessions_total",
+        &[("result", &["dane", "verified", "unverified", "plaintext", "tls_failure", "failure"])],
+        "Attempts to open an SMTP session with an MX host or a relay host, by the TLS that was achieved.",
     ),
     counter("estafette_queue_leases_total", &[], "Leases on queue entries that this node requested."),
     counter(

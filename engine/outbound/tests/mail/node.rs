@@ -8,7 +8,7 @@ use estafette_directory::{
 };
 use estafette_mailbox::{AccountRef, MailboxName, Watchers, read};
 use estafette_mailstore::{AccountLocator, QueueClient, ShardMachine, Shards, Spool};
-use estafette_outbound::{LeaseSettings, RelayTarget, RelayTls, Schedule, Sender, Settings};
+use estafette_outbound::{LeaseSettings, RelayTarget, RelayTls, Router, Routing, Schedule, Sender, Settings};
 use estafette_queue as queue;
 use estafette_queue::{EntryInfo, Wakeup};
 use estafette_raft::{Group, GroupClient, GroupId, NewBlob, Node as RaftNode, NodeId, Proposal, Timeouts};
@@ -221,7 +221,7 @@ impl Node {
             &self.shards,
             Settings {
                 hostname: "mx.example.org".into(),
-                relay,
+                router: router(relay),
                 schedule,
                 leases,
                 observer: None,
@@ -276,6 +276,17 @@ pub(crate) fn quick() -> Schedule {
         lifetime: Duration::from_secs(600),
         delay_warning: None,
     }
+}
+
+/// Returns a router that sends all mail to `relay`, and has no route without one.
+pub(crate) fn router(relay: Option<RelayTarget>) -> Router {
+    try_router(relay).unwrap()
+}
+
+pub(crate) fn try_router(relay: Option<RelayTarget>) -> Result<Router, estafette_outbound::Error> {
+    let mut routing = Routing { relay, ..Routing::new("mx.example.org") };
+    routing.delivery.direct = Some(false);
+    Router::new(estafette_net::Net::new(&Default::default(), &Default::default()).unwrap(), routing)
 }
 
 pub(crate) fn target(address: std::net::SocketAddr, tls: RelayTls) -> RelayTarget {

@@ -3,11 +3,10 @@
 use crate::node::*;
 use crate::relay::{Relay, Script};
 use estafette_outbound::Error;
-use estafette_outbound::{RelayTls, Sender, Settings};
+use estafette_outbound::RelayTls;
 use rustls_pki_types::PrivateKeyDer;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::Duration;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::rustls::ServerConfig;
 
@@ -117,24 +116,13 @@ async fn logins() {
     node.close().await;
 }
 
-#[tokio::test]
-async fn invalid_settings_fail_at_startup() {
+#[test]
+fn invalid_settings_fail_at_startup() {
     let folder = tempfile::tempdir().unwrap();
-    let node = Node::open(folder.path()).await;
     let start = |change: &dyn Fn(&mut estafette_outbound::RelayTarget)| {
         let mut relay = target("127.0.0.1:1".parse().unwrap(), RelayTls::Required);
         change(&mut relay);
-        let settings = Settings {
-            hostname: "h".into(),
-            relay: Some(relay),
-            schedule: quick(),
-            leases: Default::default(),
-            observer: None,
-            keyring: None,
-        };
-        let sender =
-            Sender::new(node.store.clone(), node.acceptor.clone(), Arc::clone(&node.wakeup), settings);
-        sender.err().map(|error| (error.to_string(), error))
+        try_router(Some(relay)).err().map(|error| (error.to_string(), error))
     };
     assert!(start(&|_| {}).is_none());
     let (text, error) = start(&|relay| relay.host = "not a host".into()).unwrap();
@@ -146,6 +134,4 @@ async fn invalid_settings_fail_at_startup() {
         assert!(matches!(error, Error::Authorities { .. }) && text.contains(".pem"), "{text}");
         assert!(error.is_fatal());
     }
-    tokio::time::sleep(Duration::from_millis(1)).await;
-    node.close().await;
 }

@@ -129,9 +129,9 @@ async fn without_a_relay_mail_waits_and_goes_out_when_there_is_one() {
     let node = Node::open(folder.path()).await;
     let working = node.work(None);
     node.submit(&["x@example.net"], &text("1")).await;
-    until("it was looked at", || node.entries()[0].attempts == 1).await;
+    until("it was looked at", || node.entries()[0].attempts >= 1).await;
     let entry = node.entries().remove(0);
-    assert_eq!(entry.next_ms, entry.created_ms + 600_000, "nothing is tried until its end");
+    assert!(entry.next_ms < entry.created_ms + 600_000, "it is retried like any deferred mail");
     assert!(entry.recipients[0].last_reply.as_ref().unwrap().contains("no relay is configured"));
     working.stop().await;
     node.close().await;

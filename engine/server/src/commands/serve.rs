@@ -16,7 +16,7 @@ pub(super) struct ServeArguments {
     /// The settings file; without it, all settings have their defaults
     #[arg(long)]
     config: Option<PathBuf>,
-    /// Create a demo domain, and listen on loopback only unless the settings say otherwise
+    /// Create a demo domain; by default, listen on loopback only and deliver no mail to MX hosts
     #[arg(long)]
     demo: bool,
     /// The number of accounts in the demo domain
@@ -41,6 +41,7 @@ impl ServeArguments {
         config.listen.shift_default_ports(self.port_offset)?;
         if self.demo {
             config.listen.restrict_to_loopback();
+            config.delivery.direct.get_or_insert(false);
         }
         Ok(config)
     }

@@ -10,6 +10,8 @@ const SIMILARITY_MIN: f64 = 0.6;
 pub(super) fn keys() -> Vec<String> {
     let mut config = Config::default();
     config.tls.certificates.push(CertificateConfig::default());
+    config.relay.routes.push(estafette_outbound::RouteSettings::default());
+    config.delivery.direct = Some(true);
     let mut keys = Vec::new();
     if let Ok(table) = Table::try_from(&config) {
         collect("", &table, &mut keys);

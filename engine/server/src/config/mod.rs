@@ -38,6 +38,7 @@ pub(crate) struct Config {
     pub(crate) imap: estafette_access::ImapSettings,
     pub(crate) pop3: estafette_access::Pop3Settings,
     pub(crate) relay: estafette_outbound::RelaySettings,
+    pub(crate) delivery: estafette_outbound::DeliverySettings,
     pub(crate) queue: estafette_outbound::QueueSettings,
     pub(crate) dkim: estafette_signing::Settings,
     pub(crate) reports: estafette_reports::Settings,
@@ -307,6 +308,7 @@ impl Config {
         self.acme.validate()?;
         self.reports.validate()?;
         self.imap.validate()?;
+        self.delivery.validate()?;
         self.login.validate()?;
         self.storage.validate()?;
         let largest = self.smtp.max_message_size.max(self.imap.max_append_size);

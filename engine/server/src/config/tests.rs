@@ -22,6 +22,8 @@ fn the_example_shows_the_defaults() {
     let mut expected = Config::default();
     expected.tls.certificates = all.tls.certificates.clone();
     assert_eq!(all.tls.certificates.len(), 1);
+    expected.relay.routes = vec![estafette_outbound::RouteSettings::default()];
+    expected.delivery.direct = Some(true);
     assert_eq!(all, expected);
 }
 

@@ -63,6 +63,15 @@ pub enum ClientAction {
     Close,
 }
 
+/// A command or a reply, for a transcript. Credentials and message data never appear.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Exchange {
+    /// One command, or several pipelined ones, each ending in CRLF.
+    Command(Bytes),
+    /// A complete reply of the server.
+    Reply(Reply),
+}
+
 /// Where a session failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Stage {
@@ -118,6 +127,8 @@ pub struct Client {
     /// Messages sent since EHLO.
     mails: u32,
     out: Vec<ClientAction>,
+    /// `None` unless the driver keeps a transcript.
+    exchanges: Option<Vec<Exchange>>,
 }
 
 impl Client {
@@ -131,7 +142,19 @@ impl Client {
             tls: false,
             mails: 0,
             out: Vec::new(),
+            exchanges: None,
         }
+    }
+
+    /// Like [`Client::new`], but records the dialogue. The driver must collect it with
+    /// [`Client::exchanges`] after each step.
+    pub fn recording(config: Arc<ClientConfig>) -> Client {
+        Client { exchanges: Some(Vec::new()), ..Client::new(config) }
+    }
+
+    /// Removes and returns the commands and replies since the last call.
+    pub fn exchanges(&mut self) -> impl Iterator<Item = Exchange> {
+        self.exchanges.iter_mut().flat_map(|exchanges| exchanges.drain(..))
     }
 
     /// Returns the extensions from the server's EHLO reply.
@@ -179,7 +202,14 @@ impl Client {
     }
 
     fn send(&mut self, text: String) {
-        self.out.push(ClientAction::Send(Bytes::from(text)));
+        let text = Bytes::from(text);
+        if let Some(exchanges) = &mut self.exchanges {
+            exchanges.push(Exchange::Command(match self.phase {
+                Phase::Login(_) => Bytes::from_static(b"AUTH (credentials not shown)\r\n"),
+                _ => text.clone(),
+            }));
+        }
+        self.out.push(ClientAction::Send(text));
     }
 
     fn command(&mut self, text: impl Into<String>) {
@@ -204,6 +234,9 @@ impl Client {
     }
 
     fn replied(&mut self, reply: Reply) {
+        if let Some(exchanges) = &mut self.exchanges {
+            exchanges.push(Exchange::Reply(reply.clone()));
+        }
         if reply.code == 421 && !matches!(self.phase, Phase::Quitting) {
             return self.fail(reply);
         }

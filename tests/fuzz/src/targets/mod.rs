@@ -3,6 +3,7 @@
 //! To add a target, add its module here, list it in `TARGETS`, and put seeds into `seeds/NAME/`.
 
 mod autodiscover_request;
+mod dane_chain;
 mod directory_apply;
 mod directory_command_decode;
 mod dkim_key;
@@ -28,6 +29,7 @@ mod mime_convert;
 mod mime_decode;
 mod mime_structure;
 mod mime_words;
+mod mta_sts_policy;
 mod pop3_session;
 mod proxy_header;
 mod report_file;
@@ -68,6 +70,8 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("mailfile_maildir", mailfile_maildir::run),
     ("mailfile_mbox", mailfile_mbox::run),
     ("mesh_frame", mesh_frame::run),
+    ("dane_chain", dane_chain::run),
+    ("mta_sts_policy", mta_sts_policy::run),
     ("mime_convert", mime_convert::run),
     ("message_originators", message_originators::run),
     ("mime_decode", mime_decode::run),
