@@ -168,6 +168,8 @@ impl Plan {
         // Use cheap password hashes, because logins are frequent and not under test.
         text.push_str("[login]\nallow_plaintext = true\nargon2_memory = \"64KiB\"\nargon2_passes = 1\n");
         text.push_str("failures_per_address = 1000000\nfailure_delay = \"10ms\"\n");
+        // A few accounts send all the mail.
+        text.push_str("[limits]\nenabled = false\n");
         for (section, lines) in &self.settings {
             let _ = writeln!(text, "[{section}]\n{}", lines.join("\n"));
         }

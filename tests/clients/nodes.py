@@ -62,7 +62,7 @@ class Node:
         if number is not None:
             host = f"127.0.0.{number}"
             lines += ["[cluster]", f'listen = "{host}:{free_port(host)}"', f'zone = "node{number}"']
-        self.config_file.write_text("\n".join(lines) + "\n" + without_direct_delivery(with_cheap_hash(config)))
+        self.config_file.write_text("\n".join(lines) + "\n" + without_direct_delivery(with_cheap_hash(without_limits(config))))
         self.process = None
 
     @property
@@ -279,6 +279,11 @@ def without_direct_delivery(config):
     if "[delivery]\n" in config:
         return config.replace("[delivery]\n", "[delivery]\ndirect = false\n")
     return config + "\n[delivery]\ndirect = false\n"
+
+
+def without_limits(config):
+    """Switches sending limits and hijack detection off, unless the settings have a section for them."""
+    return config if "[limits]" in config else config + "\n[limits]\nenabled = false\n"
 
 
 def with_cheap_hash(config):

@@ -61,10 +61,11 @@ const EDGES: &[(&str, &str)] = &[
         "reports",
         "antispam api-types delivery directory filter mailstore message mime net peers queue raft storage types",
     ),
+    ("limits", "antispam delivery directory filter mailstore queue raft smtp storage types"),
     // Layer 6.
     (
         "inbound",
-        "antispam auth delivery directory filter machine mailbox mailstore message queue raft reactor reports smtp storage types",
+        "antispam auth delivery directory filter machine limits mailbox mailstore message queue raft reactor reports smtp storage types",
     ),
     (
         "access",
@@ -73,8 +74,8 @@ const EDGES: &[(&str, &str)] = &[
     (
         "api",
         "acme proxy reactor web \
-        antispam api-types auth cluster delivery directory filter mailbox \
-        mailstore mesh net peers queue raft reports sieve signing storage types",
+        antispam api-types auth cluster delivery directory filter limits mailbox \
+        mailstore mesh net peers queue raft reports sieve signing smtp storage types",
     ),
     // The program.
     ("cli", "api-types mailfile types"),
@@ -83,7 +84,7 @@ const EDGES: &[(&str, &str)] = &[
         "server",
         "acme web \
         access antispam api api-types auth cli cluster delivery directory \
-        filter-cli inbound mailstore net outbound peers raft reactor reports signing storage types",
+        filter-cli inbound limits mailstore net outbound peers raft reactor reports signing storage types",
     ),
 ];
 

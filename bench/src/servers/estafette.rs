@@ -64,10 +64,14 @@ impl Plan {
         let help = Command::new(&self.program).args(["filter", "stages"]).output()?;
         let is_set = settings.contains("[filter]") || !help.status.success();
         let filter = if is_set { "" } else { "[filter]\nenabled = false\n" };
+        // Likewise for sending limits, which the one account of a load would soon reach.
+        let help = Command::new(&self.program).args(["sender", "--help"]).output()?;
+        let is_set = settings.contains("[limits]") || !help.status.success();
+        let limits = if is_set { "" } else { "[limits]\nenabled = false\n" };
         std::fs::write(
             self.config(),
             format!(
-                "{settings}\n{filter}[login]\nallow_plaintext = true\n[log]\nfilter = \"warn\"\n\
+                "{settings}\n{filter}{limits}[login]\nallow_plaintext = true\n[log]\nfilter = \"warn\"\n\
                  [[tls.certificates]]\nchain = {:?}\nkey = {:?}\nnames = [\"load.test\"]\n[listen]\n{listen}",
                 certificate.chain, certificate.key
             ),

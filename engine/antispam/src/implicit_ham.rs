@@ -83,6 +83,10 @@ pub(crate) async fn run(antispam: Arc<Antispam>) {
 impl Antispam {
     /// Samples a message that `account` has submitted, in the background. Failures are only logged.
     pub fn learn_sent(self: &Arc<Self>, account: AccountId, blob: NewBlob) {
+        // The mail of a held account may be a hijacker's spam.
+        if self.directory.read().sending_hold(account).is_some() {
+            return;
+        }
         // Reading a spooled message would compete with its delivery, and add little.
         if blob.is_spooled() || self.take_budget(account, 1) == 0 {
             return;

@@ -4,6 +4,7 @@
 //! - `envelope_checks`, `greylist` and `spamtrap` decide at connect and at RCPT.
 //! - `scan` runs all stages on a message, on the threads of `pool`. `rescan` completes the scan of
 //!   a large message, and `antivirus` calls clamd and the OCR program.
+//! - `outgoing` scores the content of submitted mail, for hijack detection.
 //! - `policy` turns the result into a disposition for each recipient.
 //! - `feedback` trains the filter from users' spam and ham reports, and `implicit_ham` from the
 //!   mail that they send, answer and keep. `refit` rebuilds the classifier in the background.
@@ -30,6 +31,7 @@ mod feedback;
 mod greylist;
 mod implicit_ham;
 mod journal;
+mod outgoing;
 mod policy;
 mod pool;
 mod record;

@@ -36,6 +36,7 @@ mod plan;
 mod queue;
 mod report;
 mod send_as;
+mod sending;
 mod session;
 mod signing;
 pub mod socket;
@@ -74,12 +75,19 @@ pub use import::{BatchHeader, BatchQuery, ImportQuery, ImportedBatch, ImportedMe
 pub use list::{ConfirmQuery, Deletion, Empty, ListQuery, Page};
 pub use mailbox::{CreatedMailbox, Mailbox, MailboxList, NewMailbox};
 pub use plan::{NewPlan, Plan, PlanUpdate};
-pub use queue::{CancelQuery, QueueEntry, QueuePage, QueueQuery, QueueRecipient};
+pub use queue::{
+    CancelQuery, QueueAction, QueueActionKind, QueueActionResult, QueueEntry, QueueHold, QueuePage,
+    QueueQuery, QueueRecipient, QueueTranscript,
+};
 pub use report::{
     DmarcAuthResult, DmarcPolicy, DmarcReason, DmarcRecord, DmarcSource, Report, ReportDetails, ReportInfo,
     ReportKind, ReportQuery, ReportSummary, ReportTotals, SentReports, TlsFailure, TlsPolicyResult,
 };
 pub use send_as::SendAsGrant;
+pub use sending::{
+    DomainSending, DomainSendingUpdate, LimitValue, NamedLimit, NewHold, Sender, SenderQuery,
+    SenderQueueChange, SenderUpdate, SendingHold, SendingLimit, SentCounts,
+};
 pub use session::{
     EndSessionsQuery, EndedSessions, LiftedBlocks, LoginBlock, LoginBlockQuery, LoginBlockScope, Session,
     SessionPage, SessionQuery,

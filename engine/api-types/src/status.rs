@@ -32,6 +32,10 @@ pub struct NodeStatus {
     pub queue_recipients: u64,
     /// Their total size.
     pub queue_bytes: u64,
+    /// The number of queued messages that are held.
+    pub queue_held: u64,
+    /// The number of accounts whose outgoing mail is held.
+    pub held_accounts: usize,
     /// The Raft groups of this node.
     pub groups: Vec<GroupStatus>,
     /// All shards of the cluster.

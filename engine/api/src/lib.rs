@@ -52,6 +52,7 @@ mod queue;
 mod release;
 mod reports;
 mod send_as;
+mod sending;
 mod services;
 mod sessions;
 mod signing;
@@ -81,6 +82,7 @@ use estafette_auth::Authenticator;
 use estafette_cluster::{ClusterController, Membership};
 use estafette_delivery::user_rules::files::FILE_MAX_BYTES;
 use estafette_directory::Directory;
+use estafette_limits::Limiter;
 use estafette_mailstore::MailStore;
 use estafette_peers::Peers;
 use estafette_raft::Group;
@@ -112,6 +114,8 @@ pub struct Services {
     pub antispam: Arc<Antispam>,
     /// Sends and stores DMARC and TLS reports.
     pub reports: Arc<estafette_reports::Reports>,
+    /// The sending limits and the holds on accounts.
+    pub limiter: Arc<Limiter>,
     /// Reports on the cluster and its migrations.
     pub cluster: Arc<ClusterController>,
     /// Initializes the cluster and issues join tokens.
@@ -264,6 +268,7 @@ fn directory_paths(api: &Api) -> Router<Api> {
         .merge(signing::paths())
         .merge(report_paths())
         .merge(mailbox_paths(api))
+        .merge(sending_paths())
         .route_layer(middleware::from_fn_with_state(api.clone(), read_barrier))
 }
 
@@ -273,6 +278,16 @@ fn report_paths() -> Router<Api> {
         .route("/domains/{domain}/reports/summary", get(reports::summary))
         .route("/domains/{domain}/reports/{id}", get(reports::show))
         .route("/reports/send", post(reports::send))
+}
+
+/// The endpoints for sending settings, limits and holds.
+fn sending_paths() -> Router<Api> {
+    Router::new()
+        .route("/domains/{domain}/sending", get(sending::show_domain).patch(sending::change_domain))
+        .route("/senders", get(sending::list))
+        .route("/senders/{account}", get(sending::show).patch(sending::change))
+        .route("/senders/{account}/hold", put(sending::hold).delete(sending::release))
+        .route("/senders/{account}/purge", post(sending::purge))
 }
 
 /// The endpoints that read an account's mailboxes, and are therefore proxied to its shard.
@@ -290,6 +305,7 @@ fn mailbox_paths(api: &Api) -> Router<Api> {
 fn node_paths() -> Router<Api> {
     Router::new()
         .route("/queue", get(queue::list))
+        .route("/queue/actions", post(queue::act))
         .route("/queue/{id}", get(queue::show).delete(queue::cancel))
         .route("/queue/{id}/retry", post(queue::retry))
         .route("/cluster", get(cluster::show).post(cluster::init).patch(cluster::set))

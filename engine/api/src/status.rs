@@ -103,6 +103,7 @@ pub(super) async fn status(
             .collect();
         (directory.counts(), shards)
     };
+    let held_accounts = api.directory().sending_holds().count();
     let queued = queued(&api).await?;
     let groups = api.groups().iter().map(|(name, status)| group(name, status)).collect();
     let folder = api.mail.store().dir().to_owned();
@@ -126,6 +127,8 @@ pub(super) async fn status(
         queue: queued.entries,
         queue_recipients: queued.recipients,
         queue_bytes: queued.bytes,
+        queue_held: queued.held,
+        held_accounts,
         groups,
         shards,
         disk,

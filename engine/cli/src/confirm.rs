@@ -21,3 +21,19 @@ pub(super) fn confirm(name: &str, what: &str, given: Option<String>) -> Result<(
     };
     if given.eq_ignore_ascii_case(name) { Ok(()) } else { Err(unconfirmed()) }
 }
+
+/// Asks on a terminal whether to proceed. `effect` says what would happen.
+pub(super) fn ask(effect: &str) -> Result<(), CliError> {
+    let mut line = String::new();
+    if std::io::stdin().is_terminal() {
+        let mut terminal = std::io::stderr();
+        write!(terminal, "This cannot be undone: {effect}.\nType yes to confirm: ")?;
+        terminal.flush()?;
+        std::io::stdin().lock().read_line(&mut line)?;
+    }
+    if line.trim().eq_ignore_ascii_case("yes") {
+        Ok(())
+    } else {
+        Err(CliError::Declined { effect: effect.to_owned() })
+    }
+}

@@ -45,6 +45,10 @@ pub enum DomainCommand {
         /// The name of the domain
         name: String,
     },
+    /// Show or change the sending limits, DSN language, source address pool and MTA-STS policy
+    ///
+    /// The limits apply to all accounts of the domain together. Omitted options are unchanged.
+    Sending(Box<crate::sending::DomainSending>),
     /// Manage domain aliases
     #[command(subcommand)]
     Alias(DomainAliasCommand),
@@ -196,6 +200,7 @@ impl DomainCommand {
         let (details, sentence): (wire::DomainDetails, String) = match self {
             DomainCommand::Create(create) => return create.run(context, &mut client).await,
             DomainCommand::Dkim(command) => return command.run(context, &mut client).await,
+            DomainCommand::Sending(sending) => return sending.run(context, &mut client).await,
             DomainCommand::List { search } => {
                 let items = client.list("/domains", None, &search, |domain: &wire::Domain| domain.id).await?;
                 return context.output.list(&items, &COLUMNS);

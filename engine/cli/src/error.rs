@@ -35,6 +35,20 @@ pub enum CliError {
         /// The IDs of the nodes, separated by commas.
         nodes: String,
     },
+    /// A command that concerns the whole queue did not reach some shards.
+    #[error(
+        "the result is incomplete, because these shards are unavailable: {shards}; see `estafette cluster status`"
+    )]
+    MissingShards {
+        /// The numbers of the shards, separated by commas.
+        shards: String,
+    },
+    /// An irreversible action on queued mail was not confirmed.
+    #[error("nothing was changed: {effect}; confirm with --yes")]
+    Declined {
+        /// What the action would do.
+        effect: String,
+    },
     /// An argument is invalid.
     #[error("{what}: {reason}")]
     Argument {
@@ -102,7 +116,9 @@ impl CliError {
         match self {
             CliError::Refused { code, .. } => code,
             CliError::NotRunning { .. } => "not-running",
-            CliError::Argument { .. } | CliError::Unconfirmed { .. } => "invalid-argument",
+            CliError::Argument { .. } | CliError::Unconfirmed { .. } | CliError::Declined { .. } => {
+                "invalid-argument"
+            }
             CliError::Unhealthy(_) => "unhealthy",
             CliError::Incomplete { .. } => "incomplete",
             CliError::Damaged { .. } => "damaged",

@@ -38,6 +38,7 @@ mod plan;
 mod queue;
 mod report;
 mod send_as;
+mod sending;
 mod session;
 mod signing;
 mod status;
@@ -102,6 +103,9 @@ pub enum Command {
     /// Read the DMARC and TLS reports that domains receive, and send the pending ones
     #[command(subcommand)]
     Report(report::ReportCommand),
+    /// Manage the sending limits of accounts, and hold, release or purge their outgoing mail
+    #[command(subcommand)]
+    Sender(sending::SenderCommand),
     /// List and end the sessions of logged-in clients
     #[command(subcommand)]
     Session(session::SessionCommand),
@@ -145,6 +149,7 @@ impl Command {
                 Command::Queue(command) => command.run(context).await,
                 Command::Srs(command) => command.run(context).await,
                 Command::Report(command) => command.run(context).await,
+                Command::Sender(command) => command.run(context).await,
                 Command::Session(command) => command.run(context).await,
                 Command::LoginBlock(command) => command.run(context).await,
                 Command::Import(command) => command.run(context).await,

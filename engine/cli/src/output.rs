@@ -43,6 +43,11 @@ impl Output {
         print_lines(&table(std::iter::once(header).chain(rows)))
     }
 
+    /// Begins a list that is printed in parts, because it may not fit into memory.
+    pub(crate) fn pages<T>(self, columns: &[Column<T>]) -> Pages<'_, T> {
+        Pages { output: self, columns, is_empty: true }
+    }
+
     /// Prints one line for each field that is not empty, or a JSON object.
     pub(crate) fn fields<T: Serialize>(self, value: &T, fields: &[Column<T>]) -> Result<(), CliError> {
         if self.json {
@@ -67,6 +72,34 @@ impl Output {
     /// Fails if standard output cannot be written.
     pub fn line(self, text: &str) -> Result<(), CliError> {
         if self.json { Ok(()) } else { print_lines(&[sanitize(text)]) }
+    }
+}
+
+/// A list that is printed in parts: one table for each part, or a single JSON array.
+pub(crate) struct Pages<'a, T> {
+    output: Output,
+    columns: &'a [Column<T>],
+    is_empty: bool,
+}
+
+impl<T: Serialize> Pages<'_, T> {
+    pub(crate) fn print(&mut self, items: &[T]) -> Result<(), CliError> {
+        if !self.output.json && !items.is_empty() {
+            return self.output.list(items, self.columns);
+        }
+        let mut out = std::io::BufWriter::new(std::io::stdout().lock());
+        for item in items {
+            writeln!(out, "{}", if std::mem::take(&mut self.is_empty) { "[" } else { "," })?;
+            serde_json::to_writer_pretty(&mut out, item).map_err(std::io::Error::from)?;
+        }
+        Ok(out.flush()?)
+    }
+
+    pub(crate) fn finish(self) -> Result<(), CliError> {
+        if !self.output.json {
+            return Ok(());
+        }
+        print_lines(&[if self.is_empty { "[]" } else { "\n]" }.to_owned()])
     }
 }
 

@@ -1,31 +1,64 @@
 //! `estafette queue`: manages the delivery queue.
+//!
+//! Lists are printed page by page, so the memory does not depend on the length of the queue.
 
-use crate::client::{PAGE, escape, with_query};
-use crate::output::{Column, bytes, optional, timestamp};
-use crate::{CliError, Context};
-use clap::Subcommand;
-use estafette_api_types as wire;
-use hyper::Method;
+use crate::client::{Client, PAGE, escape, with_query};
+use crate::output::{Column, bytes, joined, optional, timestamp};
+use crate::{CliError, Context, confirm};
+use clap::{Args, Subcommand};
+use estafette_api_types::{self as wire, QueueActionKind as Kind};
+use std::collections::BTreeSet;
 
 #[derive(Debug, Subcommand)]
 pub enum QueueCommand {
     /// List the queued messages
     List {
+        #[command(flatten)]
+        conditions: Conditions,
         /// List only messages whose sender or recipients contain this text
         #[arg(long, default_value = "")]
         search: String,
     },
-    /// Show a queued message with the last reply for each recipient
+    /// Show a queued message with the state of each recipient and the transcript of the last attempt
     Show {
-        /// The ID of the queue entry
+        /// The queue ID of the 250 reply, or the ID of a queue entry
         id: String,
     },
+    /// Keep messages in the queue until they are released; held messages do not expire
+    Hold {
+        #[command(flatten)]
+        selection: Selection,
+        /// The reason, which `queue show` prints
+        #[arg(long, default_value = "")]
+        reason: String,
+    },
+    /// Send held messages
+    Release(Selection),
     /// Attempt delivery now
-    Retry {
-        /// The ID of the queue entry
-        id: String,
+    Retry(Selection),
+    /// Send messages to another server; with --destination, only for the recipients in that domain
+    Reroute {
+        #[command(flatten)]
+        selection: Selection,
+        /// The next hop; the default port is 25
+        #[arg(long, value_name = "HOST[:PORT]", required_unless_present = "reset")]
+        to: Option<String>,
+        /// Use the normal route again
+        #[arg(long, conflicts_with = "to")]
+        reset: bool,
     },
-    /// Remove a message from the queue
+    /// Return messages to their senders; with --destination, only for the recipients in that domain
+    Bounce {
+        #[command(flatten)]
+        removal: Removal,
+        /// The explanation in the DSN
+        #[arg(long, default_value = "")]
+        reason: String,
+    },
+    /// Delete messages without a DSN; with --destination, only for the recipients in that domain
+    Delete(Removal),
+    /// The former name of `delete` and `bounce`
+    #[command(hide = true)]
     Cancel {
         /// The ID of the queue entry
         id: String,
@@ -35,72 +68,266 @@ pub enum QueueCommand {
     },
 }
 
+/// The conditions that a message must all meet.
+#[derive(Args, Debug, Default)]
+#[group(skip)]
+pub struct Conditions {
+    /// Select by queue ID, as in the 250 reply, or by the ID of a queue entry
+    id: Option<String>,
+    /// Select by envelope sender: an address, a domain, or <> for DSNs
+    #[arg(long)]
+    sender: Option<String>,
+    /// Select by the account that submitted the message: a username or an address
+    #[arg(long)]
+    account: Option<String>,
+    /// Select by the domain of a waiting recipient
+    #[arg(long, value_name = "DOMAIN")]
+    destination: Option<String>,
+    /// Select held messages
+    #[arg(long)]
+    held: bool,
+}
+
+/// The messages that an action applies to.
+#[derive(Args, Debug, Default)]
+pub struct Selection {
+    #[command(flatten)]
+    conditions: Conditions,
+    /// Select the whole queue
+    #[arg(long, required_unless_present_any = CONDITIONS, conflicts_with_all = CONDITIONS)]
+    all: bool,
+    /// Only count the selected messages
+    #[arg(long)]
+    dry_run: bool,
+}
+
+const CONDITIONS: [&str; 5] = ["id", "sender", "account", "destination", "held"];
+
+/// The messages to remove from the queue.
+#[derive(Args, Debug)]
+pub struct Removal {
+    #[command(flatten)]
+    selection: Selection,
+    /// Skip the confirmation, which every selection but an ID needs
+    #[arg(long)]
+    yes: bool,
+}
+
 const COLUMNS: [Column<wire::QueueEntry>; 7] = [
     ("ID", |v| v.id.clone()),
-    ("SENDER", |v| if v.sender.is_empty() { "<>".to_owned() } else { v.sender.clone() }),
+    ("SENDER", sender),
     ("RECIPIENTS", recipients),
     ("SIZE", |v| bytes(v.size)),
     ("QUEUED (UTC)", |v| timestamp(v.created_ms)),
     ("ATTEMPTS", |v| v.attempts.to_string()),
-    ("NEXT (UTC)", next_attempt),
+    ("NEXT (UTC)", |v| if v.hold.is_some() { "held".to_owned() } else { next_attempt(v.next_ms) }),
 ];
 
-const RECIPIENTS: [Column<wire::QueueRecipient>; 4] = [
+const FIELDS: [Column<wire::QueueEntry>; 9] = [
+    ("queue ID", |v| v.queue_id.clone()),
+    ("entry", |v| v.id.clone()),
+    ("sender", sender),
+    ("account", |v| v.username.clone().unwrap_or_else(|| optional(v.submitter))),
+    ("size", |v| bytes(v.size)),
+    ("queued (UTC)", |v| timestamp(v.created_ms)),
+    ("attempts", |v| v.attempts.to_string()),
+    ("next (UTC)", |v| optional(v.hold.is_none().then(|| next_attempt(v.next_ms)))),
+    ("held (UTC)", |v| {
+        optional(v.hold.as_ref().map(|hold| format!("{}: {}", timestamp(hold.since_ms), hold.reason)))
+    }),
+];
+
+const RECIPIENTS: [Column<wire::QueueRecipient>; 6] = [
     ("RECIPIENT", |v| v.address.clone()),
     ("STATE", |v| v.state.clone()),
+    ("REROUTED TO", |v| optional(v.route.as_ref())),
     ("LAST ATTEMPT (UTC)", |v| optional(v.last_attempt_ms.map(timestamp))),
+    ("CLASS", |v| optional(v.class.as_ref())),
     ("REPLY", |v| optional(v.last_reply.as_ref())),
 ];
 
-fn next_attempt(entry: &wire::QueueEntry) -> String {
-    let time = timestamp(entry.next_ms);
-    if time.is_empty() { "now".to_owned() } else { time }
+fn sender(entry: &wire::QueueEntry) -> String {
+    if entry.sender.is_empty() { "<>".to_owned() } else { entry.sender.clone() }
+}
+
+fn next_attempt(time_ms: u64) -> String {
+    if time_ms == 0 { "now".to_owned() } else { timestamp(time_ms) }
 }
 
 fn recipients(entry: &wire::QueueEntry) -> String {
-    match entry.recipients.as_slice() {
-        [] => String::new(),
-        [only] => only.address.clone(),
-        [first, rest @ ..] => format!("{} and {} more", first.address, rest.len()),
+    let waiting = entry.recipients.iter().find(|recipient| recipient.state == "waiting");
+    let shown = optional(waiting.or(entry.recipients.first()).map(|recipient| &recipient.address));
+    match entry.recipients.len() {
+        0 | 1 => shown,
+        count => format!("{shown} and {} more", count - 1),
     }
+}
+
+/// Renders a number of queue entries.
+pub(crate) fn messages(count: u64) -> String {
+    format!("{count} message{}", if count == 1 { "" } else { "s" })
+}
+
+/// Fails if a result lacks some shards.
+pub(crate) fn require_all_shards(missing: impl IntoIterator<Item = u32>) -> Result<(), CliError> {
+    let missing: BTreeSet<u32> = missing.into_iter().collect();
+    if missing.is_empty() { Ok(()) } else { Err(CliError::MissingShards { shards: joined(missing) }) }
 }
 
 impl QueueCommand {
     pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
-        let mut client = context.client().await?;
-        let path = |id: &str| format!("/queue/{}", escape(id));
-        match self {
-            QueueCommand::List { search } => {
-                let mut query = wire::QueueQuery { search, after: None, limit: Some(PAGE) };
-                let mut items = Vec::new();
-                loop {
-                    let page: wire::QueuePage = client.get(&with_query("/queue", &query)?).await?;
-                    query.after = page.items.last().map(|last| last.id.clone());
-                    items.extend(page.items);
-                    if !page.more || query.after.is_none() {
-                        return context.output.list(&items, &COLUMNS);
-                    }
-                }
+        let client = &mut context.client().await?;
+        let (action, is_confirmed) = match self {
+            QueueCommand::List { conditions, search } => {
+                return list(context, client, conditions, search).await;
             }
-            QueueCommand::Show { id } => {
-                let entry: wire::QueueEntry = client.get(&path(&id)).await?;
-                context.output.fields(&entry, &COLUMNS)?;
-                if context.output.is_json() {
-                    return Ok(());
-                }
-                context.output.line("")?;
-                context.output.list(&entry.recipients, &RECIPIENTS)
+            QueueCommand::Show { id } => return show(context, client, id).await,
+            QueueCommand::Hold { selection, reason } => {
+                (wire::QueueAction { reason, ..selection.action(Kind::Hold) }, true)
             }
-            QueueCommand::Retry { id } => {
-                let response: wire::Empty =
-                    client.call(Method::POST, &format!("{}/retry", path(&id))).await?;
-                context.output.done(&response, &format!("{id} is scheduled for immediate delivery"))
+            QueueCommand::Release(selection) => (selection.action(Kind::Release), true),
+            QueueCommand::Retry(selection) => (selection.action(Kind::Retry), true),
+            QueueCommand::Reroute { selection, to, .. } => {
+                (wire::QueueAction { host: to, ..selection.action(Kind::Reroute) }, true)
             }
+            QueueCommand::Bounce { removal, reason } => {
+                (wire::QueueAction { reason, ..removal.selection.action(Kind::Bounce) }, removal.yes)
+            }
+            QueueCommand::Delete(removal) => (removal.selection.action(Kind::Delete), removal.yes),
             QueueCommand::Cancel { id, bounce } => {
-                let response: wire::Empty =
-                    client.delete(&with_query(&path(&id), &wire::CancelQuery { bounce })?).await?;
-                context.output.done(&response, &format!("{id} was removed from the queue"))
+                let action = wire::QueueAction::new(if bounce { Kind::Bounce } else { Kind::Delete });
+                (wire::QueueAction { id: Some(id), ..action }, true)
             }
+        };
+        if !is_confirmed && !action.dry_run && action.id.is_none() {
+            let counted = perform(client, wire::QueueAction { dry_run: true, ..action.clone() }).await?;
+            if counted.matched == 0 {
+                return report(context, &action, counted);
+            }
+            confirm::ask(&format!("{} would be {}", messages(counted.matched), participle(action.action)))?;
+        }
+        report(context, &action, perform(client, action.clone()).await?)
+    }
+}
+
+impl Selection {
+    fn action(self, kind: Kind) -> wire::QueueAction {
+        let Selection { conditions: Conditions { id, sender, account, destination, held }, all, dry_run } =
+            self;
+        let held = held.then_some(true);
+        wire::QueueAction {
+            id,
+            sender,
+            account,
+            destination,
+            held,
+            all,
+            dry_run,
+            ..wire::QueueAction::new(kind)
         }
     }
+}
+
+fn participle(kind: Kind) -> &'static str {
+    match kind {
+        Kind::Hold => "held",
+        Kind::Release => "released",
+        Kind::Retry => "scheduled for immediate delivery",
+        Kind::Reroute => "rerouted",
+        Kind::Bounce => "bounced",
+        Kind::Delete => "deleted",
+    }
+}
+
+/// Repeats an action until it has covered the queue, and sums the results.
+async fn perform(
+    client: &mut Client,
+    mut action: wire::QueueAction,
+) -> Result<wire::QueueActionResult, CliError> {
+    let mut sum = wire::QueueActionResult::default();
+    loop {
+        let part: wire::QueueActionResult = client.post("/queue/actions", &action).await?;
+        sum.matched += part.matched;
+        sum.changed += part.changed;
+        sum.skipped += part.skipped;
+        sum.missing_shards.extend(part.missing_shards);
+        action.after = part.next;
+        if action.after.is_none() {
+            return Ok(sum);
+        }
+    }
+}
+
+fn report(
+    context: &Context,
+    action: &wire::QueueAction,
+    result: wire::QueueActionResult,
+) -> Result<(), CliError> {
+    let done = match action.dry_run {
+        true => format!("{} would be", messages(result.matched.saturating_sub(result.skipped))),
+        false => messages(result.changed),
+    };
+    let why = match action.action {
+        Kind::Hold => "already held",
+        Kind::Release => "not held, or held with the account; see `estafette sender release`",
+        _ => "held; see `estafette queue release`",
+    };
+    let skipped = optional((result.skipped > 0).then(|| format!("; {} skipped ({why})", result.skipped)));
+    context.output.done(&result, &format!("{done} {}{skipped}", participle(action.action)))?;
+    require_all_shards(result.missing_shards)
+}
+
+async fn list(
+    context: &Context,
+    client: &mut Client,
+    conditions: Conditions,
+    search: String,
+) -> Result<(), CliError> {
+    let Conditions { id, sender, account, destination, held } = conditions;
+    let (held, limit) = (held.then_some(true), Some(PAGE));
+    let mut query = wire::QueueQuery { search, id, sender, account, destination, held, after: None, limit };
+    let (mut pages, mut missing) = (context.output.pages(&COLUMNS), Vec::new());
+    let (mut count, mut held, mut size) = (0, 0, 0);
+    loop {
+        let page: wire::QueuePage = client.get(&with_query("/queue", &query)?).await?;
+        pages.print(&page.items)?;
+        count += page.items.len() as u64;
+        held += page.items.iter().filter(|entry| entry.hold.is_some()).count();
+        size += page.items.iter().map(|entry| entry.size).sum::<u64>();
+        missing.extend(page.missing_shards);
+        query.after = page.items.last().map(|last| last.id.clone());
+        if !page.more || query.after.is_none() {
+            break;
+        }
+    }
+    pages.finish()?;
+    context.output.line(&format!("{}, {held} held, {}", messages(count), bytes(size)))?;
+    require_all_shards(missing)
+}
+
+async fn show(context: &Context, client: &mut Client, id: String) -> Result<(), CliError> {
+    let output = context.output;
+    let entry: wire::QueueEntry = client.get(&format!("/queue/{}", escape(&id))).await?;
+    output.fields(&entry, &FIELDS)?;
+    if output.is_json() {
+        return Ok(());
+    }
+    output.line("")?;
+    output.list(&entry.recipients, &RECIPIENTS)?;
+    for wire::QueueTranscript { destination, time_ms, text } in &entry.transcripts {
+        output.line("")?;
+        output.line(&format!("Last attempt for {destination}, {} UTC:", timestamp(*time_ms)))?;
+        text.lines().try_for_each(|line| output.line(&format!("  {line}")))?;
+    }
+    if id.contains('-') {
+        return Ok(());
+    }
+    let query = wire::QueueQuery { id: Some(id), ..wire::QueueQuery::default() };
+    let all: wire::QueuePage = client.get(&with_query("/queue", &query)?).await?;
+    let others = joined(all.items.iter().map(|other| &other.id).filter(|other| **other != entry.id));
+    if !others.is_empty() {
+        output.line("")?;
+        output.line(&format!("Further recipients of this message are in the entries {others}"))?;
+    }
+    Ok(())
 }

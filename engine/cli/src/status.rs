@@ -4,7 +4,7 @@ use crate::output::{Column, bytes, joined, optional, timestamp, yes_no};
 use crate::{CliError, Context};
 use estafette_api_types as wire;
 
-const FIELDS: [Column<wire::NodeStatus>; 13] = [
+const FIELDS: [Column<wire::NodeStatus>; 15] = [
     ("host", |v| v.hostname.clone()),
     ("version", |v| v.version.clone()),
     ("process", |v| v.pid.to_string()),
@@ -15,6 +15,12 @@ const FIELDS: [Column<wire::NodeStatus>; 13] = [
     ("accounts", |v| v.accounts.to_string()),
     ("aliases", |v| v.aliases.to_string()),
     ("queue", |v| v.queue.to_string()),
+    ("held messages", |v| optional(Some(v.queue_held).filter(|count| *count > 0))),
+    ("held accounts", |v| {
+        optional(
+            (v.held_accounts > 0).then(|| format!("{}; see `estafette sender list --held`", v.held_accounts)),
+        )
+    }),
     ("disk", |v| optional(v.disk.as_ref().map(disk))),
     ("Bayes classifier", |v| classifier(&v.classifier)),
     ("accounts by shard", |v| {

@@ -36,12 +36,27 @@ pub use accept::{
 pub use loops::forwarding_headers;
 pub use report_address::{DMARC_REPORTS, ReportAddress, TLS_REPORTS};
 
-use estafette_types::{AccountId, Address};
+use estafette_types::{AccountId, Address, EnhancedStatus};
+
+/// The reason on a queue entry that is held because its submitter is. It is stored in rows.
+pub const ACCOUNT_HOLD: &str = "account hold";
 
 /// Observes the mail that users send to other servers.
 pub trait SentObserver: Send + Sync {
     /// A remote server accepted a message that `account` submitted for `to`. Must not block.
     fn sent(&self, account: AccountId, to: &Address);
+
+    /// Delivery of a message that `account` submitted for `to` failed permanently, with this reply.
+    /// Must not block.
+    fn failed(
+        &self,
+        _account: AccountId,
+        _to: &Address,
+        _code: u16,
+        _status: Option<EnhancedStatus>,
+        _text: &str,
+    ) {
+    }
 }
 
 impl std::fmt::Debug for dyn SentObserver {

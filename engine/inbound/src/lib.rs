@@ -20,6 +20,7 @@
 mod deliver;
 mod headers;
 mod large;
+mod limits;
 mod pipeline;
 mod replies;
 mod reports;
@@ -35,6 +36,7 @@ pub use settings::Settings;
 use estafette_antispam::Antispam;
 use estafette_auth::Authenticator;
 use estafette_delivery::Acceptor;
+use estafette_limits::Limiter;
 use estafette_mailstore::MailStore;
 use estafette_reactor::{Current, Listener, Sessions};
 use estafette_smtp::server::{ServerConfig, TlsMode};
@@ -58,6 +60,8 @@ pub struct Inbound {
     pub antispam: Arc<Antispam>,
     /// Takes DMARC and TLS reports, and counts messages for those that are sent.
     pub reports: Arc<estafette_reports::Reports>,
+    /// The sending limits of users.
+    pub limiter: Arc<Limiter>,
     /// Resolves recipients and delivers.
     pub acceptor: Acceptor,
 }

@@ -25,6 +25,8 @@ const KEPT_TARGETS_MAX: usize = 4096;
 #[derive(Default)]
 pub(crate) struct Transaction {
     pub(crate) greylist: MailTransaction,
+    /// The remote recipients so far, as the sending limits count them.
+    pub(crate) sending: estafette_limits::Counts,
     /// The first accepted recipients, in order.
     routes: Vec<(ForwardPath, Route)>,
     targets: usize,
@@ -85,12 +87,15 @@ impl Pipeline<'_> {
     ) -> Result<Vec<Reply>, Reply> {
         let mut content = self.receive(&transaction, partial, rest).await?;
         let recipients = self.resolve(transaction.routes);
+        let admission = self.admit(&recipients, size).await?;
         let scan = self.scan(&mut content, &recipients).await;
         let groups = self.decide(scan.as_deref(), &recipients, transaction.greylist)?;
         let variants = self.add_headers(content, scan.as_deref(), &groups).await?;
         let taken = self.take_reports(&variants, scan.as_deref()).await?;
+        let blob = variants.first().map(|variant| variant.blob.clone());
         let delivered = self.deliver(variants, scan.as_deref(), &recipients, &taken).await?;
         self.count_for_reports(scan.as_deref(), &groups, &delivered);
+        self.count(admission, blob.filter(|_| delivered.outcomes.iter().all(Outcome::is_done)), &recipients);
         self.record(scan, &groups, recipients, &delivered, size);
         Ok(self.reply(&delivered))
     }

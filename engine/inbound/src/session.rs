@@ -2,7 +2,7 @@
 
 use crate::large::Partial;
 use crate::pipeline::{Pipeline, Transaction};
-use crate::{Inbound, replies};
+use crate::{Inbound, limits, replies};
 use bytes::Bytes;
 use estafette_antispam::Caller;
 use estafette_auth::{Credentials, Outcome as Login, Purpose, SessionLogin};
@@ -149,6 +149,9 @@ impl SmtpService {
         if !self.inbound.mail.accepts_mail() {
             return Err(replies::disk_full());
         }
+        if let (Some(identity), Some(size)) = (identity, envelope.declared_size) {
+            self.inbound.check_sender_size(identity.account, &envelope.reverse_path, size)?;
+        }
         let (Some(identity), ReversePath::Address(address)) = (identity, &envelope.reverse_path) else {
             return Ok(());
         };
@@ -208,6 +211,7 @@ impl SmtpService {
         if !relay && self.inbound.acceptor.is_misused_srs(&envelope.reverse_path, &recipient.path) {
             return Err(replies::not_a_bounce());
         }
+        self.inbound.check_declared_size(&recipient.path, envelope, (self.kind, client))?;
         self.check_restrictions(recipient, envelope, client, targets).await?;
         // A report needs no room in the postmaster's mailbox.
         let sole = targets
@@ -216,6 +220,7 @@ impl SmtpService {
         if let Some(at) = sole.and_then(|sole| self.inbound.mail.account_ref(sole)) {
             self.check_quota(at, envelope.declared_size.unwrap_or(0)).await?;
         }
+        self.inbound.check_rate((&recipient.path, &route), client, &mut self.transaction.sending)?;
         self.transaction.accept(&recipient.path, route);
         Ok(())
     }
@@ -267,7 +272,11 @@ impl SmtpService {
 
     async fn deliver(&mut self, delivery: Delivery) -> Result<Vec<Reply>, Reply> {
         let began = Instant::now();
-        let Delivery { envelope, spool_handle, body, size, peer: client, .. } = delivery;
+        let Delivery { mut envelope, spool_handle, body, size, peer: client, .. } = delivery;
+        let oversized = match self.kind {
+            Kind::Lmtp => self.inbound.remove_oversized(&mut envelope, size),
+            Kind::Mx | Kind::Submission => Vec::new(),
+        };
         let transaction = std::mem::take(&mut self.transaction);
         let (queue_id, partial) = self.resume(spool_handle)?;
         let pipeline = self.pipeline(&client, &envelope, &queue_id);
@@ -283,7 +292,7 @@ impl SmtpService {
         metrics::histogram!("estafette_smtp_message_duration_seconds", "listener" => self.name)
             .record(began.elapsed());
         metrics::counter!("estafette_smtp_message_bytes_total", "listener" => self.name).increment(size);
-        Ok(replies)
+        Ok(limits::merge_replies(oversized, replies))
     }
 
     /// The queue ID and the spooled beginning of a message; a new ID if it has no beginning yet.

@@ -21,6 +21,9 @@ async fn service(node: &TestNode) -> SmtpService {
     let cache = Arc::new(CredentialCache::new(&login).unwrap());
     let filter = estafette_antispam::Settings::default();
     let net = estafette_net::Net::new(&Default::default(), &Default::default()).unwrap();
+    let antispam =
+        Antispam::new(&filter, "mail.example.org", 1, Arc::clone(&mail), group.clone(), state).unwrap();
+    let usage = (group.clone(), estafette_limits::UsageView::default());
     let inbound = Arc::new(Inbound {
         settings: Settings::default(),
         hostname: "mail.example.org".into(),
@@ -40,7 +43,8 @@ async fn service(node: &TestNode) -> SmtpService {
             net,
             group.clone(),
         ),
-        antispam: Antispam::new(&filter, "mail.example.org", 1, Arc::clone(&mail), group, state).unwrap(),
+        limiter: estafette_limits::Limiter::new(&Default::default(), "", &mail, &antispam, usage),
+        antispam,
         acceptor: Acceptor::new(mail.locator().clone()),
         mail,
     });

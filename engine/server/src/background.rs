@@ -34,13 +34,14 @@ pub(crate) fn start(
         router: router.with_policy_folder(data.join("mta-sts")),
         schedule: config.queue.schedule(),
         leases: LeaseSettings { node: peers.id(), ..LeaseSettings::default() },
-        observer: Some(Arc::clone(antispam) as _),
         keyring: Some(Arc::clone(&services.keyring)),
+        observer: Some(Arc::clone(&services.limiter) as _),
     };
     let sender = Sender::new(mail.store().clone(), acceptor.clone(), Arc::clone(mail.wakeup()), settings)?;
     peers.start(tasks);
     tasks.spawn(services.net.resolver().clone().monitor());
     auth.start(tasks);
+    services.limiter.start(tasks);
     antispam.start(acceptor, tasks);
     services.reports.start(tasks);
     cluster.start(tasks);

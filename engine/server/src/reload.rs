@@ -59,6 +59,7 @@ impl Reloader {
         self.certificates.replace(certificates(&new, hostname, &self.data)?.0)?;
         self.queue.reload(new.relay.routing(hostname, &new.delivery)?, new.queue.schedule())?;
         self.services.auth.reload(new.login.clone());
+        self.services.limiter.reload(new.limits.clone());
         self.services.antispam.reload(new.filter.clone());
         self.services.reports.reload(new.reports.clone());
         self.protocols.reload(&self.services, &new);
@@ -81,6 +82,7 @@ fn reloadable(running: &Config, wanted: &Config) -> Config {
     let Config { smtp, imap, pop3, relay, delivery, queue, filter, login, tls, log, .. } = wanted.clone();
     let mut new = Config { smtp, imap, pop3, relay, delivery, queue, filter, ..running.clone() };
     (new.tls.certificates, new.log.filter) = (tls.certificates, log.filter);
+    new.limits.clone_from(&wanted.limits);
     (new.filter.ocr, new.filter.rules) = (running.filter.ocr.clone(), running.filter.rules.clone());
     new.filter.default_dns.clone_from(&running.dns.resolvers);
     new.reports = wanted.reports.clone();

@@ -9,6 +9,7 @@ use estafette_api::Services;
 use estafette_auth::{Authenticator, CredentialCache};
 use estafette_cluster::{ClusterController, Membership};
 use estafette_directory::DirectoryMachine;
+use estafette_limits::Limiter;
 use estafette_mailstore::MailStore;
 use estafette_peers::{FIRST_NODE, MeshNetwork, Network, Peers};
 use estafette_raft::{Group, GroupClient, GroupId, Machine, Node as RaftNode};
@@ -40,6 +41,7 @@ pub(crate) async fn open(
     let (directory, control) = (machine.view(), open_group(&raft, GroupId::CONTROL, machine, joined).await?);
     let machine = SharedStateMachine::default();
     let (failures, filter_state) = (machine.auth.view(), machine.antispam.view());
+    let usage = machine.limits.view();
     let shared_state = open_group(&raft, GroupId::SHARED_STATE, machine, joined).await?;
 
     let timeouts = config.cluster.timeouts();
@@ -83,6 +85,7 @@ pub(crate) async fn open(
             net.clone(),
             shared_state.clone(),
         ),
+        limiter: Limiter::new(&config.limits, &hostname, &mail, &antispam, (shared_state.clone(), usage)),
         cluster: ClusterController::new(settings, Arc::clone(&mail)),
         peers,
         mail,

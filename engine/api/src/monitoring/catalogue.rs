@@ -47,6 +47,7 @@ pub(super) const SECTIONS: &[(&str, &[Metric])] = &[
     ("Node", NODE),
     ("Sessions and logins", SESSIONS),
     ("Mail flow and queue", MAIL_FLOW),
+    ("Sending limits and holds", LIMITS),
     ("Spam filter", FILTER),
     ("Cluster and Raft", CLUSTER),
     ("Storage", STORAGE),
@@ -269,6 +270,24 @@ const MAIL_FLOW: &[Metric] = &[
         "DKIM signatures that were made. Each delivery attempt signs anew.",
     ),
     counter("estafette_auto_replies_total", &[], "Auto-replies that were generated."),
+];
+
+const LIMITS: &[Metric] = &[
+    counter(
+        "estafette_sending_limit_refusals_total",
+        &[("scope", &["account", "domain"])],
+        "Recipients and messages that were deferred because their sender had reached a sending limit.",
+    ),
+    gauge(
+        "estafette_held_accounts",
+        &[("origin", &["detection", "operator"])],
+        "Accounts whose outgoing mail is held, by who placed the hold. Every node reports the whole cluster.",
+    ),
+    counter(
+        "estafette_outgoing_scans_total",
+        &[("result", &["ham", "spam", "skipped"])],
+        "Outgoing messages to first-time recipients, by the score of their content. Under load, some are skipped.",
+    ),
 ];
 
 const FILTER: &[Metric] = &[

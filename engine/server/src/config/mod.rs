@@ -42,6 +42,7 @@ pub(crate) struct Config {
     pub(crate) queue: estafette_outbound::QueueSettings,
     pub(crate) dkim: estafette_signing::Settings,
     pub(crate) reports: estafette_reports::Settings,
+    pub(crate) limits: estafette_limits::Settings,
     pub(crate) storage: estafette_mailstore::Settings,
     pub(crate) raft: RaftConfig,
     pub(crate) cluster: estafette_peers::Settings,
@@ -310,6 +311,7 @@ impl Config {
         self.imap.validate()?;
         self.delivery.validate()?;
         self.login.validate()?;
+        self.limits.validate()?;
         self.storage.validate()?;
         let largest = self.smtp.max_message_size.max(self.imap.max_append_size);
         check_range(

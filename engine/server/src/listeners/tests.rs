@@ -155,6 +155,7 @@ async fn services(node: &TestNode, config: &Config) -> Services {
     let (peers, mail, machine) =
         (Arc::clone(&node.peers), Arc::clone(&node.mail), SharedStateMachine::default());
     let (failures, state) = (machine.auth.view(), machine.antispam.view());
+    let usage = machine.limits.view();
     let group = node.open(GroupId::SHARED_STATE, machine).await;
     let cache = Arc::new(CredentialCache::new(&config.login).unwrap());
     let cluster = estafette_cluster::Settings {
@@ -163,6 +164,9 @@ async fn services(node: &TestNode, config: &Config) -> Services {
         scrub_bytes_per_second: 0,
     };
     let net = estafette_net::Net::new(&config.dns, &config.egress).unwrap();
+    let antispam =
+        Antispam::new(&config.filter, "mail.example.org", 1, Arc::clone(&mail), group.clone(), state)
+            .unwrap();
     Services {
         certificates: estafette_acme::CertificateService::new(
             &config.acme,
@@ -180,15 +184,8 @@ async fn services(node: &TestNode, config: &Config) -> Services {
             group.clone(),
         ),
         auth: Authenticator::new(&config.login, cache, Arc::clone(&peers), group.clone(), failures).unwrap(),
-        antispam: Antispam::new(
-            &config.filter,
-            "mail.example.org",
-            1,
-            Arc::clone(&mail),
-            group.clone(),
-            state,
-        )
-        .unwrap(),
+        limiter: estafette_limits::Limiter::new(&config.limits, "", &mail, &antispam, (group.clone(), usage)),
+        antispam,
         cluster: ClusterController::new(cluster, Arc::clone(&mail)),
         membership: Membership::new(Arc::clone(&peers), Arc::clone(&node.network), config.cluster.clone()),
         peers,

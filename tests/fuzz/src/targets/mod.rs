@@ -9,6 +9,7 @@ mod directory_command_decode;
 mod dkim_key;
 mod dkim_sign;
 mod dns_policy;
+mod dsn_recipients;
 mod filter_message;
 mod imap_command;
 mod imap_framer;
@@ -55,6 +56,7 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("dkim_key", dkim_key::run),
     ("dkim_sign", dkim_sign::run),
     ("dns_policy", dns_policy::run),
+    ("dsn_recipients", dsn_recipients::run),
     ("filter_message", filter_message::run),
     ("imap_command", imap_command::run),
     ("imap_framer", imap_framer::run),

@@ -1,0 +1,166 @@
+//! Sending settings, limits and holds: `/domains/{domain}/sending` and `/senders`.
+
+use crate::nullable;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use utoipa::{IntoParams, ToSchema};
+
+/// A limit of a domain or an account, and its use.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct SendingLimit {
+    /// `messages_per_hour`, `messages_per_day`, `recipients_per_hour`, `recipients_per_day`,
+    /// `new_recipients_per_hour`, `new_recipients_per_day`, or for a domain `max_message_size`.
+    pub name: String,
+    /// The limit in force; `null` means unlimited.
+    pub limit: Option<u64>,
+    /// The highest value that a domain administrator may set; `null` means unlimited.
+    pub ceiling: Option<u64>,
+    /// Who set the limit in force: `default`, `operator` or `administrator`.
+    pub source: String,
+    /// The amount used in the last hour or 24 hours; `null` for the message size.
+    pub used: Option<u64>,
+}
+
+/// A requested limit: a positive number, `"default"` or `"unlimited"`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(untagged)]
+pub enum LimitValue {
+    /// A number of messages, recipients or bytes.
+    Number(u64),
+    /// A limit that is given by name.
+    Named(NamedLimit),
+}
+
+/// The named values of a [`LimitValue`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum NamedLimit {
+    /// The limit of the settings file. For a domain administrator, the operator's limit.
+    Default,
+    /// No limit.
+    Unlimited,
+}
+
+/// The sending settings of a domain.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct DomainSending {
+    /// The name of the domain.
+    pub domain: String,
+    /// The language of DSNs: `en` or `fr`.
+    pub language: String,
+    /// The source address pool; `null` for the default pool.
+    pub pool: Option<String>,
+    /// The mode of the published MTA-STS policy: `none`, `testing` or `enforce`.
+    pub mta_sts_mode: String,
+    /// How long other servers may cache that policy.
+    pub mta_sts_max_age_seconds: u32,
+    /// The limits on all accounts of the domain together.
+    pub limits: Vec<SendingLimit>,
+    /// Whether the limits on rates are enforced, by the setting `limits.enabled`.
+    pub enforced: bool,
+}
+
+/// The body of `PATCH /domains/{domain}/sending`.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct DomainSendingUpdate {
+    /// The language of DSNs: `en` or `fr`.
+    pub language: Option<String>,
+    /// The source address pool, or `null` for the default pool. Only operators may set it.
+    #[serde(deserialize_with = "nullable", skip_serializing_if = "Option::is_none")]
+    pub pool: Option<Option<String>>,
+    /// The mode of the published MTA-STS policy: `none`, `testing` or `enforce`.
+    pub mta_sts_mode: Option<String>,
+    /// How long other servers may cache that policy, up to one year.
+    pub mta_sts_max_age_seconds: Option<u32>,
+    /// New limits, by name. Only operators may exceed a limit's ceiling.
+    pub limits: BTreeMap<String, LimitValue>,
+}
+
+/// An account as a sender of mail to other servers.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct Sender {
+    /// The `id` of the account.
+    pub id: u64,
+    /// The username.
+    pub username: String,
+    /// The primary address.
+    pub address: Option<String>,
+    /// The hold on its outgoing mail, if any.
+    pub hold: Option<SendingHold>,
+    /// Its mail in the last hour.
+    pub hour: SentCounts,
+    /// Its mail in the last 24 hours.
+    pub day: SentCounts,
+    /// The most first-time recipients on one earlier day.
+    pub busiest_day: u32,
+    /// Its own limits. Those of its domain apply as well.
+    pub limits: Vec<SendingLimit>,
+    /// Whether mail is counted and the limits are enforced, by the setting `limits.enabled`.
+    pub enforced: bool,
+}
+
+/// Counts of an account's mail to other servers.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct SentCounts {
+    /// Messages with at least one remote recipient.
+    pub messages: u32,
+    /// Their remote recipients.
+    pub recipients: u32,
+    /// The recipients that the account had not written to before.
+    pub new_recipients: u32,
+    /// The recipients that were refused permanently.
+    pub bounces: u32,
+    /// The first-time recipients of messages whose content scored as spam.
+    pub spam_recipients: u32,
+}
+
+/// A hold on the outgoing mail of an account.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct SendingHold {
+    /// The start of the hold, in milliseconds since the Unix epoch.
+    pub since_ms: u64,
+    /// Who placed it: a username, `console`, or `system` for hijack detection.
+    pub by: String,
+    /// The reason, with the figures that led to it.
+    pub reason: String,
+}
+
+/// Selects the senders to list.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, IntoParams)]
+#[serde(default, deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub struct SenderQuery {
+    /// Restricts the list to the accounts of this domain.
+    pub domain: Option<String>,
+    /// Restricts the list to held accounts.
+    pub held: bool,
+    /// The maximum number of accounts. The default and upper bound is 1,000.
+    pub limit: Option<usize>,
+}
+
+/// The body of `PATCH /senders/{account}`.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct SenderUpdate {
+    /// New limits, by name. Only operators may exceed a limit's ceiling.
+    pub limits: BTreeMap<String, LimitValue>,
+}
+
+/// The body of `PUT /senders/{account}/hold`.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct NewHold {
+    /// The reason, for other operators.
+    pub reason: String,
+}
+
+/// The effect of a hold, a release or a purge on the queue.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct SenderQueueChange {
+    /// The number of queue entries that this request changed.
+    pub entries: u64,
+    /// The shards that are unreachable. A hold or a release takes effect there when they return,
+    /// but a purge must be repeated.
+    pub missing_shards: Vec<u32>,
+}

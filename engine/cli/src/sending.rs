@@ -1,0 +1,280 @@
+//! `estafette sender` and `estafette domain sending`: sending limits, their use, and holds.
+
+use crate::account::AccountArgument;
+use crate::client::{Client, escape, with_query};
+use crate::output::{Column, bytes, limit, optional, timestamp};
+use crate::queue::{messages, require_all_shards};
+use crate::{CliError, Context, confirm, units};
+use clap::{Args, Subcommand};
+use estafette_api_types as wire;
+use hyper::Method;
+use std::collections::BTreeMap;
+
+#[derive(Debug, Subcommand)]
+pub enum SenderCommand {
+    /// List the held accounts, and the busiest senders of the last 24 hours
+    List {
+        /// List only the accounts of this domain
+        #[arg(long)]
+        domain: Option<String>,
+        /// List only held accounts
+        #[arg(long)]
+        held: bool,
+        /// The maximum number of accounts
+        #[arg(long, default_value = "50")]
+        limit: usize,
+    },
+    /// Show the limits of an account, their use, and the reason for a hold
+    Show(AccountArgument),
+    /// Change the limits of an account; omitted options are unchanged
+    Limit {
+        #[command(flatten)]
+        account: AccountArgument,
+        #[command(flatten)]
+        rates: Rates,
+    },
+    /// Keep the account's mail to other servers in the queue, including what is queued already
+    Hold {
+        #[command(flatten)]
+        account: AccountArgument,
+        /// The reason, for other operators
+        #[arg(long, default_value = "")]
+        reason: String,
+    },
+    /// End the hold on an account, and send its held mail
+    Release(AccountArgument),
+    /// Delete the queued mail of a held account without DSNs, and reset its counts; the hold stays
+    Purge {
+        #[command(flatten)]
+        account: AccountArgument,
+        /// Skip the confirmation
+        #[arg(long)]
+        yes: bool,
+    },
+}
+
+/// The limits on mail to other servers.
+#[derive(Args, Debug)]
+pub struct Rates {
+    /// Messages in an hour: a number, 'default' or 'unlimited'
+    #[arg(long, value_name = "LIMIT", value_parser = count)]
+    messages_per_hour: Option<wire::LimitValue>,
+    /// Messages in 24 hours
+    #[arg(long, value_name = "LIMIT", value_parser = count)]
+    messages_per_day: Option<wire::LimitValue>,
+    /// Recipients in an hour
+    #[arg(long, value_name = "LIMIT", value_parser = count)]
+    recipients_per_hour: Option<wire::LimitValue>,
+    /// Recipients in 24 hours
+    #[arg(long, value_name = "LIMIT", value_parser = count)]
+    recipients_per_day: Option<wire::LimitValue>,
+    /// First-time recipients in an hour
+    #[arg(long, value_name = "LIMIT", value_parser = count)]
+    new_recipients_per_hour: Option<wire::LimitValue>,
+    /// First-time recipients in 24 hours
+    #[arg(long, value_name = "LIMIT", value_parser = count)]
+    new_recipients_per_day: Option<wire::LimitValue>,
+}
+
+#[derive(Args, Debug)]
+pub struct DomainSending {
+    /// The name of the domain
+    name: String,
+    /// The language of DSNs
+    #[arg(long, value_parser = ["en", "fr"])]
+    language: Option<String>,
+    /// Send from this source address pool
+    #[arg(long, value_name = "NAME")]
+    pool: Option<String>,
+    /// Send from the default pool
+    #[arg(long, conflicts_with = "pool")]
+    no_pool: bool,
+    /// The mode of the domain's MTA-STS policy
+    #[arg(long, value_name = "MODE", value_parser = ["none", "testing", "enforce"])]
+    mta_sts: Option<String>,
+    /// How long other servers may cache that policy: seconds, or a duration such as 7d
+    #[arg(long, value_name = "DURATION", value_parser = seconds)]
+    mta_sts_max_age: Option<u32>,
+    /// The largest message to or from the domain: a size, or 'default'
+    #[arg(long, value_name = "SIZE", value_parser = size)]
+    max_message_size: Option<wire::LimitValue>,
+    #[command(flatten)]
+    rates: Rates,
+}
+
+fn limit_value(text: &str, number: impl Fn(&str) -> Result<u64, String>) -> Result<wire::LimitValue, String> {
+    match text.to_ascii_lowercase().as_str() {
+        "default" => Ok(wire::LimitValue::Named(wire::NamedLimit::Default)),
+        "unlimited" => Ok(wire::LimitValue::Named(wire::NamedLimit::Unlimited)),
+        _ => number(text).map(wire::LimitValue::Number),
+    }
+}
+
+fn count(text: &str) -> Result<wire::LimitValue, String> {
+    limit_value(text, |text| {
+        text.parse().map_err(|_| "expected a number, 'default' or 'unlimited'".to_owned())
+    })
+}
+
+fn size(text: &str) -> Result<wire::LimitValue, String> {
+    limit_value(text, units::size)
+}
+
+fn seconds(text: &str) -> Result<u32, humantime::DurationError> {
+    let with_unit =
+        |_| humantime::parse_duration(text).map(|time| time.as_secs().try_into().unwrap_or(u32::MAX));
+    text.parse().or_else(with_unit)
+}
+
+impl Rates {
+    fn by_name(self, size: Option<wire::LimitValue>) -> BTreeMap<String, wire::LimitValue> {
+        let all = [
+            ("messages_per_hour", self.messages_per_hour),
+            ("messages_per_day", self.messages_per_day),
+            ("recipients_per_hour", self.recipients_per_hour),
+            ("recipients_per_day", self.recipients_per_day),
+            ("new_recipients_per_hour", self.new_recipients_per_hour),
+            ("new_recipients_per_day", self.new_recipients_per_day),
+            ("max_message_size", size),
+        ];
+        all.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?))).collect()
+    }
+}
+
+const COLUMNS: [Column<wire::Sender>; 8] = [
+    ("USERNAME", |v| v.username.clone()),
+    ("ADDRESS", |v| optional(v.address.as_ref())),
+    ("MESSAGES", |v| v.day.messages.to_string()),
+    ("RECIPIENTS", |v| v.day.recipients.to_string()),
+    ("NEW", |v| v.day.new_recipients.to_string()),
+    ("BOUNCES", |v| v.day.bounces.to_string()),
+    ("SPAM", |v| v.day.spam_recipients.to_string()),
+    ("HELD SINCE (UTC)", |v| optional(v.hold.as_ref().map(|hold| timestamp(hold.since_ms)))),
+];
+
+const FIELDS: [Column<wire::Sender>; 9] = [
+    ("username", |v| v.username.clone()),
+    ("address", |v| optional(v.address.as_ref())),
+    ("outgoing mail", |v| if v.hold.is_some() { "held" } else { "not held" }.to_owned()),
+    ("held since (UTC)", |v| optional(v.hold.as_ref().map(|hold| timestamp(hold.since_ms)))),
+    ("held by", |v| optional(v.hold.as_ref().map(holder))),
+    ("reason", |v| optional(v.hold.as_ref().map(|hold| &hold.reason))),
+    ("bounces", |v| format!("{} in the last hour, {} in 24 hours", v.hour.bounces, v.day.bounces)),
+    ("spam", |v| format!("to {} new recipients in 24 hours", v.day.spam_recipients)),
+    ("busiest day", |v| format!("{} new recipients", v.busiest_day)),
+];
+
+const DOMAIN_FIELDS: [Column<wire::DomainSending>; 4] = [
+    ("domain", |v| v.domain.clone()),
+    ("DSN language", |v| v.language.clone()),
+    ("pool", |v| v.pool.clone().unwrap_or_else(|| "(default)".to_owned())),
+    ("MTA-STS", |v| format!("{}, max_age {}", v.mta_sts_mode, v.mta_sts_max_age_seconds)),
+];
+
+const LIMITS: [Column<wire::SendingLimit>; 4] = [
+    ("LIMIT", |v| v.name.replace('_', "-")),
+    ("USED", |v| optional(v.used)),
+    ("ALLOWED", |v| if v.used.is_some() { limit(v.limit) } else { limit(v.limit.map(bytes)) }),
+    ("SET BY", |v| v.source.clone()),
+];
+
+fn holder(hold: &wire::SendingHold) -> &str {
+    if hold.by == "system" { "hijack detection" } else { &hold.by }
+}
+
+fn print_limits(context: &Context, limits: &[wire::SendingLimit], enforced: bool) -> Result<(), CliError> {
+    if context.output.is_json() {
+        return Ok(());
+    }
+    context.output.line("")?;
+    context.output.list(limits, &LIMITS)?;
+    if enforced {
+        Ok(())
+    } else {
+        context.output.line("Rates are not limited, because limits.enabled is false.")
+    }
+}
+
+fn print_sender(context: &Context, sender: &wire::Sender) -> Result<(), CliError> {
+    context.output.fields(sender, &FIELDS)?;
+    print_limits(context, &sender.limits, sender.enforced)
+}
+
+fn path(account: &AccountArgument) -> String {
+    format!("/senders/{}", escape(&account.account))
+}
+
+impl SenderCommand {
+    pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
+        let mut client = context.client().await?;
+        let (change, sentence): (wire::SenderQueueChange, _) = match self {
+            SenderCommand::List { domain, held, limit } => {
+                let query = wire::SenderQuery { domain, held, limit: Some(limit) };
+                let page: wire::Page<wire::Sender> = client.get(&with_query("/senders", &query)?).await?;
+                context.output.list(&page.items, &COLUMNS)?;
+                return if page.more {
+                    context.output.line("Further accounts follow; raise --limit.")
+                } else {
+                    Ok(())
+                };
+            }
+            SenderCommand::Show(account) => {
+                return print_sender(context, &client.get(&path(&account)).await?);
+            }
+            SenderCommand::Limit { account, rates } => {
+                let update = wire::SenderUpdate { limits: rates.by_name(None) };
+                return print_sender(context, &client.patch(&path(&account), &update).await?);
+            }
+            SenderCommand::Hold { account, reason } => {
+                let change =
+                    client.put(&format!("{}/hold", path(&account)), &wire::NewHold { reason }).await?;
+                (change, format!("outgoing mail of {} is held", account.account))
+            }
+            SenderCommand::Release(account) => {
+                let change = client.delete(&format!("{}/hold", path(&account))).await?;
+                (change, format!("outgoing mail of {} is released", account.account))
+            }
+            SenderCommand::Purge { account, yes } => return purge(context, &mut client, &account, yes).await,
+        };
+        context.output.done(&change, &sentence)?;
+        require_all_shards(change.missing_shards)
+    }
+}
+
+async fn purge(
+    context: &Context,
+    client: &mut Client,
+    account: &AccountArgument,
+    yes: bool,
+) -> Result<(), CliError> {
+    let wire::Sender { username, hold, .. } = client.get(&path(account)).await?;
+    if !yes && hold.is_some() {
+        confirm::ask(&format!("all queued mail of {username} would be deleted"))?;
+    }
+    let query = wire::ConfirmQuery { confirm: username.clone() };
+    let change: wire::SenderQueueChange =
+        client.call(Method::POST, &with_query(&format!("{}/purge", path(account)), &query)?).await?;
+    let deleted = messages(change.entries);
+    let sentence = format!("{deleted} deleted; the hold lasts until `estafette sender release {username}`");
+    context.output.done(&change, &sentence)?;
+    require_all_shards(change.missing_shards)
+}
+
+impl DomainSending {
+    pub(super) async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+        let path = format!("/domains/{}/sending", escape(&self.name));
+        let update = wire::DomainSendingUpdate {
+            language: self.language,
+            pool: if self.no_pool { Some(None) } else { self.pool.map(Some) },
+            mta_sts_mode: self.mta_sts,
+            mta_sts_max_age_seconds: self.mta_sts_max_age,
+            limits: self.rates.by_name(self.max_message_size),
+        };
+        let sending: wire::DomainSending = match update == wire::DomainSendingUpdate::default() {
+            true => client.get(&path).await?,
+            false => client.patch(&path, &update).await?,
+        };
+        context.output.fields(&sending, &DOMAIN_FIELDS)?;
+        print_limits(context, &sending.limits, sending.enforced)
+    }
+}

@@ -1,0 +1,265 @@
+//! The replicated usage of accounts and domains: one part of the shared-state group.
+//!
+//! Each node proposes its counts in batches, one batch at a time. The machine remembers the last
+//! batch of each node, so a batch that is proposed again counts once. All rows are also held in
+//! memory.
+
+use crate::usage::{Counts, DAY_MS, Subject, Usage};
+use bytes::Bytes;
+use estafette_raft::{Context, Machine, MachineError};
+use estafette_storage::{BlobHash, Direction, Family, Key, Read, Transaction};
+use estafette_types::{AccountId, DomainId};
+use parking_lot::{RwLock, RwLockReadGuard};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::sync::Arc;
+
+/// The first byte of this machine's commands. A new format needs a new variant of [`Command`].
+const COMMAND: u8 = 9;
+const ROW_VERSION: u8 = 1;
+/// The first byte of this machine's keys.
+const PREFIX: u8 = b'~';
+
+/// The counts of one node since its previous batch.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Batch {
+    pub(crate) node: u64,
+    /// The node's clock in ms since 1970. It also identifies the batch among those of the node.
+    pub(crate) time_ms: u64,
+    pub(crate) counts: BTreeMap<Subject, Counts>,
+}
+
+/// The order of the variants and their fields is the log format.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Command {
+    Add(Batch),
+    /// Removes the last 24 hours of an account, also from the usage of its domain.
+    Forget {
+        account: AccountId,
+        domain: Option<DomainId>,
+    },
+}
+
+impl Command {
+    pub(crate) fn encode(&self) -> Vec<u8> {
+        // Serializing plain values into memory cannot fail. An empty command would be rejected.
+        postcard::to_extend(self, vec![COMMAND]).unwrap_or_default()
+    }
+}
+
+/// The value of a row. The order of the variants and their fields is the row format.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+enum Row {
+    Usage(Subject, Usage),
+    /// A node, and the time of its last batch.
+    LastBatch(u64, u64),
+}
+
+fn usage_key(subject: Subject) -> Vec<u8> {
+    match subject {
+        Subject::Account(account) => Key::new().u8(PREFIX).u8(b'a').u64(account.0).build(),
+        Subject::Domain(domain) => Key::new().u8(PREFIX).u8(b'd').u64(domain.0).build(),
+    }
+}
+
+/// A row to write, or to delete if it has no value.
+type Write = (Vec<u8>, Option<Row>);
+
+/// The machine's rows in memory.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(crate) struct State {
+    usage: BTreeMap<Subject, Usage>,
+    last_batches: BTreeMap<u64, u64>,
+}
+
+impl State {
+    pub(crate) fn usage(&self, subject: Subject) -> Option<&Usage> {
+        self.usage.get(&subject)
+    }
+
+    pub(crate) fn subjects(&self) -> impl Iterator<Item = Subject> {
+        self.usage.keys().copied()
+    }
+
+    /// Whether `batch` is the last one that was applied for its node.
+    pub(crate) fn includes(&self, batch: &Batch) -> bool {
+        self.last_batches.get(&batch.node) == Some(&batch.time_ms)
+    }
+
+    fn apply(&mut self, command: Command) -> Vec<Write> {
+        match command {
+            Command::Add(batch) if self.includes(&batch) => Vec::new(),
+            Command::Add(batch) => self.add(&batch),
+            Command::Forget { account, domain } => {
+                let (account, domain) = (Subject::Account(account), domain.map(Subject::Domain));
+                let recent = self.usage.get_mut(&account).map(Usage::take_recent).unwrap_or_default();
+                if let Some(usage) = domain.and_then(|domain| self.usage.get_mut(&domain)) {
+                    usage.subtract(&recent);
+                }
+                domain.into_iter().chain([account]).map(|subject| self.write(subject)).collect()
+            }
+        }
+    }
+
+    fn add(&mut self, batch: &Batch) -> Vec<Write> {
+        let mut changed: Vec<Subject> = batch.counts.keys().copied().collect();
+        // The first batch of a day also expires the subjects that have stopped sending.
+        let today = batch.time_ms / DAY_MS;
+        if self.last_batches.values().all(|time_ms| time_ms / DAY_MS != today) {
+            for (subject, usage) in &mut self.usage {
+                let before = usage.clone();
+                usage.expire(batch.time_ms);
+                changed.extend((before != *usage).then_some(*subject));
+            }
+        }
+        for (subject, counts) in &batch.counts {
+            self.usage.entry(*subject).or_default().add(batch.time_ms, *counts);
+        }
+        self.last_batches.insert(batch.node, batch.time_ms);
+        let key = Key::new().u8(PREFIX).u8(b'n').u64(batch.node).build();
+        let last = (key, Some(Row::LastBatch(batch.node, batch.time_ms)));
+        changed.into_iter().map(|subject| self.write(subject)).chain([last]).collect()
+    }
+
+    /// Returns the row of a subject. An empty history is dropped.
+    fn write(&mut self, subject: Subject) -> Write {
+        if self.usage.get(&subject).is_some_and(Usage::is_empty) {
+            self.usage.remove(&subject);
+        }
+        (usage_key(subject), self.usage.get(&subject).map(|usage| Row::Usage(subject, usage.clone())))
+    }
+
+    fn insert(&mut self, row: Row) {
+        match row {
+            Row::Usage(subject, usage) => drop(self.usage.insert(subject, usage)),
+            Row::LastBatch(node, time_ms) => drop(self.last_batches.insert(node, time_ms)),
+        }
+    }
+}
+
+/// A read handle to the local replica of the usage.
+#[derive(Clone, Debug, Default)]
+pub struct UsageView(Arc<RwLock<State>>);
+
+impl UsageView {
+    pub(crate) fn read(&self) -> RwLockReadGuard<'_, State> {
+        self.0.read()
+    }
+}
+
+/// The state machine of the usage of accounts and domains.
+#[derive(Default)]
+pub struct UsageMachine {
+    view: UsageView,
+}
+
+impl UsageMachine {
+    /// Returns a handle that stays readable after the machine has been moved into its Raft group.
+    pub fn view(&self) -> UsageView {
+        self.view.clone()
+    }
+
+    /// Whether a command of the shared-state group is meant for this machine.
+    pub fn handles(command: &[u8]) -> bool {
+        command.first() == Some(&COMMAND)
+    }
+}
+
+fn decode<'a, T: Deserialize<'a>>(first: u8, bytes: &'a [u8]) -> Option<T> {
+    postcard::from_bytes(bytes.strip_prefix(&[first])?).ok()
+}
+
+impl Machine for UsageMachine {
+    fn apply(
+        &mut self,
+        _: &Context,
+        command: &[u8],
+        _: &[BlobHash],
+        tx: &mut Transaction,
+    ) -> Result<Bytes, MachineError> {
+        let command = decode(COMMAND, command).ok_or(MachineError::BadCommand { version: COMMAND })?;
+        let writes = self.view.0.write().apply(command);
+        for (key, row) in writes {
+            match row.map(|row| postcard::to_extend(&row, vec![ROW_VERSION])) {
+                Some(Ok(value)) => tx.put(Family::SharedState, key, value),
+                Some(Err(_)) => return Err(MachineError::Inconsistent("a row of usage cannot be encoded")),
+                None => tx.delete(Family::SharedState, key),
+            }
+        }
+        Ok(Bytes::new())
+    }
+
+    fn ranges(&self) -> Vec<(Family, Range<Vec<u8>>)> {
+        vec![(Family::SharedState, Key::new().u8(PREFIX).range())]
+    }
+
+    fn load(&mut self, rows: &dyn Read) -> Result<(), MachineError> {
+        let mut state = State::default();
+        for row in rows.scan(Family::SharedState, Key::new().u8(PREFIX).range(), Direction::Forward)? {
+            let row = row?;
+            let bad = || MachineError::BadRow { family: Family::SharedState, key: row.key.to_vec() };
+            state.insert(decode(ROW_VERSION, &row.value).ok_or_else(bad)?);
+        }
+        *self.view.0.write() = state;
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::usage::HISTORY_DAYS;
+
+    const ACCOUNT: Subject = Subject::Account(AccountId(7));
+    const COUNTS: Counts =
+        Counts { messages: 1, recipients: 2, new_recipients: 3, bounces: 4, spam_recipients: 5 };
+
+    fn batch(node: u64, time_ms: u64, subject: Subject) -> Command {
+        Command::Add(Batch { node, time_ms, counts: [(subject, COUNTS)].into() })
+    }
+
+    /// Applies the commands, and checks after each that the rows give the state in memory.
+    fn run(commands: impl IntoIterator<Item = Command>) -> State {
+        let (mut state, mut rows) = (State::default(), BTreeMap::new());
+        for command in commands {
+            rows.extend(state.apply(command));
+            let mut loaded = State::default();
+            rows.values().flatten().for_each(|row| loaded.insert(row.clone()));
+            assert_eq!(loaded, state);
+        }
+        state
+    }
+
+    #[test]
+    fn a_repeated_batch_counts_once() {
+        let state =
+            run([batch(1, 5, ACCOUNT), batch(2, 5, ACCOUNT), batch(1, 5, ACCOUNT), batch(1, 6, ACCOUNT)]);
+        assert_eq!(state.usage(ACCOUNT).unwrap().activity(6, 0).hour.messages, 3);
+    }
+
+    #[test]
+    fn idle_and_forgotten_subjects_are_removed() {
+        let other = Subject::Domain(DomainId(1));
+        let days = [2, HISTORY_DAYS].map(|days| batch(1, days * DAY_MS, other));
+        assert!(run([batch(1, 5, ACCOUNT)].into_iter().chain(days)).subjects().eq([other]));
+        let forget = Command::Forget { account: AccountId(7), domain: Some(DomainId(1)) };
+        assert!(run([batch(1, 5, ACCOUNT), batch(1, 6, other), forget]).subjects().eq([other]));
+    }
+
+    #[test]
+    fn commands_and_rows_keep_their_format() {
+        let forget = Command::Forget { account: AccountId(7), domain: Some(DomainId(3)) };
+        for (command, bytes) in
+            [(batch(1, 5, ACCOUNT), &[9, 0, 1, 5, 1, 0, 7, 1, 2, 3, 4, 5][..]), (forget, &[9, 1, 7, 1, 3])]
+        {
+            assert_eq!(command.encode(), bytes);
+            assert_eq!(decode(COMMAND, bytes), Some(command));
+            (0..bytes.len()).for_each(|end| assert_eq!(decode::<Command>(COMMAND, &bytes[..end]), None));
+        }
+        let usage = decode(ROW_VERSION, &[1, 0, 0, 7, 1, 0, 1, 2, 3, 4, 5, 0]);
+        let last = decode(ROW_VERSION, &[1, 1, 1, 5]);
+        let rows = [(b"~a\0\0\0\0\0\0\0\x07".to_vec(), usage), (b"~n\0\0\0\0\0\0\0\x01".to_vec(), last)];
+        assert_eq!(State::default().apply(batch(1, 5, ACCOUNT)), rows);
+    }
+}

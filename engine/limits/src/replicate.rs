@@ -1,0 +1,103 @@
+//! The counts of this node that the shared state does not have yet, and their replication.
+//!
+//! Invariant: a count is seen exactly once. It moves from `reserved` to `pending` to `proposed`,
+//! and readers ignore `proposed` from the moment at which the local replica includes it.
+
+use crate::Limiter;
+use crate::machine::{Batch, Command, State};
+use crate::usage::{Counts, Subject};
+use estafette_raft::{Error, Proposal};
+use estafette_storage::now_ms;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// The interval between batches, and so the most that a crash forgets.
+const FLUSH_INTERVAL: Duration = Duration::from_secs(1);
+/// The most subjects in one batch, which bounds the size of a log entry.
+const BATCH_SUBJECTS_MAX: usize = 10_000;
+
+/// Each map has at most one entry for each account and domain.
+#[derive(Default)]
+pub(crate) struct Unreplicated {
+    /// Messages that were admitted, and are being committed.
+    reserved: BTreeMap<Subject, Counts>,
+    pending: BTreeMap<Subject, Counts>,
+    /// Proposed again, unchanged, until it is committed.
+    proposed: Option<Batch>,
+    last_batch_ms: u64,
+}
+
+impl Unreplicated {
+    pub(crate) fn counts(&self, subject: Subject, replicated: &State) -> Counts {
+        let proposed = self.proposed.as_ref().filter(|batch| !replicated.includes(batch));
+        let maps = [&self.reserved, &self.pending].into_iter().chain(proposed.map(|batch| &batch.counts));
+        maps.filter_map(|map| map.get(&subject).copied()).fold(Counts::default(), Counts::plus)
+    }
+
+    pub(crate) fn subjects(&self) -> impl Iterator<Item = Subject> {
+        self.pending.keys().chain(self.proposed.iter().flat_map(|batch| batch.counts.keys())).copied()
+    }
+
+    pub(crate) fn reserve(&mut self, subject: Subject, counts: Counts) {
+        let reserved = self.reserved.entry(subject).or_default();
+        *reserved = reserved.plus(counts);
+    }
+
+    pub(crate) fn unreserve(&mut self, subject: Subject, counts: Counts) {
+        let left = self.reserved.remove(&subject).unwrap_or_default().minus(counts);
+        if left != Counts::default() {
+            self.reserved.insert(subject, left);
+        }
+    }
+
+    pub(crate) fn add(&mut self, subject: Subject, counts: Counts) {
+        let pending = self.pending.entry(subject).or_default();
+        *pending = pending.plus(counts);
+    }
+
+    /// The batch to propose: the previous one if its outcome is unknown.
+    fn next_batch(&mut self, node: u64, now_ms: u64) -> Option<Batch> {
+        if self.proposed.is_none() && !self.pending.is_empty() {
+            // The time identifies the batch, so it must differ from that of the previous one.
+            let time_ms = now_ms + u64::from(now_ms == self.last_batch_ms);
+            let counts = std::iter::from_fn(|| self.pending.pop_first()).take(BATCH_SUBJECTS_MAX).collect();
+            (self.proposed, self.last_batch_ms) = (Some(Batch { node, time_ms, counts }), time_ms);
+        }
+        self.proposed.clone()
+    }
+}
+
+/// Replicates the counts, and looks for hijacks among their accounts, until the node stops.
+pub(crate) async fn run(limiter: Arc<Limiter>) {
+    loop {
+        tokio::time::sleep(FLUSH_INTERVAL).await;
+        for subject in limiter.flush().await {
+            if let Subject::Account(account) = subject {
+                limiter.hold_if_suspected(account).await;
+            }
+        }
+    }
+}
+
+impl Limiter {
+    /// Proposes the counts that are not replicated yet, and returns whose they are. After an error
+    /// they are kept for the next call.
+    pub async fn flush(&self) -> Vec<Subject> {
+        let _flushing = self.flushing.lock().await;
+        let node = self.mail.peers().id().0;
+        let Some(batch) = self.unreplicated.lock().next_batch(node, now_ms()) else { return Vec::new() };
+        let subjects = batch.counts.keys().copied().collect();
+        if let Err(error) = self.propose(&Command::Add(batch)).await {
+            tracing::warn!(%error, "cannot replicate the counts of outgoing mail; will retry");
+            return Vec::new();
+        }
+        self.unreplicated.lock().proposed = None;
+        subjects
+    }
+
+    pub(crate) async fn propose(&self, command: &Command) -> Result<(), Error> {
+        let proposal = Proposal { command: command.encode().into(), blobs: Vec::new() };
+        self.shared_state.propose(proposal).await.map(drop)
+    }
+}

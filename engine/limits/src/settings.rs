@@ -1,0 +1,120 @@
+//! The `[limits]` section of the settings.
+
+use estafette_directory::{SendingLimit, UNLIMITED};
+use estafette_types::{Address, OutOfRange, TimeSpan, check_range};
+use serde::{Deserialize, Serialize};
+
+/// The default sending limits, and hijack detection. Only mail to other servers is counted. The
+/// value 0 disables a limit or a threshold.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Settings {
+    /// Count outgoing mail, enforce the limits on its rate, and detect hijacked accounts.
+    pub enabled: bool,
+    /// The most messages of one account in an hour.
+    pub account_messages_per_hour: u32,
+    /// The most messages of one account in 24 hours.
+    pub account_messages_per_day: u32,
+    /// The most recipients of one account in an hour.
+    pub account_recipients_per_hour: u32,
+    /// The most recipients of one account in 24 hours.
+    pub account_recipients_per_day: u32,
+    /// The most first-time recipients of one account in an hour.
+    pub account_new_recipients_per_hour: u32,
+    /// The most first-time recipients of one account in 24 hours.
+    pub account_new_recipients_per_day: u32,
+    /// The most messages of all accounts of a domain in an hour.
+    pub domain_messages_per_hour: u32,
+    /// The most messages of all accounts of a domain in 24 hours.
+    pub domain_messages_per_day: u32,
+    /// The most recipients of all accounts of a domain in an hour.
+    pub domain_recipients_per_hour: u32,
+    /// The most recipients of all accounts of a domain in 24 hours.
+    pub domain_recipients_per_day: u32,
+    /// The most first-time recipients of all accounts of a domain in an hour.
+    pub domain_new_recipients_per_hour: u32,
+    /// The most first-time recipients of all accounts of a domain in 24 hours.
+    pub domain_new_recipients_per_day: u32,
+    /// The first-time recipients in one hour that trigger a hold, unless the account's history
+    /// explains them.
+    pub hijack_new_recipients: u32,
+    /// The bounces that trigger a hold, if they also reach `hijack_bounce_percent`.
+    pub hijack_bounces: u32,
+    /// The share of recipients that must bounce for a hold, in percent. Range: 1 to 100.
+    pub hijack_bounce_percent: u32,
+    /// The first-time recipients of spam that trigger a hold.
+    pub hijack_spam_recipients: u32,
+    /// How long detection ignores an account after its release.
+    pub hijack_grace: TimeSpan,
+    /// The recipient of alerts about held accounts. If empty, the server's postmaster.
+    pub alert_address: String,
+}
+
+impl Default for Settings {
+    fn default() -> Settings {
+        Settings {
+            enabled: true,
+            account_messages_per_hour: 300,
+            account_messages_per_day: 1_000,
+            account_recipients_per_hour: 1_000,
+            account_recipients_per_day: 2_000,
+            account_new_recipients_per_hour: 300,
+            account_new_recipients_per_day: 500,
+            domain_messages_per_hour: 3_000,
+            domain_messages_per_day: 10_000,
+            domain_recipients_per_hour: 10_000,
+            domain_recipients_per_day: 20_000,
+            domain_new_recipients_per_hour: 3_000,
+            domain_new_recipients_per_day: 5_000,
+            hijack_new_recipients: 200,
+            hijack_bounces: 20,
+            hijack_bounce_percent: 30,
+            hijack_spam_recipients: 20,
+            hijack_grace: TimeSpan::hours(1),
+            alert_address: String::new(),
+        }
+    }
+}
+
+impl Settings {
+    /// The limit of an account that has none of its own. It may be [`UNLIMITED`].
+    pub fn account_default(&self, limit: SendingLimit) -> u64 {
+        unless_zero(match limit {
+            SendingLimit::MessagesPerHour => self.account_messages_per_hour,
+            SendingLimit::MessagesPerDay => self.account_messages_per_day,
+            SendingLimit::RecipientsPerHour => self.account_recipients_per_hour,
+            SendingLimit::RecipientsPerDay => self.account_recipients_per_day,
+            SendingLimit::NewRecipientsPerHour => self.account_new_recipients_per_hour,
+            SendingLimit::NewRecipientsPerDay => self.account_new_recipients_per_day,
+            SendingLimit::MessageSize => 0,
+        })
+    }
+
+    /// The limit of a domain that has none of its own. It may be [`UNLIMITED`].
+    pub fn domain_default(&self, limit: SendingLimit) -> u64 {
+        unless_zero(match limit {
+            SendingLimit::MessagesPerHour => self.domain_messages_per_hour,
+            SendingLimit::MessagesPerDay => self.domain_messages_per_day,
+            SendingLimit::RecipientsPerHour => self.domain_recipients_per_hour,
+            SendingLimit::RecipientsPerDay => self.domain_recipients_per_day,
+            SendingLimit::NewRecipientsPerHour => self.domain_new_recipients_per_hour,
+            SendingLimit::NewRecipientsPerDay => self.domain_new_recipients_per_day,
+            SendingLimit::MessageSize => 0,
+        })
+    }
+
+    /// Checks the ranges of all values.
+    ///
+    /// # Errors
+    /// [`OutOfRange`] for the first setting that is out of range.
+    pub fn validate(&self) -> Result<(), OutOfRange> {
+        let is_share = (1..=100).contains(&self.hijack_bounce_percent);
+        check_range("limits.hijack_bounce_percent", is_share, "between 1 and 100")?;
+        let is_address = self.alert_address.is_empty() || Address::parse(&self.alert_address).is_ok();
+        check_range("limits.alert_address", is_address, "an email address, or empty")
+    }
+}
+
+fn unless_zero(limit: u32) -> u64 {
+    if limit == 0 { UNLIMITED } else { limit.into() }
+}

@@ -1,0 +1,209 @@
+//! What an account or a domain has sent: counts in slots of five minutes for the last 24 hours, and
+//! the first-time recipients of each earlier day.
+//!
+//! A window consists of the current slot and its predecessors, so it is up to five minutes shorter
+//! than its name says. These types are stored in rows and in the Raft log.
+
+use estafette_directory::SendingLimit;
+use estafette_types::{AccountId, DomainId};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+const SLOT_MS: u64 = 5 * 60 * 1000;
+const HOUR_SLOTS: u64 = 12;
+const DAY_SLOTS: u64 = 24 * HOUR_SLOTS;
+pub(crate) const DAY_MS: u64 = DAY_SLOTS * SLOT_MS;
+/// How long the history lasts. It covers a quarterly mailing.
+pub(crate) const HISTORY_DAYS: u64 = 100;
+
+/// Whose mail is counted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub enum Subject {
+    /// The mail that an account submits.
+    Account(AccountId),
+    /// The mail that all accounts of a domain submit.
+    Domain(DomainId),
+}
+
+/// Counts of mail to other servers.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Counts {
+    /// Messages with at least one remote recipient.
+    pub messages: u32,
+    /// Their remote recipients.
+    pub recipients: u32,
+    /// The recipients that the sending account had not written to before.
+    pub new_recipients: u32,
+    /// The recipients that were refused permanently.
+    pub bounces: u32,
+    /// The first-time recipients of messages whose content scored as spam.
+    pub spam_recipients: u32,
+}
+
+impl Counts {
+    fn combine(self, other: Counts, with: fn(u32, u32) -> u32) -> Counts {
+        Counts {
+            messages: with(self.messages, other.messages),
+            recipients: with(self.recipients, other.recipients),
+            new_recipients: with(self.new_recipients, other.new_recipients),
+            bounces: with(self.bounces, other.bounces),
+            spam_recipients: with(self.spam_recipients, other.spam_recipients),
+        }
+    }
+
+    pub(crate) fn plus(self, other: Counts) -> Counts {
+        self.combine(other, u32::saturating_add)
+    }
+
+    pub(crate) fn minus(self, other: Counts) -> Counts {
+        self.combine(other, u32::saturating_sub)
+    }
+}
+
+/// The recent mail of an account or a domain.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Activity {
+    /// The last hour.
+    pub hour: Counts,
+    /// The last 24 hours.
+    pub day: Counts,
+    /// The most first-time recipients on one day before that.
+    pub busiest_day: u32,
+}
+
+impl Activity {
+    /// Adds mail that is sent now.
+    pub(crate) fn plus(self, now: Counts) -> Activity {
+        Activity { hour: self.hour.plus(now), day: self.day.plus(now), ..self }
+    }
+
+    /// The amount that counts against a limit; `None` if the limit is not a rate.
+    pub fn used(&self, limit: SendingLimit) -> Option<u32> {
+        Some(match limit {
+            SendingLimit::MessagesPerHour => self.hour.messages,
+            SendingLimit::MessagesPerDay => self.day.messages,
+            SendingLimit::RecipientsPerHour => self.hour.recipients,
+            SendingLimit::RecipientsPerDay => self.day.recipients,
+            SendingLimit::NewRecipientsPerHour => self.hour.new_recipients,
+            SendingLimit::NewRecipientsPerDay => self.day.new_recipients,
+            SendingLimit::MessageSize => return None,
+        })
+    }
+}
+
+/// The history of one [`Subject`].
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Usage {
+    /// By slot number since 1970.
+    slots: BTreeMap<u64, Counts>,
+    /// The first-time recipients of expired slots, by day since 1970.
+    days: BTreeMap<u64, u32>,
+}
+
+impl Usage {
+    pub(crate) fn is_empty(&self) -> bool {
+        self.slots.is_empty() && self.days.is_empty()
+    }
+
+    pub(crate) fn add(&mut self, time_ms: u64, counts: Counts) {
+        self.expire(time_ms);
+        let slot = self.slots.entry(time_ms / SLOT_MS).or_default();
+        *slot = slot.plus(counts);
+    }
+
+    /// Moves the slots that have left the 24-hour window into the history, and drops old history.
+    pub(crate) fn expire(&mut self, time_ms: u64) {
+        while let Some(first) = self.slots.first_entry()
+            && first.key().saturating_add(DAY_SLOTS) <= time_ms / SLOT_MS
+        {
+            let (slot, counts) = first.remove_entry();
+            if counts.new_recipients > 0 {
+                let day = self.days.entry(slot / DAY_SLOTS).or_default();
+                *day = day.saturating_add(counts.new_recipients);
+            }
+        }
+        self.days.retain(|day, _| day.saturating_add(HISTORY_DAYS) > time_ms / DAY_MS);
+    }
+
+    /// Removes all slots, so that they never become history, and returns them.
+    pub(crate) fn take_recent(&mut self) -> Usage {
+        Usage { slots: std::mem::take(&mut self.slots), days: BTreeMap::new() }
+    }
+
+    /// Subtracts the slots of `part`.
+    pub(crate) fn subtract(&mut self, part: &Usage) {
+        for (slot, counts) in &part.slots {
+            self.slots.entry(*slot).and_modify(|own| *own = own.minus(*counts));
+        }
+    }
+
+    /// Sums the windows that end at `now_ms`. Slots that began before `from_ms` count as history.
+    pub(crate) fn activity(&self, now_ms: u64, from_ms: u64) -> Activity {
+        let now = now_ms / SLOT_MS;
+        let (mut activity, mut earlier) = (Activity::default(), 0u32);
+        // A slot far in the future comes from a wrong clock, and must not block an account for long.
+        for (slot, counts) in self.slots.range(..=now + HOUR_SLOTS) {
+            let age = now.saturating_sub(*slot);
+            if age >= DAY_SLOTS || slot * SLOT_MS < from_ms {
+                earlier = earlier.saturating_add(counts.new_recipients);
+                continue;
+            }
+            activity.day = activity.day.plus(*counts);
+            if age < HOUR_SLOTS {
+                activity.hour = activity.hour.plus(*counts);
+            }
+        }
+        Activity { busiest_day: self.days.values().copied().fold(earlier, u32::max), ..activity }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const HOUR_MS: u64 = HOUR_SLOTS * SLOT_MS;
+    const START_MS: u64 = 20_000 * DAY_MS;
+
+    fn new(count: u32) -> Counts {
+        Counts { messages: 1, recipients: count, new_recipients: count, ..Counts::default() }
+    }
+
+    fn figures(usage: &Usage, now_ms: u64, from_ms: u64) -> (u32, u32, u32) {
+        let activity = usage.activity(now_ms, from_ms);
+        (activity.hour.new_recipients, activity.day.new_recipients, activity.busiest_day)
+    }
+
+    #[test]
+    fn counts_leave_the_hour_then_the_day_and_then_the_history() {
+        let mut usage = Usage::default();
+        usage.add(START_MS, new(7));
+        for (later_ms, expected) in
+            [(HOUR_MS - 1, (7, 7, 0)), (HOUR_MS, (0, 7, 0)), (DAY_MS - 1, (0, 7, 0)), (DAY_MS, (0, 0, 7))]
+        {
+            assert_eq!(figures(&usage, START_MS + later_ms, 0), expected);
+            usage.expire(START_MS + later_ms);
+            assert_eq!(figures(&usage, START_MS + later_ms, 0), expected);
+        }
+        usage.expire(START_MS + HISTORY_DAYS * DAY_MS);
+        assert!(usage.is_empty());
+    }
+
+    #[test]
+    fn released_mail_is_history_and_purged_mail_is_not() {
+        let (mut account, mut domain) = (Usage::default(), Usage::default());
+        account.add(START_MS, new(250));
+        domain.add(START_MS, new(260));
+        assert_eq!(figures(&account, START_MS + 2, START_MS + 1), (0, 0, 250));
+        domain.subtract(&account.take_recent());
+        assert_eq!(figures(&account, START_MS + 2, START_MS + 1), (0, 0, 0));
+        assert_eq!(figures(&domain, START_MS + 2, 0), (10, 10, 0));
+    }
+
+    #[test]
+    fn counts_from_a_clock_far_ahead_are_ignored() {
+        let mut usage = Usage::default();
+        usage.add(START_MS + 365 * DAY_MS, new(500));
+        usage.add(START_MS, new(1));
+        assert_eq!(figures(&usage, START_MS, 0), (1, 1, 0));
+    }
+}
