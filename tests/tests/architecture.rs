@@ -34,6 +34,7 @@ const EDGES: &[(&str, &str)] = &[
     // Engine, layer 1.
     ("directory", "raft sieve storage types"),
     ("mailbox", "mime storage types"),
+    ("msglog", "storage types"),
     ("filter", "message mime"),
     ("reactor", "machine proxy types"),
     ("mesh", ""),
@@ -44,14 +45,14 @@ const EDGES: &[(&str, &str)] = &[
     ("peers", "directory mesh raft storage types"),
     ("web", "directory types"),
     // Layer 3.
-    ("mailstore", "directory mailbox mesh mime peers queue raft storage types"),
+    ("mailstore", "directory mailbox mesh mime peers queue msglog raft storage types"),
     ("acme", "api-types directory net peers raft reactor types"),
     // Layer 4.
     ("auth", "directory peers raft reactor storage types"),
-    ("delivery", "directory filter machine mailbox mailstore mime queue raft sieve srs storage types"),
+    ("delivery", "directory filter machine mailbox mailstore mime queue msglog raft sieve srs storage types"),
     ("signing", "directory dkim net peers srs storage types"),
     // Layer 5.
-    ("antispam", "delivery directory filter mailbox mailstore mime queue raft sieve smtp storage types"),
+    ("antispam", "delivery directory filter mailbox mailstore mime queue msglog raft sieve smtp storage types"),
     (
         "outbound",
         "delivery directory dkim mailbox mailstore message mime net queue raft signing smtp storage types",
@@ -65,7 +66,7 @@ const EDGES: &[(&str, &str)] = &[
     // Layer 6.
     (
         "inbound",
-        "antispam auth delivery directory filter machine limits mailbox mailstore message queue raft reactor reports smtp storage types",
+        "antispam auth delivery directory filter machine limits mailbox mailstore message queue msglog raft reactor reports smtp storage types",
     ),
     (
         "access",
@@ -75,7 +76,7 @@ const EDGES: &[(&str, &str)] = &[
         "api",
         "acme proxy reactor web \
         antispam api-types auth cluster delivery directory filter limits mailbox \
-        mailstore mesh net peers queue raft reports sieve signing smtp storage types",
+        mailstore mesh net peers queue msglog raft reports sieve signing smtp storage types",
     ),
     // The program.
     ("cli", "api-types mailfile types"),
@@ -84,7 +85,7 @@ const EDGES: &[(&str, &str)] = &[
         "server",
         "acme web \
         access antispam api api-types auth cli cluster delivery directory \
-        filter-cli inbound limits mailstore net outbound peers raft reactor reports signing storage types",
+        filter-cli inbound limits mailstore net outbound peers msglog raft reactor reports signing storage types",
     ),
 ];
 

@@ -1,6 +1,6 @@
 //! Calls the external scanners: clamd for viruses, and the OCR program for text in images.
 
-use super::envelope_checks::Rejection;
+use super::envelope_checks::{Rejection, refuse};
 use super::stats::{count_result, waited};
 use super::{Caller, Group, ScanResult};
 use crate::Antispam;
@@ -36,7 +36,6 @@ impl Antispam {
     pub fn check_virus_scan(
         &self,
         caller: &Caller<'_>,
-        recipients: &[String],
         scan: &ScanResult,
         groups: &[Group],
     ) -> Result<(), Reply> {
@@ -51,8 +50,8 @@ impl Antispam {
         scan.results.iter().for_each(count_result);
         let found = scan.results.iter().find(|result| result.stage == ANTIVIRUS);
         let description = found.map(|result| result.description.clone()).unwrap_or_default();
-        let refused = Rejection { stage: ANTIVIRUS, description, reply, class: Class::Ham, is_traced: true };
-        Err(self.refuse(caller, recipients, refused))
+        let refused = Rejection { stage: ANTIVIRUS, description, reply, class: Class::Ham };
+        Err(refuse(caller, refused))
     }
 }
 

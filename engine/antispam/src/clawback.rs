@@ -9,6 +9,8 @@ use estafette_delivery::{Place, delivery_id};
 use estafette_filter::state::{Clawback, Event};
 use estafette_mailbox::{Action, Response};
 use estafette_mailstore::Error;
+use estafette_msglog::{Event as LogEvent, QueueId, Record, Status};
+use estafette_storage::now_ms;
 use estafette_types::AccountId;
 use futures_util::future::try_join_all;
 use futures_util::{StreamExt, stream};
@@ -57,8 +59,11 @@ impl Antispam {
         let moved: Vec<_> = moved.into_iter().flatten().flatten().collect();
         let moved_count = moved.len();
         metrics::counter!("estafette_filter_clawback_messages_total").increment(moved_count as u64);
-        if !moved.is_empty() {
-            self.publish(Event::Moved(moved));
+        for (account, message) in moved {
+            let (account, event) =
+                (AccountId(account), LogEvent::new(now_ms(), Status::Junk, "moved to Junk or quarantine"));
+            let shard = self.mail.account_ref(account).map(|at| at.shard);
+            self.mail.shards().recorder().record(shard, Record::moved(QueueId(message), account, event));
         }
         if let Some(error) = errors.into_iter().filter_map(Result::err).find(Error::is_transient) {
             tracing::warn!(%error, "retroactive junking failed, will retry");

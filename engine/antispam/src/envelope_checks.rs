@@ -6,19 +6,19 @@
 //!
 //! Allowlisted senders pass here, and are authenticated after DATA. A match on an account's own
 //! denylist does not reject: the message is treated as spam, so that a wrong entry can be noticed
-//! and corrected. Rejections are recorded as traces.
+//! and corrected. The reasons for a rejection are handed to the caller, for the message log.
 
-use super::{MailTransaction, PolicyOwner, ResolvedRecipient, spamtrap};
-use crate::Antispam;
+use super::{MailTransaction, PolicyOwner, ResolvedRecipient, greylist, spamtrap};
+use crate::{Antispam, encode_results, encode_verdict};
 use estafette_directory::{FilterScope, matches_entry};
-use estafette_filter::state::{ContactHash, Event, Outcome, Trace};
+use estafette_filter::state::ContactHash;
 use estafette_filter::verdict::{Class, DENYLIST, Effect, EffectivePolicy, StageResult, THRESHOLD, Verdict};
 use estafette_smtp::Reply;
-use estafette_storage::now_ms;
 use estafette_types::{Network, ReversePath};
 use std::collections::BTreeSet;
 use std::fmt::Display;
 use std::net::IpAddr;
+use std::sync::OnceLock;
 
 /// The SMTP client and its current transaction.
 pub struct Caller<'a> {
@@ -28,8 +28,18 @@ pub struct Caller<'a> {
     pub hello: &'a str,
     /// The envelope sender.
     pub sender: &'a ReversePath,
-    /// The queue ID of this delivery attempt.
-    pub trace: &'a str,
+    /// Receives the reasons if a check rejects or defers the mail.
+    pub refusal: &'a OnceLock<Refusal>,
+}
+
+/// The reasons for a rejection or deferral, in the encoding of the message log.
+pub struct Refusal {
+    /// The result of the stage that decided.
+    pub results: Vec<u8>,
+    /// The verdict.
+    pub verdict: Vec<u8>,
+    /// Whether that stage is greylisting.
+    pub is_greylisted: bool,
 }
 
 /// A rejection or deferral.
@@ -41,14 +51,27 @@ pub(crate) struct Rejection {
     pub(crate) reply: Reply,
     /// The classification that the trace shows.
     pub(crate) class: Class,
-    /// Whether a trace is recorded.
-    pub(crate) is_traced: bool,
 }
 
 impl Rejection {
     fn by_denylist(description: String, whom: impl Display) -> Rejection {
         let reply = Reply::new(550, (5, 7, 1), format!("{whom} rejected: Access denied"));
-        Rejection { stage: DENYLIST, description, reply, class: Class::Spam, is_traced: true }
+        Rejection { stage: DENYLIST, description, reply, class: Class::Spam }
+    }
+
+    /// Counts the rejection, and returns its reasons.
+    fn counted(&self) -> Refusal {
+        let Rejection { stage, description, class, .. } = self;
+        metrics::counter!("estafette_filter_envelope_rejections_total", "stage" => *stage).increment(1);
+        let (decided_by, reason) = (Some((*stage).to_owned()), description.clone());
+        let verdict = Verdict { class: *class, score: 0.0, threshold: THRESHOLD, decided_by, reason };
+        let effect = if *class == Class::Spam { Effect::Deny } else { Effect::Nothing };
+        let result = StageResult { stage: (*stage).to_owned(), effect, description: description.clone() };
+        Refusal {
+            results: encode_results(&[result]),
+            verdict: encode_verdict(&verdict, None),
+            is_greylisted: *stage == greylist::STAGE,
+        }
     }
 }
 
@@ -71,19 +94,19 @@ fn entry_for(client: IpAddr, list: &BTreeSet<String>) -> Option<&String> {
 }
 
 impl Antispam {
-    /// Returns whether a connecting client is accepted. `trace` generates the queue ID under which
-    /// a rejection is recorded.
-    pub fn check_client(&self, client: IpAddr, trace: impl FnOnce() -> String) -> bool {
+    /// Decides whether a connecting client is accepted.
+    ///
+    /// # Errors
+    /// The reasons for its rejection.
+    pub fn check_client(&self, client: IpAddr) -> Result<(), Refusal> {
         let config = self.settings();
         // Without quorum the denylist may be stale, and the node defers all mail anyway.
         if !config.enabled || !config.reject_at_connect || self.mail.peers().is_partitioned() {
-            return true;
+            return Ok(());
         }
-        let Some(refused) = self.denylisted_client(client) else { return true };
-        let caller = Caller { client, hello: "no HELO", sender: &ReversePath::Null, trace: &trace() };
+        let Some(refused) = self.denylisted_client(client) else { return Ok(()) };
         let description = format!("{}, which is rejected at connect", refused.description);
-        self.refuse(&caller, &[], Rejection { description, ..refused });
-        false
+        Err(Rejection { description, ..refused }.counted())
     }
 
     /// Applies the denylists, the spamtrap stage and greylisting to one RCPT command.
@@ -111,17 +134,7 @@ impl Antispam {
             }
             None => self.may_write(caller, transaction, &sender, recipient, resolved).await,
         };
-        may_write.map_err(|refused| self.refuse(caller, &[recipient.to_owned()], refused))
-    }
-
-    /// Counts a rejection, records its trace if required, and returns its reply.
-    pub(crate) fn refuse(&self, caller: &Caller<'_>, recipients: &[String], refused: Rejection) -> Reply {
-        metrics::counter!("estafette_filter_envelope_rejections_total", "stage" => refused.stage)
-            .increment(1);
-        if refused.is_traced {
-            self.trace_rejection(caller, recipients, &refused);
-        }
-        refused.reply
+        may_write.map_err(|refused| refuse(caller, refused))
     }
 
     /// Returns the entry of the cluster's allowlist that matches the client's IP address.
@@ -203,39 +216,10 @@ impl Antispam {
             SenderStatus::None
         }
     }
+}
 
-    fn trace_rejection(&self, caller: &Caller<'_>, recipients: &[String], refused: &Rejection) {
-        let verdict = Verdict {
-            class: refused.class,
-            score: 0.0,
-            threshold: THRESHOLD,
-            decided_by: Some(refused.stage.to_owned()),
-            reason: refused.description.clone(),
-        };
-        let outcome = |address: &String| Outcome {
-            address: address.clone(),
-            accounts: Vec::new(),
-            recipient_result: None,
-            verdict: verdict.clone(),
-            disposition: if refused.reply.code >= 500 { "rejected" } else { "deferred" }.to_owned(),
-        };
-        let trace = Trace {
-            id: caller.trace.to_owned(),
-            time_ms: now_ms(),
-            node: self.mail.peers().id().0,
-            client: format!("{} ({})", caller.client.to_canonical(), caller.hello),
-            sender: caller.sender.to_string(),
-            subject: String::new(),
-            message_id: String::new(),
-            size: 0,
-            delivery: None,
-            results: vec![StageResult {
-                stage: refused.stage.to_owned(),
-                effect: if refused.class == Class::Spam { Effect::Deny } else { Effect::Nothing },
-                description: refused.description.clone(),
-            }],
-            recipients: recipients.iter().map(outcome).collect(),
-        };
-        self.publish_rejection(Event::Traced { id: trace.id.clone(), trace: trace.encode() });
-    }
+/// Counts a rejection, leaves its reasons with the caller, and returns its reply.
+pub(crate) fn refuse(caller: &Caller<'_>, refused: Rejection) -> Reply {
+    let _ = caller.refusal.set(refused.counted());
+    refused.reply
 }

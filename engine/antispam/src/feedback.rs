@@ -2,8 +2,9 @@
 //! `$Junk` and `$NotJunk`, and releases from quarantine.
 //!
 //! Invariant: a report counts for or against a campaign, a domain or a checksum only if the account
-//! has a delivery receipt for exactly these bytes. Users can store any message with any headers, so
-//! other reports only train the classifier. Withdrawing one's own report needs no receipt.
+//! has a delivery receipt for exactly these bytes in the message log. Users can store any message
+//! with any headers, so other reports only train the classifier.
+//! Withdrawing one's own report needs no receipt.
 
 use super::scan::author_of;
 use crate::Antispam;
@@ -12,14 +13,14 @@ use estafette_delivery::compose::Text;
 use estafette_filter::bayes::Excerpt;
 use estafette_filter::network::is_domain;
 use estafette_filter::sketch::{Checksum, Checksums, counted_files};
-use estafette_filter::state::{Complaint, Event, Feedback, Scope, TraceKey};
+use estafette_filter::state::{Complaint, Event, Feedback, Scope};
 use estafette_filter::{Attachment, Message, READ_MAX_BYTES};
-use estafette_mailbox::{FlagChange, Keyword, MailboxRef, SpecialUse, read};
+use estafette_mailbox::{AccountRef, FlagChange, Keyword, MailboxRef, SpecialUse, read};
 use estafette_mailstore::{Error, FeedbackObserver};
-use estafette_storage::{BlobHash, Family, Read, now_ms};
+use estafette_msglog::QueueId;
+use estafette_storage::BlobHash;
 use estafette_types::{AccountId, UidSet};
 use std::sync::Arc;
-use std::time::Duration;
 
 /// The header that records the authenticated domain. A later spam report is charged to this domain.
 pub const AUTHENTICATED_DOMAIN_HEADER: &str = "X-Authenticated-Domain";
@@ -28,20 +29,13 @@ pub const AUTHENTICATED_DOMAIN_HEADER: &str = "X-Authenticated-Domain";
 const REPORTED_MAX: usize = 50;
 /// Smaller attachments (by encoded size) are too generic to be recorded as spam.
 const SIGNIFICANT_FILE_MIN_BYTES: usize = 256;
-/// The age up to which the delivery receipt of a message may still be on its way to this node.
-const RECEIPT_DELAY_MAX_MS: u64 = 30_000;
-/// The first pause before looking for a receipt again. It doubles, to about 25 seconds in total.
-const RECEIPT_PAUSE: Duration = Duration::from_millis(100);
-const RECEIPT_RETRIES: u32 = 8;
 
 /// A message in the mailbox of the account that reports it.
 #[derive(Clone, Copy)]
 struct Reported {
-    account: AccountId,
+    at: AccountRef,
     blob: BlobHash,
     size: u64,
-    /// The INTERNALDATE, which for a delivered message is the time of delivery.
-    date_ms: u64,
 }
 
 /// A user's feedback on messages.
@@ -138,49 +132,47 @@ impl Antispam {
         let uids: Vec<_> = uids.iter().take(REPORTED_MAX).collect();
         let messages = read::messages_of(self.mail.store(), at, &uids)?;
         for read::Message { row, .. } in &messages {
-            let date_ms = u64::try_from(row.internal_date_ms).unwrap_or(0);
-            let reported = Reported { account: at.owner().account, blob: row.blob, size: row.size, date_ms };
-            self.report(reported, marked, now_ms().abs_diff(date_ms) < RECEIPT_DELAY_MAX_MS)?;
+            self.report(Reported { at: at.owner(), blob: row.blob, size: row.size }, marked, None)?;
         }
         Ok(messages.len())
     }
 
-    /// Whether the filter has recorded the delivery of this message to this account.
-    fn has_receipt(&self, reported: Reported) -> Result<bool, Error> {
-        let keys = TraceKey::receipts(reported.account.0, &reported.blob.0, reported.date_ms);
-        let view = self.mail.store().view();
-        let rows = view.read_many(Family::SharedState, &keys)?;
-        Ok(rows.iter().any(Option::is_some))
-    }
-
-    /// Records a report in the background, once the receipt has arrived or is overdue.
-    fn report_later(self: Arc<Self>, reported: Reported, marked: Report) {
+    /// Records a report in the background, after asking all shards for the receipt. It lies in
+    /// another shard if the account has migrated, or if the message waited in a queue.
+    fn report_later(self: Arc<Self>, reported: Reported, marked: Report, id: QueueId) {
         tokio::spawn(async move {
-            for retry in 0..RECEIPT_RETRIES {
-                tokio::time::sleep(RECEIPT_PAUSE * (1 << retry)).await;
-                if !matches!(self.has_receipt(reported), Ok(false)) {
-                    break;
-                }
-            }
+            let has_receipt = self.mail.has_receipt(reported.at.account, id, &reported.blob.0).await;
             tokio::task::spawn_blocking(move || {
-                if let Err(error) = self.report(reported, marked, false) {
+                if let Err(error) = self.report(reported, marked, Some(has_receipt)) {
                     tracing::warn!(%error, "cannot train on a reported message");
                 }
             });
         });
     }
 
-    fn report(self: &Arc<Self>, reported: Reported, marked: Report, may_wait: bool) -> Result<(), Error> {
-        let Reported { account, blob, size, .. } = reported;
+    /// `has_receipt` is `None` if the message log has not been asked yet.
+    fn report(
+        self: &Arc<Self>,
+        reported: Reported,
+        marked: Report,
+        has_receipt: Option<bool>,
+    ) -> Result<(), Error> {
+        let Reported { at, blob, size } = reported;
+        let account = at.account;
         let pieces = self.mail.store().blob_with_len(blob, size).read(0..size.min(READ_MAX_BYTES as u64))?;
         let bytes = self.without_spam_tag(pieces);
         let message = Message::read(&bytes, size <= READ_MAX_BYTES as u64);
-        let has_receipt = self.has_receipt(reported)?;
-        // Every message that gets a receipt has a queue ID.
-        if !has_receipt && may_wait && message.field("X-Queue-ID").is_some() {
-            Arc::clone(self).report_later(reported, marked);
-            return Ok(());
-        }
+        // The queue ID leads to the receipt. A forged one leads to a receipt for other bytes.
+        let id = message.field("X-Queue-ID").and_then(|id| QueueId::parse(id.trim()));
+        let has_receipt = match (has_receipt, id) {
+            (Some(known), _) => known,
+            (None, None) => false,
+            (None, Some(id)) if self.mail.has_local_receipt(at, id, &blob.0) => true,
+            (None, Some(id)) => {
+                Arc::clone(self).report_later(reported, marked, id);
+                return Ok(());
+            }
+        };
         let (by, name) = (Scope::Account(account.0), Checksum::of(message.body()));
         let (is_spam, is_learned) = match marked {
             Report::Spam => (true, true),

@@ -5,7 +5,7 @@
 //! reputation is bad. Signatures are known only after DATA, so the decision waits until then for
 //! every sender that may turn out to be authenticated. All others are deferred at RCPT.
 
-use super::envelope_checks::{Caller, Rejection};
+use super::envelope_checks::{Caller, Rejection, refuse};
 use super::stats::{Run, waited};
 use crate::Antispam;
 use estafette_filter::evidence::AuthResult;
@@ -17,7 +17,7 @@ use estafette_smtp::Reply;
 use estafette_storage::now_ms;
 use std::time::Instant;
 
-const STAGE: &str = "greylist";
+pub(crate) const STAGE: &str = "greylist";
 /// The most recipients per transaction whose decision waits for DATA. Others are decided at RCPT.
 const POSTPONED_MAX: usize = 100;
 
@@ -36,8 +36,8 @@ enum Sender {
 pub struct MailTransaction {
     /// It is cached so that a DNS timeout is not repeated for each recipient.
     sender: Option<Sender>,
-    /// The recipients that are deferred after DATA unless the message is authenticated.
-    postponed: Vec<(String, Triplet)>,
+    /// The triplets that are deferred after DATA unless the message is authenticated.
+    postponed: Vec<Triplet>,
 }
 
 impl Antispam {
@@ -68,7 +68,7 @@ impl Antispam {
             transaction.sender != Some(Sender::Unauthenticated) && !self.has_bad_reputation(&domain);
         if may_be_exempt && !self.has_waited(&triplet) {
             if transaction.postponed.len() < POSTPONED_MAX {
-                transaction.postponed.push((recipient.to_owned(), triplet));
+                transaction.postponed.push(triplet);
                 return Ok(());
             }
             if is_authorized {
@@ -100,10 +100,9 @@ impl Antispam {
             return Ok(());
         }
         let mut reply = Ok(());
-        for (number, (recipient, triplet)) in transaction.postponed.into_iter().enumerate() {
+        for triplet in transaction.postponed {
             if let Err(refused) = self.check_triplet(triplet) {
-                let trace = format!("{}.{number}", caller.trace);
-                reply = Err(self.refuse(&Caller { trace: &trace, ..*caller }, &[recipient], refused));
+                reply = Err(refuse(caller, refused));
             }
         }
         reply
@@ -139,11 +138,11 @@ impl Antispam {
             GreylistStatus::New => {
                 self.publish_rejection(Event::Tried(triplet));
                 count("new");
-                Err(defer(self.settings().greylist_delay.millis().div_ceil(1000), true))
+                Err(defer(self.settings().greylist_delay.millis().div_ceil(1000)))
             }
             GreylistStatus::Waiting { left_ms } => {
                 count("pending");
-                Err(defer(left_ms.div_ceil(1000), false))
+                Err(defer(left_ms.div_ceil(1000)))
             }
         }
     }
@@ -182,8 +181,7 @@ fn count(state: &'static str) {
     metrics::counter!("estafette_greylist_checks_total", "result" => state).increment(1);
 }
 
-/// Only the first attempt (`is_new`) gets a trace.
-fn defer(seconds: u64, is_new: bool) -> Rejection {
+fn defer(seconds: u64) -> Rejection {
     let wait =
         if seconds > 90 { format!("{} minutes", seconds.div_ceil(60)) } else { format!("{seconds} seconds") };
     Rejection {
@@ -191,6 +189,5 @@ fn defer(seconds: u64, is_new: bool) -> Rejection {
         description: format!("the unknown sender was greylisted and may retry in {wait}"),
         reply: Reply::new(451, (4, 7, 1), format!("Greylisted, please try again in {wait}")),
         class: Class::Ham,
-        is_traced: is_new,
     }
 }

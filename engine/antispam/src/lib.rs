@@ -9,6 +9,7 @@
 //! - `feedback` trains the filter from users' spam and ham reports, and `implicit_ham` from the
 //!   mail that they send, answer and keep. `refit` rebuilds the classifier in the background.
 //! - `journal` and `replicate` carry events to the shared-state group, whose machine is `state`.
+//! - `logged` encodes results and verdicts for the message log.
 //! - `clawback`, `challenge` and `expiry` are background tasks on stored spam.
 //!
 //! Invariant: no failure here loses a message, or delays it beyond the stage's timeout.
@@ -31,6 +32,7 @@ mod feedback;
 mod greylist;
 mod implicit_ham;
 mod journal;
+mod logged;
 mod outgoing;
 mod policy;
 mod pool;
@@ -46,9 +48,10 @@ mod stats;
 
 pub use antivirus::Unscanned;
 pub use challenge::link_name;
-pub use envelope_checks::Caller;
+pub use envelope_checks::{Caller, Refusal};
 pub use feedback::{AUTHENTICATED_DOMAIN_HEADER, Report};
 pub use greylist::MailTransaction;
+pub use logged::{decode_results, decode_verdict, encode_results, encode_verdict};
 pub use policy::{Disposition, Group, PolicyOwner, ResolvedRecipient};
 pub use record::Record;
 pub use scan::{ScanInput, ScanResult};
@@ -210,7 +213,7 @@ impl Antispam {
             bulk_window_ms: self.settings().bulk_window.millis(),
             campaigns_max: self.settings().max_campaigns,
             grey_trusted_ms: self.settings().greylist_lifetime.millis(),
-            traces_ms: self.settings().trace_retention.millis(),
+            ..Limits::default()
         }
     }
 

@@ -1,47 +1,35 @@
-//! Records a delivered message in the shared state: its trace, its delivery receipts, its campaign
-//! and its sender's reputation.
+//! Records a delivered message in the shared state: its campaign and its sender's reputation.
 
 use crate::scan::CampaignRefs;
 use crate::stats::{count_result, count_verdict};
 use crate::{Antispam, Caller, ScanResult};
 use estafette_filter::stages::{self, Prospect};
-use estafette_filter::state::{
-    CampaignCopy, CampaignRef, DomainUpdate, Event, Outcome, Trace, TraceKey, Trigger,
-};
-use estafette_filter::verdict::{Class, EffectivePolicy, class_of};
-use estafette_storage::{BlobHash, now_ms};
+use estafette_filter::state::{CampaignCopy, CampaignRef, DomainUpdate, Event, Trigger};
+use estafette_filter::verdict::{Class, EffectivePolicy, Verdict, class_of};
 use estafette_types::AccountId;
 use std::collections::BTreeSet;
 
 /// What happened to a scanned message.
-pub struct Record {
+pub struct Record<'a> {
     /// The id of its delivery.
     pub message: [u8; 16],
-    /// Its size in bytes, as received.
-    pub size: u64,
     /// The accounts that count as its recipients; empty if nobody accepted it.
     pub accounts: Vec<u64>,
     /// Other accounts that received it through Bcc or a Sieve redirect.
     pub indirect: Vec<u64>,
-    /// Each account that the message was delivered to, with the hash of its copy.
-    pub copies: Vec<(u64, BlobHash)>,
-    /// The outcome for each recipient.
-    pub recipients: Vec<Outcome>,
+    /// The verdict for each recipient, with the local accounts that its address resolved to.
+    pub recipients: Vec<(&'a Verdict, &'a [u64])>,
 }
 
 impl Antispam {
     /// Counts a message in the metrics, and queues the events about it for replication.
-    pub fn record(&self, caller: &Caller<'_>, mut scan: ScanResult, record: Record) {
-        let Record { message, size, accounts, indirect, copies, recipients } = record;
+    pub fn record(&self, caller: &Caller<'_>, mut scan: ScanResult, record: Record<'_>) {
+        let Record { message, accounts, indirect, recipients } = record;
         let sender = caller.sender.to_string();
         scan.results.iter().for_each(count_result);
-        recipients.iter().for_each(|recipient| count_verdict(&recipient.verdict));
-        let is_ham = |recipient: &&Outcome| recipient.verdict.class == Class::Ham;
+        recipients.iter().for_each(|(verdict, _)| count_verdict(verdict));
+        let is_ham = |(verdict, _): &&(&Verdict, &[u64])| verdict.class == Class::Ham;
         let mut events = Vec::new();
-        if !copies.is_empty() {
-            let receipts = copies.iter().map(|(account, blob)| (*account, TraceKey::receipt(&blob.0)));
-            events.push(Event::Moved(receipts.collect()));
-        }
         if !accounts.is_empty() {
             if let Some(domain) =
                 scan.authenticated.clone().filter(|_| recipients.iter().all(|one| is_ham(&one)))
@@ -50,25 +38,13 @@ impl Antispam {
                 events.push(Event::Domain(DomainUpdate { domain, ham, complained: None }));
             }
             // A copy that was filed as spam at once needs no clawback.
-            let in_inbox = recipients.iter().filter(is_ham).flat_map(|one| &one.accounts);
+            let in_inbox = recipients.iter().filter(is_ham).flat_map(|(_, accounts)| *accounts);
             let in_inbox: BTreeSet<u64> = in_inbox.chain(&indirect).copied().collect();
             events.extend(self.campaign_events(&mut scan, &sender, message, &accounts, in_inbox));
         }
-        let trace = Trace {
-            id: caller.trace.to_owned(),
-            time_ms: now_ms(),
-            node: self.mail.peers().id().0,
-            client: format!("{} ({})", caller.client.to_canonical(), caller.hello),
-            sender,
-            subject: scan.subject,
-            message_id: scan.message_id,
-            size,
-            delivery: Some(message),
-            results: scan.results,
-            recipients,
-        };
-        events.push(Event::Traced { id: trace.id.clone(), trace: trace.encode() });
-        self.publish_all(events);
+        if !events.is_empty() {
+            self.publish_all(events);
+        }
     }
 
     /// Returns an event for each campaign of a message. It tells, for each account with a copy in

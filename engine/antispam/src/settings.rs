@@ -88,8 +88,6 @@ pub struct Settings {
     /// Defer mail with a 451 reply while clamd is unavailable. Otherwise the mail is delivered and
     /// marked as unscanned.
     pub antivirus_defer: bool,
-    /// How long message traces are kept for `estafette trace`. Range: 1d to 3650d.
-    pub trace_retention: TimeSpan,
     /// How long quarantined messages are kept. Range: 1d to 3650d.
     pub quarantine_retention: TimeSpan,
     /// The public base URL of the `http` listener, such as `https://mail.example.org`. If it is
@@ -135,7 +133,6 @@ impl Default for Settings {
             antivirus_max_size: Size::mib(25),
             antivirus_timeout: TimeSpan::seconds(30),
             antivirus_defer: false,
-            trace_retention: TimeSpan::days(30),
             quarantine_retention: TimeSpan::days(30),
             release_url: String::new(),
             allowlist_on_release: true,
@@ -162,7 +159,6 @@ impl Settings {
         check_range("filter.bulk_window", windows.contains(&self.bulk_window), "between 1h and 30d")?;
         let day = TimeSpan::days(1);
         check_range("filter.greylist_lifetime", self.greylist_lifetime >= day, "at least 1d")?;
-        check_range("filter.trace_retention", self.trace_retention >= day, "at least 1d")?;
         check_range("filter.quarantine_retention", self.quarantine_retention >= day, "at least 1d")?;
         let keeps_junk = self.junk_retention == TimeSpan::ZERO || self.junk_retention >= day;
         check_range("filter.junk_retention", keeps_junk, "at least 1d, or 0 to keep messages forever")?;

@@ -53,6 +53,5 @@ pub(crate) fn defer(client: IpAddr) -> Rejection {
         description: format!("the client {client} hit a spamtrap within the last 24 hours"),
         reply: Reply::new(451, (4, 7, 1), text),
         class: Class::Spam,
-        is_traced: true,
     }
 }

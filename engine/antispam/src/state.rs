@@ -18,7 +18,7 @@ pub(crate) fn encode_command(batch: &Batch) -> Vec<u8> {
     [&[COMMAND], batch.encode().as_slice()].concat()
 }
 
-/// The state machine of the greylist, campaigns, reputation, classifier and traces.
+/// The state machine of the greylist, campaigns, reputation and classifier.
 #[derive(Default)]
 pub struct StateMachine {
     state: StateView,

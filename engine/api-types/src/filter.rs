@@ -186,64 +186,7 @@ pub struct StageScore {
     pub description: String,
 }
 
-/// Selects message traces, which are ordered from newest to oldest.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, IntoParams)]
-#[serde(default, deny_unknown_fields)]
-#[into_params(parameter_in = Query)]
-pub struct TraceQuery {
-    /// A queue ID, a client IP address, or part of an address, `Message-ID` or subject.
-    pub search: String,
-    /// Omits messages from this time on, in milliseconds since the Unix epoch.
-    pub before_ms: Option<u64>,
-    /// The `next` cursor of the previous page.
-    pub from: Option<String>,
-    /// The maximum number of traces. The default is 100 and the upper bound 1,000.
-    pub limit: Option<usize>,
-    /// Stages, separated by commas. Adds the verdicts that would result without them.
-    pub without: String,
-}
-
-/// One page of traces. Each request scans a bounded number of messages, so a page can be empty
-/// although more follow.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
-pub struct TracePage {
-    /// The traces of this page.
-    pub items: Vec<Trace>,
-    /// Whether further pages follow.
-    pub more: bool,
-    /// The cursor to pass as `from` for the next page.
-    pub next: Option<String>,
-}
-
-/// The record of how an incoming message was filtered and delivered.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
-pub struct Trace {
-    /// The queue ID, as in the log and the `Received` header.
-    pub id: String,
-    /// The time of arrival, in milliseconds since the Unix epoch.
-    pub time_ms: u64,
-    /// The node that received the message.
-    pub node: u64,
-    /// The client's IP address and HELO name.
-    pub client: String,
-    /// The envelope sender.
-    pub sender: String,
-    /// The subject, possibly truncated.
-    pub subject: String,
-    /// The `Message-ID` header.
-    pub message_id: String,
-    /// The size in bytes.
-    pub size: u64,
-    /// The results of the stages.
-    pub results: Vec<StageResult>,
-    /// The recipients that the caller may see.
-    pub recipients: Vec<TraceRecipient>,
-    /// The verdicts without the stages named in the query, if it named any.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub what_if: Option<Vec<WhatIf>>,
-}
-
-/// The result of one stage in a [`Trace`].
+/// The result of one stage in a [`Trace`](crate::Trace).
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct StageResult {
     /// The name of the stage.
@@ -253,20 +196,6 @@ pub struct StageResult {
     pub effect: Effect,
     /// The result in words.
     pub description: String,
-}
-
-/// The outcome of a message for one recipient.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
-pub struct TraceRecipient {
-    /// The envelope address.
-    pub address: String,
-    /// A stage result for this recipient alone, which replaces the shared one.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub recipient_result: Option<StageResult>,
-    /// The verdict under the recipient's policy.
-    pub verdict: Verdict,
-    /// The action taken, such as `delivered to the inbox`.
-    pub disposition: String,
 }
 
 /// The classification of a message for one recipient.

@@ -32,6 +32,7 @@ mod filter;
 mod import;
 mod list;
 mod mailbox;
+mod message_log;
 mod plan;
 mod queue;
 mod report;
@@ -68,12 +69,15 @@ pub use domain::{
 pub use error::ErrorBody;
 pub use filter::{
     Advice, Class, Effect, EffectivePolicy, ExplainQuery, Explanation, FilterPolicy, FilterPolicyUpdate,
-    QuarantinedMessage, ReleaseForm, SpamAction, StageResult, StageScore, Trace, TracePage, TraceQuery,
-    TraceRecipient, Verdict, WhatIf,
+    QuarantinedMessage, ReleaseForm, SpamAction, StageResult, StageScore, Verdict, WhatIf,
 };
 pub use import::{BatchHeader, BatchQuery, ImportQuery, ImportedBatch, ImportedMessage};
 pub use list::{ConfirmQuery, Deletion, Empty, ListQuery, Page};
 pub use mailbox::{CreatedMailbox, Mailbox, MailboxList, NewMailbox};
+pub use message_log::{
+    DeliveryStatus, MessageOrigin, Statistics, StatisticsGrouping, StatisticsQuery, StatisticsRow, Trace,
+    TraceEvent, TracePage, TraceQuery, TraceRecipient,
+};
 pub use plan::{NewPlan, Plan, PlanUpdate};
 pub use queue::{
     CancelQuery, QueueAction, QueueActionKind, QueueActionResult, QueueEntry, QueueHold, QueuePage,

@@ -7,7 +7,6 @@ use estafette_directory::{
     AccountInfo, AliasInfo, DomainInfo, DomainSummary, Page, PlanInfo, QuotaChoice, Role, SpamMode, UsageInfo,
 };
 use estafette_filter::explain;
-use estafette_filter::state::Trace;
 use estafette_filter::verdict::{Class, Effect, EffectivePolicy, StageResult, Verdict, score_of};
 
 pub(super) fn page<T, U>(page: Page<T>, convert: fn(T) -> U) -> wire::Page<U> {
@@ -208,30 +207,6 @@ pub fn explanation(verdict: Verdict, results: &[StageResult], terms: &EffectiveP
     }
 }
 
-/// Converts a trace. The delivery ID and the account IDs of recipients are internal and left out.
-pub(super) fn trace(trace: Trace, what_if: Option<Vec<wire::WhatIf>>) -> wire::Trace {
-    let result = |result: StageResult| wire::StageResult {
-        stage: result.stage,
-        effect: effect(&result.effect),
-        description: result.description,
-    };
-    let recipients = trace.recipients.into_iter().map(|recipient| wire::TraceRecipient {
-        address: recipient.address,
-        verdict: verdict(recipient.verdict, recipient.recipient_result.as_ref(), &trace.results),
-        recipient_result: recipient.recipient_result.map(result),
-        disposition: recipient.disposition,
-    });
-    wire::Trace {
-        id: trace.id,
-        time_ms: trace.time_ms,
-        node: trace.node,
-        client: trace.client,
-        sender: trace.sender,
-        subject: trace.subject,
-        message_id: trace.message_id,
-        size: trace.size,
-        recipients: recipients.collect(),
-        results: trace.results.into_iter().map(result).collect(),
-        what_if,
-    }
+pub(super) fn stage_result(result: StageResult) -> wire::StageResult {
+    wire::StageResult { stage: result.stage, effect: effect(&result.effect), description: result.description }
 }

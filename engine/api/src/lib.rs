@@ -39,6 +39,7 @@ mod import;
 mod listen;
 mod login_blocks;
 mod mailboxes;
+mod message_log;
 mod migrations;
 mod monitoring;
 mod operators;
@@ -57,6 +58,7 @@ mod services;
 mod sessions;
 mod signing;
 mod socket;
+mod statistics;
 mod status;
 mod traces;
 mod user_rules;
@@ -262,6 +264,7 @@ fn directory_paths(api: &Api) -> Router<Api> {
         .route("/accounts/{account}/filter", get(filter::show_account).patch(filter::change_account))
         .route("/accounts/{account}/filter/training", delete(filter::reset_account_training))
         .route("/traces", get(traces::list))
+        .route("/statistics", get(statistics::show))
         .route("/accounts/{account}/mailboxes", get(mailboxes::list).post(mailboxes::create))
         .route("/accounts/{account}/messages", post(import::one))
         .route("/accounts/{account}/messages/batch", post(import::batch))

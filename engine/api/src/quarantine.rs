@@ -10,8 +10,9 @@ use axum::extract::State;
 use estafette_antispam::Report;
 use estafette_api_types as wire;
 use estafette_filter::Message;
-use estafette_filter::state::{Event, TraceKey};
 use estafette_mailbox::{AccountRef, Action, MailboxName, MailboxRef, MessageRow, Response, read};
+use estafette_msglog::{Event, QueueId, Record, Status};
+use estafette_storage::now_ms;
 use estafette_types::{Uid, UidSet};
 
 /// Only this much of a message is read to find its headers.
@@ -114,10 +115,13 @@ pub(super) async fn release_one(
     let action = Action::Move { from: quarantine.mailbox, to: inbox.mailbox, uids: UidSet::one(uid) };
     match api.mail.execute(at, action, Vec::new()).await? {
         (_, Response::Copied { to, .. }) if !to.is_empty() => {
-            let trace = header_bytes.and_then(|header| Message::read(&header, false).field("x-queue-id"));
-            if let Some(trace) = trace {
-                let release = (at.account.0, TraceKey::released(&trace));
-                api.antispam.publish(Event::Moved(vec![release]));
+            let id = header_bytes.and_then(|header| Message::read(&header, false).field("x-queue-id"));
+            if let Some(id) = id.and_then(|id| QueueId::parse(id.trim())) {
+                let event = Event::new(now_ms(), Status::Released, "released to the inbox");
+                api.mail
+                    .shards()
+                    .record_now(Some(at.shard), vec![Record::moved(id, at.account, event)])
+                    .await;
             }
             Ok((inbox, to))
         }

@@ -41,6 +41,7 @@ mod send_as;
 mod sending;
 mod session;
 mod signing;
+mod stats;
 mod status;
 mod trace;
 mod units;
@@ -127,7 +128,9 @@ pub enum Command {
     ///
     /// The exit status is 1 if the server is not running or does not accept mail.
     Status,
-    /// Show how a message was filtered and delivered
+    /// Show how much mail was received, sent, rejected and bounced
+    Stats(stats::StatsArguments),
+    /// Search the message log, and show what happened to each message
     Trace(trace::TraceArguments),
 }
 
@@ -155,6 +158,7 @@ impl Command {
                 Command::Import(command) => command.run(context).await,
                 Command::Audit(arguments) => arguments.run(context).await,
                 Command::Status => status::run(context).await,
+                Command::Stats(arguments) => arguments.run(context).await,
                 Command::Trace(arguments) => arguments.run(context).await,
             }
         })

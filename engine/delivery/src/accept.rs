@@ -9,6 +9,7 @@
 //! (unless the chunk is a single piece), into the write batch, and into RocksDB's memtable. A
 //! spooled message takes the same path while it arrives. Hashing takes one pass (decision 008).
 
+use crate::log::{Description, LogDetails};
 use crate::loops::Forwarded;
 use crate::plan::{self, Mailbox, Owners, Plan};
 use crate::user_rules::PendingReply;
@@ -22,6 +23,9 @@ use estafette_types::{AccountId, Address, Domain, DsnNotify, Envelope, ForwardPa
 use futures_util::future::join_all;
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
+
+/// The bit that sets the queue entries of auto-replies apart from the variants of their message.
+pub const AUTO_REPLY_PARTS: u32 = 1 << 31;
 
 /// A received message whose final SMTP reply has not been sent yet.
 #[derive(Clone, Debug)]
@@ -47,6 +51,8 @@ pub struct Incoming {
     /// The number of this variant of the message, from 0. Recipients with different dispositions
     /// get different variants, and each variant has its own queue entry.
     pub part: u32,
+    /// What the message log should know about the message.
+    pub log: LogDetails,
 }
 
 impl Incoming {
@@ -62,7 +68,16 @@ impl Incoming {
             may_auto_reply: false,
             may_forward: true,
             part: 0,
+            log: LogDetails::default(),
         }
+    }
+
+    /// Links a generated message to the queue ID of its cause in the message log, where `author`
+    /// sees it as its own mail.
+    #[must_use]
+    pub fn caused_by(mut self, message: [u8; 16], author: Option<AccountId>) -> Incoming {
+        (self.log.cause, self.log.author) = (Some(estafette_msglog::QueueId(message)), author);
+        self
     }
 }
 
@@ -193,6 +208,7 @@ struct Job<'a> {
     submitter: Option<AccountId>,
     body: NewBlob,
     options: Options,
+    log: Description,
 }
 
 impl Job<'_> {
@@ -327,9 +343,11 @@ impl Acceptor {
     async fn take(&self, mut incoming: Incoming, options: Options) -> Accepted {
         let forwarded = Forwarded::of(&incoming.body);
         let mut plan = self.plan(&mut incoming, &forwarded, &options);
+        let addressees = plan.addressees.clone();
         self.apply_user_rules(&incoming, &forwarded, &mut plan);
+        let log = self.describe(options.message, &mut incoming, &plan, &addressees);
         let Incoming { envelope, submitter, body, part, .. } = incoming;
-        let job = Job { part, envelope: &envelope, submitter, body, options };
+        let job = Job { part, envelope: &envelope, submitter, body, options, log };
         let mut mailboxes = std::mem::take(&mut plan.mailboxes);
         if job.body.is_spooled() {
             self.drop_over_quota(job.body.len(), &mut mailboxes, &mut plan);
@@ -350,8 +368,9 @@ impl Acceptor {
             plan.drop_failed(&mut BTreeMap::new());
         }
         let queued: Vec<_> = std::mem::take(&mut plan.outside).into_iter().chain(queued).collect();
-        if !queued.is_empty() {
-            self.enqueue(&job, queued, &failing, &mut plan).await;
+        let is_queued = !queued.is_empty() && self.enqueue(&job, queued, &failing, &mut plan).await;
+        if !is_queued && let Some(record) = job.log.of_rest(&[], &plan) {
+            Box::pin(self.shards().record_now(None, vec![record])).await;
         }
         let mut auto_replies = std::mem::take(&mut plan.auto_replies);
         auto_replies.retain(|due| plan.problems.get(due.owner).is_some_and(Option::is_none));
@@ -459,11 +478,12 @@ impl Acceptor {
         let (shard, mailboxes) = of_shard;
         let commands =
             mailboxes.iter().map(|mailbox| Command::new(mailbox.account, job.delivery(mailbox))).collect();
-        let bodies = vec![job.body.clone()];
-        let responses = match self.shards().deliveries(shard, commands, bodies, job.options.wait).await {
-            Ok(responses) => responses,
-            Err(error) => return vec![(shard, mailboxes, Err(error))],
-        };
+        let (bodies, record) = (vec![job.body.clone()], job.log.of_mailboxes(&mailboxes));
+        let responses =
+            match self.shards().deliveries(shard, commands, record, bodies, job.options.wait).await {
+                Ok(responses) => responses,
+                Err(error) => return vec![(shard, mailboxes, Err(error))],
+            };
         let is_moved = |(_, response): &(Mailbox, Response)| *response == Response::Refused(Refusal::Moved);
         let (moved, here): (Vec<_>, Vec<_>) = mailboxes.into_iter().zip(responses).partition(is_moved);
         let (mailboxes, responses) = here.into_iter().unzip();
@@ -476,6 +496,12 @@ impl Acceptor {
         let at = AccountRef { shard, account: mailbox.account };
         let (action, bodies) = (job.delivery(&mailbox), vec![job.body.clone()]);
         let response = self.locator.mailbox_within(at, action, bodies, job.options.wait).await;
+        if let Ok((home, response)) = &response
+            && problem(response).is_none()
+            && let Some(record) = job.log.of_mailboxes(std::slice::from_ref(&mailbox))
+        {
+            Box::pin(self.shards().record_now(Some(home.shard), vec![record])).await;
+        }
         (shard, vec![mailbox], response.map(|(_, response)| vec![response]))
     }
 
@@ -497,7 +523,7 @@ impl Acceptor {
                         let done = problem.is_none();
                         plan.settle(&mailbox.owners, problem);
                         metrics::counter!("estafette_local_deliveries_total").increment(1);
-                        tracing::debug!(delivery = %job.options.message, account = mailbox.account.0, done, "delivery");
+                        tracing::debug!(queue_id = %job.options.message, account = mailbox.account.0, done, "delivery");
                         let is_first = mailbox.filing.copy == 0;
                         let asks =
                             |owner: &&usize| done && is_first && plan::wants_success(job.envelope, **owner);
@@ -511,7 +537,7 @@ impl Acceptor {
                     }
                 }
                 Err(error) if error.is_shard_unavailable() => {
-                    tracing::warn!(delivery = %job.options.message, %shard, %error, "shard unavailable; delivery deferred to another shard's queue");
+                    tracing::warn!(queue_id = %job.options.message, %shard, %error, "shard unavailable; delivery deferred to another shard's queue");
                     failing.push(shard);
                     for mailbox in mailboxes {
                         let first = mailbox.owners.first().copied().unwrap_or(0);
@@ -531,24 +557,27 @@ impl Acceptor {
         (failing, queued)
     }
 
+    /// Returns whether the entry was committed.
     async fn enqueue(
         &self,
         job: &Job<'_>,
         queued: Vec<(NewRecipient, Owners)>,
         failing: &[ShardId],
         plan: &mut Plan,
-    ) {
+    ) -> bool {
+        let record = job.log.of_rest(&queued, plan);
         let (recipients, owners): (Vec<_>, Vec<_>) = queued.into_iter().unzip();
         let entry = job.entry(recipients);
         let bodies = vec![job.body.clone()];
-        let result = self.queue.enqueue_avoiding(entry, bodies, failing, job.options.wait).await;
+        let result = self.queue.enqueue_avoiding(entry, record, bodies, failing, job.options.wait).await;
         if let Err(error) = &result {
-            tracing::warn!(delivery = %job.options.message, %error, "cannot queue message");
+            tracing::warn!(queue_id = %job.options.message, %error, "cannot queue message");
         }
         let problem = result.err().map(fault);
         for owners in owners {
             plan.settle(&owners, problem.clone());
         }
+        problem.is_none()
     }
 
     /// Queues auto-replies on the shard of each replying account. A failure here does not affect
@@ -566,11 +595,11 @@ impl Acceptor {
             });
         }
         for (account, recipients) in by_account {
-            let id = job.options.message.derived("answers", &[low(account)]);
             let shard = self.directory().read().account(account).and_then(|account| account.shard);
-            let entry = NewQueueEntry { message: id.0, shard, ..job.entry(recipients) };
+            let entry =
+                NewQueueEntry { part: AUTO_REPLY_PARTS | low(account), shard, ..job.entry(recipients) };
             if let Err(error) = self.queue.enqueue(entry, vec![job.body.clone()]).await {
-                tracing::warn!(delivery = %job.options.message, %error, "cannot queue auto-reply");
+                tracing::warn!(queue_id = %job.options.message, %error, "cannot queue auto-reply");
             }
         }
     }

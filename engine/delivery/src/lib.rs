@@ -24,6 +24,7 @@
 
 mod accept;
 pub mod compose;
+mod log;
 mod loops;
 mod plan;
 mod report_address;
@@ -31,8 +32,10 @@ mod srs;
 pub mod user_rules;
 
 pub use accept::{
-    Accepted, Acceptor, Incoming, Outcome, Place, Problem, Route, delivery, delivery_id, problem,
+    AUTO_REPLY_PARTS, Accepted, Acceptor, Incoming, Outcome, Place, Problem, Route, delivery, delivery_id,
+    problem,
 };
+pub use log::{LogDetails, RecipientDetails, summary, summary_of_blob};
 pub use loops::forwarding_headers;
 pub use report_address::{DMARC_REPORTS, ReportAddress, TLS_REPORTS};
 

@@ -3,9 +3,11 @@
 //! A mailbox or address gets the message once, even if several recipients resolve to it.
 
 use crate::accept::{Place, Problem};
+use crate::log::party_via;
 use crate::user_rules::PendingReply;
 use estafette_directory::{Directory, Targets};
 use estafette_mailstore::NewRecipient;
+use estafette_msglog::Party;
 use estafette_queue::{FileTarget, LocalAction};
 use estafette_types::{
     AccountId, Address, Domain, DsnNotify, Envelope, ForwardPath, LocalPart, Recipient, ReversePath, ShardId,
@@ -45,6 +47,10 @@ pub(crate) struct Plan {
     pub(crate) auto_replies: Vec<PendingReply>,
     /// Accounts that get the message only through Bcc or a redirect.
     pub(crate) indirect: BTreeSet<AccountId>,
+    /// Recipients with the accounts whose Sieve scripts discarded the message.
+    pub(crate) discarded: Vec<(usize, AccountId)>,
+    /// Who has the message forwarded to each remote address.
+    pub(crate) forwarders: HashMap<Address, Party>,
     known_mailboxes: HashMap<AccountId, (ShardId, usize)>,
     known_addresses: HashMap<Address, usize>,
 }
@@ -146,6 +152,7 @@ impl Plan {
         }
         for target in &targets.outside {
             self.address(&target.address, true, recipient, owner);
+            self.forwarders.entry(target.address.clone()).or_insert_with(|| party_via(directory, target.via));
         }
         if let (true, ForwardPath::Address(address)) =
             (targets.mailboxes.is_empty() && targets.outside.is_empty(), &recipient.path)

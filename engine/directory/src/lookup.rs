@@ -210,6 +210,11 @@ impl Directory {
         (self.domains.len(), self.accounts.len(), self.aliases.len())
     }
 
+    /// All domains, in the order of their IDs.
+    pub fn all_domains(&self) -> impl Iterator<Item = &Arc<HostedDomain>> {
+        self.domains.values().map(|entry| &entry.record)
+    }
+
     /// All accounts, in arbitrary order.
     pub fn all_accounts(&self) -> impl Iterator<Item = &Arc<Account>> {
         self.accounts.values()

@@ -3,7 +3,8 @@
 //! `session` decides on AUTH, MAIL and RCPT. Every message then passes the one function in
 //! `pipeline`: receive, resolve, scan, decide, add headers, take reports, deliver, record, reply.
 //! `large` spools a message to disk while it arrives, before it enters that pipeline.
-//! `submission` checks the addresses that an authenticated user sends as.
+//! `submission` checks the addresses that an authenticated user sends as. `log` describes mail
+//! to the message log.
 //!
 //! Invariant: 250 is sent only after the message is durable for every recipient that it covers.
 //!
@@ -21,6 +22,7 @@ mod deliver;
 mod headers;
 mod large;
 mod limits;
+mod log;
 mod pipeline;
 mod replies;
 mod reports;

@@ -7,15 +7,17 @@ use crate::deliver::Delivered;
 use crate::large::{Partial, Prefix};
 use crate::{Inbound, replies};
 use bytes::Bytes;
-use estafette_antispam::{Caller, Group, MailTransaction, ResolvedRecipient, ScanInput, ScanResult};
+use estafette_antispam::{Caller, Group, MailTransaction, Refusal, ResolvedRecipient, ScanInput, ScanResult};
 use estafette_delivery::compose::Text;
 use estafette_delivery::{Outcome, Route};
 use estafette_directory::Targets;
+use estafette_msglog::{Message, QueueId};
 use estafette_raft::NewBlob;
 use estafette_smtp::Reply;
 use estafette_smtp::server::{Kind, Peer as Client};
 use estafette_types::{Envelope, ForwardPath};
 use std::net::IpAddr;
+use std::sync::OnceLock;
 
 /// The most targets whose routes a session keeps between RCPT and DATA. Further recipients are resolved
 /// again, so that a client cannot fill memory by naming large groups.
@@ -24,6 +26,8 @@ const KEPT_TARGETS_MAX: usize = 4096;
 /// What a session remembers from MAIL to the end of the message (RFC 5321 §3.3).
 #[derive(Default)]
 pub(crate) struct Transaction {
+    /// The queue ID, which is made when it is first needed.
+    pub(crate) id: Option<QueueId>,
     pub(crate) greylist: MailTransaction,
     /// The remote recipients so far, as the sending limits count them.
     pub(crate) sending: estafette_limits::Counts,
@@ -50,7 +54,13 @@ pub(crate) struct Pipeline<'a> {
     pub(crate) remote: IpAddr,
     pub(crate) client: &'a Client,
     pub(crate) envelope: &'a Envelope,
+    pub(crate) id: QueueId,
+    /// The displayed form of `id`.
     pub(crate) queue_id: &'a str,
+    /// The description for the message log, once the content has been scanned.
+    pub(crate) message: OnceLock<Message>,
+    /// The reasons of the filter, if it rejects or defers the message.
+    pub(crate) refusal: OnceLock<Refusal>,
 }
 
 /// The content of a received message.
@@ -89,11 +99,12 @@ impl Pipeline<'_> {
         let recipients = self.resolve(transaction.routes);
         let admission = self.admit(&recipients, size).await?;
         let scan = self.scan(&mut content, &recipients).await;
+        let message = self.message.get_or_init(|| self.describe(&content, scan.as_deref(), size));
         let groups = self.decide(scan.as_deref(), &recipients, transaction.greylist)?;
         let variants = self.add_headers(content, scan.as_deref(), &groups).await?;
         let taken = self.take_reports(&variants, scan.as_deref()).await?;
         let blob = variants.first().map(|variant| variant.blob.clone());
-        let delivered = self.deliver(variants, scan.as_deref(), &recipients, &taken).await?;
+        let delivered = self.deliver(variants, scan.as_deref(), &recipients, &taken, message).await;
         self.count_for_reports(scan.as_deref(), &groups, &delivered);
         self.count(admission, blob.filter(|_| delivered.outcomes.iter().all(Outcome::is_done)), &recipients);
         self.record(scan, &groups, recipients, &delivered, size);
@@ -209,7 +220,7 @@ impl Pipeline<'_> {
     ) -> Result<Vec<Group>, Reply> {
         let (antispam, sender) = (&self.inbound.antispam, self.envelope.reverse_path.to_string());
         let groups = antispam.decide(scan, &sender, &recipients.addresses, &recipients.resolved);
-        antispam.check_virus_scan(&self.caller(), &recipients.addresses, scan, &groups)?;
+        antispam.check_virus_scan(&self.caller(), scan, &groups)?;
         Ok(groups)
     }
 
@@ -235,6 +246,6 @@ impl Pipeline<'_> {
 
     pub(crate) fn caller(&self) -> Caller<'_> {
         let (hello, sender) = (&self.client.hello, &self.envelope.reverse_path);
-        Caller { client: self.remote, hello, sender, trace: self.queue_id }
+        Caller { client: self.remote, hello, sender, refusal: &self.refusal }
     }
 }

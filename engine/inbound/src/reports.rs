@@ -10,7 +10,7 @@ use estafette_smtp::server::Kind;
 use estafette_types::{ForwardPath, Recipient, ReversePath};
 
 /// What the message log says about a recipient whose message was taken.
-const STORED: &str = "stored as a DMARC or TLS report";
+pub(crate) const STORED: &str = "stored as a DMARC or TLS report";
 
 /// Returns the outcome that a recipient has unless its delivery gives another.
 pub(crate) fn outcome(taken: &[usize], index: usize) -> Outcome {

@@ -1,23 +1,24 @@
 //! Handles the commands of an SMTP, submission or LMTP session: AUTH, MAIL, RCPT and DATA.
 
 use crate::large::Partial;
+use crate::log::{NO_POSITION, Refused, new_queue_id};
 use crate::pipeline::{Pipeline, Transaction};
 use crate::{Inbound, limits, replies};
 use bytes::Bytes;
-use estafette_antispam::Caller;
+use estafette_antispam::{Caller, Refusal as Reasons};
 use estafette_auth::{Credentials, Outcome as Login, Purpose, SessionLogin};
 use estafette_delivery::ReportAddress;
 use estafette_directory::Targets;
 use estafette_machine::SpoolHandle;
 use estafette_mailbox::AccountRef;
+use estafette_msglog::QueueId;
 use estafette_reactor::{Peer, Protocol, Refusal, RevocationSignal, Service};
 use estafette_smtp::Reply;
 use estafette_smtp::server::{
     Delivery, Identity, Kind, Part, Peer as Client, Request, Response, ServerConfig, Session,
 };
-use estafette_storage::now_ms;
-use estafette_types::{Envelope, Recipient, ReversePath};
-use std::sync::Arc;
+use estafette_types::{Envelope, ForwardPath, Recipient, ReversePath};
+use std::sync::{Arc, OnceLock};
 use std::time::Instant;
 use tracing::Instrument;
 
@@ -37,17 +38,15 @@ impl Protocol for SmtpProtocol {
     }
 
     fn open(&self, peer: Peer) -> (Session, SmtpService) {
-        let mut service = SmtpService {
+        let service = SmtpService {
             name: self.name,
             kind: self.config.kind,
             inbound: Arc::clone(&self.inbound),
             peer,
             login: self.inbound.auth.new_session(Purpose::Other),
-            messages: 0,
             transaction: Transaction::default(),
         };
-        let is_welcome = self.config.kind != Kind::Mx
-            || self.inbound.antispam.check_client(peer.remote.ip(), || service.next_queue_id());
+        let is_welcome = self.config.kind != Kind::Mx || service.is_welcome();
         let config = Arc::clone(&self.config);
         (if is_welcome { Session::new(config) } else { Session::rejected(config) }, service)
     }
@@ -67,7 +66,6 @@ pub(crate) struct SmtpService {
     inbound: Arc<Inbound>,
     peer: Peer,
     login: SessionLogin,
-    messages: u32,
     transaction: Transaction,
 }
 
@@ -97,9 +95,20 @@ impl Service<Session> for SmtpService {
             Request::Mail { .. } | Request::Data { .. } if self.inbound.mail.peers().is_partitioned() => {
                 Response::Refused(replies::no_quorum())
             }
-            Request::Mail { envelope, peer } => accepted(self.mail(&envelope, peer.identity.as_ref()).await),
+            Request::Mail { envelope, peer } => {
+                let checked = self.mail(&envelope, peer.identity.as_ref()).await;
+                if let Err(reply) = &checked {
+                    self.log_refused(reply, (&envelope, &peer), vec![(NO_POSITION, None)], None);
+                }
+                accepted(checked)
+            }
             Request::Rcpt { recipient, envelope, peer } => {
-                let checked = self.rcpt(&recipient, &envelope, &peer).await;
+                let refusal = OnceLock::new();
+                let checked = self.rcpt(&recipient, &envelope, &peer, &refusal).await;
+                if let Err(reply) = &checked {
+                    let recipients = vec![(NO_POSITION, Some(&recipient.path))];
+                    self.log_refused(reply, (&envelope, &peer), recipients, refusal.get());
+                }
                 self.report_recipient(&recipient, &envelope, checked.as_ref().err());
                 accepted(checked)
             }
@@ -186,6 +195,7 @@ impl SmtpService {
             client = %self.peer.remote.ip().to_canonical(),
             listener = self.name,
             reply = reply.to_string(),
+            queue_id = self.transaction.id.map(tracing::field::display),
             sender = envelope.reverse_path.to_string(),
             recipient = recipient.path.to_string(),
             "recipient {result}"
@@ -197,6 +207,7 @@ impl SmtpService {
         recipient: &Recipient,
         envelope: &Envelope,
         client: &Client,
+        refusal: &OnceLock<Reasons>,
     ) -> Result<(), Reply> {
         let relay = client.identity.is_some();
         if self.kind == Kind::Mx && !relay {
@@ -212,7 +223,7 @@ impl SmtpService {
             return Err(replies::not_a_bounce());
         }
         self.inbound.check_declared_size(&recipient.path, envelope, (self.kind, client))?;
-        self.check_restrictions(recipient, envelope, client, targets).await?;
+        self.check_restrictions(recipient, envelope, client, targets, refusal).await?;
         // A report needs no room in the postmaster's mailbox.
         let sole = targets
             .sole()
@@ -232,13 +243,13 @@ impl SmtpService {
         envelope: &Envelope,
         client: &Client,
         targets: &Targets,
+        refusal: &OnceLock<Reasons>,
     ) -> Result<(), Reply> {
         if self.kind != Kind::Mx || client.identity.is_some() {
             return Ok(());
         }
         let sender = &envelope.reverse_path;
-        let trace = self.next_queue_id();
-        let caller = Caller { client: self.peer.remote.ip(), hello: &client.hello, sender, trace: &trace };
+        let caller = Caller { client: self.peer.remote.ip(), hello: &client.hello, sender, refusal };
         let leads = self.inbound.antispam.resolved_recipient(&recipient.path, targets);
         self.inbound
             .antispam
@@ -263,23 +274,26 @@ impl SmtpService {
         if !self.inbound.mail.accepts_mail() {
             return Err(replies::disk_full());
         }
-        let (queue_id, partial) = self.resume(part.spool_handle)?;
-        let pipeline = self.pipeline(&part.peer, &part.envelope, &queue_id);
+        let (id, partial) = (self.queue_id()?, resume(part.spool_handle)?);
+        let queue_id = id.to_string();
+        let pipeline = self.pipeline(&part.peer, &part.envelope, id, &queue_id);
         let partial = partial.unwrap_or(Partial::Header(Vec::new()));
-        let partial = pipeline.spool(partial, part.pieces, &self.transaction).await?;
-        Ok(SpoolHandle::new((queue_id, partial)))
+        let spooled = pipeline.spool(partial, part.pieces, &self.transaction).await;
+        spooled
+            .map(SpoolHandle::new)
+            .inspect_err(|reply| pipeline.log_refused(reply, 0..part.envelope.recipients.len()))
     }
 
     async fn deliver(&mut self, delivery: Delivery) -> Result<Vec<Reply>, Reply> {
         let began = Instant::now();
         let Delivery { mut envelope, spool_handle, body, size, peer: client, .. } = delivery;
+        let (id, partial) = (self.queue_id()?, resume(spool_handle)?);
         let oversized = match self.kind {
-            Kind::Lmtp => self.inbound.remove_oversized(&mut envelope, size),
+            Kind::Lmtp => self.remove_oversized(&mut envelope, &client, size),
             Kind::Mx | Kind::Submission => Vec::new(),
         };
-        let transaction = std::mem::take(&mut self.transaction);
-        let (queue_id, partial) = self.resume(spool_handle)?;
-        let pipeline = self.pipeline(&client, &envelope, &queue_id);
+        let (queue_id, transaction) = (id.to_string(), std::mem::take(&mut self.transaction));
+        let pipeline = self.pipeline(&client, &envelope, id, &queue_id);
         let span = tracing::info_span!("message", %queue_id);
         let replies = pipeline.run(transaction, partial, body, size).instrument(span).await;
         let code = match &replies {
@@ -288,38 +302,84 @@ impl SmtpService {
         };
         let labels = [("listener", self.name), ("result", result_label(code))];
         metrics::counter!("estafette_smtp_messages_total", &labels).increment(1);
-        let replies = replies?;
+        let replies =
+            replies.inspect_err(|reply| pipeline.log_refused(reply, 0..envelope.recipients.len()))?;
         metrics::histogram!("estafette_smtp_message_duration_seconds", "listener" => self.name)
             .record(began.elapsed());
         metrics::counter!("estafette_smtp_message_bytes_total", "listener" => self.name).increment(size);
         Ok(limits::merge_replies(oversized, replies))
     }
 
-    /// The queue ID and the spooled beginning of a message; a new ID if it has no beginning yet.
-    fn resume(&mut self, spool_handle: Option<SpoolHandle>) -> Result<(String, Option<Partial>), Reply> {
-        let Some(spool_handle) = spool_handle else { return Ok((self.next_queue_id(), None)) };
-        let (queue_id, partial) = *spool_handle.open::<(String, Partial)>().ok_or_else(replies::temporary)?;
-        Ok((queue_id, Some(partial)))
+    /// The queue ID of the current transaction.
+    fn queue_id(&mut self) -> Result<QueueId, Reply> {
+        let id = self.transaction.id.map_or_else(new_queue_id, Ok)?;
+        Ok(*self.transaction.id.insert(id))
     }
 
-    fn pipeline<'a>(&'a self, client: &'a Client, envelope: &'a Envelope, queue_id: &'a str) -> Pipeline<'a> {
+    /// Records the failure reply to a command before the message's content.
+    fn log_refused(
+        &mut self,
+        reply: &Reply,
+        (envelope, client): (&Envelope, &Client),
+        recipients: Vec<(u32, Option<&ForwardPath>)>,
+        refusal: Option<&Reasons>,
+    ) {
+        let (Ok(id), remote) = (self.queue_id(), self.peer.remote.ip()) else { return };
+        let message = || self.inbound.describe(self.kind, remote, Some(client), &envelope.reverse_path);
+        self.inbound.log_refused(Refused { id, remote, reply, refusal, recipients }, message);
+    }
+
+    /// Removes and records the recipients of an LMTP message for whom it is too large. Returns the
+    /// reply, if any, for each original recipient.
+    fn remove_oversized(&mut self, envelope: &mut Envelope, client: &Client, size: u64) -> Vec<Option<Reply>> {
+        let all = envelope.recipients.clone();
+        let rejections = self.inbound.remove_oversized(envelope, size);
+        for (recipient, reply) in all.iter().zip(&rejections).filter_map(|(to, reply)| Some((to, reply.as_ref()?))) {
+            self.log_refused(reply, (envelope, client), vec![(NO_POSITION, Some(&recipient.path))], None);
+        }
+        rejections
+    }
+
+    /// Asks the filter whether the client may connect, and records a rejection.
+    fn is_welcome(&self) -> bool {
+        let remote = self.peer.remote.ip();
+        let Err(refusal) = self.inbound.antispam.check_client(remote) else { return true };
+        if let Ok(id) = new_queue_id() {
+            let (reply, recipients) =
+                (&Reply::bare(554, "Client host rejected: Access denied"), vec![(NO_POSITION, None)]);
+            let message = || self.inbound.describe(self.kind, remote, None, &ReversePath::Null);
+            self.inbound
+                .log_refused(Refused { id, remote, reply, refusal: Some(&refusal), recipients }, message);
+        }
+        false
+    }
+
+    fn pipeline<'a>(
+        &'a self,
+        client: &'a Client,
+        envelope: &'a Envelope,
+        id: QueueId,
+        queue_id: &'a str,
+    ) -> Pipeline<'a> {
         Pipeline {
             inbound: &self.inbound,
             kind: self.kind,
             remote: self.peer.remote.ip(),
             client,
             envelope,
+            id,
             queue_id,
+            message: OnceLock::new(),
+            refusal: OnceLock::new(),
         }
     }
+}
 
-    /// Returns an ID that is unique in the cluster: Unix time, node, session and message number.
-    /// The time distinguishes restarts.
-    fn next_queue_id(&mut self) -> String {
-        self.messages += 1;
-        let node = self.inbound.mail.peers().id().0;
-        format!("{:x}.{node}.{}.{}", now_ms() / 1000, self.peer.session, self.messages)
-    }
+/// The spooled beginning of a message, if it has one.
+fn resume(spool_handle: Option<SpoolHandle>) -> Result<Option<Partial>, Reply> {
+    spool_handle
+        .map(|handle| handle.open::<Partial>().map(|partial| *partial).ok_or_else(replies::temporary))
+        .transpose()
 }
 
 /// Returns the `result` label for an SMTP reply code. An absent code means success.

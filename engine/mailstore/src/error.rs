@@ -34,6 +34,9 @@ pub enum Error {
     /// Queue rows or responses cannot be read.
     #[error(transparent)]
     Queue(#[from] estafette_queue::Error),
+    /// Rows of the message log cannot be read.
+    #[error(transparent)]
+    MessageLog(#[from] estafette_msglog::Error),
     /// No replica of the shard is known or reachable.
     #[error("no replica of shard {0} is reachable")]
     NoShard(ShardId),
@@ -60,7 +63,7 @@ impl Error {
                 error.is_fatal()
             }
             Error::Queue(error) => error.is_fatal(),
-            Error::Mailbox(_) | Error::Unexpected => true,
+            Error::Mailbox(_) | Error::MessageLog(_) | Error::Unexpected => true,
             Error::Refused(_) | Error::MailboxGone | Error::Relocated | Error::Remote => false,
             Error::DiskFull | Error::NoShard(_) | Error::Migrating(_) | Error::NoQueue | Error::Random => {
                 false

@@ -4,6 +4,7 @@
 //! [`AccountSession`] adds what a logged-in client needs: folders, append, fetch, flags, copy,
 //! expunge, search and change notifications. [`MaildropSession`] is the POP3 view of an INBOX.
 //! [`Spool`] streams a large message to disk, and [`QueueClient`] adds to the outbound queue.
+//! [`Recorder`] and [`MailStore::search_log`] write and read the message log.
 //!
 //! Invariants:
 //! - A change is durable on a quorum, and applied on this node, when its call returns.
@@ -28,6 +29,7 @@ mod error;
 mod line_endings;
 mod locator;
 mod maildrop;
+mod message_log;
 mod proxy;
 mod queue_client;
 mod remote_query;
@@ -43,6 +45,7 @@ pub use error::Error;
 pub use line_endings::LineEndings;
 pub use locator::{AccountLocator, locate, migration_id};
 pub use maildrop::MaildropSession;
+pub use message_log::{Gathered, Recorder, TracePage};
 pub use proxy::PROXY_TIMEOUT;
 pub use queue_client::{NewQueueEntry, NewRecipient, PAGE_MAX, QueueClient, RECIPIENTS_MAX};
 pub use remote_query::{MailboxInfo, Usage};

@@ -4,6 +4,7 @@
 //! After an unknown outcome, no other shard is tried.
 
 use crate::{Error, Shards};
+use estafette_msglog::Record;
 use estafette_queue::read::{self, Counters};
 use estafette_queue::{
     Command, Entry, EntryId, EntryInfo, EntryKey, EntryPage, LocalAction, Recipient, Response, State,
@@ -146,16 +147,18 @@ impl QueueClient {
     /// # Errors
     /// [`Error::NoQueue`], [`Error::NoShard`] or [`Error::Raft`] if no shard accepts it.
     pub async fn enqueue(&self, entry: NewQueueEntry, blobs: Vec<NewBlob>) -> Result<(), Error> {
-        self.enqueue_avoiding(entry, blobs, &[], self.shards.deadline()).await
+        self.enqueue_avoiding(entry, None, blobs, &[], self.shards.deadline()).await
     }
 
-    /// Like [`QueueClient::enqueue`], but tries the shards in `failing` last.
+    /// Like [`QueueClient::enqueue`], but tries the shards in `failing` last, and stores `record` in
+    /// the message log together with the entry.
     ///
     /// # Errors
     /// As [`QueueClient::enqueue`].
     pub async fn enqueue_avoiding(
         &self,
         entry: NewQueueEntry,
+        record: Option<Record>,
         blobs: Vec<NewBlob>,
         failing: &[ShardId],
         deadline: Deadline,
@@ -167,7 +170,7 @@ impl QueueClient {
         shards.sort_by_key(|shard| {
             (failing.contains(shard), Some(*shard) != entry.shard, !self.shards.is_local(*shard))
         });
-        self.enqueue_in(&shards, entry, &blobs, deadline).await
+        self.enqueue_logged(&shards, entry, record, &blobs, deadline).await
     }
 
     /// Queues a message in the first of `shards` that accepts it.
@@ -181,10 +184,22 @@ impl QueueClient {
         blobs: &[NewBlob],
         deadline: Deadline,
     ) -> Result<(), Error> {
+        self.enqueue_logged(shards, entry, None, blobs, deadline).await
+    }
+
+    async fn enqueue_logged(
+        &self,
+        shards: &[ShardId],
+        entry: NewQueueEntry,
+        mut record: Option<Record>,
+        blobs: &[NewBlob],
+        deadline: Deadline,
+    ) -> Result<(), Error> {
         for (id, mut entry) in entry.entries() {
             entry.next_ms = now_ms();
             let command = Command::Enqueue { id, entry: Box::new(entry) }.encode();
-            let shard = self.propose_to_any(shards, &command, blobs, deadline).await?;
+            let shard =
+                self.propose_to_any(shards, &command, record.take().as_ref(), blobs, deadline).await?;
             tracing::info!(queue_entry = %format_args!("{shard}-{id}"), "message queued");
         }
         Ok(())
@@ -195,13 +210,15 @@ impl QueueClient {
         &self,
         shards: &[ShardId],
         command: &[u8],
+        record: Option<&Record>,
         blobs: &[NewBlob],
         deadline: Deadline,
     ) -> Result<ShardId, Error> {
         let mut problem = Error::NoQueue;
         for one in [deadline.without_leader_wait(), deadline] {
             for shard in shards {
-                match self.propose(*shard, command, blobs, one).await {
+                let response = self.shards.queue_logged(*shard, command, record, blobs.to_vec(), one).await;
+                match response.and_then(|response| Ok(Response::decode(&response)?)) {
                     Ok(Response::Added | Response::Known) => return Ok(*shard),
                     Ok(_) => {
                         return Err(Error::Queue(estafette_queue::Error::Undecodable {
@@ -218,14 +235,8 @@ impl QueueClient {
         Err(problem)
     }
 
-    async fn propose(
-        &self,
-        shard: ShardId,
-        command: &[u8],
-        blobs: &[NewBlob],
-        deadline: Deadline,
-    ) -> Result<Response, Error> {
-        Ok(Response::decode(&self.shards.queue(shard, command, blobs.to_vec(), deadline).await?)?)
+    async fn propose(&self, shard: ShardId, command: &[u8]) -> Result<Response, Error> {
+        Ok(Response::decode(&self.shards.queue(shard, command, Vec::new(), self.shards.deadline()).await?)?)
     }
 
     /// Applies commands to a shard in batches, and returns the number of those whose entry exists.
@@ -236,7 +247,7 @@ impl QueueClient {
     pub async fn execute(&self, shard: ShardId, commands: Vec<Command>) -> Result<u64, Error> {
         let mut changed = 0;
         for batch in Command::batches(commands) {
-            let response = self.propose(shard, &batch.encode(), &[], self.shards.deadline()).await?;
+            let response = self.propose(shard, &batch.encode()).await?;
             if let Response::Counted(count) = response {
                 changed += u64::from(count);
             }
@@ -250,7 +261,7 @@ impl QueueClient {
     /// [`Error::Raft`] or [`Error::NoShard`] if the shard is unavailable.
     pub async fn retry(&self, key: EntryKey) -> Result<bool, Error> {
         let command = Command::RetryNow { id: key.id }.encode();
-        Ok(self.propose(key.shard, &command, &[], self.shards.deadline()).await? == Response::Changed)
+        Ok(self.propose(key.shard, &command).await? == Response::Changed)
     }
 
     /// Cancels an entry, optionally with a DSN to its sender. Returns false if it does not exist.
@@ -259,7 +270,7 @@ impl QueueClient {
     /// [`Error::Raft`] or [`Error::NoShard`] if the shard is unavailable.
     pub async fn cancel(&self, key: EntryKey, bounce: bool) -> Result<bool, Error> {
         let command = Command::Remove { id: key.id, bounce }.encode();
-        Ok(self.propose(key.shard, &command, &[], self.shards.deadline()).await? == Response::Changed)
+        Ok(self.propose(key.shard, &command).await? == Response::Changed)
     }
 
     /// Lists up to `limit` entries (at most [`PAGE_MAX`]) of the local shards, starting after

@@ -88,6 +88,7 @@ enum Query {
         limit: usize,
     },
     QueueTranscripts(EntryId),
+    MessageLog(estafette_msglog::Query),
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -107,6 +108,8 @@ enum Response {
     Unavailable,
     QueueSelect(Selection),
     QueueTranscripts(Vec<Transcript>),
+    /// The answer, and whether the rows were known to be current.
+    MessageLog(estafette_msglog::Answer, bool),
 }
 
 impl MailStore {
@@ -210,6 +213,18 @@ impl MailStore {
         }
     }
 
+    /// Queries the message log of a shard. Also returns whether the rows were known to be current.
+    pub(crate) async fn query_log(
+        &self,
+        shard: ShardId,
+        query: estafette_msglog::Query,
+    ) -> Result<(estafette_msglog::Answer, bool), Error> {
+        match self.query(shard, Query::MessageLog(query)).await? {
+            Response::MessageLog(answer, is_current) => Ok((answer, is_current)),
+            _ => Err(Error::NoShard(shard)),
+        }
+    }
+
     /// Runs a query locally, or on the first replica that responds.
     async fn query(&self, shard: ShardId, query: Query) -> Result<Response, Error> {
         let request = Request { shard, query };
@@ -236,10 +251,9 @@ impl MailStore {
     /// Runs a query on the local rows.
     async fn respond(&self, request: Request) -> Result<Response, Error> {
         let Request { shard, query } = request;
-        if self.shards.group(shard).is_ok_and(|group| group.status().leader.is_some()) {
-            // Without a leader, the possibly stale local rows are used.
-            let _ = self.shards.read_barrier(shard).await;
-        }
+        // Without a leader, the possibly stale local rows are used.
+        let has_leader = self.shards.group(shard).is_ok_and(|group| group.status().leader.is_some());
+        let is_current = has_leader && self.shards.read_barrier(shard).await.is_ok();
         if let Query::Mailboxes(account) = query {
             let at = self.read_barrier(AccountRef { shard, account }).await?;
             if at.shard != shard {
@@ -259,6 +273,7 @@ impl MailStore {
                     let usage = mailboxes::usage(&view, at(account))?;
                     Response::Mailboxes(listed.into_iter().map(MailboxInfo::from).collect(), usage)
                 }
+                Query::MessageLog(query) => Response::MessageLog(query.run(&view, shard)?, is_current),
                 Query::QueueCount => Response::QueueCount(read::counters(&view, shard)?),
                 Query::QueuePage { after, limit } => {
                     let items =

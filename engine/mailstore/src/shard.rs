@@ -1,21 +1,23 @@
 //! Shards. Each is one Raft group that holds the mailboxes of its accounts and a part of the queue.
 //!
 //! [`ShardMachine`] applies a shard's log, and [`Shards`] routes proposals to local and remote
-//! groups. A log entry is a tag byte that selects the mailbox or queue state machine, followed by
-//! that machine's encoding.
+//! groups. A log entry is a tag byte that selects the state machine of the mailboxes, the queue or
+//! the message log, followed by that machine's encoding.
 
 use crate::Error;
+use crate::message_log::{Recorder, queue_events};
 use bytes::Bytes;
 use estafette_mailbox::{
     AccountRef, Action, Command, Context as MailboxContext, Notification, RequestId, Response, Watchers,
 };
+use estafette_msglog::{self as msglog, Destination, Record, Writer};
 use estafette_queue as queue;
 use estafette_raft::{
     Context, Deadline, Group, GroupClient, GroupRoute, Machine, MachineError, NewBlob, NodeId, Proposal,
     References, RemoteGroup, Retry, Timeouts,
 };
 use estafette_storage::{BlobHash, Family, Read, Transaction};
-use estafette_types::ShardId;
+use estafette_types::{AccountId, ShardId};
 use parking_lot::RwLock;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -27,6 +29,11 @@ const MAILBOX: u8 = 1;
 const QUEUE: u8 = 2;
 /// The tag of a batch of mailbox commands, which delivers one message to many recipients.
 const MAILBOXES: u8 = 3;
+/// The tag of a command of the message log.
+const MESSAGE_LOG: u8 = 4;
+/// The tag of a record of the message log, with its length. A batch of deliveries or a queue command
+/// follows, with its own tag. The record is stored as far as that command takes effect.
+const LOGGED: u8 = 5;
 /// The maximum number of commands in a batch.
 pub(crate) const MAILBOXES_MAX: usize = 256;
 
@@ -51,24 +58,53 @@ impl ShardMachine {
         context: &Context,
         command: &[u8],
         tx: &mut Transaction,
-    ) -> Result<Bytes, MachineError> {
+    ) -> Result<(AccountId, Response), MachineError> {
         let command = Command::decode(command).map_err(|error| fatal(error.into()))?;
         let context = MailboxContext { shard: self.shard, time_ms: context.time_ms };
         let response = estafette_mailbox::apply(&context, &command, tx, &mut self.notifications)
             .map_err(|error| fatal(error.into()))?;
-        Ok(response.encode().into())
+        Ok((command.account, response))
+    }
+
+    fn deliveries(
+        &mut self,
+        context: &Context,
+        commands: &[u8],
+        record: Option<Record>,
+        tx: &mut Transaction,
+    ) -> Result<Bytes, MachineError> {
+        let commands: Vec<Vec<u8>> = unpack(commands)?;
+        let (mut responses, mut delivered) = (Vec::with_capacity(commands.len()), Vec::new());
+        for command in commands {
+            let (account, response) = self.mailbox(context, &command, tx)?;
+            if !matches!(response, Response::Refused(_)) {
+                delivered.push(Destination::Mailbox(account));
+            }
+            responses.push(response.encode());
+        }
+        if let Some(mut record) = record {
+            record.take(|recipient| !delivered.contains(&recipient.destination));
+            Writer::new(self.shard, tx).record(&record).map_err(|error| fatal(error.into()))?;
+        }
+        Ok(pack(&responses).into())
     }
 
     fn queue(
         &mut self,
         context: &Context,
         command: &[u8],
+        record: Option<Record>,
         blobs: &[BlobHash],
         tx: &mut Transaction,
     ) -> Result<Bytes, MachineError> {
         let mut changes = Vec::new();
         let response = queue::apply(self.shard, context, command, blobs, tx, &mut changes)
             .map_err(|error| fatal(error.into()))?;
+        let arrival = record.filter(|_| changes.iter().any(|change| change.cause == queue::Cause::Enqueued));
+        let updates = changes.iter().filter_map(|change| queue_events::record_of(change, context.time_ms));
+        for record in arrival.into_iter().chain(updates) {
+            Writer::new(self.shard, tx).record(&record).map_err(|error| fatal(error.into()))?;
+        }
         for queue::Change { id, due, .. } in changes {
             self.queue_notices.extend(due.into_iter().map(|(lane, due_ms)| queue::Notice {
                 lane,
@@ -102,6 +138,11 @@ fn fatal(error: Error) -> MachineError {
         Error::Queue(estafette_queue::Error::Damaged { key, .. }) => {
             MachineError::BadRow { family: Family::Queue, key: key.0 }
         }
+        Error::MessageLog(msglog::Error::Storage(error)) => MachineError::Storage(error),
+        Error::MessageLog(msglog::Error::Undecodable) => MachineError::BadCommand { version: MESSAGE_LOG },
+        Error::MessageLog(msglog::Error::Damaged(key)) => {
+            MachineError::BadRow { family: msglog::FAMILY, key }
+        }
         _ => MachineError::Inconsistent("mailbox rows are inconsistent"),
     }
 }
@@ -114,17 +155,16 @@ impl Machine for ShardMachine {
         blobs: &[BlobHash],
         tx: &mut Transaction,
     ) -> Result<Bytes, MachineError> {
+        let (record, command) = split_record(command)?;
         match command.split_first() {
-            Some((&MAILBOX, command)) => self.mailbox(context, command, tx),
-            Some((&MAILBOXES, commands)) => {
-                let commands: Vec<Vec<u8>> = unpack(commands)?;
-                let mut responses = Vec::with_capacity(commands.len());
-                for command in commands {
-                    responses.push(self.mailbox(context, &command, tx)?.to_vec());
-                }
-                Ok(pack(&responses).into())
+            Some((&MAILBOX, command)) => Ok(self.mailbox(context, command, tx)?.1.encode().into()),
+            Some((&MAILBOXES, commands)) => self.deliveries(context, commands, record, tx),
+            Some((&QUEUE, command)) => self.queue(context, command, record, blobs, tx),
+            Some((&MESSAGE_LOG, command)) => {
+                let applied =
+                    msglog::Command::decode(command).and_then(|one| Writer::new(self.shard, tx).apply(&one));
+                Ok(vec![u8::from(applied.map_err(|error| fatal(error.into()))?)].into())
             }
-            Some((&QUEUE, command)) => self.queue(context, command, blobs, tx),
             other => Err(MachineError::BadCommand { version: other.map_or(0, |(part, _)| *part) }),
         }
     }
@@ -139,6 +179,7 @@ impl Machine for ShardMachine {
         vec![
             (Family::Row, estafette_mailbox::shard_range(self.shard)),
             (Family::Queue, queue::shard_range(self.shard)),
+            (msglog::FAMILY, msglog::shard_range(self.shard)),
         ]
     }
 
@@ -172,6 +213,7 @@ impl Machine for ShardMachine {
 pub struct Shards {
     known: Arc<RwLock<Known>>,
     timeouts: Timeouts,
+    recorder: Arc<Recorder>,
 }
 
 #[derive(Default)]
@@ -184,7 +226,12 @@ struct Known {
 impl Shards {
     /// Creates an empty table. `timeouts` applies to all groups that are added.
     pub fn new(timeouts: Timeouts) -> Shards {
-        Shards { known: Arc::default(), timeouts }
+        Shards { known: Arc::default(), timeouts, recorder: Arc::default() }
+    }
+
+    /// Takes the records of the message log that no delivery or queue command carries.
+    pub fn recorder(&self) -> &Recorder {
+        &self.recorder
     }
 
     /// Registers the local group of a shard.
@@ -333,7 +380,7 @@ impl Shards {
 
     /// Executes deliveries that share their blobs, batched into log entries, and returns one
     /// response each. On return they are durable and applied on the leader, but not necessarily on
-    /// this node.
+    /// this node. `record` is logged for the accounts that accept their delivery.
     ///
     /// # Errors
     /// As [`Shards::mailbox`].
@@ -341,13 +388,21 @@ impl Shards {
         &self,
         shard: ShardId,
         commands: Vec<Command>,
+        mut record: Option<Record>,
         blobs: Vec<NewBlob>,
         deadline: Deadline,
     ) -> Result<Vec<Response>, Error> {
         let mut responses = Vec::with_capacity(commands.len());
         for part in commands.chunks(MAILBOXES_MAX) {
             let encoded: Vec<Vec<u8>> = part.iter().map(Command::encode).collect();
-            let proposal = proposal(MAILBOXES, &pack(&encoded), blobs.clone());
+            let of_part = match &mut record {
+                Some(all) if commands.len() > MAILBOXES_MAX => {
+                    let to: BTreeSet<_> = part.iter().map(|one| Destination::Mailbox(one.account)).collect();
+                    all.take(|recipient| to.contains(&recipient.destination))
+                }
+                whole => whole.take(),
+            };
+            let proposal = logged_proposal(of_part.as_ref(), MAILBOXES, &pack(&encoded), blobs.clone());
             let response = self.propose(shard, proposal, Retry::Idempotent, deadline.until_done()).await?;
             let parts = unpack(&response)
                 .map_err(|_| Error::Queue(estafette_queue::Error::Undecodable { what: "a response" }))?;
@@ -369,8 +424,31 @@ impl Shards {
         blobs: Vec<NewBlob>,
         deadline: Deadline,
     ) -> Result<Bytes, Error> {
-        let proposal = proposal(QUEUE, command, blobs);
+        self.queue_logged(shard, command, None, blobs, deadline).await
+    }
+
+    /// Like [`Shards::queue`]. `record` is logged if the command adds an entry.
+    pub(crate) async fn queue_logged(
+        &self,
+        shard: ShardId,
+        command: &[u8],
+        record: Option<&Record>,
+        blobs: Vec<NewBlob>,
+        deadline: Deadline,
+    ) -> Result<Bytes, Error> {
+        let proposal = logged_proposal(record, QUEUE, command, blobs);
         self.propose(shard, proposal, Retry::Idempotent, deadline).await
+    }
+
+    /// Executes a command of the message log, and returns whether it must be repeated.
+    pub(crate) async fn log(
+        &self,
+        shard: ShardId,
+        command: &msglog::Command,
+        deadline: Deadline,
+    ) -> Result<bool, Error> {
+        let proposal = proposal(MESSAGE_LOG, &command.encode(), Vec::new());
+        Ok(self.propose(shard, proposal, Retry::Idempotent, deadline).await?.first() == Some(&1))
     }
 
     async fn propose(
@@ -417,19 +495,36 @@ fn proposal(part: u8, command: &[u8], blobs: Vec<NewBlob>) -> Proposal {
     Proposal { command: bytes.into(), blobs }
 }
 
+fn logged_proposal(record: Option<&Record>, part: u8, command: &[u8], blobs: Vec<NewBlob>) -> Proposal {
+    let Some(record) = record.map(Record::encode) else { return proposal(part, command, blobs) };
+    // A longer record would exceed the size limit of a proposal.
+    let len = u32::try_from(record.len()).unwrap_or(u32::MAX).to_be_bytes();
+    Proposal { command: [&[LOGGED][..], &len, &record, &[part], command].concat().into(), blobs }
+}
+
+/// Separates the record, if there is one, from the command that carries it.
+fn split_record(bytes: &[u8]) -> Result<(Option<Record>, &[u8]), MachineError> {
+    let Some(rest) = bytes.strip_prefix(&[LOGGED]) else { return Ok((None, bytes)) };
+    let split = || {
+        let (len, rest) = rest.split_first_chunk()?;
+        let (record, command) = rest.split_at_checked(usize::try_from(u32::from_be_bytes(*len)).ok()?)?;
+        Some((Some(Record::decode(record).ok()?), command))
+    };
+    split().ok_or(MachineError::BadCommand { version: LOGGED })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
     use estafette_raft::{Fault, FaultInjector, GroupId};
     use estafette_storage::Store;
-    use estafette_types::AccountId;
     use futures_util::future::BoxFuture;
     use std::time::Duration;
 
     /// These bytes exist in Raft logs: never change them.
     #[test]
     fn commands_of_version_1() {
-        assert_eq!((MAILBOX, QUEUE, MAILBOXES), (1, 2, 3));
+        assert_eq!((MAILBOX, QUEUE, MAILBOXES, MESSAGE_LOG, LOGGED), (1, 2, 3, 4, 5));
         let parts = vec![vec![7, 8], Vec::new(), vec![9; 300]];
         let bytes = [&[3, 2, 7, 8, 0, 0xAC, 2][..], &[9; 300]].concat();
         assert_eq!(pack(&parts), bytes);

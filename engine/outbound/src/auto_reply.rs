@@ -82,7 +82,7 @@ impl Job<'_> {
             now_ms: estafette_storage::now_ms(),
         });
         let body = NewBlob::of(body);
-        let incoming = Incoming::own(envelope, body);
+        let incoming = Incoming::own(envelope, body).caused_by(entry.message, Some(account.id));
         match self.context.acceptor.accept_generated(id, shard, incoming).await.into_iter().next() {
             Some(Outcome::Failed(problem)) if problem.is_transient() => Ok(later("Auto-reply deferred")),
             Some(Outcome::Failed(problem)) => {
@@ -120,9 +120,9 @@ impl Job<'_> {
             local_action: Some(auto_reply),
         };
         let new = NewQueueEntry {
-            // Each transfer needs a new ID, or the queue would drop it as a duplicate.
-            message: self.key.id.derived("handed on", &[index]).0,
-            part: 0,
+            message: entry.message,
+            // Each transfer needs a new entry ID, or the queue would drop it as a duplicate.
+            part: estafette_delivery::AUTO_REPLY_PARTS | self.key.id.spread(index),
             shard: Some(at.shard),
             reverse_path: entry.reverse_path.clone(),
             recipients: vec![new_recipient],

@@ -40,6 +40,7 @@ pub(crate) fn start(
     let sender = Sender::new(mail.store().clone(), acceptor.clone(), Arc::clone(mail.wakeup()), settings)?;
     peers.start(tasks);
     tasks.spawn(services.net.resolver().clone().monitor());
+    mail.start_message_log(&config.message_log, tasks);
     auth.start(tasks);
     services.limiter.start(tasks);
     antispam.start(acceptor, tasks);

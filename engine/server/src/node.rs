@@ -221,6 +221,7 @@ impl Node {
         let _ = self.sender.await;
         let _ = tokio::time::timeout(FLUSH_TIMEOUT, self.services.antispam.flush()).await;
         let _ = tokio::time::timeout(FLUSH_TIMEOUT, self.services.reports.flush()).await;
+        let _ = tokio::time::timeout(FLUSH_TIMEOUT, self.services.mail.shards().flush_log()).await;
         self.shutdown.wait_for_others(self.drain_timeout + SHUTDOWN_SKEW).await;
         self.tasks.shutdown().await;
         self.services.peers.raft().transfer_leadership(TRANSFER_TIMEOUT).await;

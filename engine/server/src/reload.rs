@@ -62,6 +62,7 @@ impl Reloader {
         self.services.limiter.reload(new.limits.clone());
         self.services.antispam.reload(new.filter.clone());
         self.services.reports.reload(new.reports.clone());
+        self.services.mail.shards().recorder().reload(new.message_log.clone());
         self.protocols.reload(&self.services, &new);
         // This fails only if the subscriber was dropped, and the global one never is.
         let _ = source.log.reload(filter);
@@ -83,6 +84,7 @@ fn reloadable(running: &Config, wanted: &Config) -> Config {
     let mut new = Config { smtp, imap, pop3, relay, delivery, queue, filter, ..running.clone() };
     (new.tls.certificates, new.log.filter) = (tls.certificates, log.filter);
     new.limits.clone_from(&wanted.limits);
+    new.message_log = wanted.message_log.clone();
     (new.filter.ocr, new.filter.rules) = (running.filter.ocr.clone(), running.filter.rules.clone());
     new.filter.default_dns.clone_from(&running.dns.resolvers);
     new.reports = wanted.reports.clone();

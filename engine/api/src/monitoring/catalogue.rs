@@ -211,6 +211,12 @@ const SESSIONS: &[Metric] = &[
 
 const MAIL_FLOW: &[Metric] = &[
     counter(
+        "estafette_message_log_records_dropped_total",
+        &[("reason", &["rejection_limit", "backlog"])],
+        "Records that were left out of the message log, because of `message_log.max_rejections_per_hour` \
+         or because no shard accepted them for a long time.",
+    ),
+    counter(
         "estafette_smtp_recipients_total",
         &[LISTENER, ("result", &["accepted", "deferred", "rejected"])],
         "RCPT commands with valid syntax, by the class of the reply: 2xx, 4xx or 5xx.",

@@ -8,6 +8,7 @@ use super::responders::{self, Addressed};
 use super::{MessagePrefix, sieve};
 use crate::Acceptor;
 use crate::accept::{Incoming, Place};
+use crate::log::party_of;
 use crate::loops::Forwarded;
 use crate::plan::Plan;
 use estafette_directory::{Destination, Resolution, Services, Targets, UserRules};
@@ -140,7 +141,7 @@ impl Evaluation<'_> {
             }
             if let Some(to) = responder.forward_to.as_ref().filter(|_| services.redirect) {
                 let targets = self.resolved(to);
-                self.redirect(&[owner], targets, plan);
+                self.redirect(account, &[owner], targets, plan);
             }
             if self.may_auto_reply(account, &[]) {
                 self.add_auto_reply(owner, account, responders::auto_reply_of(name, responder), plan);
@@ -206,7 +207,13 @@ impl Evaluation<'_> {
 
     /// Adds a redirect. Returns false if the address is undeliverable, the message is in a
     /// forwarding loop, the budget is spent, or no target keeps the message.
-    fn redirect(&mut self, owners: &[usize], to: Option<(Address, Targets)>, plan: &mut Plan) -> bool {
+    fn redirect(
+        &mut self,
+        by: AccountId,
+        owners: &[usize],
+        to: Option<(Address, Targets)>,
+        plan: &mut Plan,
+    ) -> bool {
         let Some((address, targets)) = to else { return false };
         let is_new = |owner: &usize| {
             !self
@@ -231,6 +238,8 @@ impl Evaluation<'_> {
             let Some(recipient) = self.recipient(*owner) else { continue };
             if is_elsewhere {
                 plan.address(&address, true, recipient, *owner);
+                let party = party_of(&self.acceptor.directory().read(), by);
+                plan.forwarders.entry(address.clone()).or_insert(party);
             } else {
                 plan.place(*owner, recipient, &targets, &self.acceptor.directory().read(), false);
             }
@@ -243,7 +252,7 @@ impl Evaluation<'_> {
     /// other recipients fail.
     fn join(&mut self, account: AccountId, owner: usize, plan: &mut Plan) {
         for targets in self.redirects.get(&account).cloned().unwrap_or_default() {
-            let is_kept = self.redirect(&[owner], Some(targets), plan);
+            let is_kept = self.redirect(account, &[owner], Some(targets), plan);
             if !is_kept && self.work == 0 {
                 // This recipient may be the only one that succeeds, and the message must not be
                 // lost.
@@ -278,7 +287,7 @@ impl Evaluation<'_> {
         plan.sieve_copies.insert(account, wanted.filings.clone());
         for address in std::mem::take(&mut wanted.redirects) {
             let targets = self.resolved(&Destination::Address(address.clone()));
-            if self.redirect(&owners, targets.clone(), plan) {
+            if self.redirect(account, &owners, targets.clone(), plan) {
                 self.redirects.entry(account).or_default().extend(targets);
                 wanted.redirects.push(address);
             } else {
@@ -288,6 +297,9 @@ impl Evaluation<'_> {
         if wanted.filings.is_empty() && wanted.is_lost {
             wanted.filings.push(FileTarget::default());
             plan.sieve_copies.insert(account, wanted.filings.clone());
+        }
+        if wanted.filings.is_empty() && wanted.redirects.is_empty() {
+            plan.discarded.extend(owners.iter().map(|owner| (*owner, account)));
         }
         // The actions are reported only for the account's own addresses.
         let own =

@@ -113,7 +113,7 @@ impl ChallengeTable {
     }
 
     pub(super) fn sweep(&mut self, time_ms: u64, limits: &Limits, rows: &mut dyn Rows) {
-        let oldest = period(time_ms.saturating_sub(limits.traces_ms), DAY_MS);
+        let oldest = period(time_ms.saturating_sub(limits.challenges_ms), DAY_MS);
         rows.delete_range(Kind::Challenge.before(oldest));
         self.challenges.retain(|_, kept| kept.day() >= oldest);
         self.last.retain(|_, day| *day >= oldest);

@@ -14,8 +14,6 @@ mod greylist;
 mod reputation;
 mod rows;
 mod segments;
-mod trace_batches;
-mod traces;
 mod training;
 
 pub use campaign::{CampaignCopy, CampaignHit, CampaignRef, Clawback, DomainHash, Trigger};
@@ -23,13 +21,13 @@ pub use challenges::{Challenge, ChallengeTable};
 pub use greylist::{GreylistStatus, Triplet};
 pub use reputation::{Complaint, ContactHash, DomainUpdate, Reputation};
 pub use rows::{Rows, Scan, Visit, key_range};
-pub use traces::{Outcome, Trace, TraceKey};
 pub use training::{Feedback, Fitted, ImplicitHam, Refit, Scope};
 
 use crate::sketch::Checksum;
 use campaign::CampaignTable;
 use greylist::Greylist;
 use reputation::ReputationTable;
+use rows::Kind;
 use segments::SegmentTable;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -63,11 +61,11 @@ pub enum Event {
     Reported(Box<Feedback>),
     /// The training data of a scope is deleted.
     Reset(Scope),
-    /// A message's trace is stored.
+    /// A trace, from before the message log moved to the shards. It is ignored.
     Traced {
         /// The queue ID.
         id: String,
-        /// The output of [`Trace::encode`]. In the log, it is a compressed batch of traces.
+        /// The encoded trace.
         #[serde(with = "serde_bytes")]
         trace: Vec<u8>,
     },
@@ -77,9 +75,7 @@ pub enum Event {
     ChallengeSent([u8; 16]),
     /// The sender released the message of this challenge.
     Released([u8; 16]),
-    /// Copies were moved after delivery. Each is an account ID with the delivery ID (clawback) or
-    /// with [`TraceKey::released`] (release from quarantine). With [`TraceKey::receipt`], it records
-    /// the delivery itself.
+    /// Delivery receipts and moves, from before the message log moved to the shards. It is ignored.
     Moved(Vec<(u64, [u8; 16])>),
     /// Clawback processed these copies. Others may have arrived since.
     ClawbackDone(Clawback),
@@ -111,8 +107,8 @@ pub struct Limits {
     pub campaigns_max: u32,
     /// The time for which a triplet stays trusted after its last message.
     pub grey_trusted_ms: u64,
-    /// The retention of traces.
-    pub traces_ms: u64,
+    /// The time for which a quarantine challenge stays valid.
+    pub challenges_ms: u64,
 }
 
 impl Default for Limits {
@@ -122,7 +118,7 @@ impl Default for Limits {
             bulk_window_ms: DAY_MS,
             campaigns_max: 1_000_000,
             grey_trusted_ms: 36 * DAY_MS,
-            traces_ms: 30 * DAY_MS,
+            challenges_ms: 30 * DAY_MS,
         }
     }
 }
@@ -148,13 +144,10 @@ pub enum StateError {
 }
 
 impl Batch {
-    /// Serializes the batch for the log, and compresses its traces.
+    /// Serializes the batch for the log.
     pub fn encode(&self) -> Vec<u8> {
-        let trace_batches = trace_batches::bound(&self.events);
-        let others = self.events.iter().filter(|event| !matches!(event, Event::Traced { .. }));
-        let events: Vec<&Event> = others.chain(&trace_batches).collect();
         // Serializing these types cannot fail. An empty result would be rejected by `decode`.
-        postcard::to_extend(&(self.limits, events), vec![BATCH_VERSION]).unwrap_or_default()
+        postcard::to_extend(self, vec![BATCH_VERSION]).unwrap_or_default()
     }
 
     /// Deserializes a batch from the log.
@@ -192,7 +185,9 @@ impl FilterState {
             self.swept = time_ms / DAY_MS;
             self.grey.sweep(time_ms, &limits, rows);
             self.reputation.sweep(time_ms, rows);
-            traces::sweep(time_ms, &limits, rows);
+            // These rows are from before the message log moved to the shards.
+            rows.delete_range(Kind::Trace.range());
+            rows.delete_range(Kind::Moved.before(u32::MAX));
             self.challenges.sweep(time_ms, &limits, rows);
         }
         self.campaigns.sweep(time_ms, &limits, rows);
@@ -217,7 +212,6 @@ impl FilterState {
                     self.campaigns.blame(time_ms, &complaint, &limits);
                     self.reputation.complain(time_ms, complaint, rows);
                 }
-                Event::Moved(copies) => traces::moved(time_ms, copies, rows),
                 Event::Settled(campaign) => self.campaigns.settled(campaign, |_| true),
                 Event::ClawbackDone(Clawback { campaign, copies }) => {
                     let copies = BTreeSet::from_iter(copies);
@@ -229,7 +223,7 @@ impl FilterState {
                 Event::ComplaintWithdrawn(account, domain) => {
                     self.reputation.withdraw_complaint(account, &domain, rows)
                 }
-                Event::Traced { id, trace } => traces::keep(time_ms, &id, trace, rows),
+                Event::Traced { .. } | Event::Moved(_) => {}
                 Event::Quarantined(challenge) => self.challenges.held(time_ms, *challenge, rows),
                 Event::ChallengeSent(challenge) => self.challenges.told(&challenge, rows),
                 Event::Released(challenge) => self.challenges.released(&challenge, rows),

@@ -175,56 +175,13 @@ fn reports_train_and_can_be_reset() {
 }
 
 #[test]
-fn traces_are_kept_for_a_while() {
+fn traces_of_an_older_release_are_removed() {
     let mut bench = Bench::default();
-    let results = vec![crate::verdict::StageResult {
-        stage: "rules".to_owned(),
-        effect: crate::verdict::Effect::Score(1.5),
-        description: "the subject is mostly in capitals".to_owned(),
-    }];
-    let verdict = crate::verdict::decide(&results, &crate::verdict::EffectivePolicy::default());
-    let recipients = vec![Outcome {
-        address: "b@y.example".to_owned(),
-        accounts: Vec::new(),
-        recipient_result: None,
-        verdict,
-        disposition: "delivered".to_owned(),
-    }];
-    let trace = Trace {
-        id: "1.2".to_owned(),
-        time_ms: NOW,
-        node: 1,
-        client: "192.0.2.7 (x)".to_owned(),
-        sender: "a@x.example".to_owned(),
-        subject: "s".to_owned(),
-        message_id: String::new(),
-        size: 7,
-        delivery: Some([7; 16]),
-        results,
-        recipients,
-    };
-    bench.apply(vec![
-        Event::Traced { id: trace.id.clone(), trace: trace.encode() },
-        Event::Moved(vec![(9, [7; 16]), (8, [6; 16])]),
-    ]);
-    let moved = bench.rows.0.range(TraceKey::moved(&trace, [7; 16], 0));
-    assert_eq!(moved.map(|(key, _)| TraceKey::account(key)).collect::<Vec<_>>(), [Some(9)]);
-    let row = bench.rows.0.range(TraceKey::days(NOW, NOW)).next();
-    assert_eq!(row.map(|(_, row)| Trace::all_of(row)), Some(vec![Some(trace.clone())]));
-    assert_eq!(Trace::all_of(&trace.encode()), [Some(trace.clone())], "older rows have one each");
-    assert_eq!(Trace::all_of(&[1, 255, 255, 255, 255, 0]), [None]);
-    let many: Vec<_> = (1000..2000)
-        .map(|id| Trace { id: id.to_string(), subject: "a\nb".to_owned(), ..trace.clone() })
-        .collect();
-    bench.time_ms = DAY_MS;
-    bench.apply(
-        many.iter().map(|trace| Event::Traced { id: trace.id.clone(), trace: trace.encode() }).collect(),
-    );
-    let rows = bench.rows.0.range(TraceKey::days(NOW + DAY_MS, NOW + DAY_MS));
-    assert!((2..20).contains(&rows.clone().count()));
-    assert!(rows.flat_map(|(_, row)| Trace::all_of(row).into_iter().rev().flatten()).eq(many));
-    bench.time_ms = 40 * DAY_MS;
-    bench.apply(Vec::new());
+    for kind in [Kind::Trace, Kind::Moved] {
+        bench.rows.put(kind.key(&[&20_000_u32.to_be_bytes(), b"id"]), vec![1]);
+    }
+    bench
+        .apply(vec![Event::Traced { id: "id".to_owned(), trace: vec![1] }, Event::Moved(vec![(9, [7; 16])])]);
     assert!(bench.rows.0.is_empty());
 }
 
@@ -502,14 +459,12 @@ fn a_complaint_can_be_withdrawn_once() {
 #[test]
 fn a_repeated_segment_is_applied_once() {
     let ham = Event::Domain(DomainUpdate { domain: "a.example".to_owned(), ham: 1, complained: None });
-    let trace = Event::Traced { id: "id".to_owned(), trace: b"{}".to_vec() };
     let mut bench = Bench::default();
     for (node, name) in [(1, 7), (1, 7), (1, 8), (2, 7), (1, 7)] {
-        bench.apply(vec![Event::Segment { node, name }, trace.clone(), ham.clone()]);
+        bench.apply(vec![Event::Segment { node, name }, ham.clone()]);
         (bench.state, bench.time_ms) = (bench.again(), bench.time_ms + 1);
     }
     assert_eq!(bench.state.reputation("a.example", NOW).map(|reputation| reputation.ham), Some(3));
-    assert_eq!(bench.rows.0.range(TraceKey::days(NOW, NOW)).count(), 3);
 }
 
 /// A recipient whose earlier copy has left the window counts as new.

@@ -196,6 +196,7 @@ impl Node {
             may_auto_reply: true,
             may_forward: true,
             part: 0,
+            log: Default::default(),
         }
     }
 

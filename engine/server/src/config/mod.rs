@@ -43,6 +43,7 @@ pub(crate) struct Config {
     pub(crate) dkim: estafette_signing::Settings,
     pub(crate) reports: estafette_reports::Settings,
     pub(crate) limits: estafette_limits::Settings,
+    pub(crate) message_log: estafette_msglog::Settings,
     pub(crate) storage: estafette_mailstore::Settings,
     pub(crate) raft: RaftConfig,
     pub(crate) cluster: estafette_peers::Settings,
@@ -312,6 +313,7 @@ impl Config {
         self.delivery.validate()?;
         self.login.validate()?;
         self.limits.validate()?;
+        self.message_log.validate()?;
         self.storage.validate()?;
         let largest = self.smtp.max_message_size.max(self.imap.max_append_size);
         check_range(

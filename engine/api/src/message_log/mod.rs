@@ -1,0 +1,44 @@
+//! What the handlers for `/traces` and `/statistics` share. Both read the message log of all shards.
+//!
+//! A trace is reduced to the caller's part before it is matched, and only the caller's own indexes
+//! are walked. No result, count or cursor depends on the mail of others.
+
+pub(super) mod convert;
+
+use super::Api;
+use super::caller::Caller;
+use estafette_directory::Directory;
+use estafette_msglog::Viewer;
+use estafette_types::ShardId;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// How long a request waits for this node's pending events.
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
+
+pub(super) fn viewer(directory: &Directory, caller: Caller) -> Viewer {
+    let Some(account) = caller.own().filter(|_| !caller.is_operator(directory)) else {
+        return Viewer::Operator;
+    };
+    if caller.require_administrator(directory).is_err() {
+        return Viewer::Account(account, Vec::new());
+    }
+    let domains = directory.all_domains().map(|domain| domain.id);
+    Viewer::Account(account, domains.filter(|domain| caller.administers(directory, *domain)).collect())
+}
+
+/// Commits the events that this node still holds, so that the answer includes its latest
+/// rejections, and the filter's state includes every message of this node that the answer shows.
+pub(super) async fn flush(api: &Api) {
+    let services = Arc::clone(&api.services);
+    // In a task of its own, because a cancelled flush would drop its events.
+    let flushed = tokio::spawn(async move {
+        tokio::join!(services.mail.shards().flush_log(), services.antispam.flush());
+    });
+    let _ = tokio::time::timeout(FLUSH_TIMEOUT, flushed).await;
+}
+
+pub(super) fn numbers(shards: BTreeSet<ShardId>) -> Vec<u32> {
+    shards.into_iter().map(|shard| shard.0).collect()
+}

@@ -1,0 +1,61 @@
+//! `estafette stats`: shows the daily counters of the message log.
+
+use crate::client::with_query;
+use crate::output::{Column, bytes, print_json};
+use crate::trace::{named, print_unreachable, time_ms};
+use crate::{CliError, Context};
+use clap::Args;
+use estafette_api_types::{self as wire, StatisticsGrouping};
+
+#[derive(Args, Debug)]
+pub struct StatsArguments {
+    /// Count only the mail of this account
+    #[arg(long, conflicts_with = "domain")]
+    account: Option<String>,
+    /// Count only the mail of this domain
+    #[arg(long)]
+    domain: Option<String>,
+    /// Count only the mail of this address
+    #[arg(long)]
+    address: Option<String>,
+    /// Show one row for each day, address or domain
+    #[arg(long, default_value = "day", value_parser = named::<StatisticsGrouping>)]
+    by: StatisticsGrouping,
+    /// The first day: an age such as 7d, or a UTC date such as 2027-01-31. The default gives 30 days
+    #[arg(long, value_name = "TIME", value_parser = time_ms)]
+    since: Option<u64>,
+    /// Omit the days that begin at or after this time
+    #[arg(long, value_name = "TIME", value_parser = time_ms)]
+    before: Option<u64>,
+}
+
+impl StatsArguments {
+    pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
+        let StatsArguments { account, domain, address, by, since, before } = self;
+        let query =
+            wire::StatisticsQuery { account, domain, address, since_ms: since, before_ms: before, by };
+        let mut found: wire::Statistics =
+            context.client().await?.get(&with_query("/statistics", &query)?).await?;
+        if context.output.is_json() {
+            return print_json(&found);
+        }
+        let heading = match by {
+            StatisticsGrouping::Day => "DAY (UTC)",
+            StatisticsGrouping::Address => "ADDRESS",
+            StatisticsGrouping::Domain => "DOMAIN",
+        };
+        let columns: [Column<wire::StatisticsRow>; 8] = [
+            (heading, |v| v.name.clone()),
+            ("RECEIVED", |v| v.received.to_string()),
+            ("SPAM", |v| v.spam.to_string()),
+            ("REJECTED", |v| v.rejected.to_string()),
+            ("SENT", |v| v.sent.to_string()),
+            ("BOUNCED", |v| v.bounced.to_string()),
+            ("SIZE IN", |v| bytes(v.received_bytes)),
+            ("SIZE OUT", |v| bytes(v.sent_bytes)),
+        ];
+        found.items.push(found.total);
+        context.output.list(&found.items, &columns)?;
+        print_unreachable(context, &found.unreachable_shards)
+    }
+}

@@ -1,0 +1,107 @@
+//! Daily counters for each hosted address. Every shard counts the records that it stores, so the
+//! figures of an address are the sum over all shards.
+
+use crate::key::{self, Section};
+use crate::{Error, FAMILY, Party, read};
+use estafette_storage::{Direction, Read};
+use estafette_types::{DomainId, ShardId};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
+
+/// The traffic of an address. A message counts once for each envelope recipient.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Counters {
+    /// Messages that were accepted for the address, including spam.
+    pub received: u64,
+    /// Recipients that were accepted from the address.
+    pub sent: u64,
+    /// Received messages that were classified as spam or as a virus.
+    pub spam: u64,
+    /// Messages to the address that were rejected permanently.
+    pub rejected: u64,
+    /// Sent messages whose delivery failed permanently.
+    pub bounced: u64,
+    /// The size of the received messages.
+    pub received_bytes: u64,
+    /// The size of the sent messages.
+    pub sent_bytes: u64,
+}
+
+impl Counters {
+    /// Adds `other` to every counter.
+    pub fn add(&mut self, other: &Counters) {
+        self.received = self.received.saturating_add(other.received);
+        self.sent = self.sent.saturating_add(other.sent);
+        self.spam = self.spam.saturating_add(other.spam);
+        self.rejected = self.rejected.saturating_add(other.rejected);
+        self.bounced = self.bounced.saturating_add(other.bounced);
+        self.received_bytes = self.received_bytes.saturating_add(other.received_bytes);
+        self.sent_bytes = self.sent_bytes.saturating_add(other.sent_bytes);
+    }
+}
+
+/// What counters are summed by.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Grouping {
+    /// One sum for each day.
+    Day,
+    /// One sum for each address.
+    Address,
+    /// One sum for each domain.
+    Domain,
+}
+
+/// The name of one sum.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Total {
+    /// A day, counted from 1970.
+    Day(u32),
+    /// An address.
+    Address(String),
+    /// A domain; `None` for accounts without one.
+    Domain(Option<DomainId>),
+}
+
+/// Selects and groups counters.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct CountersQuery {
+    /// The accounts, or whole domains, to include. A party with neither field includes everything.
+    pub parties: Vec<Party>,
+    /// Only this address, in lower case.
+    pub address: Option<String>,
+    /// The days.
+    pub days: RangeInclusive<u32>,
+    /// What to sum by.
+    pub grouping: Grouping,
+}
+
+pub(crate) fn sum(
+    rows: &dyn Read,
+    shard: ShardId,
+    query: &CountersQuery,
+) -> Result<BTreeMap<Total, Counters>, Error> {
+    let mut sums = BTreeMap::<Total, Counters>::new();
+    let days = read::days(rows, shard, Section::Counters)?.into_iter().filter(|day| query.days.contains(day));
+    for (day, party) in days.flat_map(|day| query.parties.iter().map(move |party| (day, party))) {
+        let prefix = match (party.domain, party.account) {
+            (None, None) => key::counters_of_day(shard, day),
+            (Some(domain), None) => key::counters_of_day(shard, day).u64(domain.0),
+            (_, Some(_)) => key::counters_of(shard, day, *party),
+        };
+        for row in rows.scan(FAMILY, prefix.range(), Direction::Forward)? {
+            let row = row?;
+            let parts = key::counter_in(&row.key).zip(crate::decode::<Counters>(&row.value));
+            let ((domain, address), counters) = parts.ok_or_else(|| Error::Damaged(row.key.to_vec()))?;
+            if query.address.as_ref().is_none_or(|wanted| wanted == address) {
+                let total = match query.grouping {
+                    Grouping::Day => Total::Day(day),
+                    Grouping::Address => Total::Address(address.to_owned()),
+                    Grouping::Domain => Total::Domain(domain),
+                };
+                sums.entry(total).or_default().add(&counters);
+            }
+        }
+    }
+    Ok(sums)
+}

@@ -1,0 +1,138 @@
+//! The keys of the log's rows. Numbers are big-endian, and are on disk: never change or reuse one.
+//!
+//! | key after the shard | value |
+//! | --- | --- |
+//! | `1 ‖ day ‖ 0 ‖ queue ID ‖ slot` | a record |
+//! | `1 ‖ day ‖ scope ‖ time ‖ queue ID` | empty: an index entry |
+//! | `2 ‖ day ‖ domain ‖ account ‖ address` | counters |
+//! | `3 ‖ account` | the account's domain; marks an account that has rows |
+
+use crate::{Body, DAY_MS, Party, Position, QueueId, Record};
+use estafette_storage::{Key, prefix_range};
+use estafette_types::{AccountId, DomainId, ShardId};
+use serde::{Deserialize, Serialize};
+use std::ops::Range;
+
+/// The byte after the shard.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Section {
+    Log = 1,
+    Counters = 2,
+    Accounts = 3,
+}
+
+/// The length of shard and section.
+const HEAD: usize = 5;
+/// Stands for an absent domain or account in the key of a counter.
+const NOBODY: u64 = u64::MAX;
+
+/// An index of the log, in which messages are ordered by their time of arrival.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Scope {
+    /// All messages.
+    All,
+    /// The messages from and to a domain.
+    Domain(DomainId),
+    /// The messages from and to an account.
+    Account(AccountId),
+    /// The messages whose Message-ID has this hash.
+    MessageId(u64),
+}
+
+impl Scope {
+    /// The index of a Message-ID, with or without its angle brackets.
+    pub fn of_message_id(message_id: &str) -> Scope {
+        Scope::MessageId(crate::hash(bare(message_id).as_bytes()))
+    }
+}
+
+pub(crate) fn bare(message_id: &str) -> &str {
+    message_id.trim_matches(['<', '>', ' '])
+}
+
+/// Returns the number of the day that contains a time.
+pub fn day_of(time_ms: u64) -> u32 {
+    u32::try_from(time_ms / DAY_MS).unwrap_or(u32::MAX)
+}
+
+/// Returns the key range of all rows of a shard in [`crate::FAMILY`].
+pub fn shard_range(shard: ShardId) -> Range<Vec<u8>> {
+    prefix_range(&shard.0.to_be_bytes())
+}
+
+pub(crate) fn section(shard: ShardId, section: Section) -> Key {
+    Key::new().u32(shard.0).u8(section as u8)
+}
+
+pub(crate) fn day_in(key: &[u8]) -> Option<u32> {
+    key.get(HEAD..)?.first_chunk().copied().map(u32::from_be_bytes)
+}
+
+pub(crate) fn records(shard: ShardId, day: u32, id: QueueId) -> Key {
+    section(shard, Section::Log).u32(day).u8(0).bytes(&id.0)
+}
+
+pub(crate) fn index(shard: ShardId, day: u32, scope: Scope) -> Key {
+    let start = section(shard, Section::Log).u32(day);
+    match scope {
+        Scope::All => start.u8(1),
+        Scope::Domain(domain) => start.u8(2).u64(domain.0),
+        Scope::Account(account) => start.u8(3).u64(account.0),
+        Scope::MessageId(hash) => start.u8(4).u64(hash),
+    }
+}
+
+pub(crate) fn index_entry(shard: ShardId, scope: Scope, at: Position) -> Vec<u8> {
+    index(shard, day_of(at.time_ms), scope).u64(at.time_ms).bytes(&at.id.0).build()
+}
+
+pub(crate) fn position_in(index_entry: &[u8]) -> Option<Position> {
+    let (rest, id) = index_entry.split_last_chunk()?;
+    Some(Position { time_ms: u64::from_be_bytes(*rest.last_chunk()?), id: QueueId(*id) })
+}
+
+/// The submitter and the owners of the recipients of a record.
+pub(crate) fn parties(record: &Record) -> Vec<Party> {
+    let Body::Arrival(message, recipients) = &record.body else { return Vec::new() };
+    let submitter = message.submitter.as_ref().map(|submitter| submitter.party);
+    let mut parties: Vec<Party> = recipients.iter().map(|one| one.owner).chain(submitter).collect();
+    parties.sort_unstable_by_key(|party| (party.domain, party.account));
+    parties.dedup();
+    parties
+}
+
+/// The keys of the index entries of a record.
+pub(crate) fn index_entries(shard: ShardId, record: &Record) -> Vec<Vec<u8>> {
+    let Body::Arrival(message, _) = &record.body else { return Vec::new() };
+    let mut scopes = vec![Scope::All];
+    for party in parties(record) {
+        scopes.extend(party.domain.map(Scope::Domain).into_iter().chain(party.account.map(Scope::Account)));
+    }
+    if !message.message_id.is_empty() {
+        scopes.push(Scope::of_message_id(&message.message_id));
+    }
+    scopes.sort_unstable();
+    scopes.dedup();
+    let at = Position { time_ms: record.arrival_ms, id: record.id };
+    scopes.into_iter().map(|scope| index_entry(shard, scope, at)).collect()
+}
+
+pub(crate) fn counters_of_day(shard: ShardId, day: u32) -> Key {
+    section(shard, Section::Counters).u32(day)
+}
+
+pub(crate) fn counters_of(shard: ShardId, day: u32, party: Party) -> Key {
+    let (domain, account) = (party.domain.map(|id| id.0), party.account.map(|id| id.0));
+    counters_of_day(shard, day).u64(domain.unwrap_or(NOBODY)).u64(account.unwrap_or(NOBODY))
+}
+
+/// Returns the domain and the address in the key of a counter.
+pub(crate) fn counter_in(key: &[u8]) -> Option<(Option<DomainId>, &str)> {
+    let (domain, rest) = key.get(HEAD + size_of::<u32>()..)?.split_first_chunk()?;
+    let domain = Some(u64::from_be_bytes(*domain)).filter(|domain| *domain != NOBODY);
+    Some((domain.map(DomainId), std::str::from_utf8(rest.get(size_of::<u64>()..)?).ok()?))
+}
+
+pub(crate) fn account(shard: ShardId, account: AccountId) -> Vec<u8> {
+    section(shard, Section::Accounts).u64(account.0).build()
+}

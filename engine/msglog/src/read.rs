@@ -1,0 +1,241 @@
+//! Queries on the rows of one shard.
+//!
+//! A search has two steps. Each shard finds the [`Position`]s of its newest matches, and
+//! [`Hits::merge`] combines them. Then all shards are asked for their records of these messages.
+
+use crate::key::{self, Section};
+use crate::{
+    Command, Counters, CountersQuery, Error, FAMILY, Filter, QueueId, Record, Scope, Settings, Total, Trace,
+    Viewer, counters, day_of,
+};
+use estafette_storage::{Direction, Read};
+use estafette_types::{AccountId, ShardId};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::fmt;
+
+/// The number of messages that a search examines in one shard before it returns a cursor.
+const EXAMINED_MAX: usize = 4000;
+/// The least share of that number for each scope of a search.
+const EXAMINED_MIN: usize = 20;
+
+/// The place of a message in the order of arrival. It serves as the cursor of a search.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Position {
+    /// The time of arrival, in ms since 1970.
+    pub time_ms: u64,
+    /// The message.
+    pub id: QueueId,
+}
+
+impl Position {
+    /// The position after all earlier messages, and before those that arrived at `time_ms`.
+    pub fn at(time_ms: u64) -> Position {
+        Position { time_ms, id: QueueId([0; 16]) }
+    }
+
+    /// Parses the displayed form.
+    pub fn parse(text: &str) -> Option<Position> {
+        let (time_ms, id) = text.split_once('-')?;
+        Some(Position { time_ms: time_ms.parse().ok()?, id: QueueId::parse(id)? })
+    }
+}
+
+impl fmt::Display for Position {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}-{}", self.time_ms, self.id)
+    }
+}
+
+/// A search for messages, from the newest to the oldest.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Search {
+    /// The indexes to walk. They must hold only messages that the viewer may see, because a cursor
+    /// can name any message in them.
+    pub scopes: Vec<Scope>,
+    /// Who asks.
+    pub viewer: Viewer,
+    /// The conditions.
+    pub filter: Filter,
+    /// Only messages before this position.
+    pub before: Position,
+    /// Only messages from this time on, in ms since 1970.
+    pub since_ms: u64,
+    /// The number of messages that are wanted.
+    pub limit: usize,
+}
+
+/// The matches of a search.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Hits {
+    /// The matches, newest first.
+    pub positions: Vec<Position>,
+    /// The last position that was examined, if there may be more matches beyond it.
+    pub next: Option<Position>,
+}
+
+impl Hits {
+    /// Combines the matches of several indexes or shards, as far as all of them were examined.
+    pub fn merge(all: Vec<Hits>, limit: usize) -> Hits {
+        let next = all.iter().filter_map(|hits| hits.next).max();
+        let mut positions: Vec<Position> = all.into_iter().flat_map(|hits| hits.positions).collect();
+        positions.retain(|position| Some(*position) >= next);
+        positions.sort_unstable_by(|one, other| other.cmp(one));
+        positions.dedup();
+        if positions.len() <= limit {
+            return Hits { positions, next };
+        }
+        positions.truncate(limit);
+        Hits { next: positions.last().copied(), positions }
+    }
+}
+
+/// A question to one shard.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum Query {
+    /// Returns [`Answer::Hits`].
+    Search(Box<Search>),
+    /// Returns the [`Answer::Records`] of these messages.
+    Records(Vec<Position>),
+    /// Returns the [`Answer::Records`] of a message whose time of arrival is unknown.
+    Message(QueueId),
+    /// Returns [`Answer::Counters`].
+    Counters(CountersQuery),
+}
+
+/// The response to a [`Query`].
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum Answer {
+    /// The matches of a search.
+    Hits(Hits),
+    /// Records, in no particular order.
+    Records(Vec<Record>),
+    /// Sums of counters.
+    Counters(BTreeMap<Total, Counters>),
+}
+
+impl Query {
+    /// Answers the query from the rows of a shard. Blocks.
+    ///
+    /// # Errors
+    /// Fails if a row cannot be read or decoded.
+    pub fn run(&self, rows: &dyn Read, shard: ShardId) -> Result<Answer, Error> {
+        let mut found = Vec::new();
+        match self {
+            Query::Search(search) => {
+                let days = days(rows, shard, Section::Log)?;
+                let all = search.scopes.iter().map(|scope| walk(rows, shard, &days, *scope, search));
+                return Ok(Answer::Hits(Hits::merge(all.collect::<Result<_, _>>()?, search.limit)));
+            }
+            Query::Counters(query) => return counters::sum(rows, shard, query).map(Answer::Counters),
+            Query::Records(positions) => {
+                for at in positions {
+                    found.extend(records_near(rows, shard, *at)?);
+                }
+            }
+            Query::Message(id) => found = records(rows, shard, days(rows, shard, Section::Log)?, *id)?,
+        }
+        Ok(Answer::Records(found.into_iter().map(|(_, record)| record).collect()))
+    }
+}
+
+/// Walks one index until it has one match more than the limit, which shows that a page follows.
+fn walk(rows: &dyn Read, shard: ShardId, days: &[u32], scope: Scope, search: &Search) -> Result<Hits, Error> {
+    let mut budget = (EXAMINED_MAX / search.scopes.len().max(1)).max(EXAMINED_MIN);
+    let wanted = day_of(search.since_ms)..=day_of(search.before.time_ms);
+    let mut positions = Vec::new();
+    for day in days.iter().rev().filter(|day| wanted.contains(day)) {
+        let index = key::index(shard, *day, scope);
+        let end = index.clone().u64(search.before.time_ms).bytes(&search.before.id.0);
+        for row in rows.scan(FAMILY, index.u64(search.since_ms).build()..end.build(), Direction::Backward)? {
+            let entry = row?.key;
+            let at = key::position_in(&entry).ok_or_else(|| Error::Damaged(entry.to_vec()))?;
+            let records = records_near(rows, shard, at)?.into_iter().map(|(_, record)| record).collect();
+            if Trace::assemble(records, &search.viewer).is_some_and(|trace| search.filter.matches(&trace)) {
+                positions.push(at);
+            }
+            budget -= 1;
+            if budget == 0 || positions.len() > search.limit {
+                return Ok(Hits { positions, next: Some(at) });
+            }
+        }
+    }
+    Ok(Hits { positions, next: None })
+}
+
+/// Lists the days for which a section has rows, oldest first.
+pub(crate) fn days(rows: &dyn Read, shard: ShardId, section: Section) -> Result<Vec<u32>, Error> {
+    let mut days = Vec::new();
+    let mut from = Some(0);
+    while let Some(day) = from.map(|from| first_day(rows, shard, section, from)).transpose()?.flatten() {
+        days.push(day);
+        from = day.checked_add(1);
+    }
+    Ok(days)
+}
+
+fn first_day(rows: &dyn Read, shard: ShardId, section: Section, from: u32) -> Result<Option<u32>, Error> {
+    let start = key::section(shard, section);
+    let range = start.clone().u32(from).build()..start.range().end;
+    let first = rows.scan(FAMILY, range, Direction::Forward)?.next_with(|key, _| key::day_in(key));
+    Ok(first.transpose()?.flatten())
+}
+
+/// Reads the records of a message with their keys. The clocks that filed them may differ, so the
+/// days before and after its arrival are read too.
+pub(crate) fn records_near(
+    rows: &dyn Read,
+    shard: ShardId,
+    at: Position,
+) -> Result<Vec<(Vec<u8>, Record)>, Error> {
+    let day = day_of(at.time_ms);
+    records(rows, shard, day.saturating_sub(1)..=day.saturating_add(1), at.id)
+}
+
+fn records(
+    rows: &dyn Read,
+    shard: ShardId,
+    days: impl IntoIterator<Item = u32>,
+    id: QueueId,
+) -> Result<Vec<(Vec<u8>, Record)>, Error> {
+    let mut found = Vec::new();
+    for day in days {
+        for row in rows.scan(FAMILY, key::records(shard, day, id).range(), Direction::Forward)? {
+            let row = row?;
+            let record = Record::decode(&row.value).map_err(|_| Error::Damaged(row.key.to_vec()))?;
+            found.push((row.key.to_vec(), record));
+        }
+    }
+    Ok(found)
+}
+
+/// Lists the accounts that have rows in a shard, wherever their mailboxes are. Blocks.
+///
+/// # Errors
+/// Fails if the store cannot be read.
+pub fn accounts(rows: &dyn Read, shard: ShardId) -> Result<Vec<AccountId>, Error> {
+    let mut scan = rows.scan(FAMILY, key::section(shard, Section::Accounts).range(), Direction::Forward)?;
+    let mut accounts = Vec::new();
+    while let Some(id) = scan.next_with(|key, _| key.last_chunk().copied().map(u64::from_be_bytes)) {
+        accounts.extend(id?.map(AccountId));
+    }
+    Ok(accounts)
+}
+
+/// Returns the command that deletes the oldest day of a shard, if that day has expired. Blocks.
+///
+/// # Errors
+/// Fails if the store cannot be read.
+pub fn due_expiry(
+    rows: &dyn Read,
+    shard: ShardId,
+    settings: &Settings,
+    now_ms: u64,
+) -> Result<Option<Command>, Error> {
+    let expired = |section, kept_from: u32| -> Result<Option<u32>, Error> {
+        Ok(first_day(rows, shard, section, 0)?.filter(|day| *day < kept_from).map(|day| day + 1))
+    };
+    let records = expired(Section::Log, day_of(settings.oldest_ms(now_ms)))?.map(Command::ExpireRecords);
+    let counters = expired(Section::Counters, settings.oldest_counters_day(now_ms))?;
+    Ok(records.or(counters.map(Command::ExpireCounters)))
+}

@@ -1,0 +1,277 @@
+//! Tests of the state machine and its queries, on the rows of a transaction.
+
+use super::*;
+use estafette_storage::{Direction, Read, Store, Transaction};
+use estafette_types::{AccountId, DomainId, ShardId};
+use std::net::IpAddr;
+
+const NOW: u64 = 1_800_000_000_000;
+const SHARD: ShardId = ShardId(1);
+const OTHER: ShardId = ShardId(2);
+const ANN: Party = Party { domain: Some(DomainId(1)), account: Some(AccountId(11)) };
+const BOB: Party = Party { domain: Some(DomainId(2)), account: Some(AccountId(22)) };
+
+struct Bench {
+    tx: Transaction,
+    _folder: tempfile::TempDir,
+}
+
+impl Bench {
+    fn new() -> Bench {
+        let folder = tempfile::tempdir().unwrap();
+        let settings = estafette_storage::Settings { min_free_bytes: 0, ..Default::default() };
+        Bench { tx: Store::open(folder.path(), settings).unwrap().transaction(), _folder: folder }
+    }
+
+    fn apply(&mut self, shard: ShardId, command: &Command) -> bool {
+        Writer::new(shard, &mut self.tx).apply(&Command::decode(&command.encode()).unwrap()).unwrap()
+    }
+
+    fn record(&mut self, record: Record) {
+        self.apply(SHARD, &Command::Record(vec![record]));
+    }
+
+    fn trace(&self, id: QueueId, viewer: &Viewer) -> Option<Trace> {
+        let Answer::Records(records) = Query::Message(id).run(&self.tx, SHARD).unwrap() else { panic!() };
+        Trace::assemble(records, viewer)
+    }
+
+    fn counters(&self, party: Party) -> Counters {
+        let query = CountersQuery {
+            parties: vec![party],
+            address: None,
+            days: 0..=u32::MAX,
+            grouping: Grouping::Domain,
+        };
+        let Answer::Counters(sums) = Query::Counters(query).run(&self.tx, SHARD).unwrap() else { panic!() };
+        sums.into_values().next().unwrap_or_default()
+    }
+
+    fn rows(&self) -> usize {
+        self.tx.scan(FAMILY, shard_range(SHARD), Direction::Forward).unwrap().count()
+    }
+}
+
+fn id(time_ms: u64) -> QueueId {
+    QueueId::new(time_ms, [7; 10])
+}
+
+fn viewer(party: Party) -> Viewer {
+    Viewer::Account(party.account.unwrap(), Vec::new())
+}
+
+fn recipient(
+    position: u32,
+    address: &str,
+    owner: Party,
+    destination: Destination,
+    status: Status,
+) -> Recipient {
+    let counter = (!matches!(destination, Destination::Remote(_))).then(|| address.to_owned());
+    let (address, event) = (address.to_owned(), Event::new(NOW, status, "private"));
+    Recipient {
+        position,
+        address,
+        is_direct: true,
+        owner,
+        destination,
+        counter,
+        is_spam: false,
+        verdict: vec![1],
+        event,
+    }
+}
+
+fn remote(address: &str) -> Destination {
+    Destination::Remote(address.to_owned())
+}
+
+/// Ann writes to a remote address and to Bob, who discards the message and forwards it.
+fn submission(time_ms: u64) -> Record {
+    let message = Message {
+        sender: "ann@a".to_owned(),
+        submitter: Some(Submitter { party: ANN, counter: "ann@a".to_owned() }),
+        subject: format!("Letter {}", time_ms - NOW),
+        message_id: format!("<{time_ms}@a>"),
+        size: 100,
+        ..Message::default()
+    };
+    let recipients = vec![
+        recipient(0, "far@x", ANN, remote("far@x"), Status::Queued),
+        recipient(1, "bob@b", BOB, Destination::None, Status::Discarded),
+        Recipient { is_direct: false, ..recipient(1, "bob@b", BOB, remote("secret@y"), Status::Queued) },
+    ];
+    Record { id: id(time_ms), arrival_ms: time_ms, body: Body::Arrival(Box::new(message), recipients) }
+}
+
+fn update(to: &str, status: Status, attempt: u32) -> Record {
+    let event = Event { attempt, ..Event::new(NOW + u64::from(attempt) * 1000, status, "") };
+    Record { id: id(NOW), arrival_ms: NOW + 5, body: Body::Updates(vec![(remote(to), event)]) }
+}
+
+/// These bytes exist in Raft logs and in stores: never change them.
+#[test]
+fn the_format_of_version_1() {
+    let event = Event::new(3, Status::Sent, "s");
+    let mut record =
+        Record { id: QueueId([9; 16]), arrival_ms: 2, body: Body::Updates(vec![(remote("r"), event)]) };
+    let start = [&[1][..], &[9; 16], &[2]].concat();
+    assert_eq!(record.encode(), [&start[..], &[1, 1, 2, 1, b'r', 3, 9, 1, b's', 0, 0, 0, 0]].concat());
+    let mut to = recipient(4, "a", ANN, Destination::Mailbox(AccountId(11)), Status::Junk);
+    to.event = Event::new(3, Status::Junk, "");
+    record.body = Body::Arrival(Box::new(Message { node: 5, size: 6, ..Message::default() }), vec![to]);
+    let (message, to) =
+        ([0, 0, 5, 0, 0, 0, 0, 0, 6, 0, 0, 0], [1, 4, 1, b'a', 1, 1, 1, 1, 11, 1, 11, 1, 1, b'a', 0, 1, 1]);
+    assert_eq!(record.encode(), [&start[..], &message, &to, &[3, 1, 0, 0, 0, 0, 0]].concat());
+    assert_eq!(Command::Forget(AccountId(7)).encode(), [1, 3, 7]);
+    assert!(Command::decode(&[2, 3, 7]).is_err() && Command::decode(&[1, 3, 7, 0]).is_err());
+    assert_eq!(
+        key::records(SHARD, 2, record.id).build(),
+        [&[0, 0, 0, 1, 1, 0, 0, 0, 2, 0][..], &[9; 16]].concat()
+    );
+}
+
+#[test]
+fn ids_and_cursors_round_trip() {
+    let at = Position { time_ms: NOW, id: id(NOW) };
+    assert_eq!((Position::parse(&at.to_string()), at.id.time_ms()), (Some(at), NOW));
+    for bad in ["", "12", &format!("+{}", "1".repeat(31)), &"g".repeat(32), &"1".repeat(33)] {
+        assert_eq!(QueueId::parse(bad), None);
+    }
+}
+
+#[test]
+fn a_repetition_is_stored_and_counted_once() {
+    let mut bench = Bench::new();
+    for _ in 0..2 {
+        bench.record(submission(NOW));
+        bench.record(update("far@x", Status::Bounced, 1));
+        bench.record(update("secret@y", Status::Bounced, 1));
+    }
+    assert_eq!(bench.counters(ANN), Counters { sent: 2, sent_bytes: 200, bounced: 1, ..Counters::default() });
+    assert_eq!(bench.counters(BOB), Counters { received: 1, received_bytes: 100, ..Counters::default() });
+    let trace = bench.trace(id(NOW), &Viewer::Operator).unwrap();
+    assert_eq!(trace.deliveries.iter().map(|one| one.updates.len()).collect::<Vec<_>>(), [1, 0, 1]);
+}
+
+#[test]
+fn the_first_deferrals_and_the_last_are_kept() {
+    let mut bench = Bench::new();
+    bench.record(submission(NOW));
+    (1..=100).for_each(|attempt| bench.record(update("far@x", Status::Deferred, attempt)));
+    let trace = bench.trace(id(NOW), &Viewer::Operator).unwrap();
+    let attempts = trace.deliveries.first().unwrap().updates.iter().map(|event| event.attempt);
+    assert_eq!(attempts.collect::<Vec<_>>(), [1, 2, 3, 4, 5, 6, 7, 100]);
+}
+
+#[test]
+fn viewers_see_only_their_part() {
+    let mut bench = Bench::new();
+    bench.record(submission(NOW));
+    let ann = bench.trace(id(NOW), &viewer(ANN)).unwrap();
+    let seen: Vec<_> = ann.deliveries.iter().map(|one| one.latest().status).collect();
+    assert_eq!(seen, [Status::Queued, Status::Delivered]);
+    for hidden in [
+        Filter { text: "secret".to_owned(), ..Filter::default() },
+        Filter { status: Some(Status::Discarded), ..Filter::default() },
+    ] {
+        assert!(!hidden.matches(&ann) && hidden.matches(&bench.trace(id(NOW), &viewer(BOB)).unwrap()));
+    }
+    let admin = bench.trace(id(NOW), &Viewer::Account(AccountId(5), vec![DomainId(2)])).unwrap();
+    assert!(
+        admin.message.submitter.is_none() && admin.deliveries.iter().all(|one| one.recipient.owner == BOB)
+    );
+
+    let carol = Party { domain: Some(DomainId(3)), account: Some(AccountId(33)) };
+    assert_eq!(bench.trace(id(NOW), &viewer(carol)), None);
+    let rejected = recipient(u32::MAX, "carol@c", carol, Destination::None, Status::Rejected);
+    bench.record(Record {
+        id: id(NOW),
+        arrival_ms: NOW,
+        body: Body::Arrival(Box::default(), vec![rejected]),
+    });
+    assert_eq!(bench.trace(id(NOW), &viewer(carol)).unwrap().message.subject, "");
+    assert_eq!(bench.trace(id(NOW), &Viewer::Operator).unwrap().message.subject, "Letter 0");
+}
+
+#[test]
+fn pages_cover_all_days_and_shards_once() {
+    let mut bench = Bench::new();
+    let times: Vec<u64> = (0..20).rev().map(|number| NOW + number * DAY_MS / 3).collect();
+    for (number, time_ms) in times.iter().enumerate() {
+        for shard in [[SHARD, SHARD], [OTHER, OTHER], [SHARD, OTHER]].get(number % 3).unwrap() {
+            bench.apply(*shard, &Command::Record(vec![submission(*time_ms)]));
+        }
+    }
+    for limit in [1, 3, 20, 21] {
+        let scopes = vec![Scope::Account(AccountId(11)), Scope::Domain(DomainId(1))];
+        let before = Position::at(u64::MAX);
+        let mut search =
+            Search { scopes, viewer: viewer(ANN), filter: Filter::default(), before, since_ms: 0, limit };
+        let mut found = Vec::new();
+        for page in 1..=20 {
+            let hits = [SHARD, OTHER].map(|shard| {
+                match Query::Search(Box::new(search.clone())).run(&bench.tx, shard) {
+                    Ok(Answer::Hits(hits)) => hits,
+                    other => panic!("{other:?}"),
+                }
+            });
+            let hits = Hits::merge(hits.into(), limit);
+            found.extend(hits.positions.iter().map(|at| at.time_ms));
+            assert_eq!(hits.next.is_some(), page * limit < 20);
+            let Some(next) = hits.next else { break };
+            search.before = next;
+        }
+        assert_eq!(found, times);
+    }
+}
+
+#[test]
+fn a_shard_that_stopped_early_hides_older_matches_of_others() {
+    let hits = |times: &[u64], next: Option<u64>| Hits {
+        positions: times.iter().copied().map(Position::at).collect(),
+        next: next.map(Position::at),
+    };
+    assert_eq!(Hits::merge(vec![hits(&[9, 2], None), hits(&[], Some(5))], 10), hits(&[9], Some(5)));
+}
+
+#[test]
+fn a_deleted_account_leaves_only_what_others_own() {
+    let mut bench = Bench::new();
+    (0..250).for_each(|number| bench.record(submission(NOW + number)));
+    bench.record(update("secret@y", Status::Sent, 1));
+    let forget = |party: Party| Command::Forget(party.account.unwrap());
+    assert!(bench.apply(SHARD, &forget(BOB)) && !bench.apply(SHARD, &forget(BOB)));
+    assert_eq!(accounts(&bench.tx, SHARD).unwrap(), [AccountId(11)]);
+    assert_eq!(bench.trace(id(NOW), &Viewer::Operator).unwrap().deliveries.len(), 1);
+    assert_eq!((bench.counters(BOB), bench.counters(ANN).sent), (Counters::default(), 500));
+    assert!(bench.apply(SHARD, &forget(ANN)) && !bench.apply(SHARD, &forget(ANN)));
+    assert_eq!(bench.rows(), 0);
+}
+
+#[test]
+fn days_expire_one_at_a_time() {
+    let mut bench = Bench::new();
+    (0..3).for_each(|day| bench.record(submission(NOW + day * DAY_MS)));
+    let expire = |bench: &mut Bench, days: u64| {
+        let due =
+            |bench: &Bench| due_expiry(&bench.tx, SHARD, &Settings::default(), NOW + days * DAY_MS).unwrap();
+        (0..10).map_while(|_| due(bench).map(|command| bench.apply(SHARD, &command))).count()
+    };
+    assert_eq!((expire(&mut bench, 30), expire(&mut bench, 32)), (0, 2));
+    assert!(bench.trace(id(NOW + DAY_MS), &Viewer::Operator).is_none());
+    assert!(bench.trace(id(NOW + 2 * DAY_MS), &Viewer::Operator).is_some());
+    assert_eq!(bench.counters(BOB).received, 3);
+    assert_eq!((expire(&mut bench, 500), bench.rows()), (4, 2));
+}
+
+#[test]
+fn rejections_are_bounded_for_each_client_and_in_all() {
+    let mut limit = RejectionLimit::default();
+    let mut admitted =
+        |client: IpAddr, now_ms| (0..50).filter(|_| limit.admit(client, 1, now_ms, 100)).count();
+    let six = |last| IpAddr::from([0x2001, 0xdb8, 0, 0, 0, 0, 0, last]);
+    assert_eq!((admitted(six(1), NOW), admitted(six(2), NOW)), (10, 0));
+    assert_eq!((0..20).map(|last| admitted(IpAddr::from([192, 0, 2, last]), NOW)).sum::<usize>(), 90);
+    assert_eq!(admitted(six(2), NOW + 3_600_000), 10);
+}

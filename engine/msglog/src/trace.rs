@@ -1,0 +1,186 @@
+//! Joins the records of a message into a trace, reduced to what one viewer may see.
+
+use crate::{Body, Destination, Event, Message, Party, QueueId, Recipient, Record, Status, key};
+use estafette_types::{AccountId, DomainId};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+/// Who reads the log.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Viewer {
+    /// An operator, who sees everything.
+    Operator,
+    /// An account, with the domains that it administers.
+    Account(AccountId, Vec<DomainId>),
+}
+
+impl Viewer {
+    fn sees(&self, party: Party) -> bool {
+        match self {
+            Viewer::Operator => true,
+            Viewer::Account(account, domains) => {
+                party.account == Some(*account) || party.domain.is_some_and(|id| domains.contains(&id))
+            }
+        }
+    }
+}
+
+/// The history of a message.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Trace {
+    /// The queue ID.
+    pub id: QueueId,
+    /// The time of arrival, in ms since 1970.
+    pub arrival_ms: u64,
+    /// The message. It names its submitter only to a viewer who sees that account.
+    pub message: Message,
+    /// In envelope order, each envelope recipient before its copies. It is never empty.
+    pub deliveries: Vec<Delivery>,
+}
+
+/// The history of one recipient or copy.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Delivery {
+    /// The recipient, with the outcome on arrival.
+    pub recipient: Recipient,
+    /// The later events, oldest first.
+    pub updates: Vec<Event>,
+}
+
+impl Delivery {
+    /// The event that determines the current status.
+    pub fn latest(&self) -> &Event {
+        self.updates.iter().rfind(|event| event.status != Status::Notified).unwrap_or(&self.recipient.event)
+    }
+
+    /// Reduces a local recipient to what its sender may know: that the message was accepted.
+    fn conceal(&mut self) {
+        let recipient = &mut self.recipient;
+        (recipient.owner, recipient.destination) = (Party::default(), Destination::None);
+        (recipient.verdict, recipient.is_spam, recipient.counter) = (Vec::new(), false, None);
+        self.updates.retain(|event| !is_move(event));
+        if recipient.is_accepted() && !is_queued(recipient) {
+            recipient.event = Event::new(recipient.event.time_ms, Status::Delivered, "delivered");
+        }
+    }
+}
+
+/// Whether an event concerns a message that is already in a mailbox.
+fn is_move(event: &Event) -> bool {
+    matches!(event.status, Status::Junk | Status::Released)
+}
+
+fn is_queued(recipient: &Recipient) -> bool {
+    matches!(recipient.event.status, Status::Queued | Status::Held)
+}
+
+impl Trace {
+    /// Joins the records of one message. Returns `None` if the viewer may see none of its recipients.
+    pub fn assemble(records: Vec<Record>, viewer: &Viewer) -> Option<Trace> {
+        let (mut arrivals, mut updates) = (Vec::new(), BTreeMap::<Destination, Vec<Event>>::new());
+        for Record { id, arrival_ms, body } in records {
+            match body {
+                Body::Arrival(message, recipients) => arrivals.push((id, arrival_ms, *message, recipients)),
+                Body::Updates(all) => {
+                    all.into_iter().for_each(|(to, event)| updates.entry(to).or_default().push(event));
+                }
+            }
+        }
+        for events in updates.values_mut() {
+            events.sort_by_key(|event| (event.time_ms, event.status == Status::Notified, event.attempt));
+            events.dedup();
+        }
+        let (mut best, mut deliveries) = (None::<(QueueId, u64, Message)>, Vec::new());
+        for (id, arrival_ms, mut message, recipients) in arrivals {
+            message.submitter.take_if(|submitter| !viewer.sees(submitter.party));
+            let before = deliveries.len();
+            let is_sender = message.submitter.is_some();
+            deliveries
+                .extend(recipients.into_iter().filter_map(|one| visible(one, &updates, viewer, is_sender)));
+            // A recipient that was rejected at RCPT must not learn the subject that others received.
+            if deliveries.len() > before && best.as_ref().is_none_or(|(.., known)| known.size < message.size)
+            {
+                best = Some((id, arrival_ms, message));
+            }
+        }
+        let order = |delivery: &Delivery| {
+            let Recipient { position, address, is_direct, destination, event, .. } = &delivery.recipient;
+            (*position, address.clone(), !is_direct, destination.clone(), event.status as u8)
+        };
+        deliveries.sort_by_cached_key(order);
+        deliveries.dedup_by_key(|delivery| order(delivery));
+        best.map(|(id, arrival_ms, message)| Trace { id, arrival_ms, message, deliveries })
+    }
+}
+
+fn visible(
+    recipient: Recipient,
+    updates: &BTreeMap<Destination, Vec<Event>>,
+    viewer: &Viewer,
+    is_sender: bool,
+) -> Option<Delivery> {
+    let is_owner = viewer.sees(recipient.owner);
+    if !(is_owner || (is_sender && recipient.is_direct)) {
+        return None;
+    }
+    // The queue also handles delivered messages, for the sake of a success DSN.
+    let applies =
+        |event: &&Event| is_queued(&recipient) || is_move(event) || event.status == Status::Notified;
+    let updates =
+        updates.get(&recipient.destination).into_iter().flatten().filter(applies).cloned().collect();
+    let mut delivery = Delivery { recipient, updates };
+    if !is_owner {
+        delivery.conceal();
+    }
+    Some(delivery)
+}
+
+/// The conditions of a search, all of which must hold. An empty text is no condition.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Filter {
+    /// A client's IP address, or part of an address, the subject or the Message-ID, in lower case.
+    pub text: String,
+    /// Part of the envelope sender, in lower case.
+    pub sender: String,
+    /// Part of an envelope recipient or forwarding address, in lower case.
+    pub recipient: String,
+    /// The whole Message-ID.
+    pub message_id: String,
+    /// The current status of some recipient. With `recipient`, it must be that one's.
+    pub status: Option<Status>,
+    /// An account that sent or received the message.
+    pub account: Option<AccountId>,
+    /// A domain that sent or received the message.
+    pub domain: Option<DomainId>,
+}
+
+impl Filter {
+    /// Whether a trace satisfies all conditions.
+    pub fn matches(&self, trace: &Trace) -> bool {
+        let has = |text: &str, part: &str| part.is_empty() || text.to_lowercase().contains(part);
+        let names = |delivery: &Delivery, part: &str| {
+            has(&delivery.recipient.address, part)
+                || matches!(&delivery.recipient.destination, Destination::Remote(to) if has(to, part))
+        };
+        let Trace { message, deliveries, .. } = trace;
+        let submitter = message.submitter.as_ref().map(|submitter| submitter.party);
+        let is_party = |party: Party| {
+            self.account.is_none_or(|id| party.account == Some(id))
+                && self.domain.is_none_or(|id| party.domain == Some(id))
+        };
+        let is_wanted = |delivery: &Delivery| {
+            names(delivery, &self.recipient)
+                && self.status.is_none_or(|status| delivery.latest().status == status)
+                && (is_party(delivery.recipient.owner) || submitter.is_some_and(is_party))
+        };
+        let has_text = || {
+            [&message.sender, &message.subject, &message.message_id].iter().any(|text| has(text, &self.text))
+                || message.client.split(' ').next() == Some(self.text.as_str())
+                || deliveries.iter().any(|delivery| names(delivery, &self.text))
+        };
+        has(&message.sender, &self.sender)
+            && (self.message_id.is_empty() || key::bare(&self.message_id) == key::bare(&message.message_id))
+            && deliveries.iter().any(is_wanted)
+            && has_text()
+    }
+}
