@@ -91,7 +91,8 @@ def test_triplets_and_traces_expire(new_server, tmp_path):
         entries = 'estafette_greylist_entries{state="%s"}' % ("pending" if waits else "trusted")
         assert until(lambda: metrics(node).get(entries) == 2, 30)
     assert [metrics(node)[f'estafette_greylist_checks_total{{result="{state}"}}'] for state in ("new", "pending", "passed")] == [2] * 3
-    for days, traces in ((29, 2), (35, 0)):
+    assert "the unknown sender was greylisted" in node.command("trace", "--status", "greylisted").stdout
+    for days, traces in ((29, 4), (35, 0)):
         clock.ahead(days)
         assert len(ask(node, "GET", "/traces")["items"]) == traces
     assert not is_greylisted(node, person, senders[0])

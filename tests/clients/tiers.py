@@ -87,6 +87,8 @@ TESTS = {
     "test_large.py": "full serial",
     "test_limits.py": "default three_nodes any_driver",
     "test_login_blocks.py": "default three_nodes any_driver",
+    "test_message_log.py": "default three_nodes any_driver",
+    "test_message_log.py::test_any_node_answers_for_the_cluster": "full cluster",
     "test_monitoring.py": "full cluster",
     "test_operation.py": "default any_driver",
     "test_postfix.py": "full",

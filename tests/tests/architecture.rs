@@ -52,7 +52,10 @@ const EDGES: &[(&str, &str)] = &[
     ("delivery", "directory filter machine mailbox mailstore mime queue msglog raft sieve srs storage types"),
     ("signing", "directory dkim net peers srs storage types"),
     // Layer 5.
-    ("antispam", "delivery directory filter mailbox mailstore mime queue msglog raft sieve smtp storage types"),
+    (
+        "antispam",
+        "delivery directory filter mailbox mailstore mime queue msglog raft sieve smtp storage types",
+    ),
     (
         "outbound",
         "delivery directory dkim mailbox mailstore message mime net queue raft signing smtp storage types",

@@ -1,8 +1,8 @@
 //! The handler for `/statistics`.
 
-use crate::message_log::{flush, numbers, viewer};
 use crate::caller::Caller;
 use crate::extract::QueryParams;
+use crate::message_log::{flush, numbers, viewer};
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;

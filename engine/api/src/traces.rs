@@ -1,8 +1,8 @@
 //! The handler for `/traces`.
 
-use crate::message_log::{convert, flush, numbers, viewer};
 use crate::caller::Caller;
 use crate::extract::QueryParams;
+use crate::message_log::{convert, flush, numbers, viewer};
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;

@@ -43,15 +43,23 @@ impl Pipeline<'_> {
         let outcomes = (0..all.len()).map(|index| crate::reports::outcome(taken, index)).collect();
         let mut delivered = Delivered { outcomes, indirect: Vec::new() };
         if !taken.is_empty() {
-            let (details, what) = (recipient_details(taken, None, &[]), (Status::Delivered, crate::reports::STORED));
+            let (details, what) =
+                (recipient_details(taken, None, &[]), (Status::Delivered, crate::reports::STORED));
             Box::pin(self.log_unstored(message.clone(), taken, details, what)).await;
         }
         for (part, Variant { group, blob }) in (0..).zip(variants) {
-            let mut indexes = group.map_or_else(|| (0..all.len()).collect(), |group| group.recipients.clone());
+            let mut indexes =
+                group.map_or_else(|| (0..all.len()).collect(), |group| group.recipients.clone());
             indexes.retain(|index| !taken.contains(index));
             let details = recipient_details(&indexes, scan.zip(group), &recipients.resolved);
             if group.is_some_and(|group| group.disposition == Disposition::Delete) {
-                Box::pin(self.log_unstored(message.clone(), &indexes, details, (Status::Discarded, "discarded"))).await;
+                Box::pin(self.log_unstored(
+                    message.clone(),
+                    &indexes,
+                    details,
+                    (Status::Discarded, "discarded"),
+                ))
+                .await;
                 continue;
             }
             let received = Some(Message { blob: group.map(|_| blob.hash().0), ..message.clone() });

@@ -331,10 +331,17 @@ impl SmtpService {
 
     /// Removes and records the recipients of an LMTP message for whom it is too large. Returns the
     /// reply, if any, for each original recipient.
-    fn remove_oversized(&mut self, envelope: &mut Envelope, client: &Client, size: u64) -> Vec<Option<Reply>> {
+    fn remove_oversized(
+        &mut self,
+        envelope: &mut Envelope,
+        client: &Client,
+        size: u64,
+    ) -> Vec<Option<Reply>> {
         let all = envelope.recipients.clone();
         let rejections = self.inbound.remove_oversized(envelope, size);
-        for (recipient, reply) in all.iter().zip(&rejections).filter_map(|(to, reply)| Some((to, reply.as_ref()?))) {
+        for (recipient, reply) in
+            all.iter().zip(&rejections).filter_map(|(to, reply)| Some((to, reply.as_ref()?)))
+        {
             self.log_refused(reply, (envelope, client), vec![(NO_POSITION, Some(&recipient.path))], None);
         }
         rejections

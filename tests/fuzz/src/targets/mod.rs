@@ -25,6 +25,7 @@ mod mailfile_compression;
 mod mailfile_maildir;
 mod mailfile_mbox;
 mod mesh_frame;
+mod message_log;
 mod message_originators;
 mod mime_convert;
 mod mime_decode;
@@ -75,6 +76,7 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("dane_chain", dane_chain::run),
     ("mta_sts_policy", mta_sts_policy::run),
     ("mime_convert", mime_convert::run),
+    ("message_log", message_log::run),
     ("message_originators", message_originators::run),
     ("mime_decode", mime_decode::run),
     ("mime_structure", mime_structure::run),

@@ -14,7 +14,7 @@ const COMMANDS_MAX: usize = 20;
 const SHARD: ShardId = ShardId(1);
 
 /// An empty store; nothing is ever written to it.
-fn store() -> &'static Store {
+pub(super) fn store() -> &'static Store {
     static STORE: OnceLock<(tempfile::TempDir, Store)> = OnceLock::new();
     let (_, store) = STORE.get_or_init(|| {
         let dir = tempfile::tempdir().expect("a folder");
