@@ -268,7 +268,7 @@ fn directory_paths(api: &Api) -> Router<Api> {
         .route("/accounts/{account}/mailboxes", get(mailboxes::list).post(mailboxes::create))
         .route("/accounts/{account}/messages", post(import::one))
         .route("/accounts/{account}/messages/batch", post(import::batch))
-        .merge(signing::paths())
+        .merge(signing_paths())
         .merge(report_paths())
         .merge(mailbox_paths(api))
         .merge(sending_paths())
@@ -291,6 +291,20 @@ fn sending_paths() -> Router<Api> {
         .route("/senders/{account}", get(sending::show).patch(sending::change))
         .route("/senders/{account}/hold", put(sending::hold).delete(sending::release))
         .route("/senders/{account}/purge", post(sending::purge))
+}
+
+/// The endpoints of DKIM and SRS.
+fn signing_paths() -> Router<Api> {
+    Router::new()
+        .route("/domains/{domain}/dkim", get(signing::list))
+        .route("/domains/{domain}/dkim/check", post(signing::check))
+        .route("/domains/{domain}/dkim/rotate", post(signing::rotate))
+        .route("/domains/{domain}/dkim/import", post(signing::import))
+        .route("/domains/{domain}/dkim/keys/{selector}", delete(signing::remove))
+        .route("/domains/{domain}/dkim/keys/{selector}/activate", post(signing::activate))
+        .route("/srs", get(signing::show_srs).patch(signing::change_srs))
+        .route("/srs/secrets", post(signing::add_secrets))
+        .route("/srs/secrets/old", delete(signing::remove_old_secrets))
 }
 
 /// The endpoints that read an account's mailboxes, and are therefore proxied to its shard.

@@ -4,9 +4,8 @@
 use super::caller::Caller;
 use super::extract::{JsonBody, PathParams};
 use super::{Api, ApiError};
+use axum::Json;
 use axum::extract::State;
-use axum::routing::{delete, get, post};
-use axum::{Json, Router};
 use estafette_api_types as wire;
 use estafette_directory::{
     Change, DkimAlgorithm, DkimChange, DkimKey, DkimState, Refusal, SigningSecret, SrsChange,
@@ -15,19 +14,6 @@ use estafette_signing::{Checked, Error, Keyring};
 use estafette_types::Domain;
 
 type Keys = Result<Json<wire::Page<wire::DkimKey>>, ApiError>;
-
-pub(super) fn paths() -> Router<Api> {
-    Router::new()
-        .route("/domains/{domain}/dkim", get(list))
-        .route("/domains/{domain}/dkim/check", post(check))
-        .route("/domains/{domain}/dkim/rotate", post(rotate))
-        .route("/domains/{domain}/dkim/import", post(import))
-        .route("/domains/{domain}/dkim/keys/{selector}", delete(remove))
-        .route("/domains/{domain}/dkim/keys/{selector}/activate", post(activate))
-        .route("/srs", get(show_srs).patch(change_srs))
-        .route("/srs/secrets", post(add_secrets))
-        .route("/srs/secrets/old", delete(remove_old_secrets))
-}
 
 impl From<Error> for ApiError {
     fn from(error: Error) -> ApiError {
@@ -41,23 +27,31 @@ impl From<Error> for ApiError {
     }
 }
 
-/// Lists the keys, and makes the first one if there is none.
-async fn list(State(api): State<Api>, caller: Caller, PathParams(name): PathParams<String>) -> Keys {
+/// Lists the DKIM keys of a domain or domain alias, and makes the first one if there is none.
+pub(super) async fn list(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+) -> Result<Json<wire::Page<wire::DkimKey>>, ApiError> {
     keys(&api, &visible(&api, caller, &name)?).await
 }
 
 /// Looks up the records, and activates the pending keys that they show.
-async fn check(State(api): State<Api>, caller: Caller, PathParams(name): PathParams<String>) -> Keys {
+pub(super) async fn check(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+) -> Result<Json<wire::Page<wire::DkimKey>>, ApiError> {
     checked_keys(&api, &visible(&api, caller, &name)?).await
 }
 
 /// Generates a pending key.
-async fn rotate(
+pub(super) async fn rotate(
     State(api): State<Api>,
     caller: Caller,
     PathParams(name): PathParams<String>,
     JsonBody(input): JsonBody<wire::DkimRotation>,
-) -> Keys {
+) -> Result<Json<wire::Page<wire::DkimKey>>, ApiError> {
     let name = visible(&api, caller, &name)?;
     let algorithm = match input.algorithm {
         wire::DkimAlgorithm::Rsa => DkimAlgorithm::Rsa,
@@ -68,12 +62,12 @@ async fn rotate(
 }
 
 /// Imports a key. Its record usually exists, so a pending key is checked at once.
-async fn import(
+pub(super) async fn import(
     State(api): State<Api>,
     caller: Caller,
     PathParams(name): PathParams<String>,
     JsonBody(input): JsonBody<wire::DkimImport>,
-) -> Keys {
+) -> Result<Json<wire::Page<wire::DkimKey>>, ApiError> {
     let name = visible(&api, caller, &name)?;
     let key = (input.selector, input.private_key);
     match api.keyring.import((caller.actor, caller.origin), &name, key, input.activate).await {
@@ -86,20 +80,20 @@ async fn import(
 }
 
 /// Activates a key without regard to the DNS.
-async fn activate(
+pub(super) async fn activate(
     State(api): State<Api>,
     caller: Caller,
     PathParams((name, selector)): PathParams<(String, String)>,
-) -> Keys {
+) -> Result<Json<wire::Page<wire::DkimKey>>, ApiError> {
     change_keys(&api, caller, &name, DkimChange::Activate { selector }).await
 }
 
 /// Deletes a key other than the active RSA key.
-async fn remove(
+pub(super) async fn remove(
     State(api): State<Api>,
     caller: Caller,
     PathParams((name, selector)): PathParams<(String, String)>,
-) -> Keys {
+) -> Result<Json<wire::Page<wire::DkimKey>>, ApiError> {
     change_keys(&api, caller, &name, DkimChange::Remove { selector }).await
 }
 
@@ -153,13 +147,13 @@ fn describe(key: &DkimKey, name: &Domain) -> wire::DkimKey {
 }
 
 /// Shows the settings of SRS.
-async fn show_srs(State(api): State<Api>, caller: Caller) -> Result<Json<wire::Srs>, ApiError> {
+pub(super) async fn show_srs(State(api): State<Api>, caller: Caller) -> Result<Json<wire::Srs>, ApiError> {
     caller.require_operator(&api.directory())?;
     Ok(srs(&api))
 }
 
 /// Turns SRS on or off, or sets its domain.
-async fn change_srs(
+pub(super) async fn change_srs(
     State(api): State<Api>,
     caller: Caller,
     JsonBody(input): JsonBody<wire::SrsUpdate>,
@@ -170,7 +164,7 @@ async fn change_srs(
 }
 
 /// Puts the given secrets, or a generated one, in front of the present ones.
-async fn add_secrets(
+pub(super) async fn add_secrets(
     State(api): State<Api>,
     caller: Caller,
     JsonBody(input): JsonBody<wire::NewSrsSecrets>,
@@ -184,7 +178,10 @@ async fn add_secrets(
 }
 
 /// Deletes all secrets but the one that makes new addresses.
-async fn remove_old_secrets(State(api): State<Api>, caller: Caller) -> Result<Json<wire::Srs>, ApiError> {
+pub(super) async fn remove_old_secrets(
+    State(api): State<Api>,
+    caller: Caller,
+) -> Result<Json<wire::Srs>, ApiError> {
     apply_srs(&api, caller, SrsChange::RemoveOldSecrets).await
 }
 
