@@ -58,7 +58,7 @@ const EDGES: &[(&str, &str)] = &[
     ),
     (
         "outbound",
-        "delivery directory dkim mailbox mailstore message mime net queue raft signing smtp storage types",
+        "delivery directory dkim mailbox mailstore message mime net peers queue raft signing smtp storage types",
     ),
     ("cluster", "api-types directory mailbox mailstore mesh peers raft reactor storage types"),
     (
@@ -79,7 +79,7 @@ const EDGES: &[(&str, &str)] = &[
         "api",
         "acme proxy reactor web \
         antispam api-types auth cluster delivery directory filter limits mailbox \
-        mailstore mesh net peers queue msglog raft reports sieve signing smtp storage types",
+        mailstore mesh net outbound peers queue msglog raft reports sieve signing smtp storage types",
     ),
     // The program.
     ("cli", "api-types mailfile types"),

@@ -39,6 +39,7 @@ mod report;
 mod send_as;
 mod sending;
 mod session;
+mod shaping;
 mod signing;
 pub mod socket;
 mod status;
@@ -96,6 +97,7 @@ pub use session::{
     EndSessionsQuery, EndedSessions, LiftedBlocks, LoginBlock, LoginBlockQuery, LoginBlockScope, Session,
     SessionPage, SessionQuery,
 };
+pub use shaping::{QueueDestination, QueueDestinations, QueueSlowDown, QueueSuspension};
 pub use signing::{
     DkimAlgorithm, DkimImport, DkimKey, DkimRotation, DkimState, NewSrsSecrets, Srs, SrsUpdate,
 };

@@ -56,6 +56,7 @@ mod send_as;
 mod sending;
 mod services;
 mod sessions;
+mod shaping;
 mod signing;
 mod socket;
 mod statistics;
@@ -108,6 +109,8 @@ pub struct Services {
     pub mail: Arc<MailStore>,
     /// The DNS resolver and guarded connections to the internet.
     pub net: estafette_net::Net,
+    /// The limits of the destinations of outgoing mail, and its source addresses.
+    pub shaper: Arc<estafette_outbound::Shaper>,
     /// Checks logins and hashes passwords.
     pub auth: Arc<Authenticator>,
     /// The DKIM keys and the SRS secret.
@@ -323,6 +326,8 @@ fn node_paths() -> Router<Api> {
     Router::new()
         .route("/queue", get(queue::list))
         .route("/queue/actions", post(queue::act))
+        .route("/queue/destinations", get(shaping::list))
+        .route("/queue/destinations/{name}/resume", post(shaping::resume))
         .route("/queue/{id}", get(queue::show).delete(queue::cancel))
         .route("/queue/{id}/retry", post(queue::retry))
         .route("/cluster", get(cluster::show).post(cluster::init).patch(cluster::set))

@@ -40,6 +40,7 @@ mod report;
 mod send_as;
 mod sending;
 mod session;
+mod shaping;
 mod signing;
 mod stats;
 mod status;

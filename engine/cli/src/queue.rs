@@ -19,6 +19,13 @@ pub enum QueueCommand {
         #[arg(long, default_value = "")]
         search: String,
     },
+    /// List the destinations that are in use, slowed down or unreachable
+    Destinations,
+    /// End the automatic slow-down of a destination
+    Resume {
+        /// The name of the destination, as `queue destinations` lists it
+        destination: String,
+    },
     /// Show a queued message with the state of each recipient and the transcript of the last attempt
     Show {
         /// The queue ID of the 250 reply, or the ID of a queue entry
@@ -180,6 +187,10 @@ impl QueueCommand {
         let (action, is_confirmed) = match self {
             QueueCommand::List { conditions, search } => {
                 return list(context, client, conditions, search).await;
+            }
+            QueueCommand::Destinations => return crate::shaping::list(context).await,
+            QueueCommand::Resume { destination } => {
+                return crate::shaping::resume(context, &destination).await;
             }
             QueueCommand::Show { id } => return show(context, client, id).await,
             QueueCommand::Hold { selection, reason } => {

@@ -15,6 +15,7 @@ use estafette_smtp::client::{
     Client, ClientAction, ClientConfig, Event, Exchange, Extensions, Failure, Outcome, Outgoing, Stage,
 };
 use estafette_types::ReversePath;
+use futures_util::FutureExt;
 use rustls_pki_types::{CertificateDer, ServerName};
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -278,7 +279,8 @@ impl Connection {
         self.drive(|connection| connection.ready, &mut Transcript::default()).await;
         let Some(stream) = self.stream.as_mut().filter(|_| self.ready) else { return false };
         let mut byte = [0; 1];
-        timeout(Duration::ZERO, stream.read(&mut byte)).await.is_err()
+        // A timeout of zero would wait for the next tick of the timer.
+        tokio::task::coop::unconstrained(stream.read(&mut byte)).now_or_never().is_none()
     }
 
     /// Sends QUIT, and waits briefly for the reply.

@@ -22,6 +22,12 @@ pub enum Error {
     /// The lease has expired, so another node may be sending the entry.
     #[error("the lease on queue entry {0} has expired")]
     LeaseLost(EntryKey),
+    /// The system gave no random number for a lease.
+    #[error("cannot generate a queue lease token: {0}")]
+    Random(getrandom::Error),
+    /// The task of a job panicked, which is a bug.
+    #[error("the job panicked; report this as a bug")]
+    Panicked,
     /// A DSN could not be delivered now.
     #[error("DSN delivery was deferred: {0:?}")]
     Dsn(Problem),
@@ -71,7 +77,7 @@ impl Error {
             Error::Mail(error) => error.is_fatal(),
             Error::Queue(error) => error.is_fatal(),
             Error::Storage(error) => error.is_fatal(),
-            Error::LeaseLost(_) | Error::Dsn(_) => false,
+            Error::LeaseLost(_) | Error::Dsn(_) | Error::Random(_) | Error::Panicked => false,
             Error::MissingBlob(_) | Error::Authorities { .. } | Error::Tls(_) => true,
             Error::RelayHost(_) | Error::RelayPort(_) | Error::RelayDomain(_) | Error::RelayRoute(_) => true,
         }

@@ -11,22 +11,27 @@
 //!
 //! This module neither starts nor performs deliveries.
 
+use crate::Error;
 use estafette_mailstore::Shards;
-use estafette_queue::{Command, EntryId, EntryKey, LeaseRow, read};
+use estafette_queue::{Command, EntryId, EntryKey, read};
 use estafette_raft::NodeId;
 use estafette_storage::Store;
 use estafette_types::ShardId;
-use futures_util::future::join_all;
 use parking_lot::Mutex;
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::task::JoinHandle;
+use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};
 
-/// The number of entries that are leased in advance, so that they share one log entry.
+/// The number of entries of a lane that are leased in advance, so that they share one log entry.
 pub(super) const AHEAD: usize = 64;
-
+/// The number of entries in one command, which must be accepted even on a nearly full disk.
+const REQUEST_ENTRIES: usize = 256;
+/// The delay after a failed request.
+const REQUEST_BACKOFF: Duration = Duration::from_millis(200);
+/// The time for which another node's lease is remembered after it was last looked at.
+const SEEN_MAX: Duration = Duration::from_secs(600);
 /// The time that a stopping node spends on releasing its leases.
 const RELEASE_MAX: Duration = Duration::from_secs(2);
 
@@ -89,32 +94,51 @@ impl Hold {
 pub(super) enum Step {
     /// Process the entry.
     Work(Arc<Hold>),
-    /// Acquire a lease first, replacing the lease with this log index if there is one.
-    Lease(Option<u64>),
-    /// Another node holds the lease until at least this time.
-    Leave(Instant),
+    /// Wait for the lease, which has been requested.
+    Lease,
+    /// Leave the entry to another node, which holds the lease.
+    Leave,
 }
 
-/// The entries whose leases were granted.
-type Granted = Vec<(EntryKey, Arc<Hold>)>;
 /// An entry to lease, the log index of the lease to replace, and the hold to update.
 type Wanted = (EntryKey, Option<u64>, Arc<Hold>);
+
+/// A request for one shard, and the new leases that were granted.
+type Decided = (ShardId, Vec<EntryKey>, Vec<(EntryKey, Arc<Hold>)>);
 
 /// The leases that this node holds, requests or waits for.
 pub(super) struct Leases {
     settings: LeaseSettings,
     store: Store,
     shards: Shards,
-    /// Leased entries whose processing has not started.
+    /// Leased entries that no job works on.
     held: HashMap<EntryKey, Arc<Hold>>,
-    /// Leases of other nodes: the log index, and when it was first seen.
-    seen: HashMap<EntryKey, (u64, Instant)>,
-    in_flight: Option<JoinHandle<Granted>>,
+    /// Leases of other nodes: the log index, and when it was first and last seen.
+    seen: HashMap<EntryKey, (u64, Instant, Instant)>,
+    /// The next request of each shard. Renewals are at the front.
+    wanted: BTreeMap<ShardId, VecDeque<Wanted>>,
+    /// The entries that are in `wanted` or in a request.
+    requested: HashSet<EntryKey>,
+    /// The shards that have a request in flight. Each has at most one.
+    requesting: HashSet<ShardId>,
+    requests: JoinSet<Decided>,
+    releases: JoinSet<bool>,
 }
 
 impl Leases {
     pub(super) fn new(settings: LeaseSettings, store: Store, shards: Shards) -> Leases {
-        Leases { settings, store, shards, held: HashMap::new(), seen: HashMap::new(), in_flight: None }
+        Leases {
+            settings,
+            store,
+            shards,
+            held: HashMap::new(),
+            seen: HashMap::new(),
+            wanted: BTreeMap::new(),
+            requested: HashSet::new(),
+            requesting: HashSet::new(),
+            requests: JoinSet::new(),
+            releases: JoinSet::new(),
+        }
     }
 
     /// Returns whether entries of the shard need leases.
@@ -122,171 +146,192 @@ impl Leases {
         self.settings.always || self.shards.client(shard).is_ok_and(|reach| reach.is_shared())
     }
 
-    /// Returns the number of other nodes' leases whose expiry is awaited.
-    pub(super) fn seen(&self) -> usize {
-        self.seen.len()
+    /// Returns whether an idle entry is leased, about to be, or known to be another node's.
+    pub(super) fn knows(&self, key: EntryKey) -> bool {
+        self.held.contains_key(&key) || self.requested.contains(&key) || self.seen.contains_key(&key)
     }
 
-    /// Decides the next step for an idle entry whose lease row is `row`.
-    pub(super) fn next_step(&mut self, key: EntryKey, row: Option<LeaseRow>, now: Instant) -> Step {
+    /// Decides the next step for an entry that no job works on, and requests its lease if needed.
+    ///
+    /// # Errors
+    /// Fails if the lease row cannot be read.
+    pub(super) fn next_step(&mut self, key: EntryKey, now: Instant) -> Result<Step, Error> {
         if !self.are_needed(key.shard) {
-            return Step::Work(Arc::default());
+            return Ok(Step::Work(Arc::default()));
         }
-        let token = row.map(|row| row.token);
+        if self.requested.contains(&key) {
+            return Ok(Step::Lease);
+        }
+        let row = read::lease(&self.store, key.shard, key.id)?;
         if let Some(hold) = self.held.get(&key)
-            && hold.token() == token
+            && hold.token() == row.map(|row| row.token)
             && hold.left().is_some_and(|left| left > self.settings.lease / 2)
         {
-            return Step::Work(Arc::clone(hold));
+            return Ok(Step::Work(Arc::clone(hold)));
         }
-        let Some(row) = row else { return Step::Lease(None) };
+        self.held.remove(&key);
         // This node's own lease, expired or from before a restart, can be replaced at once.
-        if row.node == self.settings.node.0 {
-            return Step::Lease(Some(row.index));
+        if let Some(row) = row.filter(|row| row.node != self.settings.node.0) {
+            let seen = self.seen.entry(key).or_insert((row.index, now, now));
+            *seen = (row.index, if seen.0 == row.index { seen.1 } else { now }, now);
+            if now < seen.1 + self.settings.taken_over_after() {
+                return Ok(Step::Leave);
+            }
         }
-        let seen = self.seen.entry(key).or_insert((row.index, now));
-        if seen.0 != row.index {
-            *seen = (row.index, now);
-        }
-        let over = seen.1 + self.settings.taken_over_after();
-        if now < over { Step::Leave(over) } else { Step::Lease(Some(row.index)) }
-    }
-
-    /// Forgets all entries that are not in `due`.
-    pub(super) fn keep(&mut self, due: &[EntryKey]) {
-        if self.held.is_empty() && self.seen.is_empty() {
-            return;
-        }
-        let due: std::collections::HashSet<&EntryKey> = due.iter().collect();
-        self.seen.retain(|key, _| due.contains(key));
-        self.held.retain(|key, hold| due.contains(key) && hold.is_good());
+        self.requested.insert(key);
+        self.wanted.entry(key.shard).or_default().push_back((key, row.map(|row| row.index), Arc::default()));
+        Ok(Step::Lease)
     }
 
     /// Notes that the processing of an entry has started.
     pub(super) fn begun(&mut self, key: EntryKey) {
         self.held.remove(&key);
+        self.seen.remove(&key);
     }
 
-    /// Returns whether a request is in flight. Only one is sent at a time.
-    pub(super) fn is_requesting(&self) -> bool {
-        self.in_flight.is_some()
-    }
-
-    /// Requests leases. [`Leases::completed`] resolves when the request is decided.
-    pub(super) fn request(&mut self, entries: Vec<(EntryKey, Option<u64>)>) {
-        let wanted = entries.into_iter().map(|(key, over)| (key, over, Arc::default())).collect();
-        self.send(wanted);
+    /// Takes back a lease that its jobs have not ended.
+    pub(super) fn put_back(&mut self, key: EntryKey, hold: Arc<Hold>) {
+        if hold.token().is_some() {
+            self.held.insert(key, hold);
+        }
     }
 
     /// Renews the leases of running jobs, and leases jobs that started while their shard had a
     /// single voter.
-    pub(super) fn renew<'a>(&mut self, busy: impl Iterator<Item = &'a (EntryKey, Arc<Hold>)>) {
-        if self.is_requesting() {
-            return;
+    pub(super) fn renew<'a>(&mut self, busy: impl Iterator<Item = (EntryKey, &'a Arc<Hold>)>) {
+        for (key, hold) in busy {
+            // A lease that is in use must not be released as unused.
+            self.held.remove(&key);
+            let is_old = hold.is_good() && hold.left().is_none_or(|left| left < self.settings.lease * 2 / 3);
+            if is_old && self.are_needed(key.shard) && self.requested.insert(key) {
+                self.wanted.entry(key.shard).or_default().push_front((key, None, Arc::clone(hold)));
+            }
         }
-        let old = |(_, hold): &&(EntryKey, Arc<Hold>)| {
-            hold.is_good() && hold.left().is_none_or(|left| left < self.settings.lease * 2 / 3)
+    }
+
+    /// Sends the next request of each shard. [`Leases::completed`] resolves when one is decided.
+    pub(super) fn flush(&mut self) {
+        for (&shard, wanted) in self.wanted.iter_mut().filter(|(_, wanted)| !wanted.is_empty()) {
+            if self.requesting.insert(shard) {
+                let wanted = wanted.drain(..wanted.len().min(REQUEST_ENTRIES)).collect();
+                self.requests.spawn(request(
+                    self.settings,
+                    self.store.clone(),
+                    self.shards.clone(),
+                    shard,
+                    wanted,
+                ));
+            }
+        }
+    }
+
+    /// Resolves with its shard when a request is decided. Stays pending if there is none.
+    pub(super) async fn completed(&mut self) -> ShardId {
+        // The task fails only when the runtime shuts down.
+        let Some(Ok((shard, keys, granted))) = self.requests.join_next().await else {
+            return std::future::pending().await;
         };
-        let wanted = busy.filter(|(key, _)| self.are_needed(key.shard)).filter(old);
-        let wanted: Vec<Wanted> = wanted.map(|(key, hold)| (*key, None, Arc::clone(hold))).collect();
-        self.send(wanted);
+        self.requesting.remove(&shard);
+        for key in &keys {
+            self.requested.remove(key);
+        }
+        self.held.extend(granted);
+        shard
     }
 
-    fn send(&mut self, wanted: Vec<Wanted>) {
-        if wanted.is_empty() || self.is_requesting() {
-            return;
+    /// Releases the unused leases that are too old to start a job, or in shards that this node no
+    /// longer leads, so that other nodes need not wait for their expiry.
+    pub(super) fn sweep(&mut self, led: &BTreeSet<ShardId>, now: Instant) {
+        while self.releases.try_join_next().is_some() {}
+        let lease = self.settings.lease;
+        self.seen.retain(|key, (_, _, last)| led.contains(&key.shard) && now < *last + SEEN_MAX);
+        let is_unused = |key: &EntryKey, hold: &mut Arc<Hold>| {
+            !self.requested.contains(key) && (!led.contains(&key.shard) || hold.left() <= Some(lease / 2))
+        };
+        let mut unused: BTreeMap<ShardId, Vec<(EntryId, u64)>> = BTreeMap::new();
+        for (key, hold) in self.held.extract_if(is_unused) {
+            unused.entry(key.shard).or_default().extend(hold.token().map(|token| (key.id, token)));
         }
-        let mut random = [0; 8];
-        if let Err(error) = getrandom::fill(&mut random) {
-            tracing::warn!(%error, "cannot generate a queue lease token");
-            return;
+        for (shard, entries) in unused {
+            for entries in entries.chunks(REQUEST_ENTRIES) {
+                let (shards, command) =
+                    (self.shards.clone(), Command::Release { entries: entries.to_vec() }.encode());
+                self.releases.spawn(async move {
+                    shards
+                        .queue(shard, &command, Vec::new(), shards.deadline().without_leader_wait())
+                        .await
+                        .is_ok()
+                });
+            }
         }
-        let mut groups: BTreeMap<(ShardId, u64), Vec<Wanted>> = BTreeMap::new();
-        for one in wanted {
-            let token = one.2.token().unwrap_or(u64::from_be_bytes(random));
-            groups.entry((one.0.shard, token)).or_default().push(one);
-        }
-        let (settings, store, shards) = (self.settings, self.store.clone(), self.shards.clone());
-        self.in_flight = Some(tokio::spawn(async move {
-            let leases = groups
-                .into_iter()
-                .map(|((shard, token), wanted)| lease(&settings, &store, &shards, shard, token, wanted));
-            join_all(leases).await.into_iter().flatten().collect()
-        }));
     }
 
-    /// Releases unused leases at shutdown, so that other nodes need not wait for their expiry.
+    /// Releases all unused leases at shutdown.
     pub(super) async fn release(mut self) {
-        if self.is_requesting() && timeout(RELEASE_MAX, self.completed()).await.is_err() {
-            return;
-        }
-        let mut entries: BTreeMap<ShardId, Vec<(EntryId, u64)>> = BTreeMap::new();
-        for (key, hold) in &self.held {
-            entries.entry(key.shard).or_default().extend(hold.token().map(|token| (key.id, token)));
-        }
-        let shards = &self.shards;
-        let released = join_all(entries.into_iter().map(async |(shard, entries)| {
-            let command = Command::Release { entries }.encode();
-            shards.queue(shard, &command, Vec::new(), shards.deadline().without_leader_wait()).await.is_ok()
-        }));
-        if !timeout(RELEASE_MAX, released).await.is_ok_and(|all| all.into_iter().all(|done| done)) {
+        let release = async {
+            while !self.requests.is_empty() {
+                self.completed().await;
+            }
+            self.requested.clear();
+            self.sweep(&BTreeSet::new(), Instant::now());
+            std::mem::take(&mut self.releases).join_all().await.into_iter().all(|is_done| is_done)
+        };
+        if !timeout(RELEASE_MAX, release).await.unwrap_or(false) {
             tracing::warn!("cannot release queue leases; other nodes take over when they expire");
         }
     }
+}
 
-    /// Resolves when the request in flight is decided. Stays pending if there is none.
-    pub(super) async fn completed(&mut self) {
-        let Some(in_flight) = &mut self.in_flight else { return std::future::pending().await };
-        // The task fails only when the runtime shuts down.
-        self.held.extend(in_flight.await.unwrap_or_default());
-        self.in_flight = None;
+/// Acquires and renews leases of one shard.
+async fn request(
+    settings: LeaseSettings,
+    store: Store,
+    shards: Shards,
+    shard: ShardId,
+    wanted: Vec<Wanted>,
+) -> Decided {
+    let keys = wanted.iter().map(|(key, ..)| *key).collect();
+    match lease(&settings, &store, &shards, shard, wanted).await {
+        Ok(granted) => (shard, keys, granted),
+        Err(error) => {
+            tracing::warn!(%shard, %error, "cannot acquire queue leases");
+            tokio::time::sleep(REQUEST_BACKOFF).await;
+            (shard, keys, Vec::new())
+        }
     }
 }
 
-/// Leases entries of one shard under one token, and returns those that were granted.
+/// Proposes the leases, and updates their holds. Returns those that are new.
 async fn lease(
     settings: &LeaseSettings,
     store: &Store,
     shards: &Shards,
     shard: ShardId,
-    token: u64,
     wanted: Vec<Wanted>,
-) -> Granted {
-    let entries: Vec<(EntryId, Option<u64>)> = wanted.iter().map(|(key, over, _)| (key.id, *over)).collect();
-    let command = Command::Lease { node: settings.node.0, token, entries }.encode();
+) -> Result<Vec<(EntryKey, Arc<Hold>)>, Error> {
+    let new = getrandom::u64().map_err(Error::Random)?;
+    let mut groups: BTreeMap<u64, Vec<(EntryId, Option<u64>)>> = BTreeMap::new();
+    for (key, over, hold) in &wanted {
+        groups.entry(hold.token().unwrap_or(new)).or_default().push((key.id, *over));
+    }
+    let command = |(token, entries)| Command::Lease { node: settings.node.0, token, entries }.encode();
+    let command = Command::Batch(groups.into_iter().map(command).collect()).encode();
     // Counting from before the proposal makes the lease expire here before anywhere else.
     let until = Instant::now() + settings.lease;
     let proposed = shards.queue(shard, &command, Vec::new(), shards.deadline().without_leader_wait());
-    match timeout(settings.lease / 4, proposed).await {
-        Ok(Ok(_)) => {}
-        Ok(Err(error)) => {
-            tracing::warn!(%shard, %error, "cannot acquire queue leases");
-            return Vec::new();
-        }
-        Err(_) => return Vec::new(),
-    }
+    let Ok(response) = timeout(settings.lease / 4, proposed).await else { return Ok(Vec::new()) };
+    response?;
     metrics::counter!("estafette_queue_leases_total").increment(wanted.len() as u64);
-    let store = store.clone();
-    let read = tokio::task::spawn_blocking(move || {
-        let mut granted = Vec::new();
-        for (key, _, hold) in wanted {
-            let row = read::lease(&store, shard, key.id)?;
-            if row.is_some_and(|row| row.token == token) {
-                hold.set(token, until);
-                granted.push((key, hold));
-            } else if hold.token().is_some() {
-                // Another node has taken over the lease.
-                hold.set(token, Instant::now());
-            }
+    let mut granted = Vec::new();
+    for (key, _, hold) in wanted {
+        let (before, token) = (hold.token(), hold.token().unwrap_or(new));
+        if read::lease(store, shard, key.id)?.is_some_and(|row| row.token == token) {
+            hold.set(token, until);
+            granted.extend(before.is_none().then_some((key, hold)));
+        } else if before.is_some() {
+            // Another node has taken over the lease.
+            hold.set(token, Instant::now());
         }
-        Ok::<_, crate::Error>(granted)
-    });
-    match read.await {
-        Ok(Ok(granted)) => granted,
-        Ok(Err(error)) => {
-            tracing::error!(%shard, %error, "cannot read queue leases");
-            Vec::new()
-        }
-        Err(_) => Vec::new(),
     }
+    Ok(granted)
 }

@@ -1,7 +1,7 @@
 //! The runtime settings of the sender: the router and the retry schedule.
 
 use super::leases::LeaseSettings;
-use crate::Router;
+use crate::{Router, Shaper};
 use estafette_delivery::SentObserver;
 use estafette_queue::{Entry, EntryId};
 use std::sync::Arc;
@@ -63,22 +63,28 @@ impl Schedule {
     }
 
     /// Returns whether the next attempt is further away than any backoff explains, which means that
-    /// a clock was ahead. This does not apply to entries that wait for a relay host.
+    /// a clock was ahead.
     pub(crate) fn waits_too_long(&self, entry: &Entry, now_ms: u64) -> bool {
         let pause = if entry.attempts == 0 { 0 } else { self.pause_ms(entry.attempts) };
         let pause_max = pause.saturating_add(pause / JITTER_DIVISOR);
         entry.next_ms > now_ms.saturating_add(pause_max).saturating_add(CLOCK_SKEW_MS)
     }
 
+    /// Returns whether the delay DSN or the expiry of the entry was due at `time_ms`.
+    pub(crate) fn is_late(&self, entry: &Entry, time_ms: u64) -> bool {
+        let delay_ms = self.delay_ms(entry).filter(|_| !entry.control.delay_dsn_due);
+        self.end_ms(entry) <= time_ms || delay_ms.is_some_and(|delay_ms| delay_ms <= time_ms)
+    }
+
     /// Returns the time at which the entry expires.
     pub(crate) fn end_ms(&self, entry: &Entry) -> u64 {
-        entry.created_ms.saturating_add(ms(self.lifetime))
+        entry.start_ms().saturating_add(ms(self.lifetime))
     }
 
     /// Returns the time of the delay DSN, unless it is disabled or was sent.
     pub(crate) fn delay_ms(&self, entry: &Entry) -> Option<u64> {
         let delay = self.delay_warning.filter(|delay| !delay.is_zero() && *delay < self.lifetime)?;
-        (!entry.delay_dsn_sent).then(|| entry.created_ms.saturating_add(ms(delay)))
+        (!entry.delay_dsn_sent).then(|| entry.start_ms().saturating_add(ms(delay)))
     }
 }
 
@@ -89,6 +95,8 @@ pub struct Settings {
     pub hostname: String,
     /// Finds the servers for remote mail, and connects to them.
     pub router: Router,
+    /// The limits of destinations, and the source addresses.
+    pub shaper: Arc<Shaper>,
     /// The retry schedule.
     pub schedule: Schedule,
     /// The leases that keep two nodes from sending the same entry.

@@ -32,12 +32,13 @@ pub(crate) fn start(
     let settings = estafette_outbound::Settings {
         hostname: hostname.to_string(),
         router: router.with_policy_folder(data.join("mta-sts")),
+        shaper: Arc::clone(&services.shaper),
         schedule: config.queue.schedule(),
         leases: LeaseSettings { node: peers.id(), ..LeaseSettings::default() },
         keyring: Some(Arc::clone(&services.keyring)),
         observer: Some(Arc::clone(&services.limiter) as _),
     };
-    let sender = Sender::new(mail.store().clone(), acceptor.clone(), Arc::clone(mail.wakeup()), settings)?;
+    let sender = Sender::new(mail.store().clone(), acceptor.clone(), mail.wakeup(), settings);
     peers.start(tasks);
     tasks.spawn(services.net.resolver().clone().monitor());
     mail.start_message_log(&config.message_log, tasks);

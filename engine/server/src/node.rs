@@ -62,6 +62,8 @@ pub(crate) enum StartError {
     #[error(transparent)]
     Net(#[from] estafette_net::Error),
     #[error(transparent)]
+    Shaping(#[from] estafette_outbound::ShapingError),
+    #[error(transparent)]
     Cluster(#[from] estafette_cluster::Error),
     #[error("cannot install the signal handlers: {0}")]
     Signals(std::io::Error),

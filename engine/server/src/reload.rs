@@ -55,8 +55,10 @@ impl Reloader {
         let new = reloadable(&self.config, &wanted);
         new.validate().map_err(ConfigError::from)?;
         new.relay.check()?;
+        new.shaping.check()?;
         let (filter, hostname) = (logging::filter(&new.log.filter)?, &self.services.hostname);
         self.certificates.replace(certificates(&new, hostname, &self.data)?.0)?;
+        self.services.shaper.reload(&new.shaping)?;
         self.queue.reload(new.relay.routing(hostname, &new.delivery)?, new.queue.schedule())?;
         self.services.auth.reload(new.login.clone());
         self.services.limiter.reload(new.limits.clone());
@@ -83,6 +85,7 @@ fn reloadable(running: &Config, wanted: &Config) -> Config {
     let Config { smtp, imap, pop3, relay, delivery, queue, filter, login, tls, log, .. } = wanted.clone();
     let mut new = Config { smtp, imap, pop3, relay, delivery, queue, filter, ..running.clone() };
     (new.tls.certificates, new.log.filter) = (tls.certificates, log.filter);
+    new.shaping.clone_from(&wanted.shaping);
     new.limits.clone_from(&wanted.limits);
     new.message_log = wanted.message_log.clone();
     (new.filter.ocr, new.filter.rules) = (running.filter.ocr.clone(), running.filter.rules.clone());

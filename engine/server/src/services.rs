@@ -71,6 +71,7 @@ pub(crate) async fn open(
         repair_bytes_per_second: config.cluster.repair_rate.bytes(),
         scrub_bytes_per_second: config.storage.scrub_rate.bytes(),
     };
+    let shaper = estafette_outbound::Shaper::new(&config.shaping, Some(Arc::clone(&peers)))?;
     let net = estafette_net::Net::new(&config.dns, &config.egress)?;
     let public = estafette_web::Public::new(&config.public, &hostname, peers.directory().clone());
     let names = public.configured_names();
@@ -91,6 +92,7 @@ pub(crate) async fn open(
         mail,
         auth,
         net,
+        shaper,
         antispam,
         membership,
         shared_state,

@@ -243,6 +243,17 @@ const MAIL_FLOW: &[Metric] = &[
     ),
     counter("estafette_imported_messages_total", &[], "Messages added by imports, not counting duplicates."),
     gauge("estafette_queue_entries", &[], "Queue entries in the shards that this node leads."),
+    gauge("estafette_queue_held_entries", &[], "Held queue entries in the shards that this node leads."),
+    gauge(
+        "estafette_queue_slowed_destinations",
+        &[],
+        "Destinations that are slowed down. Every node reports those that it knows of.",
+    ),
+    counter(
+        "estafette_queue_slow_downs_total",
+        &[],
+        "Slow-downs that a reputation deferral to this node began.",
+    ),
     gauge("estafette_queue_recipients", &[], "Pending recipients in the shards that this node leads."),
     gauge(
         "estafette_queue_size_bytes",

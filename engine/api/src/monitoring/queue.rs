@@ -62,6 +62,7 @@ fn record(mail: &MailStore, previous: &OldestByShard) -> Result<OldestByShard, E
     }
     let age_ms = oldest.values().map(|entry| now_ms().saturating_sub(entry.created_ms)).max();
     gauge!("estafette_queue_entries").set(total.entries as f64);
+    gauge!("estafette_queue_held_entries").set(total.held as f64);
     gauge!("estafette_queue_recipients").set(total.recipients as f64);
     gauge!("estafette_queue_size_bytes").set(total.bytes as f64);
     gauge!("estafette_queue_oldest_entry_age_seconds").set(age_ms.unwrap_or(0) as f64 / 1000.0);

@@ -223,11 +223,6 @@ impl Router {
         Box::pin(dial::Dialer::new(self, route, source, requirement).run(transcript)).await
     }
 
-    /// Returns the connection limit of the relay host for the mail that no rule matches.
-    pub fn relay_connections(&self) -> Option<usize> {
-        self.table.relays.last()?.as_ref()?.max_connections()
-    }
-
     fn delivery(&self) -> &DeliverySettings {
         &self.table.routing.delivery
     }

@@ -99,6 +99,7 @@ async fn partitioned_node_aborts_after_lease_expiry() {
     node.submit(&["x@example.net"], &text("once")).await;
     let settings = Settings {
         hostname: "mx.example.org".into(),
+        shaper: estafette_outbound::Shaper::new(&Default::default(), None).unwrap(),
         router: router(plain(&relay)),
         schedule: quick(),
         leases: leases(1, 4_000),

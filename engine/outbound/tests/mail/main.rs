@@ -8,5 +8,6 @@ mod leases;
 mod node;
 mod relay;
 mod repeated;
+mod scheduling;
 mod security;
 mod sending;

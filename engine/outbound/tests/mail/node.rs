@@ -222,6 +222,7 @@ impl Node {
             &self.shards,
             Settings {
                 hostname: "mx.example.org".into(),
+                shaper: estafette_outbound::Shaper::new(&Default::default(), None).unwrap(),
                 router: router(relay),
                 schedule,
                 leases,
@@ -237,7 +238,7 @@ impl Node {
         let control = GroupClient::new(self.control.clone(), Timeouts::default());
         let locator = AccountLocator::new(store.clone(), self.view.clone(), control, shards.clone());
         let acceptor = Acceptor::new(locator);
-        let sender = Sender::new(store, acceptor, wakeup, settings).unwrap();
+        let sender = Sender::new(store, acceptor, &wakeup, settings);
         let (stop, stopping) = watch::channel(false);
         Working { stop, task: tokio::spawn(sender.run(stopping)) }
     }

@@ -11,6 +11,7 @@ pub(super) fn keys() -> Vec<String> {
     let mut config = Config::default();
     config.tls.certificates.push(CertificateConfig::default());
     config.relay.routes.push(estafette_outbound::RouteSettings::default());
+    config.shaping = estafette_outbound::ShapingSettings::with_all_keys();
     config.delivery.direct = Some(true);
     let mut keys = Vec::new();
     if let Ok(table) = Table::try_from(&config) {

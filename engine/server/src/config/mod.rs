@@ -39,6 +39,7 @@ pub(crate) struct Config {
     pub(crate) pop3: estafette_access::Pop3Settings,
     pub(crate) relay: estafette_outbound::RelaySettings,
     pub(crate) delivery: estafette_outbound::DeliverySettings,
+    pub(crate) shaping: estafette_outbound::ShapingSettings,
     pub(crate) queue: estafette_outbound::QueueSettings,
     pub(crate) dkim: estafette_signing::Settings,
     pub(crate) reports: estafette_reports::Settings,
@@ -294,6 +295,7 @@ impl Config {
             .iter()
             .try_for_each(CertificateFiles::check)
             .map_err(unusable("tls.certificates"))?;
+        self.shaping.check().map_err(unusable("shaping"))?;
         self.relay.check().map_err(unusable("relay"))?;
         estafette_antispam::read_rules(&self.filter.rules).map(drop).map_err(unusable("filter.rules"))
     }

@@ -23,6 +23,8 @@ fn the_example_shows_the_defaults() {
     expected.tls.certificates = all.tls.certificates.clone();
     assert_eq!(all.tls.certificates.len(), 1);
     expected.relay.routes = vec![estafette_outbound::RouteSettings::default()];
+    (expected.shaping.providers, expected.shaping.pools) =
+        (all.shaping.providers.clone(), all.shaping.pools.clone());
     expected.delivery.direct = Some(true);
     assert_eq!(all, expected);
 }

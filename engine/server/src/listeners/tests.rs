@@ -190,6 +190,7 @@ async fn services(node: &TestNode, config: &Config) -> Services {
         membership: Membership::new(Arc::clone(&peers), Arc::clone(&node.network), config.cluster.clone()),
         peers,
         net,
+        shaper: estafette_outbound::Shaper::new(&config.shaping, None).unwrap(),
         mail,
         shared_state: group,
         hostname: "mail.example.org".into(),

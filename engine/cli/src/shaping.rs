@@ -1,0 +1,50 @@
+//! `estafette queue destinations` and `estafette queue resume`: the state of traffic shaping.
+
+use crate::client::escape;
+use crate::output::{Column, optional, timestamp};
+use crate::{CliError, Context};
+use estafette_api_types as wire;
+use hyper::Method;
+
+const COLUMNS: [Column<wire::QueueDestination>; 6] = [
+    ("DESTINATION", |v| v.name.clone()),
+    ("POOL", |v| optional(v.pool.as_ref())),
+    ("CONNECTIONS", |v| format!("{} of {}", v.connections, v.max_connections)),
+    ("PER MINUTE", |v| optional(v.messages_per_minute)),
+    ("WAITING", |v| some_of(v.waiting_domains.iter().map(String::as_str))),
+    ("STATE", state),
+];
+
+fn some_of<'a>(mut names: impl ExactSizeIterator<Item = &'a str>) -> String {
+    match (names.next(), names.len()) {
+        (Some(first), 1..) => format!("{first} and others"),
+        (first, _) => first.unwrap_or_default().to_owned(),
+    }
+}
+
+fn state(site: &wire::QueueDestination) -> String {
+    match (&site.slow_down, site.unreachable.first()) {
+        (Some(slow), _) => format!("slowed down until {} UTC: {}", timestamp(slow.until_ms), slow.reply),
+        (None, Some(first)) => {
+            let names = some_of(site.unreachable.iter().map(|one| one.destination.as_str()));
+            format!("{names} unreachable: {}", first.reply)
+        }
+        (None, None) => "active".to_owned(),
+    }
+}
+
+pub(super) async fn list(context: &Context) -> Result<(), CliError> {
+    let all: wire::QueueDestinations = context.client().await?.get("/queue/destinations").await?;
+    context.output.list(&all.items, &COLUMNS)?;
+    if all.missing_nodes.is_empty() || context.output.is_json() {
+        return Ok(());
+    }
+    let nodes: Vec<String> = all.missing_nodes.iter().map(u64::to_string).collect();
+    context.output.line(&format!("These nodes did not answer: {}", nodes.join(", ")))
+}
+
+pub(super) async fn resume(context: &Context, name: &str) -> Result<(), CliError> {
+    let path = format!("/queue/destinations/{}/resume", escape(name));
+    let response: wire::Empty = context.client().await?.call(Method::POST, &path).await?;
+    context.output.done(&response, &format!("{name} is no longer slowed down"))
+}

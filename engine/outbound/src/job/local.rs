@@ -1,0 +1,140 @@
+//! The work of the local lane: DSNs, deferred local deliveries and auto-replies.
+
+use super::{End, Job, Results};
+use crate::Error;
+use crate::dsn::{self, Inputs, Returned};
+use estafette_delivery::{Incoming, Outcome as Accepted, Problem};
+use estafette_mailbox::{AccountRef, Target};
+use estafette_queue::{Command, DsnKind, Entry, EntryId, FileTarget, LastReply, LocalAction, State};
+use estafette_raft::NewBlob;
+use estafette_types::{AccountId, ReversePath};
+
+impl Job<'_> {
+    /// Sends the pending DSNs, or else delivers to the local recipients of the order.
+    pub(super) async fn run_local(&self) -> Result<End, Error> {
+        let entry = &self.order.entry;
+        let commands = match entry.owes_dsn() {
+            true => self.send_pending_dsns(entry).await?,
+            false => self.context.commands(self.order, self.deliver_local(entry).await?, None),
+        };
+        Ok(End::Attempted { commands, is_complete: false })
+    }
+
+    /// A delivery keeps its original ID, so a mailbox that already has the message ignores it.
+    async fn deliver_local(&self, entry: &Entry) -> Result<Results, Error> {
+        let mut results = Results::new();
+        for (index, recipient) in self.order.recipients() {
+            let Some(account) = recipient.local else { continue };
+            let (state, reply) = match entry.local_actions.get(&index) {
+                None | Some(LocalAction::Forward(_)) => {
+                    self.deliver(entry, account, &FileTarget::default()).await?
+                }
+                Some(LocalAction::File(filing)) => self.deliver(entry, account, filing).await?,
+                Some(LocalAction::AutoReply(auto_reply)) => {
+                    self.send_auto_reply(entry, (index, recipient), account, (None, auto_reply)).await?
+                }
+                Some(LocalAction::TransferredReply(name, auto_reply)) => {
+                    let reply = (Some(EntryId(*name)), &**auto_reply);
+                    self.send_auto_reply(entry, (index, recipient), account, reply).await?
+                }
+            };
+            results.push((index, state, reply));
+        }
+        Ok(results)
+    }
+
+    async fn deliver(
+        &self,
+        entry: &Entry,
+        account: AccountId,
+        filing: &FileTarget,
+    ) -> Result<(State, LastReply), Error> {
+        let shard =
+            self.context.acceptor.directory().read().account(account).and_then(|account| account.shard);
+        let gone =
+            || (State::Failed, LastReply::own(550, (5, 1, 1), "User unknown: the account was deleted"));
+        let Some(shard) = shard else { return Ok(gone()) };
+        // The entry's reference protects the blob from garbage collection.
+        let body = NewBlob::stored(&self.body(entry)?);
+        let action = estafette_delivery::delivery(
+            entry.message,
+            account,
+            (entry.body, entry.size),
+            None,
+            filing,
+            &Target::Inbox,
+        );
+        let response =
+            self.context.acceptor.locator().mailbox(AccountRef { shard, account }, action, vec![body]).await;
+        Ok(match response.map(|(_, response)| estafette_delivery::problem(&response)) {
+            Ok(None) => (State::Delivered, LastReply::own(250, (2, 1, 5), "delivered")),
+            Ok(Some(Problem::Unknown)) => gone(),
+            Ok(Some(_)) => (State::Pending, LastReply::own(452, (4, 2, 2), "Mailbox full")),
+            Err(error) => {
+                tracing::warn!(queue_entry = %self.key, account = account.0, %error, "local delivery deferred");
+                (State::Pending, LastReply::own(451, (4, 3, 0), "Mailbox temporarily unavailable"))
+            }
+        })
+    }
+
+    /// A DSN that is repeated after a crash has the same ID, and so arrives once.
+    async fn send_pending_dsns(&self, entry: &Entry) -> Result<Vec<Command>, Error> {
+        let mut commands = Vec::new();
+        for kind in [DsnKind::Failure, DsnKind::Success] {
+            let indexes = entry.next_dsn(kind);
+            if !indexes.is_empty() {
+                commands.push(self.send_dsn(entry, kind, indexes).await?);
+            }
+        }
+        if entry.control.delay_dsn_due {
+            let wanted = entry.pending().filter(|(_, recipient)| recipient.wants(DsnKind::Delay));
+            let indexes: Vec<u32> = wanted.map(|(index, _)| index).collect();
+            commands.push(match indexes.is_empty() || entry.reverse_path == ReversePath::Null {
+                true => Command::DsnSent { id: self.key.id, kind: DsnKind::Delay, indexes: Vec::new() },
+                false => self.send_dsn(entry, DsnKind::Delay, indexes).await?,
+            });
+        }
+        Ok(commands)
+    }
+
+    async fn send_dsn(&self, entry: &Entry, kind: DsnKind, indexes: Vec<u32>) -> Result<Command, Error> {
+        let schedule = &self.context.settings.schedule;
+        let inputs = Inputs {
+            kind,
+            key: self.key,
+            entry,
+            indexes: &indexes,
+            hostname: &self.context.settings.hostname,
+            now_ms: estafette_storage::now_ms(),
+            retry_until_ms: schedule.end_ms(entry),
+            language: dsn::language(&self.context.acceptor.directory().read(), entry),
+        };
+        let returned = Returned::of(kind, entry, &self.body(entry)?)?;
+        if let Some((envelope, body)) = dsn::compose(&inputs, &returned) {
+            let name = inputs.name();
+            let body = NewBlob::of(body);
+            let incoming = Incoming::own(envelope, body).caused_by(entry.message, None);
+            let outcomes = self.context.acceptor.accept_generated(name, self.key.shard, incoming).await;
+            match outcomes.into_iter().next() {
+                Some(Accepted::Failed(problem)) if problem.is_transient() && !self.is_stale(entry) => {
+                    return Err(Error::Dsn(problem));
+                }
+                Some(Accepted::Failed(problem)) => {
+                    let to = &entry.reverse_path;
+                    tracing::warn!(queue_entry = %self.key, recipient = %to, ?problem, "{} DSN is undeliverable", kind.word());
+                }
+                _ => {
+                    tracing::info!(queue_entry = %self.key, recipient = %entry.reverse_path, "{} DSN sent", kind.word())
+                }
+            }
+            metrics::counter!("estafette_dsns_total", "kind" => kind.word()).increment(1);
+        }
+        Ok(Command::DsnSent { id: self.key.id, kind, indexes })
+    }
+
+    /// Returns whether twice the queue lifetime has passed. An undeliverable DSN is then dropped.
+    fn is_stale(&self, entry: &Entry) -> bool {
+        let life = crate::settings::ms(self.context.settings.schedule.lifetime);
+        estafette_storage::now_ms() >= entry.start_ms().saturating_add(life.saturating_mul(2))
+    }
+}

@@ -1,0 +1,162 @@
+//! A job: the work for some recipients of one queue entry at one destination.
+//!
+//! A job changes no queue row. It returns the commands that record its results, and the scheduler
+//! commits them. `local` serves local recipients and DSNs, and `remote` runs one SMTP transaction.
+
+mod local;
+mod remote;
+
+pub(crate) use remote::Link;
+
+use crate::leases::Hold;
+use crate::prepare::CONVERTING_KIB_MAX;
+use crate::scheduler::{LaneRef, Place};
+use crate::settings::Settings;
+use crate::{Error, Route};
+use estafette_delivery::Acceptor;
+use estafette_queue::{
+    Command, Destination, Entry, EntryId, EntryKey, LastReply, LocalAction, Recipient, State,
+};
+use estafette_storage::{Blob, Store};
+use estafette_types::Address;
+use std::sync::Arc;
+use tokio::sync::Semaphore;
+
+/// The memory budget for outgoing messages across all connections, in KiB.
+const SENDING_KIB_MAX: u32 = 128 * 1024;
+
+/// The state that all jobs share.
+pub(crate) struct Context {
+    pub(crate) store: Store,
+    pub(crate) acceptor: Acceptor,
+    pub(crate) settings: Settings,
+    memory: Semaphore,
+    converting: Semaphore,
+}
+
+/// What a job is to do.
+pub(crate) struct Order {
+    pub(crate) key: EntryKey,
+    pub(crate) entry: Entry,
+    /// The recipients, in ascending order. Remote ones share their `Delivered-To` header.
+    pub(crate) indexes: Vec<u32>,
+    pub(crate) hold: Arc<Hold>,
+    pub(crate) lane: LaneRef,
+    pub(crate) place: Place,
+    /// The route, if it is known without a look-up.
+    pub(crate) route: Option<Route>,
+}
+
+/// The result of a job.
+pub(crate) struct Done {
+    /// A connection that can be reused.
+    pub(crate) link: Option<Link>,
+    pub(crate) reach: Reach,
+    pub(crate) end: Result<End, Error>,
+}
+
+/// What a job has learned about its destination.
+pub(crate) enum Reach {
+    Unknown,
+    Up,
+    Down(LastReply),
+}
+
+/// How a job ended. Except for `Attempted`, nothing was sent and the entry is still due.
+pub(crate) enum End {
+    Attempted {
+        commands: Vec<Command>,
+        /// Whether remote servers have accepted all recipients of the job.
+        is_complete: bool,
+    },
+    /// The domain belongs to the site with this name, and must wait for its turn there.
+    Moved(String),
+    /// The cluster has as many connections as the site allows.
+    Refused,
+    /// The rate of the site allows no message yet.
+    Early,
+}
+
+/// The results to record: recipient index, new state and reply.
+pub(crate) type Results = Vec<(u32, State, LastReply)>;
+
+/// A running job.
+pub(crate) struct Job<'a> {
+    pub(crate) context: &'a Context,
+    pub(crate) key: EntryKey,
+    order: &'a Order,
+    link: Option<Link>,
+    reach: Reach,
+}
+
+impl Order {
+    pub(crate) fn recipients(&self) -> impl Iterator<Item = (u32, &Recipient)> {
+        let recipient = |index: u32| self.entry.recipients.get(usize::try_from(index).ok()?);
+        self.indexes.iter().filter_map(move |index| Some((*index, recipient(*index)?)))
+    }
+}
+
+impl Context {
+    pub(crate) fn new(store: Store, acceptor: Acceptor, settings: Settings) -> Context {
+        let memory = Semaphore::new(usize::try_from(SENDING_KIB_MAX).unwrap_or(usize::MAX));
+        let converting = Semaphore::new(usize::try_from(CONVERTING_KIB_MAX).unwrap_or(usize::MAX));
+        Context { store, acceptor, settings, memory, converting }
+    }
+
+    /// Carries out an order, on a cached connection if there is one.
+    pub(crate) async fn work(self: Arc<Context>, order: Order, link: Option<Link>) -> Done {
+        let mut job = Job { context: &self, key: order.key, order: &order, link, reach: Reach::Unknown };
+        let end = match &order.lane.lane.destination {
+            Destination::Local => Box::pin(job.run_local()).await,
+            Destination::Remote { domain, via } => job.run_remote(domain, via.as_deref()).await,
+        };
+        Done { link: job.link.filter(|link| link.connection.is_open()), reach: job.reach, end }
+    }
+
+    /// Returns the commands that record an attempt. Pending recipients expire once the entry's
+    /// lifetime is over.
+    pub(crate) fn commands(
+        &self,
+        order: &Order,
+        mut results: Results,
+        transcript: Option<String>,
+    ) -> Vec<Command> {
+        let (Order { key, entry, .. }, schedule) = (order, &self.settings.schedule);
+        let now_ms = estafette_storage::now_ms();
+        for ((_, state, reply), (_, recipient)) in results.iter_mut().zip(order.recipients()) {
+            if *state == State::Pending && now_ms >= schedule.end_ms(entry) {
+                *state = State::Expired;
+            }
+            if matches!(state, State::Failed | State::Expired) && entry.owed(recipient, *state).is_none() {
+                let (from, to, queue_id) = (&entry.reverse_path, &recipient.address, EntryId(entry.message));
+                tracing::warn!(queue_entry = %key, %queue_id, sender = %from, recipient = %to, %reply, "delivery failed; no DSN requested");
+            }
+        }
+        let is_deferred = results.iter().any(|(_, state, _)| *state == State::Pending);
+        let attempts = order.indexes.iter().map(|index| entry.retry(*index).attempts).max();
+        let attempt = attempts.unwrap_or(0).saturating_add(1);
+        let next_ms = if is_deferred { schedule.next_ms(key.id, entry, attempt, now_ms) } else { now_ms };
+        let mut commands = Command::attempted(key.id, attempt, next_ms, results);
+        if let (Some(text), Destination::Remote { domain, .. }) = (transcript, &order.lane.lane.destination) {
+            commands.push(Command::Transcribe { id: key.id, destination: domain.to_string(), text });
+        }
+        if is_deferred && schedule.delay_ms(entry).is_some_and(|delay_ms| delay_ms <= now_ms) {
+            commands.push(Command::Delayed { id: key.id });
+        }
+        commands
+    }
+}
+
+impl Job<'_> {
+    pub(crate) fn body(&self, entry: &Entry) -> Result<Blob, Error> {
+        self.context.store.blob(&entry.body)?.ok_or(Error::MissingBlob(self.key))
+    }
+}
+
+/// Returns the local address for which the message is forwarded to the recipient at `index`.
+pub(crate) fn forwarder(entry: &Entry, index: u32) -> Option<&Address> {
+    match entry.local_actions.get(&index)? {
+        LocalAction::Forward(address) => Some(address),
+        _ => None,
+    }
+}

@@ -1,0 +1,134 @@
+//! The end of jobs: what they teach about their destination, and the commit of their results.
+
+use super::{LaneRef, Parked, Running, Scheduler, Ticket};
+use crate::Error;
+use crate::job::{Done, End, Reach};
+use estafette_queue::{Command, EntryId, EntryKey};
+use estafette_types::ShardId;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::task::{Id, JoinError};
+use tokio::time::Instant;
+
+/// The first and the longest pause for an entry whose job failed. It doubles with each failure.
+pub(super) const PAUSES: (Duration, Duration) = (Duration::from_secs(15), Duration::from_secs(15 * 60));
+/// The maximum number of parked entries. Further ones wait until the lanes are read anew.
+const PARKED_MAX: usize = 10_000;
+/// The time for which the pause of an entry is remembered after its end.
+const PAUSE_MEMORY: Duration = Duration::from_secs(30);
+/// The maximum number of domains whose site is remembered.
+const RESOLVED_MAX: usize = 50_000;
+
+impl Scheduler {
+    pub(super) fn ended(&mut self, ended: Result<(Id, Done), JoinError>) {
+        let now = Instant::now();
+        let (id, Done { link, reach, end }) = ended.unwrap_or_else(|error| {
+            (error.id(), Done { link: None, reach: Reach::Unknown, end: Err(Error::Panicked) })
+        });
+        let Some(Running { ticket, target, is_probe, context }) = self.running.remove(&id) else { return };
+        let is_current = Arc::ptr_eq(&context, &self.context);
+        self.sites.end(&target.0, link, is_current, now);
+        let mut lanes = if is_probe { self.backoffs.probed(&target) } else { Vec::new() };
+        match reach {
+            Reach::Up => lanes.extend(self.backoffs.clear(&target)),
+            Reach::Down(reply) if is_current => {
+                self.backoffs.failed(&target, reply, &context.settings.schedule, now)
+            }
+            Reach::Down(_) | Reach::Unknown => {}
+        }
+        match end {
+            Ok(End::Attempted { commands, is_complete }) => {
+                self.record(Ticket { revisit: !is_complete, ..ticket }, commands, now);
+            }
+            Ok(End::Moved(site)) => {
+                if self.resolved.len() >= RESOLVED_MAX {
+                    self.resolved.clear();
+                }
+                self.resolved.extend(target.1.map(|domain| (domain, site)));
+                self.settle(Ticket { revisit: true, ..ticket });
+            }
+            Ok(End::Refused) => {
+                self.sites.refused(&target.0, ticket.id.spread(now.elapsed().subsec_nanos()), now);
+                self.settle(Ticket { revisit: true, ..ticket });
+            }
+            Ok(End::Early) => self.settle(Ticket { revisit: true, ..ticket }),
+            Err(error) => {
+                self.failed(&ticket.lane, ticket.id, &error, now);
+                self.settle(ticket);
+            }
+        }
+        self.line_up(lanes);
+    }
+
+    /// Queues the commands of a job for the next proposal. The last results of an entry's only job
+    /// end its lease.
+    pub(super) fn record(&mut self, ticket: Ticket, commands: Vec<Command>, now: Instant) {
+        let Some(active) = self.active.get_mut(&ticket.key()) else { return };
+        let token = active.hold.token();
+        let last = commands.iter().rposition(|command| matches!(command, Command::Attempted { .. }));
+        let last = last.filter(|_| token.is_some() && active.tickets == 1 && active.waiting.is_empty());
+        active.is_ending = last.is_some();
+        let commands =
+            commands.into_iter().enumerate().map(|(at, one)| one.recorded(token, Some(at) == last));
+        self.recorder.add(ticket, commands.collect(), now);
+    }
+
+    pub(super) fn committed(&mut self, shard: ShardId, tickets: Vec<Ticket>, result: &Result<(), Error>) {
+        for mut ticket in tickets {
+            if let Err(error) = result {
+                self.failed(&ticket.lane, ticket.id, error, Instant::now());
+                ticket.revisit = false;
+            }
+            self.settle(ticket);
+        }
+        self.unblock(shard);
+    }
+
+    /// Returns a ticket, which frees its recipients for other jobs.
+    fn settle(&mut self, ticket: Ticket) {
+        let key = ticket.key();
+        let Some(active) = self.active.get_mut(&key) else { return };
+        active.tickets = active.tickets.saturating_sub(1);
+        for index in &ticket.indexes {
+            active.claimed.remove(index);
+        }
+        let mut lanes = std::mem::take(&mut active.waiting);
+        if ticket.revisit && !lanes.contains(&ticket.lane) {
+            lanes.push(ticket.lane);
+        }
+        if active.tickets == 0
+            && let Some(active) = self.active.remove(&key).filter(|active| !active.is_ending)
+        {
+            self.leases.put_back(key, active.hold);
+        }
+        for lane in lanes.iter().filter(|lane| self.led.contains(&lane.shard)) {
+            self.lanes.put_back(lane, key.id);
+        }
+    }
+
+    /// Backs off from an entry whose job failed.
+    pub(super) fn failed(&mut self, lane: &LaneRef, id: EntryId, error: &Error, now: Instant) {
+        tracing::warn!(queue_entry = %EntryKey { shard: lane.shard, id }, %error, "queue job failed; backing off");
+        let before = self.parked.get(&(Arc::clone(lane), id)).map(|parked| parked.pause.saturating_mul(2));
+        let first = PAUSES.0.min(self.context.settings.schedule.retry_first);
+        self.park(lane, id, before.unwrap_or(first).min(PAUSES.1), now);
+    }
+
+    pub(super) fn park(&mut self, lane: &LaneRef, id: EntryId, pause: Duration, now: Instant) {
+        let key = (Arc::clone(lane), id);
+        if self.parked.len() < PARKED_MAX || self.parked.contains_key(&key) {
+            self.parked.insert(key, Parked { until: now + pause, pause, is_over: false });
+        }
+    }
+
+    /// Returns the entries whose pause is over to their lanes.
+    pub(super) fn unpark(&mut self, now: Instant) {
+        self.parked.retain(|(lane, id), parked| {
+            let is_led = self.led.contains(&lane.shard);
+            if is_led && parked.until <= now && !std::mem::replace(&mut parked.is_over, true) {
+                self.lanes.put_back(lane, *id);
+            }
+            is_led && now < parked.until + PAUSE_MEMORY
+        });
+    }
+}

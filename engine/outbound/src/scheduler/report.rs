@@ -1,0 +1,48 @@
+//! Describes the scheduler's sites for operators.
+
+use super::{Place, Scheduler, backoff};
+use crate::settings::ms;
+use crate::shaping::{REPORTS_MAX, SiteReport, Unreachable};
+use estafette_queue::Destination;
+use std::collections::BTreeSet;
+use tokio::time::Instant;
+
+impl Scheduler {
+    /// Lists the sites that are in use or suspended. A site can be listed more than once.
+    pub(super) fn report(&self, now: Instant) -> Vec<SiteReport> {
+        let in_use = self.sites.list().filter_map(|(place, connections, lanes)| {
+            let domains = lanes.take(REPORTS_MAX.0).filter_map(|key| match &key.lane.destination {
+                Destination::Remote { domain, .. } => Some(domain.as_str()),
+                Destination::Local => None,
+            });
+            let domains: BTreeSet<&str> = domains.collect();
+            Some(SiteReport {
+                connections: u32::try_from(connections).unwrap_or(u32::MAX),
+                waiting: domains.into_iter().take(REPORTS_MAX.1).map(str::to_owned).collect(),
+                ..self.describe(place)?
+            })
+        });
+        let suspended = self.backoffs.suspended().filter_map(|(target, reply, until)| {
+            let unreachable = Unreachable {
+                destination: backoff::name(target).to_owned(),
+                reply: reply.to_string(),
+                retry_in_ms: ms(until.saturating_duration_since(now)),
+            };
+            Some(SiteReport { unreachable: vec![unreachable], ..self.describe(&target.0)? })
+        });
+        in_use.take(REPORTS_MAX.0).chain(suspended.take(REPORTS_MAX.0)).collect()
+    }
+
+    fn describe(&self, place: &Place) -> Option<SiteReport> {
+        match place {
+            Place::Direct(site) => Some(self.context.settings.shaper.describe(site)),
+            Place::Relay(site, connections) => Some(SiteReport {
+                name: site.name.clone(),
+                pool: site.pool.clone(),
+                max_connections: u32::try_from(*connections).unwrap_or(u32::MAX),
+                ..SiteReport::default()
+            }),
+            Place::Local | Place::Late => None,
+        }
+    }
+}

@@ -1,0 +1,295 @@
+//! Decides which lane has the next turn, within the limits of its site, and caches connections.
+//!
+//! Sites take turns, and so do the owners of the lanes at one site. A site that is slow or at its
+//! limit therefore delays no other, and an owner with much mail delays no other owner.
+
+use super::fair::Fair;
+use super::lanes::LaneRef;
+use crate::job::Link;
+use crate::shaping::{Allowance, Shaper, SiteKey};
+use estafette_types::Domain;
+use std::collections::{BTreeSet, HashMap, VecDeque};
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::task::JoinSet;
+use tokio::time::Instant;
+
+/// The number of concurrent jobs for local recipients and DSNs.
+const LOCAL_JOBS: usize = 20;
+/// The time for which an idle connection is cached.
+const IDLE_MAX: Duration = Duration::from_secs(10);
+/// The longest time that a job is given to count its message against the rate of its site.
+const ADMISSION: Duration = Duration::from_millis(500);
+/// The shortest wait after a refused claim. Jitter lengthens it by up to as much again.
+const CLAIM_BACKOFF: Duration = Duration::from_millis(100);
+/// The time for which a closed connection is left to the other nodes that wait for one.
+const YIELD: Duration = Duration::from_millis(300);
+
+/// Where the work of a lane is done.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(crate) enum Place {
+    /// On this node: local recipients and DSNs.
+    Local,
+    /// Nowhere: entries that are deferred or expired without an attempt.
+    Late,
+    /// At a relay host, with its limit on the connections of this node.
+    Relay(Arc<SiteKey>, usize),
+    /// At MX hosts. Until a domain has been resolved, its own name stands for the site.
+    Direct(Arc<SiteKey>),
+}
+
+impl Place {
+    pub(crate) fn site(&self) -> Option<&SiteKey> {
+        match self {
+            Place::Local | Place::Late => None,
+            Place::Relay(site, _) | Place::Direct(site) => Some(site),
+        }
+    }
+}
+
+#[derive(Default)]
+struct Site {
+    lanes: Fair<LaneRef>,
+    running: usize,
+    closing: usize,
+    /// The most recently used connection is last.
+    idle: Vec<(Instant, Link)>,
+    /// Whether the site is in `runnable` or `starved`.
+    is_listed: bool,
+    next_message: Option<Instant>,
+    next_connection: Option<Instant>,
+}
+
+impl Site {
+    fn connections(&self) -> usize {
+        self.running + self.closing + self.idle.len()
+    }
+}
+
+/// Whether a site can start a job.
+enum Room {
+    Free,
+    /// Not before one of its jobs or connections ends.
+    Full,
+    /// Not before the node is below its limit on connections.
+    Starved,
+    At(Instant),
+}
+
+/// The sites that have due mail or connections.
+pub(super) struct Sites {
+    shaper: Arc<Shaper>,
+    sites: HashMap<Place, Site>,
+    runnable: VecDeque<Place>,
+    starved: Fair<Place>,
+    timers: BTreeSet<(Instant, Place)>,
+    closing: JoinSet<Place>,
+    /// The connections of all direct sites.
+    direct: usize,
+}
+
+impl Sites {
+    pub(super) fn new(shaper: Arc<Shaper>) -> Sites {
+        Sites {
+            shaper,
+            sites: HashMap::new(),
+            runnable: VecDeque::new(),
+            starved: Fair::default(),
+            timers: BTreeSet::new(),
+            closing: JoinSet::new(),
+            direct: 0,
+        }
+    }
+
+    pub(super) fn allowance(&self, place: &Place, now: Instant) -> Allowance {
+        let connections = match place {
+            Place::Direct(site) => return self.shaper.allowance(site, now),
+            Place::Relay(_, connections) => *connections,
+            Place::Local | Place::Late => LOCAL_JOBS,
+        };
+        let messages_per_connection = u32::MAX;
+        Allowance {
+            connections,
+            messages_per_connection,
+            interval: None,
+            not_before: None,
+            is_contended: false,
+        }
+    }
+
+    /// Lines a lane up for a turn.
+    pub(super) fn push(&mut self, place: &Place, lane: LaneRef) {
+        self.change(place, |site| site.lanes.push(lane.owner(), lane));
+    }
+
+    /// Changes a site, and then lists or forgets it.
+    fn change<T>(&mut self, place: &Place, change: impl FnOnce(&mut Site) -> T) -> T {
+        let site = self.sites.entry(place.clone()).or_default();
+        let before = site.connections();
+        let result = change(site);
+        if matches!(place, Place::Direct(_)) {
+            self.direct = self.direct + site.connections() - before;
+        }
+        if !site.lanes.is_empty() && !std::mem::replace(&mut site.is_listed, true) {
+            self.runnable.push_back(place.clone());
+        } else if !site.is_listed && site.connections() == 0 && site.next_connection.is_none() {
+            self.sites.remove(place);
+        }
+        result
+    }
+
+    /// Takes the lane that has the next turn, at a site that has room for a job.
+    pub(super) fn next(&mut self, now: Instant) -> Option<(Place, LaneRef)> {
+        while self.next_timer().is_some_and(|time| time <= now) {
+            let (_, place) = self.timers.pop_first()?;
+            self.change(&place, |_| {});
+        }
+        let connections_max = self.shaper.settings().max_connections;
+        loop {
+            let starved = if self.direct < connections_max { self.starved.pop() } else { None };
+            let place = starved.or_else(|| self.runnable.pop_front())?;
+            let room = self.room(&place, connections_max, now);
+            let Some(site) = self.sites.get_mut(&place) else { continue };
+            site.is_listed = false;
+            match (room, site.lanes.next_owner().cloned()) {
+                (Room::Free, _) | (_, None) => {
+                    if let Some(lane) = self.change(&place, |site| site.lanes.pop()) {
+                        return Some((place, lane));
+                    }
+                }
+                (Room::Starved, Some(owner)) => {
+                    site.is_listed = true;
+                    self.starved.push(owner, place);
+                }
+                (Room::At(time), _) => drop(self.timers.insert((time, place))),
+                (Room::Full, _) => {}
+            }
+        }
+    }
+
+    fn room(&self, place: &Place, connections_max: usize, now: Instant) -> Room {
+        let Some(site) = self.sites.get(place) else { return Room::Full };
+        let allowance = self.allowance(place, now);
+        if site.running >= allowance.connections {
+            return Room::Full;
+        }
+        if let Some(time) = allowance.not_before.max(site.next_message).filter(|time| *time > now) {
+            return Room::At(time);
+        }
+        if !site.idle.is_empty() {
+            return Room::Free;
+        }
+        if site.connections() >= allowance.connections {
+            return Room::Full;
+        }
+        if let Some(time) = site.next_connection.filter(|time| *time > now) {
+            return Room::At(time);
+        }
+        // The last quarter is kept for first connections, so that a few tarpits cannot take all.
+        match (place, site.connections()) {
+            (Place::Direct(_), 0) if self.direct >= connections_max => Room::Starved,
+            (Place::Direct(_), 1..) if self.direct >= connections_max - connections_max / 4 => Room::Full,
+            _ => Room::Free,
+        }
+    }
+
+    pub(super) fn next_timer(&self) -> Option<Instant> {
+        self.timers.first().map(|(time, _)| *time)
+    }
+
+    /// Counts a new job, and returns a cached connection for it, preferably one to its `domain`.
+    pub(super) fn begin(&mut self, place: &Place, domain: Option<&Domain>, now: Instant) -> Option<Link> {
+        let interval = self.allowance(place, now).interval;
+        self.change(place, |site| {
+            site.running += 1;
+            // The job counts its message against the rate only when it is sure to send it.
+            site.next_message = interval.map(|interval| now + interval.min(ADMISSION));
+            match site.idle.iter().rposition(|(_, link)| Some(&link.domain) == domain) {
+                Some(at) => Some(site.idle.remove(at).1),
+                None => site.idle.pop().map(|(_, link)| link),
+            }
+        })
+    }
+
+    /// Counts the end of a job, and caches its connection if it `may_reuse` it.
+    pub(super) fn end(&mut self, place: &Place, link: Option<Link>, may_reuse: bool, now: Instant) {
+        let (allowance, may_reuse) = (self.allowance(place, now), may_reuse && self.starved.is_empty());
+        let spent = self.change(place, |site| {
+            site.running = site.running.saturating_sub(1);
+            let link = link?;
+            if may_reuse
+                && link.connection.messages() < allowance.messages_per_connection
+                && site.running + site.idle.len() < allowance.connections
+            {
+                site.idle.push((now, link));
+                return None;
+            }
+            site.closing += 1;
+            Some(link)
+        });
+        self.quit(place, spent);
+    }
+
+    /// Pauses new connections to a site, because the other nodes have all that it allows.
+    pub(super) fn refused(&mut self, place: &Place, jitter: u32, now: Instant) {
+        let pause = CLAIM_BACKOFF + CLAIM_BACKOFF.mul_f64(f64::from(jitter) / f64::from(u32::MAX));
+        self.change(place, |site| site.next_connection = Some(now + pause));
+    }
+
+    fn quit(&mut self, place: &Place, links: impl IntoIterator<Item = Link>) {
+        for link in links {
+            let place = place.clone();
+            self.closing.spawn(async move {
+                link.quit().await;
+                place
+            });
+        }
+    }
+
+    /// Resolves when a connection has been closed. Stays pending if none is being closed.
+    pub(super) async fn closed(&mut self) {
+        // The task fails only when the runtime shuts down.
+        let Some(Ok(place)) = self.closing.join_next().await else { return std::future::pending().await };
+        let now = Instant::now();
+        let is_contended = self.allowance(&place, now).is_contended;
+        self.change(&place, |site| {
+            site.closing = site.closing.saturating_sub(1);
+            if is_contended {
+                site.next_connection = Some(now + YIELD);
+            }
+        });
+    }
+
+    /// Closes the idle connections that are old or that others wait for, or `all`. Gives every site
+    /// another look, since its limits may have changed.
+    pub(super) fn sweep(&mut self, all: bool, now: Instant) {
+        let all = all || !self.starved.is_empty();
+        self.timers.clear();
+        let unlisted = self.sites.iter().filter(|(_, site)| !site.is_listed || !site.idle.is_empty());
+        for place in unlisted.map(|(place, _)| place.clone()).collect::<Vec<_>>() {
+            let all = all || self.allowance(&place, now).is_contended;
+            let old: Vec<Link> = self.change(&place, |site| {
+                let count = site.idle.partition_point(|(since, _)| all || now >= *since + IDLE_MAX);
+                site.closing += count;
+                site.next_connection.take_if(|time| *time <= now);
+                site.idle.drain(..count).map(|(_, link)| link).collect()
+            });
+            self.quit(&place, old);
+        }
+    }
+
+    /// Closes all idle connections, and waits for that.
+    pub(super) async fn close(mut self) {
+        self.sweep(true, Instant::now());
+        while self.closing.join_next().await.is_some() {}
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.sites.is_empty()
+    }
+
+    /// Lists the sites, each with its number of connections and the lanes that wait for a turn.
+    pub(super) fn list(&self) -> impl Iterator<Item = (&Place, usize, impl Iterator<Item = &LaneRef>)> {
+        self.sites.iter().map(|(place, site)| (place, site.connections(), site.lanes.iter()))
+    }
+}

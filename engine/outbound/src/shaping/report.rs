@@ -1,0 +1,75 @@
+//! The state of the destinations, for operators.
+
+use serde::{Deserialize, Serialize};
+
+/// The maximum number of sites in a report, and of domains in each list of a site.
+pub(crate) const REPORTS_MAX: (usize, usize) = (1000, 20);
+
+/// A site to which mail is being sent, or that is slowed down or unreachable.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SiteReport {
+    /// The provider, the MX hosts or the relay host.
+    pub name: String,
+    /// The source address pool, or empty.
+    pub pool: String,
+    /// The connections that are open or being opened.
+    pub connections: u32,
+    /// The limit in effect. For a relay host it applies to each node.
+    pub max_connections: u32,
+    /// The limit in effect. 0 means none.
+    pub messages_per_connection: u32,
+    /// The limit in effect. 0 means none.
+    pub messages_per_minute: u32,
+    /// Some of the domains whose due mail waits for its turn.
+    pub waiting: Vec<String>,
+    /// Set while the site is slowed down.
+    pub slow_down: Option<SlowDown>,
+    /// Some of the domains for which delivery is suspended.
+    pub unreachable: Vec<Unreachable>,
+}
+
+/// An automatic slow-down.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SlowDown {
+    /// The remaining time in ms.
+    pub left_ms: u64,
+    /// The reply that caused it.
+    pub reply: String,
+}
+
+/// A destination that could not be reached several times in a row.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Unreachable {
+    /// The domain, or the relay host.
+    pub destination: String,
+    /// The last failure.
+    pub reply: String,
+    /// The time until the next connection attempt is allowed, in ms.
+    pub retry_in_ms: u64,
+}
+
+impl SiteReport {
+    /// Adds another node's report on the same site.
+    pub(super) fn merge(&mut self, other: SiteReport) {
+        self.connections = self.connections.saturating_add(other.connections);
+        self.waiting.extend(other.waiting);
+        self.waiting.sort_unstable();
+        self.waiting.dedup();
+        self.waiting.truncate(REPORTS_MAX.1);
+        self.unreachable.extend(other.unreachable);
+        self.unreachable.sort_by(|one, two| one.destination.cmp(&two.destination));
+        self.unreachable.dedup_by(|one, two| one.destination == two.destination);
+        self.unreachable.truncate(REPORTS_MAX.1);
+        if self.slow_down.is_none() {
+            self.slow_down = other.slow_down;
+        }
+    }
+
+    /// Orders the sites that need attention first, and keeps at most [`REPORTS_MAX`].
+    pub(super) fn shorten(reports: &mut Vec<SiteReport>) {
+        reports.sort_by_cached_key(|one| {
+            (one.slow_down.is_none(), one.unreachable.is_empty(), one.name.clone(), one.pool.clone())
+        });
+        reports.truncate(REPORTS_MAX.0);
+    }
+}

@@ -1,0 +1,278 @@
+//! The `[shaping]` section of the settings file, and the rules that follow from it.
+
+use crate::{Route, Source};
+use estafette_types::{Domain, TimeSpan};
+use serde::{Deserialize, Serialize};
+use std::net::{Ipv4Addr, Ipv6Addr};
+
+const SHIPPED: &str = include_str!("providers.toml");
+/// The highest `max_connections`. The node reserves this many file descriptors.
+const CONNECTIONS_MAX: usize = 500;
+
+/// Limits for direct delivery, and source addresses.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct ShapingSettings {
+    /// The maximum number of connections from this node to all MX hosts together. Range: 1 to 500.
+    pub max_connections: usize,
+    /// The maximum number of connections from the whole cluster to one destination.
+    pub connections: u32,
+    /// The number of messages after which a connection is closed.
+    pub messages_per_connection: u32,
+    /// The maximum rate from the whole cluster to one destination. 0 means no limit.
+    pub messages_per_minute: u32,
+    /// How long a destination is slowed down after it deferred mail for the sender's reputation.
+    /// 0 disables the slow-down.
+    pub slow_down: TimeSpan,
+    /// The rate during a slow-down, which also allows only one connection.
+    pub slow_down_messages_per_minute: u32,
+    /// The pool for domains that name none. If empty, the system chooses the source address.
+    pub default_pool: String,
+    /// The pool for forwarded mail. If empty, it uses the pool of the forwarding domain.
+    pub forward_pool: String,
+    /// Further providers, and overrides of the shipped ones.
+    pub providers: Vec<ProviderSettings>,
+    /// The source addresses of this node.
+    pub pools: Vec<PoolSettings>,
+}
+
+/// A mailbox provider, all of whose domains share one set of limits.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct ProviderSettings {
+    /// The name in logs and listings. The name of a shipped provider overrides that provider.
+    pub name: String,
+    /// A domain belongs to the provider if all its MX hosts are in these domains.
+    pub mx: Vec<String>,
+    /// Overrides `shaping.connections`.
+    pub connections: Option<u32>,
+    /// Overrides `shaping.messages_per_connection`.
+    pub messages_per_connection: Option<u32>,
+    /// Overrides `shaping.messages_per_minute`.
+    pub messages_per_minute: Option<u32>,
+}
+
+/// One source of a pool. Sources with the same name form a pool, and are used in turn.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct PoolSettings {
+    /// The name of the pool.
+    pub name: String,
+    /// The local IPv4 address. If only one address is set, only its family is used.
+    pub ipv4: Option<Ipv4Addr>,
+    /// The local IPv6 address.
+    pub ipv6: Option<Ipv6Addr>,
+    /// The name to send in EHLO, which should match the reverse DNS of the addresses. If empty,
+    /// `node.hostname` is used.
+    pub ehlo: String,
+}
+
+/// An invalid setting in `[shaping]`.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("shaping.{key} {problem}")]
+pub struct ShapingError {
+    key: &'static str,
+    problem: String,
+}
+
+impl Default for ShapingSettings {
+    fn default() -> Self {
+        ShapingSettings {
+            max_connections: 400,
+            connections: 10,
+            messages_per_connection: 100,
+            messages_per_minute: 0,
+            slow_down: TimeSpan::minutes(90),
+            slow_down_messages_per_minute: 1,
+            default_pool: String::new(),
+            forward_pool: String::new(),
+            providers: Vec::new(),
+            pools: Vec::new(),
+        }
+    }
+}
+
+/// The limits of a site, for the whole cluster.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Limits {
+    pub(crate) connections: u32,
+    pub(crate) messages_per_connection: u32,
+    /// 0 means no limit.
+    pub(crate) messages_per_minute: u32,
+}
+
+fn require(is_valid: bool, key: &'static str, problem: impl Into<String>) -> Result<(), ShapingError> {
+    if is_valid { Ok(()) } else { Err(ShapingError { key, problem: problem.into() }) }
+}
+
+fn host_name(text: &str, key: &'static str) -> Result<String, ShapingError> {
+    let name = Domain::parse(text.trim_matches('.')).ok().filter(|name| !name.is_literal());
+    name.map(|name| name.to_ascii())
+        .ok_or(ShapingError { key, problem: format!("'{text}' is not a host name") })
+}
+
+impl ShapingSettings {
+    /// Returns settings in which every key is present, for detecting unknown keys.
+    pub fn with_all_keys() -> ShapingSettings {
+        let provider = ProviderSettings {
+            connections: Some(1),
+            messages_per_connection: Some(1),
+            messages_per_minute: Some(1),
+            ..ProviderSettings::default()
+        };
+        let (ipv4, ipv6) = (Some(Ipv4Addr::LOCALHOST), Some(Ipv6Addr::LOCALHOST));
+        let pools = vec![PoolSettings { ipv4, ipv6, ..PoolSettings::default() }];
+        ShapingSettings { providers: vec![provider], pools, ..ShapingSettings::default() }
+    }
+
+    /// Checks the settings.
+    ///
+    /// # Errors
+    /// [`ShapingError`] for the first invalid setting.
+    pub fn check(&self) -> Result<(), ShapingError> {
+        self.completed().map(drop)
+    }
+
+    /// Checks the settings, and returns them with the shipped providers and with canonical names.
+    pub(super) fn completed(&self) -> Result<ShapingSettings, ShapingError> {
+        let in_range = (1..=CONNECTIONS_MAX).contains(&self.max_connections);
+        require(in_range, "max_connections", format!("must be from 1 to {CONNECTIONS_MAX}"))?;
+        for (key, value) in [
+            ("connections", self.connections),
+            ("messages_per_connection", self.messages_per_connection),
+            ("slow_down_messages_per_minute", self.slow_down_messages_per_minute),
+        ] {
+            require(value > 0, key, "must be at least 1")?;
+        }
+        for (key, name) in [("default_pool", &self.default_pool), ("forward_pool", &self.forward_pool)] {
+            let exists = name.is_empty() || self.pools.iter().any(|pool| pool.name == *name);
+            require(exists, key, format!("'{name}' is not the name of an entry in shaping.pools"))?;
+        }
+        let mut completed = ShapingSettings { providers: self.all_providers()?, ..self.clone() };
+        for pool in &mut completed.pools {
+            require(!pool.name.is_empty(), "pools.name", "must be set")?;
+            if !pool.ehlo.is_empty() {
+                pool.ehlo = host_name(&pool.ehlo, "pools.ehlo")?;
+            }
+        }
+        Ok(completed)
+    }
+
+    /// Returns the configured providers, followed by the shipped ones that they do not override.
+    fn all_providers(&self) -> Result<Vec<ProviderSettings>, ShapingError> {
+        let shipped = toml::from_str::<ShapingSettings>(SHIPPED);
+        let shipped =
+            shipped.map_err(|error| ShapingError { key: "providers", problem: error.to_string() })?;
+        let mut all: Vec<ProviderSettings> = Vec::new();
+        for own in &self.providers {
+            let name = &own.name;
+            require(!name.is_empty(), "providers.name", "must be set")?;
+            let is_new = all.iter().all(|other| other.name != *name);
+            require(is_new, "providers.name", format!("'{name}' is used twice"))?;
+            let is_positive = own.connections != Some(0) && own.messages_per_connection != Some(0);
+            require(is_positive, "providers", format!("'{name}' must allow a connection and a message"))?;
+            let base = shipped.providers.iter().find(|base| base.name == *name).unwrap_or(own);
+            let mx = if own.mx.is_empty() { &base.mx } else { &own.mx };
+            require(!mx.is_empty(), "providers.mx", format!("must be set for '{name}'"))?;
+            all.push(ProviderSettings {
+                name: name.clone(),
+                mx: mx.iter().map(|suffix| host_name(suffix, "providers.mx")).collect::<Result<_, _>>()?,
+                connections: own.connections.or(base.connections),
+                messages_per_connection: own.messages_per_connection.or(base.messages_per_connection),
+                messages_per_minute: own.messages_per_minute.or(base.messages_per_minute),
+            });
+        }
+        let is_kept = |base: &ProviderSettings| self.providers.iter().all(|own| own.name != base.name);
+        all.extend(shipped.providers.into_iter().filter(is_kept));
+        Ok(all)
+    }
+
+    /// Returns the name of the site of a direct route.
+    pub(crate) fn site_of<'a>(&'a self, route: &'a Route) -> &'a str {
+        self.provider_of(&route.hosts().collect::<Vec<_>>()).unwrap_or(route.site())
+    }
+
+    /// All hosts must match, or else a domain could spend a provider's connections on its own host.
+    fn provider_of(&self, hosts: &[&str]) -> Option<&str> {
+        let is_in = |host: &str, suffix: &str| {
+            host.strip_suffix(suffix).is_some_and(|rest| rest.is_empty() || rest.ends_with('.'))
+        };
+        let serves = |provider: &&ProviderSettings| {
+            !hosts.is_empty() && hosts.iter().all(|host| provider.mx.iter().any(|suffix| is_in(host, suffix)))
+        };
+        self.providers.iter().find(serves).map(|provider| provider.name.as_str())
+    }
+
+    pub(super) fn limits(&self, site: &str) -> Limits {
+        let provider = self.providers.iter().find(|provider| provider.name == site);
+        let own = |key: fn(&ProviderSettings) -> Option<u32>| provider.and_then(key);
+        Limits {
+            connections: own(|one| one.connections).unwrap_or(self.connections),
+            messages_per_connection: own(|one| one.messages_per_connection)
+                .unwrap_or(self.messages_per_connection),
+            messages_per_minute: own(|one| one.messages_per_minute).unwrap_or(self.messages_per_minute),
+        }
+    }
+
+    /// Returns the pool for mail of a domain that has chosen the pool `own`. Empty means none.
+    pub(crate) fn pool_of<'a>(&'a self, own: Option<&'a str>, forwarded: bool) -> &'a str {
+        if forwarded && !self.forward_pool.is_empty() {
+            return &self.forward_pool;
+        }
+        own.unwrap_or(&self.default_pool)
+    }
+}
+
+impl PoolSettings {
+    pub(super) fn source(&self) -> Source {
+        Source {
+            ipv4: self.ipv4,
+            ipv6: self.ipv6,
+            ehlo: Some(self.ehlo.clone()).filter(|name| !name.is_empty()),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn completed(text: &str) -> Result<ShapingSettings, String> {
+        toml::from_str::<ShapingSettings>(text).unwrap().completed().map_err(|error| error.to_string())
+    }
+
+    #[test]
+    fn providers_are_recognized_by_all_their_hosts() {
+        let settings = completed("").unwrap();
+        assert_eq!(settings.provider_of(&["aspmx.l.google.com", "aspmx2.googlemail.com"]), Some("google"));
+        assert_eq!(settings.provider_of(&["example-org.mail.protection.outlook.com"]), Some("microsoft"));
+        assert_eq!(settings.provider_of(&["mx.example.org", "aspmx.l.google.com"]), None);
+        assert_eq!((settings.provider_of(&["notgoogle.com"]), settings.provider_of(&[])), (None, None));
+    }
+
+    #[test]
+    fn an_override_keeps_the_other_keys() {
+        let settings =
+            completed("messages_per_minute = 9\n[[providers]]\nname = 'google'\nconnections = 2").unwrap();
+        let limits = |connections, messages_per_connection| Limits {
+            connections,
+            messages_per_connection,
+            messages_per_minute: 9,
+        };
+        let found = ["google", "yahoo", "mx.example.org"].map(|site| settings.limits(site));
+        assert_eq!(found, [limits(2, 50), limits(10, 20), limits(10, 100)]);
+        assert_eq!(settings.provider_of(&["smtp.google.com"]), Some("google"));
+    }
+
+    #[test]
+    fn invalid_settings_are_named() {
+        for (text, message) in [
+            ("connections = 0", "shaping.connections must be at least 1"),
+            ("forward_pool = 'x'", "shaping.forward_pool 'x' is not the name of an entry in shaping.pools"),
+            ("[[providers]]\nname = 'x'", "shaping.providers.mx must be set for 'x'"),
+            ("[[pools]]\nname = 'x'\nehlo = 'a b'", "shaping.pools.ehlo 'a b' is not a host name"),
+        ] {
+            assert_eq!(completed(text).unwrap_err(), message);
+        }
+    }
+}
