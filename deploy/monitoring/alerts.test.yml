@@ -139,6 +139,22 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: 'estafette_held_accounts{job="estafette", instance="a", origin="operator"}'
+        values: 1x20
+      - series: 'estafette_held_accounts{job="estafette", instance="a", origin="detection"}'
+        values: 0x10 1x10
+    alert_rule_test:
+      - {alertname: EstafetteAccountHeld, eval_time: 10m, exp_alerts: []}
+      - alertname: EstafetteAccountHeld
+        eval_time: 13m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: estafette}
+            exp_annotations:
+              summary: The outgoing mail of an account is held, because the account may be hijacked.
+              runbook_url: docs/guides/monitoring.md#estafetteaccountheld
+
+  - interval: 1m
+    input_series:
       - series: 'estafette_tls_certificate_expiry_timestamp_seconds{job="estafette", instance="a", certificate="/etc/ssl/mail.pem"}'
         values: 1210800x60
     alert_rule_test:

@@ -84,6 +84,15 @@ groups:
           summary: 'More than 1,000 messages are queued.'
           runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafettequeuelarge'
 
+      - alert: EstafetteAccountHeld
+        expr: max by (job) (estafette_held_accounts{origin="detection"}) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The outgoing mail of an account is held, because the account may be hijacked.'
+          runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafetteaccountheld'
+
       - alert: EstafetteCertificateExpiring
         expr: estafette_tls_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         for: 15m
