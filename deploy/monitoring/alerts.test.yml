@@ -183,6 +183,34 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: 'estafette_stored_certificate_expiry_timestamp_seconds{job="estafette", instance="a", kind="server"}'
+        values: 606000x60
+    alert_rule_test:
+      - {alertname: EstafetteStoredCertificateExpiring, eval_time: 35m, exp_alerts: []}
+      - alertname: EstafetteStoredCertificateExpiring
+        eval_time: 37m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: estafette, kind: server}
+            exp_annotations:
+              summary: A stored certificate (server) expires within 7 days, or has expired.
+              runbook_url: docs/guides/monitoring.md#estafettestoredcertificateexpiring
+
+  - interval: 1m
+    input_series:
+      - series: 'estafette_acme_failing_names{job="estafette", instance="a"}'
+        values: 0x5 2x130
+    alert_rule_test:
+      - {alertname: EstafetteAcmeFailing, eval_time: 120m, exp_alerts: []}
+      - alertname: EstafetteAcmeFailing
+        eval_time: 127m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: estafette}
+            exp_annotations:
+              summary: Certificates cannot be obtained by ACME.
+              runbook_url: docs/guides/monitoring.md#estafetteacmefailing
+
+  - interval: 1m
+    input_series:
       - series: 'estafette_config_last_reload_successful{job="estafette", instance="a"}'
         values: 1x5 0x30
     alert_rule_test:

@@ -111,6 +111,24 @@ groups:
           summary: 'The certificate {{ $labels.certificate }} on {{ $labels.instance }} cannot be loaded.'
           runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafettecertificateloadfailed'
 
+      - alert: EstafetteStoredCertificateExpiring
+        expr: min by (job, kind) (estafette_stored_certificate_expiry_timestamp_seconds) - time() < 7 * 86400
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'A stored certificate ({{ $labels.kind }}) expires within 7 days, or has expired.'
+          runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafettestoredcertificateexpiring'
+
+      - alert: EstafetteAcmeFailing
+        expr: max by (job) (estafette_acme_failing_names) > 0
+        for: 2h
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Certificates cannot be obtained by ACME.'
+          runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafetteacmefailing'
+
       - alert: EstafetteReloadFailed
         expr: estafette_config_last_reload_successful == 0
         for: 5m

@@ -54,7 +54,7 @@ class Node:
         self.wrapper = list(wrapper)
         self.number = number
         listen = {name: "127.0.0.1:0" for name in
-                  ("smtp", "submission", "submissions", "lmtp", "imap", "imaps", "pop3", "pop3s", "http")}
+                  ("smtp", "submission", "submissions", "lmtp", "imap", "imaps", "pop3", "pop3s", "http", "https")}
         lines = ["[listen]"] + [f'{name} = ["{address}"]' for name, address in listen.items()]
         self.config_file = self.folder / "estafette.toml"
         if shards is not None:

@@ -24,7 +24,7 @@ from nodes import START_SECONDS_MAX, free_offset
 from hostile import CONFIG, ENDPOINTS, Wire, deliver, descriptors, dial, healthy, log_in, maildrop
 
 DEFAULT_PORTS = {"smtp": 25, "submission": 587, "submissions": 465, "lmtp": 24, "imap": 143, "imaps": 993,
-                 "pop3": 110, "pop3s": 995, "http": 80}
+                 "pop3": 110, "pop3s": 995, "http": 80, "https": 443}
 # A stop with sessions that go along ends by then; drain_timeout bounds the others.
 STOP_SECONDS_MAX = 5
 NOBODY = 65534
@@ -105,6 +105,16 @@ def test_an_offset_moves_all_default_ports(plain):
     assert plain.ready["listeners"] == expected
     with dial(plain, "smtp+tls") as wire:
         assert wire.goes_on("smtp")
+
+
+def test_the_default_https_port_may_be_in_use_unless_acme_needs_it(plain):
+    offset = free_offset("127.0.0.1", DEFAULT_PORTS.values())
+    with socket.create_server(("127.0.0.1", 443 + offset)):
+        start(plain, "--demo", "--port-offset", str(offset))
+        assert "https" not in plain.ready["listeners"] and "starting without HTTPS" in plain.log()
+        plain.stop()
+        plain.config_file.write_text("[acme]\nenabled = true\n")
+        assert "in use" in fails("--data", plain.data, "--config", plain.config_file, "--demo", "--port-offset", offset)
 
 
 def test_a_too_large_port_offset_is_reported(tmp_path):

@@ -219,3 +219,55 @@ function compose(identityKey, { to, subject, text, attachment, draft }) {
       "text/plain", text, null, null, listener, "", "", Ci.nsIMsgCompType.New).catch(reject);
   });
 }
+
+// The account setup dialog. The functions that take a step return false until that step is shown.
+
+function openSetup() {
+  const main = Services.wm.getMostRecentWindow("mail:3pane");
+  return main.document.querySelector("account-hub-container")?.modal?.open ? null : main.openAccountHub();
+}
+
+function setupElement(selector) {
+  const main = Services.wm.getMostRecentWindow("mail:3pane");
+  return main.document.querySelector("account-hub-container")?.shadowRoot?.querySelector(selector);
+}
+
+function setupShows(step) {
+  return Boolean(setupElement(`#${step}`)?.checkVisibility());
+}
+
+// Types values into the fields that the selectors name.
+function fillSetup(step, values) {
+  if (!setupShows(step) || !Object.keys(values).every(selector => setupElement(`#${step} ${selector}`))) {
+    return false;
+  }
+  for (const [selector, value] of Object.entries(values)) {
+    const field = setupElement(`#${step} ${selector}`);
+    (field.querySelector("input") ?? field).setUserInput(value);
+  }
+  return true;
+}
+
+function continueSetup(step) {
+  const button = setupElement("#emailFooter #forward");
+  if (!setupShows(step) || button.disabled) {
+    return false;
+  }
+  button.click();
+  return true;
+}
+
+// The first IMAP account, with the host, port, TLS mode and username of each of its servers.
+function imapAccount() {
+  const account = MailServices.accounts.accounts.find(each => each.incomingServer.type == "imap");
+  if (!account) {
+    return null;
+  }
+  const incoming = account.incomingServer;
+  const outgoing = MailServices.outgoingServer.getServerByIdentity(account.defaultIdentity).QueryInterface(Ci.nsISmtpServer);
+  return {
+    server: incoming.key,
+    incoming: [incoming.hostname ?? incoming.hostName, incoming.port, incoming.socketType, incoming.username],
+    outgoing: [outgoing.hostname, outgoing.port, outgoing.socketType, outgoing.username],
+  };
+}

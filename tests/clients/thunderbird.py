@@ -213,8 +213,9 @@ def from_mbox(whole, start):
 class Thunderbird:
     """A running Thunderbird with a profile of its own."""
 
-    def __init__(self, folder, server, accounts):
-        """Creates a profile with `accounts` in `folder`."""
+    def __init__(self, folder, server, accounts, wrapper=(), preferences=None):
+        """Creates a profile with `accounts` in `folder`. `wrapper` is a prefix for the command."""
+        self.wrapper = wrapper
         self.folder = pathlib.Path(folder)
         self.profile = self.folder / "profile"
         self.profile.mkdir(parents=True)
@@ -227,7 +228,7 @@ class Thunderbird:
         self.asked = 0
         numbers = range(1, len(accounts) + 1)
         local = len(accounts) + 1
-        values = dict(PREFERENCES)
+        values = PREFERENCES | (preferences or {})
         for number, account in zip(numbers, accounts):
             account.thunderbird, account.number = self, number
             values |= account_preferences(number, server, account)
@@ -243,7 +244,7 @@ class Thunderbird:
             f"mail.server.server{local}.directory-rel": "[ProfD]Mail/Local Folders",
             "mail.smtpservers": ",".join(f"smtp{number}" for number in numbers),
             "mail.smtp.defaultserver": "smtp1",
-        }
+        } if accounts else {}
         (self.profile / "user.js").write_text(
             "".join(f"user_pref({json.dumps(name)}, {json.dumps(value)});\n" for name, value in values.items()))
 
@@ -256,8 +257,8 @@ class Thunderbird:
             "MOZ_CRASHREPORTER_DISABLE": "1", "DBUS_SESSION_BUS_ADDRESS": "disabled:"}
         with open(self.output, "ab") as output:
             self.process = subprocess.Popen(
-                ["thunderbird", "--headless", "--no-remote", "--profile", str(self.profile), "--marionette",
-                 "--remote-allow-system-access"],
+                [*self.wrapper, "thunderbird", "--headless", "--no-remote", "--profile", str(self.profile),
+                 "--marionette", "--remote-allow-system-access"],
                 stdout=output, stderr=output, env=environment, start_new_session=True)
         end = time.monotonic() + START_SECONDS_MAX
         while not (active.exists() and active.read_text()):

@@ -20,6 +20,8 @@ MARKERS = {
 
 # The markers of each file. An entry for a single test function replaces that of its file.
 TESTS = {
+    "test_acme.py": "full cluster",
+    "test_acme.py::test_a_request_overtakes_thousands_of_waiting_names": "long cluster",
     "test_cli.py": "default three_nodes five_nodes any_driver",
     "test_cluster.py": "default cluster",
     "test_cluster_away.py": "full cluster",
@@ -118,8 +120,12 @@ TESTS = {
     "test_srs.py": "default three_nodes any_driver",
     "test_srs.py::test_postsrsd_makes_and_reverses_the_same_addresses": "full any_driver",
     "test_thunderbird.py": "long",
+    "test_thunderbird_setup.py": "long any_driver",
     "test_user_rules.py": "default five_nodes any_driver",
     "test_visibility.py": "default three_nodes any_driver",
+    "test_web.py": "default any_driver",
+    "test_web.py::test_certificates_are_imported_and_files_win": "default three_nodes any_driver",
+    "test_web.py::test_slow_clients_are_disconnected": "long any_driver",
 }
 
 

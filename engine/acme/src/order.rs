@@ -134,7 +134,9 @@ impl<'a> Authority<'a> {
     async fn run_order(&self, account: &Account, name: &str) -> Result<(String, String), Problem> {
         let problem = |error| self.problem(error);
         let identifiers = [Identifier::Dns(name.to_owned())];
-        let mut order = account.new_order(&NewOrder::new(&identifiers)).await.map_err(problem)?;
+        let order = account.new_order(&NewOrder::new(&identifiers)).await;
+        self.is_account_lost.fetch_or(order.as_ref().is_err_and(rejects_account), Ordering::Relaxed);
+        let mut order = order.map_err(problem)?;
         self.answer_challenge(&mut order, name).await?;
         let status = order.poll_ready(&POLLING).await;
         if !matches!(status, Ok(OrderStatus::Ready)) {
@@ -189,12 +191,6 @@ impl<'a> Authority<'a> {
         let kind = problem.r#type.as_deref().unwrap_or_default().trim_start_matches(PROBLEM_PREFIX);
         let detail = problem.detail.as_deref().unwrap_or_default();
         let message = format!("the CA reports: {detail} ({kind})");
-        // RFC 8555 §7.3.6 gives a deactivated account the status 401; Let's Encrypt uses 403.
-        let is_deactivated =
-            kind == "unauthorized" && (problem.status == Some(401) || detail.contains("deactivated"));
-        if kind == "accountDoesNotExist" || is_deactivated {
-            self.is_account_lost.store(true, Ordering::Relaxed);
-        }
         match kind {
             "rateLimited" => {
                 let seconds = self.transport.retry_after.load(Ordering::Relaxed);
@@ -203,6 +199,17 @@ impl<'a> Authority<'a> {
             "serverInternal" => Problem::Unavailable(message),
             _ => Problem::Order(message),
         }
+    }
+}
+
+/// Whether a new order failed because the account is unknown or deactivated (RFC 8555 §7.3.6).
+fn rejects_account(error: &AcmeError) -> bool {
+    let AcmeError::Api(problem) = error else { return false };
+    match problem.r#type.as_deref().and_then(|kind| kind.strip_prefix(PROBLEM_PREFIX)) {
+        Some("accountDoesNotExist") => true,
+        // A CA may also refuse the orders of a valid account in this way.
+        Some("unauthorized") => problem.detail.as_ref().is_some_and(|detail| detail.contains("deactivated")),
+        _ => false,
     }
 }
 

@@ -223,6 +223,11 @@ async fn store(
 async fn record_failure(service: &CertificateService, (name, host): Entry<'_>, problem: &Problem) {
     let failure = problem.failure(host.record.as_deref(), now_ms());
     tracing::warn!(name, reason = failure.message, "cannot obtain a certificate by ACME");
+    // A request that arrived during the attempt gets an attempt of its own.
+    let is_requested = service.peers.directory().read().certified_host(name).is_some_and(|now| now.requested);
+    if is_requested && !host.is_requested() && failure.cause != IssuanceCause::RateLimit {
+        return;
+    }
     let change = Change::Certificate(CertificateChange::Fail { name: name.clone(), failure });
     if let Err(error) = service.peers.system_change(change).await {
         tracing::warn!(name, %error, "cannot record the failure of an ACME order");

@@ -13,8 +13,6 @@ use estafette_api_types as wire;
 use estafette_directory::PAGE_MAX;
 use estafette_types::Domain;
 
-type Certificates = Json<wire::Page<wire::Certificate>>;
-
 impl From<Error> for ApiError {
     fn from(error: Error) -> ApiError {
         match error {
@@ -34,7 +32,7 @@ pub(super) async fn list(
     State(api): State<Api>,
     caller: Caller,
     QueryParams(params): QueryParams<wire::CertificateQuery>,
-) -> Result<Certificates, ApiError> {
+) -> Result<Json<wire::Page<wire::Certificate>>, ApiError> {
     let domain = match &params.domain {
         Some(name) => Some(caller.domain(&api.directory(), name)?.id),
         None => caller.require_operator(&api.directory()).map(|()| None)?,
@@ -52,7 +50,7 @@ pub(super) async fn request(
     State(api): State<Api>,
     caller: Caller,
     JsonBody(input): JsonBody<wire::CertificateRequest>,
-) -> Result<(StatusCode, Certificates), ApiError> {
+) -> Result<(StatusCode, Json<wire::Page<wire::Certificate>>), ApiError> {
     let is_operator = caller.is_operator(&api.directory());
     if input.renew {
         caller.require_operator(&api.directory())?;
@@ -70,7 +68,7 @@ pub(super) async fn import(
     State(api): State<Api>,
     caller: Caller,
     JsonBody(input): JsonBody<wire::NewCertificate>,
-) -> Result<(StatusCode, Certificates), ApiError> {
+) -> Result<(StatusCode, Json<wire::Page<wire::Certificate>>), ApiError> {
     caller.require_operator(&api.directory())?;
     let items = api.certificates.import((caller.actor, caller.origin), input.chain, input.key).await?;
     Ok((StatusCode::CREATED, Json(wire::Page::complete(items))))

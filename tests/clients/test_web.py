@@ -1,0 +1,218 @@
+"""Tests the listeners `https` and `http_public`, the public documents, and imported certificates."""
+
+import base64
+import contextlib
+import http.client
+import json
+import plistlib
+import signal
+import socket
+import ssl
+import struct
+import uuid
+from xml.etree import ElementTree
+
+import pytest
+
+import api
+from internet_hosts import Authority
+from mail import wait_for
+from nodes import Node
+
+HOST = "mail.provider.test"
+BALANCER = "127.0.0.9"
+CONFIG = f"""
+[public]
+hostname = "{HOST}"
+mx = ["mx2.provider.test", "mx1.provider.test"]
+pop3s_port = 0
+[login]
+failure_delay = "10ms"
+failures_per_address = 3
+"""
+OUTLOOK = "http://schemas.microsoft.com/exchange/autodiscover/outlook/responseschema/2006a"
+AUTODISCOVER = """<?xml version="1.0" encoding="utf-8"?>
+<Autodiscover xmlns="http://schemas.microsoft.com/exchange/autodiscover/outlook/requestschema/2006"><Request>
+<EMailAddress>{}</EMailAddress><AcceptableResponseSchema>{}</AcceptableResponseSchema>
+</Request></Autodiscover>"""
+
+
+@pytest.fixture(scope="module")
+def node(tmp_path_factory):
+    made = Node(tmp_path_factory.mktemp("web"), config=CONFIG)
+    listeners = f'[listen]\nhttp_public = ["127.0.0.1:0"]\nproxy_from = ["{BALANCER}"]\n'
+    made.config_file.write_text(made.config_file.read_text().replace("[listen]\n", listeners))
+    yield made.start()
+    made.stop()
+
+
+def connect(node, listener="https", source="127.0.0.1"):
+    return socket.create_connection(node.address(listener), 60, (source, 0))
+
+
+def fetch(node, path, host=HOST, body=None, login=None, listener="https", stream=None):
+    """Returns the response to a request, with its body in `text`."""
+    connection, headers = http.client.HTTPConnection(host), {}
+    stream = stream or connect(node, listener)
+    connection.sock = node.tls().wrap_socket(stream, server_hostname="localhost") if listener == "https" else stream
+    if login:
+        headers["authorization"] = "Basic " + base64.b64encode(":".join(login).encode()).decode()
+    with contextlib.closing(connection):
+        connection.request("POST" if body else "GET", path, body, headers)
+        response = connection.getresponse()
+        response.text = response.read().decode()
+    return response
+
+
+def operator(node):
+    return node.ready["admin"]["user"], node.ready["admin"]["password"]
+
+
+def user(node):
+    return node.accounts[1]["username"], node.accounts[1]["password"]
+
+
+def test_https_serves_the_api_and_needs_an_operator_for_metrics(node):
+    assert fetch(node, "/api/v1/me").status == 401
+    assert json.loads(fetch(node, "/api/v1/me", login=user(node)).text)["username"] == user(node)[0]
+    assert [fetch(node, "/metrics", login=login).status for login in (None, user(node))] == [401, 403]
+    assert "estafette_build_info" in fetch(node, "/metrics", login=operator(node)).text
+    assert "Nothing to release" in fetch(node, "/release/0").text
+    assert fetch(node, "/health/ready").status == 200
+    assert json.loads(fetch(node, "/nothing").text)["code"] == "no-such-path"
+
+
+def test_the_public_http_listener_redirects_all_but_autoconfig(node):
+    for path in ("/metrics", "/api/v1/status?a=b", "/.well-known/mta-sts.txt", "/autodiscover/autodiscover.xml"):
+        response = fetch(node, path, f"mta-sts.{node.domain}", login=operator(node), listener="http_public")
+        assert (response.status, response.headers["location"], response.text) == (302, f"https://{HOST}{path}", "")
+    assert HOST in fetch(node, "/mail/config-v1.1.xml", f"autoconfig.{node.domain}", listener="http_public").text
+
+
+def test_failed_logins_count_against_the_client_behind_a_load_balancer(node):
+    def login(client, credentials):
+        stream = connect(node, source=BALANCER)
+        addresses = socket.inet_aton(client) + socket.inet_aton("192.0.2.1") + struct.pack(">HH", 50000, 443)
+        stream.sendall(b"\r\n\r\n\0\r\nQUIT\n\x21\x11" + struct.pack(">H", len(addresses)) + addresses)
+        return fetch(node, "/api/v1/me", login=credentials, stream=stream).status
+
+    assert [login("198.51.100.7", (f"nobody{number}", "wrong")) for number in range(3)] == [401] * 3
+    wait_for(lambda: login("198.51.100.7", ("nobody", "wrong")) == 429, "the block")
+    assert login("198.51.100.8", user(node)) == 200
+    with pytest.raises(OSError):
+        fetch(node, "/health/live", stream=connect(node, source=BALANCER))
+
+
+def test_connections_and_sizes_are_limited(node):
+    with contextlib.ExitStack() as held:
+        streams = [held.enter_context(connect(node, source="127.0.0.8")) for _ in range(257)]
+        assert streams[-1].recv(1) == b""
+        assert fetch(node, "/health/live").status == 200
+    assert api.metrics(node)["estafette_http_connections_refused_total"] >= 1
+    assert fetch(node, "/autodiscover/autodiscover.xml", body="x" * 20_000).status == 413
+    with connect(node, "http_public") as stream:
+        stream.sendall(b"GET / HTTP/1.1\r\nx: ".ljust(16 * 1024, b"x"))
+        assert stream.recv(100).startswith(b"HTTP/1.1 431")
+
+
+def test_slow_clients_are_disconnected(node):
+    silent = connect(node)
+    header, body = (node.tls().wrap_socket(connect(node), server_hostname="localhost") for _ in range(2))
+    header.sendall(b"GET / HTTP/1.1\r\n")
+    body.sendall(b"POST /autodiscover/autodiscover.xml HTTP/1.1\r\nhost: a\r\ncontent-length: 100\r\n\r\n<")
+    assert [stream.recv(12) for stream in (silent, header, body)] == [b"", b"", b"HTTP/1.1 408"]
+
+
+def test_the_mta_sts_policy_follows_the_settings_of_the_domain(node):
+    path, hosts = "/.well-known/mta-sts.txt", "mx: mx1.provider.test\r\nmx: mx2.provider.test\r\n"
+    response = fetch(node, path, f"MTA-STS.{node.domain}:443")
+    assert response.headers.get_content_type() == "text/plain"
+    assert response.text == f"version: STSv1\r\nmode: testing\r\n{hosts}max_age: 604800\r\n"
+    assert api.local(node, "PUT", f"/api/v1/domains/{node.domain}/aliases/xn--bcher-kva.test")[0] < 300
+    node.command("domain", "sending", node.domain, "--mta-sts", "enforce", "--mta-sts-max-age", "1d")
+    text = fetch(node, path, "mta-sts.xn--bcher-kva.test").text
+    assert text == f"version: STSv1\r\nmode: enforce\r\n{hosts}max_age: 86400\r\n"
+    assert [fetch(node, path, host).status for host in (node.domain, "mta-sts.elsewhere.test")] == [404, 404]
+
+
+def test_autoconfig_answers_at_both_urls(node):
+    texts = {fetch(node, path, host).text for path, host in [
+        ("/mail/config-v1.1.xml", f"autoconfig.{node.domain}"),
+        ("/.well-known/autoconfig/mail/config-v1.1.xml", node.domain),
+        (f"/mail/config-v1.1.xml?emailaddress=nobody%40{node.domain}", "autoconfig.provider.test"),
+        (f"/mail/config-v1.1.xml?emailaddress={node.accounts[1]['address']}", HOST),
+    ]}
+    assert len(texts) == 1
+    servers = ElementTree.fromstring(texts.pop()).findall("emailProvider/*[@type]")
+    assert [(server.get("type"), *(child.text for child in server[:4])) for server in servers] == [
+        ("imap", HOST, "993", "SSL", "%EMAILADDRESS%"),
+        ("smtp", HOST, "465", "SSL", "%EMAILADDRESS%"),
+        ("smtp", HOST, "587", "STARTTLS", "%EMAILADDRESS%"),
+    ]
+    assert fetch(node, "/mail/config-v1.1.xml?emailaddress=a@elsewhere.test").status == 404
+
+
+def test_autodiscover_does_not_reveal_accounts(node):
+    def ask(address, schema=OUTLOOK):
+        return fetch(node, "/Autodiscover/Autodiscover.xml", body=AUTODISCOVER.format(address, schema)).text
+
+    known, unknown = node.accounts[1]["address"], f"nobody@{node.domain}"
+    assert ask(known).replace(known, unknown) == ask(unknown)
+    protocols = ElementTree.fromstring(ask(f"r&amp;d@{node.domain}")).iter(f"{{{OUTLOOK}}}Protocol")
+    assert [[child.text for child in protocol[:4]] for protocol in protocols] == [
+        ["IMAP", HOST, "993", f"r&d@{node.domain}"], ["SMTP", HOST, "465", f"r&d@{node.domain}"]]
+    errors = ask("a@elsewhere.test"), ask("<"), ask(known, OUTLOOK.replace("outlook", "mobilesync"))
+    assert [ElementTree.fromstring(text).findtext(".//{*}ErrorCode") for text in errors] == ["500", "600", "601"]
+    base = "/autodiscover/autodiscover.json"
+    for path in (f"{base}?Email={unknown}&Protocol=AutodiscoverV1", f"{base}/v1.0/{known}?protocol=Autodiscoverv1"):
+        url = f"https://{HOST}/autodiscover/autodiscover.xml"
+        assert json.loads(fetch(node, path).text) == {"Protocol": "AutodiscoverV1", "Url": url}
+    assert fetch(node, f"{base}?Email={known}&Protocol=ActiveSync").status == 400
+
+
+def test_the_apple_profile_is_a_property_list(node):
+    response = fetch(node, f"/mail/profile.mobileconfig?emailaddress=r%26d@{node.domain}")
+    assert response.headers["content-type"] == "application/x-apple-aspen-config"
+    profile = plistlib.loads(response.text.encode())
+    [account] = profile["PayloadContent"]
+    assert (profile["PayloadType"], account["PayloadType"]) == ("Configuration", "com.apple.mail.managed")
+    assert uuid.UUID(profile["PayloadUUID"]) != uuid.UUID(account["PayloadUUID"])
+    for side, port in ("Incoming", 993), ("Outgoing", 465):
+        values = [account[f"{side}MailServer{key}"] for key in ("HostName", "PortNumber", "UseSSL", "Username")]
+        assert values == [HOST, port, True, f"r&d@{node.domain}"]
+    assert fetch(node, "/mail/profile.mobileconfig").status == 400
+    assert fetch(node, "/mail/profile.mobileconfig?emailaddress=a@elsewhere.test").status == 404
+
+
+def test_certificates_are_imported_and_files_win(new_server, tmp_path):
+    server, authority = new_server(), Authority(tmp_path / "ca")
+    imported, file = authority.issue("a.test", "*.b.test"), authority.issue("file.b.test")
+    context = ssl.create_default_context(cafile=authority.path)
+
+    def serial(node, name, listener="https"):
+        with contextlib.suppress(ssl.SSLCertVerificationError):
+            with context.wrap_socket(connect(node, listener), server_hostname=name) as stream:
+                return int(stream.getpeercert()["serialNumber"], 16)
+
+    refused = server.command("certificate", "import", imported.chain, file.key, check=False)
+    assert refused.returncode == 1 and "the key does not belong" in refused.stderr
+    assert "ACME is disabled" in server.command("certificate", "request", server.domain, check=False).stderr
+    assert "imported" in server.command("certificate", "import", imported.chain, imported.key).stdout
+    for node in server.nodes:
+        wait_for(lambda: serial(node, "a.test") == imported.x509.serial_number, "the import")
+        assert serial(node, "file.b.test", "imaps") == imported.x509.serial_number
+    for method, path in ("GET", "/api/v1/certificates"), ("DELETE", "/api/v1/certificates/a.test"):
+        assert api.network(server, user(server), method, path)[0] == 403
+
+    node = server.nodes[0]
+    with open(node.config_file, "a") as settings:
+        settings.write(f'[[tls.certificates]]\nchain = "{file.chain}"\nkey = "{file.key}"\n')
+    node.process.send_signal(signal.SIGHUP)
+    wait_for(lambda: serial(node, "file.b.test") == file.x509.serial_number, "the reload")
+    assert serial(node, "other.b.test") == imported.x509.serial_number
+    listed = json.loads(node.command("certificate", "list", "--json").stdout)
+    assert [(entry["names"], entry["source"], entry["state"]) for entry in listed] == [
+        (["*.b.test"], "imported", "valid"), (["file.b.test"], "file", "valid"), (["a.test"], "imported", "valid")]
+    node.command("certificate", "delete", "*.b.test")
+    assert (serial(node, "other.b.test"), serial(node, "a.test")) == (None, imported.x509.serial_number)
+    assert "no certificate is stored" in node.command("certificate", "delete", "*.b.test", check=False).stderr
