@@ -63,7 +63,8 @@ const EDGES: &[(&str, &str)] = &[
     ("cluster", "api-types directory mailbox mailstore mesh peers raft reactor storage types"),
     (
         "reports",
-        "antispam api-types delivery directory filter mailstore message mime net peers queue raft storage types",
+        "antispam api-types delivery directory filter mailstore \
+        message mime net outbound peers queue raft storage types",
     ),
     ("limits", "antispam delivery directory filter mailstore queue raft smtp storage types"),
     // Layer 6.

@@ -18,7 +18,7 @@ pub enum Error {
     /// The report could be stored only by evicting those of more established reporters.
     #[error("the space for the reports of {0} is used up; raise reports.max_storage")]
     NoSpace(String),
-    /// A destination cannot take the report now. The text says why.
+    /// A destination, DNS or this node cannot do its part now. The text says why.
     #[error("{0}")]
     Deferred(String),
     /// Sending was requested, but is switched off.

@@ -31,6 +31,7 @@ mod query;
 mod receive;
 mod schedule;
 mod send;
+mod sessions;
 mod settings;
 mod state;
 
@@ -47,12 +48,15 @@ use estafette_peers::Service;
 use estafette_raft::{Group, GroupClient, Proposal, Retry, Timeouts};
 use std::collections::VecDeque;
 use std::sync::Arc;
-use tokio::sync::{Mutex, Notify, Semaphore};
+use std::time::Duration;
+use tokio::sync::{Mutex, Notify, Semaphore, SemaphorePermit};
 use tokio::task::JoinSet;
 
 const DAY_SECONDS: u64 = 24 * 60 * 60;
 /// The most messages that are unpacked at once, and the most queries. Each needs up to about 100 MiB.
 const CONCURRENT_READS_MAX: usize = 2;
+/// How long a message or a query waits for its turn.
+const TURN_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The reporting service of a node.
 pub struct Reports {
@@ -121,6 +125,11 @@ impl std::fmt::Debug for Reports {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str("Reports")
     }
+}
+
+async fn turn(limit: &Semaphore) -> Result<SemaphorePermit<'_>, Error> {
+    let permit = tokio::time::timeout(TURN_TIMEOUT, limit.acquire()).await.ok().and_then(Result::ok);
+    permit.ok_or_else(|| Error::Deferred("too many reports are being read; try again later".to_owned()))
 }
 
 /// Encodes plain data, which cannot fail.

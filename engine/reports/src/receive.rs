@@ -53,7 +53,7 @@ impl Reports {
         if message.len() > MESSAGE_MAX_BYTES as u64 {
             return Err(Error::TooLarge("size"));
         }
-        let _permit = self.unpacking.acquire().await;
+        let _permit = crate::turn(&self.unpacking).await?;
         let read = move || format::read_message(&message.read(0..message.len())?.concat());
         let mut result = Ok(());
         for report in spawn_blocking(read).await?? {

@@ -31,8 +31,10 @@ pub(crate) fn start(
     let router = Router::new(services.net.clone(), config.relay.routing(hostname, &config.delivery)?)?;
     let settings = estafette_outbound::Settings {
         hostname: hostname.to_string(),
-        router: router.with_policy_folder(data.join("mta-sts")),
         shaper: Arc::clone(&services.shaper),
+        router: router
+            .with_policy_folder(data.join("mta-sts"))
+            .with_observer(Arc::clone(&services.reports) as _),
         schedule: config.queue.schedule(),
         leases: LeaseSettings { node: peers.id(), ..LeaseSettings::default() },
         keyring: Some(Arc::clone(&services.keyring)),
