@@ -16,6 +16,7 @@ from signatures import RECIPIENTS, arrival, keys, mail_dkim, signers
 from tenants import Tenant, call, console
 from test_filter import await_directory
 from test_relay import Relay, settings
+from test_user_rules import rules
 
 HOST = '[node]\nhostname = "mx.provider.test"\n'
 
@@ -112,6 +113,17 @@ def test_mail_that_the_server_writes_is_signed(node, relay):
             client.sendmail(sender, [to], f"From: <{sender}>\r\nTo: <{to}>\r\nSubject: hello\r\n\r\ntext\r\n")
         message, (key,) = arrival(relay, sender)[1], keys(node, "list", domain)
         assert signers(message, [key]) == [(domain, key["selector"])]
+
+
+def test_an_auto_reply_is_not_signed_by_another_domain_that_passed_the_message_on(node, relay):
+    tenant, sender, team = Tenant(node), next(RECIPIENTS), f"team@{node.domain}"
+    console(node, "POST", "/aliases", {"address": team, "destinations": [tenant.ann["address"], tenant.bob["address"]]})
+    assert rules(node, tenant.ann, f'require "vacation"; vacation :addresses "{team}" "I am away.";')[0] == 200
+    await_directory(node)
+    with mail.smtp(node) as client:
+        client.sendmail(sender, [team], f"From: <{sender}>\r\nTo: <{team}>\r\nSubject: hello\r\n\r\ntext\r\n")
+    message, (key,) = arrival(relay, sender)[1], keys(node, "list", tenant.name)
+    assert signers(message, [key]) == [(tenant.name, key["selector"])]
 
 
 @needs("openssl")

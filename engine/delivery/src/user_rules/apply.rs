@@ -180,14 +180,26 @@ impl Evaluation<'_> {
     }
 
     /// Adds an auto-reply, once per rule even if several addresses of the account were recipients.
-    fn add_auto_reply(&self, owner: usize, account: AccountId, auto_reply: AutoReply, plan: &mut Plan) {
+    fn add_auto_reply(&self, owner: usize, account: AccountId, mut auto_reply: AutoReply, plan: &mut Plan) {
         let is_there = |due: &PendingReply| (due.account, due.auto_reply.by) == (account, auto_reply.by);
         if plan.auto_replies.iter().any(is_there) {
             return;
         }
         if let Some(address) = self.written_to(owner, account) {
+            auto_reply.from = auto_reply.from.or_else(|| self.own_author(account, &address));
             plan.auto_replies.push(PendingReply { owner, account, address, auto_reply });
         }
+    }
+
+    /// Returns the account's primary address if it was reached through an address of another domain
+    /// that it may not send as. A reply from that address would get the other domain's signature.
+    fn own_author(&self, account: AccountId, written_to: &Address) -> Option<Address> {
+        let directory = self.acceptor.directory().read();
+        let record = directory.account(account)?;
+        let is_at_home = directory.domain_named(&written_to.domain).map(|domain| domain.id) == record.domain;
+        directory
+            .primary_address(record)
+            .filter(|_| !is_at_home && !directory.may_send_as(account, written_to))
     }
 
     /// Resolves a destination. A remote address has empty targets, and an invalid one yields
