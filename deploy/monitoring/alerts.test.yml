@@ -139,6 +139,20 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: 'estafette_queue_slowed_destinations{job="estafette", instance="a"}'
+        values: 0x10 1x20
+    alert_rule_test:
+      - {alertname: EstafetteDestinationSlowedDown, eval_time: 14m, exp_alerts: []}
+      - alertname: EstafetteDestinationSlowedDown
+        eval_time: 18m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: estafette}
+            exp_annotations:
+              summary: A destination has deferred mail for reputation, and is slowed down.
+              runbook_url: docs/guides/monitoring.md#estafettedestinationsloweddown
+
+  - interval: 1m
+    input_series:
       - series: 'estafette_held_accounts{job="estafette", instance="a", origin="operator"}'
         values: 1x20
       - series: 'estafette_held_accounts{job="estafette", instance="a", origin="detection"}'

@@ -75,6 +75,15 @@ groups:
           summary: 'A message has been queued for more than 4 hours.'
           runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafettequeuedelayed'
 
+      - alert: EstafetteDestinationSlowedDown
+        expr: max by (job) (estafette_queue_slowed_destinations) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'A destination has deferred mail for reputation, and is slowed down.'
+          runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafettedestinationsloweddown'
+
       - alert: EstafetteQueueLarge
         expr: sum by (job) (estafette_queue_entries) > 1000
         for: 30m
