@@ -2,7 +2,7 @@
 //!
 //! The parser expands no entities other than the predefined ones, and does not recurse.
 
-use crate::{Ports, Public, XML, document};
+use crate::{Ports, Public, XML, document, parse_address};
 use askama::Template;
 use axum::Json;
 use axum::body::Bytes;
@@ -52,7 +52,7 @@ impl Request {
                     let (name, value) = (end.local_name(), std::mem::take(&mut content));
                     let name: &str = name.as_ref();
                     if name.eq_ignore_ascii_case("EMailAddress") {
-                        address = Some(Address::parse(value.trim()).ok()?);
+                        address = Some(parse_address(value.trim())?);
                     } else if name.eq_ignore_ascii_case("AcceptableResponseSchema") {
                         schema = Some(value.trim().to_ascii_lowercase());
                     }

@@ -1,11 +1,11 @@
 //! Thunderbird's autoconfig (draft-ietf-mailmaint-autoconfig) and Apple's configuration profile.
 
-use crate::{Ports, Public, XML, document, domain_after, host, not_hosted};
+use crate::{Ports, Public, XML, document, domain_after, host, not_hosted, parse_address};
 use askama::Template;
 use axum::extract::{Query, State};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use estafette_types::{Address, Domain};
+use estafette_types::Domain;
 use serde::Deserialize;
 use std::sync::Arc;
 
@@ -62,7 +62,7 @@ pub(crate) async fn apple_profile(
 ) -> Response {
     // A `+` in an address that was typed into the URL arrives as a space.
     let text = parameters.emailaddress.unwrap_or_default().trim().replace(' ', "+");
-    let Ok(address) = Address::parse(&text) else {
+    let Some(address) = parse_address(&text) else {
         let hint = "Add your address to the URL: ?emailaddress=name@example.org\n";
         return (StatusCode::BAD_REQUEST, hint).into_response();
     };

@@ -22,7 +22,7 @@ use axum::extract::{DefaultBodyLimit, State};
 use axum::http::{HeaderMap, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
-use estafette_types::Domain;
+use estafette_types::{Address, Domain};
 use std::sync::Arc;
 
 const XML: &str = "text/xml; charset=utf-8";
@@ -77,6 +77,12 @@ fn host(headers: &HeaderMap) -> Option<Domain> {
 /// Returns the domain that follows `prefix`, such as `mta-sts.`, in a host name.
 fn domain_after(prefix: &str, host: &Domain) -> Option<Domain> {
     Domain::parse(host.as_str().strip_prefix(prefix)?).ok()
+}
+
+/// Parses an address that a document will repeat. XML 1.0 §2.2 excludes two characters that an
+/// address may contain.
+fn parse_address(text: &str) -> Option<Address> {
+    Address::parse(text).ok().filter(|_| !text.contains(['\u{fffe}', '\u{ffff}']))
 }
 
 fn not_hosted() -> Response {

@@ -43,6 +43,7 @@ fn autodiscover_requests_are_parsed() {
         String::new(),
         "<R><EMailAddress>a@example.org</R>".to_owned(),
         "<R><EMailAddress>&a;@example.org</EMailAddress></R>".to_owned(),
+        "<R><EMailAddress>a\u{ffff}@example.org</EMailAddress></R>".to_owned(),
         format!("<!DOCTYPE R>{plain}"),
         format!("{plain}{}", " ".repeat(REQUEST_MAX_BYTES)),
     ] {
