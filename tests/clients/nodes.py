@@ -43,7 +43,8 @@ CHEAP_HASH = "argon2_memory = '64KiB'\nargon2_passes = 1\n"
 class Node:
     """A node with a demonstration domain, on free loopback ports."""
 
-    def __init__(self, folder, config="", accounts=4, environment=None, wrapper=(), shards=None, number=None):
+    def __init__(self, folder, config="", accounts=4, environment=None, wrapper=(), shards=None, number=None,
+                 demo=True):
         """`number` is the node's number in its cluster."""
         self.folder = pathlib.Path(folder)
         self.data = self.folder / "data"
@@ -53,6 +54,7 @@ class Node:
         self.environment = environment or {}
         self.wrapper = list(wrapper)
         self.number = number
+        self.demo = demo
         listen = {name: "127.0.0.1:0" for name in
                   ("smtp", "submission", "submissions", "lmtp", "imap", "imaps", "pop3", "pop3s", "http", "https")}
         lines = ["[listen]"] + [f'{name} = ["{address}"]' for name, address in listen.items()]
@@ -76,7 +78,7 @@ class Node:
     def launch(self):
         self.ready_file.unlink(missing_ok=True)
         # The demonstration is made by the first node; the others have it from there.
-        demo = ["--demo", "--demo-accounts", str(self.accounts_wanted)] if self.number in (None, 1) else []
+        demo = ["--demo", "--demo-accounts", str(self.accounts_wanted)] if self.demo and self.number in (None, 1) else []
         with open(self.log_file, "ab") as log:
             self.process = subprocess.Popen(
                 self.wrapper + [PROGRAM, "serve", "--data", str(self.data), "--config", str(self.config_file), *demo,

@@ -44,6 +44,7 @@ const EDGES: &[(&str, &str)] = &[
     ("queue", "mailbox raft smtp storage types"),
     ("peers", "directory mesh raft storage types"),
     ("web", "directory types"),
+    ("dnscheck", "api-types net"),
     // Layer 3.
     ("mailstore", "directory mailbox mesh mime peers queue msglog raft storage types"),
     ("acme", "api-types directory net peers raft reactor types"),
@@ -79,7 +80,7 @@ const EDGES: &[(&str, &str)] = &[
     (
         "api",
         "acme proxy reactor web \
-        antispam api-types auth cluster delivery directory filter limits mailbox \
+        antispam api-types auth cluster delivery directory dnscheck filter limits mailbox \
         mailstore mesh net outbound peers queue msglog raft reports sieve signing smtp storage types",
     ),
     // The program.

@@ -26,6 +26,7 @@ mod audit;
 pub mod batch;
 mod certificate;
 mod cluster;
+mod dns;
 mod domain;
 mod error;
 mod filter;
@@ -63,6 +64,7 @@ pub use cluster::{
     JoinToken, Migration, NewJoinToken, NewMigration, NodeRef, NodeState, NodeUpdate, PlannedMigration,
     RebalancePlan, RebalanceRequest, Replica, ReplicaChecksum, StartedMigration,
 };
+pub use dns::{DnsCheck, DnsHost, DnsProblem, DnsPurpose, DnsRecord, DnsStatus, DomainDns};
 pub use domain::{
     CatchAll, CreatedDomain, DefaultAddress, Domain, DomainDetails, DomainUpdate, NewAdministrator,
     NewDomain, PlanUsage,

@@ -29,6 +29,7 @@ mod caller;
 mod certificates;
 mod cluster;
 mod convert;
+mod domain_dns;
 mod domains;
 mod drain;
 mod error;
@@ -230,6 +231,8 @@ fn directory_paths(api: &Api) -> Router<Api> {
         .route("/domains/{domain}", get(domains::show).patch(domains::change).delete(domains::delete))
         .route("/domains/{domain}/aliases/{alias}", put(domains::add_alias).delete(domains::remove_alias))
         .route("/domains/{domain}/catch-all", put(domains::set_catch_all).delete(domains::remove_catch_all))
+        .route("/domains/{domain}/dns", get(domain_dns::show))
+        .route("/domains/{domain}/dns/check", post(domain_dns::check))
         .route("/operators", get(operators::list).post(operators::create))
         .route("/me", get(accounts::me))
         .route("/accounts", get(accounts::list).post(accounts::create))

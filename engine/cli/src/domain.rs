@@ -25,6 +25,11 @@ pub enum DomainCommand {
         /// The name of the domain
         name: String,
     },
+    /// Print the DNS records that a domain needs, or check the published ones
+    ///
+    /// With --check, the exit status is 0 if the records work, even with warnings; 1 if one is
+    /// missing or wrong; and 75 if only a DNS look-up failed, so that the check should be repeated.
+    Dns(crate::domain_dns::Dns),
     /// Change a domain; omitted options are unchanged
     Change(Change),
     /// Delete a domain with all its accounts and their mail
@@ -201,6 +206,7 @@ impl DomainCommand {
             DomainCommand::Create(create) => return create.run(context, &mut client).await,
             DomainCommand::Dkim(command) => return command.run(context, &mut client).await,
             DomainCommand::Sending(sending) => return sending.run(context, &mut client).await,
+            DomainCommand::Dns(dns) => return dns.run(context, &mut client).await,
             DomainCommand::List { search } => {
                 let items = client.list("/domains", None, &search, |domain: &wire::Domain| domain.id).await?;
                 return context.output.list(&items, &COLUMNS);

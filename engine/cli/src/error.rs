@@ -99,6 +99,17 @@ pub enum CliError {
         /// The number of skipped messages and folders.
         count: u64,
     },
+    /// A DNS record of a domain is missing or wrong.
+    #[error(
+        "DNS records of {domain} are missing or wrong; after a change, resolvers keep the old ones until their TTL ends"
+    )]
+    DnsRecords {
+        /// The domain.
+        domain: String,
+    },
+    /// A check of DNS records found no fault, but could not look up all of them.
+    #[error("the check is incomplete, because DNS look-ups failed; try again")]
+    DnsFailed,
     /// The server runs, but defers mail for the given reason.
     #[error("the server does not accept mail: {0}")]
     Unhealthy(&'static str),
@@ -119,6 +130,8 @@ impl CliError {
             CliError::Argument { .. } | CliError::Unconfirmed { .. } | CliError::Declined { .. } => {
                 "invalid-argument"
             }
+            CliError::DnsRecords { .. } => "dns-records-wrong",
+            CliError::DnsFailed => "dns-failed",
             CliError::Unhealthy(_) => "unhealthy",
             CliError::Incomplete { .. } => "incomplete",
             CliError::Damaged { .. } => "damaged",

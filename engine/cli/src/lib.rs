@@ -24,6 +24,7 @@ mod client;
 mod cluster;
 mod confirm;
 mod domain;
+mod domain_dns;
 mod error;
 mod filter;
 mod import;

@@ -21,6 +21,9 @@ pub struct Settings {
     /// The MX hosts of all hosted domains. If empty, `hostname` is used, or else the host names of
     /// all nodes.
     pub mx: Vec<String>,
+    /// A name whose SPF record lists all hosts that send for this server. If set, the SPF records of
+    /// hosted domains include it, and need not change when addresses do.
+    pub spf_include: String,
     /// The port of IMAP with implicit TLS.
     pub imaps_port: u16,
     /// The port of POP3 with implicit TLS.
@@ -38,6 +41,7 @@ impl Default for Settings {
         Settings {
             hostname: String::new(),
             mx: Vec::new(),
+            spf_include: String::new(),
             imaps_port: 993,
             pop3s_port: 995,
             submissions_port: 465,
@@ -56,6 +60,13 @@ impl Settings {
         let is_name = |name: &String| Domain::parse(name).is_ok_and(|name| !name.is_literal());
         let hostname = self.hostname.is_empty() || is_name(&self.hostname);
         check_range("public.hostname", hostname, "a host name, or empty")?;
+        // The name often begins with `_spf`, which a host name cannot.
+        let include = self.spf_include.is_empty() || is_name(&self.spf_include.replace('_', "x"));
+        check_range(
+            "public.spf_include",
+            include && self.spf_include.is_ascii(),
+            "a DNS name in ASCII, or empty",
+        )?;
         let mx = self.mx.len() <= MX_MAX && self.mx.iter().all(is_name);
         check_range("public.mx", mx, "a list of at most 50 host names")
     }
@@ -84,6 +95,7 @@ pub struct Public {
     hostname: String,
     /// Empty if the host names of the nodes are the MX hosts.
     mx: Vec<String>,
+    spf_include: String,
     ports: Ports,
     directory: View,
 }
@@ -109,12 +121,25 @@ impl Public {
             https: port(settings.https_port),
         };
         let node = ascii(node_hostname);
-        Arc::new(Public { hostname: hostname.unwrap_or_else(|| node.clone()), node, mx, ports, directory })
+        let spf_include = settings.spf_include.trim_end_matches('.').to_ascii_lowercase();
+        Arc::new(Public {
+            hostname: hostname.unwrap_or_else(|| node.clone()),
+            node,
+            mx,
+            spf_include,
+            ports,
+            directory,
+        })
     }
 
     /// The host name for IMAP, POP3, submission and HTTPS.
     pub fn hostname(&self) -> &str {
         &self.hostname
+    }
+
+    /// The name that the SPF records of hosted domains should include, if there is one.
+    pub fn spf_include(&self) -> Option<&str> {
+        Some(self.spf_include.as_str()).filter(|name| !name.is_empty())
     }
 
     /// The announced ports.

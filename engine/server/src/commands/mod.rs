@@ -21,6 +21,8 @@ use std::process::ExitCode;
 const EXIT_USAGE: u8 = 2;
 /// The exit status that tells a supervisor that restarting will not help.
 const EXIT_DAMAGED: u8 = 3;
+/// `EX_TEMPFAIL` of sysexits.h, which tells a script to try again.
+const EXIT_TEMPFAIL: u8 = 75;
 
 const EXIT_STATUS: &str =
     "Exit status: 0 on success, 1 on failure, 2 for invalid usage, 3 if the server finds its data damaged.";
@@ -114,6 +116,7 @@ pub(crate) fn main() -> ExitCode {
             estafette_cli::output::print_error(code, &error.to_string(), json);
             match error {
                 CommandError::Start(error) if error.is_damage() => ExitCode::from(EXIT_DAMAGED),
+                CommandError::Cli(CliError::DnsFailed) => ExitCode::from(EXIT_TEMPFAIL),
                 _ => ExitCode::FAILURE,
             }
         }

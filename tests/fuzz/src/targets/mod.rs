@@ -8,6 +8,7 @@ mod directory_apply;
 mod directory_command_decode;
 mod dkim_key;
 mod dkim_sign;
+mod dns_check;
 mod dns_policy;
 mod dsn_recipients;
 mod filter_message;
@@ -56,6 +57,7 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("directory_command_decode", directory_command_decode::run),
     ("dkim_key", dkim_key::run),
     ("dkim_sign", dkim_sign::run),
+    ("dns_check", dns_check::run),
     ("dns_policy", dns_policy::run),
     ("dsn_recipients", dsn_recipients::run),
     ("filter_message", filter_message::run),

@@ -1,0 +1,146 @@
+//! The DNS records that a hosted domain should publish, and the results of checking them.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// The DNS records of a domain or domain alias. All names are in ASCII.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct DomainDns {
+    /// The name of the domain.
+    pub domain: String,
+    /// The records to publish in the domain's zone.
+    pub records: Vec<DnsRecord>,
+    /// The server's own host names, whose addresses the operator publishes.
+    pub hosts: Vec<DnsHost>,
+    /// The same records in the syntax of a zone file (RFC 1035 §5), without SOA and NS records.
+    pub zone: String,
+    /// The worst status of all checks; `null` if nothing was checked.
+    pub status: Option<DnsStatus>,
+}
+
+/// The records of one name, type and purpose.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct DnsRecord {
+    /// The mechanism that the record belongs to.
+    pub purpose: DnsPurpose,
+    /// What the record is for, as a sentence.
+    pub description: String,
+    /// False if mail works without the record. Its absence is then only a warning.
+    pub required: bool,
+    /// The full name, without a final dot.
+    pub name: String,
+    /// `MX`, `TXT`, `CNAME` or `SRV`.
+    #[serde(rename = "type")]
+    pub kind: String,
+    /// One value for each record. The text of a TXT record is neither quoted nor split.
+    pub values: Vec<String>,
+    /// The result of the check; `null` if nothing was checked.
+    pub check: Option<DnsCheck>,
+}
+
+/// A host name of the server.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct DnsHost {
+    /// The host name, without a final dot.
+    pub name: String,
+    /// The records that the host needs, as a sentence.
+    pub description: String,
+    /// The result of the check; `null` if nothing was checked.
+    pub check: Option<DnsCheck>,
+}
+
+/// The mechanism that a DNS record belongs to.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum DnsPurpose {
+    /// The mail exchangers (RFC 5321 §5).
+    Mx,
+    /// The hosts that may send (RFC 7208).
+    Spf,
+    /// A public key for signatures (RFC 6376).
+    Dkim,
+    /// The policy for unauthenticated mail (RFC 9989).
+    Dmarc,
+    /// The ID of the MTA-STS policy (RFC 8461 §3.1).
+    MtaSts,
+    /// The host that serves the MTA-STS policy (RFC 8461 §3.2).
+    MtaStsHost,
+    /// The address for TLS reports (RFC 8460).
+    TlsRpt,
+    /// The host that configures Thunderbird.
+    Autoconfig,
+    /// The host that configures Outlook.
+    Autodiscover,
+    /// The location of a service for mail clients (RFC 6186, RFC 8314 §5.1).
+    Srv,
+}
+
+impl DnsPurpose {
+    /// Returns the customary name, for display.
+    pub fn title(self) -> &'static str {
+        match self {
+            DnsPurpose::Mx => "MX",
+            DnsPurpose::Spf => "SPF",
+            DnsPurpose::Dkim => "DKIM",
+            DnsPurpose::Dmarc => "DMARC",
+            DnsPurpose::MtaSts => "MTA-STS",
+            DnsPurpose::MtaStsHost => "MTA-STS host",
+            DnsPurpose::TlsRpt => "TLS-RPT",
+            DnsPurpose::Autoconfig => "Autoconfig",
+            DnsPurpose::Autodiscover => "Autodiscover",
+            DnsPurpose::Srv => "SRV",
+        }
+    }
+}
+
+/// The result of checking a record or a host.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct DnsCheck {
+    /// The worst status of the problems.
+    pub status: DnsStatus,
+    /// The values that are published.
+    pub found: Vec<String>,
+    /// What is wrong with them.
+    pub problems: Vec<DnsProblem>,
+}
+
+/// One fault of a published record.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct DnsProblem {
+    /// The severity.
+    pub status: DnsStatus,
+    /// What is wrong.
+    pub message: String,
+    /// What to do about it.
+    pub fix: String,
+}
+
+/// The status of a check, from best to worst.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum DnsStatus {
+    /// The published record works, although it may differ from the suggested one.
+    #[default]
+    Ok,
+    /// Mail works, but an optional record is absent or something is inadvisable.
+    Warning,
+    /// A DNS look-up failed, so the record could not be judged.
+    Unknown,
+    /// A required record is absent.
+    Missing,
+    /// The published record does not work.
+    Wrong,
+}
+
+impl DnsStatus {
+    /// Returns the name that JSON uses.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            DnsStatus::Ok => "ok",
+            DnsStatus::Warning => "warning",
+            DnsStatus::Unknown => "unknown",
+            DnsStatus::Missing => "missing",
+            DnsStatus::Wrong => "wrong",
+        }
+    }
+}

@@ -1,0 +1,80 @@
+//! Handlers for `/domains/{domain}/dns`. They describe the server to `estafette-dnscheck`.
+
+use super::caller::Caller;
+use super::extract::PathParams;
+use super::{Api, ApiError};
+use axum::Json;
+use axum::extract::State;
+use estafette_api_types as wire;
+use estafette_directory::{DkimKey, DkimState, Refusal};
+use estafette_dnscheck::{Key, KeyState, Policy, Ports, Sender, Setup};
+use estafette_signing::{check_record, is_removable, record_name, record_value};
+use estafette_storage::now_ms;
+use estafette_types::Domain;
+
+/// Returns the DNS records that a domain or domain alias should publish.
+pub(super) async fn show(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+) -> Result<Json<wire::DomainDns>, ApiError> {
+    let name = managed(&api, caller, &name)?;
+    let setup = setup(&api, &name, api.keyring.keys(&name).await?);
+    Ok(Json(estafette_dnscheck::records(&setup, &api.net).await))
+}
+
+/// Looks up the published records, and returns what is wrong with them. A pending DKIM key whose
+/// record is found becomes active.
+pub(super) async fn check(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+) -> Result<Json<wire::DomainDns>, ApiError> {
+    let name = managed(&api, caller, &name)?;
+    let mut keys = api.keyring.keys(&name).await?;
+    if keys.iter().any(|key| key.state == DkimState::Pending) {
+        keys = api.keyring.check(&name).await?.into_iter().map(|checked| checked.key).collect();
+    }
+    Ok(Json(estafette_dnscheck::check(&setup(&api, &name, keys), &api.net).await))
+}
+
+/// Parses the name of a domain or domain alias that the caller manages.
+fn managed(api: &Api, caller: Caller, name: &str) -> Result<Domain, Refusal> {
+    caller.domain(&api.directory(), name)?;
+    Domain::parse(name).map_err(|_| Refusal::UnknownDomain)
+}
+
+fn setup(api: &Api, name: &Domain, keys: Vec<DkimKey>) -> Setup {
+    let (domain, public) = (name.to_ascii(), &api.public);
+    let estafette_web::Ports { imaps, pop3s, submissions, submission, https } = public.ports();
+    let needed = keys.into_iter().filter(|key| !is_removable(key, now_ms()));
+    Setup {
+        mx_hosts: public.mx_hosts(),
+        client_host: public.hostname().to_owned(),
+        senders: senders(api, name),
+        spf_include: public.spf_include().map(str::to_owned),
+        keys: needed.map(|needed| key(needed, name)).collect(),
+        policy: public.mta_sts(name).map(|policy| Policy { id: policy.id, text: policy.text }),
+        dmarc_reports: format!("dmarc-reports@{domain}"),
+        tls_reports: format!("tls-reports@{domain}"),
+        ports: Ports { imaps, pop3s, submissions, submission, https },
+        domain,
+    }
+}
+
+fn senders(api: &Api, _name: &Domain) -> Vec<Sender> {
+    api.public.node_hosts().into_iter().map(|ehlo| Sender { ehlo, address: None }).collect()
+}
+
+fn key(key: DkimKey, domain: &Domain) -> Key {
+    Key {
+        name: record_name(&key, domain),
+        value: record_value(&key),
+        state: match key.state {
+            DkimState::Pending => KeyState::Pending,
+            DkimState::Active => KeyState::Active,
+            DkimState::Retired => KeyState::Retired,
+        },
+        check: Box::new(move |texts| check_record(&key, texts).map_err(|problem| problem.to_string())),
+    }
+}

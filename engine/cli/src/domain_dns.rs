@@ -1,0 +1,83 @@
+//! `estafette domain dns`: prints the DNS records of a domain, and checks the published ones.
+
+use crate::client::{Client, escape};
+use crate::output::{Output, print_json};
+use crate::{CliError, Context};
+use clap::Args;
+use estafette_api_types::{DnsCheck, DnsStatus, DomainDns};
+use hyper::Method;
+
+#[derive(Args, Debug)]
+pub struct Dns {
+    /// The name of the domain or domain alias
+    name: String,
+    /// Look up the published records, and say what is wrong with them
+    #[arg(long)]
+    check: bool,
+    /// Print the records in the syntax of a zone file
+    #[arg(long, conflicts_with = "check")]
+    zone: bool,
+}
+
+impl Dns {
+    pub(crate) async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+        let (output, path) = (context.output, format!("/domains/{}/dns", escape(&self.name)));
+        let dns: DomainDns = if self.check {
+            client.call(Method::POST, &format!("{path}/check")).await?
+        } else {
+            client.get(&path).await?
+        };
+        if output.is_json() {
+            print_json(&dns)?;
+        } else if self.zone {
+            dns.zone.lines().try_for_each(|line| output.line(line))?;
+        } else if self.check {
+            print_checks(output, &dns)?;
+        } else {
+            print_records(output, &dns)?;
+        }
+        match dns.status {
+            None => Ok(()),
+            Some(DnsStatus::Ok) => output.line(&format!("All DNS records of {} are correct.", dns.domain)),
+            Some(DnsStatus::Warning) => {
+                output.line(&format!("The DNS records of {} work, with warnings.", dns.domain))
+            }
+            Some(DnsStatus::Unknown) => Err(CliError::DnsFailed),
+            Some(DnsStatus::Missing | DnsStatus::Wrong) => Err(CliError::DnsRecords { domain: dns.domain }),
+        }
+    }
+}
+
+fn print_records(output: Output, dns: &DomainDns) -> Result<(), CliError> {
+    for record in &dns.records {
+        let optional = if record.required { "" } else { " (optional)" };
+        output.line(&format!("{}{optional}: {}", record.purpose.title(), record.description))?;
+        for value in &record.values {
+            output.line(&format!("  {}.  {}  {value}", record.name, record.kind))?;
+        }
+        output.line("")?;
+    }
+    dns.hosts.iter().try_for_each(|host| output.line(&format!("Host {}: {}", host.name, host.description)))
+}
+
+fn print_checks(output: Output, dns: &DomainDns) -> Result<(), CliError> {
+    let records = dns
+        .records
+        .iter()
+        .map(|record| (record.purpose.title(), &record.name, &*record.values, &record.check));
+    let hosts = dns.hosts.iter().map(|host| ("Host", &host.name, &[][..], &host.check));
+    for (title, name, expected, check) in records.chain(hosts) {
+        let Some(DnsCheck { status, found, problems }) = check else { continue };
+        output.line(&format!("{:<8} {title:<13} {name}", status.as_str()))?;
+        let detail = |label: &str, text: &str| output.line(&format!("{:<8} {label:<13} {text}", ""));
+        for problem in problems {
+            detail("  problem:", &problem.message)?;
+            detail("  fix:", &problem.fix)?;
+        }
+        if !matches!(status, DnsStatus::Ok | DnsStatus::Unknown) {
+            found.iter().try_for_each(|value| detail("  found:", value))?;
+            expected.iter().try_for_each(|value| detail("  expected:", value))?;
+        }
+    }
+    Ok(())
+}
