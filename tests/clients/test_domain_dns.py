@@ -186,3 +186,47 @@ def test_a_domain_alias_has_its_own_records_in_ascii(internet, site):
     internet.zone("xn--bcher-kva.test", zone)
     status, faults = check(site, "bücher.test")
     assert list(faults) == ["mta-sts-host"] and "estafette certificate request" in faults["mta-sts-host"], faults
+
+
+def test_a_pending_dkim_key_is_optional_and_is_activated_by_the_check(internet, site):
+    name = Tenant(site).name
+
+    def keys(*options):
+        records = json.loads(site.command("domain", "dns", name, "--json", *options, check=False).stdout)["records"]
+        return [record["required"] for record in records if record["purpose"] == "dkim"]
+
+    assert keys() == [True]
+    site.command("domain", "dkim", "rotate", name)
+    assert keys("--check") == [True, False]
+    internet.zone(name, site.command("domain", "dns", name, "--zone").stdout)
+    assert keys("--check") == [False, True]
+
+
+def test_spf_follows_pools_and_relay_hosts(internet):
+    node = internet.server("""
+[shaping]
+forward_pool = "forward"
+pools = [{name = "own", ipv4 = "192.0.2.20", ipv6 = "2001:db8::20", ehlo = "own.pools.test"},
+         {name = "forward", ipv4 = "192.0.2.21", ehlo = "forward.pools.test"}]
+""", count=1, hostname="mail.pools.test", public="192.0.2.19", accounts=1)
+
+    def spf():
+        return json.loads(node.command("domain", "dns", node.domain, "--json").stdout)["records"][1]["values"][0]
+
+    assert spf() == "v=spf1 ip4:192.0.2.21 a:mail.pools.test ~all"
+    with internet.batch():
+        internet.zone(node.domain, node.command("domain", "dns", node.domain, "--zone").stdout)
+        internet.host("own.pools.test", "192.0.2.20")
+        internet.host("forward.pools.test", "192.0.2.21")
+    node.command("domain", "sending", node.domain, "--pool", "own")
+    assert spf() == "v=spf1 ip4:192.0.2.20 ip4:192.0.2.21 ip6:2001:db8::20 ~all"
+    faults = check(node, node.domain)[1]
+    assert "Add ip4:192.0.2.20 ip6:2001:db8::20 after" in faults["spf"] and "forward.pools.test" not in faults
+    assert "2001:db8::20 has no reverse DNS" in faults["own.pools.test"]
+
+    node.stop()
+    node.configure('[relay]\nhost = "relay.test:25"\n[public]\nspf_include = "_spf.relay.test"')
+    node.start()
+    assert spf() == "v=spf1 include:_spf.relay.test ~all"
+    faults = check(node, node.domain)[1]
+    assert "Add include:_spf.relay.test" in faults["spf"] and "own.pools.test" not in faults

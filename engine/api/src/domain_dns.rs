@@ -6,11 +6,13 @@ use super::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
+use estafette_delivery::{DMARC_REPORTS, TLS_REPORTS};
 use estafette_directory::{DkimKey, DkimState, Refusal};
 use estafette_dnscheck::{Key, KeyState, Policy, Ports, Sender, Setup};
 use estafette_signing::{check_record, is_removable, record_name, record_value};
 use estafette_storage::now_ms;
 use estafette_types::Domain;
+use std::net::IpAddr;
 
 /// Returns the DNS records that a domain or domain alias should publish.
 pub(super) async fn show(
@@ -55,15 +57,30 @@ fn setup(api: &Api, name: &Domain, keys: Vec<DkimKey>) -> Setup {
         spf_include: public.spf_include().map(str::to_owned),
         keys: needed.map(|needed| key(needed, name)).collect(),
         policy: public.mta_sts(name).map(|policy| Policy { id: policy.id, text: policy.text }),
-        dmarc_reports: format!("dmarc-reports@{domain}"),
-        tls_reports: format!("tls-reports@{domain}"),
+        dmarc_reports: format!("{DMARC_REPORTS}@{domain}"),
+        tls_reports: format!("{TLS_REPORTS}@{domain}"),
         ports: Ports { imaps, pop3s, submissions, submission, https },
         domain,
     }
 }
 
-fn senders(api: &Api, _name: &Domain) -> Vec<Sender> {
-    api.public.node_hosts().into_iter().map(|ehlo| Sender { ehlo, address: None }).collect()
+/// Pools are settings of one node, so the pool addresses of other nodes are not known here.
+fn senders(api: &Api, name: &Domain) -> Vec<Sender> {
+    let pool = api.directory().sending_of(name).and_then(|sending| sending.pool.clone());
+    let mut senders = Vec::new();
+    for source in api.shaper.sources(name, pool.as_deref()) {
+        let own = source.ehlo.as_deref().unwrap_or(&api.hostname);
+        let ehlo = Domain::parse(own).map_or_else(|_| own.to_owned(), |own| own.to_ascii());
+        let addresses = [source.ipv4.map(IpAddr::from), source.ipv6.map(IpAddr::from)];
+        if addresses == [None, None] {
+            let hosts = if source.ehlo.is_some() { vec![ehlo] } else { api.public.node_hosts() };
+            senders.extend(hosts.into_iter().map(|ehlo| Sender { ehlo, address: None }));
+        } else {
+            let bound = addresses.into_iter().filter(Option::is_some);
+            senders.extend(bound.map(|address| Sender { ehlo: ehlo.clone(), address }));
+        }
+    }
+    senders
 }
 
 fn key(key: DkimKey, domain: &Domain) -> Key {

@@ -33,6 +33,7 @@ impl SenderHandle {
         let old = Arc::clone(&self.0.borrow());
         let settings =
             Settings { router: old.settings.router.reloaded(routing)?, schedule, ..old.settings.clone() };
+        *settings.shaper.router.write() = Some(settings.router.clone());
         self.0.send_replace(Arc::new(Context::new(old.store.clone(), old.acceptor.clone(), settings)));
         Ok(())
     }
@@ -42,6 +43,7 @@ impl Sender {
     /// Creates the sender of a node. `wakeup` must be the one that the shards' state machines
     /// signal.
     pub fn new(store: Store, acceptor: Acceptor, wakeup: &Wakeup, settings: Settings) -> Sender {
+        *settings.shaper.router.write() = Some(settings.router.clone());
         let context = Arc::new(Context::new(store, acceptor, settings));
         Sender { news: wakeup.subscribe(), reloads: watch::Sender::new(context) }
     }

@@ -80,6 +80,8 @@ pub struct Shaper {
     scheduler: Mutex<Option<mpsc::Sender<Inquiry>>>,
     /// Rotates the sources of pools.
     turn: AtomicUsize,
+    /// The sender's router, which knows whether a relay host takes a domain's mail.
+    pub(crate) router: RwLock<Option<crate::Router>>,
 }
 
 impl std::fmt::Debug for Shaper {
@@ -117,6 +119,7 @@ impl Shaper {
             peers,
             scheduler: Mutex::default(),
             turn: AtomicUsize::new(0),
+            router: RwLock::default(),
         });
         if let Some(peers) = &shaper.peers {
             peers.network().handlers().register(Service::Shaping, &shaper);
@@ -133,9 +136,19 @@ impl Shaper {
         Ok(())
     }
 
-    /// Lists the source addresses of this node, each with the name of its pool.
-    pub fn sources(&self) -> Vec<(String, Source)> {
-        self.settings().pools.iter().map(|pool| (pool.name.clone(), pool.source())).collect()
+    /// Lists the sources from which this node sends the mail of `sender` to the internet, including
+    /// forwarded mail. `pool` is the domain's own. The list is empty if a relay host takes that mail.
+    pub fn sources(&self, sender: &estafette_types::Domain, pool: Option<&str>) -> Vec<Source> {
+        // No rule for particular recipients names this domain (RFC 6761 §6.4).
+        let anywhere = estafette_types::Domain::parse("anywhere.invalid").ok();
+        let relay = |router: &crate::Router| router.relay_for(anywhere.as_ref()?, None, Some(sender));
+        if self.router.read().as_ref().and_then(relay).is_some() {
+            return Vec::new();
+        }
+        let settings = self.settings();
+        let pools = [false, true].map(|forwarded| settings.pool_of(pool, forwarded));
+        let members = settings.pools.iter().filter(|member| pools.contains(&member.name.as_str()));
+        members.map(|member| member.source()).chain(pools.contains(&"").then(Source::default)).collect()
     }
 
     pub(crate) fn settings(&self) -> Arc<ShapingSettings> {
