@@ -123,6 +123,20 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: 'estafette_queue_slowed_destinations{job="estafette", instance="a"}'
+        values: 0x10 1x20
+    alert_rule_test:
+      - {alertname: EstafetteDestinationSlowedDown, eval_time: 14m, exp_alerts: []}
+      - alertname: EstafetteDestinationSlowedDown
+        eval_time: 18m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: estafette}
+            exp_annotations:
+              summary: A destination has deferred mail for reputation, and is slowed down.
+              runbook_url: docs/guides/monitoring.md#estafettedestinationsloweddown
+
+  - interval: 1m
+    input_series:
       - series: 'estafette_queue_entries{job="estafette", instance="a"}'
         values: 600x90
       - series: 'estafette_queue_entries{job="estafette", instance="b"}'
@@ -136,20 +150,6 @@ tests:
             exp_annotations:
               summary: More than 1,000 messages are queued.
               runbook_url: docs/guides/monitoring.md#estafettequeuelarge
-
-  - interval: 1m
-    input_series:
-      - series: 'estafette_queue_slowed_destinations{job="estafette", instance="a"}'
-        values: 0x10 1x20
-    alert_rule_test:
-      - {alertname: EstafetteDestinationSlowedDown, eval_time: 14m, exp_alerts: []}
-      - alertname: EstafetteDestinationSlowedDown
-        eval_time: 18m
-        exp_alerts:
-          - exp_labels: {severity: warning, job: estafette}
-            exp_annotations:
-              summary: A destination has deferred mail for reputation, and is slowed down.
-              runbook_url: docs/guides/monitoring.md#estafettedestinationsloweddown
 
   - interval: 1m
     input_series:

@@ -43,6 +43,8 @@ pub(crate) struct Order {
     pub(crate) hold: Arc<Hold>,
     pub(crate) lane: LaneRef,
     pub(crate) place: Place,
+    /// Whether the job ends unsent if its look-up gives another site than `place`.
+    pub(crate) may_move: bool,
     /// The route, if it is known without a look-up.
     pub(crate) route: Option<Route>,
 }

@@ -78,7 +78,7 @@ impl Job<'_> {
         let (Some(site), shaper) = (self.site(), &self.context.settings.shaper) else { return Ok(None) };
         let settings = shaper.settings();
         let name = settings.site_of(route);
-        if name != site.name {
+        if name != site.name && self.order.may_move {
             return Err(End::Moved(name.to_owned()));
         }
         let claim = match self.link {

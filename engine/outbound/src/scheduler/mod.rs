@@ -12,6 +12,7 @@ mod lanes;
 mod outcome;
 mod recorder;
 mod report;
+mod resolved;
 mod sites;
 mod turn;
 
@@ -26,9 +27,10 @@ use backoff::{Backoffs, Target};
 use estafette_queue::read::{self, Position};
 use estafette_queue::{EntryId, EntryKey, Lane, News, Subscription};
 use estafette_storage::now_ms;
-use estafette_types::{Domain, ShardId};
+use estafette_types::ShardId;
 use lanes::Lanes;
 use recorder::Recorder;
+use resolved::Resolved;
 use sites::Sites;
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
@@ -105,8 +107,7 @@ pub(crate) struct Scheduler {
     lanes: Lanes,
     pages: JoinSet<Page>,
     sites: Sites,
-    /// The site of each domain, as its last look-up gave it.
-    resolved: HashMap<Domain, String>,
+    resolved: Resolved,
     backoffs: Backoffs,
     leases: Leases,
     recorder: Recorder,
@@ -131,7 +132,7 @@ impl Scheduler {
             lanes: Lanes::default(),
             pages: JoinSet::new(),
             sites: Sites::new(Arc::clone(&settings.shaper)),
-            resolved: HashMap::new(),
+            resolved: Resolved::default(),
             backoffs: Backoffs::default(),
             leases: Leases::new(settings.leases, context.store.clone(), shards.clone()),
             recorder: Recorder::new(shards.clone()),
@@ -334,7 +335,7 @@ impl Scheduler {
             return;
         }
         self.context = newest;
-        self.resolved.clear();
+        self.resolved = Resolved::default();
         self.sites.sweep(true, Instant::now());
         let waiting = self.backoffs.clear_all();
         self.line_up(waiting);

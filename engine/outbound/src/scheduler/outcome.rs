@@ -16,8 +16,6 @@ pub(super) const PAUSES: (Duration, Duration) = (Duration::from_secs(15), Durati
 const PARKED_MAX: usize = 10_000;
 /// The time for which the pause of an entry is remembered after its end.
 const PAUSE_MEMORY: Duration = Duration::from_secs(30);
-/// The maximum number of domains whose site is remembered.
-const RESOLVED_MAX: usize = 50_000;
 
 impl Scheduler {
     pub(super) fn ended(&mut self, ended: Result<(Id, Done), JoinError>) {
@@ -41,10 +39,9 @@ impl Scheduler {
                 self.record(Ticket { revisit: !is_complete, ..ticket }, commands, now);
             }
             Ok(End::Moved(site)) => {
-                if self.resolved.len() >= RESOLVED_MAX {
-                    self.resolved.clear();
+                if let Some(domain) = target.1.filter(|_| is_current) {
+                    self.resolved.found(domain, site, now);
                 }
-                self.resolved.extend(target.1.map(|domain| (domain, site)));
                 self.settle(Ticket { revisit: true, ..ticket });
             }
             Ok(End::Refused) => {

@@ -128,9 +128,7 @@ impl Scheduler {
             Some(route) => {
                 (Place::Relay(site(route.site()), route.max_connections().unwrap_or(1)), Some(route))
             }
-            None => {
-                (Place::Direct(site(self.resolved.get(domain).map_or(domain.as_str(), String::as_str))), None)
-            }
+            None => (Place::Direct(site(self.resolved.site(domain))), None),
         }
     }
 
@@ -157,7 +155,9 @@ impl Scheduler {
             Ok(Found::Work(entry, ticket, hold)) => {
                 let indexes = ticket.indexes.iter().copied().filter(|index| *index != DSNS).collect();
                 let (key, lane) = (ticket.key(), Arc::clone(&lane));
-                let order = Order { key, entry: *entry, indexes, hold, lane, place: own, route };
+                let may_move =
+                    target.1.as_ref().is_some_and(|domain| !self.resolved.is_unstable(domain, now));
+                let order = Order { key, entry: *entry, indexes, hold, lane, place: own, may_move, route };
                 self.start(order, ticket, target, verdict, now);
             }
             Ok(_) => {}
