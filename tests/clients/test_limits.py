@@ -48,14 +48,14 @@ def refused(server, *arguments):
 
 
 def new_account(server, domain):
-    address = f"user{next(NUMBERS)}@{domain}"
+    address = f"member{next(NUMBERS)}@{domain}"
     run(server, "account", "create", address, "--no-password")
     return with_password(server, address)
 
 
 def with_password(server, address):
-    server.command("account", "password", address, "--stdin", input="a long test phrase\n")
-    return {"address": address, "username": address, "password": "a long test phrase", "domain": address.split("@")[1]}
+    password = run(server, "account", "password", address)["password"]
+    return {"address": address, "username": address, "password": password, "domain": address.split("@")[1]}
 
 
 def new_domain(server):
