@@ -243,8 +243,8 @@ def test_a_burst_is_held_with_the_queued_mail_and_released(server, relay, user):
     assert user["address"] in [held["address"] for held in run(server, "sender", "list", "--held")]
     for node in server.nodes:
         mail.wait_for(lambda: api.metrics(node)['estafette_held_accounts{origin="detection"}'] >= 1, "the gauge")
-    postmaster = next(account for account in server.accounts
-                      if account["username"] == run(server, "domain", "show", server.domain)["domain"]["administrator"])
+    administrator = run(server, "domain", "show", server.domain)["domain"]["administrator"]
+    postmaster = with_password(server, run(server, "account", "show", administrator)["addresses"][0]["address"])
     mail.wait_for(lambda: any(reason.encode() in body and user["address"].encode() in body
                               for body in mail.bodies(mail.imap(server, postmaster))), "the alert")
     own = api.network(server, (user["username"], user["password"]), "GET", f"/api/v1/senders/{user['address']}")[1]

@@ -1,6 +1,7 @@
 """Tests `estafette queue`: selecting messages over all shards, and acting on them."""
 
 import re
+from concurrent.futures import ThreadPoolExecutor
 
 import api
 import mail
@@ -77,6 +78,8 @@ def test_conditions_select_over_all_shards(server, relay):
         (entry,) = entries(server, f"destination={site}&limit=1{after}")
         assert entry == expected
         after = f"&after={entry['id']}"
+    rest = {"action": "retry", "destination": site, "dry_run": True, "after": listed[0]["id"]}
+    assert api.local(server, "POST", "/api/v1/queue/actions", rest)[1]["matched"] == 2
     for condition in (("--account", first["username"]), ("--sender", first["address"])):
         assert run(server, "queue", "hold", *condition, "--destination", site, "--dry-run")["matched"] == 1
     assert run(server, "queue", "list", "--sender", "<>", "--destination", site) == []
@@ -128,10 +131,14 @@ def test_mistakes_are_explained_and_change_nothing(server, relay):
 def test_a_queue_of_several_pages_is_listed_and_changed(server):
     account, count = new_account(server, server.domain), 1050
     run(server, "sender", "hold", account["address"])
-    for _ in range(count // 50):
+
+    def submit(_):
         with mail.submission(server, account) as client:
             for _ in range(50):
                 client.sendmail(account["address"], ["many@elsewhere.test"], text())
+
+    with ThreadPoolExecutor(count // 50) as pool:
+        list(pool.map(submit, range(count // 50)))
     selection = "--account", account["address"]
     assert len({entry["id"] for entry in run(server, "queue", "list", *selection)}) == count
     assert run(server, "queue", "delete", *selection, "--yes")["changed"] == count

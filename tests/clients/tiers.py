@@ -95,6 +95,8 @@ TESTS = {
     "test_internet.py": "default any_driver",
     "test_large.py": "full serial",
     "test_limits.py": "default three_nodes any_driver",
+    "test_limits.py::test_counts_and_holds_survive_a_restart": "full three_nodes any_driver",
+    "test_limits.py::test_ordinary_use_is_not_held": "full three_nodes any_driver",
     "test_login_blocks.py": "default three_nodes any_driver",
     "test_message_log.py": "default three_nodes any_driver",
     "test_message_log.py::test_any_node_answers_for_the_cluster": "full cluster",
