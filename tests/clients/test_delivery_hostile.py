@@ -22,7 +22,7 @@ class Script(socketserver.StreamRequestHandler):
         try:
             step = "greeting"
             while step in REPLIES and self.answer(step):
-                if step == "STARTTLS":
+                if step == "STARTTLS" and self.said.startswith("220"):
                     if not self.answer("handshake"):
                         return
                     self.connection = self.server.tls.wrap_socket(self.connection, server_side=True)
@@ -46,6 +46,7 @@ class Script(socketserver.StreamRequestHandler):
 
     def say(self, text):
         self.connection.sendall(text.encode())
+        self.said = text
         return True
 
 
@@ -148,4 +149,4 @@ def test_retries_leave_a_stalling_host_and_end_in_a_dsn(internet):
     node = internet.server(TIMEOUTS + '[queue]\nmin_backoff = "1s"\nlifetime = "6s"', count=1, ports={})
     stalled, lost = send(node, "stalls.test"), send(node, "cuts.test")
     arrival(backup, stalled)
-    assert bounce(node, lost)[0].startswith("4.4.") and cutting.steps.count("dot") > 1
+    assert bounce(node, lost)[0] == "5.4.7" and cutting.steps.count("dot") > 1

@@ -3,6 +3,9 @@
 Postfix's posttls-finger gives a second opinion on every DANE case.
 """
 
+import gzip
+import json
+import socket
 import ssl
 import subprocess
 import types
@@ -270,6 +273,50 @@ def test_requiretls_is_passed_on_or_bounces(internet, node, stranger):
         arrival(receiver, send(node, f"{name}.test"))
         found, text = bounce(node, send(node, f"{name}.test", "TLS-Required: No\r\n", ["REQUIRETLS"], body="Secret\r\n"))
         assert found == status and len(receiver.messages) == 1 and b"Secret" not in text, name
+
+
+# --- results for TLS reports ---
+
+def test_each_result_is_reported_with_its_type(internet, stranger):
+    node = internet.server(count=1, ports={}, config="""
+        [delivery]
+        mta_sts_timeout = "2s"
+        [reports]
+        send_tls = true
+        from = "reports@provider.test"
+        """)
+    expected = {
+        "opportunistic": ("no-policy-found", None), "cleartext": ("no-policy-found", "starttls-not-supported"),
+        "dane": ("tlsa", None), "mismatch": ("tlsa", "tlsa-invalid"), "bogus": ("tlsa", "dnssec-invalid"),
+        "testing": ("sts", "certificate-not-trusted"), "unlisted": ("sts", "certificate-host-mismatch"),
+        "stalls": ("sts", "sts-policy-fetch-error"), "forged": ("sts", "sts-webpki-invalid"),
+        "malformed": ("sts", "sts-policy-invalid"),
+    }
+    own, receivers = stranger.issue("mx.testing.rpt.test"), {}
+    tlsa = {"dane": f"_25._tcp.mx TLSA {own.tlsa()}", "mismatch": f"_25._tcp.mx TLSA {WRONG}"}
+    with internet.batch():
+        collector = internet.web("collector.test")
+        for name in expected:
+            records = f"_smtp._tls TXT {txt(f'v=TLSRPTv1; rua=https://collector.test/{name}')}\n{tlsa.get(name, '')}"
+            receivers[name] = internet.mail_domain(f"{name}.rpt.test", records, certificate=None if name == "cleartext" else own)
+        internet.zone("_tcp.mx.bogus.rpt.test", state="bogus")
+        internet.mta_sts("testing.rpt.test", mode="testing")
+        internet.mta_sts("unlisted.rpt.test", mx=["other.test"])
+        internet.mta_sts("forged.rpt.test", certificate=own)
+        internet.mta_sts("malformed.rpt.test", mode="strict")
+        silent = internet.cleanup.enter_context(socket.create_server((internet.address(), 443)))
+        internet.mta_sts("stalls.rpt.test")
+        internet.set("mta-sts.stalls.rpt.test", "A", silent.getsockname()[0])
+    for name, to in [(name, send(node, f"{name}.rpt.test")) for name in expected]:
+        assert deferral(node, to) if name in ("mismatch", "bogus", "unlisted") else arrival(receivers[name], to)
+    node.command("report", "send")
+    found = {}
+    for request in collector.requests:
+        (policy,) = json.loads(gzip.decompress(request.body))["policies"]
+        results = [failure["result-type"] for failure in policy.get("failure-details", [])]
+        assert policy["summary"]["total-successful-session-count"] + len(results) == 1
+        found[request.path[1:]] = (policy["policy"]["policy-type"], *(results or [None]))
+    assert found == expected
 
 
 # --- what rustls cannot do ---

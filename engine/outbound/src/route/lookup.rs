@@ -31,7 +31,6 @@ pub(super) struct Exchangers {
     /// DANE needs secure MX records, because an attacker could otherwise name a host of their own.
     pub(super) uses_dane: bool,
     pub(super) sts: Sts,
-    pub(super) ttl: Duration,
 }
 
 impl Exchangers {
@@ -97,7 +96,6 @@ pub(super) async fn exchangers(
         is_secure: answer.secure,
         uses_dane: answer.secure,
         sts: Sts::Absent,
-        ttl: answer.ttl,
     })
 }
 

@@ -205,8 +205,7 @@ impl Router {
         found.uses_dane &= delivery.dane;
         if delivery.mta_sts && !domain.is_literal() {
             let timeout = delivery.mta_sts_timeout.get();
-            let (sts, ttl) = self.sts.find(&self.net, &found.domain, timeout, transcript).await;
-            (found.sts, found.ttl) = (sts, found.ttl.min(ttl));
+            found.sts = self.sts.find(&self.net, &found.domain, timeout, transcript).await;
         }
         Ok(Route::direct(&self.net, found))
     }

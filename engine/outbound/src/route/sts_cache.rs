@@ -112,17 +112,15 @@ impl StsCache {
         StsCache { folder, domains: Cache::new(DOMAINS_MAX), purged_ms: AtomicU64::new(0) }
     }
 
-    /// Returns the policy of `domain`, a valid name in A-labels, and the time for which that answer
-    /// holds. `timeout` limits a fetch.
+    /// Returns the policy of `domain`, a valid name in A-labels. `timeout` limits a fetch.
     pub(super) async fn find(
         &self,
         net: &Net,
         domain: &str,
         timeout: Duration,
         transcript: &mut Transcript,
-    ) -> (Sts, Duration) {
+    ) -> Sts {
         let record = net.resolver().txt(&format!("_mta-sts.{domain}")).await;
-        let ttl = record.as_ref().map_or(Duration::ZERO, |answer| answer.ttl);
         let id =
             record.as_ref().ok().and_then(|answer| sts::policy_id(answer.records.iter().map(String::as_str)));
         let Ok(state) = self.domains.get_or_insert_with(domain, || Ok::<_, Infallible>(Arc::default()));
@@ -140,7 +138,7 @@ impl StsCache {
         if let Some(failure) = &failure {
             transcript.note(format_args!("MTA-STS of {domain}: {}", failure.reason));
         }
-        let sts = match (&state.cached, failure, &record) {
+        match (&state.cached, failure, &record) {
             (Some(Cached { id, policy, .. }), ..) => {
                 transcript.note(format_args!("MTA-STS of {domain}: id: {id}; {}", policy.lines().join("; ")));
                 Sts::Found(Arc::clone(policy))
@@ -148,8 +146,7 @@ impl StsCache {
             (None, Some(failure), _) => Sts::Unavailable(failure),
             (None, None, Ok(_) | Err(DnsError::InvalidName(_))) => Sts::Absent,
             (None, None, Err(error)) => Sts::Unknown(error.to_string()),
-        };
-        (sts, ttl)
+        }
     }
 
     async fn refresh(

@@ -13,13 +13,10 @@ use estafette_storage::Blob;
 use estafette_types::ReversePath;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::{Arc, OnceLock};
-use std::time::Duration;
 use tokio_rustls::rustls::RootCertStore;
 
 /// The number of bytes of a message in which `TLS-Required` is looked for.
 const HEADER_BYTES_MAX: u64 = 64 * 1024;
-/// The longest time for which a route may be kept.
-const TTL_MAX: Duration = Duration::from_secs(5 * 60);
 
 /// A relay host, or the MX hosts and the policy of one recipient domain. Cloning is cheap.
 #[derive(Clone, Debug)]
@@ -116,11 +113,6 @@ impl Route {
     /// Returns the configured limit on connections to a relay host, which is at least 1.
     pub fn max_connections(&self) -> Option<usize> {
         self.as_relay().map(|relay| relay.connections_max.max(1))
-    }
-
-    /// Returns the time for which the route may be used without resolving the domain again.
-    pub fn ttl(&self) -> Duration {
-        self.as_direct().map_or(TTL_MAX, |found| found.ttl.min(TTL_MAX))
     }
 
     /// Returns what a queued message asks for on this route. A DSN is not held back by REQUIRETLS
