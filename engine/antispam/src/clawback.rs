@@ -14,6 +14,7 @@ use estafette_storage::now_ms;
 use estafette_types::AccountId;
 use futures_util::future::try_join_all;
 use futures_util::{StreamExt, stream};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -24,6 +25,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(200);
 const COPIES_MAX: u32 = estafette_sieve::MAILBOXES_MAX as u32 + 1;
 /// The number of copies of one campaign that are moved concurrently.
 const AT_ONCE: usize = 32;
+/// The number of moves that one proposal records in the message log.
+const LOGGED_AT_ONCE: usize = 1000;
 /// The number of campaigns that are processed concurrently.
 const CAMPAIGNS_AT_ONCE: usize = 8;
 
@@ -59,12 +62,7 @@ impl Antispam {
         let moved: Vec<_> = moved.into_iter().flatten().flatten().collect();
         let moved_count = moved.len();
         metrics::counter!("estafette_filter_clawback_messages_total").increment(moved_count as u64);
-        for (account, message) in moved {
-            let (account, event) =
-                (AccountId(account), LogEvent::new(now_ms(), Status::Junk, "moved to Junk or quarantine"));
-            let shard = self.mail.account_ref(account).map(|at| at.shard);
-            self.mail.shards().recorder().record(shard, Record::moved(QueueId(message), account, event));
-        }
+        self.log_moved(moved).await;
         if let Some(error) = errors.into_iter().filter_map(Result::err).find(Error::is_transient) {
             tracing::warn!(%error, "retroactive junking failed, will retry");
             return;
@@ -76,6 +74,21 @@ impl Antispam {
             "retroactive junking completed"
         );
         self.publish(Event::ClawbackDone(clawbacks));
+    }
+
+    /// Records moved copies in the message log of their accounts' shards.
+    async fn log_moved(&self, moved: Vec<(u64, [u8; 16])>) {
+        let event = LogEvent::new(now_ms(), Status::Junk, "moved to Junk or quarantine");
+        let mut by_shard = BTreeMap::<_, Vec<Record>>::new();
+        for (account, message) in moved {
+            let Some(at) = self.mail.account_ref(AccountId(account)) else { continue };
+            by_shard.entry(at.shard).or_default().push(Record::moved(QueueId(message), at.account, event.clone()));
+        }
+        for (shard, records) in by_shard {
+            for part in records.chunks(LOGGED_AT_ONCE) {
+                self.mail.shards().record_now(Some(shard), part.to_vec()).await;
+            }
+        }
     }
 
     async fn move_copy(&self, account: AccountId, message: [u8; 16]) -> Result<bool, Error> {
