@@ -108,8 +108,8 @@ def test_a_submission_is_followed_to_its_end(server, relay, ours):
     assert "bounced (recipient): 127.0.0.1 said: 550 5.1.1 nobody here" in server.command("trace", queue_id).stdout
     (relayed,) = [text for _, to, text in relay.messages if to == ["slow@far.test"]]
     assert re.search(rf"\sid {queue_id}\b", relayed.decode())
-    lines = [line for line in server.log().splitlines() if "gone@far.test" in line or f"nobody@{ours.name}" in line]
-    assert len(lines) >= 3 and all(queue_id in line for line in lines), lines
+    lines = [line for line in server.log().splitlines() if re.search(f"gone@far|(nobody@|DSN sent.*){ours.name}", line)]
+    assert len(lines) >= 4 and all(queue_id in line for line in lines), lines
 
     rows = json.loads(server.command("stats", "--domain", ours.name, "--by", "address", "--json").stdout)["items"]
     counts = {row["name"].split("@")[0]: (row["received"], row["sent"], row["rejected"], row["bounced"]) for row in rows}

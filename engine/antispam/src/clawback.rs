@@ -82,7 +82,11 @@ impl Antispam {
         let mut by_shard = BTreeMap::<_, Vec<Record>>::new();
         for (account, message) in moved {
             let Some(at) = self.mail.account_ref(AccountId(account)) else { continue };
-            by_shard.entry(at.shard).or_default().push(Record::moved(QueueId(message), at.account, event.clone()));
+            by_shard.entry(at.shard).or_default().push(Record::moved(
+                QueueId(message),
+                at.account,
+                event.clone(),
+            ));
         }
         for (shard, records) in by_shard {
             for part in records.chunks(LOGGED_AT_ONCE) {

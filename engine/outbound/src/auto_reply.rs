@@ -86,19 +86,19 @@ impl Job<'_> {
         match self.context.acceptor.accept_generated(id, shard, incoming).await.into_iter().next() {
             Some(Outcome::Failed(problem)) if problem.is_transient() => Ok(later("Auto-reply deferred")),
             Some(Outcome::Failed(problem)) => {
-                tracing::info!(queue_entry = %self.key, recipient = %sender, ?problem, "auto-reply is undeliverable");
+                tracing::info!(queue_entry = %self.key, queue_id = %self.queue_id(), recipient = %sender, ?problem, "auto-reply is undeliverable");
                 Ok(done("Auto-reply is undeliverable"))
             }
             _ => {
                 metrics::counter!("estafette_auto_replies_total").increment(1);
-                tracing::info!(queue_entry = %self.key, recipient = %sender, account = account.id.0, "auto-reply sent");
+                tracing::info!(queue_entry = %self.key, queue_id = %self.queue_id(), recipient = %sender, account = account.id.0, "auto-reply sent");
                 Ok(done("Auto-reply sent"))
             }
         }
     }
 
     fn deferred(&self, error: &dyn std::error::Error) -> (State, LastReply) {
-        tracing::warn!(queue_entry = %self.key, %error, "auto-reply deferred");
+        tracing::warn!(queue_entry = %self.key, queue_id = %self.queue_id(), %error, "auto-reply deferred");
         later("Account temporarily unavailable")
     }
 
@@ -138,7 +138,7 @@ impl Job<'_> {
         };
         let (acceptor, body) = (&self.context.acceptor, NewBlob::stored(&self.body(entry)?));
         acceptor.queue().enqueue_in(&[at.shard], new, &[body], acceptor.shards().deadline()).await?;
-        tracing::info!(queue_entry = %self.key, shard = %at.shard, "auto-reply transferred to the account's shard");
+        tracing::info!(queue_entry = %self.key, queue_id = %self.queue_id(), shard = %at.shard, "auto-reply transferred to the account's shard");
         Ok(())
     }
 

@@ -71,7 +71,7 @@ impl Job<'_> {
             Ok(Some(Problem::Unknown)) => gone(),
             Ok(Some(_)) => (State::Pending, LastReply::own(452, (4, 2, 2), "Mailbox full")),
             Err(error) => {
-                tracing::warn!(queue_entry = %self.key, account = account.0, %error, "local delivery deferred");
+                tracing::warn!(queue_entry = %self.key, queue_id = %self.queue_id(), account = account.0, %error, "local delivery deferred");
                 (State::Pending, LastReply::own(451, (4, 3, 0), "Mailbox temporarily unavailable"))
             }
         })
@@ -121,10 +121,10 @@ impl Job<'_> {
                 }
                 Some(Accepted::Failed(problem)) => {
                     let to = &entry.reverse_path;
-                    tracing::warn!(queue_entry = %self.key, recipient = %to, ?problem, "{} DSN is undeliverable", kind.word());
+                    tracing::warn!(queue_entry = %self.key, queue_id = %self.queue_id(), recipient = %to, ?problem, "{} DSN is undeliverable", kind.word());
                 }
                 _ => {
-                    tracing::info!(queue_entry = %self.key, recipient = %entry.reverse_path, "{} DSN sent", kind.word())
+                    tracing::info!(queue_entry = %self.key, queue_id = %self.queue_id(), recipient = %entry.reverse_path, "{} DSN sent", kind.word())
                 }
             }
             metrics::counter!("estafette_dsns_total", "kind" => kind.word()).increment(1);

@@ -150,6 +150,11 @@ impl Context {
 }
 
 impl Job<'_> {
+    /// The queue ID of the message, for log lines.
+    pub(crate) fn queue_id(&self) -> EntryId {
+        EntryId(self.order.entry.message)
+    }
+
     pub(crate) fn body(&self, entry: &Entry) -> Result<Blob, Error> {
         self.context.store.blob(&entry.body)?.ok_or(Error::MissingBlob(self.key))
     }
