@@ -76,7 +76,7 @@ def test_the_printed_zone_loads_and_passes_the_check(internet, site, zone, value
 
 def test_checkdmarc_agrees(internet, zone):
     internet.zone(DOMAIN, zone)
-    script = f"import checkdmarc, json; print(json.dumps(checkdmarc.check_domains(['{DOMAIN}']), default=str))"
+    script = f"import checkdmarc, json; print(json.dumps(checkdmarc.check_domains(['{DOMAIN}'], check_mx_tls=True), default=str))"
     done = internet.run(sys.executable, "-c", script)
     assert done.returncode == 0, done.stderr
     result = json.loads(done.stdout)

@@ -3,12 +3,15 @@
 import smtplib
 import socket
 
+import dns.exception
 import dns.flags
+import dns.message
+import dns.query
 import dns.rcode
 import pytest
 
-from internet import BLACKHOLE, INSIDE, OUTSIDE, txt
-from mail import wait_for
+from internet import BLACKHOLE, INSIDE, OUTSIDE, RESOLVER, txt
+from mail import bodies, imap, wait_for
 
 
 def outcome(internet, name, kind="MX"):
@@ -30,8 +33,8 @@ def test_zones_have_their_states_and_change_at_once(internet):
         internet.set("no.signed.test", "TXT", txt("x" * 600))
         internet.set_state("bogus.test", "signed")
     assert outcome(internet, "no.signed.test", "TXT") == outcome(internet, "bogus.test") == ("NOERROR", 1, True)
-    with internet.unanswered("signed.test"), pytest.raises((dns.exception.Timeout, EOFError)):
-        dns.query.udp(dns.message.make_query("signed.test", "MX"), "127.0.0.1", timeout=0.1)
+    with internet.unanswered("signed.test"), pytest.raises(dns.exception.Timeout):
+        dns.query.udp(dns.message.make_query("signed.test", "MX"), RESOLVER, timeout=0.1)
 
 
 @pytest.mark.parametrize("version", [4, 6])
@@ -61,3 +64,17 @@ def test_a_node_says_whether_dnssec_is_available(internet):
     node.configure(f'[dns]\nresolvers = ["{OUTSIDE}:53"]')
     node.start()
     wait_for(lambda: "are not trusted, so DANE is skipped" in node.log(), "the warning")
+    node.stop()
+
+
+def test_the_filter_asks_the_resolvers_of_the_dns_section(internet, tmp_path):
+    internet.zone("sender.test", f'@ TXT "v=spf1 ip4:{OUTSIDE} -all"\n@ A {OUTSIDE}')
+    useless = tmp_path / "resolv.conf"
+    useless.write_text(f"nameserver {BLACKHOLE}\n")
+    node = internet.server(f'[dns]\nresolvers = ["{RESOLVER}:53"]\n[filter]\ndns_timeout = "20s"', count=1,
+                           accounts=1, wrapper=[*internet.wrapper[:-1], str(useless)])
+    [account] = node.accounts
+    with smtplib.SMTP(node.public, 25, "sender.test") as client:
+        client.sendmail("ann@sender.test", [account["address"]], "From: ann@sender.test\r\n\r\nHello\r\n")
+    with imap(node, account) as client:
+        assert b"spf=pass" in (bodies(client) + bodies(client, "Junk"))[0]
