@@ -6,6 +6,7 @@ import email
 import email.message
 import email.policy
 import gzip
+import importlib
 import io
 import json
 import smtplib
@@ -13,7 +14,6 @@ import time
 import zipfile
 
 import dkim
-import parsedmarc
 import pytest
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import rsa
@@ -65,8 +65,13 @@ def dmarc_domain(internet, name, tags, records=""):
                                       f"_dmarc TXT {txt('v=DMARC1; ' + tags)}\n{records}")
 
 
+def parsedmarc():
+    """Imported on first use, because that takes seconds."""
+    return importlib.import_module("parsedmarc")
+
+
 def parsed(message):
-    return parsedmarc.parse_report_email(message.content, offline=True)["report"]
+    return parsedmarc().parse_report_email(message.content, offline=True)["report"]
 
 
 def submit(node, to):
@@ -116,11 +121,10 @@ def test_one_dmarc_report_covers_the_cluster_and_the_subdomains(internet, node):
     assert [reason["type"] for reason in forged["policy_evaluated"]["policy_override_reasons"]] == ["local_policy"]
 
     header = email.message_from_bytes(message.content)
-    subject = f"Report Domain: shop.test Submitter: provider.test Report-ID: <{metadata['report_id']}>"
+    subject = f"Report Domain: shop.test Submitter: provider.test Report-ID: <{metadata['report_id']}@provider.test>"
     assert " ".join(header["Subject"].split()) == subject
     assert header.get_payload(1).get_filename().startswith("provider.test!shop.test!")
-    value = next(record["value"] for record in json.loads(node.command("domain", "dns", "provider.test", "--json").stdout)["records"]
-                 if "._domainkey." in record["name"])
+    value = console(node, "GET", "/domains/provider.test/dkim")["items"][0]["record_value"]
     assert dkim.verify(message.content, dnsfunc=lambda name, **_: value.encode())
     wait_for(lambda: not console(node, "GET", "/queue")["items"], "the end of all deliveries")
     assert report(node, "send")["sent"] == 0
@@ -158,7 +162,7 @@ def test_tls_reports_go_by_mail_and_https_despite_failing_tls(internet, node):
     assert (header.get_content_type(), header.get_param("report-type")) == ("multipart/report", "tlsrpt")
     assert [(post.method, post.path) for post in web.requests] == [("POST", "/tls?id=42")] * 2
     assert web.requests[1].headers["Content-Type"] == "application/tlsrpt+gzip"
-    assert parsedmarc.parse_smtp_tls_report_json(gzip.decompress(web.requests[1].body)) == content
+    assert parsedmarc().parse_smtp_tls_report_json(gzip.decompress(web.requests[1].body)) == content
     # The session that carried the report is not reported.
     assert report(node, "send")["sent"] == 0 and [one.recipients for one in receiver.messages] == [["tls@expired.test"]]
     for entry in console(node, "GET", "/queue")["items"]:

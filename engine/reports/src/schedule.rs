@@ -76,9 +76,12 @@ impl Reports {
     async fn send_due(&self, delay_seconds: u64, retry_ms: &mut u64) -> Result<(), Error> {
         let until = (now_ms() / 1000).saturating_sub(delay_seconds) / DAY_SECONDS * DAY_SECONDS;
         let periods = outgoing::periods(self.mail.store())?;
+        // A period that was closed on request a moment ago gets its round from that request.
+        let is_left_over =
+            |period: &outgoing::Period| period.end.is_some_and(|end| end + GRACE_SECONDS < now_ms() / 1000);
         if periods.iter().any(|period| period.end.is_none() && period.begin < until) {
             self.propose(Command::Close { until }.encode()).await?;
-        } else if now_ms() < *retry_ms || periods.iter().all(|period| period.end.is_none()) {
+        } else if now_ms() < *retry_ms || !periods.iter().any(is_left_over) {
             return Ok(());
         }
         let round = self.send_round().await;

@@ -17,8 +17,9 @@ const LINES_MAX: usize = 50;
 /// The most policies in one document.
 const POLICIES_MAX: usize = 100;
 
-/// Returns one report for each policy domain of the document.
-pub(super) fn read(text: &str) -> Result<Vec<Report>, Error> {
+/// Returns one report for each policy domain of the document. `default_domain` stands in where a
+/// policy names none.
+pub(super) fn read(text: &str, default_domain: &str) -> Result<Vec<Report>, Error> {
     if text.len() > JSON_MAX_BYTES {
         return Err(Error::TooLarge("size"));
     }
@@ -38,6 +39,7 @@ pub(super) fn read(text: &str) -> Result<Vec<Report>, Error> {
     let mut reports: Vec<Report> = Vec::new();
     for policy in policies {
         let (domain, result) = (name(string(policy, "/policy/policy-domain")), read_policy(policy));
+        let domain = if domain.is_empty() { name(default_domain) } else { domain };
         if domain.is_empty() {
             return Err(Error::malformed("a policy names no domain"));
         }

@@ -110,6 +110,14 @@ fn policies_of_different_domains_are_kept_apart() {
 }
 
 #[test]
+fn the_header_supplies_a_missing_policy_domain() {
+    let file = JSON.replace(r#""policy-domain": "example.org","#, "");
+    assert!(read_file(file.as_bytes()).is_err());
+    let message = format!("TLS-Report-Domain: Example.org\r\n\r\n{file}");
+    assert_eq!(read_message(message.as_bytes()).unwrap(), [one(JSON)]);
+}
+
+#[test]
 fn compression_is_recognized_by_content() {
     let xml = XML.as_bytes();
     for file in

@@ -6,6 +6,7 @@
 use super::{json, xml};
 use crate::Error;
 use estafette_api_types::Report;
+use estafette_message::Message;
 use estafette_mime::{Kind, Structure, decode_body};
 use std::io::{Cursor, Read};
 
@@ -29,6 +30,7 @@ pub fn read_message(message: &[u8]) -> Result<Vec<Report>, Error> {
         return Err(Error::TooLarge("size"));
     }
     let (structure, mut found) = (Structure::without_envelopes([message]), Found::new());
+    found.tls_domain = Message::read(message, true).field("tls-report-domain").unwrap_or_default();
     // An enclosed message is left alone: it is a bounce of a report, or a person forwards it.
     let mut enclosed_until = 0;
     for (index, part) in (0..).zip(structure.parts()).take(FILES_MAX) {
@@ -58,11 +60,13 @@ struct Found {
     reports: Vec<Report>,
     /// The bytes that may still be decompressed.
     budget: u64,
+    /// The value of `TLS-Report-Domain`. Some reporters name the domain only there.
+    tls_domain: String,
 }
 
 impl Found {
     fn new() -> Found {
-        Found { reports: Vec::new(), budget: EXPANDED_MAX_BYTES }
+        Found { reports: Vec::new(), budget: EXPANDED_MAX_BYTES, tls_domain: String::new() }
     }
 
     fn finish(self) -> Result<Vec<Report>, Error> {
@@ -109,7 +113,7 @@ impl Found {
         if text.starts_with('<') && text.contains("report_metadata") {
             self.reports.push(xml::read(text)?);
         } else if text.starts_with('{') && text.contains("\"policies\"") {
-            self.reports.extend(json::read(text)?);
+            self.reports.extend(json::read(text, &self.tls_domain)?);
         }
         if self.reports.len() > REPORTS_MAX { Err(Error::TooLarge("number of domains")) } else { Ok(()) }
     }
