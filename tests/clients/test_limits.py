@@ -9,11 +9,12 @@ import api
 import mail
 import pytest
 from nodes import Server
+from test_filter import await_directory
 from test_relay import Relay
 
 SPAM = ("I hacked your webcam. Pay in bitcoin.\r\n"
         "You are the beneficiary of 20 million dollars as next of kin. Act now, this is urgent!!!\r\n")
-NUMBERS = itertools.count()
+NUMBERS = itertools.count(10)  # The server has accounts with lower numbers.
 
 
 @pytest.fixture(scope="module")
@@ -159,6 +160,18 @@ def test_an_account_is_limited_over_all_nodes_but_local_mail_is_not(server, user
     assert not send(server, user, [first, third])
 
 
+def test_a_forward_counts_only_against_those_who_can_change_it(server, relay, user):
+    other, to = new_account(server, server.domain), strangers(20)
+    relay.answers.update({address: ["550 5.1.1 User unknown"] for address in to})
+    run(server, "sender", "limit", user["address"], "--recipients-per-day", "19")
+    assert api.local(server, "PUT", f"/api/v1/accounts/{user['address']}/forward", {"to": to})[0] == 200
+    await_directory(server)
+    assert send(server, user, [user["address"]])[user["address"]][0] == 450
+    assert not send(server.nodes[0], other, [user["address"]])
+    mail.wait_for(lambda: mail.bodies(mail.imap(server, other)), "the DSN")
+    assert not any(sender(server.nodes[0], other)["day"].values())
+
+
 def test_concurrent_sessions_cannot_pass_the_limit_of_a_domain_together(server):
     admin = new_domain(server)
     accounts = [admin, new_account(server, admin["domain"])] * 3
@@ -297,6 +310,17 @@ def test_returned_dsns_count_once_and_only_for_real_recipients(server, relay, us
     assert sender(server, user)["hold"] is None
     bounce(to[11:20])
     assert mail.wait_for(lambda: sender(server, user)["hold"], "the hold")["reason"].startswith("20 of 30 recipients")
+
+
+def test_a_held_account_sends_no_auto_reply_to_other_servers(server, relay, user):
+    (stranger,), path = strangers(1), f"/api/v1/accounts/{user['address']}/auto-replies/away"
+    assert api.local(server, "PUT", path, {"text": "I am away."})[0] < 300
+    run(server, "sender", "hold", user["address"], "--reason", "hijacked")
+    await_directory(server)
+    with mail.smtp(server) as client:
+        client.sendmail(stranger, [user["address"]], f"From: {stranger}\r\nTo: {user['address']}\r\n\r\nHello\r\n")
+    mail.wait_for(lambda: not api.local(server, "GET", f"/api/v1/queue?search={stranger}")[1]["items"], "the queue")
+    assert stranger not in reached(relay)
 
 
 def test_spam_to_strangers_leads_to_a_hold(server, user):

@@ -85,6 +85,15 @@ def test_a_bounce_of_forwarded_mail_returns_to_the_sender(node, relay, number, h
     assert bounce_sender == "" and bounce.endswith(TEXT.encode())
 
 
+def test_a_bounce_cannot_borrow_the_spf_record_of_a_hosted_domain(node, relay):
+    tenant = Tenant(node)
+    await_directory(node)
+    for sender in ("postmaster@elsewhere.test", f"postmaster@{tenant.name}"):
+        target = next(RECIPIENTS)
+        deliver(node, sender, rewritten(node, relay, target).replace(f"@{node.domain}", f"@{tenant.name}"))
+        assert arrival(relay, target)[0] == ""
+
+
 def test_our_own_dsn_goes_to_the_original_sender(node, relay):
     relay.answers["out@elsewhere.test"] = ["550 5.1.1 User unknown"]
     deliver(node, "ann@example.net", f"out@{node.domain}")

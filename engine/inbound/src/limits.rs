@@ -9,7 +9,7 @@
 use crate::Inbound;
 use crate::pipeline::{Pipeline, Recipients};
 use estafette_delivery::Route;
-use estafette_directory::{Directory, SendingLimit, UNLIMITED};
+use estafette_directory::{Directory, SendingLimit, UNLIMITED, Via};
 use estafette_limits::{Admission, Counts, Exceeded};
 use estafette_raft::NewBlob;
 use estafette_smtp::Reply;
@@ -29,11 +29,31 @@ pub(crate) fn merge_replies(rejections: Vec<Option<Reply>>, replies: Vec<Reply>)
     rejections.into_iter().filter_map(|rejection| rejection.or_else(|| replies.next())).collect()
 }
 
-/// The address of a recipient in a domain that is not hosted here.
-fn remote<'a>(path: &'a ForwardPath, route: &Route) -> Option<&'a Address> {
+/// The remote addresses that count against the limits of `sender` for one recipient: the recipient
+/// itself, or those that it leads to and that `sender` could have chosen. Otherwise a hijacker would
+/// put the victims into a forward, and write to the hijacked account.
+fn remote<'a>(
+    directory: &Directory,
+    sender: AccountId,
+    (path, route): (&'a ForwardPath, &'a Route),
+) -> Vec<&'a Address> {
+    let administers = |domain: Option<DomainId>| domain.is_some_and(|id| directory.administers(sender, id));
+    let is_chosen = |via: Via| match via {
+        Via::Forwarding(id) | Via::Group(id) | Via::Copy(id) => {
+            id == sender || administers(directory.account(id).and_then(|account| account.domain))
+        }
+        Via::Alias(id) => administers(directory.alias(id).map(|alias| alias.domain)),
+        Via::Srs => true,
+    };
     match (path, &route.targets) {
-        (ForwardPath::Address(address), Ok(targets)) if targets.is_empty() => Some(address),
-        _ => None,
+        (ForwardPath::Address(address), Ok(targets)) if targets.is_empty() => vec![address],
+        (_, Ok(targets)) => targets
+            .outside
+            .iter()
+            .filter(|target| is_chosen(target.via))
+            .map(|target| &target.address)
+            .collect(),
+        (_, Err(_)) => Vec::new(),
     }
 }
 
@@ -143,10 +163,16 @@ impl Inbound {
         client: &Client,
         transaction: &mut Counts,
     ) -> Result<(), Reply> {
-        let (Some(identity), Some(address)) = (&client.identity, remote(path, route)) else { return Ok(()) };
-        self.limiter
-            .check_recipient(identity.account, address, transaction)
-            .map_err(|limit| exceeded(limit, 450))
+        let Some(identity) = &client.identity else { return Ok(()) };
+        let addresses = remote(&self.mail.directory().read(), identity.account, (path, route));
+        let mut counts = *transaction;
+        for address in addresses {
+            self.limiter
+                .check_recipient(identity.account, address, &mut counts)
+                .map_err(|limit| exceeded(limit, 450))?;
+        }
+        *transaction = counts;
+        Ok(())
     }
 }
 
@@ -164,8 +190,10 @@ impl<'a> Pipeline<'a> {
         paths().try_for_each(|path| self.inbound.check_recipient_size(path, size))?;
         let Some(identity) = &self.client.identity else { return Ok(None) };
         self.inbound.check_sender_size(identity.account, &self.envelope.reverse_path, size)?;
-        let remote: Vec<&Address> =
-            paths().zip(&recipients.routes).filter_map(|(path, route)| remote(path, route)).collect();
+        let remote: Vec<&Address> = {
+            let directory = self.inbound.mail.directory().read();
+            paths().zip(&recipients.routes).flat_map(|to| remote(&directory, identity.account, to)).collect()
+        };
         self.inbound.limiter.admit(identity.account, &remote).await.map_err(|limit| exceeded(limit, 451))
     }
 

@@ -14,7 +14,7 @@ use estafette_mailbox::{AccountRef, Action, AutoReplyKey, Refusal, Response};
 use estafette_mailstore::{NewQueueEntry, NewRecipient};
 use estafette_queue::{AutoReply, Entry, EntryId, LastReply, LocalAction, Recipient, State};
 use estafette_raft::NewBlob;
-use estafette_types::{AccountId, ReversePath};
+use estafette_types::{AccountId, Address, ReversePath};
 
 fn done(text: &str) -> (State, LastReply) {
     (State::Delivered, LastReply::own(250, (2, 0, 0), text))
@@ -42,6 +42,9 @@ impl Job<'_> {
         else {
             return Ok(done("Auto-reply suppressed: account was deleted"));
         };
+        if let Some(text) = self.suppression(account.id, sender, recipient) {
+            return Ok(done(text));
+        }
         let at = AccountRef { shard, account: account.id };
         let id = name.unwrap_or_else(|| self.key.id.derived("answer", &[index]));
         if !auto_reply.files.is_empty() && !self.context.acceptor.shards().is_local(shard) {
@@ -95,6 +98,18 @@ impl Job<'_> {
                 Ok(done("Auto-reply sent"))
             }
         }
+    }
+
+    /// Returns why `account` must not reply to `sender`, if there is a reason.
+    fn suppression(&self, account: AccountId, sender: &Address, to: &Recipient) -> Option<&'static str> {
+        // An SRS address works in every hosted domain, and must not become the From of a signed reply.
+        if estafette_signing::is_srs(to.address.local.as_str()) {
+            return Some("Auto-reply suppressed: the message is a bounce");
+        }
+        // A hijacker chooses the text, and a generated message would escape the hold.
+        let directory = self.context.acceptor.directory().read();
+        let is_held = directory.sending_hold(account).is_some() && !directory.is_local_domain(&sender.domain);
+        is_held.then_some("Auto-reply suppressed: the account's outgoing mail is held")
     }
 
     fn deferred(&self, error: &dyn std::error::Error) -> (State, LastReply) {

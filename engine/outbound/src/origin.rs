@@ -8,7 +8,7 @@
 use estafette_directory::Directory;
 use estafette_dkim::Digester;
 use estafette_queue::{Entry, LocalAction};
-use estafette_signing::{Error, Keyring};
+use estafette_signing::{Error, Keyring, is_srs};
 use estafette_types::{Address, Domain, ReversePath};
 
 /// The greatest age of the date in an SRS address when it is sent, in seconds. Until then, all
@@ -58,6 +58,13 @@ impl Origin<'_> {
             directory.is_local_domain(&author.domain) && directory.may_send_as(account, author)
         };
         authors.find(is_entitled).map(|author| author.domain)
+    }
+
+    /// Returns whether the message arrived for an SRS address, and so must leave with the null sender.
+    /// The hash does not cover the domain of that address. Whoever has one could otherwise send to its
+    /// target with the SPF record of any hosted domain.
+    pub(crate) fn is_returned_bounce(&self) -> bool {
+        crate::job::forwarder(self.entry, self.recipient_index).is_some_and(|to| is_srs(to.local.as_str()))
     }
 
     /// Returns the SRS address that replaces the envelope sender, if the message needs one.

@@ -48,6 +48,10 @@ pub(super) async fn prepare<'a>(
             message.body.insert(0, fields.into());
         }
     }
+    if origin.is_returned_bounce() {
+        message.envelope.reverse_path = ReversePath::Null;
+        return Ok(prepared);
+    }
     let sender = origin.rewritten_sender().await;
     if let Some(sender) = sender.map_err(|error| deferral("Cannot rewrite the sender with SRS", &error))? {
         message.envelope.reverse_path = ReversePath::Address(sender);

@@ -223,7 +223,8 @@ impl Job<'_> {
             if let (Some(account), Some(observer)) = (entry.submitter, &self.context.settings.observer) {
                 if state.is_delivered() {
                     observer.sent(account, &recipient.address);
-                } else if state == State::Failed {
+                } else if state == State::Failed && !recipient.forwarded {
+                    // The stale addresses of somebody's alias must not get its senders held.
                     observer.failed(account, &recipient.address, reply.code, reply.status, &reply.text);
                 }
             }
