@@ -241,7 +241,8 @@ impl Scheduler {
         let scan = self.overdue.scan(&self.context, &self.led, now);
         let is_shared =
             self.context.acceptor.shards().all().into_iter().any(|one| self.leases.are_needed(one));
-        let poll = if is_shared { LEADER_POLL } else { POLL_MAX };
+        // A node that has just joined leads nothing yet, but soon will.
+        let poll = if is_shared || self.led.is_empty() { LEADER_POLL } else { POLL_MAX };
         self.idle_tick = if are_waiting { TICK } else { poll.min(scan) };
     }
 
@@ -307,6 +308,9 @@ impl Scheduler {
         }
         if shards.difference(&self.led).any(|shard| self.leads(*shard)) {
             self.tick(Instant::now());
+        }
+        if !shards.is_subset(&self.led) {
+            self.idle_tick = self.idle_tick.min(LEADER_POLL);
         }
         let now_ms = now_ms();
         for (shard, notice) in notices {
