@@ -11,6 +11,7 @@ import pytest
 from nodes import Server
 from test_filter import await_directory
 from test_relay import Relay
+from test_user_rules import rules
 
 SPAM = ("I hacked your webcam. Pay in bitcoin.\r\n"
         "You are the beneficiary of 20 million dollars as next of kin. Act now, this is urgent!!!\r\n")
@@ -170,6 +171,18 @@ def test_a_forward_counts_only_against_those_who_can_change_it(server, relay, us
     assert not send(server.nodes[0], other, [user["address"]])
     mail.wait_for(lambda: mail.bodies(mail.imap(server, other)), "the DSN")
     assert not any(sender(server.nodes[0], other)["day"].values())
+
+
+def test_the_redirects_of_mail_to_oneself_count(server, user):
+    run(server, "sender", "limit", user["address"], "--recipients-per-day", "3")
+    script = "".join(f'redirect "{address}";' for address in strangers(2))
+    assert rules(server, user, script)[0] == 200
+    await_directory(server)
+    assert not send(server, new_account(server, server.domain), [user["address"]])
+    for count in (2, 4):
+        assert not send(server, user, [user["address"]])
+        wait_counted(server, user, recipients=count)
+    assert send(server, user, [user["address"]])[user["address"]][0] == 450
 
 
 def test_concurrent_sessions_cannot_pass_the_limit_of_a_domain_together(server):

@@ -4,10 +4,12 @@ import asyncio
 import collections
 import json
 import signal
+import socket
 import time
 
 import pytest
 
+from internet import txt
 from internet_hosts import Receiver
 from mail import lmtp, submission, wait_for
 
@@ -256,6 +258,38 @@ def test_pools_have_their_own_addresses_and_names(node, hosts):
     send(node, "waits@pools.test")
     wait_for(lambda: "pool 'absent' is not configured" in node.log())
     node.command("domain", "sending", node.domain, "--no-pool")
+
+
+def test_a_returned_bounce_does_not_use_the_pool_of_the_domain_that_it_names(internet):
+    host = internet.mail_domain("returned.test", state="unsigned")
+    config = CONFIG.replace('forward_pool = "forwards"', "")
+    node = internet.server(config, count=1, hostname="srs.provider.test", public="192.0.2.21")
+    node.command("domain", "sending", node.domain, "--pool", "forwards")
+    node.command("alias", "create", f"away@{node.domain}", "x@returned.test")
+    with lmtp(node) as client:
+        client.sendmail("someone@returned.test", f"away@{node.domain}", "From: someone@returned.test\r\n\r\nText\r\n")
+        assert host.wait(1).ehlo == "forwards.provider.test"
+        client.sendmail("", host.wait(1).sender, "From: MAILER-DAEMON@returned.test\r\n\r\nText\r\n")
+    assert host.wait(2).ehlo == node.hostname
+
+
+def test_a_stalling_policy_host_does_not_hold_up_the_provider(internet, hosts):
+    host, address = Gated(internet), internet.address()
+    with internet.batch():
+        internet.set("shared.narrow.test", "A", host.address)
+        for name in ("stalling", "prompt"):
+            internet.zone(f"{name}.test", f"@ MX 10 shared.narrow.test.\nmta-sts A {address}", "unsigned")
+    config = CONFIG + '[delivery]\nmta_sts_timeout = "10m"\n'
+    node = internet.server(config, count=1, hostname="sts.provider.test", public="192.0.2.22")
+    send(node, "first@stalling.test")
+    host.wait(1)
+    with socket.create_server((address, 443)) as listener:
+        listener.settimeout(60)
+        internet.set("_mta-sts.stalling.test", "TXT", txt("v=STSv1; id=1"))
+        send(node, "second@stalling.test")
+        with listener.accept()[0]:
+            send(node, "x@prompt.test")
+            assert host.wait(2).recipients == ["x@prompt.test"]
 
 
 @pytest.mark.parametrize("name, limit", [("narrow", 1), ("big", 2)])

@@ -123,6 +123,8 @@ TESTS = {
     "test_sessions.py::test_a_client_that_stops_reading_a_download_is_disconnected": "full serial five_nodes",
     "test_sessions.py::test_nodes_that_do_not_respond_are_named": "full cluster",
     "test_shaping.py": "default any_driver",
+    "test_shaping.py::test_a_returned_bounce_does_not_use_the_pool_of_the_domain_that_it_names": "full any_driver",
+    "test_shaping.py::test_a_stalling_policy_host_does_not_hold_up_the_provider": "full any_driver",
     "test_shaping.py::test_cluster_connection_limits": "full cluster",
     "test_shaping.py::test_cluster_rate": "full cluster",
     "test_shaping.py::test_cluster_slow_down": "full cluster",

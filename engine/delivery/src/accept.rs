@@ -117,6 +117,8 @@ pub struct Accepted {
     pub outcomes: Vec<Outcome>,
     /// Local accounts that received the message indirectly, through Bcc or a Sieve redirect.
     pub indirect: Vec<AccountId>,
+    /// The remote addresses to which the submitter's own rules have redirected the message.
+    pub redirected: Vec<estafette_types::Address>,
 }
 
 /// The result of delivery for one recipient.
@@ -310,7 +312,7 @@ impl Acceptor {
         if getrandom::fill(&mut message).is_err() {
             let problem = Problem::Fault(Arc::new(Error::Random));
             let outcomes = vec![Outcome::Failed(problem); incoming.envelope.recipients.len()];
-            return Accepted { outcomes, indirect: Vec::new() };
+            return Accepted { outcomes, indirect: Vec::new(), redirected: Vec::new() };
         }
         self.accept_as(EntryId(message), incoming).await
     }
@@ -386,6 +388,7 @@ impl Acceptor {
         Accepted {
             outcomes: plan.problems.into_iter().zip(plan.descriptions).map(outcome).collect(),
             indirect,
+            redirected: plan.redirected,
         }
     }
 

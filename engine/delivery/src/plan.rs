@@ -47,6 +47,8 @@ pub(crate) struct Plan {
     pub(crate) auto_replies: Vec<PendingReply>,
     /// Accounts that get the message only through Bcc or a redirect.
     pub(crate) indirect: BTreeSet<AccountId>,
+    /// The remote addresses that only the submitter's own rules have added.
+    pub(crate) redirected: Vec<Address>,
     /// Recipients with the accounts whose Sieve scripts discarded the message.
     pub(crate) discarded: Vec<(usize, AccountId)>,
     /// Who has the message forwarded to each remote address.
@@ -200,7 +202,7 @@ impl Plan {
             _ => None,
         };
         let local_action = match &recipient.path {
-            ForwardPath::Address(written) if forwarded => Some(LocalAction::Forward(written.clone())),
+            ForwardPath::Address(written) if forwarded => Some(LocalAction::Forward(forwarder(written))),
             _ => None,
         };
         let new = NewRecipient {
@@ -213,6 +215,15 @@ impl Plan {
         };
         self.outside.push((new, vec![owner]));
     }
+}
+
+/// Returns the address on whose behalf mail to `written` is forwarded. Its domain selects the source
+/// address pool and the relay host. The hash of an SRS address does not cover the domain, so anybody
+/// could name another's there, and it is replaced by a reserved one (RFC 2606).
+fn forwarder(written: &Address) -> Address {
+    let neutral = estafette_srs::is_srs(written.local.as_str()).then(|| Domain::parse("srs.invalid").ok());
+    let domain = neutral.flatten().unwrap_or_else(|| written.domain.clone());
+    Address { local: written.local.clone(), domain }
 }
 
 /// Adds `owner` unless it is present, and returns whether it was new. Duplicates would multiply

@@ -77,9 +77,12 @@ impl Pipeline<'_> {
                 part,
                 log: LogDetails { received, recipients: details, ..LogDetails::default() },
             };
-            let Accepted { outcomes, indirect } =
+            let Accepted { outcomes, indirect, redirected } =
                 self.inbound.acceptor.accept_as(EntryId(self.id.0), incoming).await;
             if let Some((account, blob)) = submitted.filter(|_| outcomes.iter().all(Outcome::is_done)) {
+                if !redirected.is_empty() {
+                    Box::pin(self.inbound.limiter.count_redirects(account, &redirected, blob.clone())).await;
+                }
                 self.inbound.antispam.learn_sent(account, blob);
             }
             delivered.indirect.extend(indirect.iter().map(|account| account.0));

@@ -165,6 +165,18 @@ impl Inbound {
     ) -> Result<(), Reply> {
         let Some(identity) = &client.identity else { return Ok(()) };
         let addresses = remote(&self.mail.directory().read(), identity.account, (path, route));
+        // Redirects are counted only after delivery, so the next message that could cause more is refused.
+        let is_own = route
+            .targets
+            .as_ref()
+            .is_ok_and(|targets| targets.mailboxes.iter().any(|mailbox| mailbox.account == identity.account));
+        let may_redirect = is_own
+            && self.mail.directory().read().user_rules(identity.account).is_some_and(|own| {
+                own.rules.is_some() || own.responders.values().any(|responder| responder.forward_to.is_some())
+            });
+        if may_redirect {
+            self.limiter.check_redirect(identity.account).map_err(|limit| exceeded(limit, 450))?;
+        }
         let mut counts = *transaction;
         for address in addresses {
             self.limiter

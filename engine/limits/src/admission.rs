@@ -145,6 +145,42 @@ impl Limiter {
         Ok(Some(admission))
     }
 
+    /// Counts the copy of a `message` that the rules of its submitter have redirected to `remote`
+    /// addresses. It is already queued, so it counts even beyond a limit.
+    pub async fn count_redirects(&self, account: AccountId, remote: &[Address], message: NewBlob) {
+        if !self.settings.load().enabled {
+            return;
+        }
+        let remote: Vec<&Address> = remote.iter().collect();
+        let (new_contacts, allowances) = (self.new_contacts(account, &remote), self.allowances(account));
+        let count = |len: usize| u32::try_from(len).unwrap_or(u32::MAX);
+        let (recipients, new_recipients) = (count(remote.len()), count(new_contacts.len()));
+        let counts = Counts { messages: 1, recipients, new_recipients, ..Counts::default() };
+        {
+            let mut unreplicated = self.unreplicated.lock();
+            allowances.iter().for_each(|allowance| unreplicated.reserve(allowance.subject, counts));
+        }
+        Admission { limiter: self, account, allowances, counts, new_contacts, is_committed: false }
+            .commit(message);
+        if new_recipients > 0 {
+            self.hold_if_suspected(account).await;
+        }
+    }
+
+    /// Checks that the limits of an account and its domain leave room for one more redirect.
+    ///
+    /// # Errors
+    /// The limit that is reached.
+    pub fn check_redirect(&self, account: AccountId) -> Result<(), Exceeded> {
+        if !self.settings.load().enabled {
+            return Ok(());
+        }
+        let more = Counts { messages: 1, recipients: 1, ..Counts::default() };
+        self.allowances(account)
+            .iter()
+            .try_for_each(|allowance| allowance.check(self.activity(allowance.subject), more))
+    }
+
     fn allowances(&self, account: AccountId) -> Vec<Allowance> {
         let (settings, directory) = (self.settings.load(), self.directory().read());
         let limits = &directory.account_sending(account).limits;

@@ -246,6 +246,7 @@ impl Evaluation<'_> {
         let is_kept = is_elsewhere
             || !targets.outside.is_empty()
             || targets.mailboxes.iter().any(|mailbox| plan.takes(mailbox.account));
+        let known = plan.outside.len();
         for owner in &owners {
             let Some(recipient) = self.recipient(*owner) else { continue };
             if is_elsewhere {
@@ -255,6 +256,9 @@ impl Evaluation<'_> {
             } else {
                 plan.place(*owner, recipient, &targets, &self.acceptor.directory().read(), false);
             }
+        }
+        if is_elsewhere && self.incoming.submitter == Some(by) && plan.outside.len() > known {
+            plan.redirected.push(address);
         }
         plan.indirect.extend(targets.mailboxes.iter().map(|mailbox| mailbox.account));
         is_kept

@@ -73,6 +73,8 @@ pub(crate) enum End {
     },
     /// The domain belongs to the site with this name, and must wait for its turn there.
     Moved(String),
+    /// The look-ups of the domain are too slow for a shared site, and must be repeated elsewhere.
+    Slow,
     /// The cluster has as many connections as the site allows.
     Refused,
     /// The rate of the site allows no message yet.

@@ -14,6 +14,12 @@ use estafette_smtp::client::Outcome;
 use estafette_smtp::{BounceClass, Reply};
 use estafette_storage::Blob;
 use estafette_types::{Domain, Envelope, ForwardPath, Recipient as EnvelopeRecipient};
+use std::time::Duration;
+use tokio::time::timeout;
+
+/// The longest time for which the look-ups of one domain, including the fetch of its MTA-STS policy,
+/// may hold a job slot of a site that other domains can share.
+const SHARED_LOOKUP_MAX: Duration = Duration::from_secs(2);
 
 /// A connection, with the right to have it.
 pub(crate) struct Link {
@@ -42,7 +48,16 @@ impl Job<'_> {
         let route = match &order.route {
             Some(route) => Ok(route.clone()),
             None => {
-                settings.router.resolve(domain, via, order.lane.lane.sender.as_ref(), &mut transcript).await
+                let is_shared =
+                    order.may_move && self.site().is_some_and(|site| site.name != domain.as_str());
+                let sender = order.lane.lane.sender.as_ref();
+                let lookup = settings.router.resolve(domain, via, sender, &mut transcript);
+                if is_shared {
+                    let Ok(route) = timeout(SHARED_LOOKUP_MAX, lookup).await else { return Ok(End::Slow) };
+                    route
+                } else {
+                    lookup.await
+                }
             }
         };
         let outcomes = match route {

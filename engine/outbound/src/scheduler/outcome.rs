@@ -44,6 +44,12 @@ impl Scheduler {
                 }
                 self.settle(Ticket { revisit: true, ..ticket });
             }
+            Ok(End::Slow) => {
+                if let Some(domain) = target.1 {
+                    self.resolved.isolate(domain, now);
+                }
+                self.settle(Ticket { revisit: true, ..ticket });
+            }
             Ok(End::Refused) => {
                 self.sites.refused(&target.0, ticket.id.spread(now.elapsed().subsec_nanos()), now);
                 self.settle(Ticket { revisit: true, ..ticket });

@@ -2,6 +2,7 @@
 //!
 //! Every job checks the site against its own look-up, and returns unsent if it differs. A domain
 //! whose MX hosts change with each look-up would never be sent to, so it becomes a site of its own.
+//! So does a domain whose look-ups are slow, because its jobs would hold up the others at its site.
 
 use estafette_types::Domain;
 use std::collections::HashMap;
@@ -36,6 +37,15 @@ impl Resolved {
             Some((Some(known), _)) if *known != site => None,
             Some(_) => return,
         };
+        self.insert(domain, site, now);
+    }
+
+    /// Makes a domain a site of its own, for as long as if it were unstable.
+    pub(super) fn isolate(&mut self, domain: Domain, now: Instant) {
+        self.insert(domain, None, now);
+    }
+
+    fn insert(&mut self, domain: Domain, site: Option<String>, now: Instant) {
         if self.0.len() >= DOMAINS_MAX {
             self.0.clear();
         }
