@@ -113,6 +113,7 @@ def test_mistakes_are_explained_and_change_nothing(server, relay):
     queue_id = defer(server, relay, server.accounts[1], f"to@{domain()}")
     for arguments, explanation in [
         (("delete", "--yes"), "--all"),
+        (("hold",), "--sender"),
         (("delete", "--all"), "confirm with --yes"),
         (("delete", "--sender", "", "--yes"), "neither an address nor a domain"),
         (("delete", "--account", "nobody@demo.test", "--yes"), "no such account"),

@@ -254,9 +254,13 @@ def test_pools_have_their_own_addresses_and_names(node, hosts):
         client.sendmail("someone@fast.test", f"away@{node.domain}", "From: someone@fast.test\r\n\r\nText\r\n")
     assert (host.wait(4).client, host.wait(4).ehlo) == ("192.0.2.103", "forwards.provider.test")
 
-    node.command("domain", "sending", node.domain, "--pool", "absent")
+    assert "no such pool" in node.command("domain", "sending", node.domain, "--pool", "absent", check=False).stderr
+    reloads = node.log().count("settings and certificates reloaded")
+    node.configure('[[shaping.pools]]\nname = "forwards"\nipv4 = "192.0.2.103"')
+    node.process.send_signal(signal.SIGHUP)
+    wait_for(lambda: node.log().count("settings and certificates reloaded") > reloads)
     send(node, "waits@pools.test")
-    wait_for(lambda: "pool 'absent' is not configured" in node.log())
+    wait_for(lambda: "pool 'shop' is not configured" in node.log())
     node.command("domain", "sending", node.domain, "--no-pool")
 
 

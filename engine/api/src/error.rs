@@ -100,7 +100,7 @@ pub(crate) enum ApiError {
     #[error("no such endpoint")]
     NoSuchPath,
     /// The queue entry or quarantined message does not exist.
-    #[error("the message does not exist, or no longer exists")]
+    #[error("the message does not exist, or no longer exists; see `estafette trace`")]
     UnknownMessage,
     /// The session does not exist, or the caller may not see it.
     #[error("the session does not exist, or has already ended")]

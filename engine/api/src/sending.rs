@@ -12,7 +12,7 @@ use estafette_directory::{
     SendingLimits, UNLIMITED,
 };
 use estafette_limits::{Activity, Counts, Subject, Swept};
-use estafette_types::{AccountId, DomainId};
+use estafette_types::{AccountId, DomainId, Size};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -81,7 +81,8 @@ fn limit_changes(
         };
         if limit == SendingLimit::MessageSize && value > default {
             return invalid(&format!(
-                "the server accepts at most {default} bytes; raise smtp.max_message_size"
+                "the server accepts at most {}; raise smtp.max_message_size",
+                Size::from_bytes(default)
             ));
         }
         let ceiling = own.ceiling(limit, default);
@@ -144,6 +145,16 @@ pub(super) async fn change_domain(
         input.language.map(|text| choose("language", &text, &LANGUAGES, |one| one.as_str()).copied());
     let mode =
         input.mta_sts_mode.map(|text| choose("mta_sts_mode", &text, &MODES, |one| one.as_str()).copied());
+    // The directory refuses any pool from other callers, who must not learn the names.
+    if let Some(Some(pool)) = &input.pool
+        && caller.is_operator(&api.directory())
+        && !api.shaper.has_pool(pool)
+    {
+        return Err(ApiError::field(
+            "pool",
+            "this node has no such pool; define it in [[shaping.pools]] first",
+        ));
+    }
     let change = DomainSendingChange {
         limits: limit_changes(&api, caller, Subject::Domain(domain.id), &input.limits)?,
         language: language.transpose()?,

@@ -53,6 +53,9 @@ pub(super) async fn resume(
     caller.require_operator(&api.directory())?;
     match api.shaper.resume(&name).await {
         true => Ok(Json(wire::Empty {})),
-        false => Err(ApiError::field("name", "no destination with this name is slowed down")),
+        false => Err(ApiError::field(
+            "name",
+            "no destination with this name is slowed down; see `estafette queue destinations`",
+        )),
     }
 }

@@ -5,7 +5,7 @@
 use crate::client::{Client, PAGE, escape, with_query};
 use crate::output::{Column, bytes, joined, optional, timestamp};
 use crate::{CliError, Context, confirm};
-use clap::{Args, Subcommand};
+use clap::{ArgGroup, Args, Subcommand};
 use estafette_api_types::{self as wire, QueueActionKind as Kind};
 use std::collections::BTreeSet;
 
@@ -97,11 +97,12 @@ pub struct Conditions {
 
 /// The messages that an action applies to.
 #[derive(Args, Debug, Default)]
+#[command(group = ArgGroup::new("selected").required(true).multiple(true).args(CONDITIONS).arg("all"))]
 pub struct Selection {
     #[command(flatten)]
     conditions: Conditions,
     /// Select the whole queue
-    #[arg(long, required_unless_present_any = CONDITIONS, conflicts_with_all = CONDITIONS)]
+    #[arg(long, conflicts_with_all = CONDITIONS)]
     all: bool,
     /// Only count the selected messages
     #[arg(long)]
@@ -162,11 +163,11 @@ fn next_attempt(time_ms: u64) -> String {
 }
 
 fn recipients(entry: &wire::QueueEntry) -> String {
-    let waiting = entry.recipients.iter().find(|recipient| recipient.state == "waiting");
-    let shown = optional(waiting.or(entry.recipients.first()).map(|recipient| &recipient.address));
-    match entry.recipients.len() {
-        0 | 1 => shown,
-        count => format!("{shown} and {} more", count - 1),
+    let mut waiting = entry.recipients.iter().filter(|recipient| recipient.state == "waiting");
+    let shown = optional(waiting.next().or(entry.recipients.first()).map(|recipient| &recipient.address));
+    match waiting.count() {
+        0 => shown,
+        count => format!("{shown} and {count} more"),
     }
 }
 

@@ -164,7 +164,7 @@ impl DkimCommand {
 fn advice(state: wire::DkimState) -> &'static str {
     match state {
         wire::DkimState::Pending => "Publish this record. The key signs once the DNS shows it:",
-        wire::DkimState::Active => "This record must be published:",
+        wire::DkimState::Active => "The key signs mail, so the DNS must have this record:",
         wire::DkimState::Retired => "Keep this record for mail that is still in transit:",
         wire::DkimState::Removable => "Delete this record, and then remove the key:",
     }

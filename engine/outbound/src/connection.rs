@@ -158,7 +158,8 @@ impl Connection {
         let session = stream.get_ref().1;
         if let (Some(version), Some(suite)) = (session.protocol_version(), session.negotiated_cipher_suite())
         {
-            transcript.note(format_args!("TLS established: {version:?} with cipher {:?}", suite.suite()));
+            let version = format!("{version:?}").replace('_', ".");
+            transcript.note(format_args!("TLS established: {version} with cipher {:?}", suite.suite()));
         }
         self.chain = Some(session.peer_certificates().unwrap_or_default().to_vec());
         self.trust = Trust::Unverified;

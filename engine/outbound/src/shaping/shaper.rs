@@ -151,6 +151,11 @@ impl Shaper {
         members.map(|member| member.source()).chain(pools.contains(&"").then(Source::default)).collect()
     }
 
+    /// Returns whether this node's settings define the source address pool `name`.
+    pub fn has_pool(&self, name: &str) -> bool {
+        self.settings().pools.iter().any(|member| member.name == name)
+    }
+
     pub(crate) fn settings(&self) -> Arc<ShapingSettings> {
         Arc::clone(&self.settings.read())
     }
