@@ -56,7 +56,10 @@ def until(look, seconds=10):
 
 def count(node, account, mailbox):
     with mail.imap(node, account) as client:
-        return len(mail.bodies(client, mailbox))
+        # A FETCH could meet a message that has just expired.
+        status, data = client.select(f'"{mailbox}"', readonly=True)
+        assert status == "OK", data
+        return int(data[0])
 
 
 def ask(node, method, path, body=None):
