@@ -135,7 +135,7 @@ impl Reports {
 }
 
 impl RequestHandler for Reports {
-    /// Only the leader has a response, and only to [`SEND`].
+    /// Only the leader has a response, and only to `SEND`.
     fn handle(self: Arc<Self>, _: NodeId, request: Bytes) -> BoxFuture<'static, Bytes> {
         Box::pin(async move {
             let response = match &request[..] {
