@@ -14,6 +14,8 @@ use std::time::Instant;
 const DEAD_DOMAIN: &str = "dead.example";
 /// The number of equal parts in which the backlog is queued, with a measurement after each.
 const STEPS: usize = 4;
+/// The messages after which the sessions reconnect, because the server limits those of a session.
+const LOAD_MESSAGES_MAX: usize = 50_000;
 /// The number of single messages whose time to the sink is measured.
 const PROBES: usize = 50;
 /// The number of messages for measuring the rate.
@@ -52,8 +54,8 @@ impl Backlog {
         let mut table = text::table(&header, 0..header.len());
         let part = self.messages / STEPS;
         for step in 0..=STEPS {
-            if step > 0 {
-                let mut load = client.load(DEAD_DOMAIN, part, SESSIONS);
+            for queued in (0..if step > 0 { part } else { 0 }).step_by(LOAD_MESSAGES_MAX) {
+                let mut load = client.load(DEAD_DOMAIN, LOAD_MESSAGES_MAX.min(part - queued), SESSIONS);
                 load.mail.size = BACKLOG_BYTES;
                 load.run().await?;
             }
