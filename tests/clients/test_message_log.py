@@ -232,10 +232,16 @@ def test_a_flood_of_rejections_is_bounded_and_unfiltered_mail_survives_a_crash(n
     # The hour can turn during the test.
     assert 5 <= len(search(node, f"search={queue_id}")[0]["recipients"]) - 1 <= 10
     assert metrics(node)['estafette_message_log_records_dropped_total{reason="rejection_limit"}'] >= 5
-    queue_id = submit(node, node.accounts[1], [node.accounts[2]["address"], "far@far.test"])
+    recipients = [node.accounts[2]["address"], "far@far.test"]
+    attempted = submit(node, node.accounts[1], recipients)
+    settled(node, attempted, "delivered", "deferred")
+    latest = submit(node, node.accounts[1], recipients)
     node.kill()
     node.start()
-    settled(node, queue_id, "delivered", "deferred")
+    settled(node, attempted, "delivered", "deferred")
+    # If the node died with the lease, a new leader attempts the message only after a minute.
+    mail.wait_for(lambda: [[one["status"] for one in found["recipients"]] for found in search(node, f"search={latest}")]
+                  in ([["delivered", "queued"]], [["delivered", "deferred"]]), "the record of the last message")
 
 
 def test_any_node_answers_for_the_cluster(tmp_path):
