@@ -1,5 +1,6 @@
 //! The server's public names, and the documents that announce them: MTA-STS policies and the
-//! configuration of mail clients (Thunderbird, Outlook and Apple Mail).
+//! configuration of mail clients (Thunderbird, Outlook and Apple Mail). Also the files of the web
+//! application.
 //!
 //! All documents are served without a login. They depend on the domain of an address and never on
 //! its local part, so they do not reveal whether an account exists.
@@ -8,12 +9,14 @@
 pub mod autodiscover;
 mod clients;
 mod mta_sts;
+mod pages;
 mod public;
 
 #[cfg(test)]
 mod tests;
 
 pub use mta_sts::MtaStsPolicy;
+pub use pages::{has_pages, page};
 pub use public::{Ports, Public, Settings};
 
 use askama::Template;

@@ -1,0 +1,36 @@
+// Runs after `vite build`. Adds a gzip copy of each asset, which the server sends as it is, and
+// fails if the first screen loads more script than its budget.
+
+import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { gzipSync } from 'node:zlib';
+
+const FIRST_SCREEN_MAX_BYTES = 200_000;
+
+const dist = new URL('../dist/', import.meta.url);
+const sizes = new Map();
+for (const name of readdirSync(new URL('assets', dist)).filter((file) => !file.endsWith('.gz'))) {
+  const packed = gzipSync(readFileSync(new URL(`assets/${name}`, dist)), { level: 9 });
+  writeFileSync(new URL(`assets/${name}.gz`, dist), packed);
+  sizes.set(`assets/${name}`, packed.length);
+}
+
+const manifest = JSON.parse(readFileSync(new URL('.vite/manifest.json', dist)));
+rmSync(new URL('.vite', dist), { recursive: true });
+
+const loaded = new Set();
+function load(key) {
+  if (loaded.has(key)) return;
+  loaded.add(key);
+  manifest[key].imports?.forEach(load);
+}
+// The sign-in, in the language with the longer messages.
+const FIRST_SCREEN = ['index.html', 'src/locales/fr.ts', 'src/ui/OverlayHost.tsx'];
+FIRST_SCREEN.forEach(load);
+Object.keys(manifest)
+  .filter((key) => key.endsWith('/SignIn.tsx'))
+  .forEach(load);
+const total = [...loaded].reduce((sum, key) => sum + sizes.get(manifest[key].file), 0);
+console.log(
+  `The first screen loads ${total} bytes of compressed script, of ${FIRST_SCREEN_MAX_BYTES} allowed.`,
+);
+if (total > FIRST_SCREEN_MAX_BYTES) process.exit(1);

@@ -1,0 +1,92 @@
+// Who is signed in, and which screens to offer them. The server enforces the rights.
+
+import { api, ApiError, call, queryClient, type Schemas } from '@/api';
+import { createStore } from '@/store';
+import { useQuery } from '@tanstack/react-query';
+import { path, useAccount, type Params } from './url';
+
+export type Right = 'accounts' | 'aliases' | 'filter' | 'quarantine' | 'log' | 'tickets';
+export type Access = Schemas['Access'] & { account: string; operator: boolean };
+export type Allow = (access: Access, params: Params) => boolean;
+
+/** The user whom the screen was built for. It stays when the session expires. */
+export const knownAccess = createStore<Access | null>(null);
+
+async function readAccess(): Promise<Access | null> {
+  try {
+    const raw = await call(api.GET('/me/access'));
+    knownAccess.set({ ...raw, account: raw.username ?? '', operator: raw.role === 'operator' });
+  } catch (error) {
+    if (!(error instanceof ApiError && error.status === 401)) throw error;
+  }
+  return knownAccess.get();
+}
+
+/** Reads the user's rights. The data is null if nobody is signed in. */
+export const useAccessQuery = () =>
+  useQuery({ queryKey: ['access'], queryFn: readAccess, staleTime: 10000 });
+
+/** The user of a screen that is not public. */
+export function useAccess(): Access {
+  const access = knownAccess.use();
+  if (!access) throw new ApiError(401, { code: 'authentication-required' });
+  return access;
+}
+
+const grant = (access: Access, domain: string) =>
+  access.domains.find(({ name }) => name === domain);
+
+export const isOperator = (access: Access) => access.operator;
+export const isOwner: Allow = (access, { account }) =>
+  account === access.account || account === access.address;
+/** For a screen without a domain: whether the user administers any. */
+export const administers: Allow = (access, { domain }) =>
+  access.operator ||
+  access.domains.some((own) => own.administrator && (!domain || own.name === domain));
+
+/** An administrator, or a delegate with the right, or with any right if none is named. */
+export const mayInDomain =
+  (right?: Right): Allow =>
+  (access, { domain }) =>
+    access.operator ||
+    (domain ? [grant(access, domain)] : access.domains).some(
+      (own) => own && (own.administrator || !right || own.rights.includes(right)),
+    );
+
+/** The owner, or someone who has the right in the account's domain, as far as that is known. */
+export const mayInAccount =
+  (right: Right = 'accounts'): Allow =>
+  (access, params) =>
+    isOwner(access, params) || mayInDomain(right)(access, {});
+
+export const useIsOwner = () => isOwner(useAccess(), { account: useAccount() });
+
+/** The screen that a user starts on. */
+export function home(access: Access) {
+  if (access.operator) return '/operator';
+  return access.domains.length > 0 ? '/domains' : path`/accounts/${access.account}`;
+}
+
+/**
+ * Continues after a sign-in or a change of account. The application starts anew, so that nothing of
+ * the previous user remains. `next` counts only if it is a path on this site.
+ */
+export function signedIn(next?: string | null) {
+  const url =
+    next?.startsWith('/') && URL.canParse(next, location.origin) && new URL(next, location.origin);
+  location.replace(url && url.origin === location.origin ? url.href : '/');
+}
+
+/** Ends the session on the server, and clears what the browser keeps. */
+export async function signOut() {
+  await call(api.DELETE('/session'), { refresh: false }).catch((error: unknown) => {
+    if (!(error instanceof ApiError && error.status === 401)) throw error;
+  });
+  queryClient.clear();
+  try {
+    localStorage.clear();
+    sessionStorage.clear();
+  } finally {
+    location.replace('/sign-in');
+  }
+}

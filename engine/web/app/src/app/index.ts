@@ -1,0 +1,5 @@
+export * from './access';
+export * from './preferences';
+export type { Screen, Slots } from './screens';
+export * from './theme';
+export * from './url';

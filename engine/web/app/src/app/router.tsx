@@ -1,0 +1,105 @@
+import { Loaded, Skeleton } from '@/ui';
+import {
+  createRootRoute,
+  createRoute,
+  createRouter,
+  Outlet,
+  useMatches,
+  useRouter,
+} from '@tanstack/react-router';
+import { lazy, Suspense, useEffect, type ComponentType } from 'react';
+import { home, useAccess, useAccessQuery } from './access';
+import { Bare } from './Bare';
+import { Crashed, Forbidden, NotFound } from './errors';
+import { screens, type Screen } from './screens';
+import { useNavigate, useParams } from './url';
+
+declare module '@tanstack/react-router' {
+  interface StaticDataRouteOption {
+    screen?: Screen;
+  }
+}
+
+const Layout = lazy(() => import('./Layout'));
+const OverlayHost = lazy(() => import('@/ui/OverlayHost'));
+
+function Redirect({ to }: { to: string }) {
+  const navigate = useNavigate();
+  useEffect(() => void navigate(to, { replace: true }), []);
+  return null;
+}
+
+function SignedIn({ screen }: { screen?: Screen }) {
+  const query = useAccessQuery();
+  const { href } = useRouter().history.location;
+  if (query.data === null) {
+    return (
+      <Redirect to={href === '/' ? '/sign-in' : `/sign-in?next=${encodeURIComponent(href)}`} />
+    );
+  }
+  if (query.data) return <Layout screen={screen} />;
+  return (
+    query.error && (
+      <Bare>
+        <Loaded query={query}>{() => null}</Loaded>
+      </Bare>
+    )
+  );
+}
+
+function Root() {
+  const screen = useMatches().at(-1)?.staticData.screen;
+  return (
+    <>
+      <Suspense>
+        {screen?.public ? (
+          <Bare>
+            <Outlet />
+          </Bare>
+        ) : (
+          <SignedIn screen={screen} />
+        )}
+      </Suspense>
+      <Suspense>
+        <OverlayHost />
+      </Suspense>
+    </>
+  );
+}
+
+function component(screen: Screen) {
+  const Content: ComponentType = lazy(screen.load);
+  function Guarded() {
+    const [access, params] = [useAccess(), useParams()];
+    if (screen.allow && !screen.allow(access, params)) return <Forbidden />;
+    // The key keeps input for one domain or account from showing in another.
+    return <Content key={JSON.stringify(params)} />;
+  }
+  return () => (
+    <Suspense fallback={<Skeleton />}>{screen.public ? <Content /> : <Guarded />}</Suspense>
+  );
+}
+
+const root = createRootRoute({ component: Root });
+const getParentRoute = () => root;
+const Home = () => <Redirect to={home(useAccess())} />;
+
+export const router = createRouter({
+  routeTree: root.addChildren([
+    createRoute({ getParentRoute, path: '/', component: Home }),
+    createRoute({ getParentRoute, path: '$', component: NotFound }),
+    ...screens.map((screen) =>
+      createRoute({
+        getParentRoute,
+        path: screen.path,
+        component: component(screen),
+        staticData: { screen },
+      }),
+    ),
+  ]),
+  defaultErrorComponent: Crashed,
+  pathParamsAllowedCharacters: ['@'],
+  // Every value in a query is a string; by default the router would read it as JSON.
+  parseSearch: (text) => Object.fromEntries(new URLSearchParams(text)),
+  stringifySearch: (search) => `?${new URLSearchParams(search)}`.replace(/^\?$/, ''),
+});

@@ -1,0 +1,56 @@
+// The screens and slots that the features declare in their `routes.tsx`.
+
+import type { LucideIcon } from 'lucide-react';
+import { lazy, type ComponentType } from 'react';
+import type { Allow } from './access';
+import { encode, type Params } from './url';
+
+type Loader<Props = object> = () => Promise<{ default: ComponentType<Props> }>;
+
+export interface Screen {
+  /** A parameter begins with `$`. The beginning of the path decides the navigation's section. */
+  path: string;
+  /** The message that names the screen in the navigation and the breadcrumbs. */
+  title: string;
+  load: Loader;
+  /** Without it, everyone who is signed in may open the screen. */
+  allow?: Allow;
+  /** `show` hides the entry from some who may open the screen. */
+  nav?: { icon: LucideIcon; order: number; show?: Allow };
+  /** Replaces the title in the breadcrumbs. */
+  crumb?: (params: Params) => string;
+  /** Needs no sign-in. Implies `bare`. */
+  public?: boolean;
+  /** Has no navigation. */
+  bare?: boolean;
+}
+
+export interface Slots {
+  /** Items of the user menu. */
+  userMenu?: Loader;
+  /** The content of the dialog that opens when the session has expired. */
+  signInAgain?: Loader<{ onDone: () => void }>;
+  /** A notice above every screen. */
+  banner?: Loader;
+}
+
+const features = Object.values(
+  import.meta.glob<{ default: Screen[]; slots?: Slots }>('../features/*/routes.tsx', {
+    eager: true,
+  }),
+);
+
+export const screens = features.flatMap((feature) => feature.default);
+
+const filled = <P extends object>(pick: (slots: Slots) => Loader<P> | undefined) =>
+  features.flatMap(({ slots }) => pick(slots ?? {}) ?? []).map((load) => lazy(load));
+
+export const userMenuSlots = filled((slots) => slots.userMenu);
+export const bannerSlots = filled((slots) => slots.banner);
+export const signInAgainSlots = filled((slots) => slots.signInAgain);
+
+/** Puts values into the parameters of a screen's path. */
+export const fill = (pattern: string, params: Params) =>
+  pattern.replace(/\$(\w+)/g, (_, name: string) => encode(params[name]));
+
+export const isWithin = (path: string, prefix: string) => `${path}/`.startsWith(`${prefix}/`);

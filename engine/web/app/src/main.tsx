@@ -1,0 +1,18 @@
+import './styles/index.css';
+
+import { QueryClientProvider } from '@tanstack/react-query';
+import { RouterProvider } from '@tanstack/react-router';
+import { createRoot } from 'react-dom/client';
+import { queryClient } from './api';
+import { router } from './app/router';
+import { startTheme } from './app/theme';
+import { preferredLanguage, setLanguage } from './i18n';
+
+startTheme();
+void setLanguage(preferredLanguage()).then(() => {
+  createRoot(document.getElementById('root') as HTMLElement).render(
+    <QueryClientProvider client={queryClient}>
+      <RouterProvider router={router} />
+    </QueryClientProvider>,
+  );
+});

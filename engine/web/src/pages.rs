@@ -1,0 +1,161 @@
+//! Serves the web application, which `app/` builds into `app/dist`.
+//!
+//! A release build embeds that folder. A development build reads it at each request, so that the
+//! pages can change without compiling the server; there `ESTAFETTE_PAGES` may name another folder.
+//!
+//! The name of an asset contains a hash of its content, so browsers keep it for ever. The start page
+//! answers for every URL of the application, and is never cached.
+
+use axum::body::Body;
+use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, Uri, header};
+use axum::response::{IntoResponse, Response};
+use std::borrow::Cow;
+
+const START_PAGE: &str = "index.html";
+/// The first segments of the paths that belong to the server, whether or not they exist.
+const RESERVED: [&str; 8] =
+    ["api", "assets", ".well-known", "autodiscover", "health", "mail", "metrics", "release"];
+const NOT_BUILT: &str = "The web pages are not built into this program. Build it with deploy/run, or \
+                         run deploy/pages before cargo build. The API is at /api/v1.\n";
+
+/// The pages load nothing from other sites, run no inline script or style, and cannot be framed.
+const SECURITY_HEADERS: [(&str, &str); 7] = [
+    (
+        "content-security-policy",
+        "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; \
+         base-uri 'none'; form-action 'self'; frame-ancestors 'none'",
+    ),
+    ("x-content-type-options", "nosniff"),
+    ("x-frame-options", "DENY"),
+    ("referrer-policy", "same-origin"),
+    ("cross-origin-opener-policy", "same-origin"),
+    ("cross-origin-resource-policy", "same-origin"),
+    ("permissions-policy", "camera=(), microphone=(), geolocation=()"),
+];
+
+#[derive(rust_embed::Embed)]
+#[folder = "app/dist"]
+#[allow_missing = true]
+struct Bundle;
+
+type Content = Cow<'static, [u8]>;
+
+/// Reads a file of the bundle. The caller has checked that the name stays inside the folder.
+fn read(name: &str) -> Option<Content> {
+    if cfg!(debug_assertions)
+        && let Some(folder) = std::env::var_os("ESTAFETTE_PAGES")
+    {
+        return std::fs::read(std::path::Path::new(&folder).join(name)).ok().map(Cow::Owned);
+    }
+    Bundle::get(name).map(|file| file.data)
+}
+
+/// Whether this program has the web pages.
+pub fn has_pages() -> bool {
+    read(START_PAGE).is_some()
+}
+
+/// Answers a request that no route has matched. Returns `None` if it is not for the application.
+pub fn page(method: &Method, uri: &Uri, headers: &HeaderMap) -> Option<Response> {
+    respond(method, uri.path(), headers, read)
+}
+
+fn respond(
+    method: &Method,
+    path: &str,
+    headers: &HeaderMap,
+    read: impl Fn(&str) -> Option<Content>,
+) -> Option<Response> {
+    if method != Method::GET && method != Method::HEAD {
+        return None;
+    }
+    let path = path.strip_prefix('/')?;
+    let mut response = if let Some(name) = path.strip_prefix("assets/") {
+        asset(name, accepts_gzip(headers), read)?
+    } else if RESERVED.contains(&path.split('/').next()?) {
+        return None;
+    } else if let Some(content) = read(START_PAGE) {
+        file(content, "text/html; charset=utf-8", "no-store")
+    } else {
+        (StatusCode::NOT_FOUND, NOT_BUILT).into_response()
+    };
+    for (name, value) in SECURITY_HEADERS {
+        response.headers_mut().insert(HeaderName::from_static(name), HeaderValue::from_static(value));
+    }
+    Some(response)
+}
+
+fn asset(name: &str, gzip: bool, read: impl Fn(&str) -> Option<Content>) -> Option<Response> {
+    if !name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte)) {
+        return None;
+    }
+    let media_type = match name.rsplit_once('.')?.1 {
+        "js" => "text/javascript; charset=utf-8",
+        "css" => "text/css; charset=utf-8",
+        "svg" => "image/svg+xml",
+        _ => return None,
+    };
+    let packed = if gzip { read(&format!("assets/{name}.gz")) } else { None };
+    let is_packed = packed.is_some();
+    let content = packed.or_else(|| read(&format!("assets/{name}")))?;
+    let mut response = file(content, media_type, "public, max-age=31536000, immutable");
+    response.headers_mut().insert(header::VARY, HeaderValue::from_static("accept-encoding"));
+    if is_packed {
+        response.headers_mut().insert(header::CONTENT_ENCODING, HeaderValue::from_static("gzip"));
+    }
+    Some(response)
+}
+
+fn file(content: Content, media_type: &'static str, caching: &'static str) -> Response {
+    ([(header::CONTENT_TYPE, media_type), (header::CACHE_CONTROL, caching)], Body::from(content))
+        .into_response()
+}
+
+/// Whether `Accept-Encoding` names gzip with a weight above zero (RFC 9110 §12.5.3).
+fn accepts_gzip(headers: &HeaderMap) -> bool {
+    let values = headers.get_all(header::ACCEPT_ENCODING).iter().filter_map(|value| value.to_str().ok());
+    values.flat_map(|value| value.split(',')).any(|coding| {
+        let (name, weight) = coding.split_once(';').unwrap_or((coding, "1"));
+        name.trim().eq_ignore_ascii_case("gzip") && weight.contains(|digit| ('1'..='9').contains(&digit))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn get(path: &str, encodings: &'static str) -> Option<Response> {
+        let headers = HeaderMap::from_iter([(header::ACCEPT_ENCODING, HeaderValue::from_static(encodings))]);
+        respond(&Method::GET, path, &headers, |name| (!name.contains("gone")).then_some(Cow::Borrowed(b"x")))
+    }
+
+    #[test]
+    fn the_start_page_answers_for_the_application_only() {
+        for path in ["/", "/domains/example.org/accounts", "/apiary"] {
+            let response = get(path, "").unwrap();
+            assert_eq!(response.headers()[header::CACHE_CONTROL], "no-store", "{path}");
+            assert!(response.headers().contains_key(header::CONTENT_SECURITY_POLICY));
+        }
+        for path in ["/api", "/api/v2/x", "/.well-known/x", "/assets/gone.js", "/assets/../a.js", "/assets/a"]
+        {
+            assert!(get(path, "gzip").is_none(), "{path}");
+        }
+        assert!(respond(&Method::POST, "/", &HeaderMap::new(), |_| None).is_none());
+    }
+
+    #[test]
+    fn assets_are_compressed_for_those_who_accept_it() {
+        for (encodings, packed) in
+            [("br, GZIP", true), ("gzip;q=0.5", true), ("gzip; q=0.0", false), ("br", false)]
+        {
+            let response = get("/assets/index-Ab_1.js", encodings).unwrap();
+            assert_eq!(response.headers().contains_key(header::CONTENT_ENCODING), packed, "{encodings}");
+        }
+    }
+
+    #[test]
+    fn a_program_without_pages_says_so() {
+        let response = respond(&Method::GET, "/", &HeaderMap::new(), |_| None).unwrap();
+        assert_eq!(response.status(), StatusCode::NOT_FOUND);
+    }
+}
