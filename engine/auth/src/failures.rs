@@ -7,6 +7,7 @@
 //! Format 1 counted by address alone. Its commands and rows are read as [`Subject::Unspecified`].
 
 use crate::limits::{Pair, Selection, Subject, Tally};
+use crate::totp::UsedCodes;
 use bytes::Bytes;
 use estafette_raft::{Context, Machine, MachineError};
 use estafette_storage::{BlobHash, Direction, Family, Key, Read, Transaction};
@@ -45,6 +46,8 @@ pub(crate) enum FailureCommand {
     },
     /// Deletes counters, which lifts the blocks that rest on them.
     Reset(Selection),
+    /// Uses the TOTP code of one generator and time step. The response says whether it was unused.
+    UseCode { step: u64, generator: [u8; 16] },
 }
 
 impl FailureCommand {
@@ -86,10 +89,11 @@ impl FailureView {
     }
 }
 
-/// The state machine of the failure counters.
+/// The state machine of the failure counters and of the used TOTP codes.
 #[derive(Default)]
 pub struct FailureMachine {
     view: FailureView,
+    codes: UsedCodes,
 }
 
 impl FailureMachine {
@@ -161,6 +165,9 @@ impl Machine for FailureMachine {
             FailureCommand::Add { window_ms, failures } => {
                 add(&mut windows, context.time_ms / window_ms.max(1), failures, tx);
             }
+            FailureCommand::UseCode { step, generator } => {
+                return Ok(self.codes.record(context.time_ms, step, &generator, tx));
+            }
             FailureCommand::Reset(selection) => {
                 for (window, tally) in windows.iter_mut() {
                     for pair in tally.remove(selection) {
@@ -173,7 +180,10 @@ impl Machine for FailureMachine {
     }
 
     fn ranges(&self) -> Vec<(Family, Range<Vec<u8>>)> {
-        vec![(Family::SharedState, Key::new().u8(LOGIN_FAILURES).range())]
+        vec![
+            (Family::SharedState, Key::new().u8(LOGIN_FAILURES).range()),
+            (Family::SharedState, UsedCodes::range()),
+        ]
     }
 
     fn load(&mut self, rows: &dyn Read) -> Result<(), MachineError> {
@@ -187,6 +197,7 @@ impl Machine for FailureMachine {
             windows.entry(window).or_default().add(pair, count);
         }
         *self.view.0.write() = windows;
+        self.codes = UsedCodes::load(rows)?;
         Ok(())
     }
 }

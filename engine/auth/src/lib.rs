@@ -13,20 +13,25 @@
 //! The [`SessionRegistry`] ends a session as soon as its login would no longer succeed.
 #![forbid(unsafe_code)]
 
+mod app_passwords;
 mod cache;
 mod failures;
 mod limits;
+pub mod secrets;
 mod sessions;
 mod settings;
 #[cfg(test)]
 mod tests;
+pub mod totp;
 
+pub use app_passwords::Proof;
 pub use cache::CredentialCache;
 pub use failures::{FailureMachine, FailureView};
 pub use limits::{Block, SITE_PREFIX_BITS, Subject};
 pub use sessions::{Purpose, SessionInfo, SessionLogin, SessionRegistry, revocation};
 pub use settings::Settings;
 
+use app_passwords::{RECORD_INTERVAL, WEB_LISTENER, password_login};
 use arc_swap::ArcSwap;
 use cache::Credential;
 use estafette_directory::password::{HashError, Hasher, Parameters};
@@ -40,6 +45,7 @@ use failures::{FailureCommand, Failures};
 use limits::{Counts, Pair, Selection, Tally};
 use parking_lot::Mutex;
 use quick_cache::sync::Cache;
+use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -82,6 +88,8 @@ pub struct Authenticator {
     /// The pairs with a successful login on this node since it started.
     familiar: Cache<Pair, ()>,
     sessions: Arc<SessionRegistry>,
+    /// The uses of app passwords that are not in the directory yet.
+    used_app_passwords: Mutex<BTreeSet<(AccountId, u32)>>,
     config: ArcSwap<Settings>,
     peers: Arc<Peers>,
     shared_state: Group,
@@ -143,6 +151,7 @@ impl Authenticator {
             pending: Mutex::default(),
             familiar: Cache::new(FAMILIAR_MAX),
             sessions,
+            used_app_passwords: Mutex::default(),
             config: ArcSwap::from_pointee(config.clone()),
             peers,
             shared_state,
@@ -159,8 +168,15 @@ impl Authenticator {
         self.config.load_full()
     }
 
-    /// Starts replicating failed logins and expiring cached credentials.
+    /// Starts replicating failed logins and uses of app passwords, and expiring cached credentials.
     pub fn start(self: &Arc<Self>, tasks: &mut JoinSet<()>) {
+        let recording = Arc::clone(self);
+        tasks.spawn(async move {
+            loop {
+                tokio::time::sleep(RECORD_INTERVAL).await;
+                recording.record_uses().await;
+            }
+        });
         let (replicating, cache) = (Arc::clone(self), Arc::clone(&self.verified));
         tasks.spawn(async move {
             loop {
@@ -282,10 +298,39 @@ impl Authenticator {
     /// `listener` names the listener in metrics and in the log. After a successful login, the
     /// `login` field of the current span holds the user name.
     pub async fn login(&self, listener: &'static str, name: &str, password: &str, client: IpAddr) -> Outcome {
-        let admit = |directory: &Directory, account: &Arc<Account>| {
-            revocation(directory, account, Purpose::Other).map_or(Ok(()), Err)
+        self.login_once(listener, name, password, client).await.0
+    }
+
+    /// Checks the first step of a web sign-in as [`Authenticator::login`] does. Only the account's
+    /// own password is accepted, and the caller must then ask for the second factor, if there is one.
+    pub async fn login_web(&self, name: &str, password: &str, client: IpAddr) -> Outcome {
+        self.login(WEB_LISTENER, name, password, client).await
+    }
+
+    /// Checks HTTP Basic credentials as [`Authenticator::login`] does, and also returns which
+    /// credential an accepted login has presented.
+    pub async fn login_basic(&self, name: &str, password: &str, client: IpAddr) -> (Outcome, Proof) {
+        self.login_once("http", name, password, client).await
+    }
+
+    async fn login_once(
+        &self,
+        listener: &'static str,
+        name: &str,
+        password: &str,
+        client: IpAddr,
+    ) -> (Outcome, Proof) {
+        let admit = |directory: &Directory, account: &Arc<Account>, proof: Proof| {
+            let of_proof = proof.revocation(directory, account.id).filter(|_| listener != WEB_LISTENER);
+            revocation(directory, account, Purpose::Other).or(of_proof).map_or(Ok(()), Err)
         };
         self.attempt(listener, Credentials { authzid: "", authcid: name, password }, client, admit).await
+    }
+
+    /// Whether `password` is the account's own password. The caller must limit the rate of attempts.
+    pub async fn verify_password(&self, account: &Arc<Account>, password: &str) -> bool {
+        let Ok(_permit) = self.hash_permits.acquire().await else { return false };
+        self.verify(Some(&Login { account: Arc::clone(account), block: None }), password).await
     }
 
     /// Checks a login as [`Authenticator::login`] does, and registers the session if it succeeds.
@@ -297,10 +342,10 @@ impl Authenticator {
         peer: &Peer,
         credentials: Credentials<'_>,
     ) -> Outcome {
-        let admit = |directory: &Directory, account: &Arc<Account>| {
-            session.register(directory, account, listener, peer)
+        let admit = |directory: &Directory, account: &Arc<Account>, proof| {
+            session.register(directory, account, proof, listener, peer)
         };
-        self.attempt(listener, credentials, peer.remote.ip(), admit).await
+        self.attempt(listener, credentials, peer.remote.ip(), admit).await.0
     }
 
     /// `admit` has the last word on a correct password, under the directory's read lock, because
@@ -310,18 +355,18 @@ impl Authenticator {
         listener: &'static str,
         Credentials { authzid, authcid, password }: Credentials<'_>,
         client: IpAddr,
-        admit: impl FnOnce(&Directory, &Arc<Account>) -> Result<(), Revocation>,
-    ) -> Outcome {
+        admit: impl FnOnce(&Directory, &Arc<Account>, Proof) -> Result<(), Revocation>,
+    ) -> (Outcome, Proof) {
         let subject = Subject::of(authcid, self.peers.directory().read().login(authcid).as_ref());
         let pair =
             (!self.settings().exempt_networks.contain(client)).then(|| (client_network(client), subject));
         let before = self.counts(pair);
-        let mut outcome = match self.is_blocked(pair, before) {
-            true => Outcome::RateLimited,
-            false => self.check(authcid, password, pair).await,
+        let (mut outcome, proof) = match self.is_blocked(pair, before) {
+            true => (Outcome::RateLimited, Proof::Password),
+            false => self.check_any(listener, authcid, password, pair).await,
         };
         if let Outcome::Accepted(account) = outcome {
-            outcome = self.authorize(account, authzid, admit);
+            outcome = self.authorize(account, authzid, |directory, account| admit(directory, account, proof));
             match (&outcome, pair) {
                 (Outcome::Accepted(_), Some(pair)) if self.familiar.get(&pair).is_none() => {
                     self.familiar.insert(pair, ())
@@ -334,7 +379,7 @@ impl Authenticator {
         if matches!(outcome, Outcome::InvalidCredentials | Outcome::NotAuthorized | Outcome::RateLimited) {
             tokio::time::sleep(self.delay(before.failures.max(before.subjects))).await;
         }
-        outcome
+        (outcome, proof)
     }
 
     fn authorize(
@@ -364,11 +409,34 @@ impl Authenticator {
         pair.is_some_and(|pair| counts.is_blocked(&self.settings(), self.familiar.peek(&pair).is_some()))
     }
 
-    async fn check(&self, name: &str, password: &str, pair: Option<Pair>) -> Outcome {
-        let (login, credential) = self.look_up(name, password);
+    /// Checks `password` as an app password, and then as the account's own.
+    async fn check_any(
+        &self,
+        listener: &str,
+        name: &str,
+        password: &str,
+        pair: Option<Pair>,
+    ) -> (Outcome, Proof) {
+        let mut found = self.app_login(listener, name, password);
+        if found.is_none() {
+            let outcome = self.check(listener, name, password, pair).await;
+            if !matches!(outcome, Outcome::InvalidCredentials) {
+                return (outcome, Proof::Password);
+            }
+            // The failed check has passed a read barrier, which may have brought a new app password.
+            found = self.app_login(listener, name, password).inspect(|_| self.retract_failure(pair));
+        }
+        let (login, proof) = found.unzip();
+        (outcome_of_correct_password(login), proof.unwrap_or(Proof::Password))
+    }
+
+    async fn check(&self, listener: &str, name: &str, password: &str, pair: Option<Pair>) -> Outcome {
+        let (login, credential) = self.look_up(listener, name, password);
         if self.verified.contains(&credential, Instant::now()) {
             self.verified.count(true);
-            return self.recheck(name, password, login.clone(), outcome_of_correct_password(login)).await;
+            return self
+                .recheck(listener, name, password, login.clone(), outcome_of_correct_password(login))
+                .await;
         }
         let Ok(permit) = self.hash_permits.acquire().await else { return Outcome::InvalidCredentials };
         // Other logins may have failed during the wait for the permit.
@@ -376,7 +444,7 @@ impl Authenticator {
             return Outcome::RateLimited;
         }
         // Clients often open several connections at once, so the credential may be cached by now.
-        let (login, credential) = self.look_up(name, password);
+        let (login, credential) = self.look_up(listener, name, password);
         let known = self.verified.contains(&credential, Instant::now());
         self.verified.count(known);
         let outcome = match known {
@@ -388,7 +456,7 @@ impl Authenticator {
             self.record_failure(pair);
         }
         drop(permit);
-        let outcome = self.recheck(name, password, login, outcome).await;
+        let outcome = self.recheck(listener, name, password, login, outcome).await;
         if wrong && !matches!(outcome, Outcome::InvalidCredentials) {
             self.retract_failure(pair);
         }
@@ -397,7 +465,14 @@ impl Authenticator {
 
     /// Repeats a failed check after a read barrier on the directory, because the local replica may
     /// lag. The password is hashed again only if the account has changed.
-    async fn recheck(&self, name: &str, password: &str, before: Option<Login>, first: Outcome) -> Outcome {
+    async fn recheck(
+        &self,
+        listener: &str,
+        name: &str,
+        password: &str,
+        before: Option<Login>,
+        first: Outcome,
+    ) -> Outcome {
         if matches!(first, Outcome::Accepted(_)) {
             return first;
         }
@@ -405,7 +480,7 @@ impl Authenticator {
             tracing::warn!(%error, "login deferred: cannot confirm that the directory is current");
             return Outcome::Unavailable;
         }
-        let (login, credential) = self.look_up(name, password);
+        let (login, credential) = self.look_up(listener, name, password);
         let facts = |login: &Option<Login>| {
             login.as_ref().map(|login| (login.account.id, login.password_hash().cloned(), login.block))
         };
@@ -433,8 +508,8 @@ impl Authenticator {
     }
 
     /// Looks up a login name in the directory, and computes the cache key of the attempt.
-    fn look_up(&self, name: &str, password: &str) -> (Option<Login>, Credential) {
-        let login = self.peers.directory().read().login(name);
+    fn look_up(&self, listener: &str, name: &str, password: &str) -> (Option<Login>, Credential) {
+        let login = password_login(&self.peers.directory().read(), listener, name);
         let credential = self.verified.credential(login.as_ref(), password);
         (login, credential)
     }

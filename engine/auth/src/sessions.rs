@@ -7,7 +7,8 @@
 //! registered under the directory's read lock. A concurrent change therefore either precedes the
 //! check, or finds the session. The directory is always locked before the registry.
 
-use estafette_directory::{Account, Change, Directory, LoginBlock, Observer};
+use crate::Proof;
+use estafette_directory::{Account, Change, CredentialChange, Directory, LoginBlock, Observer};
 use estafette_reactor::{Peer, Revocation, RevocationSignal, SessionId};
 use estafette_storage::now_ms;
 use estafette_types::AccountId;
@@ -48,6 +49,7 @@ pub struct SessionInfo {
 struct Entry {
     info: SessionInfo,
     purpose: Purpose,
+    proof: Proof,
     signal: Arc<RevocationSignal>,
 }
 
@@ -111,7 +113,10 @@ impl SessionRegistry {
     }
 
     fn revoke_invalid(&self, directory: &Directory, account: Option<AccountId>) {
-        self.revoke(account, |entry| revocation(directory, &entry.info.account, entry.purpose));
+        self.revoke(account, |Entry { info, purpose, proof, .. }| {
+            revocation(directory, &info.account, *purpose)
+                .or_else(|| proof.revocation(directory, info.account.id))
+        });
     }
 }
 
@@ -122,6 +127,9 @@ impl Observer for SessionRegistry {
             | Change::ChangeAccount { account, .. }
             | Change::SetServices { account, .. }
             | Change::DeleteAccount { account } => self.revoke_invalid(directory, Some(*account)),
+            Change::Credential(CredentialChange::Account(account, _)) => {
+                self.revoke_invalid(directory, Some(*account))
+            }
             Change::ChangeDomain { change, .. } if change.suspended != Some(true) => {}
             Change::ChangeDomain { .. } | Change::DeleteDomain { .. } => self.revoke_invalid(directory, None),
             _ => {}
@@ -165,17 +173,23 @@ impl SessionLogin {
         &mut self,
         directory: &Directory,
         account: &Arc<Account>,
+        proof: Proof,
         listener: &'static str,
         peer: &Peer,
     ) -> Result<(), Revocation> {
         self.log_out();
-        if let Some(reason) = revocation(directory, account, self.purpose) {
+        if let Some(reason) =
+            revocation(directory, account, self.purpose).or_else(|| proof.revocation(directory, account.id))
+        {
             return Err(reason);
         }
         let (key, account) = ((account.id, peer.session.0), Arc::clone(account));
         let info =
             SessionInfo { id: peer.session, account, listener, client: peer.remote, login_ms: now_ms() };
-        self.registry.0.lock().insert(key, Entry { info, purpose: self.purpose, signal: self.signal() });
+        self.registry
+            .0
+            .lock()
+            .insert(key, Entry { info, purpose: self.purpose, proof, signal: self.signal() });
         self.key = Some(key);
         Ok(())
     }

@@ -6,6 +6,7 @@
 
 use crate::certificates::CertificateChange;
 use crate::cluster::{AuthorityKey, Migration, NodeState};
+use crate::credentials::CredentialChange;
 use crate::dkim::DkimChange;
 use crate::filter::{FilterChange, FilterScope};
 use crate::model::{
@@ -388,6 +389,8 @@ pub enum Change {
     Srs(SrsChange),
     /// Changes a TLS certificate, or the state of its issuance.
     Certificate(CertificateChange),
+    /// Changes a second factor, an app password, a recovery address or a single-use link.
+    Credential(CredentialChange),
 }
 
 /// The arguments of [`Change::InitCluster`].
@@ -575,6 +578,7 @@ impl Change {
     pub fn code(&self) -> &'static str {
         match self {
             Change::Certificate(change) => change.code(),
+            Change::Credential(change) => change.code(),
             Change::CreatePlan(_) => "plan.create",
             Change::ChangePlan { .. } => "plan.change",
             Change::DeletePlan { .. } => "plan.delete",

@@ -30,6 +30,7 @@ mod audit;
 mod certificates;
 mod cluster;
 mod command;
+mod credentials;
 mod decide;
 mod dkim;
 mod encoding;
@@ -66,6 +67,10 @@ pub use cluster::{
 pub use command::{
     AccountChange, Actor, Administrator, Applied, At, Change, Command, DomainChange, NewAccount, NewAlias,
     NewCluster, NewDomain, NodeChange, Origin, QuotaChoice, Removed, Reply,
+};
+pub use credentials::{
+    APP_PASSWORDS_MAX, AccountCredentials, AppPassword, AppProtocol, CredentialChange, CredentialEdit,
+    CredentialRefusal, Digest, LinkPurpose, RESET_LINKS_MAX, SecondFactor, SingleUseLink, TotpSecret,
 };
 pub use dkim::{DkimAlgorithm, DkimChange, DkimKey, DkimState, NewDkimKey, SigningSecret};
 pub use error::Error;

@@ -15,6 +15,8 @@ use unicode_normalization::UnicodeNormalization;
 
 /// The minimum length of a password, in characters.
 pub const PASSWORD_MIN_CHARS: usize = 8;
+/// The length in characters from which a password needs neither a letter nor a digit.
+pub const PASSPHRASE_MIN_CHARS: usize = 15;
 /// The maximum length of a password, in bytes.
 pub const PASSWORD_MAX_BYTES: usize = 256;
 /// The length of a generated password, which gives about 95 bits of entropy.
@@ -25,6 +27,14 @@ const RANDOM_ALPHABET: &[u8; 32] = b"abcdefghijkmnpqrstuvwxyz23456789";
 /// The number of pooled Argon2 buffers. Without a pool, the allocator would retain a buffer for
 /// every thread that ever verified a password.
 const POOLED_BUFFERS: usize = 2;
+/// Rows of the keyboard and of the alphabet, which make no passphrase.
+const SEQUENCES: [&str; 5] = [
+    "012345678901234567890123456789012345678901234567890",
+    "abcdefghijklmnopqrstuvwxyz",
+    "qwertyuiopasdfghjklzxcvbnm",
+    "qwertzuiopasdfghjklyxcvbnm",
+    "azertyuiopqsdfghjklmwxcvbn",
+];
 const COMMON: &str = include_str!("../data/common-passwords.txt");
 
 /// An Argon2id hash in PHC string format. `Debug` does not reveal it.
@@ -67,11 +77,11 @@ pub enum PasswordProblem {
     /// Longer than [`PASSWORD_MAX_BYTES`].
     #[error("the password must have at most 256 bytes")]
     TooLong,
-    /// Contains no letter.
-    #[error("the password must contain at least one letter")]
+    /// Contains no letter, and is shorter than [`PASSPHRASE_MIN_CHARS`].
+    #[error("the password must contain at least one letter, or have at least 15 characters")]
     NoLetter,
-    /// Contains no digit.
-    #[error("the password must contain at least one digit")]
+    /// Contains no digit, and is shorter than [`PASSPHRASE_MIN_CHARS`].
+    #[error("the password must contain at least one digit, or have at least 15 characters")]
     NoDigit,
     /// Contains a control character.
     #[error("the password must not contain control characters")]
@@ -82,6 +92,9 @@ pub enum PasswordProblem {
     /// Is on the list of common passwords.
     #[error("the password is too common; choose another one")]
     Common,
+    /// A passphrase that repeats a few characters or a common password, or follows the keyboard.
+    #[error("the password must not be a repetition or a sequence of keys")]
+    Predictable,
 }
 
 impl PasswordProblem {
@@ -95,6 +108,7 @@ impl PasswordProblem {
             PasswordProblem::Control => "password-control-character",
             PasswordProblem::IsUsername => "password-is-username",
             PasswordProblem::Common => "password-common",
+            PasswordProblem::Predictable => "password-predictable",
         }
     }
 }
@@ -127,13 +141,26 @@ pub fn check_rules(
     if COMMON.lines().any(|line| line == lower) {
         return Err(PasswordProblem::Common);
     }
-    if !password.chars().any(char::is_alphabetic) {
-        return Err(PasswordProblem::NoLetter);
+    let has_letter = password.chars().any(char::is_alphabetic);
+    if has_letter && password.chars().any(char::is_numeric) {
+        return Ok(());
     }
-    if !password.chars().any(char::is_numeric) {
-        return Err(PasswordProblem::NoDigit);
+    if password.chars().count() < PASSPHRASE_MIN_CHARS {
+        return Err(if has_letter { PasswordProblem::NoDigit } else { PasswordProblem::NoLetter });
     }
-    Ok(())
+    if is_predictable(&lower) { Err(PasswordProblem::Predictable) } else { Ok(()) }
+}
+
+/// Whether a passphrase in lower case owes its length to a repetition or to a sequence of keys.
+fn is_predictable(passphrase: &str) -> bool {
+    let text: String = passphrase.split_whitespace().collect();
+    let chars: Vec<char> = text.chars().collect();
+    let repeats =
+        |period: usize| chars.iter().zip(chars.iter().skip(period)).all(|(one, other)| one == other);
+    let reversed: String = chars.iter().rev().collect();
+    (1..PASSWORD_MIN_CHARS).any(repeats)
+        || COMMON.lines().any(|common| text.starts_with(common) && repeats(common.chars().count()))
+        || SEQUENCES.iter().any(|sequence| sequence.contains(&text) || sequence.contains(&reversed))
 }
 
 /// Normalizes a password (RFC 8265 §4.2): maps spaces to ASCII space, then applies NFC.
@@ -320,6 +347,26 @@ mod tests {
         assert_eq!(check("Password1"), Err(PasswordProblem::Common));
         assert_eq!(check("kilo7\u{0}bravo"), Err(PasswordProblem::Control));
         assert_eq!(check(&"a1".repeat(129)), Err(PasswordProblem::TooLong));
+    }
+
+    #[test]
+    fn a_passphrase_needs_no_digit_unless_it_is_predictable() {
+        let check = |text: &str| check_rules(text, None, &[]);
+        assert_eq!(check("violet otter on a ladder"), Ok(()));
+        assert_eq!(
+            (check("violetotterland"), check("violetotterlan")),
+            (Ok(()), Err(PasswordProblem::NoDigit))
+        );
+        assert_eq!(check("8675309-555-20417"), Ok(()));
+        for text in [
+            "aaaaaaaaaaaaaaaa",
+            "mail mail mail mail",
+            "PasswordPassword",
+            "987654321098765",
+            &" ".repeat(20),
+        ] {
+            assert_eq!(check(text), Err(PasswordProblem::Predictable), "{text}");
+        }
     }
 
     #[test]

@@ -2,6 +2,7 @@
 //!
 //! Refusals are stored as responses of log entries, so new variants go at the end.
 
+use crate::credentials::CredentialRefusal;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
@@ -300,6 +301,9 @@ pub enum Refusal {
     /// The selector is not valid in the DNS.
     #[error("a selector consists of letters, digits, '-', '_' and '.', and must fit into a DNS name")]
     InvalidSelector,
+    /// A change of credentials was refused.
+    #[error("{0}")]
+    Credential(CredentialRefusal),
 }
 
 impl Refusal {
@@ -336,6 +340,7 @@ impl Refusal {
             Refusal::NoMailbox => "no-mailbox",
             Refusal::ShardInUse { .. } => "shard-in-use",
             Refusal::PasswordHash => "password-hash",
+            Refusal::Credential(refusal) => refusal.code(),
             Refusal::NotAllowed => "not-allowed",
             Refusal::Exhausted => "exhausted",
             Refusal::IsCluster => "already-clustered",
@@ -373,6 +378,7 @@ impl Refusal {
                 | Refusal::UnknownAlias
                 | Refusal::UnknownResponder { .. }
                 | Refusal::UnknownGrant { .. }
+                | Refusal::Credential(CredentialRefusal::UnknownAppPassword)
                 | Refusal::UnknownDkimKey { .. }
                 | Refusal::UnknownNode { .. }
                 | Refusal::UnknownToken

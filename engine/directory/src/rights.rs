@@ -60,6 +60,9 @@ impl Directory {
         if self.block(account).is_some() {
             return Err(Refusal::NotAllowed);
         }
+        if let Change::Credential(change) = change {
+            return self.allowed_credential(actor, change);
+        }
         let own = account_of(change) == Some(actor);
         let allowed = match account.role {
             Role::Operator => true,
@@ -136,6 +139,7 @@ fn account_of(change: &Change) -> Option<AccountId> {
         | Change::HoldSending { account, .. }
         | Change::ReleaseSending { account }
         | Change::ChangeMembers { group: account, .. } => Some(*account),
+        Change::Credential(change) => change.account(),
         _ => None,
     }
 }

@@ -7,6 +7,7 @@
 use crate::audit::AuditEntry;
 use crate::certificates::{CertificateKey, CertificateRecord};
 use crate::cluster::{Cluster, ClusterNode, FormerNode, JoinToken, Migration, Placement};
+use crate::credentials::{AccountCredentials, ClusterCredentials};
 use crate::dkim::DkimRecord;
 use crate::encoding::{decode, encode};
 use crate::error::Error;
@@ -92,6 +93,8 @@ enum Kind {
     Dkim = 25,
     Srs = 26,
     Certificate = 30,
+    Credentials = 31,
+    ClusterCredentials = 32,
 }
 
 impl Kind {
@@ -100,6 +103,8 @@ impl Kind {
         let mail = [Counters, Settings, Shards, Plan, Prefix, Domain, DomainAlias, Account, Alias, Audit];
         let cluster = [
             Certificate,
+            Credentials,
+            ClusterCredentials,
             Cluster,
             Node,
             FormerNode,
@@ -136,6 +141,8 @@ pub(crate) enum Record {
     Account(Account),
     Alias(Alias),
     Certificate(CertificateRecord),
+    Credentials(AccountId, AccountCredentials),
+    ClusterCredentials(ClusterCredentials),
     Cluster(Cluster),
     Node(ClusterNode),
     FormerNode(FormerNode),
@@ -174,6 +181,7 @@ pub(crate) enum RecordName {
     Account(AccountId),
     Alias(AliasId),
     Certificate(CertificateKey),
+    Credentials(AccountId),
     Node(NodeId),
     JoinToken([u8; 32]),
     Placement(ShardId),
@@ -195,6 +203,7 @@ impl RecordName {
             RecordName::Account(id) => Kind::Account.key(&id.0.to_be_bytes()),
             RecordName::Alias(id) => Kind::Alias.key(&id.0.to_be_bytes()),
             RecordName::Certificate(key) => Kind::Certificate.key(&key.bytes()),
+            RecordName::Credentials(id) => Kind::Credentials.key(&id.0.to_be_bytes()),
             RecordName::Node(id) => Kind::Node.key(&id.0.to_be_bytes()),
             RecordName::JoinToken(secret_hash) => Kind::JoinToken.key(secret_hash),
             RecordName::Placement(shard) => Kind::Placement.key(&shard.0.to_be_bytes()),
@@ -217,6 +226,7 @@ impl RecordName {
 
 impl Record {
     /// Encodes the record as a key and a value.
+    #[allow(clippy::too_many_lines, reason = "one arm for each kind")]
     pub(crate) fn row(&self) -> Result<(Vec<u8>, Vec<u8>), Error> {
         Ok(match self {
             Record::Counters(r) => (Kind::Counters.key(&[]), encode(ROW_VERSION, "the row of counters", r)?),
@@ -235,6 +245,12 @@ impl Record {
             Record::Alias(r) => (RecordName::Alias(r.id).key(), encode(ROW_VERSION, "an alias", r)?),
             Record::Certificate(r) => {
                 (RecordName::Certificate(r.key()).key(), encode(ROW_VERSION, "a certificate", r)?)
+            }
+            Record::Credentials(id, r) => {
+                (RecordName::Credentials(*id).key(), encode(ROW_VERSION, "credentials", &(id, r))?)
+            }
+            Record::ClusterCredentials(r) => {
+                (Kind::ClusterCredentials.key(&[]), encode(ROW_VERSION, "credentials", r)?)
             }
             Record::Cluster(r) => (Kind::Cluster.key(&[]), encode(ROW_VERSION, "the row of the cluster", r)?),
             Record::Node(r) => (RecordName::Node(r.id).key(), encode(ROW_VERSION, "a node", r)?),
@@ -302,6 +318,12 @@ impl Record {
             Kind::Srs => Record::Srs(decode(ROW_VERSION, "the SRS settings", value)?),
             Kind::Audit => return Ok(None),
             Kind::Certificate => Record::Certificate(decode(ROW_VERSION, "a certificate", value)?),
+            Kind::Credentials => {
+                decode(ROW_VERSION, "credentials", value).map(|(id, r)| Record::Credentials(id, r))?
+            }
+            Kind::ClusterCredentials => {
+                Record::ClusterCredentials(decode(ROW_VERSION, "credentials", value)?)
+            }
             Kind::Cluster => Record::Cluster(decode(ROW_VERSION, "the row of the cluster", value)?),
             Kind::Node => Record::Node(decode(ROW_VERSION, "a node", value)?),
             Kind::FormerNode => Record::FormerNode(decode(ROW_VERSION, "a former node", value)?),

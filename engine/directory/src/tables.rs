@@ -5,6 +5,7 @@
 
 use crate::certificates::CertificateTables;
 use crate::cluster::ClusterTables;
+use crate::credentials::CredentialTables;
 use crate::dkim::{DkimKey, DkimRecord};
 use crate::error::Error;
 use crate::filter::{FilterPolicy, FilterRecord, FilterScope};
@@ -42,6 +43,7 @@ pub struct Directory {
     pub(crate) shard_load: BTreeMap<ShardId, u64>,
     pub(crate) certificates: CertificateTables,
     pub(crate) cluster: ClusterTables,
+    pub(crate) credentials: CredentialTables,
     pub(crate) dkim: HashMap<Domain, Vec<DkimKey>>,
     pub(crate) srs: SrsSettings,
     pub(crate) filters: BTreeMap<FilterScope, Arc<FilterPolicy>>,
@@ -229,6 +231,8 @@ impl Directory {
             Record::Dkim(DkimRecord { name, keys }) => drop(self.dkim.insert(name, keys)),
             Record::Srs(srs) => self.srs = srs,
             Record::Certificate(record) => self.certificates.set(record),
+            Record::Credentials(id, all) => drop(self.credentials.accounts.insert(id, all)),
+            Record::ClusterCredentials(all) => self.credentials.cluster = all,
             Record::Cluster(cluster) => self.cluster.cluster = Some(cluster),
             Record::Node(node) => drop(self.cluster.nodes.insert(node.id, node)),
             Record::FormerNode(node) => drop(self.cluster.former_nodes.insert(node.id, node)),
@@ -278,6 +282,7 @@ impl Directory {
             }
             RecordName::Dkim(name) => drop(self.dkim.remove(name)),
             RecordName::Certificate(key) => self.certificates.remove(key),
+            RecordName::Credentials(id) => drop(self.credentials.accounts.remove(id)),
             RecordName::Node(id) => drop(self.cluster.nodes.remove(id)),
             RecordName::JoinToken(secret_hash) => drop(self.cluster.tokens.remove(secret_hash)),
             RecordName::Placement(shard) => drop(self.cluster.placements.remove(shard)),

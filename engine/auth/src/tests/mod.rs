@@ -196,7 +196,7 @@ async fn the_cache_is_consulted_again_after_waiting_for_a_permit() {
     let mut waiting = pin!(auth.login("imap", NAME, RIGHT, from()));
     let mut context = Context::from_waker(Waker::noop());
     assert!(waiting.as_mut().poll(&mut context).is_pending());
-    let (_, credential) = auth.look_up(NAME, RIGHT);
+    let (_, credential) = auth.look_up("imap", NAME, RIGHT);
     auth.verified.insert(credential, Instant::now());
     drop(permit);
     let Poll::Ready(outcome) = waiting.poll(&mut context) else {

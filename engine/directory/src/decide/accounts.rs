@@ -82,6 +82,7 @@ impl Draft<'_> {
             return Err(Refusal::NameTaken { name: username.to_string() });
         }
         let id = self.next_account()?;
+        self.forget_setup_link();
         self.audit.object = username.to_string();
         self.put(Record::Account(Account {
             id,
@@ -222,6 +223,7 @@ impl Draft<'_> {
         let mut account = self.edit(id)?;
         account.password_hash = hash.cloned();
         account.password_ms = self.time_ms;
+        self.password_changed(&account);
         self.put(Record::Account(account));
         Ok(Reply::Done)
     }

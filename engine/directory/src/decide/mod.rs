@@ -8,6 +8,7 @@ mod accounts;
 mod aliases;
 mod certificates;
 mod cluster;
+mod credentials;
 mod domains;
 mod filters;
 mod limits;
@@ -79,6 +80,9 @@ impl Directory {
             }
         }
         if matches!(&command.change, Change::Certificate(change) if change.is_bookkeeping()) {
+            return Ok(Ok(reply));
+        }
+        if matches!(&command.change, Change::Credential(change) if change.is_bookkeeping()) {
             return Ok(Ok(reply));
         }
         let entry = AuditEntry {
@@ -176,6 +180,7 @@ impl Draft<'_> {
     fn change(&mut self, change: &Change) -> Result<Reply, Refusal> {
         match change {
             Change::Certificate(change) => self.change_certificate(change),
+            Change::Credential(change) => self.change_credential(change),
             Change::CreatePlan(fields) => self.create_plan(fields),
             Change::ChangePlan { plan, fields } => self.change_plan(*plan, fields),
             Change::DeletePlan { plan } => self.delete_plan(*plan),

@@ -153,6 +153,9 @@ impl Draft<'_> {
             if self.directory.filter_policy(FilterScope::Account(*id)).is_some() {
                 self.remove(RecordName::Filter(FilterScope::Account(*id)));
             }
+            if self.directory.credentials(*id).is_some() {
+                self.remove(RecordName::Credentials(*id));
+            }
             if self.directory.user_rules(*id).is_some() {
                 self.remove(RecordName::UserRules(*id));
             }

@@ -5,6 +5,7 @@ mod audit;
 mod certificates;
 mod cluster;
 mod cluster_properties;
+mod credentials;
 mod domains;
 mod encoding;
 mod fixtures;

@@ -1,0 +1,94 @@
+//! Logins with app passwords, and the record of their last use.
+//!
+//! Once an account has a second factor, its own password works only for the web sign-in. Elsewhere
+//! that password is treated exactly like a wrong one, so that no protocol confirms it.
+
+use crate::{Authenticator, secrets};
+use estafette_directory::{Account, AppProtocol, Change, CredentialChange, Directory, Login};
+use estafette_reactor::Revocation;
+use estafette_storage::now_ms;
+use estafette_types::AccountId;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// The name of the web sign-in in metrics and in the log.
+pub(crate) const WEB_LISTENER: &str = "web";
+/// The interval at which uses are batched into one change of the directory.
+pub(crate) const RECORD_INTERVAL: Duration = Duration::from_secs(2);
+/// A use is recorded only if the last recorded one is older than this.
+const USE_RESOLUTION_MS: u64 = 24 * 60 * 60 * 1000;
+/// The most uses in one batch. A further one is recorded at a later login.
+const BATCH_MAX: usize = 1_000;
+
+/// The credential that a login presented.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Proof {
+    /// The account's own password.
+    Password,
+    /// The app password with this ID.
+    AppPassword(u32),
+}
+
+impl Proof {
+    /// Returns why this credential no longer admits `account` to a mail protocol or to HTTP Basic
+    /// authentication, or `None` if it does. [`crate::revocation`] checks everything else.
+    pub fn revocation(self, directory: &Directory, account: AccountId) -> Option<Revocation> {
+        let valid = match self {
+            Proof::Password => !directory.has_second_factor(account),
+            Proof::AppPassword(id) => directory.app_passwords(account).iter().any(|known| known.id == id),
+        };
+        (!valid).then_some(Revocation::PasswordChanged)
+    }
+}
+
+/// The protocol of a listener, such as `imaps`; `None` for one that takes no app passwords.
+fn protocol(listener: &str) -> Option<AppProtocol> {
+    match listener {
+        "imap" | "imaps" => Some(AppProtocol::Imap),
+        "pop3" | "pop3s" => Some(AppProtocol::Pop3),
+        "submission" | "submissions" => Some(AppProtocol::Submission),
+        "http" => Some(AppProtocol::Http),
+        _ => None,
+    }
+}
+
+/// Looks up a login name. The account appears to have no password if `listener` must not accept it,
+/// which also keeps the attempt away from the credential cache.
+pub(crate) fn password_login(directory: &Directory, listener: &str, name: &str) -> Option<Login> {
+    let mut login = directory.login(name)?;
+    if listener != WEB_LISTENER && directory.has_second_factor(login.account.id) {
+        login.account = Arc::new(Account { password_hash: None, ..Account::clone(&login.account) });
+    }
+    Some(login)
+}
+
+impl Authenticator {
+    /// Returns the login and its proof if `password` is an app password that `listener` accepts.
+    pub(crate) fn app_login(&self, listener: &str, name: &str, password: &str) -> Option<(Login, Proof)> {
+        let (protocol, digest) = (protocol(listener)?, secrets::digest(password));
+        let directory = self.peers.directory().read();
+        let login = directory.login(name)?;
+        let mut all = directory.app_passwords(login.account.id).iter();
+        let found = all.find(|known| known.digest == digest && known.protocols.contains(&protocol))?;
+        if login.block.is_none() && now_ms().saturating_sub(found.used_ms) >= USE_RESOLUTION_MS {
+            let mut used = self.used_app_passwords.lock();
+            if used.len() < BATCH_MAX {
+                used.insert((login.account.id, found.id));
+            }
+        }
+        Some((login, Proof::AppPassword(found.id)))
+    }
+
+    /// Writes the pending uses to the directory. After an error, the next login repeats each use.
+    pub(crate) async fn record_uses(&self) {
+        let used: Vec<_> = std::mem::take(&mut *self.used_app_passwords.lock()).into_iter().collect();
+        if used.is_empty() {
+            return;
+        }
+        if let Err(error) =
+            self.peers.system_change(Change::Credential(CredentialChange::RecordUse(used))).await
+        {
+            tracing::warn!(%error, "cannot record the use of app passwords");
+        }
+    }
+}
