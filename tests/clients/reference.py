@@ -3,11 +3,13 @@
 - The settings come from deploy/estafette.example.toml. Tests in engine/server check that this file
   lists every setting with its default.
 - The command line and the manual page come from the program itself.
-- The API comes from the router and the handlers in engine/api, and from the types in
-  engine/api-types, with their doc comments.
+- The API comes from the program's OpenAPI document, which is derived from the annotations of the
+  handlers in engine/api and from the types in engine/api-types.
 """
 
 import collections
+import functools
+import json
 import os
 import pathlib
 import re
@@ -18,13 +20,9 @@ from nodes import PROGRAM
 
 ROOT = pathlib.Path(__file__).parents[2]
 UPDATE = "ESTAFETTE_UPDATE_DOCS=1 deploy/test client test_reference.py"
-API_PREFIX = "/api/v1"
+METHODS = ("get", "post", "put", "patch", "delete")
 
-# Consecutive doc comment lines, and the attributes after them.
-DOC = r"((?:^ *///.*\n)*)((?:^ *#\[.*\n)*)"
-SCALARS = {"String": "string", "bool": "boolean", "f64": "number"}
-
-Endpoint = collections.namedtuple("Endpoint", "method path module handler")
+Endpoint = collections.namedtuple("Endpoint", "method path operation")
 
 
 def marker(source):
@@ -97,75 +95,88 @@ def manual_page():
     return run("man")
 
 
+@functools.cache
+def openapi_text():
+    return run("openapi")
+
+
+def openapi():
+    return json.loads(openapi_text())
+
+
 def endpoints():
-    """Returns the endpoints of the router. Those in the function `router` itself have no prefix."""
-    source = (ROOT / "engine/api/src/lib.rs").read_text()
-    top = re.search(r"^pub\(crate\) fn router\(.*?^}", source, re.M | re.S)
-    routes = list(re.finditer(r'\.route\(\s*"([^"]+)",((?:\s*\.?\w+\(\w+::\w+\))+),?\s*\)', source))
-    assert len(routes) == source.count(".route("), "a route has a form that this generator cannot read"
-    return [Endpoint(method.upper(), ("" if top.start() < route.start() < top.end() else API_PREFIX) + route[1], *handler)
-            for route in routes for method, *handler in re.findall(r"(\w+)\((\w+)::(\w+)\)", route[2])]
+    """Returns the operations of the OpenAPI document, with their full paths."""
+    document = openapi()
+    return [Endpoint(method.upper(), item.get("servers", document["servers"])[0]["url"].rstrip("/") + path, item[method])
+            for path, item in document["paths"].items() for method in METHODS if method in item]
 
 
-def prose(doc):
-    """Converts a doc comment to one line of Markdown."""
-    text = " ".join(line.strip().removeprefix("///").strip() for line in doc.splitlines())
-    return re.sub(r"\[(`[^`]+`)\]", r"\1", " ".join(text.split()))
+def prose(*texts):
+    """Converts doc comments to one line of Markdown."""
+    return re.sub(r"\[(`[^`]+`)\](?!\()", r"\1", " ".join(" ".join(filter(None, texts)).split()))
 
 
-def type_name(rust):
-    """Describes the JSON form of a Rust type."""
-    rust = rust.replace("wire::", "")
-    if not (generic := re.fullmatch(r"(\w+)<(?:String, )?(.+)>", rust)):
-        if re.fullmatch(r"[iu](\d+|size)", rust):
-            return "integer"
-        return SCALARS.get(rust) or ("entry" if rust == "T" else f"[{rust}](#{rust.lower()})")
-    inner = type_name(generic[2])
-    if generic[1] == "Option":
-        return inner.removesuffix(" or null") + " or null"
-    return {"Vec": "array", "BTreeSet": "array", "BTreeMap": "map", "Page": "[Page](#page)"}[generic[1]] + f" of {inner}"
+def described(schema):
+    """Returns the description of a schema. That of an optional reference is inside `oneOf`."""
+    return prose(schema.get("description") or next(filter(None, (part.get("description") for part in schema.get("oneOf", []))), ""))
 
 
-def endpoint_row(endpoint):
-    module = ROOT / "engine/api/src" / endpoint.module
-    source = (module / "mod.rs" if module.is_dir() else module.with_suffix(".rs")).read_text()
-    found = re.search(DOC + rf"^pub\(super\) async fn {endpoint.handler}\(([^{{]*(?:\{{ \w+ \}}[^{{]*)?)\{{\n", source, re.M)
-    assert found and found[1], f"the handler {endpoint.module}::{endpoint.handler} has no doc comment"
-    arguments, _, result = found[3].partition("->")
-    labels = {"JsonBody": "body", "QueryParams": "query", "Form": "form"}
-    request = [f"{labels[kind]}: {type_name(name)}"
-               for kind, name in re.findall(rf"({'|'.join(labels)})<(wire::\w+)>", arguments)]
-    response = re.search(r"Json<(wire::\w+(?:<wire::\w+>)?)>", result)
-    return [f"`{endpoint.method} {endpoint.path}`", prose(found[1]), "; ".join(request),
-            type_name(response[1]) if response else ""]
+def type_name(schema):
+    """Describes the JSON form of a schema in a few words."""
+    if "$ref" in schema:
+        name = schema["$ref"].rpartition("/")[2]
+        entry = name.removeprefix("Page_")
+        return ("" if entry == name else "[page](#lists) of ") + f"[{entry}](#{entry.lower()})"
+    if choices := schema.get("oneOf") or schema.get("allOf"):
+        return " or ".join(sorted(map(type_name, choices), key=lambda name: name == "null"))
+    if "enum" in schema:
+        return ", ".join(f"`{value}`" for value in schema["enum"])
+    kinds = schema.get("type", "any")
+    names = {"array": lambda: f"array of {type_name(schema.get('items') or {})}",
+             "object": lambda: f"map of {type_name(values)}" if (values := schema.get("additionalProperties")) else "object"}
+    return " or ".join(names[kind]() if kind in names else kind for kind in ([kinds] if isinstance(kinds, str) else kinds))
 
 
-def wire_name(name, attributes):
-    renamed = re.search(r'rename = "(\w+)"', attributes)
-    return renamed[1] if renamed else name
+def content(holder):
+    """Describes the body of a request or a response."""
+    return " or ".join(type_name(media["schema"]) if kind == "application/json" else f"`{kind}`"
+                       for kind, media in holder.get("content", {}).items()) or "no body"
 
 
-def schema(doc, attributes, kind, name, body):
-    blocks = [f"### {name}", fill(prose(doc))]
-    if kind == "struct":
-        rows = [["(all its fields)" if "flatten" in options else f"`{wire_name(field, options)}`", type_name(rust), prose(text)]
-                for text, options, field, rust in re.findall(DOC + r"^ +pub (\w+): (.+),$", body, re.M)]
-        return blocks + ([table(["Field", "Type", "Description"], rows)] if rows else [])
-    rows = []
-    for text, _, variant, content in re.findall(DOC + r"^ +(\w+)(?:\((\w+)\))?,$", body, re.M):
-        value = re.sub(r"(?<!^)(?=[A-Z])", "-" if "kebab" in attributes else "_", variant).lower()
-        rows.append([type_name(content) if "untagged" in attributes else f"`{value}`", prose(text)])
-    if tagged := re.search(r'tag = "(\w+)", content = "(\w+)"', attributes):
-        blocks.append(f"An object with the value in the field `{tagged[1]}`, and any number in `{tagged[2]}`.")
-    return blocks + [table(["Value", "Description"], rows)]
+def endpoint_blocks(endpoint):
+    operation = endpoint.operation
+    facts = [f"- Request: {content(operation['requestBody'])}"] if "requestBody" in operation else []
+    facts += [f"- Response {status}: {content(response)}" for status, response in operation["responses"].items()
+              if status != "default"]
+    facts += ["- Needs no login."] if operation.get("security") == [{}] else []
+    rows = [[f"`{parameter['name']}`" + (" (required)" if parameter["required"] else ""), type_name(parameter["schema"]),
+             prose(parameter.get("description"))] for parameter in operation.get("parameters", []) if parameter["in"] == "query"]
+    return [f"### `{endpoint.method} {endpoint.path}`", fill(prose(operation.get("summary"), operation.get("description"))),
+            "\n".join(facts), *([table(["Query parameter", "Type", "Description"], rows)] if rows else [])]
 
 
-def schemas():
-    found = []
-    for path in (ROOT / "engine/api-types/src").glob("*.rs"):
-        items = re.findall(DOC + r"^pub (struct|enum) (\w+)(?:<T>)? \{((?:\n .*)*\n?)\}", path.read_text(), re.M)
-        found += [item for item in items if "Serialize" in item[1]]
-    return [block for item in sorted(found, key=lambda item: item[3]) for block in schema(*item)]
+def field_rows(schema):
+    if "$ref" in schema:
+        return [["(all its fields)", type_name(schema), described(schema)]]
+    return [row for part in schema.get("allOf", []) for row in field_rows(part)] + [
+        [f"`{name}`" + ("" if name in schema.get("required", []) else " (optional)"), type_name(field), described(field)]
+        for name, field in schema.get("properties", {}).items()]
+
+
+def choice_name(schema):
+    fields = [f"`{name}`: {type_name(field)}" for name, field in schema.get("properties", {}).items()]
+    return "an object with " + ", ".join(fields) if fields else type_name(schema)
+
+
+def schema_blocks(name, schema):
+    blocks = [f"### {name}", fill(prose(schema.get("description")))]
+    if rows := field_rows(schema):
+        blocks.append(table(["Field", "Type", "Description"], rows))
+    elif "oneOf" in schema:
+        blocks.append(table(["Value", "Description"], [[choice_name(part), described(part)] for part in schema["oneOf"]]))
+    elif "enum" in schema:
+        blocks.append(fill(f"One of {type_name(schema)}."))
+    return list(filter(None, blocks))
 
 
 def api():
@@ -173,16 +184,19 @@ def api():
     introduction = (ROOT / "docs/reference/api.md").read_text().split("<!-- Generated")[0].rstrip()
     groups = collections.defaultdict(list)
     for endpoint in endpoints():
-        groups[endpoint.path.removeprefix(API_PREFIX).split("/")[1]].append(endpoint_row(endpoint))
-    blocks = [introduction, marker("engine/api and engine/api-types"), "## Endpoints"]
-    for name, rows in sorted(groups.items()):
-        blocks += [f"### Endpoints under `/{name}`", table(["Endpoint", "Description", "Request", "Response"], rows)]
-    return page([*blocks, "## Types", *schemas()])
+        groups[endpoint.operation["tags"][0]] += endpoint_blocks(endpoint)
+    blocks = [introduction, marker("the OpenAPI document")]
+    for tag, group in sorted(groups.items()):
+        blocks += [f"## Endpoints: {tag.replace('-', ' ')}", *group]
+    schemas = sorted(openapi()["components"]["schemas"].items())
+    return page([*blocks, "## Types",
+                 *(block for name, schema in schemas if not name.startswith("Page_") for block in schema_blocks(name, schema))])
 
 
 PAGES = {
     "docs/reference/settings.md": settings,
     "docs/reference/cli.md": command_line,
     "docs/reference/api.md": api,
+    "docs/reference/openapi.json": openapi_text,
     "deploy/estafette.1": manual_page,
 }

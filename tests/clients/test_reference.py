@@ -8,7 +8,7 @@ import re
 import pytest
 
 import reference
-from api import UnixConnection
+from api import UnixConnection, network
 
 
 @pytest.mark.parametrize("name", reference.PAGES)
@@ -33,3 +33,26 @@ def test_the_server_routes_the_documented_endpoints(server):
         assert response.status == 405, path
         assert set(response.getheader("allow").split(",")) - {"HEAD"} == methods, path
         connection.close()
+
+
+def test_the_document_is_served_without_a_login(server):
+    assert network(server, None, "GET", "/api/v1/openapi.json") == (200, reference.openapi())
+
+
+def test_no_route_bypasses_the_document():
+    """`routes!` adds a handler to the router and to the document. These methods would add it to the router alone."""
+    for path in (reference.ROOT / "engine/api/src").rglob("*.rs"):
+        assert not re.search(r"\.(route|route_service|nest_service)\(", path.read_text()), path
+
+
+def test_the_document_is_complete():
+    document, endpoints = reference.openapi(), reference.endpoints()
+    referenced = set(re.findall(r'"#/components/schemas/([^"]+)"', reference.openapi_text()))
+    assert referenced <= document["components"]["schemas"].keys(), "an enum in a query needs #[param(inline)]"
+    identifiers = collections.Counter(endpoint.operation["operationId"] for endpoint in endpoints)
+    assert [name for name, count in identifiers.items() if count > 1] == []
+    for method, path, operation in endpoints:
+        assert operation.get("summary") and operation.get("tags"), (method, path)
+        assert any(status[0] in "23" for status in operation["responses"]), (method, path)
+        declared = {parameter["name"] for parameter in operation.get("parameters", []) if parameter["in"] == "path"}
+        assert declared == set(re.findall(r"\{(\w+)\}", path)), (method, path)

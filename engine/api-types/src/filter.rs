@@ -156,11 +156,13 @@ pub struct Explanation {
     pub reason: String,
     /// What can be done about the verdict. It is omitted for ham.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
     pub advice: Option<Advice>,
     /// The results of the enabled stages.
     pub stages: Vec<StageScore>,
     /// Set by the command line when it scanned the message without a server.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
     pub note: Option<String>,
 }
 
@@ -213,6 +215,7 @@ pub struct Verdict {
     pub reason: String,
     /// What can be done about the verdict. It is omitted for ham.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
     pub advice: Option<Advice>,
 }
 

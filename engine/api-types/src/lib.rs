@@ -69,13 +69,13 @@ pub use domain::{
     CatchAll, CreatedDomain, DefaultAddress, Domain, DomainDetails, DomainUpdate, NewAdministrator,
     NewDomain, PlanUsage,
 };
-pub use error::ErrorBody;
+pub use error::{ErrorBody, ErrorValue};
 pub use filter::{
     Advice, Class, Effect, EffectivePolicy, ExplainQuery, Explanation, FilterPolicy, FilterPolicyUpdate,
     QuarantinedMessage, ReleaseForm, SpamAction, StageResult, StageScore, Verdict, WhatIf,
 };
 pub use import::{BatchHeader, BatchQuery, ImportQuery, ImportedBatch, ImportedMessage};
-pub use list::{ConfirmQuery, Deletion, Empty, ListQuery, Page};
+pub use list::{ConfirmQuery, Deletion, Empty, ListQuery, Order, Page};
 pub use mailbox::{CreatedMailbox, Mailbox, MailboxList, NewMailbox};
 pub use message_log::{
     DeliveryStatus, MessageOrigin, Statistics, StatisticsGrouping, StatisticsQuery, StatisticsRow, Trace,

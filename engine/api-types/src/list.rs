@@ -8,28 +8,64 @@ use utoipa::{IntoParams, ToSchema};
 pub struct Page<T> {
     /// The entries of this page.
     pub items: Vec<T>,
-    /// Whether further pages follow.
+    /// Whether further entries follow.
     pub more: bool,
+    /// The value of `after` for the next page; `null` if there is none.
+    pub next: Option<String>,
+    /// The number of entries on all pages; `null` if counting them would be costly.
+    pub total: Option<u64>,
 }
 
 impl<T> Page<T> {
     /// A list that fits in one page.
     pub fn complete(items: Vec<T>) -> Page<T> {
-        Page { items, more: false }
+        Page { total: Some(items.len() as u64), items, more: false, next: None }
+    }
+
+    /// The first entries of a list that has no cursor.
+    pub fn partial(items: Vec<T>, more: bool) -> Page<T> {
+        Page { items, more, next: None, total: None }
+    }
+
+    /// A page of a list of unknown length. `next` is `None` on the last page.
+    pub fn with_next(items: Vec<T>, next: Option<String>) -> Page<T> {
+        Page { items, more: next.is_some(), next, total: None }
+    }
+
+    /// Converts the entries.
+    pub fn map<U>(self, convert: impl FnMut(T) -> U) -> Page<U> {
+        let Page { items, more, next, total } = self;
+        Page { items: items.into_iter().map(convert).collect(), more, next, total }
     }
 }
 
-/// Selects a page of plans, domains, accounts or aliases.
+/// The direction of a sorted list.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum Order {
+    /// Ascending.
+    #[default]
+    Asc,
+    /// Descending.
+    Desc,
+}
+
+/// Selects a page of a list.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, IntoParams)]
 #[serde(default, deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub struct ListQuery {
-    /// Restricts accounts and aliases to this domain. Required for aliases.
+    /// Restricts a list that spans domains to this domain.
     pub domain: Option<String>,
-    /// Restricts the list to entries whose names contain this text, ignoring case.
+    /// Restricts the list to entries that contain this text, ignoring case.
     pub search: String,
-    /// The `id` of the last entry of the previous page.
-    pub after: Option<u64>,
+    /// The key to sort by. The endpoint names its keys.
+    pub sort: Option<String>,
+    /// The direction of the sort.
+    #[param(inline)]
+    pub order: Option<Order>,
+    /// The `next` of the previous page, which must have had the same `sort` and `order`.
+    pub after: Option<String>,
     /// The maximum number of entries. The default and upper bound is 1,000.
     pub limit: Option<usize>,
 }

@@ -22,6 +22,7 @@ pub struct TraceQuery {
     /// Part of an envelope recipient, or of an address to which the message was forwarded.
     pub recipient: Option<String>,
     /// The current status of a recipient or copy.
+    #[param(inline)]
     pub status: Option<DeliveryStatus>,
     /// Omits messages before this time, in milliseconds since the Unix epoch.
     pub since_ms: Option<u64>,
@@ -81,6 +82,7 @@ pub struct Trace {
     pub recipients: Vec<TraceRecipient>,
     /// The verdicts without the stages named in the query, if it named any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
     pub what_if: Option<Vec<WhatIf>>,
 }
 
@@ -109,6 +111,7 @@ pub struct TraceRecipient {
     pub disposition: String,
     /// A stage result for this recipient alone, which replaces the shared one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
     pub recipient_result: Option<StageResult>,
     /// The verdict under the recipient's policy, or null if the filter did not run.
     pub verdict: Option<Verdict>,
@@ -195,6 +198,7 @@ pub struct StatisticsQuery {
     /// Omits the days that begin at or after this time.
     pub before_ms: Option<u64>,
     /// What the counters are summed by. For `address`, an operator must name a domain or an account.
+    #[param(inline)]
     pub by: StatisticsGrouping,
 }
 

@@ -32,6 +32,7 @@ impl ReportKind {
 #[into_params(parameter_in = Query)]
 pub struct ReportQuery {
     /// Only reports of this kind.
+    #[param(inline)]
     pub kind: Option<ReportKind>,
     /// Only reports that arrived within this number of days.
     pub days: Option<u32>,

@@ -15,6 +15,16 @@ use estafette_mailbox::{AccountRef, Action};
 use estafette_mailstore::Usage;
 use estafette_types::AccountId;
 use std::collections::BTreeMap;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+pub(super) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new()
+        .routes(routes!(me))
+        .routes(routes!(list, create))
+        .routes(routes!(show, change, delete))
+        .routes(routes!(set_password, remove_password))
+}
 
 /// Returns an account with its current storage use.
 pub(super) async fn details(api: &Api, id: AccountId) -> Result<wire::AccountDetails, ApiError> {
@@ -43,6 +53,10 @@ async fn with_usage(api: &Api, infos: Vec<AccountInfo>) -> Vec<wire::AccountDeta
 }
 
 /// Returns the caller's own account.
+#[utoipa::path(
+    get, path = "/me", operation_id = "show_me", tag = "accounts",
+    responses((status = 200, description = "Success.", body = wire::AccountDetails)),
+)]
 pub(super) async fn me(
     State(api): State<Api>,
     caller: Caller,
@@ -52,6 +66,11 @@ pub(super) async fn me(
 }
 
 /// Lists the accounts that the caller may see.
+#[utoipa::path(
+    get, path = "/accounts", operation_id = "list_accounts", tag = "accounts",
+    params(wire::ListQuery),
+    responses((status = 200, description = "Success.", body = wire::Page<wire::AccountDetails>)),
+)]
 pub(super) async fn list(
     State(api): State<Api>,
     caller: Caller,
@@ -59,7 +78,7 @@ pub(super) async fn list(
 ) -> Result<Json<wire::Page<wire::AccountDetails>>, ApiError> {
     let page = {
         let directory = api.directory();
-        let after = params.after.map(AccountId);
+        let after = extract::after(&params).map(AccountId);
         match &params.domain {
             Some(name) => {
                 let domain = caller.domain(&directory, name)?.id;
@@ -69,7 +88,8 @@ pub(super) async fn list(
         }
     };
     let items = with_usage(&api, page.items).await;
-    Ok(Json(wire::Page { items, more: page.more }))
+    let next = items.last().filter(|_| page.more).map(|last| last.account.id.to_string());
+    Ok(Json(wire::Page::with_next(items, next)))
 }
 
 /// Lists the accounts that the caller may see, over all domains.
@@ -82,7 +102,7 @@ fn all_accounts(directory: &Directory, caller: Caller, params: &wire::ListQuery)
             || caller.own() == Some(account.id)
             || account.domain.is_some_and(|domain| caller.administers(directory, domain))
     };
-    let after = params.after.map_or(0, |after| after.saturating_add(1));
+    let after = extract::after(params).map_or(0, |after| after.saturating_add(1));
     let found = directory.all_accounts().filter(|account| account.id.0 >= after);
     let mut ids: Vec<AccountId> =
         found.filter(|account| matches(account) && visible(account)).map(|account| account.id).collect();
@@ -94,6 +114,11 @@ fn all_accounts(directory: &Directory, caller: Caller, params: &wire::ListQuery)
 }
 
 /// Returns an account with its storage use.
+#[utoipa::path(
+    get, path = "/accounts/{account}", operation_id = "show_account", tag = "accounts",
+    params(("account" = String, Path, description = "The username or an address of the account.")),
+    responses((status = 200, description = "Success.", body = wire::AccountDetails)),
+)]
 pub(super) async fn show(
     State(api): State<Api>,
     caller: Caller,
@@ -104,6 +129,11 @@ pub(super) async fn show(
 }
 
 /// Creates an account.
+#[utoipa::path(
+    post, path = "/accounts", operation_id = "create_account", tag = "accounts",
+    request_body = wire::NewAccount,
+    responses((status = 201, description = "Created.", body = wire::CreatedAccount)),
+)]
 pub(super) async fn create(
     State(api): State<Api>,
     caller: Caller,
@@ -144,6 +174,12 @@ pub(super) async fn ensure_mailboxes(api: &Api, account: AccountId) {
 }
 
 /// Changes an account.
+#[utoipa::path(
+    patch, path = "/accounts/{account}", operation_id = "change_account", tag = "accounts",
+    params(("account" = String, Path, description = "The username or an address of the account.")),
+    request_body = wire::AccountUpdate,
+    responses((status = 200, description = "Success.", body = wire::AccountDetails)),
+)]
 pub(super) async fn change(
     State(api): State<Api>,
     caller: Caller,
@@ -166,6 +202,14 @@ pub(super) async fn change(
 }
 
 /// Deletes an account with all its mail.
+#[utoipa::path(
+    delete, path = "/accounts/{account}", operation_id = "delete_account", tag = "accounts",
+    params(
+        ("account" = String, Path, description = "The username or an address of the account."),
+        wire::ConfirmQuery,
+    ),
+    responses((status = 200, description = "Success.", body = wire::Deletion)),
+)]
 pub(super) async fn delete(
     State(api): State<Api>,
     caller: Caller,
@@ -183,6 +227,12 @@ pub(super) async fn delete(
 }
 
 /// Sets a password, or generates one.
+#[utoipa::path(
+    put, path = "/accounts/{account}/password", operation_id = "set_password", tag = "accounts",
+    params(("account" = String, Path, description = "The username or an address of the account.")),
+    request_body = wire::NewPassword,
+    responses((status = 200, description = "Success.", body = wire::Credentials)),
+)]
 pub(super) async fn set_password(
     State(api): State<Api>,
     caller: Caller,
@@ -205,6 +255,11 @@ pub(super) async fn set_password(
 }
 
 /// Removes the password, which prevents logins.
+#[utoipa::path(
+    delete, path = "/accounts/{account}/password", operation_id = "remove_password", tag = "accounts",
+    params(("account" = String, Path, description = "The username or an address of the account.")),
+    responses((status = 200, description = "Success.", body = wire::AccountDetails)),
+)]
 pub(super) async fn remove_password(
     State(api): State<Api>,
     caller: Caller,

@@ -8,6 +8,12 @@ use axum::extract::State;
 use estafette_api_types as wire;
 use estafette_directory::{Change, Refusal};
 use estafette_types::{AccountId, Address, LocalPart};
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+pub(super) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new().routes(routes!(add, enable, remove))
+}
 
 /// Resolves the account and the local part of an address. If the address includes a domain, it must
 /// be the account's own.
@@ -30,6 +36,14 @@ pub(super) fn find(
 }
 
 /// Adds an address to an account. The domain may be omitted.
+#[utoipa::path(
+    put, path = "/accounts/{account}/addresses/{address}", operation_id = "add_address", tag = "accounts",
+    params(
+        ("account" = String, Path, description = "The username or an address of the account."),
+        ("address" = String, Path, description = "The address. Its domain may be omitted."),
+    ),
+    responses((status = 200, description = "Success.", body = wire::AccountDetails)),
+)]
 pub(super) async fn add(
     State(api): State<Api>,
     caller: Caller,
@@ -41,6 +55,16 @@ pub(super) async fn add(
 }
 
 /// Enables or disables an address.
+#[utoipa::path(
+    patch, path = "/accounts/{account}/addresses/{address}",
+    operation_id = "enable_address", tag = "accounts",
+    params(
+        ("account" = String, Path, description = "The username or an address of the account."),
+        ("address" = String, Path, description = "The address. Its domain may be omitted."),
+    ),
+    request_body = wire::AddressUpdate,
+    responses((status = 200, description = "Success.", body = wire::AccountDetails)),
+)]
 pub(super) async fn enable(
     State(api): State<Api>,
     caller: Caller,
@@ -54,6 +78,15 @@ pub(super) async fn enable(
 }
 
 /// Removes an address from an account.
+#[utoipa::path(
+    delete, path = "/accounts/{account}/addresses/{address}",
+    operation_id = "remove_address", tag = "accounts",
+    params(
+        ("account" = String, Path, description = "The username or an address of the account."),
+        ("address" = String, Path, description = "The address. Its domain may be omitted."),
+    ),
+    responses((status = 200, description = "Success.", body = wire::AccountDetails)),
+)]
 pub(super) async fn remove(
     State(api): State<Api>,
     caller: Caller,

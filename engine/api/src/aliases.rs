@@ -8,12 +8,23 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_api_types as wire;
 use estafette_directory::{AliasId, AliasOptions, Change, Directory, NewAlias, Refusal, Reply};
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+pub(super) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new().routes(routes!(list, create)).routes(routes!(show, change, delete))
+}
 
 fn info(directory: &Directory, id: AliasId) -> Result<wire::Alias, ApiError> {
     Ok(convert::alias(directory.alias_info(directory.alias(id).ok_or(Refusal::UnknownAlias)?)))
 }
 
 /// Lists the aliases of a domain, including its default addresses.
+#[utoipa::path(
+    get, path = "/aliases", operation_id = "list_aliases", tag = "aliases",
+    params(wire::ListQuery),
+    responses((status = 200, description = "Success.", body = wire::Page<wire::Alias>)),
+)]
 pub(super) async fn list(
     State(api): State<Api>,
     caller: Caller,
@@ -24,12 +35,22 @@ pub(super) async fn list(
     };
     let directory = api.directory();
     let domain = caller.domain(&directory, name)?.id;
-    let page =
-        directory.alias_list(domain, &params.search, params.after.map(AliasId), extract::page_limit(&params));
-    Ok(Json(convert::page(page, convert::alias)))
+    let page = directory.alias_list(
+        domain,
+        &params.search,
+        extract::after(&params).map(AliasId),
+        extract::page_limit(&params),
+    );
+    let next = page.items.last().filter(|_| page.more).map(|last| last.id.to_string());
+    Ok(Json(wire::Page { next, ..convert::page(page, convert::alias) }))
 }
 
 /// Returns an alias.
+#[utoipa::path(
+    get, path = "/aliases/{alias}", operation_id = "show_alias", tag = "aliases",
+    params(("alias" = String, Path, description = "The address of the alias.")),
+    responses((status = 200, description = "Success.", body = wire::Alias)),
+)]
 pub(super) async fn show(
     State(api): State<Api>,
     caller: Caller,
@@ -41,6 +62,11 @@ pub(super) async fn show(
 }
 
 /// Creates an alias.
+#[utoipa::path(
+    post, path = "/aliases", operation_id = "create_alias", tag = "aliases",
+    request_body = wire::NewAlias,
+    responses((status = 201, description = "Created.", body = wire::Alias)),
+)]
 pub(super) async fn create(
     State(api): State<Api>,
     caller: Caller,
@@ -66,6 +92,12 @@ pub(super) async fn create(
 }
 
 /// Changes an alias.
+#[utoipa::path(
+    patch, path = "/aliases/{alias}", operation_id = "change_alias", tag = "aliases",
+    params(("alias" = String, Path, description = "The address of the alias.")),
+    request_body = wire::AliasUpdate,
+    responses((status = 200, description = "Success.", body = wire::Alias)),
+)]
 pub(super) async fn change(
     State(api): State<Api>,
     caller: Caller,
@@ -98,6 +130,11 @@ pub(super) async fn change(
 }
 
 /// Deletes an alias.
+#[utoipa::path(
+    delete, path = "/aliases/{alias}", operation_id = "delete_alias", tag = "aliases",
+    params(("alias" = String, Path, description = "The address of the alias.")),
+    responses((status = 200, description = "Success.", body = wire::Empty)),
+)]
 pub(super) async fn delete(
     State(api): State<Api>,
     caller: Caller,

@@ -16,9 +16,15 @@ use estafette_mailbox::{
 };
 use estafette_raft::NewBlob;
 use estafette_types::{AccountId, Uid, UidSet};
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
 
 /// The maximum length of a file name in characters.
 const NAME_MAX_CHARS: usize = 200;
+
+pub(super) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new().routes(routes!(list)).routes(routes!(put, delete))
+}
 
 fn listing(api: &Api, at: AccountRef) -> Result<Json<wire::Page<wire::Attachment>>, ApiError> {
     let files = files::list(api.mail.store(), at)?;
@@ -31,6 +37,11 @@ fn listing(api: &Api, at: AccountRef) -> Result<Json<wire::Page<wire::Attachment
 }
 
 /// Lists the files that auto-replies can attach.
+#[utoipa::path(
+    get, path = "/accounts/{account}/files", operation_id = "list_files", tag = "user-rules",
+    params(("account" = String, Path, description = "The username or an address of the account.")),
+    responses((status = 200, description = "Success.", body = wire::Page<wire::Attachment>)),
+)]
 pub(super) async fn list(
     State(api): State<Api>,
     caller: Caller,
@@ -41,6 +52,15 @@ pub(super) async fn list(
 }
 
 /// Stores the body as a file of at most 10 MiB, replacing any file of the same name.
+#[utoipa::path(
+    put, path = "/accounts/{account}/files/{name}", operation_id = "put_file", tag = "user-rules",
+    params(
+        ("account" = String, Path, description = "The username or an address of the account."),
+        ("name" = String, Path, description = "The name of the file."),
+    ),
+    request_body(content = String, content_type = "application/octet-stream"),
+    responses((status = 200, description = "Success.", body = wire::Page<wire::Attachment>)),
+)]
 pub(super) async fn put(
     State(api): State<Api>,
     caller: Caller,
@@ -85,6 +105,14 @@ pub(super) async fn put(
 }
 
 /// Deletes a file.
+#[utoipa::path(
+    delete, path = "/accounts/{account}/files/{name}", operation_id = "delete_file", tag = "user-rules",
+    params(
+        ("account" = String, Path, description = "The username or an address of the account."),
+        ("name" = String, Path, description = "The name of the file."),
+    ),
+    responses((status = 200, description = "Success.", body = wire::Page<wire::Attachment>)),
+)]
 pub(super) async fn delete(
     State(api): State<Api>,
     caller: Caller,

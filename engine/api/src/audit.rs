@@ -7,6 +7,12 @@ use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
 use estafette_directory::{AUDIT_PAGE_MAX, AuditEntry, AuditQuery, Origin, StoreRows, audit};
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+pub(super) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new().routes(routes!(list))
+}
 
 fn to_wire(entry: AuditEntry) -> wire::AuditEntry {
     let origin = match entry.origin {
@@ -31,6 +37,11 @@ fn to_wire(entry: AuditEntry) -> wire::AuditEntry {
 }
 
 /// Returns the audit log, newest first.
+#[utoipa::path(
+    get, path = "/audit", operation_id = "list_audit_entries", tag = "audit",
+    params(wire::AuditQuery),
+    responses((status = 200, description = "Success.", body = wire::Page<wire::AuditEntry>)),
+)]
 pub(super) async fn list(
     State(api): State<Api>,
     caller: Caller,
@@ -53,5 +64,5 @@ pub(super) async fn list(
     let entries = tokio::task::spawn_blocking(move || audit(&StoreRows(&store.view()), &query)).await??;
     let more = entries.len() == limit;
     let items = entries.into_iter().map(to_wire).collect();
-    Ok(Json(wire::Page { items, more }))
+    Ok(Json(wire::Page::partial(items, more)))
 }

@@ -12,6 +12,12 @@ use estafette_acme::Error;
 use estafette_api_types as wire;
 use estafette_directory::PAGE_MAX;
 use estafette_types::Domain;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+pub(super) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new().routes(routes!(list, import)).routes(routes!(delete)).routes(routes!(request))
+}
 
 impl From<Error> for ApiError {
     fn from(error: Error) -> ApiError {
@@ -28,6 +34,11 @@ impl From<Error> for ApiError {
 
 /// Lists the certificates in the directory, the host names that are to get one by ACME, and the
 /// certificate files of the node that answers.
+#[utoipa::path(
+    get, path = "/certificates", operation_id = "list_certificates", tag = "certificates",
+    params(wire::CertificateQuery),
+    responses((status = 200, description = "Success.", body = wire::Page<wire::Certificate>)),
+)]
 pub(super) async fn list(
     State(api): State<Api>,
     caller: Caller,
@@ -41,11 +52,17 @@ pub(super) async fn list(
     items.retain(|item| params.after.as_ref().is_none_or(|after| item.id > *after));
     let more = items.len() > PAGE_MAX;
     items.truncate(PAGE_MAX);
-    Ok(Json(wire::Page { items, more }))
+    let next = items.last().filter(|_| more).map(|last| last.id.clone());
+    Ok(Json(wire::Page::with_next(items, next)))
 }
 
 /// Orders certificates by ACME at once. The orders run in the background; an entry's `requested`
 /// is true until its order has ended.
+#[utoipa::path(
+    post, path = "/certificate-requests", operation_id = "request_certificate", tag = "certificates",
+    request_body = wire::CertificateRequest,
+    responses((status = 202, description = "Accepted.", body = wire::Page<wire::Certificate>)),
+)]
 pub(super) async fn request(
     State(api): State<Api>,
     caller: Caller,
@@ -64,6 +81,11 @@ pub(super) async fn request(
 }
 
 /// Stores a certificate in the directory, so that every node serves it for its DNS names.
+#[utoipa::path(
+    post, path = "/certificates", operation_id = "import_certificate", tag = "certificates",
+    request_body = wire::NewCertificate,
+    responses((status = 201, description = "Created.", body = wire::Page<wire::Certificate>)),
+)]
 pub(super) async fn import(
     State(api): State<Api>,
     caller: Caller,
@@ -75,6 +97,11 @@ pub(super) async fn import(
 }
 
 /// Removes the certificate of a host name from the directory, without revoking it.
+#[utoipa::path(
+    delete, path = "/certificates/{name}", operation_id = "delete_certificate", tag = "certificates",
+    params(("name" = String, Path, description = "The host name.")),
+    responses((status = 200, description = "Success.", body = wire::Empty)),
+)]
 pub(super) async fn delete(
     State(api): State<Api>,
     caller: Caller,

@@ -10,6 +10,16 @@ use estafette_cluster::TOKEN_VALID_MS;
 use estafette_directory::{Change, NodeChange, NodeState};
 use estafette_raft::NodeId;
 use std::time::Duration;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+pub(super) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new()
+        .routes(routes!(show, init, set))
+        .routes(routes!(compare))
+        .routes(routes!(token))
+        .routes(routes!(change_node, remove_node))
+}
 
 fn node_state(state: wire::NodeState) -> NodeState {
     match state {
@@ -20,6 +30,10 @@ fn node_state(state: wire::NodeState) -> NodeState {
 }
 
 /// Returns the nodes, Raft groups and migrations of the cluster.
+#[utoipa::path(
+    get, path = "/cluster", operation_id = "show_cluster", tag = "cluster",
+    responses((status = 200, description = "Success.", body = wire::ClusterStatus)),
+)]
 pub(super) async fn show(
     State(api): State<Api>,
     caller: Caller,
@@ -29,6 +43,10 @@ pub(super) async fn show(
 }
 
 /// Compares the replicas of all groups by checksum. This reads every row on every node.
+#[utoipa::path(
+    get, path = "/cluster/comparison", operation_id = "compare_cluster", tag = "cluster",
+    responses((status = 200, description = "Success.", body = wire::Comparison)),
+)]
 pub(super) async fn compare(
     State(api): State<Api>,
     caller: Caller,
@@ -38,6 +56,10 @@ pub(super) async fn compare(
 }
 
 /// Creates a cluster from a standalone node. It can be repeated until another node has joined.
+#[utoipa::path(
+    post, path = "/cluster", operation_id = "init_cluster", tag = "cluster",
+    responses((status = 200, description = "Success.", body = wire::NodeRef)),
+)]
 pub(super) async fn init(State(api): State<Api>, caller: Caller) -> Result<Json<wire::NodeRef>, ApiError> {
     caller.require_operator(&api.directory())?;
     api.membership.init(caller.actor, caller.origin).await?;
@@ -45,6 +67,11 @@ pub(super) async fn init(State(api): State<Api>, caller: Caller) -> Result<Json<
 }
 
 /// Issues a join token.
+#[utoipa::path(
+    post, path = "/cluster/tokens", operation_id = "create_join_token", tag = "cluster",
+    request_body = wire::NewJoinToken,
+    responses((status = 200, description = "Success.", body = wire::JoinToken)),
+)]
 pub(super) async fn token(
     State(api): State<Api>,
     caller: Caller,
@@ -58,6 +85,12 @@ pub(super) async fn token(
 }
 
 /// Changes the address, zone or state of a node.
+#[utoipa::path(
+    patch, path = "/cluster/nodes/{node}", operation_id = "change_node", tag = "cluster",
+    params(("node" = u64, Path, description = "The ID of the node.")),
+    request_body = wire::NodeUpdate,
+    responses((status = 200, description = "Success.", body = wire::Empty)),
+)]
 pub(super) async fn change_node(
     State(api): State<Api>,
     caller: Caller,
@@ -78,6 +111,11 @@ pub(super) async fn change_node(
 }
 
 /// Removes a node that has no replicas.
+#[utoipa::path(
+    delete, path = "/cluster/nodes/{node}", operation_id = "remove_node", tag = "cluster",
+    params(("node" = u64, Path, description = "The ID of the node.")),
+    responses((status = 200, description = "Success.", body = wire::Empty)),
+)]
 pub(super) async fn remove_node(
     State(api): State<Api>,
     caller: Caller,
@@ -90,6 +128,11 @@ pub(super) async fn remove_node(
 }
 
 /// Changes the settings of the cluster.
+#[utoipa::path(
+    patch, path = "/cluster", operation_id = "change_cluster", tag = "cluster",
+    request_body = wire::ClusterUpdate,
+    responses((status = 200, description = "Success.", body = wire::Empty)),
+)]
 pub(super) async fn set(
     State(api): State<Api>,
     caller: Caller,

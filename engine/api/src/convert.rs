@@ -10,7 +10,7 @@ use estafette_filter::explain;
 use estafette_filter::verdict::{Class, Effect, EffectivePolicy, StageResult, Verdict, score_of};
 
 pub(super) fn page<T, U>(page: Page<T>, convert: fn(T) -> U) -> wire::Page<U> {
-    wire::Page { items: page.items.into_iter().map(convert).collect(), more: page.more }
+    wire::Page::partial(page.items, page.more).map(convert)
 }
 
 pub(super) fn plan(plan: PlanInfo) -> wire::Plan {

@@ -13,8 +13,19 @@ use estafette_signing::{check_record, is_removable, record_name, record_value};
 use estafette_storage::now_ms;
 use estafette_types::Domain;
 use std::net::IpAddr;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+pub(super) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new().routes(routes!(show)).routes(routes!(check))
+}
 
 /// Returns the DNS records that a domain or domain alias should publish.
+#[utoipa::path(
+    get, path = "/domains/{domain}/dns", operation_id = "show_domain_dns", tag = "domains",
+    params(("domain" = String, Path, description = "The name of the domain, or a domain alias.")),
+    responses((status = 200, description = "Success.", body = wire::DomainDns)),
+)]
 pub(super) async fn show(
     State(api): State<Api>,
     caller: Caller,
@@ -27,6 +38,11 @@ pub(super) async fn show(
 
 /// Looks up the published records, and returns what is wrong with them. A pending DKIM key whose
 /// record is found becomes active.
+#[utoipa::path(
+    post, path = "/domains/{domain}/dns/check", operation_id = "check_domain_dns", tag = "domains",
+    params(("domain" = String, Path, description = "The name of the domain, or a domain alias.")),
+    responses((status = 200, description = "Success.", body = wire::DomainDns)),
+)]
 pub(super) async fn check(
     State(api): State<Api>,
     caller: Caller,

@@ -13,12 +13,27 @@ use estafette_directory::{
     NewAccount, NewDomain, PAGE_MAX, Page, PlanSource, Refusal, Reply,
 };
 use estafette_types::{Address, Domain, DomainId, LocalPart, ShardId};
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+pub(super) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new()
+        .routes(routes!(list, create))
+        .routes(routes!(show, change, delete))
+        .routes(routes!(add_alias, remove_alias))
+        .routes(routes!(set_catch_all, remove_catch_all))
+}
 
 fn domain_name(text: &str) -> Result<Domain, ApiError> {
     Domain::parse(text).map_err(|error| ApiError::field("name", format!("'{text}': {error}")))
 }
 
 /// Lists the domains that the caller manages.
+#[utoipa::path(
+    get, path = "/domains", operation_id = "list_domains", tag = "domains",
+    params(wire::ListQuery),
+    responses((status = 200, description = "Success.", body = wire::Page<wire::Domain>)),
+)]
 pub(super) async fn list(
     State(api): State<Api>,
     caller: Caller,
@@ -26,13 +41,14 @@ pub(super) async fn list(
 ) -> Result<Json<wire::Page<wire::Domain>>, ApiError> {
     let directory = api.directory();
     caller.require_administrator(&directory)?;
-    let after = params.after.map(DomainId);
+    let after = extract::after(&params).map(DomainId);
     let page = if caller.is_operator(&directory) {
         directory.domain_list(&params.search, after, extract::page_limit(&params))
     } else {
         own_domains(&directory, caller, &params, after)
     };
-    Ok(Json(convert::page(page, convert::domain)))
+    let next = page.items.last().filter(|_| page.more).map(|last| last.id.to_string());
+    Ok(Json(wire::Page { next, ..convert::page(page, convert::domain) }))
 }
 
 /// Lists the domains that a domain administrator manages.
@@ -72,6 +88,11 @@ fn default_address(directory: &Directory, domain: &HostedDomain, name: &str) -> 
 }
 
 /// Returns a domain with its use of the plan.
+#[utoipa::path(
+    get, path = "/domains/{domain}", operation_id = "show_domain", tag = "domains",
+    params(("domain" = String, Path, description = "The name of the domain, or a domain alias.")),
+    responses((status = 200, description = "Success.", body = wire::DomainDetails)),
+)]
 pub(super) async fn show(
     State(api): State<Api>,
     caller: Caller,
@@ -125,6 +146,11 @@ async fn new_administrator(
 }
 
 /// Creates a domain with its administrator and its default addresses.
+#[utoipa::path(
+    post, path = "/domains", operation_id = "create_domain", tag = "domains",
+    request_body = wire::NewDomain,
+    responses((status = 201, description = "Created.", body = wire::CreatedDomain)),
+)]
 pub(super) async fn create(
     State(api): State<Api>,
     caller: Caller,
@@ -163,6 +189,12 @@ pub(super) async fn create(
 }
 
 /// Changes a domain.
+#[utoipa::path(
+    patch, path = "/domains/{domain}", operation_id = "change_domain", tag = "domains",
+    params(("domain" = String, Path, description = "The name of the domain, or a domain alias.")),
+    request_body = wire::DomainUpdate,
+    responses((status = 200, description = "Success.", body = wire::DomainDetails)),
+)]
 pub(super) async fn change(
     State(api): State<Api>,
     caller: Caller,
@@ -194,6 +226,14 @@ pub(super) async fn change(
 }
 
 /// Deletes a domain with all its accounts and their mail.
+#[utoipa::path(
+    delete, path = "/domains/{domain}", operation_id = "delete_domain", tag = "domains",
+    params(
+        ("domain" = String, Path, description = "The name of the domain, or a domain alias."),
+        wire::ConfirmQuery,
+    ),
+    responses((status = 200, description = "Success.", body = wire::Deletion)),
+)]
 pub(super) async fn delete(
     State(api): State<Api>,
     caller: Caller,
@@ -212,6 +252,14 @@ pub(super) async fn delete(
 }
 
 /// Adds a domain alias.
+#[utoipa::path(
+    put, path = "/domains/{domain}/aliases/{alias}", operation_id = "add_domain_alias", tag = "domains",
+    params(
+        ("domain" = String, Path, description = "The name of the domain, or a domain alias."),
+        ("alias" = String, Path, description = "The name of the domain alias."),
+    ),
+    responses((status = 200, description = "Success.", body = wire::DomainDetails)),
+)]
 pub(super) async fn add_alias(
     State(api): State<Api>,
     caller: Caller,
@@ -224,6 +272,15 @@ pub(super) async fn add_alias(
 }
 
 /// Removes a domain alias.
+#[utoipa::path(
+    delete, path = "/domains/{domain}/aliases/{alias}",
+    operation_id = "remove_domain_alias", tag = "domains",
+    params(
+        ("domain" = String, Path, description = "The name of the domain, or a domain alias."),
+        ("alias" = String, Path, description = "The name of the domain alias."),
+    ),
+    responses((status = 200, description = "Success.", body = wire::DomainDetails)),
+)]
 pub(super) async fn remove_alias(
     State(api): State<Api>,
     caller: Caller,
@@ -259,6 +316,12 @@ fn catch_all(
 }
 
 /// Sets the recipient of mail to unknown addresses.
+#[utoipa::path(
+    put, path = "/domains/{domain}/catch-all", operation_id = "set_catch_all", tag = "domains",
+    params(("domain" = String, Path, description = "The name of the domain, or a domain alias.")),
+    request_body = wire::CatchAll,
+    responses((status = 200, description = "Success.", body = wire::DomainDetails)),
+)]
 pub(super) async fn set_catch_all(
     State(api): State<Api>,
     caller: Caller,
@@ -275,6 +338,11 @@ pub(super) async fn set_catch_all(
 }
 
 /// Removes the catch-all, so that mail to unknown addresses is rejected.
+#[utoipa::path(
+    delete, path = "/domains/{domain}/catch-all", operation_id = "remove_catch_all", tag = "domains",
+    params(("domain" = String, Path, description = "The name of the domain, or a domain alias.")),
+    responses((status = 200, description = "Success.", body = wire::DomainDetails)),
+)]
 pub(super) async fn remove_catch_all(
     State(api): State<Api>,
     caller: Caller,

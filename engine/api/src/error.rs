@@ -1,5 +1,9 @@
 //! The error type of API handlers, and its mapping to an HTTP status and an error code.
 
+mod coded;
+
+pub(crate) use coded::Coded;
+
 use axum::Json;
 use axum::extract::rejection::{JsonRejection, PathRejection, QueryRejection};
 use axum::http::{HeaderValue, StatusCode, header};
@@ -16,6 +20,9 @@ use estafette_peers::Error as PeersError;
 /// Why a request failed.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ApiError {
+    /// An error that brings its own status, code, field and values.
+    #[error(transparent)]
+    Coded(#[from] Coded),
     /// The directory rejected a change, or could not commit it.
     #[error(transparent)]
     Peers(#[from] PeersError),
@@ -185,6 +192,7 @@ impl ApiError {
 
     fn status_and_code(&self) -> (StatusCode, &'static str) {
         match self {
+            ApiError::Coded(error) => (error.status, error.code),
             ApiError::Peers(error) => peers_status(error),
             ApiError::Cluster(error) => cluster_status(error),
             ApiError::Store(error) => store_status(error),
@@ -324,7 +332,13 @@ impl IntoResponse for ApiError {
         } else {
             self.to_string()
         };
-        let mut response = (status, Json(wire::ErrorBody { code: code.to_owned(), message })).into_response();
+        let mut body = wire::ErrorBody::new(code, message);
+        match self {
+            ApiError::Coded(error) => (body.field, body.values) = (error.field, error.values),
+            ApiError::Field { field, .. } => body.field = Some(field.to_owned()),
+            _ => {}
+        }
+        let mut response = (status, Json(body)).into_response();
         if status == StatusCode::UNAUTHORIZED {
             let challenge = HeaderValue::from_static("Basic realm=\"Estafette\", charset=\"UTF-8\"");
             response.headers_mut().insert(header::WWW_AUTHENTICATE, challenge);

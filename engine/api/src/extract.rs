@@ -77,6 +77,11 @@ pub(super) fn page_limit(query: &wire::ListQuery) -> usize {
     query.limit.unwrap_or(PAGE_MAX).clamp(1, PAGE_MAX)
 }
 
+/// Returns the ID after which a page begins.
+pub(super) fn after(query: &wire::ListQuery) -> Option<u64> {
+    query.after.as_ref()?.parse().ok()
+}
+
 /// Checks that the request repeats the name of the object to delete.
 pub(super) fn confirm(query: &wire::ConfirmQuery, name: &str) -> Result<(), ApiError> {
     if query.confirm.eq_ignore_ascii_case(name) {

@@ -14,6 +14,18 @@ use estafette_filter::stages;
 use estafette_filter::state::{Event, Scope};
 use estafette_filter::verdict::{DENYLIST, LEVEL, THRESHOLD, decide};
 use std::net::{IpAddr, Ipv4Addr};
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+pub(super) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new()
+        .routes(routes!(show, change))
+        .routes(routes!(reset_cluster_training))
+        .routes(routes!(explain))
+        .routes(routes!(show_domain, change_domain))
+        .routes(routes!(show_account, change_account))
+        .routes(routes!(reset_account_training))
+}
 
 /// Converts a number to the fixed-point form in which the directory stores it.
 fn scaled(field: &'static str, number: f64, factor: f64) -> Result<u16, ApiError> {
@@ -92,6 +104,10 @@ async fn set(
 }
 
 /// Returns the filter policy of the cluster.
+#[utoipa::path(
+    get, path = "/filter", operation_id = "show_filter", tag = "filter",
+    responses((status = 200, description = "Success.", body = wire::FilterPolicy)),
+)]
 pub(super) async fn show(
     State(api): State<Api>,
     caller: Caller,
@@ -101,6 +117,11 @@ pub(super) async fn show(
 }
 
 /// Changes the filter policy of the cluster.
+#[utoipa::path(
+    patch, path = "/filter", operation_id = "change_filter", tag = "filter",
+    request_body = wire::FilterPolicyUpdate,
+    responses((status = 200, description = "Success.", body = wire::FilterPolicy)),
+)]
 pub(super) async fn change(
     State(api): State<Api>,
     caller: Caller,
@@ -110,6 +131,11 @@ pub(super) async fn change(
 }
 
 /// Returns the filter policy of a domain.
+#[utoipa::path(
+    get, path = "/domains/{domain}/filter", operation_id = "show_domain_filter", tag = "filter",
+    params(("domain" = String, Path, description = "The name of the domain, or a domain alias.")),
+    responses((status = 200, description = "Success.", body = wire::FilterPolicy)),
+)]
 pub(super) async fn show_domain(
     State(api): State<Api>,
     caller: Caller,
@@ -120,6 +146,12 @@ pub(super) async fn show_domain(
 }
 
 /// Changes the filter policy of a domain.
+#[utoipa::path(
+    patch, path = "/domains/{domain}/filter", operation_id = "change_domain_filter", tag = "filter",
+    params(("domain" = String, Path, description = "The name of the domain, or a domain alias.")),
+    request_body = wire::FilterPolicyUpdate,
+    responses((status = 200, description = "Success.", body = wire::FilterPolicy)),
+)]
 pub(super) async fn change_domain(
     State(api): State<Api>,
     caller: Caller,
@@ -131,6 +163,11 @@ pub(super) async fn change_domain(
 }
 
 /// Returns the filter policy of an account.
+#[utoipa::path(
+    get, path = "/accounts/{account}/filter", operation_id = "show_account_filter", tag = "filter",
+    params(("account" = String, Path, description = "The username or an address of the account.")),
+    responses((status = 200, description = "Success.", body = wire::FilterPolicy)),
+)]
 pub(super) async fn show_account(
     State(api): State<Api>,
     caller: Caller,
@@ -141,6 +178,12 @@ pub(super) async fn show_account(
 }
 
 /// Changes the filter policy of an account.
+#[utoipa::path(
+    patch, path = "/accounts/{account}/filter", operation_id = "change_account_filter", tag = "filter",
+    params(("account" = String, Path, description = "The username or an address of the account.")),
+    request_body = wire::FilterPolicyUpdate,
+    responses((status = 200, description = "Success.", body = wire::FilterPolicy)),
+)]
 pub(super) async fn change_account(
     State(api): State<Api>,
     caller: Caller,
@@ -152,6 +195,12 @@ pub(super) async fn change_account(
 }
 
 /// Deletes the Bayes training data of an account.
+#[utoipa::path(
+    delete, path = "/accounts/{account}/filter/training",
+    operation_id = "reset_account_training", tag = "filter",
+    params(("account" = String, Path, description = "The username or an address of the account.")),
+    responses((status = 200, description = "Success.", body = wire::Empty)),
+)]
 pub(super) async fn reset_account_training(
     State(api): State<Api>,
     caller: Caller,
@@ -163,6 +212,10 @@ pub(super) async fn reset_account_training(
 }
 
 /// Deletes the training data of the shared Bayes classifier.
+#[utoipa::path(
+    delete, path = "/filter/training", operation_id = "reset_cluster_training", tag = "filter",
+    responses((status = 200, description = "Success.", body = wire::Empty)),
+)]
 pub(super) async fn reset_cluster_training(
     State(api): State<Api>,
     caller: Caller,
@@ -173,6 +226,12 @@ pub(super) async fn reset_cluster_training(
 }
 
 /// Scans the message in the body, and returns the verdict with the result of each stage.
+#[utoipa::path(
+    post, path = "/filter/explain", operation_id = "explain_message", tag = "filter",
+    params(wire::ExplainQuery),
+    request_body(content = String, content_type = "message/rfc822"),
+    responses((status = 200, description = "Success.", body = wire::Explanation)),
+)]
 pub(super) async fn explain(
     State(api): State<Api>,
     caller: Caller,

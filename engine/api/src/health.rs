@@ -6,14 +6,33 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_api_types as wire;
 use estafette_storage::Health;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+pub(super) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new().routes(routes!(live)).routes(routes!(ready))
+}
 
 /// Succeeds whenever the process can answer.
+#[utoipa::path(
+    get, path = "/health/live", operation_id = "check_liveness", tag = "monitoring",
+    responses((status = 200, description = "Success.", body = wire::Liveness)),
+    security(()),
+)]
 pub(super) async fn live() -> Json<wire::Liveness> {
     Json(wire::Liveness { live: true })
 }
 
 /// Returns 200 if all groups have a leader and the store has not failed, and 503 otherwise. A full
 /// disk does not make the node unready, because reads still work.
+#[utoipa::path(
+    get, path = "/health/ready", operation_id = "check_readiness", tag = "monitoring",
+    responses(
+        (status = 200, description = "The node is ready.", body = wire::Readiness),
+        (status = 503, description = "The node is not ready.", body = wire::Readiness),
+    ),
+    security(()),
+)]
 pub(super) async fn ready(State(api): State<Api>) -> (StatusCode, Json<wire::Readiness>) {
     let health = api.mail.store().health();
     let led = api.has_leaders();

@@ -19,6 +19,8 @@ use estafette_mailstore::ImportedMessage;
 use http_body_util::{BodyExt, LengthLimitError, Limited};
 use std::time::Duration;
 use tokio::sync::SemaphorePermit;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
 
 /// The amount by which a batch may exceed the maximum size of one message.
 const BATCH_MORE_BYTES: u64 = 8 * 1024 * 1024;
@@ -27,6 +29,10 @@ const BODY_TIMEOUT: Duration = Duration::from_secs(300);
 /// The maximum number of flags and keywords of one message. Further ones are ignored.
 const FLAGS_MAX: usize = 256;
 
+pub(super) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new().routes(routes!(one)).routes(routes!(batch))
+}
+
 /// The maximum size of a batch.
 pub(super) fn batch_max_bytes(api: &Api) -> u64 {
     api.message_max_bytes.saturating_add(BATCH_MORE_BYTES)
@@ -34,6 +40,15 @@ pub(super) fn batch_max_bytes(api: &Api) -> u64 {
 
 /// Imports the `message/rfc822` body unchanged; its lines should end with CRLF. An import ID that
 /// the account has seen before adds nothing, even if that message was deleted.
+#[utoipa::path(
+    post, path = "/accounts/{account}/messages", operation_id = "import_message", tag = "mailboxes",
+    params(
+        ("account" = String, Path, description = "The username or an address of the account."),
+        wire::ImportQuery,
+    ),
+    request_body(content = String, content_type = "message/rfc822"),
+    responses((status = 200, description = "Success.", body = wire::ImportedMessage)),
+)]
 pub(super) async fn one(
     State(api): State<Api>,
     caller: Caller,
@@ -54,6 +69,15 @@ pub(super) async fn one(
 
 /// Imports several messages atomically. The `application/x-estafette-messages` body has, for each
 /// message, a `BatchHeader` as one line of JSON, a line feed, and `size` bytes.
+#[utoipa::path(
+    post, path = "/accounts/{account}/messages/batch", operation_id = "import_batch", tag = "mailboxes",
+    params(
+        ("account" = String, Path, description = "The username or an address of the account."),
+        wire::BatchQuery,
+    ),
+    request_body(content = String, content_type = "application/x-estafette-messages"),
+    responses((status = 200, description = "Success.", body = wire::ImportedBatch)),
+)]
 pub(super) async fn batch(
     State(api): State<Api>,
     caller: Caller,

@@ -1,7 +1,8 @@
 //! The HTTP API, served on the control socket and on the `http` and `https` listeners.
 //!
-//! `docs/reference/api.md` describes the endpoints, and `estafette-api-types` defines their bodies. Handlers
-//! import that crate as `wire`, because many of its names also exist in the directory.
+//! The annotation of a handler yields both its route and its entry in the OpenAPI document.
+//! `estafette-api-types` defines the bodies. Handlers import that crate as `wire`, because many of
+//! its names also exist in the directory.
 //!
 //! Every change goes through [`Peers::change`], where the directory checks the caller's
 //! permissions. The `caller` module decides only what a caller may read. Responses never contain
@@ -43,7 +44,9 @@ mod mailboxes;
 mod message_log;
 mod migrations;
 mod monitoring;
+mod openapi;
 mod operators;
+mod paging;
 mod passwords;
 mod plans;
 mod proxy;
@@ -71,6 +74,7 @@ mod tests;
 pub use convert::explanation;
 pub use listen::{serve_local, serve_network};
 pub use monitoring::{recorder, sample_metrics};
+pub use openapi::openapi_document;
 pub use proxy::serve_proxied;
 pub use public::PublicServer;
 
@@ -78,7 +82,6 @@ use axum::Router;
 use axum::extract::{DefaultBodyLimit, Request, State};
 use axum::middleware::{self, Next};
 use axum::response::Response;
-use axum::routing::{delete, get, patch, post, put};
 use error::ApiError;
 use estafette_antispam::Antispam;
 use estafette_api_types as wire;
@@ -92,8 +95,9 @@ use estafette_peers::Peers;
 use estafette_raft::Group;
 use estafette_storage::now_ms;
 use parking_lot::RwLockReadGuard;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 use tokio::sync::Semaphore;
+use utoipa_axum::router::OpenApiRouter;
 
 /// The maximum size of a request body other than a message or an attachment.
 const JSON_MAX_BYTES: usize = 1024 * 1024;
@@ -202,14 +206,13 @@ pub(crate) fn router(services: Arc<Services>, access: Access) -> Router {
         captcha_rendering: Semaphore::new(1),
         attempts: release::Attempts::default(),
     }));
-    Router::new()
-        .nest(wire::BASE_PATH, directory_paths(&api).merge(node_paths()))
-        .route("/release/{challenge}", get(release::show).post(release::release))
-        .route("/release/{challenge}/captcha", get(release::captcha_image))
-        .route("/release/{challenge}/captcha/audio/{position}", get(release::captcha_audio))
-        .route("/metrics", get(monitoring::metrics))
-        .route("/health/live", get(health::live))
-        .route("/health/ready", get(health::ready))
+    let Routes { directory, mailbox, node, root } = ROUTES.clone();
+    let mailbox = mailbox
+        .route_layer(middleware::from_fn_with_state(api.clone(), proxy::to_shard_host))
+        .route_layer(DefaultBodyLimit::max(FILE_MAX_BYTES));
+    let consistent =
+        directory.merge(mailbox).route_layer(middleware::from_fn_with_state(api.clone(), read_barrier));
+    root.nest(wire::BASE_PATH, consistent.merge(node))
         .fallback(async || ApiError::NoSuchPath)
         .method_not_allowed_fallback(async || ApiError::NoSuchMethod)
         .layer(DefaultBodyLimit::max(JSON_MAX_BYTES))
@@ -223,126 +226,67 @@ async fn read_barrier(State(api): State<Api>, request: Request, next: Next) -> R
     Ok(next.run(request).await)
 }
 
-fn directory_paths(api: &Api) -> Router<Api> {
-    Router::new()
-        .route("/plans", get(plans::list).post(plans::create))
-        .route("/plans/{plan}", get(plans::show).patch(plans::change).delete(plans::delete))
-        .route("/domains", get(domains::list).post(domains::create))
-        .route("/domains/{domain}", get(domains::show).patch(domains::change).delete(domains::delete))
-        .route("/domains/{domain}/aliases/{alias}", put(domains::add_alias).delete(domains::remove_alias))
-        .route("/domains/{domain}/catch-all", put(domains::set_catch_all).delete(domains::remove_catch_all))
-        .route("/domains/{domain}/dns", get(domain_dns::show))
-        .route("/domains/{domain}/dns/check", post(domain_dns::check))
-        .route("/operators", get(operators::list).post(operators::create))
-        .route("/me", get(accounts::me))
-        .route("/accounts", get(accounts::list).post(accounts::create))
-        .route("/accounts/{account}", get(accounts::show).patch(accounts::change).delete(accounts::delete))
-        .route("/accounts/{account}/password", put(accounts::set_password).delete(accounts::remove_password))
-        .route(
-            "/accounts/{account}/addresses/{address}",
-            put(addresses::add).patch(addresses::enable).delete(addresses::remove),
-        )
-        .route("/accounts/{account}/addresses/{address}/bcc", put(user_rules::set_bcc))
-        .route("/accounts/{account}/auto-replies", get(user_rules::list_auto_replies))
-        .route(
-            "/accounts/{account}/auto-replies/{name}",
-            put(user_rules::set_auto_reply).delete(user_rules::remove_auto_reply),
-        )
-        .route(
-            "/accounts/{account}/sieve",
-            get(user_rules::show_sieve).put(user_rules::set_sieve).delete(user_rules::remove_sieve),
-        )
-        .route("/accounts/{account}/send-as", get(send_as::list))
-        .route("/accounts/{account}/send-as/{sender}", put(send_as::grant).delete(send_as::revoke))
-        .route("/accounts/{account}/services", patch(services::change))
-        .route("/accounts/{account}/forward", put(services::set_forward).delete(services::remove_forward))
-        .route("/accounts/{account}/members", patch(services::change_members))
-        .route("/aliases", get(aliases::list).post(aliases::create))
-        .route("/aliases/{alias}", get(aliases::show).patch(aliases::change).delete(aliases::delete))
-        .route("/certificates", get(certificates::list).post(certificates::import))
-        .route("/certificates/{name}", delete(certificates::delete))
-        .route("/certificate-requests", post(certificates::request))
-        .route("/audit", get(audit::list))
-        .route("/filter", get(filter::show).patch(filter::change))
-        .route("/filter/training", delete(filter::reset_cluster_training))
-        .route("/filter/explain", post(filter::explain))
-        .route("/domains/{domain}/filter", get(filter::show_domain).patch(filter::change_domain))
-        .route("/accounts/{account}/filter", get(filter::show_account).patch(filter::change_account))
-        .route("/accounts/{account}/filter/training", delete(filter::reset_account_training))
-        .route("/traces", get(traces::list))
-        .route("/statistics", get(statistics::show))
-        .route("/accounts/{account}/mailboxes", get(mailboxes::list).post(mailboxes::create))
-        .route("/accounts/{account}/messages", post(import::one))
-        .route("/accounts/{account}/messages/batch", post(import::batch))
-        .merge(signing_paths())
-        .merge(report_paths())
-        .merge(mailbox_paths(api))
-        .merge(sending_paths())
-        .route_layer(middleware::from_fn_with_state(api.clone(), read_barrier))
+/// The routers of the groups of endpoints, without their middleware.
+#[derive(Clone)]
+struct Routes {
+    directory: Router<Api>,
+    mailbox: Router<Api>,
+    node: Router<Api>,
+    root: Router<Api>,
 }
 
-fn report_paths() -> Router<Api> {
-    Router::new()
-        .route("/domains/{domain}/reports", get(reports::list))
-        .route("/domains/{domain}/reports/summary", get(reports::summary))
-        .route("/domains/{domain}/reports/{id}", get(reports::show))
-        .route("/reports/send", post(reports::send))
+/// Built once for all listeners, because building a router also builds its part of the document.
+static ROUTES: LazyLock<Routes> = LazyLock::new(|| Routes {
+    directory: directory_paths().into(),
+    mailbox: mailbox_paths().into(),
+    node: node_paths().into(),
+    root: root_paths().into(),
+});
+
+/// The endpoints that wait for a read barrier on the directory.
+fn directory_paths() -> OpenApiRouter<Api> {
+    OpenApiRouter::new()
+        .merge(accounts::routes())
+        .merge(addresses::routes())
+        .merge(aliases::routes())
+        .merge(audit::routes())
+        .merge(certificates::routes())
+        .merge(domain_dns::routes())
+        .merge(domains::routes())
+        .merge(filter::routes())
+        .merge(import::routes())
+        .merge(mailboxes::routes())
+        .merge(operators::routes())
+        .merge(plans::routes())
+        .merge(reports::routes())
+        .merge(send_as::routes())
+        .merge(sending::routes())
+        .merge(services::routes())
+        .merge(signing::routes())
+        .merge(statistics::routes())
+        .merge(traces::routes())
+        .merge(user_rules::routes())
 }
 
-/// The endpoints for sending settings, limits and holds.
-fn sending_paths() -> Router<Api> {
-    Router::new()
-        .route("/domains/{domain}/sending", get(sending::show_domain).patch(sending::change_domain))
-        .route("/senders", get(sending::list))
-        .route("/senders/{account}", get(sending::show).patch(sending::change))
-        .route("/senders/{account}/hold", put(sending::hold).delete(sending::release))
-        .route("/senders/{account}/purge", post(sending::purge))
-}
-
-/// The endpoints of DKIM and SRS.
-fn signing_paths() -> Router<Api> {
-    Router::new()
-        .route("/domains/{domain}/dkim", get(signing::list))
-        .route("/domains/{domain}/dkim/check", post(signing::check))
-        .route("/domains/{domain}/dkim/rotate", post(signing::rotate))
-        .route("/domains/{domain}/dkim/import", post(signing::import))
-        .route("/domains/{domain}/dkim/keys/{selector}", delete(signing::remove))
-        .route("/domains/{domain}/dkim/keys/{selector}/activate", post(signing::activate))
-        .route("/srs", get(signing::show_srs).patch(signing::change_srs))
-        .route("/srs/secrets", post(signing::add_secrets))
-        .route("/srs/secrets/old", delete(signing::remove_old_secrets))
-}
-
-/// The endpoints that read an account's mailboxes, and are therefore proxied to its shard.
-fn mailbox_paths(api: &Api) -> Router<Api> {
-    Router::new()
-        .route("/accounts/{account}/files", get(attachments::list))
-        .route("/accounts/{account}/files/{name}", put(attachments::put).delete(attachments::delete))
-        .route("/accounts/{account}/quarantine", get(quarantine::list))
-        .route("/accounts/{account}/quarantine/{id}/release", post(quarantine::release))
-        .route_layer(middleware::from_fn_with_state(api.clone(), proxy::to_shard_host))
-        .route_layer(DefaultBodyLimit::max(FILE_MAX_BYTES))
+/// The endpoints that read an account's mailboxes, and are therefore also proxied to its shard.
+fn mailbox_paths() -> OpenApiRouter<Api> {
+    OpenApiRouter::new().merge(attachments::routes()).merge(quarantine::routes())
 }
 
 /// The endpoints without a read barrier, so that an operator can inspect a node that has no quorum.
-fn node_paths() -> Router<Api> {
-    Router::new()
-        .route("/queue", get(queue::list))
-        .route("/queue/actions", post(queue::act))
-        .route("/queue/destinations", get(shaping::list))
-        .route("/queue/destinations/{name}/resume", post(shaping::resume))
-        .route("/queue/{id}", get(queue::show).delete(queue::cancel))
-        .route("/queue/{id}/retry", post(queue::retry))
-        .route("/cluster", get(cluster::show).post(cluster::init).patch(cluster::set))
-        .route("/cluster/comparison", get(cluster::compare))
-        .route("/cluster/migrations", post(migrations::start))
-        .route("/cluster/migrations/{account}", delete(migrations::abort))
-        .route("/cluster/rebalance", post(migrations::rebalance))
-        .route("/cluster/tokens", post(cluster::token))
-        .route("/cluster/nodes/{node}", patch(cluster::change_node).delete(cluster::remove_node))
-        .route("/sessions", get(sessions::list).delete(sessions::end))
-        .route("/sessions/{id}", delete(sessions::end_one))
-        .route("/login-blocks", get(login_blocks::list).delete(login_blocks::lift))
-        .route("/limits", get(status::limits))
-        .route("/status", get(status::status))
+fn node_paths() -> OpenApiRouter<Api> {
+    OpenApiRouter::new()
+        .merge(cluster::routes())
+        .merge(login_blocks::routes())
+        .merge(migrations::routes())
+        .merge(openapi::routes())
+        .merge(queue::routes())
+        .merge(sessions::routes())
+        .merge(shaping::routes())
+        .merge(status::routes())
+}
+
+/// The endpoints outside [`wire::BASE_PATH`].
+fn root_paths() -> OpenApiRouter<Api> {
+    OpenApiRouter::new().merge(health::routes()).merge(monitoring::routes()).merge(release::routes())
 }

@@ -13,9 +13,15 @@ use estafette_directory::Directory;
 use estafette_types::{AccountId, client_network};
 use std::net::IpAddr;
 use std::sync::Arc;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
 
 /// The maximum number of blocks in a response.
 const LISTED_MAX: usize = 10_000;
+
+pub(super) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new().routes(routes!(list, lift))
+}
 
 /// Returns the client network and the account that a query selects.
 fn conditions(
@@ -64,6 +70,11 @@ fn to_wire(directory: &Directory, block: &Block) -> wire::LoginBlock {
 }
 
 /// Lists up to 10,000 blocks that are in force. Domain administrators see those of their accounts.
+#[utoipa::path(
+    get, path = "/login-blocks", operation_id = "list_login_blocks", tag = "sessions",
+    params(wire::LoginBlockQuery),
+    responses((status = 200, description = "Success.", body = wire::Page<wire::LoginBlock>)),
+)]
 pub(super) async fn list(
     State(api): State<Api>,
     caller: Caller,
@@ -76,11 +87,16 @@ pub(super) async fn list(
     });
     let directory = api.directory();
     let items = blocks.iter().take(LISTED_MAX).map(|block| to_wire(&directory, block)).collect();
-    Ok(Json(wire::Page { items, more: blocks.len() > LISTED_MAX }))
+    Ok(Json(wire::Page::partial(items, blocks.len() > LISTED_MAX)))
 }
 
 /// Resets the matching counts of failed logins on all nodes, which lifts their blocks. Domain
 /// administrators must name an account.
+#[utoipa::path(
+    delete, path = "/login-blocks", operation_id = "lift_login_blocks", tag = "sessions",
+    params(wire::LoginBlockQuery),
+    responses((status = 200, description = "Success.", body = wire::LiftedBlocks)),
+)]
 pub(super) async fn lift(
     State(api): State<Api>,
     caller: Caller,

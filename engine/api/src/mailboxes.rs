@@ -8,6 +8,12 @@ use axum::extract::State;
 use estafette_api_types as wire;
 use estafette_mailbox::{AccountRef, Action, MailboxName, Refusal, Response};
 use estafette_types::AccountId;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+pub(super) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new().routes(routes!(list, create))
+}
 
 /// Locates the account's mailboxes on this node, after a read barrier on their shard.
 pub(super) async fn locate(api: &Api, account: AccountId) -> Result<AccountRef, ApiError> {
@@ -22,6 +28,11 @@ pub(super) async fn locate_named(api: &Api, caller: Caller, name: &str) -> Resul
 }
 
 /// Lists the mailboxes of an account with their counters.
+#[utoipa::path(
+    get, path = "/accounts/{account}/mailboxes", operation_id = "list_mailboxes", tag = "mailboxes",
+    params(("account" = String, Path, description = "The username or an address of the account.")),
+    responses((status = 200, description = "Success.", body = wire::MailboxList)),
+)]
 pub(super) async fn list(
     State(api): State<Api>,
     caller: Caller,
@@ -55,6 +66,12 @@ pub(super) async fn list(
 }
 
 /// Creates a mailbox and its missing parents. A mailbox that exists already is no error.
+#[utoipa::path(
+    post, path = "/accounts/{account}/mailboxes", operation_id = "create_mailbox", tag = "mailboxes",
+    params(("account" = String, Path, description = "The username or an address of the account.")),
+    request_body = wire::NewMailbox,
+    responses((status = 200, description = "Success.", body = wire::CreatedMailbox)),
+)]
 pub(super) async fn create(
     State(api): State<Api>,
     caller: Caller,

@@ -11,8 +11,19 @@ use estafette_cluster::plan_rebalance;
 use estafette_directory::{Change, Directory, Refusal};
 use estafette_mailbox::AccountRef;
 use estafette_types::{AccountId, ShardId};
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+pub(super) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new().routes(routes!(start)).routes(routes!(abort)).routes(routes!(rebalance))
+}
 
 /// Starts migrating an account to another shard.
+#[utoipa::path(
+    post, path = "/cluster/migrations", operation_id = "start_migration", tag = "cluster",
+    request_body = wire::NewMigration,
+    responses((status = 200, description = "Success.", body = wire::StartedMigration)),
+)]
 pub(super) async fn start(
     State(api): State<Api>,
     caller: Caller,
@@ -40,6 +51,11 @@ fn emptiest_other(directory: &Directory, account: AccountId, from: ShardId) -> O
 }
 
 /// Aborts a migration in progress.
+#[utoipa::path(
+    delete, path = "/cluster/migrations/{account}", operation_id = "abort_migration", tag = "cluster",
+    params(("account" = String, Path, description = "The username or an address of the account.")),
+    responses((status = 200, description = "Success.", body = wire::AbortedMigration)),
+)]
 pub(super) async fn abort(
     State(api): State<Api>,
     caller: Caller,
@@ -62,6 +78,11 @@ pub(super) async fn abort(
 }
 
 /// Plans and starts the migrations that balance the shards.
+#[utoipa::path(
+    post, path = "/cluster/rebalance", operation_id = "rebalance_shards", tag = "cluster",
+    request_body = wire::RebalanceRequest,
+    responses((status = 200, description = "Success.", body = wire::RebalancePlan)),
+)]
 pub(super) async fn rebalance(
     State(api): State<Api>,
     caller: Caller,

@@ -10,8 +10,18 @@ use axum::http::StatusCode;
 use estafette_api_types as wire;
 use estafette_directory::{Change, Refusal, Reply};
 use estafette_types::Username;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+pub(super) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new().routes(routes!(list, create))
+}
 
 /// Lists the operators.
+#[utoipa::path(
+    get, path = "/operators", operation_id = "list_operators", tag = "operators",
+    responses((status = 200, description = "Success.", body = wire::Page<wire::Account>)),
+)]
 pub(super) async fn list(
     State(api): State<Api>,
     caller: Caller,
@@ -22,6 +32,11 @@ pub(super) async fn list(
 }
 
 /// Creates an operator without a mailbox.
+#[utoipa::path(
+    post, path = "/operators", operation_id = "create_operator", tag = "operators",
+    request_body = wire::NewOperator,
+    responses((status = 201, description = "Created.", body = wire::CreatedOperator)),
+)]
 pub(super) async fn create(
     State(api): State<Api>,
     caller: Caller,

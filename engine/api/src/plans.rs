@@ -2,12 +2,19 @@
 
 use super::caller::Caller;
 use super::extract::{JsonBody, PathParams, QueryParams};
+use super::paging::ShortList;
 use super::{Api, ApiError, convert};
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_api_types as wire;
 use estafette_directory::{Change, Directory, PlanFields, PlanId, PlanInfo, Reply};
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+pub(super) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new().routes(routes!(list, create)).routes(routes!(show, change, delete))
+}
 
 /// Converts a plan, counting only the domains that the caller may see.
 fn visible(directory: &Directory, caller: Caller, plan: PlanInfo) -> wire::Plan {
@@ -16,7 +23,28 @@ fn visible(directory: &Directory, caller: Caller, plan: PlanInfo) -> wire::Plan 
     convert::plan(PlanInfo { domains, ..plan })
 }
 
-/// Lists the plans.
+const PLANS: ShortList<wire::Plan> = ShortList {
+    id: |plan| u64::from(plan.id).into(),
+    text: |plan| plan.name.clone(),
+    sorts: &[
+        ("created", |plan| u64::from(plan.id).into()),
+        ("name", |plan| plan.name.as_str().into()),
+        ("storage", |plan| plan.storage_bytes.unwrap_or(u64::MAX).into()),
+        ("mailboxes", |plan| plan.mailboxes.map_or(u64::MAX, u64::from).into()),
+        ("subdomains", |plan| plan.subdomains.map_or(u64::MAX, u64::from).into()),
+        ("aliases", |plan| plan.aliases.map_or(u64::MAX, u64::from).into()),
+        ("domains", |plan| (plan.domains as u64).into()),
+    ],
+    order: wire::Order::Asc,
+};
+
+/// Lists the plans. The sort keys are `created` (the default), `name`, `storage`, `mailboxes`,
+/// `subdomains`, `aliases` and `domains`.
+#[utoipa::path(
+    get, path = "/plans", operation_id = "list_plans", tag = "plans",
+    params(wire::ListQuery),
+    responses((status = 200, description = "Success.", body = wire::Page<wire::Plan>)),
+)]
 pub(super) async fn list(
     State(api): State<Api>,
     caller: Caller,
@@ -24,13 +52,16 @@ pub(super) async fn list(
 ) -> Result<Json<wire::Page<wire::Plan>>, ApiError> {
     let directory = api.directory();
     caller.require_administrator(&directory)?;
-    let search = params.search.to_lowercase();
-    let mut items = directory.plan_list();
-    items.retain(|plan| plan.name.to_lowercase().contains(&search));
-    Ok(Json(wire::Page::complete(items.into_iter().map(|plan| visible(&directory, caller, plan)).collect())))
+    let plans = directory.plan_list().into_iter().map(|plan| visible(&directory, caller, plan));
+    PLANS.page(plans, &params).map(Json)
 }
 
 /// Returns a plan.
+#[utoipa::path(
+    get, path = "/plans/{plan}", operation_id = "show_plan", tag = "plans",
+    params(("plan" = String, Path, description = "The name of the plan.")),
+    responses((status = 200, description = "Success.", body = wire::Plan)),
+)]
 pub(super) async fn show(
     State(api): State<Api>,
     caller: Caller,
@@ -42,6 +73,11 @@ pub(super) async fn show(
 }
 
 /// Creates a plan.
+#[utoipa::path(
+    post, path = "/plans", operation_id = "create_plan", tag = "plans",
+    request_body = wire::NewPlan,
+    responses((status = 201, description = "Created.", body = wire::Plan)),
+)]
 pub(super) async fn create(
     State(api): State<Api>,
     caller: Caller,
@@ -57,6 +93,12 @@ pub(super) async fn create(
 }
 
 /// Changes a plan.
+#[utoipa::path(
+    patch, path = "/plans/{plan}", operation_id = "change_plan", tag = "plans",
+    params(("plan" = String, Path, description = "The name of the plan.")),
+    request_body = wire::PlanUpdate,
+    responses((status = 200, description = "Success.", body = wire::Plan)),
+)]
 pub(super) async fn change(
     State(api): State<Api>,
     caller: Caller,
@@ -80,6 +122,11 @@ pub(super) async fn change(
 }
 
 /// Deletes a plan that no domain uses.
+#[utoipa::path(
+    delete, path = "/plans/{plan}", operation_id = "delete_plan", tag = "plans",
+    params(("plan" = String, Path, description = "The name of the plan.")),
+    responses((status = 200, description = "Success.", body = wire::Empty)),
+)]
 pub(super) async fn delete(
     State(api): State<Api>,
     caller: Caller,

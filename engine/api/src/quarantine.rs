@@ -14,6 +14,8 @@ use estafette_mailbox::{AccountRef, Action, MailboxName, MailboxRef, MessageRow,
 use estafette_msglog::{Event, QueueId, Record, Status};
 use estafette_storage::now_ms;
 use estafette_types::{Uid, UidSet};
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
 
 /// Only this much of a message is read to find its headers.
 const HEADER_MAX_BYTES: u64 = 64 * 1024;
@@ -21,6 +23,10 @@ const HEADER_MAX_BYTES: u64 = 64 * 1024;
 const LISTED_MAX: usize = 1000;
 /// The maximum difference between the time of a challenge and the save date of its message.
 const NEAR_MS: u64 = 3600 * 1000;
+
+pub(super) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new().routes(routes!(list)).routes(routes!(release))
+}
 
 fn mailbox(api: &Api, at: AccountRef, name: &MailboxName) -> Result<Option<MailboxRef>, ApiError> {
     let names = read::names(api.mail.store(), at)?;
@@ -57,6 +63,12 @@ pub(super) fn find_by_queue_id(
 }
 
 /// Lists the quarantined messages of an account, newest first.
+#[utoipa::path(
+    get, path = "/accounts/{account}/quarantine",
+    operation_id = "list_quarantined_messages", tag = "quarantine",
+    params(("account" = String, Path, description = "The username or an address of the account.")),
+    responses((status = 200, description = "Success.", body = wire::Page<wire::QuarantinedMessage>)),
+)]
 pub(super) async fn list(
     State(api): State<Api>,
     caller: Caller,
@@ -82,10 +94,19 @@ pub(super) async fn list(
             status: header.field("x-spam-status"),
         });
     }
-    Ok(Json(wire::Page { items, more: newest.len() < uids.len() }))
+    Ok(Json(wire::Page::partial(items, newest.len() < uids.len())))
 }
 
 /// Moves a quarantined message to the inbox, and trains the classifier with it as ham.
+#[utoipa::path(
+    post, path = "/accounts/{account}/quarantine/{id}/release",
+    operation_id = "release_quarantined_message", tag = "quarantine",
+    params(
+        ("account" = String, Path, description = "The username or an address of the account."),
+        ("id" = u32, Path, description = "The ID of the quarantined message."),
+    ),
+    responses((status = 200, description = "Success.", body = wire::Empty)),
+)]
 pub(super) async fn release(
     State(api): State<Api>,
     caller: Caller,

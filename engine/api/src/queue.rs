@@ -16,6 +16,8 @@ use estafette_types::{AccountId, Address, Domain, EnhancedStatus, ShardId};
 use std::collections::VecDeque;
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
 
 /// The most entries that are fetched from a shard at once. Each can have 1,000 recipients.
 const FETCHED_ENTRIES_MAX: usize = 250;
@@ -25,6 +27,14 @@ const PAGE_RECIPIENTS_MAX: usize = 20_000;
 const ACTION_TIME_MAX: Duration = Duration::from_secs(2);
 /// The longest reason for a hold or a bounce, in bytes.
 const REASON_MAX_BYTES: usize = 200;
+
+pub(super) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new()
+        .routes(routes!(list))
+        .routes(routes!(act))
+        .routes(routes!(show, cancel))
+        .routes(routes!(retry))
+}
 
 /// A position in the entries that match a selection.
 struct Walk<'a> {
@@ -187,6 +197,11 @@ fn to_wire(api: &Api, entry: EntryInfo) -> wire::QueueEntry {
 }
 
 /// Lists the queued messages of all reachable shards.
+#[utoipa::path(
+    get, path = "/queue", operation_id = "list_queue", tag = "queue",
+    params(wire::QueueQuery),
+    responses((status = 200, description = "Success.", body = wire::QueuePage)),
+)]
 pub(super) async fn list(
     State(api): State<Api>,
     caller: Caller,
@@ -213,6 +228,11 @@ fn by_id(id: String) -> wire::QueueQuery {
 
 /// Returns a queue entry with the transcripts of its last attempts. For a queue ID, this is one of
 /// the message's entries.
+#[utoipa::path(
+    get, path = "/queue/{id}", operation_id = "show_queue_entry", tag = "queue",
+    params(("id" = String, Path, description = "The ID of a queue entry, or a queue ID.")),
+    responses((status = 200, description = "Success.", body = wire::QueueEntry)),
+)]
 pub(super) async fn show(
     State(api): State<Api>,
     caller: Caller,
@@ -353,6 +373,11 @@ async fn perform(
 
 /// Holds, releases, retries, reroutes, bounces or deletes the selected entries. Repeat the request
 /// with `after` until `next` is `null`.
+#[utoipa::path(
+    post, path = "/queue/actions", operation_id = "act_on_queue", tag = "queue",
+    request_body = wire::QueueAction,
+    responses((status = 200, description = "Success.", body = wire::QueueActionResult)),
+)]
 pub(super) async fn act(
     State(api): State<Api>,
     caller: Caller,
@@ -376,6 +401,11 @@ async fn perform_on(
 }
 
 /// Schedules a delivery attempt now, unless the message is held.
+#[utoipa::path(
+    post, path = "/queue/{id}/retry", operation_id = "retry_queue_entry", tag = "queue",
+    params(("id" = String, Path, description = "The ID of a queue entry, or a queue ID.")),
+    responses((status = 200, description = "Success.", body = wire::Empty)),
+)]
 pub(super) async fn retry(
     State(api): State<Api>,
     caller: Caller,
@@ -385,6 +415,11 @@ pub(super) async fn retry(
 }
 
 /// Removes a message from the queue.
+#[utoipa::path(
+    delete, path = "/queue/{id}", operation_id = "cancel_queue_entry", tag = "queue",
+    params(("id" = String, Path, description = "The ID of a queue entry, or a queue ID."), wire::CancelQuery),
+    responses((status = 200, description = "Success.", body = wire::Empty)),
+)]
 pub(super) async fn cancel(
     State(api): State<Api>,
     caller: Caller,

@@ -24,6 +24,15 @@ use estafette_storage::now_ms;
 use estafette_types::AccountId;
 use parking_lot::Mutex;
 use std::collections::HashMap;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+pub(super) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new()
+        .routes(routes!(show, release))
+        .routes(routes!(captcha_image))
+        .routes(routes!(captcha_audio))
+}
 
 /// Letters that are hard to confuse, both in print and when spoken. Sixteen divide a byte evenly.
 const ALPHABET: [char; 16] = ['a', 'b', 'd', 'e', 'f', 'g', 'h', 'k', 'm', 'n', 'p', 'r', 't', 'w', 'x', 'y'];
@@ -121,11 +130,30 @@ fn challenge_page(challenge: &Challenge, was_wrong: bool) -> Response {
 }
 
 /// Returns the HTML page on which a sender releases a quarantined message.
+#[utoipa::path(
+    get, path = "/release/{challenge}", operation_id = "show_release_page", tag = "quarantine",
+    params(("challenge" = String, Path, description = "The token from the link in the notice.")),
+    responses(
+        (status = 200, description = "The page.", body = String, content_type = "text/html"),
+        (status = "default", description = "A page that explains the error.", body = String, content_type = "text/html"),
+    ),
+    security(()),
+)]
 pub(super) async fn show(State(api): State<Api>, Path(name): Path<String>) -> Response {
     find(&api, &name).map_or_else(gone, |(_, challenge)| challenge_page(&challenge, false))
 }
 
 /// Verifies the solution of the CAPTCHA and releases the message. The response is an HTML page.
+#[utoipa::path(
+    post, path = "/release/{challenge}", operation_id = "release_by_sender", tag = "quarantine",
+    params(("challenge" = String, Path, description = "The token from the link in the notice.")),
+    request_body(content = wire::ReleaseForm, content_type = "application/x-www-form-urlencoded"),
+    responses(
+        (status = 200, description = "The page.", body = String, content_type = "text/html"),
+        (status = "default", description = "A page that explains the error.", body = String, content_type = "text/html"),
+    ),
+    security(()),
+)]
 pub(super) async fn release(
     State(api): State<Api>,
     Path(name): Path<String>,
@@ -228,6 +256,15 @@ fn drawn(solution: &str) -> Captcha {
 }
 
 /// Returns the CAPTCHA as a PNG image.
+#[utoipa::path(
+    get, path = "/release/{challenge}/captcha", operation_id = "show_captcha_image", tag = "quarantine",
+    params(("challenge" = String, Path, description = "The token from the link in the notice.")),
+    responses(
+        (status = 200, description = "The image.", body = String, content_type = "image/png"),
+        (status = "default", description = "A page that explains the error.", body = String, content_type = "text/html"),
+    ),
+    security(()),
+)]
 pub(super) async fn captcha_image(State(api): State<Api>, Path(name): Path<String>) -> Response {
     let draw = |solution: String| {
         drawn(&solution)
@@ -242,6 +279,19 @@ pub(super) async fn captcha_image(State(api): State<Api>, Path(name): Path<Strin
 }
 
 /// Returns one letter of the CAPTCHA, from 1 to 5, as WAV audio.
+#[utoipa::path(
+    get, path = "/release/{challenge}/captcha/audio/{position}",
+    operation_id = "play_captcha_audio", tag = "quarantine",
+    params(
+        ("challenge" = String, Path, description = "The token from the link in the notice."),
+        ("position" = usize, Path, description = "The position of the letter, from 1."),
+    ),
+    responses(
+        (status = 200, description = "The audio.", body = String, content_type = "audio/wav"),
+        (status = "default", description = "A page that explains the error.", body = String, content_type = "text/html"),
+    ),
+    security(()),
+)]
 pub(super) async fn captcha_audio(
     State(api): State<Api>,
     Path((name, position)): Path<(String, usize)>,

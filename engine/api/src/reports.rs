@@ -8,8 +8,26 @@ use super::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+pub(super) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new()
+        .routes(routes!(list))
+        .routes(routes!(summary))
+        .routes(routes!(show))
+        .routes(routes!(send))
+}
 
 /// Lists the DMARC and TLS reports that a domain has received, the newest first.
+#[utoipa::path(
+    get, path = "/domains/{domain}/reports", operation_id = "list_reports", tag = "reports",
+    params(
+        ("domain" = String, Path, description = "The name of the domain, or a domain alias."),
+        wire::ReportQuery,
+    ),
+    responses((status = 200, description = "Success.", body = wire::Page<wire::ReportInfo>)),
+)]
 pub(super) async fn list(
     State(api): State<Api>,
     caller: Caller,
@@ -21,6 +39,14 @@ pub(super) async fn list(
 }
 
 /// Shows a received report with all its records.
+#[utoipa::path(
+    get, path = "/domains/{domain}/reports/{id}", operation_id = "show_report", tag = "reports",
+    params(
+        ("domain" = String, Path, description = "The name of the domain, or a domain alias."),
+        ("id" = String, Path, description = "The ID of the report."),
+    ),
+    responses((status = 200, description = "Success.", body = wire::ReportDetails)),
+)]
 pub(super) async fn show(
     State(api): State<Api>,
     caller: Caller,
@@ -31,6 +57,14 @@ pub(super) async fn show(
 }
 
 /// Sums the reports of a domain: who sends as the domain, and which TLS sessions with it fail.
+#[utoipa::path(
+    get, path = "/domains/{domain}/reports/summary", operation_id = "summarize_reports", tag = "reports",
+    params(
+        ("domain" = String, Path, description = "The name of the domain, or a domain alias."),
+        wire::ReportQuery,
+    ),
+    responses((status = 200, description = "Success.", body = wire::ReportSummary)),
+)]
 pub(super) async fn summary(
     State(api): State<Api>,
     caller: Caller,
@@ -42,6 +76,10 @@ pub(super) async fn summary(
 }
 
 /// Sends the reports on all that was counted so far, without waiting for the end of the day.
+#[utoipa::path(
+    post, path = "/reports/send", operation_id = "send_reports", tag = "reports",
+    responses((status = 200, description = "Success.", body = wire::SentReports)),
+)]
 pub(super) async fn send(
     State(api): State<Api>,
     caller: Caller,

@@ -8,8 +8,19 @@ use axum::extract::State;
 use estafette_api_types as wire;
 use estafette_directory::{Change, SenderPattern};
 use estafette_types::AccountId;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+pub(super) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new().routes(routes!(list)).routes(routes!(grant, revoke))
+}
 
 /// Lists the senders that an account may use besides its own addresses.
+#[utoipa::path(
+    get, path = "/accounts/{account}/send-as", operation_id = "list_send_as_grants", tag = "accounts",
+    params(("account" = String, Path, description = "The username or an address of the account.")),
+    responses((status = 200, description = "Success.", body = wire::Page<wire::SendAsGrant>)),
+)]
 pub(super) async fn list(
     State(api): State<Api>,
     caller: Caller,
@@ -21,6 +32,14 @@ pub(super) async fn list(
 
 /// Lets an account send as `user@domain`, `@domain` or `*`. A domain administrator may grant only
 /// addresses of its own domains.
+#[utoipa::path(
+    put, path = "/accounts/{account}/send-as/{sender}", operation_id = "grant_send_as", tag = "accounts",
+    params(
+        ("account" = String, Path, description = "The username or an address of the account."),
+        ("sender" = String, Path, description = "An address, `@domain` or `*`."),
+    ),
+    responses((status = 200, description = "Success.", body = wire::Page<wire::SendAsGrant>)),
+)]
 pub(super) async fn grant(
     State(api): State<Api>,
     caller: Caller,
@@ -30,6 +49,14 @@ pub(super) async fn grant(
 }
 
 /// Revokes a grant.
+#[utoipa::path(
+    delete, path = "/accounts/{account}/send-as/{sender}", operation_id = "revoke_send_as", tag = "accounts",
+    params(
+        ("account" = String, Path, description = "The username or an address of the account."),
+        ("sender" = String, Path, description = "An address, `@domain` or `*`."),
+    ),
+    responses((status = 200, description = "Success.", body = wire::Page<wire::SendAsGrant>)),
+)]
 pub(super) async fn revoke(
     State(api): State<Api>,
     caller: Caller,

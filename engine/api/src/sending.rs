@@ -15,6 +15,17 @@ use estafette_limits::{Activity, Counts, Subject, Swept};
 use estafette_types::{AccountId, DomainId, Size};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+pub(super) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new()
+        .routes(routes!(show_domain, change_domain))
+        .routes(routes!(list))
+        .routes(routes!(show, change))
+        .routes(routes!(hold, release))
+        .routes(routes!(purge))
+}
 
 /// The limits that a subject has, each with the value that applies if none is set.
 fn defaults(api: &Api, subject: Subject) -> Vec<(SendingLimit, u64)> {
@@ -121,6 +132,11 @@ fn domain_details(api: &Api, domain: DomainId, name: String) -> wire::DomainSend
 }
 
 /// Returns the sending settings of a domain, and its use of the limits.
+#[utoipa::path(
+    get, path = "/domains/{domain}/sending", operation_id = "show_domain_sending", tag = "sending",
+    params(("domain" = String, Path, description = "The name of the domain, or a domain alias.")),
+    responses((status = 200, description = "Success.", body = wire::DomainSending)),
+)]
 pub(super) async fn show_domain(
     State(api): State<Api>,
     caller: Caller,
@@ -132,6 +148,12 @@ pub(super) async fn show_domain(
 
 /// Changes the sending settings of a domain. A domain administrator may set the language and the
 /// MTA-STS policy, and lower the limits.
+#[utoipa::path(
+    patch, path = "/domains/{domain}/sending", operation_id = "change_domain_sending", tag = "sending",
+    params(("domain" = String, Path, description = "The name of the domain, or a domain alias.")),
+    request_body = wire::DomainSendingUpdate,
+    responses((status = 200, description = "Success.", body = wire::DomainSending)),
+)]
 pub(super) async fn change_domain(
     State(api): State<Api>,
     caller: Caller,
@@ -198,6 +220,11 @@ fn sender(api: &Api, id: AccountId) -> Result<wire::Sender, Refusal> {
 
 /// Lists the held accounts, and then those with the most remote recipients in the last 24 hours.
 /// Domain administrators see the accounts of their domains.
+#[utoipa::path(
+    get, path = "/senders", operation_id = "list_senders", tag = "sending",
+    params(wire::SenderQuery),
+    responses((status = 200, description = "Success.", body = wire::Page<wire::Sender>)),
+)]
 pub(super) async fn list(
     State(api): State<Api>,
     caller: Caller,
@@ -221,11 +248,16 @@ pub(super) async fn list(
     ranked.sort_unstable_by_key(|(is_held, recipients, id)| (Reverse((*is_held, *recipients)), *id));
     let limit = query.limit.unwrap_or(PAGE_MAX).clamp(1, PAGE_MAX);
     let items = ranked.iter().take(limit).filter_map(|(_, _, id)| sender(&api, *id).ok()).collect();
-    Ok(Json(wire::Page { items, more: ranked.len() > limit }))
+    Ok(Json(wire::Page::partial(items, ranked.len() > limit)))
 }
 
 /// Returns the limits, the usage and the hold of an account. An owner sees neither the reason for a
 /// hold nor the evidence of hijack detection.
+#[utoipa::path(
+    get, path = "/senders/{account}", operation_id = "show_sender", tag = "sending",
+    params(("account" = String, Path, description = "The username or an address of the account.")),
+    responses((status = 200, description = "Success.", body = wire::Sender)),
+)]
 pub(super) async fn show(
     State(api): State<Api>,
     caller: Caller,
@@ -242,6 +274,12 @@ pub(super) async fn show(
 }
 
 /// Changes the limits of an account. A domain administrator may only lower them.
+#[utoipa::path(
+    patch, path = "/senders/{account}", operation_id = "change_sender", tag = "sending",
+    params(("account" = String, Path, description = "The username or an address of the account.")),
+    request_body = wire::SenderUpdate,
+    responses((status = 200, description = "Success.", body = wire::Sender)),
+)]
 pub(super) async fn change(
     State(api): State<Api>,
     caller: Caller,
@@ -261,6 +299,12 @@ fn queue_change(swept: Swept) -> Json<wire::SenderQueueChange> {
 }
 
 /// Holds the outgoing mail of an account, including the mail that is queued already.
+#[utoipa::path(
+    put, path = "/senders/{account}/hold", operation_id = "hold_sender", tag = "sending",
+    params(("account" = String, Path, description = "The username or an address of the account.")),
+    request_body = wire::NewHold,
+    responses((status = 200, description = "Success.", body = wire::SenderQueueChange)),
+)]
 pub(super) async fn hold(
     State(api): State<Api>,
     caller: Caller,
@@ -275,6 +319,11 @@ pub(super) async fn hold(
 }
 
 /// Ends the hold on an account, and sends its held mail.
+#[utoipa::path(
+    delete, path = "/senders/{account}/hold", operation_id = "release_sender", tag = "sending",
+    params(("account" = String, Path, description = "The username or an address of the account.")),
+    responses((status = 200, description = "Success.", body = wire::SenderQueueChange)),
+)]
 pub(super) async fn release(
     State(api): State<Api>,
     caller: Caller,
@@ -286,6 +335,14 @@ pub(super) async fn release(
 }
 
 /// Deletes the queued mail of a held account without DSNs, and resets its counts. The hold stays.
+#[utoipa::path(
+    post, path = "/senders/{account}/purge", operation_id = "purge_sender", tag = "sending",
+    params(
+        ("account" = String, Path, description = "The username or an address of the account."),
+        wire::ConfirmQuery,
+    ),
+    responses((status = 200, description = "Success.", body = wire::SenderQueueChange)),
+)]
 pub(super) async fn purge(
     State(api): State<Api>,
     caller: Caller,

@@ -7,8 +7,23 @@ use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
 use estafette_directory::{Change, Forwarding, Services};
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+pub(super) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new()
+        .routes(routes!(change))
+        .routes(routes!(set_forward, remove_forward))
+        .routes(routes!(change_members))
+}
 
 /// Enables or disables the services of an account.
+#[utoipa::path(
+    patch, path = "/accounts/{account}/services", operation_id = "change_services", tag = "accounts",
+    params(("account" = String, Path, description = "The username or an address of the account.")),
+    request_body = wire::ServicesUpdate,
+    responses((status = 200, description = "Success.", body = wire::AccountDetails)),
+)]
 pub(super) async fn change(
     State(api): State<Api>,
     caller: Caller,
@@ -31,6 +46,12 @@ pub(super) async fn change(
 }
 
 /// Forwards the mail of an account.
+#[utoipa::path(
+    put, path = "/accounts/{account}/forward", operation_id = "set_forward", tag = "accounts",
+    params(("account" = String, Path, description = "The username or an address of the account.")),
+    request_body = wire::Forward,
+    responses((status = 200, description = "Success.", body = wire::AccountDetails)),
+)]
 pub(super) async fn set_forward(
     State(api): State<Api>,
     caller: Caller,
@@ -48,6 +69,11 @@ pub(super) async fn set_forward(
 }
 
 /// Stops forwarding.
+#[utoipa::path(
+    delete, path = "/accounts/{account}/forward", operation_id = "remove_forward", tag = "accounts",
+    params(("account" = String, Path, description = "The username or an address of the account.")),
+    responses((status = 200, description = "Success.", body = wire::AccountDetails)),
+)]
 pub(super) async fn remove_forward(
     State(api): State<Api>,
     caller: Caller,
@@ -60,6 +86,12 @@ pub(super) async fn remove_forward(
 }
 
 /// Changes the members of a group account.
+#[utoipa::path(
+    patch, path = "/accounts/{account}/members", operation_id = "change_members", tag = "accounts",
+    params(("account" = String, Path, description = "The username or an address of the account.")),
+    request_body = wire::MembersUpdate,
+    responses((status = 200, description = "Success.", body = wire::AccountDetails)),
+)]
 pub(super) async fn change_members(
     State(api): State<Api>,
     caller: Caller,

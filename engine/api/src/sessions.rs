@@ -26,10 +26,16 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::{JoinSet, spawn_blocking};
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
 
 const VERSION: u8 = 1;
 /// How long a request waits for another node.
 const NODE_TIMEOUT: Duration = Duration::from_secs(2);
+
+pub(super) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new().routes(routes!(list, end)).routes(routes!(end_one))
+}
 
 /// A node, and the number of a session on it.
 type Id = (u64, u64);
@@ -156,6 +162,11 @@ async fn broadcast(api: &Api, request: NodeRequest) -> (NodeResponse, Vec<u64>) 
 
 /// Lists the sessions of all nodes. Domain administrators see those of their domains, and owners
 /// their own.
+#[utoipa::path(
+    get, path = "/sessions", operation_id = "list_sessions", tag = "sessions",
+    params(wire::SessionQuery),
+    responses((status = 200, description = "Success.", body = wire::SessionPage)),
+)]
 pub(super) async fn list(
     State(api): State<Api>,
     caller: Caller,
@@ -186,6 +197,11 @@ async fn end_matching(api: &Api, caller: Caller, conditions: Conditions) -> wire
 }
 
 /// Ends the matching sessions on all nodes. Their clients can log in again.
+#[utoipa::path(
+    delete, path = "/sessions", operation_id = "end_sessions", tag = "sessions",
+    params(wire::EndSessionsQuery),
+    responses((status = 200, description = "Success.", body = wire::EndedSessions)),
+)]
 pub(super) async fn end(
     State(api): State<Api>,
     caller: Caller,
@@ -202,6 +218,11 @@ pub(super) async fn end(
 }
 
 /// Ends one session.
+#[utoipa::path(
+    delete, path = "/sessions/{id}", operation_id = "end_session", tag = "sessions",
+    params(("id" = String, Path, description = "The ID of the session.")),
+    responses((status = 200, description = "Success.", body = wire::EndedSessions)),
+)]
 pub(super) async fn end_one(
     State(api): State<Api>,
     caller: Caller,

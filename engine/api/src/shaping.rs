@@ -7,6 +7,12 @@ use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
 use estafette_outbound::SiteReport;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+pub(super) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new().routes(routes!(list)).routes(routes!(resume))
+}
 
 fn to_wire(site: SiteReport, now_ms: u64) -> wire::QueueDestination {
     let unreachable = site.unreachable.into_iter().map(|one| wire::QueueSuspension {
@@ -31,6 +37,10 @@ fn to_wire(site: SiteReport, now_ms: u64) -> wire::QueueDestination {
 }
 
 /// Lists the destinations that are in use, slowed down or unreachable.
+#[utoipa::path(
+    get, path = "/queue/destinations", operation_id = "list_queue_destinations", tag = "queue",
+    responses((status = 200, description = "Success.", body = wire::QueueDestinations)),
+)]
 pub(super) async fn list(
     State(api): State<Api>,
     caller: Caller,
@@ -45,6 +55,12 @@ pub(super) async fn list(
 }
 
 /// Ends the slow-down of a destination, in all pools and on all nodes.
+#[utoipa::path(
+    post, path = "/queue/destinations/{name}/resume",
+    operation_id = "resume_queue_destination", tag = "queue",
+    params(("name" = String, Path, description = "The name of the destination.")),
+    responses((status = 200, description = "Success.", body = wire::Empty)),
+)]
 pub(super) async fn resume(
     State(api): State<Api>,
     caller: Caller,

@@ -12,6 +12,21 @@ use estafette_directory::{
 };
 use estafette_signing::{Checked, Error, Keyring};
 use estafette_types::Domain;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+pub(super) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new()
+        .routes(routes!(list))
+        .routes(routes!(check))
+        .routes(routes!(rotate))
+        .routes(routes!(import))
+        .routes(routes!(remove))
+        .routes(routes!(activate))
+        .routes(routes!(show_srs, change_srs))
+        .routes(routes!(add_secrets))
+        .routes(routes!(remove_old_secrets))
+}
 
 type Keys = Result<Json<wire::Page<wire::DkimKey>>, ApiError>;
 
@@ -28,6 +43,11 @@ impl From<Error> for ApiError {
 }
 
 /// Lists the DKIM keys of a domain or domain alias, and makes the first one if there is none.
+#[utoipa::path(
+    get, path = "/domains/{domain}/dkim", operation_id = "list_dkim_keys", tag = "signing",
+    params(("domain" = String, Path, description = "The name of the domain, or a domain alias.")),
+    responses((status = 200, description = "Success.", body = wire::Page<wire::DkimKey>)),
+)]
 pub(super) async fn list(
     State(api): State<Api>,
     caller: Caller,
@@ -37,6 +57,11 @@ pub(super) async fn list(
 }
 
 /// Looks up the records, and activates the pending keys that they show.
+#[utoipa::path(
+    post, path = "/domains/{domain}/dkim/check", operation_id = "check_dkim_keys", tag = "signing",
+    params(("domain" = String, Path, description = "The name of the domain, or a domain alias.")),
+    responses((status = 200, description = "Success.", body = wire::Page<wire::DkimKey>)),
+)]
 pub(super) async fn check(
     State(api): State<Api>,
     caller: Caller,
@@ -46,6 +71,12 @@ pub(super) async fn check(
 }
 
 /// Generates a pending key.
+#[utoipa::path(
+    post, path = "/domains/{domain}/dkim/rotate", operation_id = "rotate_dkim_key", tag = "signing",
+    params(("domain" = String, Path, description = "The name of the domain, or a domain alias.")),
+    request_body = wire::DkimRotation,
+    responses((status = 200, description = "Success.", body = wire::Page<wire::DkimKey>)),
+)]
 pub(super) async fn rotate(
     State(api): State<Api>,
     caller: Caller,
@@ -62,6 +93,12 @@ pub(super) async fn rotate(
 }
 
 /// Imports a key. Its record usually exists, so a pending key is checked at once.
+#[utoipa::path(
+    post, path = "/domains/{domain}/dkim/import", operation_id = "import_dkim_key", tag = "signing",
+    params(("domain" = String, Path, description = "The name of the domain, or a domain alias.")),
+    request_body = wire::DkimImport,
+    responses((status = 200, description = "Success.", body = wire::Page<wire::DkimKey>)),
+)]
 pub(super) async fn import(
     State(api): State<Api>,
     caller: Caller,
@@ -80,6 +117,15 @@ pub(super) async fn import(
 }
 
 /// Activates a key without regard to the DNS.
+#[utoipa::path(
+    post, path = "/domains/{domain}/dkim/keys/{selector}/activate",
+    operation_id = "activate_dkim_key", tag = "signing",
+    params(
+        ("domain" = String, Path, description = "The name of the domain, or a domain alias."),
+        ("selector" = String, Path, description = "The selector of the DKIM key."),
+    ),
+    responses((status = 200, description = "Success.", body = wire::Page<wire::DkimKey>)),
+)]
 pub(super) async fn activate(
     State(api): State<Api>,
     caller: Caller,
@@ -89,6 +135,15 @@ pub(super) async fn activate(
 }
 
 /// Deletes a key other than the active RSA key.
+#[utoipa::path(
+    delete, path = "/domains/{domain}/dkim/keys/{selector}",
+    operation_id = "remove_dkim_key", tag = "signing",
+    params(
+        ("domain" = String, Path, description = "The name of the domain, or a domain alias."),
+        ("selector" = String, Path, description = "The selector of the DKIM key."),
+    ),
+    responses((status = 200, description = "Success.", body = wire::Page<wire::DkimKey>)),
+)]
 pub(super) async fn remove(
     State(api): State<Api>,
     caller: Caller,
@@ -147,12 +202,21 @@ fn describe(key: &DkimKey, name: &Domain) -> wire::DkimKey {
 }
 
 /// Shows the settings of SRS.
+#[utoipa::path(
+    get, path = "/srs", operation_id = "show_srs", tag = "signing",
+    responses((status = 200, description = "Success.", body = wire::Srs)),
+)]
 pub(super) async fn show_srs(State(api): State<Api>, caller: Caller) -> Result<Json<wire::Srs>, ApiError> {
     caller.require_operator(&api.directory())?;
     Ok(srs(&api))
 }
 
 /// Turns SRS on or off, or sets its domain.
+#[utoipa::path(
+    patch, path = "/srs", operation_id = "change_srs", tag = "signing",
+    request_body = wire::SrsUpdate,
+    responses((status = 200, description = "Success.", body = wire::Srs)),
+)]
 pub(super) async fn change_srs(
     State(api): State<Api>,
     caller: Caller,
@@ -164,6 +228,11 @@ pub(super) async fn change_srs(
 }
 
 /// Puts the given secrets, or a generated one, in front of the present ones.
+#[utoipa::path(
+    post, path = "/srs/secrets", operation_id = "add_srs_secrets", tag = "signing",
+    request_body = wire::NewSrsSecrets,
+    responses((status = 200, description = "Success.", body = wire::Srs)),
+)]
 pub(super) async fn add_secrets(
     State(api): State<Api>,
     caller: Caller,
@@ -178,6 +247,10 @@ pub(super) async fn add_secrets(
 }
 
 /// Deletes all secrets but the one that makes new addresses.
+#[utoipa::path(
+    delete, path = "/srs/secrets/old", operation_id = "remove_old_srs_secrets", tag = "signing",
+    responses((status = 200, description = "Success.", body = wire::Srs)),
+)]
 pub(super) async fn remove_old_secrets(
     State(api): State<Api>,
     caller: Caller,

@@ -12,11 +12,22 @@ use estafette_msglog::{Counters, CountersQuery, DAY_MS, Grouping, Party, Total, 
 use estafette_storage::now_ms;
 use estafette_types::AccountId;
 use std::collections::BTreeMap;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
 
 /// The number of days that are summed by default, including the last.
 const DAYS_DEFAULT: u32 = 30;
 
+pub(super) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new().routes(routes!(show))
+}
+
 /// Sums the daily counters of the addresses that the caller may see, by day, address or domain.
+#[utoipa::path(
+    get, path = "/statistics", operation_id = "show_statistics", tag = "message-log",
+    params(wire::StatisticsQuery),
+    responses((status = 200, description = "Success.", body = wire::Statistics)),
+)]
 pub(super) async fn show(
     State(api): State<Api>,
     caller: Caller,

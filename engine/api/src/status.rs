@@ -9,6 +9,12 @@ use estafette_filter::bayes::{ACCOUNTS_MIN, HTML_HAM_MIN, READY_MIN};
 use estafette_queue::Counters;
 use estafette_raft::Status;
 use estafette_storage::{Health, now_ms};
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+pub(super) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new().routes(routes!(limits)).routes(routes!(status))
+}
 
 impl Shared {
     /// Returns the name and status of every Raft group on this node.
@@ -89,6 +95,10 @@ async fn queued(api: &Api) -> Result<Counters, ApiError> {
 }
 
 /// Returns the state of the responding node.
+#[utoipa::path(
+    get, path = "/status", operation_id = "show_status", tag = "monitoring",
+    responses((status = 200, description = "Success.", body = wire::NodeStatus)),
+)]
 pub(super) async fn status(
     State(api): State<Api>,
     caller: Caller,
@@ -137,6 +147,10 @@ pub(super) async fn status(
 }
 
 /// Returns the size limits for imports.
+#[utoipa::path(
+    get, path = "/limits", operation_id = "show_limits", tag = "monitoring",
+    responses((status = 200, description = "Success.", body = wire::Limits)),
+)]
 pub(super) async fn limits(State(api): State<Api>, _caller: Caller) -> Json<wire::Limits> {
     Json(wire::Limits {
         message_max_bytes: api.message_max_bytes,

@@ -11,13 +11,24 @@ use estafette_filter::stages::is_stage;
 use estafette_mailstore::{Gathered, TracePage};
 use estafette_msglog::{Filter, Position, QueueId, Scope, Search, Viewer};
 use estafette_storage::now_ms;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
 
 /// The default and the maximum number of traces in a response.
 const LIMIT_DEFAULT: usize = 100;
 const LIMIT_MAX: usize = 1000;
 
+pub(super) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new().routes(routes!(list))
+}
+
 /// Searches the message log of the whole cluster. Domain administrators and owners see only their
 /// own part of each message.
+#[utoipa::path(
+    get, path = "/traces", operation_id = "list_traces", tag = "message-log",
+    params(wire::TraceQuery),
+    responses((status = 200, description = "Success.", body = wire::TracePage)),
+)]
 pub(super) async fn list(
     State(api): State<Api>,
     caller: Caller,

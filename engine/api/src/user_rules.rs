@@ -11,6 +11,16 @@ use estafette_api_types as wire;
 use estafette_directory::{Change, Directory, Responder, UserRules};
 use estafette_sieve::Script;
 use estafette_types::AccountId;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+pub(super) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new()
+        .routes(routes!(set_bcc))
+        .routes(routes!(list_auto_replies))
+        .routes(routes!(set_auto_reply, remove_auto_reply))
+        .routes(routes!(show_sieve, set_sieve, remove_sieve))
+}
 
 fn from_wire(input: wire::NewAutoReply, directory: &Directory) -> Result<Responder, ApiError> {
     let defaults = Responder::default();
@@ -58,6 +68,15 @@ fn auto_replies(api: &Api, account: AccountId) -> wire::Page<wire::AutoReply> {
 }
 
 /// Sets the recipients of a Bcc of the address's incoming mail.
+#[utoipa::path(
+    put, path = "/accounts/{account}/addresses/{address}/bcc", operation_id = "set_bcc", tag = "user-rules",
+    params(
+        ("account" = String, Path, description = "The username or an address of the account."),
+        ("address" = String, Path, description = "The address. Its domain may be omitted."),
+    ),
+    request_body = wire::Bcc,
+    responses((status = 200, description = "Success.", body = wire::AccountDetails)),
+)]
 pub(super) async fn set_bcc(
     State(api): State<Api>,
     caller: Caller,
@@ -71,6 +90,11 @@ pub(super) async fn set_bcc(
 }
 
 /// Lists the auto-replies of an account.
+#[utoipa::path(
+    get, path = "/accounts/{account}/auto-replies", operation_id = "list_auto_replies", tag = "user-rules",
+    params(("account" = String, Path, description = "The username or an address of the account.")),
+    responses((status = 200, description = "Success.", body = wire::Page<wire::AutoReply>)),
+)]
 pub(super) async fn list_auto_replies(
     State(api): State<Api>,
     caller: Caller,
@@ -81,6 +105,16 @@ pub(super) async fn list_auto_replies(
 }
 
 /// Creates or replaces an auto-reply.
+#[utoipa::path(
+    put, path = "/accounts/{account}/auto-replies/{name}",
+    operation_id = "set_auto_reply", tag = "user-rules",
+    params(
+        ("account" = String, Path, description = "The username or an address of the account."),
+        ("name" = String, Path, description = "The name of the auto-reply."),
+    ),
+    request_body = wire::NewAutoReply,
+    responses((status = 200, description = "Success.", body = wire::Page<wire::AutoReply>)),
+)]
 pub(super) async fn set_auto_reply(
     State(api): State<Api>,
     caller: Caller,
@@ -97,6 +131,15 @@ pub(super) async fn set_auto_reply(
 }
 
 /// Removes an auto-reply.
+#[utoipa::path(
+    delete, path = "/accounts/{account}/auto-replies/{name}",
+    operation_id = "remove_auto_reply", tag = "user-rules",
+    params(
+        ("account" = String, Path, description = "The username or an address of the account."),
+        ("name" = String, Path, description = "The name of the auto-reply."),
+    ),
+    responses((status = 200, description = "Success.", body = wire::Page<wire::AutoReply>)),
+)]
 pub(super) async fn remove_auto_reply(
     State(api): State<Api>,
     caller: Caller,
@@ -109,6 +152,11 @@ pub(super) async fn remove_auto_reply(
 }
 
 /// Returns the Sieve script of an account.
+#[utoipa::path(
+    get, path = "/accounts/{account}/sieve", operation_id = "show_sieve", tag = "user-rules",
+    params(("account" = String, Path, description = "The username or an address of the account.")),
+    responses((status = 200, description = "Success.", body = wire::SieveScript)),
+)]
 pub(super) async fn show_sieve(
     State(api): State<Api>,
     caller: Caller,
@@ -121,6 +169,12 @@ pub(super) async fn show_sieve(
 }
 
 /// Validates and stores the Sieve script that the body contains.
+#[utoipa::path(
+    put, path = "/accounts/{account}/sieve", operation_id = "set_sieve", tag = "user-rules",
+    params(("account" = String, Path, description = "The username or an address of the account.")),
+    request_body(content = String, content_type = "application/sieve"),
+    responses((status = 200, description = "Success.", body = wire::SieveScript)),
+)]
 pub(super) async fn set_sieve(
     State(api): State<Api>,
     caller: Caller,
@@ -135,6 +189,11 @@ pub(super) async fn set_sieve(
 }
 
 /// Removes the Sieve script.
+#[utoipa::path(
+    delete, path = "/accounts/{account}/sieve", operation_id = "remove_sieve", tag = "user-rules",
+    params(("account" = String, Path, description = "The username or an address of the account.")),
+    responses((status = 200, description = "Success.", body = wire::SieveScript)),
+)]
 pub(super) async fn remove_sieve(
     State(api): State<Api>,
     caller: Caller,

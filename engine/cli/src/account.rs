@@ -226,10 +226,10 @@ impl AccountCommand {
         let locked = |value| wire::AccountUpdate { locked: Some(value), ..Default::default() };
         match self {
             AccountCommand::Create(create) => create.run(context, client).await,
-            AccountCommand::List { domain, search } => {
-                let id = |details: &wire::AccountDetails| details.account.id;
-                context.output.list(&client.list("/accounts", domain, &search, id).await?, &COLUMNS)
-            }
+            AccountCommand::List { domain, search } => context.output.list(
+                &client.list("/accounts", wire::ListQuery { domain, search, ..Default::default() }).await?,
+                &COLUMNS,
+            ),
             AccountCommand::Show(one) => context.output.fields(&client.get(&one.path()).await?, &FIELDS),
             AccountCommand::Change(change) => change.run(context, client).await,
             AccountCommand::Delete { account, confirm } => delete(context, client, &account, confirm).await,

@@ -96,8 +96,7 @@ impl AliasCommand {
                 let domains = match domain {
                     Some(domain) => vec![domain],
                     None => {
-                        let all =
-                            client.list("/domains", None, "", |domain: &wire::Domain| domain.id).await?;
+                        let all = client.list::<wire::Domain>("/domains", wire::ListQuery::default()).await?;
                         all.into_iter().map(|domain| domain.name).collect()
                     }
                 };
@@ -105,7 +104,14 @@ impl AliasCommand {
                 for domain in domains {
                     items.extend(
                         client
-                            .list("/aliases", Some(domain), &search, |alias: &wire::Alias| alias.id)
+                            .list::<wire::Alias>(
+                                "/aliases",
+                                wire::ListQuery {
+                                    domain: Some(domain),
+                                    search: search.clone(),
+                                    ..Default::default()
+                                },
+                            )
                             .await?,
                     );
                 }

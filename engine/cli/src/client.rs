@@ -84,21 +84,19 @@ impl Client {
         self.send(method, path, "application/octet-stream", Bytes::new()).await
     }
 
-    /// Fetches all pages of a list. `id` returns the cursor that follows an entry.
+    /// Fetches all pages of a list.
     pub(crate) async fn list<T: DeserializeOwned>(
         &mut self,
         path: &str,
-        domain: Option<String>,
-        search: &str,
-        id: fn(&T) -> u64,
+        mut query: wire::ListQuery,
     ) -> Result<Vec<T>, CliError> {
-        let mut query = wire::ListQuery { domain, search: search.to_owned(), after: None, limit: Some(PAGE) };
+        query.limit = Some(PAGE);
         let mut items = Vec::new();
         loop {
             let page: wire::Page<T> = self.get(&with_query(path, &query)?).await?;
-            query.after = page.items.last().map(id);
             items.extend(page.items);
-            if !page.more || query.after.is_none() {
+            query.after = page.next;
+            if query.after.is_none() {
                 return Ok(items);
             }
         }
@@ -136,9 +134,8 @@ impl Client {
         if status.is_success() {
             return serde_json::from_slice(&bytes).map_err(|_| CliError::InvalidResponse);
         }
-        let wire::ErrorBody { code, message } = serde_json::from_slice(&bytes).unwrap_or_else(|_| {
-            wire::ErrorBody { code: status.as_u16().to_string(), message: status.to_string() }
-        });
+        let wire::ErrorBody { code, message, .. } = serde_json::from_slice(&bytes)
+            .unwrap_or_else(|_| wire::ErrorBody::new(status.as_str(), status.to_string()));
         Err(CliError::Refused { code, message })
     }
 }

@@ -208,7 +208,7 @@ impl DomainCommand {
             DomainCommand::Sending(sending) => return sending.run(context, &mut client).await,
             DomainCommand::Dns(dns) => return dns.run(context, &mut client).await,
             DomainCommand::List { search } => {
-                let items = client.list("/domains", None, &search, |domain: &wire::Domain| domain.id).await?;
+                let items = client.list("/domains", wire::ListQuery { search, ..Default::default() }).await?;
                 return context.output.list(&items, &COLUMNS);
             }
             DomainCommand::Show { name } => {

@@ -106,7 +106,7 @@ impl<T: Serialize> Pages<'_, T> {
 /// Prints an error to standard error, as a sentence or as one line of JSON in the format of the
 /// API's errors. Standard output stays free for a result that precedes the error.
 pub fn print_error(code: &str, message: &str, json: bool) {
-    let body = estafette_api_types::ErrorBody { code: code.to_owned(), message: message.to_owned() };
+    let body = estafette_api_types::ErrorBody::new(code, message);
     let line = json.then(|| serde_json::to_string(&body).ok()).flatten();
     let _ = writeln!(std::io::stderr(), "{}", line.unwrap_or_else(|| format!("error: {message}")));
 }

@@ -77,7 +77,7 @@ impl PlanCommand {
                 context.output.done(&plan, &format!("plan {} created", body.name))
             }
             PlanCommand::List => {
-                let plans = client.list("/plans", None, "", |plan: &wire::Plan| plan.id.into()).await?;
+                let plans = client.list("/plans", wire::ListQuery::default()).await?;
                 context.output.list(&plans, &COLUMNS)
             }
             PlanCommand::Change { name, rename, limits } => {

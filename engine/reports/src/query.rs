@@ -36,7 +36,8 @@ impl Reports {
         }
         let more = items.len() > limit;
         items.truncate(limit);
-        Ok(Page { items, more })
+        let next = items.last().filter(|_| more).map(|last| last.id.clone());
+        Ok(Page::with_next(items, next))
     }
 
     /// Returns the report with this ID, if the domain has it.

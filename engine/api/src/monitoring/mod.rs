@@ -29,9 +29,15 @@ use metrics_exporter_prometheus::{Matcher, PrometheusBuilder, PrometheusHandle};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use tokio::task::JoinSet;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
 
 /// The interval at which gauges are sampled, and histogram samples are folded into their buckets.
 const SAMPLE_INTERVAL: Duration = Duration::from_secs(5);
+pub(super) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new().routes(routes!(metrics))
+}
+
 /// The bucket bounds of latency histograms, in seconds.
 const SECONDS: [f64; 14] =
     [0.0005, 0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1.0, 2.0, 5.0, 10.0];
@@ -103,6 +109,11 @@ pub fn sample_metrics(services: &Arc<Services>, tasks: &mut JoinSet<()>) {
 
 /// Renders all metrics in the Prometheus text format. On the `https` listener, only operators may
 /// read them.
+#[utoipa::path(
+    get, path = "/metrics", operation_id = "show_metrics", tag = "monitoring",
+    responses((status = 200, description = "The metrics.", body = String, content_type = "text/plain")),
+    security(()),
+)]
 pub(super) async fn metrics(State(api): State<Api>, mut parts: Parts) -> Result<impl IntoResponse, ApiError> {
     if api.access == Access::Internet {
         let caller = Caller::from_request_parts(&mut parts, &api).await?;

@@ -65,6 +65,8 @@ enum Command {
     },
     /// Print the manual page in roff format
     Man,
+    /// Print the OpenAPI document of the HTTP API
+    Openapi,
 }
 
 /// The reason why a command failed.
@@ -137,6 +139,10 @@ fn run(cli: Cli) -> Result<(), CommandError> {
         Command::Config(command) => command.run(&context),
         Command::Man => {
             Ok(estafette_cli::man::render(&Cli::command(), &mut std::io::stdout())
+                .map_err(CliError::Output)?)
+        }
+        Command::Openapi => {
+            Ok(writeln!(std::io::stdout(), "{}", estafette_api::openapi_document())
                 .map_err(CliError::Output)?)
         }
         Command::Completions { shell } => {
