@@ -33,21 +33,25 @@ const SECURITY_HEADERS: [(&str, &str); 7] = [
     ("permissions-policy", "camera=(), microphone=(), geolocation=()"),
 ];
 
-#[derive(rust_embed::Embed)]
-#[folder = "app/dist"]
-#[allow_missing = true]
-struct Bundle;
-
 type Content = Cow<'static, [u8]>;
 
-/// Reads a file of the bundle. The caller has checked that the name stays inside the folder.
+/// Reads a file of the bundle.
+#[cfg(not(debug_assertions))]
 fn read(name: &str) -> Option<Content> {
-    if cfg!(debug_assertions)
-        && let Some(folder) = std::env::var_os("ESTAFETTE_PAGES")
-    {
-        return std::fs::read(std::path::Path::new(&folder).join(name)).ok().map(Cow::Owned);
-    }
+    #[derive(rust_embed::Embed)]
+    #[folder = "app/dist"]
+    #[allow_missing = true]
+    struct Bundle;
+
     Bundle::get(name).map(|file| file.data)
+}
+
+/// Reads a file of the bundle. The caller has checked that the name stays inside the folder.
+#[cfg(debug_assertions)]
+fn read(name: &str) -> Option<Content> {
+    let built = || concat!(env!("CARGO_MANIFEST_DIR"), "/app/dist").into();
+    let folder = std::env::var_os("ESTAFETTE_PAGES").unwrap_or_else(built);
+    std::fs::read(std::path::Path::new(&folder).join(name)).ok().map(Cow::Owned)
 }
 
 /// Whether this program has the web pages.
