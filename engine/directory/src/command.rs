@@ -13,6 +13,7 @@ use crate::model::{
     AliasId, AliasOptions, CatchAll, Destination, Forwarding, PlanFields, PlanId, PlanSource, Role, Services,
     Settings,
 };
+use crate::owner::OwnerChange;
 use crate::password::PasswordHash;
 use crate::refusal::Refusal;
 use crate::send_as::SenderPattern;
@@ -391,6 +392,13 @@ pub enum Change {
     Certificate(CertificateChange),
     /// Changes a second factor, an app password, a recovery address or a single-use link.
     Credential(CredentialChange),
+    /// Changes the settings that an account's owner manages.
+    Owner {
+        /// The account.
+        account: AccountId,
+        /// The change.
+        change: OwnerChange,
+    },
 }
 
 /// The arguments of [`Change::InitCluster`].
@@ -626,6 +634,7 @@ impl Change {
             Change::SetBcc { .. } => "account.copies",
             Change::SetResponder { .. } => "account.responder",
             Change::SetSieve { .. } => "account.rules",
+            Change::Owner { change, .. } => change.code(),
             Change::SetSendAs { .. } => "account.send-as",
             Change::ChangeDomainSending { .. } => "domain.sending",
             Change::ChangeAccountLimits { .. } => "account.limits",

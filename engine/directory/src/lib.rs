@@ -40,6 +40,7 @@ mod info;
 mod lookup;
 mod machine;
 mod model;
+mod owner;
 pub mod password;
 mod placement;
 mod refusal;
@@ -83,6 +84,9 @@ pub use machine::{DirectoryMachine, Observer, StoreRows};
 pub use model::{
     Account, AccountAddress, Alias, AliasId, AliasOptions, CatchAll, DEFAULT_ADDRESSES, Destination,
     Forwarding, Group, HostedDomain, Plan, PlanFields, PlanId, PlanSource, Role, Services, Settings,
+};
+pub use owner::{
+    DISPOSABLE_MAX, Disposable, DisposableFields, OwnerChange, OwnerRefusal, Preferences, SieveHistory, Theme,
 };
 pub use placement::{Step, next_step, plan_placement, shards_wanted};
 pub use refusal::{LimitKind, Refusal};

@@ -304,6 +304,9 @@ pub enum Refusal {
     /// A change of credentials was refused.
     #[error("{0}")]
     Credential(CredentialRefusal),
+    /// A refusal that concerns the settings of an account's owner.
+    #[error(transparent)]
+    Owner(crate::owner::OwnerRefusal),
 }
 
 impl Refusal {
@@ -360,6 +363,7 @@ impl Refusal {
             Refusal::AccountMigrating { .. } => "migration-in-progress",
             Refusal::NotMigrating => "no-migration",
             Refusal::UnknownResponder { .. } => "unknown-auto-reply",
+            Refusal::Owner(refusal) => refusal.code(),
             Refusal::UnknownGrant { .. } => "unknown-grant",
             Refusal::UnknownDkimKey { .. } => "unknown-dkim-key",
             Refusal::DkimKeyActive { .. } => "dkim-key-active",

@@ -260,6 +260,12 @@ impl<'a> Overlay<'a> {
         Ok(walk.targets.outside.into_iter().map(|target| target.address).collect())
     }
 
+    /// Whether mail to `start` has any recipient.
+    pub(crate) fn delivers(&self, start: Node) -> bool {
+        let mut walk = Walk::new(self);
+        walk.node(start, Name::default()).is_ok() && !walk.targets.is_empty()
+    }
+
     /// Refuses if mail to `node` would return to it.
     pub(crate) fn check_loop(&self, node: Node) -> Result<(), Refusal> {
         match self.path(node, &[node])? {

@@ -56,6 +56,9 @@ impl Directory {
     /// # Errors
     /// [`Refusal::NotAllowed`] if the actor lacks the permission or may not log in.
     pub fn allowed(&self, actor: AccountId, change: &Change) -> Result<(), Refusal> {
+        if let Change::Owner { account, change: crate::OwnerChange::ReplaceSieve { script, .. } } = change {
+            return self.allowed(actor, &Change::SetSieve { account: *account, rules: script.clone() });
+        }
         let account = self.account(actor).ok_or(Refusal::NotAllowed)?;
         if self.block(account).is_some() {
             return Err(Refusal::NotAllowed);
@@ -134,6 +137,7 @@ fn account_of(change: &Change) -> Option<AccountId> {
         | Change::SetBcc { account, .. }
         | Change::SetResponder { account, .. }
         | Change::SetSieve { account, .. }
+        | Change::Owner { account, .. }
         | Change::SetSendAs { account, .. }
         | Change::ChangeAccountLimits { account, .. }
         | Change::HoldSending { account, .. }
@@ -154,6 +158,7 @@ fn owner_may(change: &Change) -> bool {
             | Change::SetBcc { .. }
             | Change::SetResponder { .. }
             | Change::SetSieve { .. }
+            | Change::Owner { .. }
     )
 }
 
@@ -180,6 +185,7 @@ fn administrator_may(change: &Change) -> bool {
         | Change::SetBcc { .. }
         | Change::SetResponder { .. }
         | Change::SetSieve { .. }
+        | Change::Owner { .. }
         | Change::SetSendAs { .. }
         | Change::ChangeAccountLimits { .. }
         | Change::SetCatchAll { .. } => true,

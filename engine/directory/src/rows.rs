@@ -13,6 +13,7 @@ use crate::encoding::{decode, encode};
 use crate::error::Error;
 use crate::filter::{FilterRecord, FilterScope};
 use crate::model::{Account, Alias, AliasId, Counters, HostedDomain, Plan, PlanId, Prefix, Settings};
+use crate::owner::{Disposable, OwnerSettings, SieveHistory};
 use crate::send_as::SendAsRecord;
 use crate::sending::{AccountSending, DomainSending};
 use crate::srs::SrsSettings;
@@ -95,6 +96,9 @@ enum Kind {
     Certificate = 30,
     Credentials = 31,
     ClusterCredentials = 32,
+    OwnerSettings = 50,
+    Disposable = 51,
+    SieveHistory = 52,
 }
 
 impl Kind {
@@ -116,7 +120,8 @@ impl Kind {
             LastMigration,
         ];
         let later = [Filter, UserRules, SendAs, DomainSending, AccountSending, Dkim, Srs];
-        mail.into_iter().chain(cluster).chain(later).find(|kind| *kind as u8 == byte)
+        let owner = [OwnerSettings, Disposable, SieveHistory];
+        mail.into_iter().chain(cluster).chain(later).chain(owner).find(|kind| *kind as u8 == byte)
     }
 
     fn key(self, rest: &[u8]) -> Vec<u8> {
@@ -157,6 +162,9 @@ pub(crate) enum Record {
     LastMigration(u64),
     Filter(FilterRecord),
     UserRules(UserRulesRecord),
+    OwnerSettings(AccountId, OwnerSettings),
+    Disposable(Disposable),
+    SieveHistory(AccountId, SieveHistory),
     Dkim(DkimRecord),
     Srs(SrsSettings),
     SendAs(SendAsRecord),
@@ -188,6 +196,9 @@ pub(crate) enum RecordName {
     Migration(AccountId),
     Filter(FilterScope),
     UserRules(AccountId),
+    OwnerSettings(AccountId),
+    Disposable(AliasId),
+    SieveHistory(AccountId),
     SendAs(AccountId),
     DomainSending(DomainId),
     AccountSending(AccountId),
@@ -217,6 +228,9 @@ impl RecordName {
                 Kind::Filter.key(&[&[kind][..], &id.to_be_bytes()].concat())
             }
             RecordName::UserRules(account) => Kind::UserRules.key(&account.0.to_be_bytes()),
+            RecordName::OwnerSettings(account) => Kind::OwnerSettings.key(&account.0.to_be_bytes()),
+            RecordName::Disposable(alias) => Kind::Disposable.key(&alias.0.to_be_bytes()),
+            RecordName::SieveHistory(account) => Kind::SieveHistory.key(&account.0.to_be_bytes()),
             RecordName::SendAs(account) => Kind::SendAs.key(&account.0.to_be_bytes()),
             RecordName::DomainSending(domain) => Kind::DomainSending.key(&domain.0.to_be_bytes()),
             RecordName::AccountSending(account) => Kind::AccountSending.key(&account.0.to_be_bytes()),
@@ -280,6 +294,15 @@ impl Record {
                 RecordName::UserRules(r.account).key(),
                 encode(ROW_VERSION, "the user rules of an account", r)?,
             ),
+            Record::OwnerSettings(id, r) => {
+                (RecordName::OwnerSettings(*id).key(), encode(ROW_VERSION, "preferences", &(id, r))?)
+            }
+            Record::Disposable(r) => {
+                (RecordName::Disposable(r.alias).key(), encode(ROW_VERSION, "a disposable alias", r)?)
+            }
+            Record::SieveHistory(id, r) => {
+                (RecordName::SieveHistory(*id).key(), encode(ROW_VERSION, "a Sieve history", &(id, r))?)
+            }
             Record::SendAs(r) => {
                 (RecordName::SendAs(r.account).key(), encode(ROW_VERSION, "send-as grants", r)?)
             }
@@ -335,6 +358,13 @@ impl Record {
             Kind::LastMigration => Record::LastMigration(decode(ROW_VERSION, "the last migration", value)?),
             Kind::Filter => Record::Filter(decode(ROW_VERSION, "a filter policy", value)?),
             Kind::UserRules => Record::UserRules(decode(ROW_VERSION, "the user rules of an account", value)?),
+            Kind::OwnerSettings => {
+                decode(ROW_VERSION, "preferences", value).map(|(id, r)| Record::OwnerSettings(id, r))?
+            }
+            Kind::Disposable => Record::Disposable(decode(ROW_VERSION, "a disposable alias", value)?),
+            Kind::SieveHistory => {
+                decode(ROW_VERSION, "a Sieve history", value).map(|(id, r)| Record::SieveHistory(id, r))?
+            }
             Kind::SendAs => Record::SendAs(decode(ROW_VERSION, "send-as grants", value)?),
             Kind::DomainSending => {
                 decode(ROW_VERSION, "sending settings", value).map(|(id, r)| Record::DomainSending(id, r))?

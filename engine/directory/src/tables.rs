@@ -13,6 +13,7 @@ use crate::model::{
     Account, Alias, AliasId, Counters, Destination, HostedDomain, Plan, PlanId, PlanSource, Prefix, Role,
     Settings,
 };
+use crate::owner::OwnerTables;
 use crate::rows::{DomainAlias, Record, RecordName, RowSource, Rows, record_ranges};
 use crate::send_as::{Grants, SendAsRecord};
 use crate::sending::{AccountSending, DomainSending};
@@ -48,6 +49,7 @@ pub struct Directory {
     pub(crate) srs: SrsSettings,
     pub(crate) filters: BTreeMap<FilterScope, Arc<FilterPolicy>>,
     pub(crate) user_rules: HashMap<AccountId, Arc<UserRules>>,
+    pub(crate) owner: OwnerTables,
     pub(crate) send_as: HashMap<AccountId, Grants>,
     pub(crate) domain_sending: HashMap<DomainId, DomainSending>,
     pub(crate) account_sending: BTreeMap<AccountId, AccountSending>,
@@ -252,6 +254,9 @@ impl Directory {
                 self.mention(user_rules.destinations(), Mention::UserRules(account));
                 self.user_rules.insert(account, Arc::new(user_rules));
             }
+            Record::OwnerSettings(account, settings) => drop(self.owner.settings.insert(account, settings)),
+            Record::Disposable(record) => self.owner.set_disposable(record),
+            Record::SieveHistory(account, history) => drop(self.owner.sieve.insert(account, history)),
             Record::SendAs(SendAsRecord { account, grants }) => drop(self.send_as.insert(account, grants)),
             Record::DomainSending(domain, sending) => drop(self.domain_sending.insert(domain, sending)),
             Record::AccountSending(account, sending) => drop(self.account_sending.insert(account, sending)),
@@ -289,6 +294,9 @@ impl Directory {
             RecordName::Migration(account) => drop(self.cluster.migrations.remove(account)),
             RecordName::Filter(scope) => drop(self.filters.remove(scope)),
             RecordName::UserRules(account) => self.forget_user_rules(*account),
+            RecordName::OwnerSettings(account) => drop(self.owner.settings.remove(account)),
+            RecordName::Disposable(alias) => self.owner.remove_disposable(*alias),
+            RecordName::SieveHistory(account) => drop(self.owner.sieve.remove(account)),
             RecordName::SendAs(account) => drop(self.send_as.remove(account)),
             RecordName::DomainSending(domain) => drop(self.domain_sending.remove(domain)),
             RecordName::AccountSending(account) => drop(self.account_sending.remove(account)),

@@ -6,6 +6,8 @@
 pub struct Error {
     /// The line number, starting at 1.
     pub line: u32,
+    /// The column of the token or command at fault, in characters, starting at 1.
+    pub column: u32,
     /// The cause of the error.
     pub fault: Fault,
 }
@@ -78,7 +80,26 @@ pub enum Fault {
 }
 
 impl Fault {
-    pub(crate) fn at(self, line: u32) -> Error {
-        Error { line, fault: self }
+    pub(crate) fn at(self, Position { line, column }: Position) -> Error {
+        Error { line, column, fault: self }
+    }
+}
+
+/// A place in a script. Lines and columns start at 1.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Position {
+    pub(crate) line: u32,
+    pub(crate) column: u32,
+}
+
+impl Position {
+    pub(crate) const START: Position = Position { line: 1, column: 1 };
+
+    /// The position that follows `text`, if `text` starts here.
+    pub(crate) fn after(self, text: &str) -> Position {
+        text.chars().fold(self, |Position { line, column }, next| match next {
+            '\n' => Position { line: line.saturating_add(1), column: 1 },
+            _ => Position { line, column: column.saturating_add(1) },
+        })
     }
 }

@@ -9,13 +9,13 @@
 //! ```
 
 use crate::NESTING_MAX;
-use crate::error::{Error, Fault};
+use crate::error::{Error, Fault, Position};
 use crate::lexer::{Lexer, Token};
 
 /// A command, or a test.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Call {
-    pub(crate) line: u32,
+    pub(crate) position: Position,
     /// The identifier, in lower case.
     pub(crate) name: String,
     pub(crate) arguments: Vec<Value>,
@@ -57,7 +57,7 @@ impl Parser<'_> {
     }
 
     fn expected(&self, what: &'static str) -> Error {
-        Fault::Expected(what).at(self.lexer.line())
+        Fault::Expected(what).at(self.lexer.position())
     }
 
     fn is(&self, mark: char) -> bool {
@@ -89,11 +89,13 @@ impl Parser<'_> {
 
     /// An identifier with its arguments and tests.
     fn call(&mut self, depth: usize, what: &'static str) -> Result<Call, Error> {
-        let line = self.lexer.line();
+        let position = self.lexer.position();
         if depth > NESTING_MAX {
-            return Err(Fault::TooDeep.at(line));
+            return Err(Fault::TooDeep.at(position));
         }
-        let Some(Token::Identifier(name)) = self.advance()? else { return Err(self.expected(what)) };
+        let Some(Token::Identifier(name)) = self.advance()? else {
+            return Err(Fault::Expected(what).at(position));
+        };
         let mut arguments = Vec::new();
         while let Some(value) = self.value()? {
             arguments.push(value);
@@ -110,7 +112,7 @@ impl Parser<'_> {
         } else if matches!(self.next, Some(Token::Identifier(_))) {
             tests.push(self.call(depth + 1, "a test")?);
         }
-        Ok(Call { line, name, arguments, tests, block: None })
+        Ok(Call { position, name, arguments, tests, block: None })
     }
 
     fn value(&mut self) -> Result<Option<Value>, Error> {
@@ -131,7 +133,8 @@ impl Parser<'_> {
         self.advance()?;
         let mut texts = Vec::new();
         loop {
-            let Some(Token::Text(text)) = self.advance()? else { return Err(self.expected("a string")) };
+            let missing = self.expected("a string");
+            let Some(Token::Text(text)) = self.advance()? else { return Err(missing) };
             texts.push(text);
             if !self.is(',') {
                 break;
@@ -169,7 +172,22 @@ mod tests {
             ("if anyof (a b;", 1, "',' or ')'"),
             ("if anyof () {}", 1, "a test"),
         ] {
-            assert_eq!(parse(script).unwrap_err(), Fault::Expected(what).at(line), "{script}");
+            let error = parse(script).unwrap_err();
+            assert_eq!((error.line, error.fault), (line, Fault::Expected(what)), "{script}");
+        }
+    }
+
+    #[test]
+    fn errors_name_the_column_in_characters() {
+        for (script, line, column) in [
+            ("keep;\n  keap;", 2, 3),
+            ("/* é */ keep }", 1, 14),
+            ("if anyof (true,\r\n\theder \"a\" \"b\") {}", 2, 2),
+            ("redirect \"a@x.example;\nkeep;", 1, 10),
+            ("require [\"copy\", 3];", 1, 18),
+        ] {
+            let error = script.parse::<crate::Script>().unwrap_err();
+            assert_eq!((error.line, error.column), (line, column), "{script}");
         }
     }
 

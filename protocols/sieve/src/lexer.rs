@@ -7,7 +7,7 @@
 //! string     = quoted-string / multi-line
 //! ```
 
-use crate::error::{Error, Fault};
+use crate::error::{Error, Fault, Position};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Token {
@@ -23,17 +23,20 @@ pub(crate) enum Token {
 
 pub(crate) struct Lexer<'a> {
     rest: &'a str,
-    line: u32,
+    /// Where `rest` starts.
+    here: Position,
+    /// Where the latest token or comment starts.
+    start: Position,
 }
 
 impl<'a> Lexer<'a> {
     pub(crate) fn new(script: &'a str) -> Lexer<'a> {
-        Lexer { rest: script, line: 1 }
+        Lexer { rest: script, here: Position::START, start: Position::START }
     }
 
-    /// The current line number, starting at 1.
-    pub(crate) fn line(&self) -> u32 {
-        self.line
+    /// The start of the latest token, or the end of the script.
+    pub(crate) fn position(&self) -> Position {
+        self.start
     }
 
     pub(crate) fn next(&mut self) -> Result<Option<Token>, Error> {
@@ -67,14 +70,13 @@ impl<'a> Lexer<'a> {
     }
 
     fn wrong(&self, fault: Fault) -> Error {
-        fault.at(self.line)
+        fault.at(self.start)
     }
 
-    /// Consumes and returns `bytes` bytes, and updates the line number.
+    /// Consumes and returns `bytes` bytes, and advances the position.
     fn take(&mut self, bytes: usize) -> &'a str {
         let (taken, rest) = self.rest.split_at_checked(bytes).unwrap_or((self.rest, ""));
-        let lines = taken.bytes().filter(|byte| *byte == b'\n').count();
-        self.line = self.line.saturating_add(u32::try_from(lines).unwrap_or(u32::MAX));
+        self.here = self.here.after(taken);
         self.rest = rest;
         taken
     }
@@ -84,6 +86,7 @@ impl<'a> Lexer<'a> {
         loop {
             let space = self.rest.len() - self.rest.trim_start_matches([' ', '\t', '\r', '\n']).len();
             self.take(space);
+            self.start = self.here;
             if self.rest.starts_with('#') {
                 self.take(self.rest.find('\n').unwrap_or(self.rest.len()));
             } else if let Some(comment) = self.rest.strip_prefix("/*") {
@@ -132,7 +135,6 @@ impl<'a> Lexer<'a> {
     /// Reads a `text:` string up to a line with a single dot. Removes dot-stuffing and converts
     /// line endings to CRLF.
     fn multi_line(&mut self) -> Result<Token, Error> {
-        let begun = self.line;
         let head = self.rest.find('\n').ok_or_else(|| self.wrong(Fault::Open("a string")))?;
         let after = self.rest.get(1..head).unwrap_or_default().trim();
         if !after.is_empty() && !after.starts_with('#') {
@@ -149,7 +151,7 @@ impl<'a> Lexer<'a> {
             text.push_str(if line.starts_with("..") { line.get(1..).unwrap_or_default() } else { line });
             text.push_str("\r\n");
         }
-        Err(Fault::Open("a string").at(begun))
+        Err(self.wrong(Fault::Open("a string")))
     }
 }
 
@@ -196,7 +198,8 @@ mod tests {
             ("99999999999999999G", 1, Fault::Number),
             (": a", 1, Fault::Character(':')),
         ] {
-            assert_eq!(words(script).unwrap_err(), fault.at(line), "{script}");
+            let error = words(script).unwrap_err();
+            assert_eq!((error.line, error.fault), (line, fault), "{script}");
         }
     }
 }

@@ -1,6 +1,6 @@
 //! A compiler and interpreter for Sieve, the mail filtering language (RFC 5228).
 //!
-//! Parsing yields a [`Script`], or an [`Error`] with a line number. [`Script::run`] evaluates the
+//! Parsing yields a [`Script`], or an [`Error`] with a line and column. [`Script::run`] evaluates the
 //! script against a [`Mail`] and returns the actions, which the caller carries out. The crate
 //! performs no I/O, reads no clock and has no access to mailboxes.
 //!
@@ -8,7 +8,8 @@
 //! the only action is the implicit keep, and the [`Outcome`] reports the error.
 //!
 //! A script passes through the modules `lexer` (tokens), `grammar` (syntax tree), `compile`
-//! (validation) and `run` (evaluation).
+//! (validation) and `run` (evaluation). [`rules`] converts between scripts and a list of rules that a
+//! form can show.
 //!
 //! ```
 //! use estafette_sieve::{Action, Mail, Script};
@@ -35,6 +36,7 @@ mod error;
 mod grammar;
 mod lexer;
 mod mail;
+pub mod rules;
 mod run;
 mod script;
 

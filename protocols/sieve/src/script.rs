@@ -19,7 +19,7 @@ impl FromStr for Script {
     /// An [`Error`] with the line number and the cause, if the script is invalid or too long.
     fn from_str(script: &str) -> Result<Script, Error> {
         if script.len() > crate::SCRIPT_MAX_BYTES {
-            return Err(crate::Fault::TooLong.at(1));
+            return Err(crate::Fault::TooLong.at(crate::error::Position::START));
         }
         compile::script(&grammar::parse(script)?).map(|steps| Script { steps })
     }

@@ -45,6 +45,9 @@ impl Draft<'_> {
         let alias = Alias { destinations, options, ..Alias::clone(before) };
         self.check_alias(&alias)?;
         self.note_alias(Some(before), &alias);
+        if alias != **before {
+            self.forget_disposable(id);
+        }
         self.put(Record::Alias(alias));
         Ok(Reply::Done)
     }

@@ -61,6 +61,7 @@ impl Draft<'_> {
                 Some(Box::new(Forwarding { to, keep_copy: given.keep_copy }))
             }
         };
+        self.forget_paused_forwarding(id);
         let before = std::mem::replace(&mut account.forwarding, after);
         self.check_account_loop(&account)?;
         let (old, new) = (before.as_deref(), account.forwarding.as_deref());

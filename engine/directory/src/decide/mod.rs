@@ -13,6 +13,7 @@ mod domains;
 mod filters;
 mod limits;
 mod members;
+mod owner;
 mod plans;
 mod removal;
 mod send_as;
@@ -135,6 +136,7 @@ impl Directory {
         let (counters, writes) = (self.counters, Vec::new());
         let mut draft = Draft { directory: self, time_ms, actor, by_operator, counters, writes, audit };
         let reply = draft.change(&command.change)?;
+        draft.check_owner_limits(command)?;
         Ok((draft, reply))
     }
 
@@ -246,7 +248,8 @@ impl Draft<'_> {
             Change::SetResponder { account, name, responder } => {
                 self.set_responder(*account, name, responder.as_deref())
             }
-            Change::SetSieve { account, rules } => self.set_sieve(*account, rules.as_deref()),
+            Change::SetSieve { account, rules } => self.set_sieve(*account, rules.as_deref(), false),
+            Change::Owner { account, change } => self.change_owner(*account, change),
             Change::SetSendAs { account, sender, granted } => self.set_send_as(*account, sender, *granted),
             Change::ChangeDomainSending { domain, change } => self.change_domain_sending(*domain, change),
             Change::ChangeAccountLimits { account, limits } => self.change_account_limits(*account, limits),

@@ -121,6 +121,8 @@ impl Draft<'_> {
     /// Removes references to the deleted objects, then the objects. Emptied aliases are deleted
     /// too.
     fn delete_all(&mut self, deletion: &mut Deletion) -> Result<(), Refusal> {
+        let disposables = deletion.accounts.iter().flat_map(|id| self.directory.disposables_of(*id));
+        deletion.aliases.extend(disposables.map(|(alias, _)| alias.id));
         let mentions: BTreeSet<Mention> = deletion
             .accounts
             .iter()
@@ -144,9 +146,11 @@ impl Draft<'_> {
         self.forget_catch_alls(deletion);
         for id in &deletion.aliases {
             self.remove(RecordName::Alias(*id));
+            self.forget_disposable(*id);
         }
         for id in &deletion.accounts {
             self.remove(RecordName::Account(*id));
+            self.forget_owner(*id);
             if self.directory.migration_of(*id).is_some() {
                 self.remove(RecordName::Migration(*id));
             }

@@ -89,12 +89,22 @@ impl Draft<'_> {
         self.destinations(responder.forward_to.as_slice(), "forward_to", 1).map(drop)
     }
 
-    pub(super) fn set_sieve(&mut self, id: AccountId, rules: Option<&str>) -> Result<Reply, Refusal> {
+    /// Unless `keep_previous` is set, the replaced script becomes the previous one.
+    pub(super) fn set_sieve(
+        &mut self,
+        id: AccountId,
+        rules: Option<&str>,
+        keep_previous: bool,
+    ) -> Result<Reply, Refusal> {
         let (account, _) = self.directory.need_mailbox(id)?;
         self.audit.object = account.username.to_string();
         let mut user_rules = self.user_rules(id);
         let bytes = |rules: Option<&str>| rules.map(|text| format!("{} bytes", text.len()));
         self.audit.changed("sieve", bytes(user_rules.rules.as_ref().map(SieveScript::text)), bytes(rules));
+        let before = user_rules.rules.as_ref().map(SieveScript::text);
+        if before != rules {
+            self.note_sieve_change(id, before.filter(|_| !keep_previous));
+        }
         user_rules.rules = rules.map(|text| SieveScript::new(text.to_owned()));
         self.put_user_rules(id, user_rules)
     }

@@ -11,6 +11,7 @@ mod encoding;
 mod fixtures;
 mod machine;
 mod migrations;
+mod owner;
 mod placement;
 mod properties;
 mod resolution;

@@ -1,7 +1,7 @@
 //! Reads the arguments of a command or test in order: tagged arguments first, then positional ones
 //! (RFC 5228 §2.6).
 
-use crate::error::{Error, Fault};
+use crate::error::{Error, Fault, Position};
 use crate::grammar::{Call, Value};
 
 /// The arguments that have not been consumed yet.
@@ -15,8 +15,8 @@ impl<'a> Arguments<'a> {
         Arguments { of, rest: of.arguments.iter() }
     }
 
-    pub(crate) fn line(&self) -> u32 {
-        self.of.line
+    pub(crate) fn position(&self) -> Position {
+        self.of.position
     }
 
     /// Consumes the next argument if it is a tag.
@@ -60,7 +60,7 @@ impl<'a> Arguments<'a> {
     }
 
     pub(crate) fn missing(&self, what: &'static str) -> Error {
-        Fault::Missing { of: self.of.name.clone(), what }.at(self.of.line)
+        Fault::Missing { of: self.of.name.clone(), what }.at(self.of.position)
     }
 
     pub(crate) fn unknown(&self, tag: &str) -> Error {
@@ -74,5 +74,5 @@ pub(crate) fn shown(value: &Value) -> String {
 }
 
 pub(crate) fn unexpected(of: &Call, what: &str) -> Error {
-    Fault::Argument { of: of.name.clone(), what: what.to_owned() }.at(of.line)
+    Fault::Argument { of: of.name.clone(), what: what.to_owned() }.at(of.position)
 }

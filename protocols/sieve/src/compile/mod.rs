@@ -5,7 +5,7 @@ mod arguments;
 mod test;
 
 use crate::EXTENSIONS;
-use crate::error::{Error, Fault};
+use crate::error::{Error, Fault, Position};
 use crate::grammar::{Call, Value};
 use crate::script::{FlagChange, Modifier, Step, Test, Text, Vacation};
 use arguments::Arguments;
@@ -41,7 +41,7 @@ impl Compiler {
         arguments.end()?;
         for name in names {
             let known = EXTENSIONS.iter().chain(&COMPARATORS).find(|known| **known == name);
-            self.required.insert(known.ok_or_else(|| Fault::Extension(name).at(command.line))?);
+            self.required.insert(known.ok_or_else(|| Fault::Extension(name).at(command.position))?);
         }
         // RFC 6131 §2.
         if self.required.contains("vacation-seconds") {
@@ -51,10 +51,10 @@ impl Compiler {
     }
 
     /// Fails unless the script has declared `extension` with `require`.
-    fn need(&self, extension: &'static str, line: u32) -> Result<(), Error> {
+    fn need(&self, extension: &'static str, position: Position) -> Result<(), Error> {
         match self.required.contains(extension) {
             true => Ok(()),
-            false => Err(Fault::NotRequired(extension).at(line)),
+            false => Err(Fault::NotRequired(extension).at(position)),
         }
     }
 
@@ -83,7 +83,7 @@ impl Compiler {
             match steps.last_mut() {
                 Some(Step::If(branches)) if is_open && command.name != "if" => branches.push(branch),
                 _ if command.name == "if" => steps.push(Step::If(vec![branch])),
-                _ => return Err(Fault::NoIf(command.name.clone()).at(command.line)),
+                _ => return Err(Fault::NoIf(command.name.clone()).at(command.position)),
             }
             is_open = command.name != "else";
         }
@@ -91,7 +91,7 @@ impl Compiler {
     }
 
     fn branch(&self, command: &Call) -> Result<(Test, Vec<Step>), Error> {
-        let missing = |what| Fault::Missing { of: command.name.clone(), what }.at(command.line);
+        let missing = |what| Fault::Missing { of: command.name.clone(), what }.at(command.position);
         let test = match (command.name.as_str(), command.tests.as_slice()) {
             ("else", []) => Test::Always(true),
             ("if" | "elsif", [test]) => self.test(test)?,
@@ -112,7 +112,7 @@ impl Compiler {
         if !command.tests.is_empty() {
             return Err(arguments::unexpected(command, "a test"));
         }
-        let line = command.line;
+        let position = command.position;
         let mut arguments = Arguments::new(command);
         let step = match command.name.as_str() {
             "stop" => Step::Stop,
@@ -125,8 +125,8 @@ impl Compiler {
             "removeflag" => self.flags(FlagChange::Remove, &mut arguments)?,
             "set" => self.set(&mut arguments)?,
             "vacation" => Step::Vacation(Box::new(self.vacation(&mut arguments)?)),
-            "require" => return Err(Fault::LateRequire.at(line)),
-            name => return Err(Fault::Unknown { what: "command", name: name.to_owned() }.at(line)),
+            "require" => return Err(Fault::LateRequire.at(position)),
+            name => return Err(Fault::Unknown { what: "command", name: name.to_owned() }.at(position)),
         };
         arguments.end()?;
         Ok(step)
@@ -134,7 +134,7 @@ impl Compiler {
 
     /// `:flags` (RFC 5232 §5).
     fn flag_list(&self, arguments: &mut Arguments<'_>) -> Result<Vec<Text>, Error> {
-        self.need("imap4flags", arguments.line())?;
+        self.need("imap4flags", arguments.position())?;
         Ok(self.texts(arguments.texts("a list of flags")?))
     }
 
@@ -150,13 +150,13 @@ impl Compiler {
     }
 
     fn file_into(&self, arguments: &mut Arguments<'_>) -> Result<Step, Error> {
-        self.need("fileinto", arguments.line())?;
+        self.need("fileinto", arguments.position())?;
         let (mut copy, mut flags) = (false, None);
         while let Some(tag) = arguments.tag() {
             match tag.as_str() {
-                "copy" => copy = self.need("copy", arguments.line()).map(|()| true)?,
+                "copy" => copy = self.need("copy", arguments.position()).map(|()| true)?,
                 // Missing mailboxes are always created, so `:create` (RFC 5490 §3.2) has no effect.
-                "create" => self.need("mailbox", arguments.line())?,
+                "create" => self.need("mailbox", arguments.position())?,
                 "flags" => flags = Some(self.flag_list(arguments)?),
                 _ => return Err(arguments.unknown(&tag)),
             }
@@ -168,25 +168,25 @@ impl Compiler {
         let mut copy = false;
         while let Some(tag) = arguments.tag() {
             match tag.as_str() {
-                "copy" => copy = self.need("copy", arguments.line()).map(|()| true)?,
+                "copy" => copy = self.need("copy", arguments.position()).map(|()| true)?,
                 _ => return Err(arguments.unknown(&tag)),
             }
         }
         let address = self.text(arguments.text("an address")?);
         if !address.has_variables && crate::address::mailbox(&address.text).is_none() {
-            return Err(Fault::Value { value: address.text, what: "address" }.at(arguments.line()));
+            return Err(Fault::Value { value: address.text, what: "address" }.at(arguments.position()));
         }
         Ok(Step::Redirect { address, copy })
     }
 
     /// Compiles `setflag`, `addflag` or `removeflag`: an optional variable name and a flag list.
     fn flags(&self, change: FlagChange, arguments: &mut Arguments<'_>) -> Result<Step, Error> {
-        self.need("imap4flags", arguments.line())?;
+        self.need("imap4flags", arguments.position())?;
         let first = arguments.texts("a list of flags")?;
         let Some(flags) = arguments.more_texts() else {
             return Ok(Step::Flags { change, variable: None, flags: self.texts(first) });
         };
-        self.need("variables", arguments.line())?;
+        self.need("variables", arguments.position())?;
         let Ok([variable]) = <[String; 1]>::try_from(first) else {
             return Err(arguments.missing("the name of one variable"));
         };
@@ -198,7 +198,7 @@ impl Compiler {
     }
 
     fn set(&self, arguments: &mut Arguments<'_>) -> Result<Step, Error> {
-        self.need("variables", arguments.line())?;
+        self.need("variables", arguments.position())?;
         let mut modifiers = Vec::new();
         while let Some(tag) = arguments.tag() {
             modifiers.push(match tag.as_str() {
@@ -218,7 +218,7 @@ impl Compiler {
     }
 
     fn vacation(&self, arguments: &mut Arguments<'_>) -> Result<Vacation, Error> {
-        self.need("vacation", arguments.line())?;
+        self.need("vacation", arguments.position())?;
         let (mut interval_ms, mut subject, mut from, mut handle) = (None, None, None, None);
         let (mut addresses, mut is_mime) = (Vec::new(), false);
         while let Some(tag) = arguments.tag() {
@@ -228,7 +228,7 @@ impl Compiler {
                     interval_ms = Some(arguments.number("a number of days")?.max(1).saturating_mul(DAY_MS))
                 }
                 "seconds" => {
-                    self.need("vacation-seconds", arguments.line())?;
+                    self.need("vacation-seconds", arguments.position())?;
                     interval_ms = Some(arguments.number("a number of seconds")?.saturating_mul(1000));
                 }
                 "subject" => subject = Some(self.text(arguments.text("a subject")?)),
@@ -252,7 +252,7 @@ pub(crate) fn variable_name(name: &str, arguments: &Arguments<'_>) -> Result<Str
         && letters.all(|c| c.is_ascii_alphanumeric() || c == '_');
     match is_good {
         true => Ok(name.to_ascii_lowercase()),
-        false => Err(Fault::Value { value: name.to_owned(), what: "variable name" }.at(arguments.line())),
+        false => Err(Fault::Value { value: name.to_owned(), what: "variable name" }.at(arguments.position())),
     }
 }
 

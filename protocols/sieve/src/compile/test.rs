@@ -2,7 +2,7 @@
 
 use super::arguments::{self, Arguments};
 use super::{Compiler, variable_name};
-use crate::error::{Error, Fault};
+use crate::error::{Error, Fault, Position};
 use crate::grammar::Call;
 use crate::script::{
     AddressPart, Comparator, DatePart, EnvelopeField, MatchType, Matcher, Relation, Source, Test, Text,
@@ -52,7 +52,7 @@ struct Tags {
 impl Compiler {
     pub(super) fn test(&self, test: &Call) -> Result<Test, Error> {
         let inner = || test.tests.iter().map(|inner| self.test(inner)).collect::<Result<Vec<_>, _>>();
-        let missing = |what| Fault::Missing { of: test.name.clone(), what }.at(test.line);
+        let missing = |what| Fault::Missing { of: test.name.clone(), what }.at(test.position);
         let mut arguments = Arguments::new(test);
         let found = match test.name.as_str() {
             "allof" | "anyof" if test.tests.is_empty() => return Err(missing("a list of tests")),
@@ -89,10 +89,10 @@ impl Compiler {
             "hasflag" => Some("imap4flags"),
             "string" => Some("variables"),
             "date" | "currentdate" => Some("date"),
-            name => return Err(Fault::Unknown { what: "test", name: name.to_owned() }.at(test.line)),
+            name => return Err(Fault::Unknown { what: "test", name: name.to_owned() }.at(test.position)),
         };
         if let Some(extension) = needs {
-            self.need(extension, test.line)?;
+            self.need(extension, test.position)?;
         }
         let Tags { matcher, part, zone, body } = self.tags(&test.name, arguments)?;
         let source = match test.name.as_str() {
@@ -103,7 +103,9 @@ impl Compiler {
                     name.contains("${") || ADDRESS_FIELDS.iter().any(|known| known.eq_ignore_ascii_case(name))
                 };
                 if let Some(other) = headers.iter().find(|name| !is_of_addresses(name)) {
-                    return Err(Fault::Value { value: other.clone(), what: "address header" }.at(test.line));
+                    return Err(
+                        Fault::Value { value: other.clone(), what: "address header" }.at(test.position)
+                    );
                 }
                 Source::Address { part, headers: self.texts(headers) }
             }
@@ -112,7 +114,7 @@ impl Compiler {
                 let field = |name: String| match name.to_ascii_lowercase().as_str() {
                     "from" => Ok(EnvelopeField::From),
                     "to" => Ok(EnvelopeField::To),
-                    _ => Err(Fault::Value { value: name, what: "envelope part" }.at(test.line)),
+                    _ => Err(Fault::Value { value: name, what: "envelope part" }.at(test.position)),
                 };
                 Source::Envelope { part, fields: names.into_iter().map(field).collect::<Result<_, _>>()? }
             }
@@ -136,7 +138,7 @@ impl Compiler {
         let (variables, keys) = match arguments.more_texts() {
             None => (Vec::new(), first),
             Some(keys) => {
-                self.need("variables", arguments.line())?;
+                self.need("variables", arguments.position())?;
                 let names = first.iter().map(|name| variable_name(name, arguments));
                 (names.collect::<Result<_, _>>()?, keys)
             }
@@ -152,15 +154,16 @@ impl Compiler {
             body: Transform::Text,
         };
         let has_part = matches!(test, "address" | "envelope");
-        let line = arguments.line();
+        let position = arguments.position();
         while let Some(tag) = arguments.tag() {
             match tag.as_str() {
                 "is" => tags.matcher.match_type = MatchType::Is,
                 "contains" => tags.matcher.match_type = MatchType::Contains,
                 "matches" => tags.matcher.match_type = MatchType::Matches,
                 "value" | "count" => {
-                    self.need("relational", line)?;
-                    let relation = relation(&arguments.text("a relational operator such as \"gt\"")?, line)?;
+                    self.need("relational", position)?;
+                    let relation =
+                        relation(&arguments.text("a relational operator such as \"gt\"")?, position)?;
                     tags.matcher.match_type =
                         if tag == "value" { MatchType::Value(relation) } else { MatchType::Count(relation) };
                 }
@@ -169,7 +172,7 @@ impl Compiler {
                 "localpart" if has_part => tags.part = AddressPart::LocalPart,
                 "domain" if has_part => tags.part = AddressPart::Domain,
                 "user" | "detail" if has_part => {
-                    self.need("subaddress", line)?;
+                    self.need("subaddress", position)?;
                     tags.part = if tag == "user" { AddressPart::User } else { AddressPart::Detail };
                 }
                 "raw" if test == "body" => tags.body = Transform::Raw,
@@ -177,7 +180,7 @@ impl Compiler {
                 "content" if test == "body" => {
                     tags.body = Transform::Content(self.texts(arguments.texts("a list of types")?))
                 }
-                "zone" if test.ends_with("date") => tags.zone = zone(&arguments.text("a zone")?, line)?,
+                "zone" if test.ends_with("date") => tags.zone = zone(&arguments.text("a zone")?, position)?,
                 "originalzone" if test == "date" => tags.zone = Zone::Original,
                 _ => return Err(arguments.unknown(&tag)),
             }
@@ -191,15 +194,15 @@ impl Compiler {
             "i;octet" => Ok(Comparator::Octet),
             "i;ascii-casemap" => Ok(Comparator::AsciiCasemap),
             "i;ascii-numeric" => {
-                self.need("comparator-i;ascii-numeric", arguments.line())?;
+                self.need("comparator-i;ascii-numeric", arguments.position())?;
                 Ok(Comparator::AsciiNumeric)
             }
-            _ => Err(Fault::Value { value: name, what: "comparator" }.at(arguments.line())),
+            _ => Err(Fault::Value { value: name, what: "comparator" }.at(arguments.position())),
         }
     }
 }
 
-fn relation(word: &str, line: u32) -> Result<Relation, Error> {
+fn relation(word: &str, position: Position) -> Result<Relation, Error> {
     Ok(match word.to_ascii_lowercase().as_str() {
         "gt" => Relation::Greater,
         "ge" => Relation::GreaterOrEqual,
@@ -207,12 +210,12 @@ fn relation(word: &str, line: u32) -> Result<Relation, Error> {
         "le" => Relation::LessOrEqual,
         "eq" => Relation::Equal,
         "ne" => Relation::NotEqual,
-        _ => return Err(Fault::Value { value: word.to_owned(), what: "relation" }.at(line)),
+        _ => return Err(Fault::Value { value: word.to_owned(), what: "relation" }.at(position)),
     })
 }
 
 /// Parses a time zone offset such as `+0130` (RFC 5260 §4.1).
-fn zone(text: &str, line: u32) -> Result<Zone, Error> {
+fn zone(text: &str, position: Position) -> Result<Zone, Error> {
     let minutes = || {
         let (sign, digits) = text.split_at_checked(1)?;
         let sign = match sign {
@@ -224,7 +227,7 @@ fn zone(text: &str, line: u32) -> Result<Zone, Error> {
         let digits = digits.parse::<i16>().ok().filter(|n| is_four_digits && *n <= 1400 && n % 100 < 60)?;
         Some(sign * (digits / 100 * 60 + digits % 100))
     };
-    let fault = || Fault::Value { value: text.to_owned(), what: "time zone such as \"+0100\"" }.at(line);
+    let fault = || Fault::Value { value: text.to_owned(), what: "time zone such as \"+0100\"" }.at(position);
     minutes().map(Zone::Fixed).ok_or_else(fault)
 }
 
@@ -243,6 +246,6 @@ fn date_part(word: &str, arguments: &Arguments<'_>) -> Result<DatePart, Error> {
         "std11" => DatePart::Std11,
         "zone" => DatePart::Zone,
         "weekday" => DatePart::Weekday,
-        _ => return Err(Fault::Value { value: word.to_owned(), what: "date part" }.at(arguments.line())),
+        _ => return Err(Fault::Value { value: word.to_owned(), what: "date part" }.at(arguments.position())),
     })
 }

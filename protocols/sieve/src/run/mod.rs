@@ -411,8 +411,12 @@ fn flags_in(text: &str) -> Vec<String> {
 
 /// Returns whether a script may set this flag: a system flag or an IMAP atom (RFC 9051 §9).
 fn is_flag(name: &str) -> bool {
-    SYSTEM_FLAGS.iter().any(|flag| flag.eq_ignore_ascii_case(name))
-        || name.bytes().all(|byte| byte.is_ascii_graphic() && !b"(){%*\"\\]".contains(&byte))
+    SYSTEM_FLAGS.iter().any(|flag| flag.eq_ignore_ascii_case(name)) || is_keyword(name)
+}
+
+/// Returns whether all characters of the name may occur in an IMAP atom.
+pub(crate) fn is_keyword(name: &str) -> bool {
+    name.bytes().all(|byte| byte.is_ascii_graphic() && !b"(){%*\"\\]".contains(&byte))
 }
 
 /// Adds flags up to [`FLAGS_MAX`]. Skips case-insensitive duplicates and invalid flags
