@@ -1,7 +1,7 @@
 //! Orphan cleanup: finishes deletions and migrations that a crash or a leader change interrupted.
 //!
 //! An account is deleted from the directory first, and its rows are then removed in batches. So the
-//! rows of any account that the directory does not know must go. Likewise, a shard's migration
+//! rows of any account that the directory does not keep must go. Likewise, a shard's migration
 //! state follows from the directory ([`estafette_mailstore::AccountLocator::reconcile`]).
 //!
 //! The leader of a shard scans it after becoming leader, after the control group's leader changed,
@@ -77,7 +77,7 @@ async fn next(
 }
 
 async fn clean_up(mail: &MailStore, found: FoundAccount) -> Result<(), Error> {
-    let known = mail.peers().directory().read().account(found.at.account).is_some();
+    let known = mail.peers().directory().read().is_kept(found.at.account);
     match found.state {
         AccountState::Gone | AccountState::Moved => Ok(()),
         AccountState::Live if known && found.unfinished => Ok(mail.locator().purge(found.at).await?),

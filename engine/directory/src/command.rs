@@ -9,6 +9,7 @@ use crate::cluster::{AuthorityKey, Migration, NodeState};
 use crate::credentials::CredentialChange;
 use crate::dkim::DkimChange;
 use crate::filter::{FilterChange, FilterScope};
+use crate::hosting::HostingChange;
 use crate::model::{
     AliasId, AliasOptions, CatchAll, Destination, Forwarding, PlanFields, PlanId, PlanSource, Role, Services,
     Settings,
@@ -95,7 +96,7 @@ pub enum Change {
         /// The fields to update.
         change: DomainChange,
     },
-    /// Deletes a domain with its accounts, aliases and domain aliases.
+    /// Deletes a domain with its accounts, aliases and domain aliases. There is no undo.
     DeleteDomain {
         /// The domain.
         domain: DomainId,
@@ -135,7 +136,7 @@ pub enum Change {
         /// The fields to update.
         change: AccountChange,
     },
-    /// Deletes an account, and removes it from aliases, groups and forwards.
+    /// Deletes an account, and removes it from aliases, groups and forwards. There is no undo.
     DeleteAccount {
         /// The account.
         account: AccountId,
@@ -390,6 +391,8 @@ pub enum Change {
     Srs(SrsChange),
     /// Changes a TLS certificate, or the state of its issuance.
     Certificate(CertificateChange),
+    /// Deletes with undo, restores, or changes what a plan or domain is offered.
+    Hosting(HostingChange),
     /// Changes a second factor, an app password, a recovery address or a single-use link.
     Credential(CredentialChange),
     /// Changes the settings that an account's owner manages.
@@ -587,6 +590,7 @@ impl Change {
         match self {
             Change::Certificate(change) => change.code(),
             Change::Credential(change) => change.code(),
+            Change::Hosting(change) => change.code(),
             Change::CreatePlan(_) => "plan.create",
             Change::ChangePlan { .. } => "plan.change",
             Change::DeletePlan { .. } => "plan.delete",

@@ -34,6 +34,8 @@ pub struct PlanInfo {
     pub subdomains: Option<u32>,
     /// The limit on aliases.
     pub aliases: Option<u32>,
+    /// Whether the storage limit applies to real use instead.
+    pub overcommit: bool,
     /// The number of domains that use the plan.
     pub domains: usize,
 }
@@ -65,6 +67,10 @@ pub struct DomainInfo {
     pub suspended: bool,
     /// The username or alias that receives mail to unknown addresses.
     pub catch_all: Option<String>,
+    /// The domain's own host name for the manager.
+    pub manager_host: Option<String>,
+    /// Whether the plan's storage limit applies to real use instead of the sum of quotas.
+    pub overcommit: bool,
     /// The creation time, in milliseconds since the Unix epoch.
     pub created_ms: u64,
     /// The creator: a username, `console` or `system`.
@@ -195,6 +201,7 @@ impl Directory {
             mailboxes: plan.fields.mailboxes,
             subdomains: plan.fields.subdomains,
             aliases: plan.fields.aliases,
+            overcommit: self.is_overcommitted(plan.id),
             domains: self.domains_with_plan(plan.id).count(),
         }
     }
@@ -224,6 +231,8 @@ impl Directory {
                 CatchAll::Account(id) => username(id),
                 CatchAll::Alias(id) => self.alias(id).map(|alias| self.alias_address(alias)),
             }),
+            manager_host: self.manager_host(domain.id).map(ToString::to_string),
+            overcommit: self.use_limit_bytes(domain).is_some(),
             created_ms: domain.created_ms,
             created_by: domain.created_by.clone(),
         }

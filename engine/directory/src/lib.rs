@@ -36,6 +36,7 @@ mod dkim;
 mod encoding;
 mod error;
 mod filter;
+mod hosting;
 mod info;
 mod lookup;
 mod machine;
@@ -76,6 +77,7 @@ pub use credentials::{
 pub use dkim::{DkimAlgorithm, DkimChange, DkimKey, DkimState, NewDkimKey, SigningSecret};
 pub use error::Error;
 pub use filter::{FILE_ENTRY, FilterChange, FilterPolicy, FilterScope, SpamMode, matches_entry};
+pub use hosting::{DeletedAccount, DeletedDomain, DeletionNote, HostingChange};
 pub use info::{
     AccountInfo, AddressInfo, AliasInfo, DomainInfo, DomainSummary, PAGE_MAX, Page, PlanInfo, UsageInfo,
 };
@@ -90,6 +92,7 @@ pub use owner::{
 };
 pub use placement::{Step, next_step, plan_placement, shards_wanted};
 pub use refusal::{LimitKind, Refusal};
+pub use resolve::explain::{ROUTE_STEPS_MAX, RouteMatch, RouteOutcome, RouteReason, RouteStep};
 pub use resolve::{
     DEPTH_MAX, MailboxTarget, OutsideTarget, Resolution, STEPS_MAX, TARGETS_MAX, Targets, Via,
 };

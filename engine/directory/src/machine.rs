@@ -58,7 +58,7 @@ impl Machine for DirectoryMachine {
         let applied =
             self.view.write().apply(&at, &command, &mut TransactionRows(tx)).map_err(machine_error)?;
         if applied.is_ok() {
-            self.view.notify(|observer, directory| observer.applied(directory, &command.change));
+            self.view.notify(|observer, directory| notify(observer, directory, &command.change));
         }
         Ok(Bytes::from(Reply::encode_applied(&applied).map_err(machine_error)?))
     }
@@ -72,6 +72,15 @@ impl Machine for DirectoryMachine {
         self.view.replace(directory);
         self.view.notify(|observer, directory| observer.replaced(directory));
         Ok(())
+    }
+}
+
+/// A deletion that can be undone looks like any other, and a restore like a new directory.
+fn notify(observer: &dyn Observer, directory: &Directory, change: &Change) {
+    match change {
+        Change::Hosting(hosting) if hosting.is_restore() => observer.replaced(directory),
+        Change::Hosting(hosting) => observer.applied(directory, hosting.as_deletion().as_ref().unwrap_or(change)),
+        _ => observer.applied(directory, change),
     }
 }
 

@@ -253,6 +253,18 @@ impl Account {
         members.chain(forwarding.into_iter().flat_map(|r| r.to.iter().map(|d| (d, Pass::Forwarding))))
     }
 
+    /// Keeps only some members and forward destinations. A list that has no effect left is removed.
+    pub(crate) fn retain_destinations(&mut self, stays: impl Fn(&Destination) -> bool) {
+        if let Some(group) = &mut self.group {
+            group.members.retain(&stays);
+        }
+        if let Some(forwarding) = &mut self.forwarding {
+            forwarding.to.retain(&stays);
+        }
+        self.forwarding.take_if(|forwarding| forwarding.to.is_empty());
+        self.group.take_if(|group| group.members.is_empty() && !group.keep_copy);
+    }
+
     /// Whether incoming mail is delivered to the account's own mailbox.
     pub(crate) fn keeps(&self) -> bool {
         let group = self.group.as_deref().filter(|g| self.services.group && !g.members.is_empty());
@@ -303,6 +315,20 @@ impl Alias {
     /// True for `postmaster` and the other default addresses.
     pub fn is_default(&self) -> bool {
         is_default_name(&self.local)
+    }
+
+    /// Keeps only some destinations; a default address falls back to `administrator`. Returns
+    /// whether the alias has any effect left.
+    pub(crate) fn retain_destinations(
+        &mut self,
+        stays: impl Fn(&Destination) -> bool,
+        administrator: AccountId,
+    ) -> bool {
+        self.destinations.retain(stays);
+        if self.destinations.is_empty() && self.is_default() && !self.options.everyone {
+            self.destinations.push(Destination::Account(administrator));
+        }
+        !self.destinations.is_empty() || self.options != AliasOptions::default()
     }
 }
 

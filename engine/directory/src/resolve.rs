@@ -7,6 +7,8 @@
 //!
 //! The same search over an [`Overlay`] detects a loop before a change is saved.
 
+pub(crate) mod explain;
+
 use crate::model::{Account, Alias, AliasId, CatchAll, Destination, HostedDomain, Pass};
 use crate::refusal::Refusal;
 use crate::tables::{Directory, Holder};

@@ -42,6 +42,7 @@ impl Directory {
             Change::ChangeFilter { scope: FilterScope::Domain(domain), .. } => Some(*domain),
             Change::RemoveDomainAlias { name } | Change::Dkim { name, .. } => self.names.get(name).copied(),
             Change::Certificate(CertificateChange::Request { domain, .. }) => *domain,
+            Change::Hosting(change) => self.domain_of_hosting(change),
             Change::CreateAlias(alias) => Some(alias.domain),
             Change::ChangeAlias { alias, .. } | Change::DeleteAlias { alias } => {
                 self.alias(*alias).map(|alias| alias.domain)
@@ -65,6 +66,9 @@ impl Directory {
         }
         if let Change::Credential(change) = change {
             return self.allowed_credential(actor, change);
+        }
+        if let Change::Hosting(change) = change {
+            return self.allowed_hosting(actor, change);
         }
         let own = account_of(change) == Some(actor);
         let allowed = match account.role {

@@ -12,6 +12,7 @@ use crate::dkim::DkimRecord;
 use crate::encoding::{decode, encode};
 use crate::error::Error;
 use crate::filter::{FilterRecord, FilterScope};
+use crate::hosting::{HostingKey, HostingRecord};
 use crate::model::{Account, Alias, AliasId, Counters, HostedDomain, Plan, PlanId, Prefix, Settings};
 use crate::owner::{Disposable, OwnerSettings, SieveHistory};
 use crate::send_as::SendAsRecord;
@@ -94,6 +95,7 @@ enum Kind {
     Dkim = 25,
     Srs = 26,
     Certificate = 30,
+    Hosting = 45,
     Credentials = 31,
     ClusterCredentials = 32,
     OwnerSettings = 50,
@@ -119,7 +121,7 @@ impl Kind {
             MigrationRate,
             LastMigration,
         ];
-        let later = [Filter, UserRules, SendAs, DomainSending, AccountSending, Dkim, Srs];
+        let later = [Hosting, Filter, UserRules, SendAs, DomainSending, AccountSending, Dkim, Srs];
         let owner = [OwnerSettings, Disposable, SieveHistory];
         mail.into_iter().chain(cluster).chain(later).chain(owner).find(|kind| *kind as u8 == byte)
     }
@@ -145,6 +147,7 @@ pub(crate) enum Record {
     DomainAlias(DomainAlias),
     Account(Account),
     Alias(Alias),
+    Hosting(HostingRecord),
     Certificate(CertificateRecord),
     Credentials(AccountId, AccountCredentials),
     ClusterCredentials(ClusterCredentials),
@@ -188,6 +191,7 @@ pub(crate) enum RecordName {
     Dkim(Domain),
     Account(AccountId),
     Alias(AliasId),
+    Hosting(HostingKey),
     Certificate(CertificateKey),
     Credentials(AccountId),
     Node(NodeId),
@@ -215,6 +219,7 @@ impl RecordName {
             RecordName::Alias(id) => Kind::Alias.key(&id.0.to_be_bytes()),
             RecordName::Certificate(key) => Kind::Certificate.key(&key.bytes()),
             RecordName::Credentials(id) => Kind::Credentials.key(&id.0.to_be_bytes()),
+            RecordName::Hosting(key) => Kind::Hosting.key(&key.bytes()),
             RecordName::Node(id) => Kind::Node.key(&id.0.to_be_bytes()),
             RecordName::JoinToken(secret_hash) => Kind::JoinToken.key(secret_hash),
             RecordName::Placement(shard) => Kind::Placement.key(&shard.0.to_be_bytes()),
@@ -266,6 +271,7 @@ impl Record {
             Record::ClusterCredentials(r) => {
                 (Kind::ClusterCredentials.key(&[]), encode(ROW_VERSION, "credentials", r)?)
             }
+            Record::Hosting(r) => (RecordName::Hosting(r.key()).key(), encode(ROW_VERSION, "a hosting record", r)?),
             Record::Cluster(r) => (Kind::Cluster.key(&[]), encode(ROW_VERSION, "the row of the cluster", r)?),
             Record::Node(r) => (RecordName::Node(r.id).key(), encode(ROW_VERSION, "a node", r)?),
             Record::FormerNode(r) => {
@@ -339,6 +345,7 @@ impl Record {
             Kind::Alias => Record::Alias(decode(ROW_VERSION, "an alias", value)?),
             Kind::Dkim => Record::Dkim(decode(ROW_VERSION, "DKIM keys", value)?),
             Kind::Srs => Record::Srs(decode(ROW_VERSION, "the SRS settings", value)?),
+            Kind::Hosting => Record::Hosting(decode(ROW_VERSION, "a hosting record", value)?),
             Kind::Audit => return Ok(None),
             Kind::Certificate => Record::Certificate(decode(ROW_VERSION, "a certificate", value)?),
             Kind::Credentials => {

@@ -9,6 +9,7 @@ use crate::credentials::CredentialTables;
 use crate::dkim::{DkimKey, DkimRecord};
 use crate::error::Error;
 use crate::filter::{FilterPolicy, FilterRecord, FilterScope};
+use crate::hosting::HostingTables;
 use crate::model::{
     Account, Alias, AliasId, Counters, Destination, HostedDomain, Plan, PlanId, PlanSource, Prefix, Role,
     Settings,
@@ -44,6 +45,7 @@ pub struct Directory {
     pub(crate) shard_load: BTreeMap<ShardId, u64>,
     pub(crate) certificates: CertificateTables,
     pub(crate) cluster: ClusterTables,
+    pub(crate) hosting: HostingTables,
     pub(crate) credentials: CredentialTables,
     pub(crate) dkim: HashMap<Domain, Vec<DkimKey>>,
     pub(crate) srs: SrsSettings,
@@ -123,7 +125,7 @@ impl Usage {
         }
     }
 
-    fn of_alias(alias: &Alias) -> Usage {
+    pub(crate) fn of_alias(alias: &Alias) -> Usage {
         Usage { aliases: u64::from(!alias.is_default()), ..Usage::default() }
     }
 }
@@ -235,6 +237,7 @@ impl Directory {
             Record::Certificate(record) => self.certificates.set(record),
             Record::Credentials(id, all) => drop(self.credentials.accounts.insert(id, all)),
             Record::ClusterCredentials(all) => self.credentials.cluster = all,
+            Record::Hosting(record) => self.hosting.set(record),
             Record::Cluster(cluster) => self.cluster.cluster = Some(cluster),
             Record::Node(node) => drop(self.cluster.nodes.insert(node.id, node)),
             Record::FormerNode(node) => drop(self.cluster.former_nodes.insert(node.id, node)),
@@ -288,6 +291,7 @@ impl Directory {
             RecordName::Dkim(name) => drop(self.dkim.remove(name)),
             RecordName::Certificate(key) => self.certificates.remove(key),
             RecordName::Credentials(id) => drop(self.credentials.accounts.remove(id)),
+            RecordName::Hosting(key) => self.hosting.remove(*key),
             RecordName::Node(id) => drop(self.cluster.nodes.remove(id)),
             RecordName::JoinToken(secret_hash) => drop(self.cluster.tokens.remove(secret_hash)),
             RecordName::Placement(shard) => drop(self.cluster.placements.remove(shard)),

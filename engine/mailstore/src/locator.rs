@@ -228,7 +228,7 @@ impl AccountLocator {
         let Some((state, of)) = read::state(&self.store, at)? else { return Ok(Fixup::Nothing) };
         self.control.read_barrier().await?;
         let directory = self.directory.read();
-        let home = directory.account(at.account).map(|account| account.shard == Some(at.shard));
+        let home = directory.kept_account(at.account).map(|account| account.shard == Some(at.shard));
         Ok(fixup(state, of, at, home, directory.migration_of(at.account)))
     }
 
@@ -255,10 +255,14 @@ impl AccountLocator {
     /// [`Error::Raft`] or [`Error::NoShard`] if a group is unavailable.
     pub async fn clean_up_aborted(&self, migration: &Migration) -> Result<(), Error> {
         self.control.read_barrier().await?;
-        let is_over = self.directory.read().migration_of(migration.account).is_none();
+        let (is_over, home) = {
+            let directory = self.directory.read();
+            let home = directory.kept_account(migration.account).and_then(|account| account.shard);
+            (directory.migration_of(migration.account).is_none(), home)
+        };
         let (account, of) = (migration.account, migration_id(migration));
         let source = AccountRef { shard: migration.from, account };
-        if !is_over || self.of(account) != Some(source) {
+        if !is_over || home != Some(source.shard) {
             return Ok(());
         }
         // A failure on one side must not block the other.
@@ -296,7 +300,7 @@ impl AccountLocator {
 }
 
 /// `home` says whether the directory places the account in this shard; it is `None` if the account
-/// was deleted.
+/// was purged.
 fn fixup(
     state: AccountState,
     of: MigrationId,

@@ -155,7 +155,7 @@ impl Draft<'_> {
     }
 
     /// Refuses an address that belongs to an account, or to an alias without local delivery.
-    fn check_free(&self, entry: &DomainEntry, local: &LocalPart) -> Result<(), Refusal> {
+    pub(super) fn check_free(&self, entry: &DomainEntry, local: &LocalPart) -> Result<(), Refusal> {
         let holder = entry.holder(local);
         let alias = holder.alias.and_then(|id| self.directory.alias(id));
         if holder.account.is_some() || alias.is_some_and(|alias| !alias.options.deliver_locally) {

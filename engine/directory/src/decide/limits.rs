@@ -54,7 +54,7 @@ impl Draft<'_> {
     pub(super) fn check_growth(&self, domain: DomainId, before: Usage, after: Usage) -> Result<(), Refusal> {
         let record = &self.directory.need_domain(domain)?.record;
         let total = self.directory.family_usage(self.directory.root_of(record));
-        check_usage(&self.plan_of(record)?.fields, total, before, after)
+        check_usage(&self.directory.limits_of(self.plan_of(record)?), total, before, after)
     }
 }
 

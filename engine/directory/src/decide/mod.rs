@@ -11,11 +11,13 @@ mod cluster;
 mod credentials;
 mod domains;
 mod filters;
+mod hosting;
 mod limits;
 mod members;
 mod owner;
 mod plans;
 mod removal;
+mod restore;
 mod send_as;
 mod sending;
 mod shards;
@@ -79,6 +81,9 @@ impl Directory {
                 Write::Put(record) => self.put(record, rows)?,
                 Write::Remove(name) => self.remove(&name, rows)?,
             }
+        }
+        if matches!(command.change, Change::Hosting(_)) {
+            self.reattach(rows)?;
         }
         if matches!(&command.change, Change::Certificate(change) if change.is_bookkeeping()) {
             return Ok(Ok(reply));
@@ -183,6 +188,7 @@ impl Draft<'_> {
         match change {
             Change::Certificate(change) => self.change_certificate(change),
             Change::Credential(change) => self.change_credential(change),
+            Change::Hosting(change) => self.change_hosting(change),
             Change::CreatePlan(fields) => self.create_plan(fields),
             Change::ChangePlan { plan, fields } => self.change_plan(*plan, fields),
             Change::DeletePlan { plan } => self.delete_plan(*plan),

@@ -2,6 +2,7 @@
 
 use super::{Draft, check_text};
 use crate::command::Reply;
+use crate::hosting::HostingKey;
 use crate::model::{Plan, PlanFields, PlanId, PlanSource, Settings};
 use crate::refusal::Refusal;
 use crate::rows::{Record, RecordName};
@@ -34,6 +35,7 @@ impl Draft<'_> {
         }
         self.audit.object.clone_from(&plan.fields.name);
         self.remove(RecordName::Plan(id));
+        self.remove(RecordName::Hosting(HostingKey::Overcommit(id)));
         Ok(Reply::Done)
     }
 

@@ -3,16 +3,20 @@
 //! A destination that names a deleted account by username is removed; one that names an address
 //! stays. An alias without any remaining effect is deleted too. A default address falls back to the
 //! domain's administrator.
+//!
+//! A deletion has two halves. Detaching takes the object out of the directory. Forgetting removes
+//! the records that are keyed by its ID, and waits for the purge if the deletion can be undone.
 
 use super::{Draft, at};
 use crate::command::{Removed, Reply};
 use crate::filter::FilterScope;
+use crate::hosting::HostingKey;
 use crate::model::{
-    Account, Alias, AliasId, AliasOptions, CatchAll, Destination, HostedDomain, Prefix, Settings,
+    Account, Alias, AliasId, CatchAll, Destination, HostedDomain, Prefix, Settings,
 };
 use crate::refusal::Refusal;
 use crate::rows::{Record, RecordName};
-use crate::tables::Mention;
+use crate::tables::{DomainEntry, Mention};
 use estafette_types::{AccountId, DomainId};
 use std::collections::BTreeSet;
 
@@ -24,15 +28,21 @@ struct Deletion {
     domain: Option<DomainId>,
 }
 
-impl Draft<'_> {
+impl<'a> Draft<'a> {
     pub(super) fn delete_account(&mut self, id: AccountId) -> Result<Reply, Refusal> {
+        let account = self.detach_account(id)?;
+        self.forget_account(id);
+        Ok(Reply::Removed(self.removed(account)))
+    }
+
+    pub(super) fn detach_account(&mut self, id: AccountId) -> Result<&'a Account, Refusal> {
         let account = self.directory.need_account(id)?;
         self.directory.need_operator(|other| other.id != id)?;
         self.audit.object = account.username.to_string();
         let mut deletion = Deletion { accounts: BTreeSet::from([id]), ..Deletion::default() };
         let Some(domain) = account.domain else {
             self.delete_all(&mut deletion)?;
-            return Ok(Reply::Removed(self.removed(account)));
+            return Ok(account);
         };
         let entry = self.directory.need_domain(domain)?;
         self.check_administrators(&deletion, self.directory.root_of(&entry.record))?;
@@ -48,7 +58,7 @@ impl Draft<'_> {
                 self.put_default_alias(domain, address.local.clone(), entry.record.administrator)?;
             }
         }
-        Ok(Reply::Removed(self.removed(account)))
+        Ok(account)
     }
 
     pub(super) fn delete_alias(&mut self, id: AliasId) -> Result<Reply, Refusal> {
@@ -65,6 +75,16 @@ impl Draft<'_> {
     }
 
     pub(super) fn delete_domain(&mut self, id: DomainId) -> Result<Reply, Refusal> {
+        let entry = self.detach_domain(id)?;
+        entry.accounts.iter().for_each(|account| self.forget_account(*account));
+        self.forget_domain(id);
+        let accounts = entry.accounts.iter().filter_map(|id| self.directory.account(*id));
+        let mut removed: Vec<Removed> = accounts.flat_map(|account| self.removed(account)).collect();
+        removed.extend(self.purge_accounts_of(id));
+        Ok(Reply::Removed(removed))
+    }
+
+    pub(super) fn detach_domain(&mut self, id: DomainId) -> Result<&'a DomainEntry, Refusal> {
         let entry = self.directory.need_domain(id)?;
         if !entry.subdomains.is_empty() {
             return Err(Refusal::HasSubdomains);
@@ -90,15 +110,42 @@ impl Draft<'_> {
             let settings = Settings { postmaster_domain: None, ..self.directory.settings().clone() };
             self.put(Record::Settings(settings));
         }
+        self.remove(RecordName::Domain(id));
+        Ok(entry)
+    }
+
+    /// Removes the records that are keyed by a domain's ID. The domain may be detached already.
+    pub(super) fn forget_domain(&mut self, id: DomainId) {
         if self.directory.filter_policy(FilterScope::Domain(id)).is_some() {
             self.remove(RecordName::Filter(FilterScope::Domain(id)));
         }
         if self.directory.domain_sending.contains_key(&id) {
             self.remove(RecordName::DomainSending(id));
         }
-        self.remove(RecordName::Domain(id));
-        let removed = entry.accounts.iter().filter_map(|id| self.directory.account(*id));
-        Ok(Reply::Removed(removed.flat_map(|account| self.removed(account)).collect()))
+        self.remove(RecordName::Hosting(HostingKey::StorageFull(id)));
+        self.remove(RecordName::Hosting(HostingKey::ManagerHost(id)));
+    }
+
+    /// Removes the records that are keyed by an account's ID. The account may be detached already.
+    pub(super) fn forget_account(&mut self, id: AccountId) {
+        if self.directory.filter_policy(FilterScope::Account(id)).is_some() {
+            self.remove(RecordName::Filter(FilterScope::Account(id)));
+        }
+        if self.directory.credentials(id).is_some() {
+            self.remove(RecordName::Credentials(id));
+        }
+        if self.directory.user_rules(id).is_some() {
+            self.remove(RecordName::UserRules(id));
+        }
+        if self.directory.send_as.contains_key(&id) {
+            self.remove(RecordName::SendAs(id));
+        }
+        if self.directory.account_sending.contains_key(&id) {
+            self.remove(RecordName::AccountSending(id));
+        }
+        if self.directory.hosting.references.contains_key(&id) {
+            self.remove(RecordName::Hosting(HostingKey::References(id)));
+        }
     }
 
     /// The shards that hold an account's mail: its own, and the target of its migration.
@@ -154,35 +201,13 @@ impl Draft<'_> {
             if self.directory.migration_of(*id).is_some() {
                 self.remove(RecordName::Migration(*id));
             }
-            if self.directory.filter_policy(FilterScope::Account(*id)).is_some() {
-                self.remove(RecordName::Filter(FilterScope::Account(*id)));
-            }
-            if self.directory.credentials(*id).is_some() {
-                self.remove(RecordName::Credentials(*id));
-            }
-            if self.directory.user_rules(*id).is_some() {
-                self.remove(RecordName::UserRules(*id));
-            }
-            if self.directory.send_as.contains_key(id) {
-                self.remove(RecordName::SendAs(*id));
-            }
-            if self.directory.account_sending.contains_key(id) {
-                self.remove(RecordName::AccountSending(*id));
-            }
         }
         Ok(())
     }
 
     fn forget_in_account(&mut self, id: AccountId, deletion: &Deletion) -> Result<(), Refusal> {
         let mut account = Account::clone(self.directory.need_account(id)?);
-        if let Some(group) = &mut account.group {
-            group.members.retain(|member| stays(member, deletion));
-        }
-        if let Some(forwarding) = &mut account.forwarding {
-            forwarding.to.retain(|to| stays(to, deletion));
-        }
-        account.forwarding = account.forwarding.filter(|forwarding| !forwarding.to.is_empty());
-        account.group = account.group.filter(|group| !group.members.is_empty() || group.keep_copy);
+        account.retain_destinations(|to| stays(to, deletion));
         self.audit.changed("removed from", Some(account.username.to_string()), None);
         self.put(Record::Account(account));
         Ok(())
@@ -197,8 +222,8 @@ impl Draft<'_> {
         for responder in user_rules.responders.values_mut() {
             responder.forward_to = responder.forward_to.take().filter(|to| stays(to, deletion));
         }
-        let username = self.directory.need_account(id)?.username.to_string();
-        self.audit.changed("removed from", Some(username), None);
+        let username = self.directory.kept_account(id).map(|account| account.username.to_string());
+        self.audit.changed("removed from", username, None);
         self.put_user_rules(id, user_rules).map(drop)
     }
 
@@ -206,11 +231,7 @@ impl Draft<'_> {
         let mut alias = Alias::clone(self.directory.need_alias(id)?);
         let domain = &self.directory.need_domain(alias.domain)?.record;
         self.audit.changed("removed from", Some(at(&alias.local, domain)), None);
-        alias.destinations.retain(|to| stays(to, deletion));
-        if alias.destinations.is_empty() && alias.is_default() && !alias.options.everyone {
-            alias.destinations.push(Destination::Account(domain.administrator));
-        }
-        if alias.destinations.is_empty() && alias.options == AliasOptions::default() {
+        if !alias.retain_destinations(|to| stays(to, deletion), domain.administrator) {
             deletion.aliases.insert(id);
             return Ok(());
         }

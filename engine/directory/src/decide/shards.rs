@@ -194,11 +194,14 @@ impl Draft<'_> {
 }
 
 impl Directory {
-    /// The number of accounts in each shard, including those migrating to it.
+    /// The number of accounts in each shard, including deleted ones and those migrating to it.
     fn shards_in_use(&self) -> BTreeMap<ShardId, u64> {
         let mut used = self.shard_load.clone();
         for migration in self.migrations() {
             *used.entry(migration.to).or_default() += 1;
+        }
+        for shard in self.deleted_accounts().filter_map(|deleted| deleted.account.shard) {
+            *used.entry(shard).or_default() += 1;
         }
         used
     }

@@ -9,6 +9,7 @@ mod credentials;
 mod domains;
 mod encoding;
 mod fixtures;
+mod hosting;
 mod machine;
 mod migrations;
 mod owner;

@@ -4,6 +4,7 @@ use super::*;
 use crate::command::{AccountChange, DomainChange};
 use crate::model::CatchAll;
 use crate::tables::Mention;
+use crate::{HostingChange, RouteOutcome};
 use proptest::prelude::*;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -45,6 +46,8 @@ fn change(directory: &Directory, (kind, n): Step) -> Option<Change> {
         bounce: n[3] & 192 == 192,
         everyone: n[4] & 192 == 192,
     };
+    let deleted_account = pick(&directory.hosting.accounts.keys().copied().collect::<Vec<_>>(), n[1]);
+    let deleted_domain = pick(&directory.hosting.domains.keys().copied().collect::<Vec<_>>(), n[0]);
     let switch = n[3] & 1 != 0;
     Some(match kind {
         0 => {
@@ -90,12 +93,18 @@ fn change(directory: &Directory, (kind, n): Step) -> Option<Change> {
         22 => Change::RemoveAddress { account: account?, local },
         23 => Change::RemoveDomainAlias { name: name(DOMAINS[usize::from(n[2]) % 5]) },
         24 => Change::SetBcc { account: account?, local, to },
+        25 | 26 => Change::Hosting(HostingChange::DeleteAccount(account?)),
+        27 => Change::Hosting(HostingChange::DeleteDomain(domain?)),
+        28 | 29 => Change::Hosting(HostingChange::RestoreAccount(deleted_account?)),
+        30 => Change::Hosting(HostingChange::RestoreDomain { domain: deleted_domain?, plan: None }),
+        31 if switch => Change::Hosting(HostingChange::PurgeAccount(deleted_account?)),
+        31 => Change::Hosting(HostingChange::PurgeDomain(deleted_domain?)),
         _ => Change::SetForwarding { account: account?, forwarding: None },
     })
 }
 
 const FIRST_REMOVAL: u8 = 19;
-const KINDS: u8 = 26;
+const KINDS: u8 = 33;
 
 fn steps(kinds: u8) -> impl Strategy<Value = Vec<Step>> {
     proptest::collection::vec((0..kinds, any::<[u8; 5]>()), 0..60)
@@ -186,6 +195,46 @@ proptest! {
         let bench = run(&steps);
         prop_assert_eq!(bench.reloaded(), bench.directory);
         prop_assert_eq!(run(&steps).rows, bench.rows);
+    }
+
+    /// Whatever was deleted, restored or purged, no record names an account that is absent.
+    #[test]
+    fn no_destination_dangles(steps in steps(KINDS)) {
+        let directory = run(&steps).directory;
+        for id in directory.mentions.keys() {
+            prop_assert!(directory.is_kept(*id));
+        }
+        for (id, mentions) in directory.mentions.iter().filter(|(id, _)| directory.account(**id).is_none()) {
+            // Accounts that were deleted together keep each other as Bcc recipients.
+            let is_inert = |by: &Mention| matches!(by, Mention::UserRules(of) if directory.account(*of).is_none());
+            prop_assert!(mentions.iter().all(is_inert), "{id}: {mentions:?}");
+        }
+        for domain in directory.all_domains() {
+            prop_assert!(directory.account(domain.administrator).is_some());
+            match domain.catch_all {
+                Some(CatchAll::Account(id)) => prop_assert!(directory.account(id).is_some()),
+                Some(CatchAll::Alias(id)) => prop_assert!(directory.alias(id).is_some()),
+                None => {}
+            }
+        }
+    }
+
+    /// An explanation ends in exactly the recipients that delivery finds.
+    #[test]
+    fn explanations_agree_with_delivery(steps in steps(KINDS)) {
+        let directory = run(&steps).directory;
+        for address in every_address().filter(|address| directory.is_local_domain(&address.domain)) {
+            let targets = match directory.resolve(&address) {
+                Resolution::Deliver(targets) => targets,
+                _ => crate::Targets::default(),
+            };
+            let (steps, _) = directory.explain(&address);
+            let ending = |outcome| steps.iter().filter(move |step| step.outcome == outcome);
+            let stored: BTreeSet<_> = ending(RouteOutcome::Mailbox).filter_map(|step| step.account).collect();
+            prop_assert_eq!(stored, targets.mailboxes.iter().map(|target| target.account).collect::<BTreeSet<_>>());
+            let sent: Vec<_> = ending(RouteOutcome::Outside).map(|step| step.address.clone()).collect();
+            prop_assert_eq!(sent, targets.outside.iter().map(|target| target.address.to_string()).collect::<Vec<_>>());
+        }
     }
 
     /// No accepted change creates a loop.

@@ -53,7 +53,7 @@ async fn round(mail: &MailStore, shard: ShardId) -> Result<(), Error> {
     let (view, began) = (mail.store.view(), Instant::now());
     let listed = estafette_raft::blocking(&mail.store, move || accounts(&view, shard));
     let mut deleted = listed.await.unwrap_or(Ok(Vec::new()))?;
-    let is_unknown = |account: &AccountId| mail.directory().read().account(*account).is_none();
+    let is_unknown = |account: &AccountId| !mail.directory().read().is_kept(*account);
     deleted.retain(is_unknown);
     tokio::time::sleep(began.elapsed() * PAUSE_FACTOR).await;
     if !deleted.is_empty() {

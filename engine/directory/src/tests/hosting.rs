@@ -1,0 +1,153 @@
+//! Undo of deletions, overcommitted plans and the manager's host name.
+
+use super::*;
+use crate::HostingChange::{self, *};
+use crate::hosting::HostingTables;
+use crate::{AccountChange, CatchAll, LimitKind, Removed};
+
+impl Bench {
+    fn host(&mut self, change: HostingChange) -> Result<Reply, Refusal> {
+        let reply = self.ask(Change::Hosting(change));
+        assert_eq!(self.reloaded(), self.directory);
+        reply
+    }
+
+    /// All rows except the counters and the audit log.
+    fn state(&self) -> MemoryRows {
+        MemoryRows(self.rows.0.clone().into_iter().filter(|(key, _)| ![1, 10].contains(&key[1])).collect())
+    }
+
+    fn limit_plan(&mut self, storage_bytes: Option<u64>, mailboxes: Option<u32>) {
+        let fields = PlanFields { name: "big".into(), storage_bytes, mailboxes, subdomains: None, aliases: None };
+        self.done(Change::ChangePlan { plan: PlanId(1), fields });
+    }
+}
+
+#[test]
+fn a_restore_brings_back_every_place_of_an_account() {
+    let mut bench = Bench::new();
+    let (domain, admin) = bench.domain("x.test");
+    let (ann, bob) = (bench.account(domain, "ann"), bench.account(domain, "bob"));
+    let only = vec![Destination::Account(ann)];
+    let info = bench.alias(domain, "info", &only).unwrap();
+    bench.done(Change::SetCatchAll { domain, to: Some(CatchAll::Alias(info)) });
+    let abuse = bench.directory.alias_at(&address("abuse@x.test")).unwrap().id;
+    bench.done(Change::ChangeAlias { alias: abuse, destinations: only.clone(), options: AliasOptions::default() });
+    bench.redirect(bob, &only, true).unwrap();
+    bench.done(Change::ChangeMembers { group: admin, add: only.clone(), remove: vec![], keep_copy: None });
+    bench.done(Change::SetBcc { account: admin, local: local("admin"), to: only });
+    bench.done(Change::SetSieve { account: ann, rules: Some("keep;".into()) });
+    let before = bench.state();
+
+    bench.host(DeleteAccount(ann)).unwrap();
+    assert!(bench.directory.login("ann@x.test").is_none() && bench.directory.is_kept(ann));
+    assert_eq!(bench.targets("ann@x.test"), ["Unknown"]);
+    assert_eq!(bench.targets("abuse@x.test"), ["x0001"]);
+    bench.host(RestoreAccount(ann)).unwrap();
+    assert_eq!(bench.state(), before);
+}
+
+#[test]
+fn accounts_come_back_in_any_order() {
+    for order in [[0, 1, 0, 1], [0, 1, 1, 0], [1, 0, 0, 1], [1, 0, 1, 0]] {
+        let mut bench = Bench::new();
+        let (domain, _) = bench.domain("x.test");
+        let ids = [bench.account(domain, "ann"), bench.account(domain, "bob")];
+        bench.alias(domain, "both", &ids.map(Destination::Account)).unwrap();
+        bench.redirect(ids[0], &[Destination::Account(ids[1])], true).unwrap();
+        for (turn, which) in order.into_iter().enumerate() {
+            bench.host(if turn < 2 { DeleteAccount(ids[which]) } else { RestoreAccount(ids[which]) }).unwrap();
+        }
+        assert_eq!(bench.directory.alias_at(&address("both@x.test")).unwrap().destinations.len(), 2);
+        assert_eq!(bench.targets("ann@x.test"), ["x0002", "x0003"], "{order:?}");
+        assert_eq!(bench.directory.hosting, HostingTables::default());
+    }
+}
+
+#[test]
+fn a_restore_needs_its_names_and_room_in_the_plan() {
+    let mut bench = Bench::new();
+    let (domain, _) = bench.domain("x.test");
+    let ann = bench.account(domain, "ann");
+    bench.host(DeleteAccount(ann)).unwrap();
+    let other = bench.account(domain, "Ann");
+    assert_eq!(bench.host(RestoreAccount(ann)), Err(Refusal::NameTaken { name: "ann@x.test".into() }));
+    bench.done(Change::DeleteAccount { account: other });
+    bench.limit_plan(None, Some(1));
+    assert!(matches!(bench.host(RestoreAccount(ann)), Err(Refusal::PlanLimit { limit: LimitKind::Mailboxes, .. })));
+
+    bench.host(DeleteDomain(domain)).unwrap();
+    assert_eq!(bench.host(RestoreAccount(ann)), Err(Refusal::UnknownDomain));
+    let (usurper, _) = bench.domain("x.test");
+    let restore = |plan| RestoreDomain { domain, plan };
+    assert_eq!(bench.host(restore(None)), Err(Refusal::NameTaken { name: "x.test".into() }));
+    bench.done(Change::DeleteDomain { domain: usurper });
+    bench.done(Change::DeletePlan { plan: PlanId(1) });
+    assert_eq!(bench.host(restore(None)), Err(Refusal::UnknownPlan));
+    let plan = bench.plan("other", None, None, None, None);
+    bench.host(restore(Some(plan))).unwrap();
+    assert_eq!(bench.targets("ann@x.test"), ["Unknown"], "it was deleted on its own");
+    bench.host(RestoreAccount(ann)).unwrap();
+}
+
+#[test]
+fn a_domain_comes_back_whole_and_is_purged_when_due() {
+    let mut bench = Bench::new();
+    let ((domain, admin), (other, _)) = (bench.domain("x.test"), bench.domain("y.test"));
+    bench.done(Change::AddDomainAlias { domain, name: name("z.test") });
+    bench.alias(other, "partner", &[Destination::Account(admin)]).unwrap();
+    bench.done(Change::SetSieve { account: admin, rules: Some("keep;".into()) });
+    bench.host(ManagerHost { domain, host: Some(name("mail.z.test")) }).unwrap();
+    let before = bench.state();
+    bench.host(DeleteDomain(domain)).unwrap();
+    assert_eq!(bench.targets("admin@z.test"), ["NotLocal"]);
+    assert_eq!(bench.directory.manager_hosts().count(), 0);
+    bench.host(RestoreDomain { domain, plan: None }).unwrap();
+    assert_eq!(bench.state(), before);
+
+    bench.done(Change::StartMigration { account: admin, to: ShardId(2) });
+    bench.host(DeleteDomain(domain)).unwrap();
+    let due_ms = bench.now_ms + bench.directory.keep_deleted_ms();
+    assert_eq!(bench.directory.due_purges(due_ms - 1).count(), 0);
+    assert_eq!(bench.directory.due_purges(due_ms).collect::<Vec<_>>(), [PurgeDomain(domain)]);
+    let both = [1, 2].map(|shard| Removed { account: admin, shard: Some(ShardId(shard)) });
+    assert_eq!(bench.host(PurgeDomain(domain)), Ok(Reply::Removed(both.to_vec())));
+    assert_eq!(bench.directory.hosting, HostingTables::default());
+    assert!(bench.directory.user_rules(admin).is_none());
+}
+
+#[test]
+fn administrators_undo_only_deletions_of_their_own_side() {
+    let mut bench = Bench::new();
+    let ((domain, admin), (_, stranger)) = (bench.domain("x.test"), bench.domain("y.test"));
+    let (ann, bob) = (bench.account(domain, "ann"), bench.account(domain, "bob"));
+    bench.host(DeleteAccount(bob)).unwrap();
+    let mut run = |actor, change| bench.run(Actor::Account(actor), Change::Hosting(change)).is_ok();
+    assert!(!run(stranger, DeleteAccount(ann)) && run(admin, DeleteAccount(ann)));
+    assert!(!run(stranger, RestoreAccount(ann)) && !run(stranger, PurgeAccount(ann)));
+    assert!(!run(ann, RestoreAccount(ann)) && run(admin, RestoreAccount(ann)));
+    assert!(!run(admin, RestoreAccount(bob)) && !run(admin, PurgeAccount(bob)));
+    assert!(!run(admin, DeleteDomain(domain)) && !run(admin, KeepDeleted { keep_ms: 0 }));
+    assert!(!run(admin, Overcommit { plan: PlanId(1), allowed: true }));
+    assert!(!run(admin, StorageFull { domain, full: false }));
+    let host = |text| ManagerHost { domain, host: Some(name(text)) };
+    assert!(run(admin, host("mail.x.test")) && !run(stranger, host("mail.x.test")));
+    assert!(!run(admin, host("mail.y.test")) && !run(admin, host("a.b.x.test")) && !run(admin, host("x.test")));
+}
+
+#[test]
+fn an_overcommitted_plan_limits_use_instead_of_quotas() {
+    let mut bench = Bench::new();
+    let (domain, account) = bench.domain("x.test");
+    bench.limit_plan(Some(1_000), None);
+    let change = AccountChange { quota: Some(QuotaChoice::Unlimited), ..AccountChange::default() };
+    let change = Change::ChangeAccount { account, change };
+    assert!(matches!(bench.ask(change.clone()), Err(Refusal::PlanLimit { .. })));
+    bench.host(Overcommit { plan: PlanId(1), allowed: true }).unwrap();
+    bench.done(change);
+    bench.account(domain, "ann");
+    bench.host(StorageFull { domain, full: true }).unwrap();
+    assert!(bench.directory.is_storage_full(domain));
+    bench.host(Overcommit { plan: PlanId(1), allowed: false }).unwrap();
+    assert!(!bench.directory.is_storage_full(domain));
+}
