@@ -79,7 +79,9 @@ impl Machine for DirectoryMachine {
 fn notify(observer: &dyn Observer, directory: &Directory, change: &Change) {
     match change {
         Change::Hosting(hosting) if hosting.is_restore() => observer.replaced(directory),
-        Change::Hosting(hosting) => observer.applied(directory, hosting.as_deletion().as_ref().unwrap_or(change)),
+        Change::Hosting(hosting) => {
+            observer.applied(directory, hosting.as_deletion().as_ref().unwrap_or(change))
+        }
         _ => observer.applied(directory, change),
     }
 }

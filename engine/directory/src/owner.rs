@@ -186,7 +186,7 @@ pub(crate) struct OwnerTables {
     pub(crate) settings: HashMap<AccountId, OwnerSettings>,
     pub(crate) sieve: HashMap<AccountId, SieveHistory>,
     disposables: HashMap<AliasId, Disposable>,
-    by_owner: BTreeSet<(AccountId, AliasId)>,
+    pub(crate) by_owner: BTreeSet<(AccountId, AliasId)>,
     /// The expiry times that have not taken effect yet.
     expiries: BTreeSet<(u64, AliasId)>,
 }
@@ -241,6 +241,8 @@ impl Directory {
     /// The changes that stop the disposable aliases whose expiry time is not after `now_ms`.
     pub fn due_expiries(&self, now_ms: u64) -> impl Iterator<Item = crate::Change> {
         self.owner.expiries.range(..=(now_ms, AliasId(u64::MAX))).filter_map(|&(expires_ms, alias)| {
+            // The record of a deleted account waits for its restore.
+            self.alias(alias)?;
             let change = OwnerChange::ExpireDisposable { alias, expires_ms };
             Some(crate::Change::Owner { account: self.disposable(alias)?.owner, change })
         })

@@ -271,7 +271,9 @@ impl Record {
             Record::ClusterCredentials(r) => {
                 (Kind::ClusterCredentials.key(&[]), encode(ROW_VERSION, "credentials", r)?)
             }
-            Record::Hosting(r) => (RecordName::Hosting(r.key()).key(), encode(ROW_VERSION, "a hosting record", r)?),
+            Record::Hosting(r) => {
+                (RecordName::Hosting(r.key()).key(), encode(ROW_VERSION, "a hosting record", r)?)
+            }
             Record::Cluster(r) => (Kind::Cluster.key(&[]), encode(ROW_VERSION, "the row of the cluster", r)?),
             Record::Node(r) => (RecordName::Node(r.id).key(), encode(ROW_VERSION, "a node", r)?),
             Record::FormerNode(r) => {

@@ -50,7 +50,12 @@ impl Draft<'_> {
                     PlanSource::Plan(_) => Usage::default(),
                     PlanSource::Subdomain { of } => self.directory.family_usage(of),
                 };
-                check_usage(&self.directory.limits_of(&plan), total, Usage::default(), Usage::of_account(&made))?;
+                check_usage(
+                    &self.directory.limits_of(&plan),
+                    total,
+                    Usage::default(),
+                    Usage::of_account(&made),
+                )?;
                 (made.clone(), Some(made))
             }
             Administrator::Existing(account) => (self.existing_administrator(new, *account)?.clone(), None),
@@ -187,7 +192,12 @@ impl Draft<'_> {
         let after = self.directory.plan(plan).ok_or(Refusal::UnknownPlan)?;
         let before = self.plan_of(domain)?.fields.name.clone();
         let nothing = Usage::default();
-        check_usage(&self.directory.limits_of(after), nothing, nothing, self.directory.family_usage(domain.id))?;
+        check_usage(
+            &self.directory.limits_of(after),
+            nothing,
+            nothing,
+            self.directory.family_usage(domain.id),
+        )?;
         let subdomains = self.directory.need_domain(domain.id)?.subdomains.len();
         check_subdomains(&after.fields, 0, subdomains as u64)?;
         self.audit.changed("plan", Some(&before), Some(&after.fields.name));

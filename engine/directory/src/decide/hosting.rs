@@ -101,8 +101,9 @@ impl Draft<'_> {
         }
         self.keep_references(&entry.accounts, Some(id));
         let names = [&entry.record.name].into_iter().chain(&entry.domain_aliases);
-        let dkim = names
-            .filter_map(|name| Some(DkimRecord { name: name.clone(), keys: directory.dkim.get(name)?.clone() }));
+        let dkim = names.filter_map(|name| {
+            Some(DkimRecord { name: name.clone(), keys: directory.dkim.get(name)?.clone() })
+        });
         let aliases = entry.aliases.iter().filter_map(|id| directory.alias(*id));
         let deleted = DeletedDomain {
             domain: HostedDomain::clone(&entry.record),
@@ -117,7 +118,8 @@ impl Draft<'_> {
 
     fn keep_account(&mut self, account: &Account, with_domain: bool) {
         let migrating_to = self.directory.migration_of(account.id).map(|migration| migration.to);
-        let deleted = DeletedAccount { account: account.clone(), note: self.note(), with_domain, migrating_to };
+        let deleted =
+            DeletedAccount { account: account.clone(), note: self.note(), with_domain, migrating_to };
         self.put(Record::Hosting(HostingRecord::DeletedAccount(Box::new(deleted))));
     }
 
@@ -132,7 +134,9 @@ impl Draft<'_> {
             let more = match *mention {
                 Mention::Account(id) | Mention::UserRules(id) if goes(id) => None,
                 Mention::Account(id) => directory.account(id).map(|account| in_account(account, &goes)),
-                Mention::UserRules(id) => directory.user_rules(id).map(|rules| in_user_rules(id, rules, &goes)),
+                Mention::UserRules(id) => {
+                    directory.user_rules(id).map(|rules| in_user_rules(id, rules, &goes))
+                }
                 Mention::Alias(id) => {
                     let alias = directory.alias(id).filter(|alias| Some(alias.domain) != domain);
                     alias.map(|alias| in_alias(alias, &goes))

@@ -11,9 +11,7 @@ use super::{Draft, at};
 use crate::command::{Removed, Reply};
 use crate::filter::FilterScope;
 use crate::hosting::HostingKey;
-use crate::model::{
-    Account, Alias, AliasId, CatchAll, Destination, HostedDomain, Prefix, Settings,
-};
+use crate::model::{Account, Alias, AliasId, CatchAll, Destination, HostedDomain, Prefix, Settings};
 use crate::refusal::Refusal;
 use crate::rows::{Record, RecordName};
 use crate::tables::{DomainEntry, Mention};
@@ -134,6 +132,10 @@ impl<'a> Draft<'a> {
         if self.directory.credentials(id).is_some() {
             self.remove(RecordName::Credentials(id));
         }
+        self.forget_owner(id);
+        for (_, alias) in self.directory.owner.by_owner.range((id, AliasId(0))..=(id, AliasId(u64::MAX))) {
+            self.forget_disposable(*alias);
+        }
         if self.directory.user_rules(id).is_some() {
             self.remove(RecordName::UserRules(id));
         }
@@ -193,11 +195,12 @@ impl<'a> Draft<'a> {
         self.forget_catch_alls(deletion);
         for id in &deletion.aliases {
             self.remove(RecordName::Alias(*id));
-            self.forget_disposable(*id);
+            if self.directory.disposable(*id).is_some_and(|one| !deletion.accounts.contains(&one.owner)) {
+                self.forget_disposable(*id);
+            }
         }
         for id in &deletion.accounts {
             self.remove(RecordName::Account(*id));
-            self.forget_owner(*id);
             if self.directory.migration_of(*id).is_some() {
                 self.remove(RecordName::Migration(*id));
             }

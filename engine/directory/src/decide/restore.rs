@@ -141,7 +141,8 @@ impl Draft<'_> {
             }
         };
         let usages = accounts.iter().map(|account| Usage::of_account(account));
-        let asked = usages.chain(deleted.aliases.iter().map(Usage::of_alias)).fold(Usage::default(), Usage::plus);
+        let asked =
+            usages.chain(deleted.aliases.iter().map(Usage::of_alias)).fold(Usage::default(), Usage::plus);
         check_usage(&directory.limits_of(plan), total, Usage::default(), asked)
     }
 

@@ -19,13 +19,30 @@ use std::collections::BTreeSet;
 pub(crate) enum Reference {
     /// `alias` has no destinations. `emptied` says that it lost its last one, so that it was
     /// deleted or fell back to the administrator.
-    Alias { alias: Alias, emptied: bool },
-    Member { group: AccountId },
-    Forward { from: AccountId, keep_copy: bool },
-    Bcc { of: AccountId, local: String },
-    Responder { of: AccountId, name: String },
+    Alias {
+        alias: Alias,
+        emptied: bool,
+    },
+    Member {
+        group: AccountId,
+    },
+    Forward {
+        from: AccountId,
+        keep_copy: bool,
+    },
+    Bcc {
+        of: AccountId,
+        local: String,
+    },
+    Responder {
+        of: AccountId,
+        name: String,
+    },
     /// The account itself, or an alias that went with it.
-    CatchAll { domain: DomainId, to: CatchAll },
+    CatchAll {
+        domain: DomainId,
+        to: CatchAll,
+    },
 }
 
 /// References, each with the account that it leads to.
@@ -63,8 +80,10 @@ pub(crate) fn in_alias(alias: &Alias, goes: &impl Fn(AccountId) -> bool) -> Foun
 
 /// The Bcc recipients and autoresponder forwards for which `goes` is true.
 pub(crate) fn in_user_rules(of: AccountId, rules: &UserRules, goes: &impl Fn(AccountId) -> bool) -> Found {
-    let bcc =
-        rules.bcc.iter().flat_map(|(local, to)| going(to, goes, &Reference::Bcc { of, local: local.clone() }));
+    let bcc = rules
+        .bcc
+        .iter()
+        .flat_map(|(local, to)| going(to, goes, &Reference::Bcc { of, local: local.clone() }));
     let responders = rules.responders.iter().flat_map(|(name, responder)| {
         going(&responder.forward_to, goes, &Reference::Responder { of, name: name.clone() })
     });
@@ -154,7 +173,9 @@ impl Directory {
             Reference::CatchAll { domain, to } => {
                 let domain = self.domain(*domain).filter(|domain| domain.catch_all.is_none())?;
                 let exists = !matches!(to, CatchAll::Alias(alias) if self.alias(*alias).is_none());
-                exists.then(|| Record::Domain(HostedDomain { catch_all: Some(*to), ..HostedDomain::clone(domain) }))
+                exists.then(|| {
+                    Record::Domain(HostedDomain { catch_all: Some(*to), ..HostedDomain::clone(domain) })
+                })
             }
         }
     }
@@ -172,10 +193,10 @@ impl Directory {
             add(&mut alias.destinations, to);
             return Some(alias);
         }
+        let went = bare.options == AliasOptions::default() || self.disposable(bare.id).is_some();
         let is_free = !entry.locals.contains_key(bare.local.folded().as_str());
         let used = self.family_usage(self.root_of(&entry.record)).aliases;
         let has_room = self.plan_of(&entry.record)?.fields.aliases.is_none_or(|max| used < max.into());
-        (emptied && bare.options == AliasOptions::default() && is_free && has_room)
-            .then(|| Alias { destinations: vec![to], ..bare.clone() })
+        (emptied && went && is_free && has_room).then(|| Alias { destinations: vec![to], ..bare.clone() })
     }
 }

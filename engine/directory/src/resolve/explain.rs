@@ -126,7 +126,15 @@ impl<'a> Explanation<'a> {
             return None;
         }
         let outcome = RouteOutcome::Passed;
-        self.steps.push(RouteStep { parent, reason, address, taken_by: None, outcome, account: None, domain: None });
+        self.steps.push(RouteStep {
+            parent,
+            reason,
+            address,
+            taken_by: None,
+            outcome,
+            account: None,
+            domain: None,
+        });
         Some(self.steps.len() - 1)
     }
 

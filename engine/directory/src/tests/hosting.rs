@@ -18,7 +18,8 @@ impl Bench {
     }
 
     fn limit_plan(&mut self, storage_bytes: Option<u64>, mailboxes: Option<u32>) {
-        let fields = PlanFields { name: "big".into(), storage_bytes, mailboxes, subdomains: None, aliases: None };
+        let fields =
+            PlanFields { name: "big".into(), storage_bytes, mailboxes, subdomains: None, aliases: None };
         self.done(Change::ChangePlan { plan: PlanId(1), fields });
     }
 }
@@ -32,7 +33,11 @@ fn a_restore_brings_back_every_place_of_an_account() {
     let info = bench.alias(domain, "info", &only).unwrap();
     bench.done(Change::SetCatchAll { domain, to: Some(CatchAll::Alias(info)) });
     let abuse = bench.directory.alias_at(&address("abuse@x.test")).unwrap().id;
-    bench.done(Change::ChangeAlias { alias: abuse, destinations: only.clone(), options: AliasOptions::default() });
+    bench.done(Change::ChangeAlias {
+        alias: abuse,
+        destinations: only.clone(),
+        options: AliasOptions::default(),
+    });
     bench.redirect(bob, &only, true).unwrap();
     bench.done(Change::ChangeMembers { group: admin, add: only.clone(), remove: vec![], keep_copy: None });
     bench.done(Change::SetBcc { account: admin, local: local("admin"), to: only });
@@ -56,7 +61,9 @@ fn accounts_come_back_in_any_order() {
         bench.alias(domain, "both", &ids.map(Destination::Account)).unwrap();
         bench.redirect(ids[0], &[Destination::Account(ids[1])], true).unwrap();
         for (turn, which) in order.into_iter().enumerate() {
-            bench.host(if turn < 2 { DeleteAccount(ids[which]) } else { RestoreAccount(ids[which]) }).unwrap();
+            bench
+                .host(if turn < 2 { DeleteAccount(ids[which]) } else { RestoreAccount(ids[which]) })
+                .unwrap();
         }
         assert_eq!(bench.directory.alias_at(&address("both@x.test")).unwrap().destinations.len(), 2);
         assert_eq!(bench.targets("ann@x.test"), ["x0002", "x0003"], "{order:?}");
@@ -74,7 +81,10 @@ fn a_restore_needs_its_names_and_room_in_the_plan() {
     assert_eq!(bench.host(RestoreAccount(ann)), Err(Refusal::NameTaken { name: "ann@x.test".into() }));
     bench.done(Change::DeleteAccount { account: other });
     bench.limit_plan(None, Some(1));
-    assert!(matches!(bench.host(RestoreAccount(ann)), Err(Refusal::PlanLimit { limit: LimitKind::Mailboxes, .. })));
+    assert!(matches!(
+        bench.host(RestoreAccount(ann)),
+        Err(Refusal::PlanLimit { limit: LimitKind::Mailboxes, .. })
+    ));
 
     bench.host(DeleteDomain(domain)).unwrap();
     assert_eq!(bench.host(RestoreAccount(ann)), Err(Refusal::UnknownDomain));
@@ -132,7 +142,9 @@ fn administrators_undo_only_deletions_of_their_own_side() {
     assert!(!run(admin, StorageFull { domain, full: false }));
     let host = |text| ManagerHost { domain, host: Some(name(text)) };
     assert!(run(admin, host("mail.x.test")) && !run(stranger, host("mail.x.test")));
-    assert!(!run(admin, host("mail.y.test")) && !run(admin, host("a.b.x.test")) && !run(admin, host("x.test")));
+    assert!(
+        !run(admin, host("mail.y.test")) && !run(admin, host("a.b.x.test")) && !run(admin, host("x.test"))
+    );
 }
 
 #[test]
