@@ -79,7 +79,7 @@ def test_https_serves_the_api_and_needs_an_operator_for_metrics(node):
     assert "estafette_build_info" in fetch(node, "/metrics", login=operator(node)).text
     assert "Nothing to release" in fetch(node, "/release/0").text
     assert fetch(node, "/health/ready").status == 200
-    assert json.loads(fetch(node, "/nothing").text)["code"] == "no-such-path"
+    assert json.loads(fetch(node, "/api/nothing").text)["code"] == "no-such-path"
 
 
 def test_the_public_http_listener_redirects_all_but_autoconfig(node):

@@ -105,6 +105,7 @@ TESTS = {
     "test_message_log.py::test_any_node_answers_for_the_cluster": "full cluster",
     "test_monitoring.py": "full cluster",
     "test_operation.py": "default any_driver",
+    "test_pages.py": "default three_nodes any_driver",
     "test_postfix.py": "full",
     "test_programs.py": "default three_nodes",
     "test_python.py": "default smoke three_nodes",

@@ -1,7 +1,7 @@
 //! TLS certificates.
 
 use serde::{Deserialize, Serialize};
-use utoipa::{IntoParams, ToSchema};
+use utoipa::ToSchema;
 
 /// Where a certificate comes from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -56,18 +56,6 @@ pub struct Certificate {
     pub error: Option<String>,
     /// The time of the failed attempt to obtain it, in milliseconds since the Unix epoch.
     pub error_ms: Option<u64>,
-}
-
-/// Selects a page of certificates, which are ordered by `id`.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, IntoParams)]
-#[serde(default, deny_unknown_fields)]
-#[into_params(parameter_in = Query)]
-pub struct CertificateQuery {
-    /// Restricts the list to the host names of this hosted domain and its domain aliases. Required
-    /// for domain administrators.
-    pub domain: Option<String>,
-    /// The `id` of the last entry of the previous page.
-    pub after: Option<String>,
 }
 
 /// Asks for certificates by ACME at once, instead of at the next automatic attempt.

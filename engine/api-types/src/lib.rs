@@ -21,6 +21,7 @@
 #![forbid(unsafe_code)]
 
 mod account;
+mod activity;
 mod alias;
 mod audit;
 pub mod batch;
@@ -54,11 +55,12 @@ pub use account::{
     Credentials, MembersUpdate, NamedQuota, NewAccount, NewOperator, NewPassword, Quota, Role, Services,
     ServicesUpdate,
 };
+pub use activity::{
+    ClusterActivity, ClusterActivityQuery, LoadSample, NodeActivity, QueueGroup, QueueSummary,
+};
 pub use alias::{Alias, AliasOptions, AliasUpdate, NewAlias};
 pub use audit::{AuditEntry, AuditField, AuditQuery};
-pub use certificate::{
-    Certificate, CertificateQuery, CertificateRequest, CertificateSource, CertificateState, NewCertificate,
-};
+pub use certificate::{Certificate, CertificateRequest, CertificateSource, CertificateState, NewCertificate};
 pub use cluster::{
     AbortedMigration, ClusterGroup, ClusterNode, ClusterStatus, ClusterUpdate, Comparison, GroupComparison,
     JoinToken, Migration, NewJoinToken, NewMigration, NodeRef, NodeState, NodeUpdate, PlannedMigration,

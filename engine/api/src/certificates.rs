@@ -4,13 +4,13 @@
 
 use super::caller::Caller;
 use super::extract::{JsonBody, PathParams, QueryParams};
+use super::paging::ShortList;
 use super::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_acme::Error;
 use estafette_api_types as wire;
-use estafette_directory::PAGE_MAX;
 use estafette_types::Domain;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
@@ -32,28 +32,45 @@ impl From<Error> for ApiError {
     }
 }
 
+const LIST: ShortList<wire::Certificate> = ShortList {
+    id: |one| format!("{} {:?}", one.id, one.source).as_str().into(),
+    text: |one| format!("{} {} {}", one.id, one.names.join(" "), one.issuer.as_deref().unwrap_or("")),
+    sorts: &[
+        ("name", |one| one.id.as_str().into()),
+        ("expires", |one| one.expires_ms.unwrap_or(u64::MAX).into()),
+        ("state", |one| urgency(one).into()),
+    ],
+    order: wire::Order::Asc,
+};
+
+/// Orders certificates by their need of attention: expired, failed, then by their expiry.
+fn urgency(certificate: &wire::Certificate) -> u64 {
+    match certificate.state {
+        wire::CertificateState::Expired => 0,
+        _ if certificate.error.is_some() => 1,
+        _ => certificate.expires_ms.unwrap_or(u64::MAX),
+    }
+}
+
 /// Lists the certificates in the directory, the host names that are to get one by ACME, and the
-/// certificate files of the node that answers.
+/// certificate files of the node that answers. The sort keys are `name`, `expires` and `state`.
+/// Domain administrators must name a domain.
 #[utoipa::path(
     get, path = "/certificates", operation_id = "list_certificates", tag = "certificates",
-    params(wire::CertificateQuery),
+    params(wire::ListQuery),
     responses((status = 200, description = "Success.", body = wire::Page<wire::Certificate>)),
 )]
 pub(super) async fn list(
     State(api): State<Api>,
     caller: Caller,
-    QueryParams(params): QueryParams<wire::CertificateQuery>,
+    QueryParams(params): QueryParams<wire::ListQuery>,
 ) -> Result<Json<wire::Page<wire::Certificate>>, ApiError> {
     let domain = match &params.domain {
         Some(name) => Some(caller.domain(&api.directory(), name)?.id),
         None => caller.require_operator(&api.directory()).map(|()| None)?,
     };
-    let mut items = tokio::task::spawn_blocking(move || api.certificates.list(domain)).await?;
-    items.retain(|item| params.after.as_ref().is_none_or(|after| item.id > *after));
-    let more = items.len() > PAGE_MAX;
-    items.truncate(PAGE_MAX);
-    let next = items.last().filter(|_| more).map(|last| last.id.clone());
-    Ok(Json(wire::Page::with_next(items, next)))
+    let items = tokio::task::spawn_blocking(move || api.certificates.list(domain)).await?;
+    Ok(Json(LIST.page(items, &params)?))
 }
 
 /// Orders certificates by ACME at once. The orders run in the background; an entry's `requested`

@@ -22,6 +22,7 @@
 #![forbid(unsafe_code)]
 
 mod accounts;
+mod activity;
 mod addresses;
 mod aliases;
 mod attachments;
@@ -46,6 +47,7 @@ mod migrations;
 mod monitoring;
 mod openapi;
 mod operators;
+mod pages;
 mod paging;
 mod passwords;
 mod plans;
@@ -213,7 +215,7 @@ pub(crate) fn router(services: Arc<Services>, access: Access) -> Router {
     let consistent =
         directory.merge(mailbox).route_layer(middleware::from_fn_with_state(api.clone(), read_barrier));
     root.nest(wire::BASE_PATH, consistent.merge(node))
-        .fallback(async || ApiError::NoSuchPath)
+        .fallback(pages::serve)
         .method_not_allowed_fallback(async || ApiError::NoSuchMethod)
         .layer(DefaultBodyLimit::max(JSON_MAX_BYTES))
         .with_state(api)
@@ -281,6 +283,8 @@ fn node_paths() -> OpenApiRouter<Api> {
         .merge(migrations::routes())
         .merge(openapi::routes())
         .merge(queue::routes())
+        .merge(queue::summary::routes())
+        .merge(activity::routes())
         .merge(sessions::routes())
         .merge(shaping::routes())
         .merge(status::routes())

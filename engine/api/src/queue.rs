@@ -3,6 +3,8 @@
 //! Every request walks the shards in order, one page at a time, so its memory does not depend on
 //! the length of the queue. An unreachable shard is skipped and named in the response.
 
+pub(super) mod summary;
+
 use super::caller::Caller;
 use super::extract::{JsonBody, PathParams, QueryParams};
 use super::{Api, ApiError};

@@ -116,13 +116,8 @@ pub(super) async fn status(
     let held_accounts = api.directory().sending_holds().count();
     let queued = queued(&api).await?;
     let groups = api.groups().iter().map(|(name, status)| group(name, status)).collect();
-    let folder = api.mail.store().dir().to_owned();
-    let disk = tokio::task::spawn_blocking(move || rustix::fs::statvfs(&folder)).await?.ok();
-    let disk = disk.map(|disk| wire::DiskSpace {
-        free_bytes: disk.f_bavail.saturating_mul(disk.f_frsize),
-        total_bytes: disk.f_blocks.saturating_mul(disk.f_frsize),
-        min_free_bytes: api.min_free_bytes,
-    });
+    let services = std::sync::Arc::clone(&api.services);
+    let disk = tokio::task::spawn_blocking(move || crate::activity::disk(&services)).await?;
     Ok(Json(wire::NodeStatus {
         version: env!("CARGO_PKG_VERSION").to_owned(),
         hostname: api.hostname.to_string(),

@@ -78,6 +78,11 @@ fn keys_of(account: Option<AccountId>) -> RangeInclusive<Key> {
 }
 
 impl SessionRegistry {
+    /// The number of sessions.
+    pub fn count(&self) -> usize {
+        self.0.lock().len()
+    }
+
     /// Returns the sessions of `account`, or of all accounts, that `wanted` selects.
     pub fn list(
         &self,

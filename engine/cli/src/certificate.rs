@@ -1,6 +1,6 @@
 //! `estafette certificate`: lists, requests, imports and deletes TLS certificates.
 
-use crate::client::{Client, escape, with_query};
+use crate::client::{Client, escape};
 use crate::output::{Column, joined, optional, timestamp};
 use crate::{CliError, Context};
 use clap::{Args, Subcommand};
@@ -129,15 +129,7 @@ impl Order {
 }
 
 async fn list(api: &mut Client, domain: Option<String>) -> Result<Vec<wire::Certificate>, CliError> {
-    let (mut query, mut items) = (wire::CertificateQuery { domain, after: None }, Vec::new());
-    loop {
-        let page: wire::Page<wire::Certificate> = api.get(&with_query("/certificates", &query)?).await?;
-        query.after = page.items.last().map(|item| item.id.clone());
-        items.extend(page.items);
-        if !page.more || query.after.is_none() {
-            return Ok(items);
-        }
-    }
+    api.list("/certificates", wire::ListQuery { domain, ..Default::default() }).await
 }
 
 fn read(path: &Path) -> Result<String, CliError> {

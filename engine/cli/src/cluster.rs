@@ -28,6 +28,8 @@ pub enum ClusterCommand {
     },
     /// Show the state of the cluster, and which nodes are safe to stop
     Status,
+    /// Show the version, sessions, queue and disk of each node; with --json, for the last day
+    Activity,
     /// Compare the replicas of all Raft groups by checksum
     Compare,
     /// Remove a node from the cluster, and wait until its replicas have moved
@@ -126,6 +128,7 @@ impl ClusterCommand {
                     token(context, client, wire::NewJoinToken { valid_ms: Some(valid), zone }).await
                 }
                 ClusterCommand::Status => status(context, client).await,
+                ClusterCommand::Activity => crate::activity::nodes(context, client).await,
                 ClusterCommand::Compare => compare(context, client).await,
                 ClusterCommand::Leave { node, no_wait } => {
                     leave(context, client, node, no_wait, was_removed).await

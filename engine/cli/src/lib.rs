@@ -17,6 +17,7 @@
 
 mod account;
 mod account_settings;
+mod activity;
 mod alias;
 mod audit;
 mod certificate;

@@ -19,6 +19,8 @@ pub enum QueueCommand {
         #[arg(long, default_value = "")]
         search: String,
     },
+    /// Count the queued messages by destination and by sender
+    Summary,
     /// List the destinations that are in use, slowed down or unreachable
     Destinations,
     /// End the automatic slow-down of a destination
@@ -189,6 +191,7 @@ impl QueueCommand {
             QueueCommand::List { conditions, search } => {
                 return list(context, client, conditions, search).await;
             }
+            QueueCommand::Summary => return crate::activity::queue(context, client).await,
             QueueCommand::Destinations => return crate::shaping::list(context).await,
             QueueCommand::Resume { destination } => {
                 return crate::shaping::resume(context, &destination).await;

@@ -35,6 +35,8 @@ pub enum Service {
     Shaping = 10,
     /// A request to store the counts for DMARC and TLS reports, or to send those reports.
     Reports = 12,
+    /// The version, disk and recent load of the node.
+    Activity = 20,
 }
 
 /// The first byte of a stream's head. The values are part of the wire format.

@@ -1,0 +1,12 @@
+import { isOperator, type Screen } from '@/app';
+import { BadgeCheck } from 'lucide-react';
+
+export default [
+  {
+    path: '/operator/certificates',
+    title: 'certificates-title',
+    load: () => import('./Certificates'),
+    allow: isOperator,
+    nav: { icon: BadgeCheck, order: 60 },
+  },
+] satisfies Screen[];

@@ -1,0 +1,83 @@
+cluster-title = Cluster
+cluster-help = The nodes of this server, and where the accounts are stored. Before you restart or upgrade a node, check that it is safe to stop.
+cluster-nodes = Nodes
+cluster-nodes-help = A node is safe to stop if every shard keeps a majority of its replicas without it.
+cluster-standalone = This server is a single node. With three, it keeps working when one fails.
+cluster-node = Node { $node }
+cluster-version = Version
+cluster-disk = Disk
+cluster-disk-free = { $free } free of { $total }
+cluster-replica-count = Replicas
+cluster-safe = Safe to stop
+cluster-unsafe = No, needed for a majority
+cluster-only = No, the only node
+cluster-state-active = Active
+cluster-state-unreachable = Unreachable
+cluster-state-leaving = Draining
+cluster-state-dead = Lost
+cluster-state-failed = Store failed
+cluster-state-full = Disk full
+cluster-drain = Drain
+cluster-draining = The replicas of node { $node } are moving to other nodes.
+cluster-activate = Stop draining
+cluster-give-up = Declare lost
+cluster-give-up-title = Declare node { $node } lost?
+cluster-give-up-body = Its replicas are rebuilt on the other nodes. It cannot come back with its data.
+cluster-remove = Remove from the cluster
+cluster-remove-title = Remove node { $node }?
+cluster-remove-body = The node must hold no replicas. It can join again only with an empty data directory and a new token.
+cluster-removed = Node { $node } has been removed.
+cluster-shards = Shards
+cluster-shards-help = Each account lives in one shard. The groups control and shared-state hold what concerns the whole server.
+cluster-leader = Leader
+cluster-no-leader = No leader
+cluster-replicas = Replicas and lag
+cluster-learner = catching up
+cluster-lag = { $count ->
+    [one] { $count } entry behind
+   *[other] { $count } entries behind
+}
+cluster-lag-unknown = no answer
+cluster-accounts = Accounts
+cluster-join = Add a node
+cluster-join-first = This turns the server into a cluster. Its accounts and mail stay as they are.
+cluster-join-hours = Hours for which the token is valid
+cluster-join-submit = Create a join token
+cluster-join-command = Command for the new node
+cluster-join-next = Run this on the new node before its first start, then start it. The token admits one node.
+cluster-zone = Zone
+cluster-zone-help = Optional: a rack or a site. The replicas of a shard are spread over zones.
+cluster-moves = Accounts being moved
+cluster-route = From and to
+cluster-started = Started
+cluster-phase-waiting = Waiting
+cluster-phase-copying = Copying
+cluster-phase-cutover = Switching over
+cluster-phase-unknown = In progress
+cluster-move = Move an account
+cluster-move-help = A username or an address. The account stays usable while it moves.
+cluster-move-to = To shard
+cluster-move-emptiest = The one with the fewest accounts
+cluster-shard-load = { $count ->
+    [one] { $name } ({ $count } account)
+   *[other] { $name } ({ $count } accounts)
+}
+cluster-move-submit = Move
+cluster-move-started = Moving has begun.
+cluster-move-abort = Abort the move
+cluster-move-aborted = { $account } stays where it is.
+cluster-rebalance = Rebalance
+cluster-rebalance-help = Moves accounts until the shards are about equally loaded. The dry run changes nothing.
+cluster-rebalance-plan = Do a dry run
+cluster-rebalance-start = { $count ->
+    [one] Move { $count } account
+   *[other] Move { $count } accounts
+}
+cluster-balanced = The shards are balanced. Nothing needs to move.
+cluster-compare = Compare replicas
+cluster-compare-help = Checks that all replicas hold the same data. This reads every row on every node, and can take minutes.
+cluster-compare-submit = Compare
+cluster-compare-again = Compare again
+cluster-verdict-equal = Equal
+cluster-verdict-different = Different
+cluster-verdict-unknown = Could not be compared

@@ -1,0 +1,83 @@
+cluster-title = Cluster
+cluster-help = Les nœuds de ce serveur et l’emplacement des comptes. Avant de redémarrer ou de mettre à jour un nœud, vérifiez que son arrêt est sans risque.
+cluster-nodes = Nœuds
+cluster-nodes-help = Un nœud peut être arrêté sans risque si chaque partition conserve sans lui la majorité de ses répliques.
+cluster-standalone = Ce serveur n’a qu’un nœud. Avec trois, il continue de fonctionner si l’un d’eux tombe en panne.
+cluster-node = Nœud { $node }
+cluster-version = Version
+cluster-disk = Disque
+cluster-disk-free = { $free } libres sur { $total }
+cluster-replica-count = Répliques
+cluster-safe = Arrêt sans risque
+cluster-unsafe = Non, requis pour la majorité
+cluster-only = Non, seul nœud
+cluster-state-active = Actif
+cluster-state-unreachable = Injoignable
+cluster-state-leaving = En cours de vidage
+cluster-state-dead = Perdu
+cluster-state-failed = Stockage en panne
+cluster-state-full = Disque plein
+cluster-drain = Vider
+cluster-draining = Les répliques du nœud { $node } sont déplacées vers d’autres nœuds.
+cluster-activate = Arrêter le vidage
+cluster-give-up = Déclarer perdu
+cluster-give-up-title = Déclarer le nœud { $node } perdu ?
+cluster-give-up-body = Ses répliques seront reconstruites sur les autres nœuds. Il ne pourra pas revenir avec ses données.
+cluster-remove = Retirer du cluster
+cluster-remove-title = Retirer le nœud { $node } ?
+cluster-remove-body = Le nœud ne doit plus héberger de réplique. Il ne pourra revenir qu’avec un répertoire de données vide et un nouveau jeton.
+cluster-removed = Le nœud { $node } a été retiré.
+cluster-shards = Partitions
+cluster-shards-help = Chaque compte réside dans une partition. Les groupes control et shared-state contiennent ce qui concerne tout le serveur.
+cluster-leader = Leader
+cluster-no-leader = Aucun leader
+cluster-replicas = Répliques et retard
+cluster-learner = en rattrapage
+cluster-lag = { $count ->
+    [one] { $count } entrée de retard
+   *[other] { $count } entrées de retard
+}
+cluster-lag-unknown = sans réponse
+cluster-accounts = Comptes
+cluster-join = Ajouter un nœud
+cluster-join-first = Le serveur devient alors un cluster. Ses comptes et son courrier restent inchangés.
+cluster-join-hours = Durée de validité du jeton, en heures
+cluster-join-submit = Créer un jeton d’adhésion
+cluster-join-command = Commande pour le nouveau nœud
+cluster-join-next = Exécutez ceci sur le nouveau nœud avant son premier démarrage, puis démarrez-le. Le jeton n’admet qu’un seul nœud.
+cluster-zone = Zone
+cluster-zone-help = Facultatif : une baie ou un site. Les répliques d’une partition sont réparties entre les zones.
+cluster-moves = Comptes en cours de déplacement
+cluster-route = Origine et destination
+cluster-started = Début
+cluster-phase-waiting = En attente
+cluster-phase-copying = Copie en cours
+cluster-phase-cutover = Bascule en cours
+cluster-phase-unknown = En cours
+cluster-move = Déplacer un compte
+cluster-move-help = Un identifiant ou une adresse. Le compte reste utilisable pendant le déplacement.
+cluster-move-to = Vers la partition
+cluster-move-emptiest = Celle qui a le moins de comptes
+cluster-shard-load = { $count ->
+    [one] { $name } ({ $count } compte)
+   *[other] { $name } ({ $count } comptes)
+}
+cluster-move-submit = Déplacer
+cluster-move-started = Le déplacement a commencé.
+cluster-move-abort = Interrompre le déplacement
+cluster-move-aborted = { $account } reste à sa place.
+cluster-rebalance = Rééquilibrer
+cluster-rebalance-help = Déplace des comptes jusqu’à ce que les partitions soient à peu près équilibrées. La simulation ne modifie rien.
+cluster-rebalance-plan = Lancer une simulation
+cluster-rebalance-start = { $count ->
+    [one] Déplacer { $count } compte
+   *[other] Déplacer { $count } comptes
+}
+cluster-balanced = Les partitions sont équilibrées. Il n’y a rien à déplacer.
+cluster-compare = Comparer les répliques
+cluster-compare-help = Vérifie que toutes les répliques contiennent les mêmes données. Chaque nœud relit toutes ses données, ce qui peut prendre plusieurs minutes.
+cluster-compare-submit = Comparer
+cluster-compare-again = Comparer à nouveau
+cluster-verdict-equal = Identiques
+cluster-verdict-different = Différentes
+cluster-verdict-unknown = Comparaison impossible

@@ -1,0 +1,12 @@
+import { isOperator, type Screen } from '@/app';
+import { Server } from 'lucide-react';
+
+export default [
+  {
+    path: '/operator/cluster',
+    title: 'cluster-title',
+    load: () => import('./Cluster'),
+    allow: isOperator,
+    nav: { icon: Server, order: 30 },
+  },
+] satisfies Screen[];

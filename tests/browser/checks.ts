@@ -1,0 +1,74 @@
+// What every screen must satisfy.
+
+import axeCore from 'axe-core';
+import { mkdirSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
+import type { Page } from 'playwright-core';
+import { expect } from 'vitest';
+import { waitFor } from './server';
+
+const SCREENSHOTS = fileURLToPath(new URL('screenshots/', import.meta.url));
+const pending = new WeakMap<Page, Set<unknown>>();
+
+/** Collects errors of the console, which include CSP violations and missing translations. */
+export function watch(page: Page, problems: string[]) {
+  const requests = new Set<unknown>();
+  pending.set(page, requests);
+  page.on(
+    'request',
+    (request) => (request.isNavigationRequest() && requests.clear(), requests.add(request)),
+  );
+  page.on('requestfinished', (request) => requests.delete(request));
+  page.on('requestfailed', (request) => requests.delete(request));
+  page.on('pageerror', (error) => problems.push(`${page.url()}: ${error.stack}`));
+  page.on('console', (message) => {
+    // The browser also logs each response that reports an error.
+    if (message.type() !== 'error' || message.text().startsWith('Failed to load resource')) return;
+    problems.push(`${page.url()}: ${message.text()}`);
+  });
+  page.on('response', (response) => {
+    if (response.status() === 500) problems.push(`${response.url()}: status 500`);
+  });
+}
+
+/** Waits until the screen has loaded and no longer moves. */
+export async function settled(page: Page) {
+  await page.locator('h1').first().waitFor({ state: 'attached' });
+  let calm = 0;
+  await waitFor('the screen to load', async () => {
+    const busy = pending.get(page)?.size || (await page.locator('[aria-busy=true]').count());
+    calm = busy ? 0 : calm + 1;
+    return calm >= 2;
+  });
+}
+
+/** Returns the violations of WCAG 2.2 AA and of axe's best practices. */
+export async function violations(page: Page): Promise<string[]> {
+  await settled(page);
+  if (!(await page.evaluate(() => 'axe' in window))) await page.evaluate(axeCore.source);
+  return page.evaluate(async () => {
+    const { axe } = window as unknown as { axe: typeof axeCore };
+    const runOnly = ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa', 'best-practice'];
+    const results = await axe.run({ runOnly, resultTypes: ['violations'], preload: false });
+    return results.violations.flatMap(({ id, nodes }) =>
+      nodes.map((node) => `${id}: ${node.html.slice(0, 160)} ${node.failureSummary}`),
+    );
+  });
+}
+
+/** Fails if axe reports a violation. */
+export async function axe(page: Page) {
+  expect(await violations(page)).toEqual([]);
+}
+
+/** The number of pixels by which the page is wider than its window. */
+export const overflow = (page: Page) =>
+  page.evaluate(() => document.documentElement.scrollWidth - window.innerWidth);
+
+/** Writes screenshots/NAME.png, which is not committed. */
+export async function screenshot(page: Page, name: string, { wait = true } = {}) {
+  if (wait) await settled(page);
+  mkdirSync(SCREENSHOTS, { recursive: true });
+  const fullPage = (await page.locator('.backdrop, .popover').count()) === 0;
+  await page.screenshot({ path: `${SCREENSHOTS}${name}.png`, fullPage, caret: 'initial' });
+}

@@ -1,0 +1,191 @@
+// A real server and a real browser for one file of tests.
+
+import { ImapFlow } from 'imapflow';
+import { rmSync } from 'node:fs';
+import nodemailer from 'nodemailer';
+import { chromium, type Browser, type Page } from 'playwright-core';
+import { afterAll, afterEach, beforeAll, expect } from 'vitest';
+import { screenshot, watch } from './checks';
+import { startNodes, waitFor, type Login, type Node, type ServerOptions } from './server';
+
+export { axe, overflow, screenshot, settled } from './checks';
+export { waitFor, type Login } from './server';
+export type { Page };
+
+export type Role = 'operator' | 'administrator' | 'owner';
+
+export interface View {
+  language?: 'en' | 'fr';
+  dark?: boolean;
+  /** 360 pixels wide. */
+  phone?: boolean;
+}
+
+const PASSWORD = 'violet tractor on the moon 7';
+const ACTION_MS = 20_000;
+
+export class Site {
+  readonly nodes: Node[] = [];
+  /** What the browser has logged as errors. A test fails if any remain at its end. */
+  readonly problems: string[] = [];
+  browser!: Browser;
+  private logins = new Map<Role, Login>();
+
+  /** The first node that runs. */
+  get node() {
+    return this.nodes.find((node) => node.runs) ?? this.nodes[0];
+  }
+
+  get url() {
+    return this.node.url;
+  }
+
+  get domain() {
+    return this.nodes[0].ready.demo.domain;
+  }
+
+  /** The demo's mailbox owners. The role `owner` is the first. */
+  get accounts() {
+    return this.nodes[0].ready.demo.accounts;
+  }
+
+  api: Node['api'] = (method, path, body) => this.node.api(method, path, body);
+  cli: Node['cli'] = (...args) => this.node.cli(...args);
+
+  /** Creates an account with a password. `more` goes into the request. */
+  async createAccount(address: string, more: object = {}): Promise<Required<Login>> {
+    await this.api('POST', '/accounts', { address, password: PASSWORD, ...more });
+    const { username } = await this.api<Login>('GET', `/accounts/${address}`);
+    return { username, address, password: PASSWORD };
+  }
+
+  /** The login of a role, which is created when it is first needed. */
+  async login(role: Role): Promise<Login> {
+    if (role === 'owner') return this.accounts[0];
+    if (role === 'operator' && !this.logins.has(role)) {
+      await this.api('POST', '/operators', { username: 'tester', password: PASSWORD });
+      this.logins.set(role, { username: 'tester', password: PASSWORD });
+    } else if (!this.logins.has(role)) {
+      this.logins.set(
+        role,
+        await this.createAccount(`manager@${this.domain}`, { role: 'domain-administrator' }),
+      );
+    }
+    return this.logins.get(role) as Login;
+  }
+
+  /** Opens a path in a browser profile of its own, without signing in. */
+  async open(path: string, view: View = {}): Promise<Page> {
+    const context = await this.browser.newContext({
+      baseURL: this.url,
+      ignoreHTTPSErrors: true,
+      locale: view.language === 'fr' ? 'fr-FR' : 'en-GB',
+      timezoneId: 'Europe/Paris',
+      colorScheme: view.dark ? 'dark' : 'light',
+      reducedMotion: 'reduce',
+      viewport: view.phone ? { width: 360, height: 740 } : { width: 1280, height: 800 },
+      permissions: ['clipboard-read', 'clipboard-write'],
+    });
+    context.setDefaultTimeout(ACTION_MS);
+    const page = await context.newPage();
+    watch(page, this.problems);
+    await page.goto(path);
+    return page;
+  }
+
+  /** Signs in through the form, and arrives at `path`. */
+  async signIn(who: Role | Login, path = '/', view: View = {}): Promise<Page> {
+    const { username, password } = typeof who === 'string' ? await this.login(who) : who;
+    const page = await this.open(`/sign-in?next=${encodeURIComponent(path)}`, view);
+    await page.locator('[name=username]').fill(username);
+    await page.locator('[name=password]').fill(password);
+    await page.locator('[type=submit]').click();
+    await page.locator('.app h1').waitFor();
+    return page;
+  }
+
+  /** Sends a message from outside, or with `login` through submission. */
+  async send(mail: Parameters<nodemailer.Transporter['sendMail']>[0], login?: Login) {
+    const transport = nodemailer.createTransport({
+      host: '127.0.0.1',
+      port: this.node.port(login ? 'submissions' : 'smtp'),
+      name: 'client.example.net',
+      secure: Boolean(login),
+      auth: login && { user: login.username, pass: login.password },
+      tls: { rejectUnauthorized: false },
+    });
+    return transport.sendMail({
+      from: login?.address ?? 'sender@example.net',
+      text: 'Hello.',
+      ...mail,
+    });
+  }
+
+  /** Reads a folder over IMAP. */
+  async messages({ username, password }: Login, folder = 'INBOX') {
+    const client = new ImapFlow({
+      host: '127.0.0.1',
+      port: this.node.port('imaps'),
+      secure: true,
+      auth: { user: username, pass: password },
+      tls: { rejectUnauthorized: false },
+      logger: false,
+    });
+    try {
+      await client.connect();
+      const { exists } = await client.mailboxOpen(folder, { readOnly: true });
+      const all = exists
+        ? await client.fetchAll('1:*', { envelope: true, source: true, flags: true })
+        : [];
+      return all.map((m) => ({
+        subject: m.envelope?.subject ?? '',
+        source: String(m.source),
+        flags: [...(m.flags ?? [])],
+      }));
+    } finally {
+      client.close();
+    }
+  }
+
+  /** Waits for a message whose subject contains a text. */
+  received(login: Login, subject: string, folder = 'INBOX') {
+    return waitFor(`the message "${subject}"`, async () =>
+      (await this.messages(login, folder)).find((message) => message.subject.includes(subject)),
+    );
+  }
+}
+
+/** Starts a server and a browser for the tests of this file or `describe` block. */
+export function useSite(options: ServerOptions = {}): Site {
+  const site = new Site();
+  beforeAll(async () => {
+    await startNodes(site.nodes, {
+      nodes: Number(process.env.ESTAFETTE_TEST_NODES ?? 1),
+      ...options,
+    });
+    site.browser = await chromium.launch({
+      executablePath: process.env.CHROMIUM ?? '/usr/bin/chromium',
+    });
+  });
+  afterEach(async ({ task }) => {
+    for (const [index, context] of site.browser.contexts().entries()) {
+      const [page] = context.pages();
+      if (page && task.result?.state === 'fail') {
+        const name = `failed-${task.name.replace(/\W+/g, '-').slice(0, 40)}-${index}`;
+        await screenshot(page, name, { wait: false }).catch(() => undefined);
+      }
+      await context.close();
+    }
+    expect(site.problems.splice(0)).toEqual([]);
+  });
+  afterAll(async () => {
+    await Promise.all(site.nodes.map((node) => node.kill()));
+    await site.browser?.close();
+    for (const node of site.nodes) {
+      const log = node.log();
+      rmSync(node.folder, { recursive: true });
+      expect(log).not.toContain('panicked');
+    }
+  });
+  return site;
+}

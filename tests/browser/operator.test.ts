@@ -1,0 +1,242 @@
+// The operator's dashboard, queue, certificates and cluster.
+
+import { execFileSync } from 'node:child_process';
+import { X509Certificate } from 'node:crypto';
+import { once } from 'node:events';
+import { createServer, type AddressInfo } from 'node:net';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { connect } from 'node:tls';
+import { afterAll, describe, expect, test } from 'vitest';
+import { axe, screenshot, useSite, waitFor, type Page } from './harness';
+
+const DEFERRAL = '451 4.3.0 <b>Come back later</b>';
+/** A relay host that defers every recipient who is not welcome. */
+const [welcome, relayed] = [new Set<string>(), [] as string[]];
+const relay = createServer((socket) => {
+  let [recipient, inData] = ['', false];
+  const reply = (text: string) => socket.write(`${text}\r\n`);
+  reply('220 relay.example.net');
+  const lines = createInterface({ input: socket, crlfDelay: Infinity }).on(
+    'error',
+    () => undefined,
+  );
+  lines.on('line', (line) => {
+    if (inData && line !== '.') return;
+    if (inData) relayed.push(recipient);
+    inData = line === 'DATA';
+    if (line.startsWith('RCPT')) recipient = /<(.*?)>/.exec(line)?.[1] ?? '';
+    reply(
+      inData
+        ? '354 Go on'
+        : line.startsWith('RCPT') && !welcome.has(recipient)
+          ? DEFERRAL
+          : '250 OK',
+    );
+  });
+}).listen(0, '127.0.0.1');
+await once(relay, 'listening');
+afterAll(() => void relay.close());
+
+const button = (page: Page, name: string) => page.getByRole('button', { name, exact: true });
+async function choose(page: Page, row: string, action: string) {
+  await button(page, `Actions for ${row}`).click();
+  await page.getByRole('menuitem', { name: action }).click();
+}
+const agree = (page: Page) => page.getByRole('alertdialog').locator('[type=submit]').click();
+
+describe('one server', () => {
+  const host = `127.0.0.1:${(relay.address() as AddressInfo).port}`;
+  const site = useSite({ settings: { relay: { host, tls: 'none' }, limits: { enabled: true } } });
+
+  test('the queue is retried, and cancelled with and without a notice', async () => {
+    const [ann] = site.accounts;
+    for (const name of ['retried', 'bounced', 'dropped'])
+      await site.send({ to: `x@${name}.example`, subject: name }, ann);
+    await waitFor(
+      'the deferrals',
+      async () => (await site.cli('queue', 'summary')).split(DEFERRAL).length > 4,
+    );
+    const page = await site.signIn('operator', '/operator/queue');
+    await page.getByRole('row', { name: 'retried.example' }).getByText(DEFERRAL).waitFor();
+    await page.getByLabel('Select bounced.example').check();
+    await axe(page);
+    await screenshot(page, 'queue');
+    await button(page, 'Invert').click();
+    await page.getByText('2 selected').waitFor();
+
+    await page.getByRole('link', { name: 'retried.example' }).click();
+    await choose(page, 'x@retried.example', 'Details');
+    await page.getByRole('dialog').getByText('Last attempt for').waitFor();
+    await screenshot(page, 'queue-message');
+    await page.goBack();
+    expect(await page.locator('tbody tr:has([type=checkbox])').count()).toBe(1);
+    welcome.add('x@retried.example');
+    await choose(page, 'x@retried.example', 'Retry now');
+    await expect.poll(() => relayed).toContain('x@retried.example');
+
+    await page.getByRole('tab', { name: 'By destination' }).click();
+    await choose(page, 'dropped.example', 'Cancel without a notice');
+    await agree(page);
+    await page.getByRole('link', { name: 'dropped.example' }).waitFor({ state: 'detached' });
+    await page.getByLabel('Select bounced.example').check();
+    await button(page, 'Cancel with a notice').click();
+    await agree(page);
+    const notices = async (name: string) =>
+      (await site.messages(ann)).filter(({ source }) => source.includes(`x@${name}.example`));
+    await expect.poll(() => notices('bounced')).toHaveLength(1);
+    expect(await notices('dropped')).toEqual([]);
+    await page.getByText('The queue is empty').waitFor();
+  });
+
+  test('a sender is stopped, the dashboard says so, and the mail leaves on release', async () => {
+    const bob = site.accounts[1];
+    welcome.add('first@far.example').add('second@far.example');
+    await site.send({ to: 'first@far.example' }, bob);
+    const page = await site.signIn('operator');
+    await page.getByText('All is well').waitFor();
+    await page.goto('/operator/queue?tab=busiest');
+    const row = page.getByRole('row', { name: bob.address });
+    await row.getByRole('button', { name: 'Stop' }).click();
+    await button(page, 'Undo').click();
+    await page.getByText('Undone.').waitFor();
+    await row.getByRole('button', { name: 'Stop' }).click();
+    await row.getByText('Stopped').waitFor();
+    await site.send({ to: 'second@far.example' }, bob);
+    await expect.poll(() => site.api('GET', '/status')).toMatchObject({ queue_held: 1 });
+
+    await page
+      .getByRole('navigation', { name: 'Navigation' })
+      .getByRole('link', { name: 'Dashboard' })
+      .click();
+    await page.getByText('The outgoing mail of one account is stopped.').waitFor();
+    await screenshot(page, 'dashboard');
+    await page.getByText('Show the figures').first().click();
+    await page.getByRole('table', { name: 'Mail, last 30 days' }).waitFor();
+    await axe(page);
+    await page.getByRole('link', { name: 'Look into it' }).click();
+    await row.getByRole('button', { name: 'Let send' }).click();
+    await expect.poll(() => relayed).toContain('second@far.example');
+  });
+
+  test('an uploaded certificate is served, and a bulk action reports each item', async () => {
+    const name = 'mail.uploaded.example';
+    const [key, chain] = ['key.pem', 'chain.pem'].map((file) => join(site.node.folder, file));
+    const subject = [
+      '-subj',
+      `/CN=${name}`,
+      '-addext',
+      `subjectAltName=DNS:${name}`,
+      '-addext',
+      'basicConstraints=CA:FALSE',
+    ];
+    execFileSync(
+      'openssl',
+      ['req', '-x509', '-newkey', 'rsa:2048', '-nodes', '-keyout', key, '-out', chain, ...subject],
+      { stdio: 'ignore' },
+    );
+    const page = await site.signIn('operator', '/operator/certificates');
+    await button(page, 'Upload a certificate').click();
+    await page.getByLabel('Certificate chain').setInputFiles(key);
+    await page.getByLabel('Private key').setInputFiles(key);
+    await button(page, 'Upload').click();
+    await page.locator('.field-error').waitFor();
+    await screenshot(page, 'certificate-upload');
+    await page.getByLabel('Certificate chain').setInputFiles(chain);
+    await button(page, 'Upload').click();
+    await page.getByRole('row', { name }).getByText('Valid').waitFor();
+    await expect
+      .poll(async () => {
+        const socket = connect({
+          host: '127.0.0.1',
+          port: site.node.port('imaps'),
+          servername: name,
+          rejectUnauthorized: false,
+        });
+        await once(socket, 'secureConnect');
+        const { raw } = socket.getPeerCertificate();
+        socket.destroy();
+        return new X509Certificate(raw).subject;
+      })
+      .toBe(`CN=${name}`);
+
+    await page.getByRole('searchbox').fill('uploaded');
+    await page.getByText('1 item').waitFor();
+    expect(page.url()).toContain('search=uploaded');
+    await page.getByRole('searchbox').fill('');
+    await page.getByText(/\d+ items/).waitFor();
+    // The node's own certificate cannot be deleted.
+    await page.getByLabel('Select all').check();
+    await button(page, 'Delete').click();
+    await agree(page);
+    const report = page.getByRole('alertdialog', { name: 'failed' });
+    await report.getByRole('listitem').filter({ hasText: name }).getByText('Done').waitFor();
+    await axe(page);
+    await screenshot(page, 'bulk-report');
+  });
+
+  test('after a lost response the page reads the state again', async () => {
+    const carl = site.accounts[2];
+    await site.send({ to: 'first@far.example' }, carl);
+    const page = await site.signIn('operator', '/operator/queue?tab=busiest');
+    await page.route('**/hold', async (route) => {
+      await site.api('PUT', `/senders/${carl.username}/hold`, {});
+      await route.abort();
+    });
+    const row = page.getByRole('row', { name: carl.address });
+    await row.getByRole('button', { name: 'Stop' }).click();
+    await page.getByText('The server did not confirm the change.').waitFor();
+    expect(await row.getByText('Stopped').count()).toBe(1);
+  });
+});
+
+describe('a cluster', () => {
+  const site = useSite({ nodes: 3, settings: { node: { shards: 2 } } });
+
+  test('the operator maintains it, and sees a node fail', async () => {
+    const page = await site.signIn('operator', '/operator/cluster');
+    const nodes = page.getByRole('table', { name: 'Nodes' });
+    await expect.poll(() => nodes.getByText('Yes').count()).toBe(3);
+    await expect.poll(() => nodes.getByRole('meter').count()).toBe(3);
+    await axe(page);
+    await screenshot(page, 'cluster');
+
+    await button(page, 'Add a node').click();
+    await button(page, 'Create a join token').click();
+    await page.getByText(/^estafette cluster join \S+$/).waitFor();
+    await screenshot(page, 'cluster-join');
+    await page.keyboard.press('Escape');
+
+    const [ann] = site.accounts;
+    const shard = async () => (await site.api('GET', `/accounts/${ann.username}`)).shard;
+    await site.send({ to: ann.address, subject: 'Before the move' }, ann);
+    const before = await shard();
+    await button(page, 'Move an account').click();
+    await page.getByLabel('Account', { exact: true }).fill(ann.address);
+    await button(page, 'Move').click();
+    await expect.poll(shard).not.toBe(before);
+    await site.received(ann, 'Before the move');
+
+    await button(page, 'Rebalance').click();
+    await button(page, 'Do a dry run').click();
+    await page.getByText(/are balanced|Move \d+ account/).waitFor();
+    await page.keyboard.press('Escape');
+    await button(page, 'Compare replicas').click();
+    await button(page, 'Compare').click();
+    await page.getByRole('dialog').getByText('Equal').first().waitFor();
+    await page.keyboard.press('Escape');
+
+    await choose(page, 'Node 3', 'Remove from the cluster');
+    await agree(page);
+    await page.getByText('Drain it first.').waitFor();
+
+    await site.nodes[2].kill();
+    await nodes.getByText('Unreachable').waitFor();
+    await expect.poll(() => nodes.getByText('needed for a majority').count()).toBe(2);
+    await page.goto('/operator');
+    await page.getByText('Node 3 is down.').waitFor();
+    await page.getByRole('link', { name: 'Look into it' }).first().click();
+    await choose(page, 'Node 3', 'Drain');
+    await page.getByText('The replicas of node 3 are moving').waitFor();
+  });
+});

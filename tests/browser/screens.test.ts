@@ -1,0 +1,78 @@
+// Visits every screen that links lead to, as each role and in several views. It runs axe, checks
+// that nothing is wider than the window, and writes screenshots/ROLE-PATH-VIEW.png.
+//
+//   SCREENS   a regular expression that selects among "ROLE PATH", such as "^owner .*/rules"
+//   VIEWS     "all" for the eight combinations of language, theme and width, instead of two
+
+import { expect, test } from 'vitest';
+import { violations } from './checks';
+import { overflow, screenshot, settled, useSite, type Page, type Role, type View } from './harness';
+
+const SELECTED = new RegExp(process.env.SCREENS ?? '');
+const SCREENS_MAX = 200;
+const TOUR_MS = 1_200_000;
+const PUBLIC = ['/sign-in', '/forgot', '/reset', '/setup'];
+const BOTH = [false, true];
+const VIEWS: View[] =
+  process.env.VIEWS === 'all'
+    ? (['en', 'fr'] as const).flatMap((language) =>
+        BOTH.flatMap((dark) => BOTH.map((phone) => ({ language, dark, phone }))),
+      )
+    : [{ language: 'en' }, { language: 'fr', dark: true, phone: true }];
+
+const site = useSite();
+
+/** Equal for two paths that show the same screen. */
+const screenOf = (path: string) =>
+  path.replace(/^\/(domains|accounts)\/[^/]+/, '/$1/x').replace(/\/[^/]*[\d@.][^/]*/g, '/x');
+
+/** Goes to a path without loading the application again. */
+async function go(page: Page, path: string) {
+  await page.evaluate((to) => history.pushState({}, '', to), path);
+  await settled(page);
+}
+
+/** Follows links from the start page, and returns one path for each screen. */
+async function discover(page: Page) {
+  const found = new Map<string, string>();
+  const add = (path: string) => found.has(screenOf(path)) || found.set(screenOf(path), path);
+  add(new URL(page.url()).pathname);
+  for (const path of found.values()) {
+    expect(found.size).toBeLessThan(SCREENS_MAX);
+    await go(page, path);
+    const links = await page
+      .locator('a[href^="/"]:not([download])')
+      .evaluateAll((all) => all.map((link) => (link as HTMLAnchorElement).pathname));
+    links.filter((link) => !/^\/($|api\/|mail\/)/.test(link)).forEach(add);
+  }
+  return [...found.values()];
+}
+
+async function inspect(page: Page, role: string, path: string, view: View) {
+  await go(page, path);
+  const tabs = page.getByRole('tab');
+  for (let tab = 0; tab < Math.max(1, await tabs.count()); tab++) {
+    if (tab > 0) await tabs.nth(tab).click();
+    const look = [view.language, view.dark ? 'dark' : 'light', view.phone ? 'phone' : 'desktop'];
+    const name = [role, ...screenOf(path).split('/'), tab || '', ...look].filter(Boolean).join('-');
+    await screenshot(page, name);
+    expect.soft(await violations(page), name).toEqual([]);
+    expect.soft(await overflow(page), `${name} is too wide`).toBeLessThanOrEqual(0);
+  }
+}
+
+test.each<Role | 'public'>(['public', 'operator', 'administrator', 'owner'])(
+  'the screens of %s',
+  async (role) => {
+    const start = (view: View) =>
+      role === 'public' ? site.open('/sign-in', view) : site.signIn(role, '/', view);
+    const all = role === 'public' ? PUBLIC : [...(await discover(await start({}))), '/nowhere'];
+    const paths = all.filter((path) => SELECTED.test(`${role} ${path}`));
+    for (const view of paths.length > 0 ? VIEWS : []) {
+      const page = await start(view);
+      for (const path of paths) await inspect(page, role, path, view);
+      await page.context().close();
+    }
+  },
+  TOUR_MS,
+);
