@@ -113,8 +113,6 @@ def places(node, subject):
 
 
 def report(node, people, subject):
-    # A report counts against a campaign once that is replicated, which reading a trace waits for.
-    trace(node, subject)
     for person in people:
         with mail.imap(node, person) as client:
             client.select("INBOX")

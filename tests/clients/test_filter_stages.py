@@ -63,8 +63,6 @@ def spoil_reputation(node, deliver):
     before = metrics(node).get(reports, 0)
     for person in node.accounts[:3]:
         deliver(person, f"An offer for {person['username']}")
-        # Reading the message log waits until the message's campaign is replicated.
-        ask(node, "GET", "/traces")
         with mail.imap(node, person) as client:
             client.select("INBOX")
             assert client.uid("MOVE", "*", "Junk")[0] == "OK"

@@ -175,6 +175,34 @@ def test_failures_at_the_end_of_data_are_not_logged_as_deliveries(server, ours):
     assert console(server, "GET", f"/statistics?domain={ours.name}")["items"] == []
 
 
+def test_rejections_for_size_and_syntax_are_logged(new_server):
+    node = new_server(config='[smtp]\nmax_message_size = "64KiB"\n').nodes[0]
+    to = node.accounts[1]["address"]
+
+    def logged(sender):
+        (trace,) = mail.wait_for(lambda: [one for one in search(node, "") if one["sender"] == sender], sender)
+        return [(one["address"], one["events"][0]["reply"][:3]) for one in trace["recipients"]]
+
+    with mail.smtp(node) as client:
+        client.ehlo()
+        assert client.mail("declared@elsewhere.test", ["SIZE=70000"])[0] == 552
+        assert client.docmd("MAIL", "FROM:<@>")[0] == 501
+        client.mail("syntax@elsewhere.test")
+        assert client.docmd("RCPT", "TO:<a b>")[0] == 501
+    with pytest.raises(smtplib.SMTPDataError, match="552"):
+        send(mail.smtp(node), "large@elsewhere.test", [to], text="A line.\r\n" * 8000)
+    with mail.smtp(node) as client:
+        client.ehlo()
+        client.mail("chunk@elsewhere.test")
+        client.rcpt(to)
+        client.send(b"BDAT 72000\r\n" + b"A line.\r\n" * 8000)
+        assert client.getreply()[0] == 552
+    assert logged("large@elsewhere.test") == logged("chunk@elsewhere.test") == [(to, "552")]
+    assert logged("declared@elsewhere.test") == [("", "552")]
+    assert logged("syntax@elsewhere.test") == logged("") == [("", "501")]
+    assert len(search(node, "status=rejected", node.accounts[1])) == 2
+
+
 def test_everybody_sees_only_their_part(server, ours):
     theirs = Tenant(server)
     sieve(server, theirs.ann, 'require "fileinto"; fileinto "Private"; redirect "private@far.test";')

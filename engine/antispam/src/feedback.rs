@@ -18,9 +18,10 @@ use estafette_filter::{Attachment, Message, READ_MAX_BYTES};
 use estafette_mailbox::{AccountRef, FlagChange, Keyword, MailboxRef, SpecialUse, read};
 use estafette_mailstore::{Error, FeedbackObserver};
 use estafette_msglog::QueueId;
-use estafette_storage::BlobHash;
+use estafette_storage::{BlobHash, now_ms};
 use estafette_types::{AccountId, UidSet};
 use std::sync::Arc;
+use std::time::Duration;
 
 /// The header that records the authenticated domain. A later spam report is charged to this domain.
 pub const AUTHENTICATED_DOMAIN_HEADER: &str = "X-Authenticated-Domain";
@@ -29,6 +30,11 @@ pub const AUTHENTICATED_DOMAIN_HEADER: &str = "X-Authenticated-Domain";
 const REPORTED_MAX: usize = 50;
 /// Smaller attachments (by encoded size) are too generic to be recorded as spam.
 const SIGNIFICANT_FILE_MIN_BYTES: usize = 256;
+/// The campaign of a message of up to this age may still be in the journal of the node that received it.
+const RECENT_MS: u64 = 10_000;
+/// How often a report waits for the campaign of a recent message, and how long each time.
+const CAMPAIGN_WAITS_MAX: u32 = 40;
+const CAMPAIGN_WAIT: Duration = Duration::from_millis(50);
 
 /// A message in the mailbox of the account that reports it.
 #[derive(Clone, Copy)]
@@ -36,6 +42,8 @@ struct Reported {
     at: AccountRef,
     blob: BlobHash,
     size: u64,
+    /// How often the report has waited for the campaign.
+    waits: u32,
 }
 
 /// A user's feedback on messages.
@@ -132,7 +140,7 @@ impl Antispam {
         let uids: Vec<_> = uids.iter().take(REPORTED_MAX).collect();
         let messages = read::messages_of(self.mail.store(), at, &uids)?;
         for read::Message { row, .. } in &messages {
-            self.report(Reported { at: at.owner(), blob: row.blob, size: row.size }, marked, None)?;
+            self.report(Reported { at: at.owner(), blob: row.blob, size: row.size, waits: 0 }, marked, None)?;
         }
         Ok(messages.len())
     }
@@ -142,11 +150,27 @@ impl Antispam {
     fn report_later(self: Arc<Self>, reported: Reported, marked: Report, id: QueueId) {
         tokio::spawn(async move {
             let has_receipt = self.mail.has_receipt(reported.at.account, id, &reported.blob.0).await;
-            tokio::task::spawn_blocking(move || {
-                if let Err(error) = self.report(reported, marked, Some(has_receipt)) {
-                    tracing::warn!(%error, "cannot train on a reported message");
-                }
-            });
+            self.resume_report(reported, marked, has_receipt);
+        });
+    }
+
+    /// Repeats a report whose campaign is not replicated yet. A receipt is committed with the
+    /// delivery, and so precedes the filter's batched events about the same message.
+    fn report_after_campaign(self: Arc<Self>, reported: Reported, marked: Report) {
+        tokio::spawn(async move {
+            match reported.waits {
+                0 => self.flush().await,
+                _ => tokio::time::sleep(CAMPAIGN_WAIT).await,
+            }
+            self.resume_report(Reported { waits: reported.waits + 1, ..reported }, marked, true);
+        });
+    }
+
+    fn resume_report(self: Arc<Self>, reported: Reported, marked: Report, has_receipt: bool) {
+        tokio::task::spawn_blocking(move || {
+            if let Err(error) = self.report(reported, marked, Some(has_receipt)) {
+                tracing::warn!(%error, "cannot train on a reported message");
+            }
         });
     }
 
@@ -157,7 +181,7 @@ impl Antispam {
         marked: Report,
         has_receipt: Option<bool>,
     ) -> Result<(), Error> {
-        let Reported { at, blob, size } = reported;
+        let Reported { at, blob, size, waits } = reported;
         let account = at.account;
         let pieces = self.mail.store().blob_with_len(blob, size).read(0..size.min(READ_MAX_BYTES as u64))?;
         let bytes = self.without_spam_tag(pieces);
@@ -188,6 +212,11 @@ impl Antispam {
             Feedback { by, message: name, is_spam, excerpt, files: Vec::new(), campaigns: Vec::new() };
         if has_receipt || !is_learned {
             (feedback.files, feedback.campaigns) = self.checksums_and_campaigns(&message);
+            let is_recent = id.is_some_and(|id| now_ms().saturating_sub(id.time_ms()) < RECENT_MS);
+            if is_learned && feedback.campaigns.is_empty() && is_recent && waits < CAMPAIGN_WAITS_MAX {
+                Arc::clone(self).report_after_campaign(reported, marked);
+                return Ok(());
+            }
             self.report_domain(account, &message, marked, &feedback.campaigns);
         }
         self.publish(Event::Reported(Box::new(feedback)));

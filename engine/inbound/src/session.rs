@@ -15,7 +15,7 @@ use estafette_msglog::QueueId;
 use estafette_reactor::{Peer, Protocol, Refusal, RevocationSignal, Service};
 use estafette_smtp::Reply;
 use estafette_smtp::server::{
-    Delivery, Identity, Kind, Part, Peer as Client, Request, Response, ServerConfig, Session,
+    Delivery, Identity, Kind, Part, Peer as Client, Rejected, Rejection, Request, Response, ServerConfig, Session,
 };
 use estafette_types::{Envelope, ForwardPath, Recipient, ReversePath};
 use std::sync::{Arc, OnceLock};
@@ -70,7 +70,7 @@ pub(crate) struct SmtpService {
 }
 
 impl Service<Session> for SmtpService {
-    const REQUEST_KINDS: &'static [&'static str] = &["auth", "mail", "rcpt", "data", "part", "deliver"];
+    const REQUEST_KINDS: &'static [&'static str] = &["auth", "mail", "rcpt", "data", "part", "deliver", "record"];
 
     fn request_kind(request: &Request) -> usize {
         match request {
@@ -80,6 +80,7 @@ impl Service<Session> for SmtpService {
             Request::Data { .. } => 3,
             Request::Part(_) => 4,
             Request::Deliver(_) => 5,
+            Request::Record(_) => 6,
         }
     }
 
@@ -122,6 +123,10 @@ impl Service<Session> for SmtpService {
             }
             Request::Deliver(delivery) => {
                 Box::pin(self.deliver(*delivery)).await.map_or_else(Response::Refused, Response::Delivered)
+            }
+            Request::Record(rejection) => {
+                self.log_rejection(&rejection);
+                Response::Accepted
             }
         }
     }
@@ -327,6 +332,30 @@ impl SmtpService {
         let (Ok(id), remote) = (self.queue_id(), self.peer.remote.ip()) else { return };
         let message = || self.inbound.describe(self.kind, remote, Some(client), &envelope.reverse_path);
         self.inbound.log_refused(Refused { id, remote, reply, refusal, recipients }, message);
+    }
+
+    /// Records a rejection that the protocol machine decided.
+    fn log_rejection(&mut self, Rejection { of, reply, peer }: &Rejection) {
+        match of {
+            Rejected::Mail(envelope) => {
+                self.transaction = Transaction::default();
+                let unknown = Envelope::new(ReversePath::Null, Vec::new());
+                let envelope = envelope.as_ref().unwrap_or(&unknown);
+                self.log_refused(reply, (envelope, peer), vec![(NO_POSITION, None)], None);
+            }
+            Rejected::Rcpt(envelope, recipient) => {
+                let path = recipient.as_ref().map(|recipient| &recipient.path);
+                self.log_refused(reply, (envelope, peer), vec![(NO_POSITION, path)], None);
+            }
+            Rejected::Message(envelope) => {
+                let mut recipients: Vec<_> =
+                    (0..).zip(envelope.recipients.iter().map(|recipient| Some(&recipient.path))).collect();
+                if recipients.is_empty() {
+                    recipients.push((NO_POSITION, None));
+                }
+                self.log_refused(reply, (envelope, peer), recipients, None);
+            }
+        }
     }
 
     /// Removes and records the recipients of an LMTP message for whom it is too large. Returns the

@@ -198,7 +198,8 @@ impl Job<'_> {
     fn outcomes(&mut self, sent: &Sent, link: Link) -> Outcomes {
         let host = link.connection.host();
         if sent.failed {
-            tracing::warn!(queue_entry = %self.key, queue_id = %self.queue_id(), host, "SMTP session failed");
+            let cause = sent.outcomes.last().map(|outcome| outcome.reply().to_string());
+            tracing::warn!(queue_entry = %self.key, queue_id = %self.queue_id(), host, cause, "SMTP session failed");
         }
         let outcomes = sent.outcomes.iter().map(|outcome| {
             let state = match outcome {

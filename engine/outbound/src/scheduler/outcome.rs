@@ -111,7 +111,9 @@ impl Scheduler {
 
     /// Backs off from an entry whose job failed.
     pub(super) fn failed(&mut self, lane: &LaneRef, id: EntryId, error: &Error, now: Instant) {
-        tracing::warn!(queue_entry = %EntryKey { shard: lane.shard, id }, %error, "queue job failed; backing off");
+        let entry = estafette_queue::read::entry(&self.context.store, lane.shard, id).ok().flatten();
+        let queue_id = entry.map(|entry| tracing::field::display(EntryId(entry.message)));
+        tracing::warn!(queue_entry = %EntryKey { shard: lane.shard, id }, queue_id, %error, "queue job failed; backing off");
         let before = self.parked.get(&(Arc::clone(lane), id)).map(|parked| parked.pause.saturating_mul(2));
         let first = PAUSES.0.min(self.context.settings.schedule.retry_first);
         self.park(lane, id, before.unwrap_or(first).min(PAUSES.1), now);

@@ -2,8 +2,9 @@
 
 use super::Session;
 use super::message::internal_error;
+use super::phase::AfterRejection::{Continue, CountError};
 use super::phase::{PendingRequest, Transaction};
-use super::request::{Request, Response};
+use super::request::{Rejected, Request, Response};
 use super::session::{Out, Outcome};
 use crate::codec;
 use crate::{Error, Reply};
@@ -18,10 +19,15 @@ pub(super) fn mail(session: &mut Session, argument: &str, out: &mut Out) -> Outc
         return Err(Reply::new(421, (4, 7, 0), "Error: too many messages in this session"));
     }
     let requiretls = session.config.offer_requiretls && session.peer.tls.is_some();
-    let envelope = codec::mail(argument, requiretls)?;
+    let envelope = match codec::mail(argument, requiretls) {
+        Ok(envelope) => envelope,
+        Err(error) => {
+            session.reject(Rejected::Mail(None), (error.reply(), 1), CountError, out);
+            return Ok(());
+        }
+    };
     if envelope.declared_size.is_some_and(|size| size > session.config.limits.body.size) {
-        // This rejection does not count as a client error.
-        session.reply(&Error::MessageTooLarge.reply(), out);
+        session.reject(Rejected::Mail(Some(envelope)), (Error::MessageTooLarge.reply(), 1), Continue, out);
         return Ok(());
     }
     let envelope = Arc::new(envelope);
@@ -55,15 +61,21 @@ pub(super) fn rcpt(session: &mut Session, argument: &str, out: &mut Out) -> Outc
     if transaction.receiver.is_some() {
         return Err(Reply::new(503, (5, 5, 1), "Error: RCPT after BDAT"));
     }
-    if transaction.envelope.recipients.len() >= session.config.limits.recipients {
-        transaction.refused = true;
-        // The client is to send the rest in another transaction (RFC 5321 §4.5.3.1.10).
-        session.reply(&Reply::new(452, (4, 5, 3), "Error: too many recipients"), out);
-        return Ok(());
-    }
-    let recipient = codec::recipient(argument).inspect_err(|_| {
-        transaction.refused = true;
-    })?;
+    let is_full = transaction.envelope.recipients.len() >= session.config.limits.recipients;
+    let recipient = match codec::recipient(argument) {
+        Ok(recipient) if !is_full => recipient,
+        parsed => {
+            transaction.refused = true;
+            let (reply, then) = match &parsed {
+                Err(error) if !is_full => (error.reply(), CountError),
+                // The client is to send the rest in another transaction (RFC 5321 §4.5.3.1.10).
+                _ => (Reply::new(452, (4, 5, 3), "Error: too many recipients"), Continue),
+            };
+            let of = Rejected::Rcpt(Arc::clone(&transaction.envelope), parsed.ok());
+            session.reject(of, (reply, 1), then, out);
+            return Ok(());
+        }
+    };
     let request = Request::Rcpt {
         recipient: recipient.clone(),
         envelope: Arc::clone(&transaction.envelope),

@@ -1,8 +1,9 @@
 //! DATA and BDAT: receives the message and passes it to the engine.
 
 use super::Session;
+use super::phase::AfterRejection::{self, Close, Continue};
 use super::phase::{Chunk, PendingRequest, Phase};
-use super::request::{Delivery, Part, Request, Response};
+use super::request::{Delivery, Part, Rejected, Request, Response};
 use super::session::{Out, Outcome};
 use crate::codec::{self, Framing, Progress, Receiver};
 use crate::{Error, Reply};
@@ -90,8 +91,7 @@ pub(super) fn bdat(session: &mut Session, argument: &str, out: &mut Out) -> Outc
     let (size, last) = codec::chunk(argument)?;
     let limits = session.config.limits.body;
     if size > limits.size.saturating_add(limits.swallow) {
-        session.reply(&Error::MessageTooLarge.reply(), out);
-        session.close(out);
+        reject_message(session, (Error::MessageTooLarge.reply(), 1), Close, out);
         return Ok(());
     }
     let refusal = session.conditions(true, true).and_then(|()| ready(session)).err();
@@ -221,14 +221,14 @@ fn chunk_ended(session: &mut Session, out: &mut Out) {
     if chunk.last {
         return complete(session, out);
     }
-    let fault = session.transaction.as_ref().and_then(|transaction| {
-        let fault = transaction.receiver.as_ref().and_then(Receiver::fault);
-        transaction.refusal.clone().or(fault.map(Error::reply))
-    });
-    if let Some(reply) = fault {
-        // What follows is answered with 503 until RSET or MAIL (RFC 3030 §2).
+    // After a failure, what follows is answered with 503 until RSET or MAIL (RFC 3030 §2).
+    if let Some(reply) = session.transaction.as_mut().and_then(|transaction| transaction.refusal.take()) {
         session.transaction = None;
         return session.reply(&reply, out);
+    }
+    let receiver = session.transaction.as_ref().and_then(|transaction| transaction.receiver.as_ref());
+    if let Some(fault) = receiver.and_then(Receiver::fault) {
+        return reject_message(session, (fault.reply(), 1), Continue, out);
     }
     session.reply(&Reply::new(250, (2, 0, 0), format!("{} bytes received", chunk.size)), out);
 }
@@ -246,7 +246,7 @@ fn complete(session: &mut Session, out: &mut Out) {
         return reply_all(session, &vec![reply; replies], out);
     }
     match whole {
-        Err(fault) => reply_all(session, &vec![fault.reply(); replies], out),
+        Err(fault) => session.reject(Rejected::Message(transaction.envelope), (fault.reply(), replies), Continue, out),
         Ok(message) => {
             let envelope = Arc::unwrap_or_clone(transaction.envelope);
             let delivery = Delivery {
@@ -277,7 +277,7 @@ pub(super) fn delivered(session: &mut Session, replies: usize, response: Respons
 }
 
 /// Sends all replies, and then closes if one of them is a closing reply.
-fn reply_all(session: &mut Session, replies: &[Reply], out: &mut Out) {
+pub(super) fn reply_all(session: &mut Session, replies: &[Reply], out: &mut Out) {
     let (closing, others) = replies.split_last().map_or((None, replies), |(last, rest)| (Some(last), rest));
     let ends = others.iter().any(Reply::is_closing);
     others.iter().for_each(|reply| session.write(reply));
@@ -294,6 +294,18 @@ fn flood(session: &mut Session, out: &mut Out) {
     let in_data = matches!(session.phase, Phase::Data);
     let recipients = session.transaction.as_ref().map_or(1, |t| t.envelope.recipients.len());
     let replies = if in_data && session.is_lmtp() { recipients } else { 1 };
-    reply_all(session, &vec![Error::MessageTooLarge.reply(); replies], out);
-    session.close(out);
+    reject_message(session, (Error::MessageTooLarge.reply(), replies), Close, out);
+}
+
+/// Ends the transaction, if there is one, with a rejection of its message.
+fn reject_message(session: &mut Session, replies: (Reply, usize), then: AfterRejection, out: &mut Out) {
+    match session.transaction.take() {
+        Some(transaction) => session.reject(Rejected::Message(transaction.envelope), replies, then, out),
+        None => {
+            session.reply(&replies.0, out);
+            if then == Close {
+                session.close(out);
+            }
+        }
+    }
 }

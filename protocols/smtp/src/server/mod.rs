@@ -20,5 +20,5 @@ mod verb;
 mod tests;
 
 pub use config::{AUTH_LINE_MAX, Kind, Limits, PART_BYTES, ServerConfig, Times, TlsMode};
-pub use request::{Delivery, Identity, Mechanism, Part, Peer, Request, Response};
+pub use request::{Delivery, Identity, Mechanism, Part, Peer, Rejected, Rejection, Request, Response};
 pub use session::Session;

@@ -56,6 +56,24 @@ pub(super) enum PendingRequest {
         /// How many replies the peer awaits.
         replies: usize,
     },
+    /// A rejection is being recorded.
+    Record {
+        reply: Reply,
+        /// How many replies the peer awaits.
+        replies: usize,
+        then: AfterRejection,
+    },
+}
+
+/// What follows the reply to a recorded rejection.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum AfterRejection {
+    /// The session goes on.
+    Continue,
+    /// The rejection counts towards the error limit.
+    CountError,
+    /// The session ends.
+    Close,
 }
 
 /// A mail transaction, from MAIL to the end of the data.

@@ -124,6 +124,31 @@ pub enum Request {
     Part(Box<Part>),
     /// Deliver a message. Expects `Delivered`, or `Refused` for all recipients.
     Deliver(Box<Delivery>),
+    /// Record a rejection that the session decided itself, such as a size limit or invalid syntax.
+    /// The response is ignored, and the reply is sent after it.
+    Record(Box<Rejection>),
+}
+
+/// A command or a message that the session rejects without asking the engine.
+#[derive(Debug)]
+pub struct Rejection {
+    /// What is rejected.
+    pub of: Rejected,
+    /// The reply that the client gets.
+    pub reply: Reply,
+    /// The client.
+    pub peer: Arc<Peer>,
+}
+
+/// The object of a [`Rejection`].
+#[derive(Debug)]
+pub enum Rejected {
+    /// A MAIL command, with its arguments unless they are invalid.
+    Mail(Option<Envelope>),
+    /// A RCPT command of this transaction, with its arguments unless they are invalid.
+    Rcpt(Arc<Envelope>, Option<Recipient>),
+    /// The message of this transaction.
+    Message(Arc<Envelope>),
 }
 
 /// The engine's response. One that does not match the request results in a 451 reply.

@@ -7,8 +7,8 @@
 //!   before a close.
 
 use super::config::{AUTH_LINE_MAX, Kind, ServerConfig};
-use super::phase::{Counters, PendingRequest, Phase, Transaction};
-use super::request::{Peer, Request, Response};
+use super::phase::{AfterRejection, Counters, PendingRequest, Phase, Transaction};
+use super::request::{Peer, Rejected, Rejection, Request, Response};
 use super::{auth, mail, message, verb};
 use crate::codec::{BLANKS, LineReader};
 use crate::{Error, Reply};
@@ -118,6 +118,19 @@ impl Session {
     pub(super) fn request(&mut self, pending: PendingRequest, request: Request, out: &mut Out) {
         self.phase = Phase::Waiting(pending);
         out.push(Action::Request(request));
+    }
+
+    /// Has the engine record a rejection, and then sends `replies` copies of the reply.
+    pub(super) fn reject(
+        &mut self,
+        of: Rejected,
+        (reply, replies): (Reply, usize),
+        then: AfterRejection,
+        out: &mut Out,
+    ) {
+        let rejection = Rejection { of, reply: reply.clone(), peer: Arc::clone(&self.peer) };
+        let pending = PendingRequest::Record { reply, replies, then };
+        self.request(pending, Request::Record(Box::new(rejection)), out);
     }
 
     /// Flushes the replies and closes.
@@ -341,6 +354,13 @@ impl Machine for Session {
             PendingRequest::Chunk(chunk) => message::on_chunk_response(self, chunk, response, out),
             PendingRequest::Part(chunk) => message::on_part_response(self, chunk, response, out),
             PendingRequest::Deliver { replies } => message::delivered(self, replies, response, out),
+            PendingRequest::Record { reply, then: AfterRejection::CountError, .. } => self.refuse(&reply, out),
+            PendingRequest::Record { reply, replies, then } => {
+                message::reply_all(self, &vec![reply; replies], out);
+                if then == AfterRejection::Close {
+                    self.close(out);
+                }
+            }
         }
         // With input left, `received` comes next: its replies can go out together with this one.
         if !self.pending || self.stopping {

@@ -43,6 +43,10 @@ impl Backend<Session> for Mailer {
                     false => Response::Accepted,
                 }
             }
+            Request::Record(rejection) => {
+                assert!(rejection.reply.code >= 400);
+                Response::Accepted
+            }
             Request::Part(part) => {
                 let mut kept = part.spool_handle.and_then(SpoolHandle::open::<Vec<u8>>).unwrap_or_default();
                 kept.extend_from_slice(&part.pieces.concat());
