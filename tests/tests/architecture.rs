@@ -68,10 +68,11 @@ const EDGES: &[(&str, &str)] = &[
         message mime net outbound peers queue raft storage types",
     ),
     ("limits", "antispam delivery directory filter mailstore queue raft smtp storage types"),
+    ("notify", "delivery directory mailbox mailstore queue raft storage types"),
     // Layer 6.
     (
         "inbound",
-        "antispam auth delivery directory filter machine limits mailbox mailstore message queue msglog raft reactor reports smtp storage types",
+        "antispam auth delivery directory filter machine limits mailbox mailstore message notify queue msglog raft reactor reports smtp storage types",
     ),
     (
         "access",
@@ -81,7 +82,7 @@ const EDGES: &[(&str, &str)] = &[
         "api",
         "acme proxy reactor web \
         antispam api-types auth cluster delivery directory dnscheck filter limits mailbox \
-        mailstore mesh net outbound peers queue msglog raft reports sieve signing smtp storage types",
+        mailstore mesh net notify outbound peers queue msglog raft reports sieve signing smtp storage types",
     ),
     // The program.
     ("cli", "api-types mailfile types"),
@@ -90,7 +91,7 @@ const EDGES: &[(&str, &str)] = &[
         "server",
         "acme web \
         access antispam api api-types auth cli cluster delivery directory \
-        filter-cli inbound limits mailstore net outbound peers msglog raft reactor reports signing storage types",
+        filter-cli inbound limits mailstore net notify outbound peers msglog raft reactor reports signing storage types",
     ),
 ];
 

@@ -126,6 +126,8 @@ pub struct Services {
     pub antispam: Arc<Antispam>,
     /// Sends and stores DMARC and TLS reports.
     pub reports: Arc<estafette_reports::Reports>,
+    /// Sends the mail that the server writes to its users.
+    pub notifier: Arc<estafette_notify::Notifier>,
     /// The sending limits and the holds on accounts.
     pub limiter: Arc<Limiter>,
     /// Reports on the cluster and its migrations.

@@ -112,6 +112,8 @@ impl Pipeline<'_> {
                 self.log_refused(&replies::of_problem(problem), std::iter::once(index));
             }
         }
+        let accounts = recipients.accounts.iter().chain(&delivered.indirect);
+        self.inbound.notifier.received(accounts.copied().map(estafette_types::AccountId));
         if let Some(scan) = scan {
             groups.iter().for_each(|group| self.challenge(&scan, group, &recipients, outcomes));
             let verdicts =

@@ -62,6 +62,8 @@ pub struct Inbound {
     pub antispam: Arc<Antispam>,
     /// Takes DMARC and TLS reports, and counts messages for those that are sent.
     pub reports: Arc<estafette_reports::Reports>,
+    /// Warns the owners of nearly full mailboxes.
+    pub notifier: Arc<estafette_notify::Notifier>,
     /// The sending limits of users.
     pub limiter: Arc<Limiter>,
     /// Resolves recipients and delivers.

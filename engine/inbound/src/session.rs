@@ -15,7 +15,8 @@ use estafette_msglog::QueueId;
 use estafette_reactor::{Peer, Protocol, Refusal, RevocationSignal, Service};
 use estafette_smtp::Reply;
 use estafette_smtp::server::{
-    Delivery, Identity, Kind, Part, Peer as Client, Rejected, Rejection, Request, Response, ServerConfig, Session,
+    Delivery, Identity, Kind, Part, Peer as Client, Rejected, Rejection, Request, Response, ServerConfig,
+    Session,
 };
 use estafette_types::{Envelope, ForwardPath, Recipient, ReversePath};
 use std::sync::{Arc, OnceLock};
@@ -70,7 +71,8 @@ pub(crate) struct SmtpService {
 }
 
 impl Service<Session> for SmtpService {
-    const REQUEST_KINDS: &'static [&'static str] = &["auth", "mail", "rcpt", "data", "part", "deliver", "record"];
+    const REQUEST_KINDS: &'static [&'static str] =
+        &["auth", "mail", "rcpt", "data", "part", "deliver", "record"];
 
     fn request_kind(request: &Request) -> usize {
         match request {

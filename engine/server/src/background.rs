@@ -51,6 +51,7 @@ pub(crate) fn start(
     cluster.start(tasks);
     membership.start(tasks);
     tasks.spawn(Arc::clone(&services.keyring).run());
+    tasks.spawn(Arc::clone(&services.notifier).run());
     tasks.spawn(collect_garbage(mail.store().clone()));
     estafette_api::sample_metrics(services, tasks);
     tasks.spawn(reload(certificates, config.tls.reload_interval.get().max(Duration::from_secs(1))));

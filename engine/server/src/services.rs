@@ -77,6 +77,7 @@ pub(crate) async fn open(
     let names = public.configured_names();
     Ok(Services {
         certificates: CertificateService::new(&config.acme, names, Arc::clone(&peers), net.clone()),
+        notifier: estafette_notify::Notifier::new(&mail, public.hostname(), public.ports().https),
         public,
         keyring: estafette_signing::Keyring::new(config.dkim.clone(), Arc::clone(&peers), net.resolver()),
         reports: Reports::new(

@@ -72,6 +72,7 @@ fn inbound(services: &Services, config: &Config) -> Inbound {
         auth: Arc::clone(&services.auth),
         antispam: Arc::clone(&services.antispam),
         reports: Arc::clone(&services.reports),
+        notifier: Arc::clone(&services.notifier),
         limiter: Arc::clone(&services.limiter),
         acceptor: Acceptor::new(services.mail.locator().clone()).with_hostname(&services.hostname),
     }

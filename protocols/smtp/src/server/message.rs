@@ -246,7 +246,9 @@ fn complete(session: &mut Session, out: &mut Out) {
         return reply_all(session, &vec![reply; replies], out);
     }
     match whole {
-        Err(fault) => session.reject(Rejected::Message(transaction.envelope), (fault.reply(), replies), Continue, out),
+        Err(fault) => {
+            session.reject(Rejected::Message(transaction.envelope), (fault.reply(), replies), Continue, out)
+        }
         Ok(message) => {
             let envelope = Arc::unwrap_or_clone(transaction.envelope);
             let delivery = Delivery {

@@ -354,7 +354,9 @@ impl Machine for Session {
             PendingRequest::Chunk(chunk) => message::on_chunk_response(self, chunk, response, out),
             PendingRequest::Part(chunk) => message::on_part_response(self, chunk, response, out),
             PendingRequest::Deliver { replies } => message::delivered(self, replies, response, out),
-            PendingRequest::Record { reply, then: AfterRejection::CountError, .. } => self.refuse(&reply, out),
+            PendingRequest::Record { reply, then: AfterRejection::CountError, .. } => {
+                self.refuse(&reply, out)
+            }
             PendingRequest::Record { reply, replies, then } => {
                 message::reply_all(self, &vec![reply; replies], out);
                 if then == AfterRejection::Close {
