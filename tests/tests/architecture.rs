@@ -49,7 +49,7 @@ const EDGES: &[(&str, &str)] = &[
     ("mailstore", "directory mailbox mesh mime peers queue msglog raft storage types"),
     ("acme", "api-types directory net peers raft reactor types"),
     // Layer 4.
-    ("auth", "directory peers raft reactor storage types"),
+    ("auth", "directory mailbox mailstore peers raft reactor storage types"),
     ("delivery", "directory filter machine mailbox mailstore mime queue msglog raft sieve srs storage types"),
     ("signing", "directory dkim net peers srs storage types"),
     // Layer 5.

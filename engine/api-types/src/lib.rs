@@ -42,6 +42,7 @@ mod send_as;
 mod sending;
 mod session;
 mod shaping;
+mod sign_in;
 mod signing;
 pub mod socket;
 mod status;
@@ -102,6 +103,11 @@ pub use session::{
     SessionPage, SessionQuery,
 };
 pub use shaping::{QueueDestination, QueueDestinations, QueueSlowDown, QueueSuspension};
+pub use sign_in::{
+    AccountChoice, ApiToken, ApiTokenQuery, CreatedApiToken, LinkedAccount, LinkedAccounts, NewApiToken,
+    NewLink, NewSharedSignIn, SecondFactorAnswer, SessionAccount, SignInEntry, SignInProtocol, SignInRequest,
+    SignInResult, SignInSettings, SignInState, SignInStatus, TokenArea,
+};
 pub use signing::{
     DkimAlgorithm, DkimImport, DkimKey, DkimRotation, DkimState, NewSrsSecrets, Srs, SrsUpdate,
 };

@@ -14,6 +14,8 @@ pub struct SessionQuery {
     pub domain: Option<String>,
     /// The client's IP address, or a network such as `192.0.2.0/24`.
     pub client: Option<String>,
+    /// A part of the username, the address, the client's address or the listener.
+    pub search: Option<String>,
     /// The `id` of the last entry of the previous page.
     pub after: Option<String>,
     /// The maximum number of entries. The default and upper bound is 1,000.
@@ -31,36 +33,50 @@ pub struct EndSessionsQuery {
     pub domain: Option<String>,
     /// The client's IP address, or a network such as `192.0.2.0/24`.
     pub client: Option<String>,
+    /// Spares the web session that makes the request.
+    pub others: bool,
 }
 
-/// An authenticated IMAP, POP3 or submission session.
+/// An authenticated web, IMAP, POP3 or submission session.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Session {
-    /// The node, a dot, and the session's ID in that node's log, such as `2.s1f`.
+    /// The node, a dot, and the session's ID in that node's log, such as `2.s1f`. The ID of a web
+    /// session begins with `web.`.
     pub id: String,
-    /// The node that holds the client's connection.
-    pub node: u64,
+    /// The node that holds the client's connection; absent for a web session.
+    pub node: Option<u64>,
     /// The username of the account.
     pub username: String,
     /// The primary address of the account, if it has one.
     pub address: Option<String>,
-    /// The name of the listener, such as `imaps`.
+    /// The name of the listener, such as `imaps`, or `web`.
     pub listener: String,
     /// The client's IP address.
     pub client: String,
-    /// The client's TCP port.
-    pub client_port: u16,
+    /// The client's TCP port; absent for a web session.
+    pub client_port: Option<u16>,
     /// The time of the login, in milliseconds since the Unix epoch.
     pub login_ms: u64,
+    /// When the client was last active, in milliseconds since the Unix epoch. For a web session it
+    /// lags by up to five minutes.
+    pub active_ms: u64,
+    /// The start of the browser's `User-Agent` header.
+    pub user_agent: Option<String>,
+    /// The username with which the user signed in, if it differs: a switch to a linked account.
+    pub via: Option<String>,
+    /// Whether this is the web session that makes the request.
+    pub current: bool,
 }
 
 /// One page of the sessions of all nodes.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct SessionPage {
-    /// The entries of this page, ordered by node and then by the time of connection.
+    /// The entries of this page, web sessions first, and then by node and time of connection.
     pub items: Vec<Session>,
     /// Whether further pages follow.
     pub more: bool,
+    /// The value of `after` for the next page, if there is one.
+    pub next: Option<String>,
     /// The nodes that did not respond, and whose sessions are therefore missing.
     pub unreachable_nodes: Vec<u64>,
 }

@@ -139,6 +139,7 @@ pub(super) async fn create(
     caller: Caller,
     JsonBody(input): JsonBody<wire::NewAccount>,
 ) -> Result<(StatusCode, Json<wire::CreatedAccount>), ApiError> {
+    caller.may_give_role(input.role.is_some_and(|role| role != wire::Role::Owner))?;
     let address = extract::address("address", &input.address)?;
     let (domain, shard) = {
         let directory = api.directory();
@@ -187,6 +188,7 @@ pub(super) async fn change(
     JsonBody(input): JsonBody<wire::AccountUpdate>,
 ) -> Result<Json<wire::AccountDetails>, ApiError> {
     let account = caller.account(&api.directory(), &name)?.id;
+    caller.may_give_role(input.role.is_some_and(|role| role != wire::Role::Owner))?;
     let primary = input.primary.map(|text| super::addresses::find(&api, caller, &name, &text)).transpose()?;
     let primary = primary.map(|(_, local)| local);
     let change = AccountChange {

@@ -128,6 +128,7 @@ async fn new_administrator(
     shard: ShardId,
 ) -> Result<(Administrator, Option<String>), ApiError> {
     caller.require_operator(&api.directory())?;
+    caller.may_give_role(new.role == wire::Role::Operator)?;
     let local = extract::local_part("new_administrator.local", &new.local)?;
     if estafette_types::Address::parse(&new.local).is_ok_and(|address| address.domain != *domain) {
         return Err(estafette_directory::Refusal::OtherDomain.into());
@@ -201,6 +202,7 @@ pub(super) async fn change(
     PathParams(name): PathParams<String>,
     JsonBody(input): JsonBody<wire::DomainUpdate>,
 ) -> Result<Json<wire::DomainDetails>, ApiError> {
+    caller.may_give_role(input.administrator.is_some())?;
     let contact = match input.contact {
         Some(Some(text)) => Some(Some(extract::address("contact", &text)?)),
         Some(None) => Some(None),

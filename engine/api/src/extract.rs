@@ -2,7 +2,7 @@
 //! values.
 
 use super::ApiError;
-use super::caller::VerifiedLogin;
+use super::authentication::VerifiedLogin;
 use axum::Json;
 use axum::body::Bytes;
 use axum::extract::rejection::{BytesRejection, JsonRejection, PathRejection, QueryRejection};

@@ -27,6 +27,7 @@ mod addresses;
 mod aliases;
 mod attachments;
 mod audit;
+mod authentication;
 mod caller;
 mod certificates;
 mod cluster;
@@ -63,6 +64,7 @@ mod sending;
 mod services;
 mod sessions;
 mod shaping;
+mod sign_in;
 mod signing;
 mod socket;
 mod statistics;
@@ -120,6 +122,8 @@ pub struct Services {
     pub shaper: Arc<estafette_outbound::Shaper>,
     /// Checks logins and hashes passwords.
     pub auth: Arc<Authenticator>,
+    /// The web sessions and the sign-in histories.
+    pub sign_ins: Arc<estafette_auth::SignIns>,
     /// The DKIM keys and the SRS secret.
     pub keyring: Arc<estafette_signing::Keyring>,
     /// The spam filter.
@@ -210,7 +214,7 @@ pub(crate) fn router(services: Arc<Services>, access: Access) -> Router {
         captcha_rendering: Semaphore::new(1),
         attempts: release::Attempts::default(),
     }));
-    let Routes { directory, mailbox, node, root } = ROUTES.clone();
+    let Routes { directory, mailbox, node, root, .. } = ROUTES.clone();
     let mailbox = mailbox
         .route_layer(middleware::from_fn_with_state(api.clone(), proxy::to_shard_host))
         .route_layer(DefaultBodyLimit::max(FILE_MAX_BYTES));
@@ -220,6 +224,7 @@ pub(crate) fn router(services: Arc<Services>, access: Access) -> Router {
         .fallback(pages::serve)
         .method_not_allowed_fallback(async || ApiError::NoSuchMethod)
         .layer(DefaultBodyLimit::max(JSON_MAX_BYTES))
+        .layer(middleware::from_fn(authentication::challenge))
         .with_state(api)
         .merge(documents)
 }
@@ -237,14 +242,20 @@ struct Routes {
     mailbox: Router<Api>,
     node: Router<Api>,
     root: Router<Api>,
+    /// The path templates of all groups.
+    templates: Vec<String>,
 }
 
 /// Built once for all listeners, because building a router also builds its part of the document.
-static ROUTES: LazyLock<Routes> = LazyLock::new(|| Routes {
-    directory: directory_paths().into(),
-    mailbox: mailbox_paths().into(),
-    node: node_paths().into(),
-    root: root_paths().into(),
+static ROUTES: LazyLock<Routes> = LazyLock::new(|| {
+    let mut templates = Vec::new();
+    let [directory, mailbox, node, root] = [directory_paths(), mailbox_paths(), node_paths(), root_paths()]
+        .map(|group| {
+            let (router, document) = group.split_for_parts();
+            templates.extend(document.paths.paths.into_keys());
+            router
+        });
+    Routes { directory, mailbox, node, root, templates }
 });
 
 /// The endpoints that wait for a read barrier on the directory.
@@ -266,6 +277,7 @@ fn directory_paths() -> OpenApiRouter<Api> {
         .merge(send_as::routes())
         .merge(sending::routes())
         .merge(services::routes())
+        .merge(sign_in::routes())
         .merge(signing::routes())
         .merge(statistics::routes())
         .merge(traces::routes())
@@ -289,6 +301,7 @@ fn node_paths() -> OpenApiRouter<Api> {
         .merge(activity::routes())
         .merge(sessions::routes())
         .merge(shaping::routes())
+        .merge(sign_in::session_routes())
         .merge(status::routes())
 }
 

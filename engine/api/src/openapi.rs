@@ -77,7 +77,7 @@ fn document() -> Value {
             "version": env!("CARGO_PKG_VERSION"),
         },
         "servers": [{"url": wire::BASE_PATH}],
-        "security": [{"password": []}, {"token": []}],
+        "security": [{"password": []}, {"token": []}, {"session": []}],
         "paths": paths,
         "components": {
             "schemas": schemas,
@@ -88,6 +88,7 @@ fn document() -> Value {
             "securitySchemes": {
                 "password": {"type": "http", "scheme": "basic"},
                 "token": {"type": "http", "scheme": "bearer"},
+                "session": {"type": "apiKey", "in": "cookie", "name": "__Host-estafette"},
             },
         },
     })

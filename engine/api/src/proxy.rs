@@ -34,7 +34,7 @@ const RESPONSE_MAX_BYTES: usize = 64 * 1024 * 1024;
 /// The timeout for a request and its complete response.
 const EXCHANGE_TIMEOUT: Duration = Duration::from_secs(120);
 /// The version of [`Head`].
-const VERSION: u8 = 1;
+const VERSION: u8 = 2;
 
 /// The preamble of a proxied request, which identifies the account and the caller.
 #[derive(Serialize, Deserialize)]
@@ -162,6 +162,7 @@ async fn send(
     *request.uri_mut() = uri.path_and_query().cloned().map_or_else(Uri::default, Uri::from);
     let headers = request.headers_mut();
     headers.remove(header::AUTHORIZATION);
+    headers.remove(header::COOKIE);
     headers.remove(header::EXPECT);
     headers.remove(header::TRANSFER_ENCODING);
     headers.insert(header::CONNECTION, HeaderValue::from_static("close"));

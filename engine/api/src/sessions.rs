@@ -1,6 +1,6 @@
-//! Handlers for `/sessions`, the authenticated IMAP, POP3 and submission sessions of all nodes.
+//! Handlers for `/sessions`, the web sessions and the authenticated mail sessions of all nodes.
 //!
-//! Sessions are not replicated, so each request is sent to every node. A node applies the caller's
+//! Mail sessions are not replicated, so each request is sent to every node. A node applies the caller's
 //! permissions before any other condition. The response names the nodes that did not respond.
 //!
 //! Wire format between nodes: a version byte, then a [`NodeRequest`] or a [`NodeResponse`] in
@@ -13,7 +13,7 @@ use axum::Json;
 use axum::extract::State;
 use bytes::Bytes;
 use estafette_api_types as wire;
-use estafette_auth::SessionInfo;
+use estafette_auth::{SessionInfo, Stage, WEB_LISTENER, WebSession};
 use estafette_directory::{Directory, PAGE_MAX};
 use estafette_mesh::BoxFuture;
 use estafette_peers::{RequestHandler, Service};
@@ -29,7 +29,9 @@ use tokio::task::{JoinSet, spawn_blocking};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-const VERSION: u8 = 1;
+const VERSION: u8 = 2;
+/// Stands for the node in the [`Id`] of a web session. No node has this number.
+const WEB: u64 = 0;
 /// How long a request waits for another node.
 const NODE_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -40,7 +42,7 @@ pub(super) fn routes() -> OpenApiRouter<Api> {
 /// A node, and the number of a session on it.
 type Id = (u64, u64);
 
-#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 struct NodeRequest {
     caller: Caller,
     conditions: Conditions,
@@ -55,10 +57,12 @@ struct Conditions {
     id: Option<Id>,
 }
 
-#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 enum Action {
-    List { after: Option<Id>, limit: usize },
-    End,
+    /// `search` is in lower case.
+    List { after: Option<Id>, limit: usize, search: String },
+    /// `others` spares the caller's web session.
+    End { others: bool },
 }
 
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -77,9 +81,11 @@ fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Option<T> {
 }
 
 fn parse_id(field: &'static str, text: &str) -> Result<Id, ApiError> {
-    let parsed = text
-        .split_once(".s")
-        .and_then(|(node, number)| Some((node.parse().ok()?, u64::from_str_radix(number, 16).ok()?)));
+    let parts = match text.strip_prefix("web.") {
+        Some(number) => Some((WEB, number)),
+        None => text.split_once(".s").and_then(|(node, number)| Some((node.parse().ok()?, number))),
+    };
+    let parsed = parts.and_then(|(node, number)| Some((node, u64::from_str_radix(number, 16).ok()?)));
     parsed.ok_or_else(|| ApiError::field(field, format!("'{text}' is not a session ID such as 1.s2f")))
 }
 
@@ -102,13 +108,78 @@ fn to_wire(directory: &Directory, node: u64, session: &SessionInfo) -> wire::Ses
         directory.account(session.account.id).and_then(|account| directory.primary_address(account));
     wire::Session {
         id: format!("{node}.{}", session.id),
-        node,
+        node: Some(node),
         username: session.account.username.to_string(),
         address: address.map(|address| address.to_string()),
         listener: session.listener.to_owned(),
         client: session.client.ip().to_canonical().to_string(),
-        client_port: session.client.port(),
+        client_port: Some(session.client.port()),
         login_ms: session.login_ms,
+        active_ms: session.active_ms,
+        user_agent: None,
+        via: None,
+        current: false,
+    }
+}
+
+fn web_to_wire(directory: &Directory, caller: Caller, session: &WebSession) -> Option<wire::Session> {
+    let account = directory.account(session.account)?;
+    let home = directory.account(session.home).filter(|home| home.id != account.id);
+    Some(wire::Session {
+        id: format!("web.{:x}", session.id),
+        node: None,
+        username: account.username.to_string(),
+        address: directory.primary_address(account).map(|address| address.to_string()),
+        listener: WEB_LISTENER.to_owned(),
+        client: session.client.to_string(),
+        client_port: None,
+        login_ms: session.created_ms,
+        active_ms: session.used_ms,
+        user_agent: Some(session.user_agent.clone()),
+        via: home.map(|home| home.username.to_string()),
+        current: caller.session() == Some(session.id),
+    })
+}
+
+fn is_found(session: &wire::Session, search: &str) -> bool {
+    let texts = [&session.username, &session.client, &session.listener].into_iter().chain(&session.address);
+    search.is_empty() || texts.map(|text| text.to_lowercase()).any(|text| text.contains(search))
+}
+
+/// Executes a request on the web sessions. A session that has switched to a linked account belongs
+/// to both accounts, so that switching does not hide it.
+async fn execute_web(api: &Api, request: &NodeRequest) -> Result<NodeResponse, ApiError> {
+    let NodeRequest { caller, conditions, action } = request;
+    let is_wanted = |session: &Arc<WebSession>| {
+        let directory = api.directory();
+        let is_visible = |id| {
+            let domain = directory.account(id).and_then(|account| account.domain);
+            caller.manages(&directory, id) && conditions.domain.is_none_or(|wanted| domain == Some(wanted))
+        };
+        conditions.id.is_none_or(|id| id == (WEB, session.id))
+            && conditions.client.is_none_or(|network| network.contains(session.client))
+            && (is_visible(session.account) || is_visible(session.home))
+            && session.is_valid(&directory)
+    };
+    // Without a quorum the list shows the local replica, and ending a session fails below.
+    drop(api.sign_ins.barrier().await);
+    let mut found = api.sign_ins.list(conditions.account);
+    found.retain(is_wanted);
+    match action {
+        Action::List { after, limit, search } => {
+            found.retain(|session| session.stage == Stage::SignedIn && *after < Some((WEB, session.id)));
+            found.sort_unstable_by_key(|session| session.id);
+            let directory = api.directory();
+            let sessions = found.iter().filter_map(|session| web_to_wire(&directory, *caller, session));
+            let sessions = sessions.filter(|session| is_found(session, search)).take(*limit);
+            Ok(NodeResponse { sessions: sessions.collect(), ended: 0 })
+        }
+        Action::End { others } => {
+            let ids = found.iter().map(|session| session.id);
+            let ids: Vec<u64> = ids.filter(|id| !(*others && caller.session() == Some(*id))).collect();
+            api.sign_ins.end(&ids).await?;
+            Ok(NodeResponse { sessions: Vec::new(), ended: ids.len() as u64 })
+        }
     }
 }
 
@@ -122,13 +193,14 @@ fn execute(services: &Services, NodeRequest { caller, conditions, action }: Node
             && conditions.client.is_none_or(|network| network.contains(session.client.ip()))
             && conditions.id.is_none_or(|id| id == (node, session.id.0))
     };
-    let Action::List { after, limit } = action else {
+    let Action::List { after, limit, search } = action else {
         return NodeResponse { sessions: Vec::new(), ended: registry.end(conditions.account, wanted) as u64 };
     };
     let mut found =
         registry.list(conditions.account, |session| after < Some((node, session.id.0)) && wanted(session));
     found.sort_unstable_by_key(|session| session.id.0);
-    let sessions = found.iter().take(limit).map(|session| to_wire(&directory, node, session));
+    let sessions = found.iter().map(|session| to_wire(&directory, node, session));
+    let sessions = sessions.filter(|session| is_found(session, &search)).take(limit);
     NodeResponse { sessions: sessions.collect(), ended: 0 }
 }
 
@@ -142,12 +214,13 @@ async fn call(services: Arc<Services>, node: NodeId, request: NodeRequest) -> Op
 }
 
 /// Returns the combined responses in the order of the nodes, and the nodes that did not respond.
-async fn broadcast(api: &Api, request: NodeRequest) -> (NodeResponse, Vec<u64>) {
+async fn broadcast(api: &Api, request: NodeRequest) -> Result<(NodeResponse, Vec<u64>), ApiError> {
     let mut nodes: BTreeSet<NodeId> = api.directory().nodes().map(|node| node.id).collect();
     nodes.insert(api.peers.id());
     nodes.retain(|node| request.conditions.id.is_none_or(|(only, _)| only == node.0));
-    let responses = join_all(nodes.iter().map(|node| call(Arc::clone(&api.services), *node, request))).await;
-    let (mut all, mut unreachable) = (NodeResponse::default(), Vec::new());
+    let responses =
+        join_all(nodes.iter().map(|node| call(Arc::clone(&api.services), *node, request.clone()))).await;
+    let (mut all, mut unreachable) = (execute_web(api, &request).await?, Vec::new());
     for (node, response) in nodes.into_iter().zip(responses) {
         match response {
             Some(NodeResponse { sessions, ended }) => {
@@ -157,7 +230,7 @@ async fn broadcast(api: &Api, request: NodeRequest) -> (NodeResponse, Vec<u64>) 
             None => unreachable.push(node.0),
         }
     }
-    (all, unreachable)
+    Ok((all, unreachable))
 }
 
 /// Lists the sessions of all nodes. Domain administrators see those of their domains, and owners
@@ -172,28 +245,36 @@ pub(super) async fn list(
     caller: Caller,
     QueryParams(params): QueryParams<wire::SessionQuery>,
 ) -> Result<Json<wire::SessionPage>, ApiError> {
-    let wire::SessionQuery { account, domain, client, after, limit } = params;
-    let conditions = conditions(&api, caller, &wire::EndSessionsQuery { account, domain, client })?;
+    let wire::SessionQuery { account, domain, client, search, after, limit } = params;
+    let conditions =
+        conditions(&api, caller, &wire::EndSessionsQuery { account, domain, client, others: false })?;
     let after = after.map(|id| parse_id("after", &id)).transpose()?;
     let limit = limit.unwrap_or(PAGE_MAX).clamp(1, PAGE_MAX);
-    let action = Action::List { after, limit: limit + 1 };
-    let (response, unreachable_nodes) = broadcast(&api, NodeRequest { caller, conditions, action }).await;
+    let action =
+        Action::List { after, limit: limit + 1, search: search.unwrap_or_default().trim().to_lowercase() };
+    let (response, unreachable_nodes) = broadcast(&api, NodeRequest { caller, conditions, action }).await?;
     let mut items = response.sessions;
     let more = items.len() > limit;
     items.truncate(limit);
-    Ok(Json(wire::SessionPage { items, more, unreachable_nodes }))
+    let next = items.last().filter(|_| more).map(|last| last.id.clone());
+    Ok(Json(wire::SessionPage { items, more, next, unreachable_nodes }))
 }
 
-async fn end_matching(api: &Api, caller: Caller, conditions: Conditions) -> wire::EndedSessions {
+async fn end_matching(
+    api: &Api,
+    caller: Caller,
+    conditions: Conditions,
+    others: bool,
+) -> Result<wire::EndedSessions, ApiError> {
     let (NodeResponse { ended, .. }, unreachable_nodes) =
-        broadcast(api, NodeRequest { caller, conditions, action: Action::End }).await;
+        broadcast(api, NodeRequest { caller, conditions, action: Action::End { others } }).await?;
     tracing::info!(
         by = caller.name(&api.directory()),
         ended,
         ?unreachable_nodes,
         "sessions ended on request"
     );
-    wire::EndedSessions { ended, unreachable_nodes }
+    Ok(wire::EndedSessions { ended, unreachable_nodes })
 }
 
 /// Ends the matching sessions on all nodes. Their clients can log in again.
@@ -214,7 +295,7 @@ pub(super) async fn end(
             "at least one of 'account', 'domain' and 'client' is required",
         ));
     }
-    Ok(Json(end_matching(&api, caller, conditions).await))
+    end_matching(&api, caller, conditions, params.others).await.map(Json)
 }
 
 /// Ends one session.
@@ -229,7 +310,7 @@ pub(super) async fn end_one(
     PathParams(id): PathParams<String>,
 ) -> Result<Json<wire::EndedSessions>, ApiError> {
     let conditions = Conditions { id: Some(parse_id("id", &id)?), ..Conditions::default() };
-    let result = end_matching(&api, caller, conditions).await;
+    let result = end_matching(&api, caller, conditions, false).await?;
     if result.ended == 0 && result.unreachable_nodes.is_empty() {
         return Err(ApiError::UnknownSession);
     }

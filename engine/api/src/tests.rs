@@ -2,7 +2,7 @@
 //! program.
 
 use super::ApiError;
-use super::caller::credentials;
+use super::authentication::credentials;
 use super::extract::{confirm, local_part};
 use super::import::{flags, import_id, parse_batch};
 use axum::http::Request;

@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// The name of the web sign-in in metrics and in the log.
-pub(crate) const WEB_LISTENER: &str = "web";
+pub const WEB_LISTENER: &str = "web";
 /// The interval at which uses are batched into one change of the directory.
 pub(crate) const RECORD_INTERVAL: Duration = Duration::from_secs(2);
 /// A use is recorded only if the last recorded one is older than this.

@@ -11,11 +11,14 @@
 //! session's thread and without Argon2.
 //!
 //! The [`SessionRegistry`] ends a session as soon as its login would no longer succeed.
+//! [`SignIns`] keeps the web sessions and the sign-in histories.
 #![forbid(unsafe_code)]
 
 mod app_passwords;
 mod cache;
 mod failures;
+mod guard;
+mod history;
 mod limits;
 pub mod secrets;
 mod sessions;
@@ -23,15 +26,20 @@ mod settings;
 #[cfg(test)]
 mod tests;
 pub mod totp;
+mod web;
 
-pub use app_passwords::Proof;
+pub use app_passwords::{Proof, WEB_LISTENER};
 pub use cache::CredentialCache;
 pub use failures::{FailureMachine, FailureView};
+pub use guard::Guarded;
 pub use limits::{Block, SITE_PREFIX_BITS, Subject};
 pub use sessions::{Purpose, SessionInfo, SessionLogin, SessionRegistry, revocation};
 pub use settings::Settings;
+pub use web::{
+    SESSIONS_PER_ACCOUNT_MAX, SignIns, Stage, TokenHash, WebSession, WebSessionMachine, WebSessionView,
+};
 
-use app_passwords::{RECORD_INTERVAL, WEB_LISTENER, password_login};
+use app_passwords::{RECORD_INTERVAL, password_login};
 use arc_swap::ArcSwap;
 use cache::Credential;
 use estafette_directory::password::{HashError, Hasher, Parameters};
@@ -53,6 +61,8 @@ use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use zeroize::Zeroizing;
 
+/// The maximum number of concurrent checks of [`Authenticator::guard`].
+const GUARDED_CHECKS_MAX: usize = 4;
 /// The maximum number of counters with unreplicated failures. Failures of further pairs of address
 /// and account are not counted until the next flush.
 const PENDING_COUNTERS_MAX: usize = 100_000;
@@ -82,6 +92,8 @@ const EXPIRE_INTERVAL: Duration = Duration::from_secs(30);
 pub struct Authenticator {
     hasher: Hasher,
     hash_permits: Semaphore,
+    guard_permits: Semaphore,
+    attempts: history::Attempts,
     verified: Arc<CredentialCache>,
     /// Locked before `failures`.
     pending: Mutex<Tally>,
@@ -147,6 +159,8 @@ impl Authenticator {
         Ok(Arc::new(Authenticator {
             hasher: Hasher::new(parameters)?,
             hash_permits: Semaphore::new(config.max_concurrent_hashes),
+            guard_permits: Semaphore::new(GUARDED_CHECKS_MAX),
+            attempts: history::Attempts::default(),
             verified: cache,
             pending: Mutex::default(),
             familiar: Cache::new(FAMILIAR_MAX),
@@ -376,6 +390,7 @@ impl Authenticator {
             }
         }
         report(listener, authcid, client, &outcome);
+        self.record_outcome(subject, listener, client, &outcome);
         if matches!(outcome, Outcome::InvalidCredentials | Outcome::NotAuthorized | Outcome::RateLimited) {
             tokio::time::sleep(self.delay(before.failures.max(before.subjects))).await;
         }

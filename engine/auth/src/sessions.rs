@@ -43,6 +43,8 @@ pub struct SessionInfo {
     pub client: SocketAddr,
     /// The time of the login, in milliseconds since the Unix epoch.
     pub login_ms: u64,
+    /// When the client last sent something, in milliseconds since the Unix epoch.
+    pub active_ms: u64,
 }
 
 #[derive(Debug)]
@@ -92,9 +94,12 @@ impl SessionRegistry {
         let entries = self.0.lock();
         entries
             .range(keys_of(account))
-            .map(|(_, entry)| &entry.info)
-            .filter(|info| wanted(info))
-            .cloned()
+            .filter(|(_, entry)| wanted(&entry.info))
+            .map(|(_, entry)| {
+                let idle_ms = entry.signal.idle().and_then(|idle| u64::try_from(idle.as_millis()).ok());
+                let active_ms = now_ms().saturating_sub(idle_ms.unwrap_or(u64::MAX));
+                SessionInfo { active_ms: active_ms.max(entry.info.login_ms), ..entry.info.clone() }
+            })
             .collect()
     }
 
@@ -189,8 +194,14 @@ impl SessionLogin {
             return Err(reason);
         }
         let (key, account) = ((account.id, peer.session.0), Arc::clone(account));
-        let info =
-            SessionInfo { id: peer.session, account, listener, client: peer.remote, login_ms: now_ms() };
+        let info = SessionInfo {
+            id: peer.session,
+            account,
+            listener,
+            client: peer.remote,
+            login_ms: now_ms(),
+            active_ms: 0,
+        };
         self.registry
             .0
             .lock()

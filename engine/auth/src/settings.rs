@@ -40,6 +40,15 @@ pub struct Settings {
     pub argon2_memory: Size,
     /// The number of passes of new Argon2id password hashes. Range: 1 to 100.
     pub argon2_passes: u32,
+    /// A web session ends after this time without a request, unless the user chose to stay signed
+    /// in. Minimum: 1s.
+    pub session_idle_timeout: TimeSpan,
+    /// A web session ends this long after the sign-in, unless the user chose to stay signed in.
+    /// Minimum: 1s.
+    pub session_lifetime: TimeSpan,
+    /// A web session ends this long after the sign-in if the user chose to stay signed in.
+    /// Minimum: 1s.
+    pub remembered_session_lifetime: TimeSpan,
 }
 
 impl Default for Settings {
@@ -57,6 +66,9 @@ impl Default for Settings {
             cache_entries: 100_000,
             argon2_memory: Size::mib(19),
             argon2_passes: 2,
+            session_idle_timeout: TimeSpan::minutes(120),
+            session_lifetime: TimeSpan::days(1),
+            remembered_session_lifetime: TimeSpan::days(30),
         }
     }
 }
@@ -77,6 +89,13 @@ impl Settings {
         check_range("login.max_concurrent_hashes", self.max_concurrent_hashes >= 1, "at least 1")?;
         check_range("login.cache_ttl", self.cache_ttl <= TimeSpan::days(1), "at most 1d")?;
         check_range("login.cache_entries", self.cache_entries <= 10_000_000, "at most 10000000")?;
+        for (name, value) in [
+            ("login.session_idle_timeout", self.session_idle_timeout),
+            ("login.session_lifetime", self.session_lifetime),
+            ("login.remembered_session_lifetime", self.remembered_session_lifetime),
+        ] {
+            check_range(name, value >= TimeSpan::seconds(1), "at least 1s")?;
+        }
         let memory = Size::kib(8)..=Size::gib(4);
         check_range("login.argon2_memory", memory.contains(&self.argon2_memory), "between 8KiB and 4GiB")?;
         check_range("login.argon2_passes", (1..=100).contains(&self.argon2_passes), "between 1 and 100")

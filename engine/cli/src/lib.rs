@@ -43,6 +43,7 @@ mod send_as;
 mod sending;
 mod session;
 mod shaping;
+mod sign_in;
 mod signing;
 mod stats;
 mod status;
@@ -113,6 +114,12 @@ pub enum Command {
     /// List and end the sessions of logged-in clients
     #[command(subcommand)]
     Session(session::SessionCommand),
+    /// Manage API tokens
+    #[command(subcommand)]
+    Token(sign_in::TokenCommand),
+    /// Manage linked accounts, between which a user switches without signing in again
+    #[command(subcommand)]
+    LinkedAccount(sign_in::LinkedAccountCommand),
     /// List and lift the blocks that follow from failed logins
     #[command(subcommand)]
     LoginBlock(login_block::LoginBlockCommand),
@@ -157,6 +164,8 @@ impl Command {
                 Command::Report(command) => command.run(context).await,
                 Command::Sender(command) => command.run(context).await,
                 Command::Session(command) => command.run(context).await,
+                Command::Token(command) => command.run(context).await,
+                Command::LinkedAccount(command) => command.run(context).await,
                 Command::LoginBlock(command) => command.run(context).await,
                 Command::Import(command) => command.run(context).await,
                 Command::Audit(arguments) => arguments.run(context).await,

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 
 #[derive(Debug, Subcommand)]
 pub enum SessionCommand {
-    /// List the IMAP, POP3 and submission sessions that are logged in
+    /// List the web, IMAP, POP3 and submission sessions that are logged in
     ///
     /// The command fails if a node does not respond, after listing the sessions of the others.
     List(Conditions),
@@ -24,6 +24,19 @@ pub enum SessionCommand {
         id: Option<String>,
         #[command(flatten)]
         conditions: Conditions,
+    },
+    /// Show the successful and failed sign-ins of an account, latest first
+    History {
+        /// A username or an address
+        account: String,
+    },
+    /// Show or set whether an account allows only one web session at a time
+    Single {
+        /// A username or an address
+        account: String,
+        /// `yes` makes each web sign-in end the other web sessions
+        #[arg(value_parser = crate::units::yes_or_no, value_name = "yes|no", action = clap::ArgAction::Set)]
+        single: Option<bool>,
     },
 }
 
@@ -40,13 +53,14 @@ pub struct Conditions {
     client: Option<String>,
 }
 
-const COLUMNS: [Column<wire::Session>; 6] = [
+const COLUMNS: [Column<wire::Session>; 7] = [
     ("ID", |v| v.id.clone()),
     ("USERNAME", |v| v.username.clone()),
     ("ADDRESS", |v| optional(v.address.as_ref())),
     ("LISTENER", |v| v.listener.clone()),
     ("CLIENT", |v| v.client.clone()),
     ("LOGIN (UTC)", |v| timestamp(v.login_ms)),
+    ("ACTIVE (UTC)", |v| timestamp(v.active_ms)),
 ];
 
 fn all_responded(unreachable: impl IntoIterator<Item = u64>) -> Result<(), CliError> {
@@ -59,8 +73,14 @@ impl SessionCommand {
         let mut api = context.client().await?;
         match self {
             SessionCommand::List(Conditions { account, domain, client }) => {
-                let mut query =
-                    wire::SessionQuery { account, domain, client, after: None, limit: Some(PAGE) };
+                let mut query = wire::SessionQuery {
+                    account,
+                    domain,
+                    client,
+                    search: None,
+                    after: None,
+                    limit: Some(PAGE),
+                };
                 let (mut items, mut unreachable) = (Vec::new(), BTreeSet::new());
                 loop {
                     let page: wire::SessionPage = api.get(&with_query("/sessions", &query)?).await?;
@@ -73,10 +93,17 @@ impl SessionCommand {
                     }
                 }
             }
+            SessionCommand::History { account } => crate::sign_in::history(context, api, &account).await,
+            SessionCommand::Single { account, single } => {
+                crate::sign_in::single_session(context, api, &account, single).await
+            }
             SessionCommand::End { id, conditions: Conditions { account, domain, client } } => {
                 let path = match id {
                     Some(id) => format!("/sessions/{}", escape(&id)),
-                    None => with_query("/sessions", &wire::EndSessionsQuery { account, domain, client })?,
+                    None => with_query(
+                        "/sessions",
+                        &wire::EndSessionsQuery { account, domain, client, others: false },
+                    )?,
                 };
                 let result: wire::EndedSessions = api.delete(&path).await?;
                 context.output.done(&result, &format!("sessions ended: {}", result.ended))?;

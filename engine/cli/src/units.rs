@@ -59,6 +59,11 @@ pub(crate) fn hours(text: &str) -> Result<u64, humantime::DurationError> {
     duration_ms(text, 3_600_000)
 }
 
+/// Parses a number of days, or a duration with a unit, into milliseconds.
+pub(crate) fn lifetime(text: &str) -> Result<u64, humantime::DurationError> {
+    duration_ms(text, 86_400_000)
+}
+
 pub(crate) fn yes_or_no(text: &str) -> Result<bool, &'static str> {
     match text {
         "yes" => Ok(true),

@@ -19,6 +19,7 @@ use crate::password::PasswordHash;
 use crate::refusal::Refusal;
 use crate::send_as::SenderPattern;
 use crate::sending::{DomainSendingChange, LimitChanges};
+use crate::sign_in::SignInChange;
 use crate::srs::SrsChange;
 use crate::user_rules::Responder;
 use estafette_raft::NodeId;
@@ -402,6 +403,13 @@ pub enum Change {
         /// The change.
         change: OwnerChange,
     },
+    /// Changes the API tokens, the links or the session settings of an account.
+    SignIn {
+        /// The account.
+        account: AccountId,
+        /// The change.
+        change: SignInChange,
+    },
 }
 
 /// The arguments of [`Change::InitCluster`].
@@ -615,6 +623,7 @@ impl Change {
             Change::DeleteAlias { .. } => "alias.delete",
             Change::SetCatchAll { .. } => "domain.catch-all",
             Change::Dkim { change, .. } => change.code(),
+            Change::SignIn { change, .. } => change.code(),
             Change::Srs(SrsChange::Update { .. }) => "srs.change",
             Change::Srs(_) => "srs.secrets",
             Change::SetShards { .. } => "cluster.shards",

@@ -50,6 +50,7 @@ mod rights;
 mod rows;
 mod send_as;
 mod sending;
+mod sign_in;
 mod srs;
 mod tables;
 mod user_rules;
@@ -101,6 +102,10 @@ pub use send_as::SenderPattern;
 pub use sending::{
     AccountSending, DomainSending, DomainSendingChange, Language, LimitChanges, MtaSts, MtaStsMode,
     SendingHold, SendingLimit, SendingLimits, UNLIMITED,
+};
+pub use sign_in::{
+    ACCOUNT_LINKS_MAX, API_TOKENS_MAX, AccountLink, ApiToken, SignInChange, SignInRecord, Standing,
+    TokenArea, TokenScope,
 };
 pub use srs::{SrsChange, SrsSettings};
 pub use tables::Directory;

@@ -71,6 +71,9 @@ impl Directory {
             return self.allowed_hosting(actor, change);
         }
         let own = account_of(change) == Some(actor);
+        if !own && matches!(change, Change::SignIn { change, .. } if change.adds_credential()) {
+            return Err(Refusal::NotAllowed);
+        }
         let allowed = match account.role {
             Role::Operator => true,
             Role::DomainAdministrator => {
@@ -139,6 +142,7 @@ fn account_of(change: &Change) -> Option<AccountId> {
         | Change::RestartMigration(Migration { account, .. })
         | Change::ChangeFilter { scope: FilterScope::Account(account), .. }
         | Change::SetBcc { account, .. }
+        | Change::SignIn { account, .. }
         | Change::SetResponder { account, .. }
         | Change::SetSieve { account, .. }
         | Change::Owner { account, .. }
@@ -159,6 +163,7 @@ fn owner_may(change: &Change) -> bool {
             | Change::SetForwarding { .. }
             | Change::ChangeMembers { .. }
             | Change::ChangeFilter { .. }
+            | Change::SignIn { .. }
             | Change::SetBcc { .. }
             | Change::SetResponder { .. }
             | Change::SetSieve { .. }
@@ -183,6 +188,7 @@ fn administrator_may(change: &Change) -> bool {
         | Change::ChangeMembers { .. }
         | Change::CreateAlias(_)
         | Change::Dkim { .. }
+        | Change::SignIn { .. }
         | Change::ChangeAlias { .. }
         | Change::DeleteAlias { .. }
         | Change::ChangeFilter { .. }

@@ -17,6 +17,7 @@ use crate::model::{Account, Alias, AliasId, Counters, HostedDomain, Plan, PlanId
 use crate::owner::{Disposable, OwnerSettings, SieveHistory};
 use crate::send_as::SendAsRecord;
 use crate::sending::{AccountSending, DomainSending};
+use crate::sign_in::SignInRecord;
 use crate::srs::SrsSettings;
 use crate::user_rules::UserRulesRecord;
 use estafette_raft::NodeId;
@@ -101,6 +102,8 @@ enum Kind {
     OwnerSettings = 50,
     Disposable = 51,
     SieveHistory = 52,
+    SignIn = 36,
+    DomainEpoch = 37,
 }
 
 impl Kind {
@@ -123,7 +126,12 @@ impl Kind {
         ];
         let later = [Hosting, Filter, UserRules, SendAs, DomainSending, AccountSending, Dkim, Srs];
         let owner = [OwnerSettings, Disposable, SieveHistory];
-        mail.into_iter().chain(cluster).chain(later).chain(owner).find(|kind| *kind as u8 == byte)
+        mail.into_iter()
+            .chain(cluster)
+            .chain(later)
+            .chain([SignIn, DomainEpoch])
+            .chain(owner)
+            .find(|kind| *kind as u8 == byte)
     }
 
     fn key(self, rest: &[u8]) -> Vec<u8> {
@@ -169,6 +177,9 @@ pub(crate) enum Record {
     Disposable(Disposable),
     SieveHistory(AccountId, SieveHistory),
     Dkim(DkimRecord),
+    SignIn(AccountId, SignInRecord),
+    /// The session epoch of a domain.
+    DomainEpoch(DomainId, u64),
     Srs(SrsSettings),
     SendAs(SendAsRecord),
     DomainSending(DomainId, DomainSending),
@@ -189,6 +200,8 @@ pub(crate) enum RecordName {
     Domain(DomainId),
     DomainAlias(Domain),
     Dkim(Domain),
+    SignIn(AccountId),
+    DomainEpoch(DomainId),
     Account(AccountId),
     Alias(AliasId),
     Hosting(HostingKey),
@@ -220,6 +233,8 @@ impl RecordName {
             RecordName::Certificate(key) => Kind::Certificate.key(&key.bytes()),
             RecordName::Credentials(id) => Kind::Credentials.key(&id.0.to_be_bytes()),
             RecordName::Hosting(key) => Kind::Hosting.key(&key.bytes()),
+            RecordName::SignIn(id) => Kind::SignIn.key(&id.0.to_be_bytes()),
+            RecordName::DomainEpoch(id) => Kind::DomainEpoch.key(&id.0.to_be_bytes()),
             RecordName::Node(id) => Kind::Node.key(&id.0.to_be_bytes()),
             RecordName::JoinToken(secret_hash) => Kind::JoinToken.key(secret_hash),
             RecordName::Placement(shard) => Kind::Placement.key(&shard.0.to_be_bytes()),
@@ -259,6 +274,12 @@ impl Record {
                 (key, encode(ROW_VERSION, "a domain alias", r)?)
             }
             Record::Dkim(r) => (RecordName::Dkim(r.name.clone()).key(), encode(ROW_VERSION, "DKIM keys", r)?),
+            Record::SignIn(id, r) => {
+                (RecordName::SignIn(*id).key(), encode(ROW_VERSION, "tokens", &(id, r))?)
+            }
+            Record::DomainEpoch(id, r) => {
+                (RecordName::DomainEpoch(*id).key(), encode(ROW_VERSION, "an epoch", &(id, r))?)
+            }
             Record::Srs(r) => (Kind::Srs.key(&[]), encode(ROW_VERSION, "the SRS settings", r)?),
             Record::Account(r) => (RecordName::Account(r.id).key(), encode(ROW_VERSION, "an account", r)?),
             Record::Alias(r) => (RecordName::Alias(r.id).key(), encode(ROW_VERSION, "an alias", r)?),
@@ -348,6 +369,10 @@ impl Record {
             Kind::Dkim => Record::Dkim(decode(ROW_VERSION, "DKIM keys", value)?),
             Kind::Srs => Record::Srs(decode(ROW_VERSION, "the SRS settings", value)?),
             Kind::Hosting => Record::Hosting(decode(ROW_VERSION, "a hosting record", value)?),
+            Kind::SignIn => decode(ROW_VERSION, "tokens", value).map(|(id, r)| Record::SignIn(id, r))?,
+            Kind::DomainEpoch => {
+                decode(ROW_VERSION, "an epoch", value).map(|(id, r)| Record::DomainEpoch(id, r))?
+            }
             Kind::Audit => return Ok(None),
             Kind::Certificate => Record::Certificate(decode(ROW_VERSION, "a certificate", value)?),
             Kind::Credentials => {

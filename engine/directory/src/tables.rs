@@ -18,6 +18,7 @@ use crate::owner::OwnerTables;
 use crate::rows::{DomainAlias, Record, RecordName, RowSource, Rows, record_ranges};
 use crate::send_as::{Grants, SendAsRecord};
 use crate::sending::{AccountSending, DomainSending};
+use crate::sign_in::SignInTables;
 use crate::srs::SrsSettings;
 use crate::user_rules::{UserRules, UserRulesRecord};
 use estafette_types::{AccountId, Domain, DomainId, LocalPart, ShardId, Username};
@@ -49,6 +50,7 @@ pub struct Directory {
     pub(crate) credentials: CredentialTables,
     pub(crate) dkim: HashMap<Domain, Vec<DkimKey>>,
     pub(crate) srs: SrsSettings,
+    pub(crate) sign_in: SignInTables,
     pub(crate) filters: BTreeMap<FilterScope, Arc<FilterPolicy>>,
     pub(crate) user_rules: HashMap<AccountId, Arc<UserRules>>,
     pub(crate) owner: OwnerTables,
@@ -234,6 +236,8 @@ impl Directory {
             }
             Record::Dkim(DkimRecord { name, keys }) => drop(self.dkim.insert(name, keys)),
             Record::Srs(srs) => self.srs = srs,
+            Record::SignIn(id, record) => drop(self.sign_in.accounts.insert(id, Arc::new(record))),
+            Record::DomainEpoch(id, epoch) => drop(self.sign_in.domains.insert(id, epoch)),
             Record::Certificate(record) => self.certificates.set(record),
             Record::Credentials(id, all) => drop(self.credentials.accounts.insert(id, all)),
             Record::ClusterCredentials(all) => self.credentials.cluster = all,
@@ -289,6 +293,8 @@ impl Directory {
                 }
             }
             RecordName::Dkim(name) => drop(self.dkim.remove(name)),
+            RecordName::SignIn(id) => drop(self.sign_in.accounts.remove(id)),
+            RecordName::DomainEpoch(id) => drop(self.sign_in.domains.remove(id)),
             RecordName::Certificate(key) => self.certificates.remove(key),
             RecordName::Credentials(id) => drop(self.credentials.accounts.remove(id)),
             RecordName::Hosting(key) => self.hosting.remove(*key),

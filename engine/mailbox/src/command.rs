@@ -309,6 +309,11 @@ pub enum Action {
         /// The last message that the session knows.
         through: Uid,
     },
+    /// Adds attempts to the account's sign-in history.
+    RecordSignIns {
+        /// The attempts, at most one entry of each kind.
+        entries: Vec<crate::SignIn>,
+    },
 }
 
 /// Identifies one auto-reply. All fields are hashes.
@@ -359,7 +364,7 @@ impl Action {
         match self {
             Action::Ensure | Action::Deliver { .. } | Action::Import { .. } => true,
             Action::Subscribe { .. } | Action::SetSpecialUse { .. } | Action::Withdraw { .. } => true,
-            Action::AutoReply { .. } => true,
+            Action::AutoReply { .. } | Action::RecordSignIns { .. } => true,
             Action::DeleteAccount | Action::Purge => true,
             // The account state records their effect.
             Action::Seal { .. } | Action::Unseal { .. } | Action::Adopt { .. } | Action::Clear { .. } => true,

@@ -45,6 +45,8 @@ pub(crate) enum Kind {
     Request = 6,
     /// The addresses that got an auto-reply.
     AutoReply = 7,
+    /// The sign-in history.
+    SignIns = 8,
     /// Counters of a mailbox.
     Mailbox = 16,
     /// Keywords of a mailbox.
@@ -65,7 +67,7 @@ impl Kind {
     pub(crate) fn of(byte: u8) -> Option<Kind> {
         use Kind::{
             Account, AutoReply, Block, Change, Deleted, Delivery, Expunged, Keywords, Mailbox, Message, Name,
-            Purging, Request, Subscription,
+            Purging, Request, SignIns, Subscription,
         };
         [
             Account,
@@ -75,6 +77,7 @@ impl Kind {
             Purging,
             Request,
             AutoReply,
+            SignIns,
             Mailbox,
             Keywords,
             Block,
@@ -96,6 +99,7 @@ impl Kind {
             Kind::Purging => "deleted mailbox",
             Kind::Request => "request",
             Kind::AutoReply => "auto-reply",
+            Kind::SignIns => "sign-in history",
             Kind::Mailbox => "mailbox",
             Kind::Keywords => "keyword",
             Kind::Block => "UID block",

@@ -44,6 +44,7 @@ mod key;
 mod maildrops;
 pub mod read;
 mod rows;
+mod sign_ins;
 mod structure;
 mod transfer;
 mod uid_maps;
@@ -69,6 +70,7 @@ pub use maildrops::{MAILDROPS_BYTES, Maildrop, Maildrops};
 pub use rows::{
     AccountRow, AccountState, Delivered, MailboxRow, MessageRow, MigrationId, NameRow, SpecialUse,
 };
+pub use sign_ins::{SIGN_INS_MAX, SignIn, SignInAttempt, SignInHistory, SignInProtocol, SignInResult};
 pub use structure::{STRUCTURES_BYTES, Structures};
 pub use transfer::{Batch, Transfer};
 pub use uid_maps::{UID_MAPS_BYTES, UidMaps};

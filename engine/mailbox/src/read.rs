@@ -7,6 +7,7 @@ use crate::error::{Error, HexKey};
 use crate::flags::KeywordTable;
 use crate::key::{AccountRef, Kind, MailboxRef, Parsed};
 use crate::rows::{AccountRow, AccountState, MailboxRow, MessageRow, MigrationId, NameRow, SpecialUse};
+use crate::sign_ins::SignInHistory;
 use estafette_storage::{Direction, Family, Read, Row, Scan};
 use estafette_types::MailboxName;
 use estafette_types::{AccountId, ModSeq, ShardId, Uid, UidSet};
@@ -94,6 +95,22 @@ pub fn account_row<R: Read + ?Sized>(rows: &R, at: AccountRef) -> Result<Option<
 /// [`Error`] if the store fails or a row is corrupt.
 pub fn account<R: Read + ?Sized>(rows: &R, at: AccountRef) -> Result<Option<AccountRow>, Error> {
     Ok(account_row(rows, at)?.filter(|row| row.state.is_complete()))
+}
+
+/// Reads the sign-in history of an account.
+///
+/// # Errors
+/// [`Error`] if the store fails or a row is corrupt.
+pub fn sign_ins<R: Read + ?Sized>(rows: &R, at: AccountRef) -> Result<SignInHistory, Error> {
+    Ok(row(rows, Kind::SignIns, at.key(Kind::SignIns, &[]), SignInHistory::decode)?.unwrap_or_default())
+}
+
+/// Reads the time of the last successful sign-in, in milliseconds since the Unix epoch.
+///
+/// # Errors
+/// [`Error`] if the store fails or a row is corrupt.
+pub fn last_sign_in<R: Read + ?Sized>(rows: &R, at: AccountRef) -> Result<Option<u64>, Error> {
+    Ok(sign_ins(rows, at)?.last_success_ms())
 }
 
 /// Reads the state of an account in a shard and the ID of its latest migration there. `None` if it

@@ -5,8 +5,8 @@
 
 use crate::{Error, MailStore};
 use bytes::Bytes;
-use estafette_mailbox::AccountRef;
 use estafette_mailbox::read::{self as mailboxes, Listed};
+use estafette_mailbox::{AccountRef, SignInHistory};
 use estafette_mesh::BoxFuture;
 use estafette_peers::{RequestHandler, Service};
 use estafette_queue::{Counters, EntryId, EntryInfo, EntryKey, Filter, Selection, Transcript, read, select};
@@ -89,6 +89,7 @@ enum Query {
     },
     QueueTranscripts(EntryId),
     MessageLog(estafette_msglog::Query),
+    SignIns(AccountId),
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -110,6 +111,7 @@ enum Response {
     QueueTranscripts(Vec<Transcript>),
     /// The answer, and whether the rows were known to be current.
     MessageLog(estafette_msglog::Answer, bool),
+    SignIns(SignInHistory),
 }
 
 impl MailStore {
@@ -141,6 +143,17 @@ impl MailStore {
     pub async fn mailboxes(&self, at: AccountRef) -> Result<(Vec<MailboxInfo>, Usage), Error> {
         match self.query(at.shard, Query::Mailboxes(at.account)).await? {
             Response::Mailboxes(mailboxes, usage) => Ok((mailboxes, usage)),
+            _ => Err(Error::NoShard(at.shard)),
+        }
+    }
+
+    /// Returns the sign-in history of an account.
+    ///
+    /// # Errors
+    /// [`Error::NoShard`] if no replica responds.
+    pub async fn sign_ins(&self, at: AccountRef) -> Result<SignInHistory, Error> {
+        match self.query(at.shard, Query::SignIns(at.account)).await? {
+            Response::SignIns(history) => Ok(history),
             _ => Err(Error::NoShard(at.shard)),
         }
     }
@@ -274,6 +287,7 @@ impl MailStore {
                     Response::Mailboxes(listed.into_iter().map(MailboxInfo::from).collect(), usage)
                 }
                 Query::MessageLog(query) => Response::MessageLog(query.run(&view, shard)?, is_current),
+                Query::SignIns(account) => Response::SignIns(mailboxes::sign_ins(&view, at(account))?),
                 Query::QueueCount => Response::QueueCount(read::counters(&view, shard)?),
                 Query::QueuePage { after, limit } => {
                     let items =

@@ -229,6 +229,11 @@ impl Shards {
         Shards { known: Arc::default(), timeouts, recorder: Arc::default() }
     }
 
+    /// The timeouts of proposals and read barriers.
+    pub fn timeouts(&self) -> Timeouts {
+        self.timeouts
+    }
+
     /// Takes the records of the message log that no delivery or queue command carries.
     pub fn recorder(&self) -> &Recorder {
         &self.recorder

@@ -140,6 +140,7 @@ impl<P: Protocol> Driver<P> {
                 }
                 Event::Read(count) => {
                     self.traffic.received_bytes += count as u64;
+                    self.revocation.iter().for_each(|signal| signal.note_input());
                     self.input_pending = true;
                 }
                 Event::TimedOut => {

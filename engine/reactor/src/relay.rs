@@ -116,9 +116,13 @@ impl<'a> Relay<'a> {
                 self.stopping = true;
                 self.end_upstream();
             }
+            let received = self.traffic.received_bytes;
             match signal.and_then(RevocationSignal::reason) {
                 Some(why) => _ = self.ended.get_or_insert(Ended::Revoked(why)),
                 None => self.poll_up(context)?,
+            }
+            if let Some(signal) = signal.filter(|_| self.traffic.received_bytes > received) {
+                signal.note_input();
             }
             let before = self.traffic.sent_bytes;
             let polled = self.poll_down(context)?;

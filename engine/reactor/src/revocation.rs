@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 use std::future::{Future, poll_fn};
 use std::pin::{Pin, pin};
 use std::task::{Context, Poll, Waker};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// How long a revoked session waits for a backend request in progress, so that the client learns
 /// the outcome of a write.
@@ -26,6 +26,8 @@ pub struct RevocationSignal(Mutex<State>);
 struct State {
     reason: Option<Revocation>,
     task: Option<Waker>,
+    /// When the client last sent something.
+    active: Option<Instant>,
 }
 
 impl RevocationSignal {
@@ -41,6 +43,16 @@ impl RevocationSignal {
     /// Returns the reason, once the signal has been raised.
     pub fn reason(&self) -> Option<Revocation> {
         self.0.lock().reason
+    }
+
+    /// Returns the time since the client last sent something, if it ever did.
+    pub fn idle(&self) -> Option<Duration> {
+        self.0.lock().active.map(|active| active.elapsed())
+    }
+
+    /// Notes that the client has sent something.
+    pub(crate) fn note_input(&self) {
+        self.0.lock().active = Some(Instant::now());
     }
 
     /// Whether the signal has been raised. Otherwise the task is woken when it is.

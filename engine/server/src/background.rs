@@ -45,6 +45,7 @@ pub(crate) fn start(
     tasks.spawn(services.net.resolver().clone().monitor());
     mail.start_message_log(&config.message_log, tasks);
     auth.start(tasks);
+    services.sign_ins.start(tasks);
     services.limiter.start(tasks);
     antispam.start(acceptor, tasks);
     services.reports.start(tasks);

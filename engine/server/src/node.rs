@@ -218,6 +218,7 @@ impl Node {
         let _ = self.stop.send(true);
         self.bound.drained().await;
         let _ = tokio::time::timeout(FLUSH_TIMEOUT, self.services.auth.flush()).await;
+        let _ = tokio::time::timeout(FLUSH_TIMEOUT, self.services.sign_ins.flush()).await;
         let _ = tokio::time::timeout(FLUSH_TIMEOUT, self.services.limiter.flush()).await;
         // The sender applies its own shutdown timeout.
         let _ = self.sender.await;

@@ -41,7 +41,7 @@ pub(crate) async fn open(
     let (directory, control) = (machine.view(), open_group(&raft, GroupId::CONTROL, machine, joined).await?);
     let machine = SharedStateMachine::default();
     let (failures, filter_state) = (machine.auth.view(), machine.antispam.view());
-    let usage = machine.limits.view();
+    let (usage, web) = (machine.limits.view(), machine.web.view());
     let shared_state = open_group(&raft, GroupId::SHARED_STATE, machine, joined).await?;
 
     let timeouts = config.cluster.timeouts();
@@ -88,6 +88,7 @@ pub(crate) async fn open(
             shared_state.clone(),
         ),
         limiter: Limiter::new(&config.limits, &hostname, &mail, &antispam, (shared_state.clone(), usage)),
+        sign_ins: estafette_auth::SignIns::new(&auth, &mail, web),
         cluster: ClusterController::new(settings, Arc::clone(&mail)),
         peers,
         mail,

@@ -4,7 +4,7 @@
 
 use bytes::Bytes;
 use estafette_antispam::StateMachine;
-use estafette_auth::FailureMachine;
+use estafette_auth::{FailureMachine, WebSessionMachine};
 use estafette_limits::UsageMachine;
 use estafette_raft::{Context, Machine, MachineError};
 use estafette_reports::StateMachine as ReportMachine;
@@ -16,6 +16,7 @@ pub(crate) struct SharedStateMachine {
     pub(crate) auth: FailureMachine,
     pub(crate) antispam: StateMachine,
     pub(crate) limits: UsageMachine,
+    pub(crate) web: WebSessionMachine,
 }
 
 impl Machine for SharedStateMachine {
@@ -32,17 +33,26 @@ impl Machine for SharedStateMachine {
         match StateMachine::handles(command) {
             true => self.antispam.apply(context, command, blobs, tx),
             false if UsageMachine::handles(command) => self.limits.apply(context, command, blobs, tx),
+            false if WebSessionMachine::handles(command) => self.web.apply(context, command, blobs, tx),
             false => self.auth.apply(context, command, blobs, tx),
         }
     }
 
     fn ranges(&self) -> Vec<(Family, Range<Vec<u8>>)> {
-        [self.antispam.ranges(), self.auth.ranges(), self.limits.ranges(), ReportMachine.ranges()].concat()
+        [
+            self.antispam.ranges(),
+            self.auth.ranges(),
+            self.limits.ranges(),
+            ReportMachine.ranges(),
+            self.web.ranges(),
+        ]
+        .concat()
     }
 
     fn load(&mut self, rows: &dyn Read) -> Result<(), MachineError> {
         self.auth.load(rows)?;
         self.limits.load(rows)?;
+        self.web.load(rows)?;
         self.antispam.load(rows)
     }
 }

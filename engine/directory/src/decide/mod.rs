@@ -21,6 +21,7 @@ mod restore;
 mod send_as;
 mod sending;
 mod shards;
+mod sign_in;
 mod signing;
 mod user_rules;
 
@@ -142,6 +143,7 @@ impl Directory {
         let mut draft = Draft { directory: self, time_ms, actor, by_operator, counters, writes, audit };
         let reply = draft.change(&command.change)?;
         draft.check_owner_limits(command)?;
+        draft.end_sign_ins(command.actor);
         Ok((draft, reply))
     }
 
@@ -226,6 +228,7 @@ impl Draft<'_> {
             Change::SetCatchAll { domain, to } => self.set_catch_all(*domain, *to),
             Change::Dkim { name, change } => self.change_dkim(name, change),
             Change::Srs(change) => self.change_srs(change),
+            Change::SignIn { account, change } => self.change_sign_in(*account, change),
             Change::SetShards { shards } => self.set_shards(shards),
             Change::AssignShard { account, shard } => self.assign_shard(*account, *shard),
             Change::SetSettings(settings) => self.set_settings(settings),

@@ -19,6 +19,7 @@ mod resolution;
 mod rights;
 mod send_as;
 mod sending;
+mod sign_in;
 mod signing;
 mod user_rules;
 

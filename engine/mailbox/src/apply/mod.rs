@@ -204,6 +204,12 @@ impl<'a> Applier<'a> {
             }
             Action::Withdraw { id, target } => self.withdraw(*id, target),
             Action::AutoReply { name, limits } => self.auto_reply(name, limits),
+            Action::RecordSignIns { entries } => {
+                let mut history = read::sign_ins(&*self.tx, self.at)?;
+                history.merge(entries);
+                self.put(self.at.key(Kind::SignIns, &[]), history.encode());
+                Ok(Response::Done)
+            }
             Action::Expunge { mailbox, uids, only_deleted } => self.expunge(*mailbox, uids, *only_deleted),
             Action::Create { name, special_use } => self.create(name, *special_use),
             Action::Delete { name } => self.delete(name),

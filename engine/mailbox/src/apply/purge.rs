@@ -101,7 +101,7 @@ pub(super) fn remove(
     row: AccountRow,
     tx: &mut Transaction,
 ) -> Result<Response, Abort> {
-    tx.delete_range(Family::Row, at.key(Kind::Name, &[])..after(at.key(Kind::AutoReply, &[])));
+    tx.delete_range(Family::Row, at.key(Kind::Name, &[])..at.key(Kind::Mailbox, &[]));
     account(at, AccountRow { state, bytes: 0, messages: 0, mailboxes: 0, installed: 0, ..row }, tx)
 }
 

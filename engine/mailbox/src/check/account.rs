@@ -94,6 +94,7 @@ impl AccountCheck {
             Kind::AutoReply => {
                 drop(crate::apply::auto_reply::decode(value).filter(|_| parsed.tail.len() == 16)?)
             }
+            Kind::SignIns => drop(crate::SignInHistory::decode(value)?),
             Kind::Purging => drop(self.purging.insert(MailboxId(parsed.number()?))),
             _ => return None,
         }

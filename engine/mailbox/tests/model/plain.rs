@@ -132,6 +132,8 @@ impl Account {
             Action::CopyAll { .. } | Action::MoveAll { .. } | Action::ClaimRecent { .. } => {
                 Err(Refusal::Expunged)
             }
+            // Tested in `src/sign_ins.rs`.
+            Action::RecordSignIns { .. } => Ok(Response::Done),
             // Tested in `src/apply/auto_reply.rs`.
             Action::AutoReply { .. } => Err(Refusal::AutoReplyLimit),
             // Tested in `tests/migration.rs`.

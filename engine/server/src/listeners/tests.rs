@@ -155,7 +155,7 @@ async fn services(node: &TestNode, config: &Config) -> Services {
     let (peers, mail, machine) =
         (Arc::clone(&node.peers), Arc::clone(&node.mail), SharedStateMachine::default());
     let (failures, state) = (machine.auth.view(), machine.antispam.view());
-    let usage = machine.limits.view();
+    let (usage, web) = (machine.limits.view(), machine.web.view());
     let group = node.open(GroupId::SHARED_STATE, machine).await;
     let cache = Arc::new(CredentialCache::new(&config.login).unwrap());
     let cluster = estafette_cluster::Settings {
@@ -167,6 +167,7 @@ async fn services(node: &TestNode, config: &Config) -> Services {
     let antispam =
         Antispam::new(&config.filter, "mail.example.org", 1, Arc::clone(&mail), group.clone(), state)
             .unwrap();
+    let auth = Authenticator::new(&config.login, cache, Arc::clone(&peers), group.clone(), failures).unwrap();
     Services {
         certificates: estafette_acme::CertificateService::new(
             &config.acme,
@@ -183,7 +184,8 @@ async fn services(node: &TestNode, config: &Config) -> Services {
             net.clone(),
             group.clone(),
         ),
-        auth: Authenticator::new(&config.login, cache, Arc::clone(&peers), group.clone(), failures).unwrap(),
+        sign_ins: estafette_auth::SignIns::new(&auth, &mail, web),
+        auth,
         limiter: estafette_limits::Limiter::new(&config.limits, "", &mail, &antispam, (group.clone(), usage)),
         antispam,
         cluster: ClusterController::new(cluster, Arc::clone(&mail)),

@@ -1,0 +1,199 @@
+//! `estafette token`, `estafette linked-account`, and the sign-in history of `estafette session`.
+
+use crate::client::{Client, escape, with_query};
+use crate::output::{Column, joined, optional, timestamp, yes_no};
+use crate::{CliError, Context, password_from_stdin, units};
+use clap::Subcommand;
+use estafette_api_types as wire;
+use serde::de::IntoDeserializer;
+use serde::{Deserialize, Serialize};
+use std::time::{SystemTime, UNIX_EPOCH};
+
+#[derive(Debug, Subcommand)]
+pub enum TokenCommand {
+    /// Create a token, which is shown once
+    ///
+    /// A token has at most the present rights of its account, and cannot change credentials.
+    Create {
+        /// The operator or administrator as which the token acts (a username or an address)
+        account: String,
+        /// What the token is used for
+        name: String,
+        /// The lifetime, in days or with a unit [default: unlimited]
+        #[arg(long, value_parser = units::lifetime, value_name = "DURATION")]
+        expires: Option<u64>,
+        /// Allow only reading
+        #[arg(long)]
+        read_only: bool,
+        /// Allow only these areas: accounts, aliases, domains, filter, logs, mail, queue, cluster,
+        /// tickets, metrics
+        #[arg(long, value_parser = area, value_delimiter = ',')]
+        area: Vec<wire::TokenArea>,
+        /// Allow only this domain and its subdomains
+        #[arg(long)]
+        domain: Option<String>,
+    },
+    /// List tokens
+    List {
+        /// Only the tokens of this account
+        #[arg(long)]
+        account: Option<String>,
+    },
+    /// Revoke a token
+    Revoke {
+        /// The ID of the token
+        id: String,
+    },
+}
+
+#[derive(Debug, Subcommand)]
+pub enum LinkedAccountCommand {
+    /// List the links from and to an account
+    List {
+        /// A username or an address
+        account: String,
+    },
+    /// Let an account switch to another, whose password is read from standard input
+    Add {
+        /// The account that gets the link
+        account: String,
+        /// The other account
+        other: String,
+        /// A code of the other account's second factor
+        #[arg(long)]
+        code: Option<String>,
+    },
+    /// Remove the links between two accounts
+    Remove {
+        /// One account
+        account: String,
+        /// The other account
+        other: String,
+    },
+    /// Set the password of the shared sign-in, which is read from standard input
+    SharedSignIn {
+        /// The account that has the links
+        account: String,
+        /// Remove the shared sign-in instead
+        #[arg(long)]
+        remove: bool,
+    },
+}
+
+fn area(text: &str) -> Result<wire::TokenArea, serde::de::value::Error> {
+    wire::TokenArea::deserialize(text.into_deserializer())
+}
+
+/// The name that a value of an enum has in the API.
+fn word(value: impl Serialize) -> String {
+    serde_json::to_string(&value).unwrap_or_default().trim_matches('"').to_owned()
+}
+
+const TOKENS: [Column<wire::ApiToken>; 7] = [
+    ("ID", |v| v.id.clone()),
+    ("ACCOUNT", |v| v.account.clone()),
+    ("NAME", |v| v.name.clone()),
+    ("READ-ONLY", |v| yes_no(v.read_only)),
+    ("AREAS", |v| v.areas.as_ref().map_or_else(|| "all".to_owned(), |areas| joined(areas.iter().map(word)))),
+    ("DOMAIN", |v| optional(v.domain.as_ref())),
+    ("EXPIRES (UTC)", |v| optional(v.expires_ms.map(timestamp))),
+];
+
+const SIGN_INS: [Column<wire::SignInEntry>; 6] = [
+    ("LAST (UTC)", |v| timestamp(v.last_ms)),
+    ("PROTOCOL", |v| word(v.protocol)),
+    ("CLIENT", |v| v.client.clone()),
+    ("RESULT", |v| word(v.result)),
+    ("COUNT", |v| v.count.to_string()),
+    ("FIRST (UTC)", |v| timestamp(v.first_ms)),
+];
+
+const LINKS: [Column<wire::LinkedAccounts>; 3] = [
+    ("links to", |v| joined(v.links.iter().map(link_name))),
+    ("linked from", |v| joined(v.linked_from.iter().map(link_name))),
+    ("shared sign-in", |v| optional(v.shared_sign_in.as_ref())),
+];
+
+fn link_name(link: &wire::LinkedAccount) -> String {
+    format!(
+        "{}{}",
+        link.address.as_ref().unwrap_or(&link.username),
+        if link.usable { "" } else { " (unusable)" }
+    )
+}
+
+impl TokenCommand {
+    pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
+        let mut api = context.client().await?;
+        match self {
+            TokenCommand::Create { account, name, expires, read_only, area, domain } => {
+                let now_ms =
+                    SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs() * 1000;
+                let expires_ms = expires.map(|ms| ms.saturating_add(now_ms));
+                let areas = (!area.is_empty()).then_some(area);
+                let body =
+                    wire::NewApiToken { name, account: Some(account), expires_ms, read_only, areas, domain };
+                let created: wire::CreatedApiToken = api.post("/api-tokens", &body).await?;
+                context
+                    .output
+                    .done(&created, &format!("token {} created: {}", created.token.id, created.secret))
+            }
+            TokenCommand::List { account } => {
+                let path = with_query("/api-tokens", &wire::ApiTokenQuery { account })?;
+                context.output.list(&api.get::<wire::Page<wire::ApiToken>>(&path).await?.items, &TOKENS)
+            }
+            TokenCommand::Revoke { id } => {
+                let done: wire::Empty = api.delete(&format!("/api-tokens/{}", escape(&id))).await?;
+                context.output.done(&done, &format!("token {id} revoked"))
+            }
+        }
+    }
+}
+
+impl LinkedAccountCommand {
+    pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
+        let mut api = context.client().await?;
+        let path = |account: &str, rest: &str| format!("/accounts/{}/{rest}", escape(account));
+        let password = || password_from_stdin(true).map(Option::unwrap_or_default);
+        let links: wire::LinkedAccounts = match self {
+            LinkedAccountCommand::List { account } => api.get(&path(&account, "links")).await?,
+            LinkedAccountCommand::Add { account, other, code } => {
+                let body = wire::NewLink { username: other, password: password()?, code };
+                api.post(&path(&account, "links"), &body).await?
+            }
+            LinkedAccountCommand::Remove { account, other } => {
+                api.delete(&path(&account, &format!("links/{}", escape(&other)))).await?
+            }
+            LinkedAccountCommand::SharedSignIn { account, remove: true } => {
+                api.delete(&path(&account, "shared-sign-in")).await?
+            }
+            LinkedAccountCommand::SharedSignIn { account, remove: false } => {
+                let body = wire::NewSharedSignIn { password: password()?, current_password: None };
+                api.put(&path(&account, "shared-sign-in"), &body).await?
+            }
+        };
+        context.output.fields(&links, &LINKS)
+    }
+}
+
+pub(super) async fn history(context: &Context, mut api: Client, account: &str) -> Result<(), CliError> {
+    let page: wire::Page<wire::SignInEntry> =
+        api.get(&format!("/accounts/{}/sign-ins", escape(account))).await?;
+    context.output.list(&page.items, &SIGN_INS)
+}
+
+pub(super) async fn single_session(
+    context: &Context,
+    mut api: Client,
+    account: &str,
+    single: Option<bool>,
+) -> Result<(), CliError> {
+    let path = format!("/accounts/{}/sign-in-settings", escape(account));
+    let settings: wire::SignInSettings = match single {
+        Some(single_session) => api.put(&path, &wire::SignInSettings { single_session }).await?,
+        None => api.get(&path).await?,
+    };
+    context
+        .output
+        .done(&settings, &format!("only one web session at a time: {}", yes_no(settings.single_session)))
+}
