@@ -17,7 +17,11 @@ export default function Access() {
     <Page
       title={t('access-title')}
       help={t('access-help')}
-      actions={<Button icon={ShieldCheck} to="/operator/security">{t('access-second-factor')}</Button>}
+      actions={
+        <Button icon={ShieldCheck} to="/operator/security">
+          {t('access-second-factor')}
+        </Button>
+      }
     >
       <Tabs
         label={t('access-title')}

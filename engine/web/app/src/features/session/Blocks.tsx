@@ -15,8 +15,10 @@ export function Blocks() {
   const [t, f] = [useT(), useFormat()];
   const query = useGet('/login-blocks');
   const client = (row: Block) => row.client ?? t('blocks-new-addresses');
-  const account = (row: Block) => row.account ?? t(row.scope === 'client' ? 'blocks-all-accounts' : 'blocks-unknown-name');
-  const lift = (row: Block) => call(api.DELETE('/login-blocks', { params: { query: target(row) } }));
+  const account = (row: Block) =>
+    row.account ?? t(row.scope === 'client' ? 'blocks-all-accounts' : 'blocks-unknown-name');
+  const lift = (row: Block) =>
+    call(api.DELETE('/login-blocks', { params: { query: target(row) } }));
   return (
     <Card flush description={t('blocks-help')}>
       <Loaded query={query}>
@@ -28,9 +30,28 @@ export function Blocks() {
             rowKey={(row) => `${items.indexOf(row)} ${row.client} ${row.account}`}
             rowName={(row) => `${client(row)}, ${account(row)}`}
             columns={[
-              { id: 'client', header: t('sessions-client'), sortable: true, value: client, cell: client },
-              { id: 'account', header: t('account'), sortable: true, value: account, cell: account },
-              { id: 'failures', header: t('blocks-failures'), align: 'end', sortable: true, value: (row) => row.failures, cell: (row) => f.number(row.failures) },
+              {
+                id: 'client',
+                header: t('sessions-client'),
+                sortable: true,
+                value: client,
+                cell: client,
+              },
+              {
+                id: 'account',
+                header: t('account'),
+                sortable: true,
+                value: account,
+                cell: account,
+              },
+              {
+                id: 'failures',
+                header: t('blocks-failures'),
+                align: 'end',
+                sortable: true,
+                value: (row) => row.failures,
+                cell: (row) => f.number(row.failures),
+              },
             ]}
             rowActions={(row) => [
               {
@@ -41,7 +62,11 @@ export function Blocks() {
               },
             ]}
             bulk={[{ label: t('blocks-lift'), icon: LockOpen, each: lift }]}
-            empty={<Empty icon={ShieldCheck} title={t('blocks-empty')}>{t('blocks-empty-help')}</Empty>}
+            empty={
+              <Empty icon={ShieldCheck} title={t('blocks-empty')}>
+                {t('blocks-empty-help')}
+              </Empty>
+            }
           />
         )}
       </Loaded>

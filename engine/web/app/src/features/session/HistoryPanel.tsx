@@ -19,15 +19,35 @@ function SignIns({ rows }: { rows: Entry[] }) {
       rowKey={(row) => `${row.first_ms} ${row.protocol} ${row.client} ${row.result}`}
       defaultSort={{ sort: 'last', order: 'desc' }}
       columns={[
-        { id: 'last', header: t('date'), sortable: true, value: (row) => row.last_ms, cell: (row) => <Time value={new Date(row.last_ms)} /> },
-        { id: 'protocol', header: t('sessions-program'), sortable: true, value: protocol, cell: protocol },
-        { id: 'client', header: t('sessions-client'), sortable: true, value: (row) => row.client, cell: (row) => row.client },
+        {
+          id: 'last',
+          header: t('date'),
+          sortable: true,
+          value: (row) => row.last_ms,
+          cell: (row) => <Time value={new Date(row.last_ms)} />,
+        },
+        {
+          id: 'protocol',
+          header: t('sessions-program'),
+          sortable: true,
+          value: protocol,
+          cell: protocol,
+        },
+        {
+          id: 'client',
+          header: t('sessions-client'),
+          sortable: true,
+          value: (row) => row.client,
+          cell: (row) => row.client,
+        },
         {
           id: 'result',
           header: t('sign-ins-result'),
           sortable: true,
           value: result,
-          cell: (row) => <Badge tone={row.result === 'success' ? 'success' : 'danger'}>{result(row)}</Badge>,
+          cell: (row) => (
+            <Badge tone={row.result === 'success' ? 'success' : 'danger'}>{result(row)}</Badge>
+          ),
         },
         {
           id: 'count',
@@ -35,10 +55,18 @@ function SignIns({ rows }: { rows: Entry[] }) {
           align: 'end',
           sortable: true,
           value: (row) => row.count,
-          cell: (row) => <span title={t('sign-ins-since', { date: f.dateTime(new Date(row.first_ms)) })}>{f.number(row.count)}</span>,
+          cell: (row) => (
+            <span title={t('sign-ins-since', { date: f.dateTime(new Date(row.first_ms)) })}>
+              {f.number(row.count)}
+            </span>
+          ),
         },
       ]}
-      empty={<Empty icon={History} title={t('sign-ins-empty')}>{t('sign-ins-empty-help')}</Empty>}
+      empty={
+        <Empty icon={History} title={t('sign-ins-empty')}>
+          {t('sign-ins-empty-help')}
+        </Empty>
+      }
     />
   );
 }

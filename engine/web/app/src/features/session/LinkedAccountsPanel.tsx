@@ -1,7 +1,22 @@
 import { api, call, useGet, type Schemas } from '@/api';
 import { isOwner, useAccess } from '@/app';
 import { useT } from '@/i18n';
-import { Alert, Badge, Button, Card, Copyable, Details, Empty, Loaded, Muted, Row, Table, Time, confirm, toast } from '@/ui';
+import {
+  Alert,
+  Badge,
+  Button,
+  Card,
+  Copyable,
+  Details,
+  Empty,
+  Loaded,
+  Muted,
+  Row,
+  Table,
+  Time,
+  confirm,
+  toast,
+} from '@/ui';
 import { ArrowLeftRight, Link2, Plus, Unlink } from 'lucide-react';
 import { useState } from 'react';
 import { LinkDialog, SharedPasswordDialog } from './linkDialogs';
@@ -25,14 +40,21 @@ function LinkTable({ account, links, direct }: Props) {
     ...links.linked_from.map((link) => ({ ...link, incoming: true })),
   ];
   const unlink = async (row: Linked) => {
-    const question = { title: t('links-unlink-title', { name: name(row) }), body: t('links-unlink-body') };
+    const question = {
+      title: t('links-unlink-title', { name: name(row) }),
+      body: t('links-unlink-body'),
+    };
     if (!(await confirm({ ...question, action: t('links-unlink'), danger: true }))) return;
     const params = { path: { account, other: row.username } };
     await call(api.DELETE('/accounts/{account}/links/{other}', { params }));
     toast(t('links-unlinked'));
   };
   if (rows.length === 0) {
-    return <Empty icon={Link2} title={t('links-empty')}>{t('links-empty-help')}</Empty>;
+    return (
+      <Empty icon={Link2} title={t('links-empty')}>
+        {t('links-empty-help')}
+      </Empty>
+    );
   }
   return (
     <Table<Linked>
@@ -41,16 +63,39 @@ function LinkTable({ account, links, direct }: Props) {
       rowKey={(row) => `${row.incoming} ${row.username}`}
       rowName={name}
       columns={[
-        { id: 'account', header: t('account'), cell: (row) => <Row>{name(row)}<Muted>{row.real_name}</Muted></Row> },
+        {
+          id: 'account',
+          header: t('account'),
+          cell: (row) => (
+            <Row>
+              {name(row)}
+              <Muted>{row.real_name}</Muted>
+            </Row>
+          ),
+        },
         {
           id: 'access',
           header: t('links-direction'),
-          cell: (row) => (row.usable ? t(row.incoming ? 'links-incoming' : 'links-outgoing') : <Badge tone="warning">{t('links-unusable')}</Badge>),
+          cell: (row) =>
+            row.usable ? (
+              t(row.incoming ? 'links-incoming' : 'links-outgoing')
+            ) : (
+              <Badge tone="warning">{t('links-unusable')}</Badge>
+            ),
         },
-        { id: 'since', header: t('links-since'), cell: (row) => <Time value={new Date(row.created_ms)} /> },
+        {
+          id: 'since',
+          header: t('links-since'),
+          cell: (row) => <Time value={new Date(row.created_ms)} />,
+        },
       ]}
       rowActions={(row) => [
-        { label: t('links-switch'), icon: ArrowLeftRight, hidden: !direct || row.incoming || !row.usable, onAction: () => switchTo(row.username) },
+        {
+          label: t('links-switch'),
+          icon: ArrowLeftRight,
+          hidden: !direct || row.incoming || !row.usable,
+          onAction: () => switchTo(row.username),
+        },
         { label: t('links-unlink'), icon: Unlink, danger: true, onAction: () => unlink(row) },
       ]}
     />
@@ -71,8 +116,16 @@ function SharedSignIn({ account, links, direct }: Props) {
     <Card title={t('links-shared-title')} description={t('links-shared-help')}>
       {name && <Details items={[[t('links-shared-name'), <Copyable text={name} />]]} />}
       <Row>
-        {direct && <Button onPress={() => setOpen(true)}>{t(name ? 'links-shared-change' : 'links-shared-set')}</Button>}
-        {name && <Button variant="ghost" onPress={remove}>{t('remove')}</Button>}
+        {direct && (
+          <Button onPress={() => setOpen(true)}>
+            {t(name ? 'links-shared-change' : 'links-shared-set')}
+          </Button>
+        )}
+        {name && (
+          <Button variant="ghost" onPress={remove}>
+            {t('remove')}
+          </Button>
+        )}
       </Row>
       {open && <SharedPasswordDialog account={account} onClose={() => setOpen(false)} />}
     </Card>
@@ -93,7 +146,13 @@ export default function LinkedAccountsPanel({ account }: { account: string }) {
         flush
         title={t('links-title')}
         description={t('links-help')}
-        actions={direct && <Button icon={Plus} onPress={() => setAdding(true)}>{t('links-add')}</Button>}
+        actions={
+          direct && (
+            <Button icon={Plus} onPress={() => setAdding(true)}>
+              {t('links-add')}
+            </Button>
+          )
+        }
       >
         <Loaded query={query}>{(links) => <LinkTable {...{ account, links, direct }} />}</Loaded>
       </Card>

@@ -1,7 +1,22 @@
 import { api, call, type Schemas } from '@/api';
 import { path, useAccess } from '@/app';
 import { useFormat, useT } from '@/i18n';
-import { Badge, Button, Card, DataTable, Dialog, Form, Link, PasswordField, Row, Secret, TextField, confirm, toast, useForm } from '@/ui';
+import {
+  Badge,
+  Button,
+  Card,
+  DataTable,
+  Dialog,
+  Form,
+  Link,
+  PasswordField,
+  Row,
+  Secret,
+  TextField,
+  confirm,
+  toast,
+  useForm,
+} from '@/ui';
 import { Ban, CircleCheck, Plus, Trash2 } from 'lucide-react';
 import { useState } from 'react';
 
@@ -13,23 +28,41 @@ function NewOperator({ onClose }: { onClose: () => void }) {
   const form = useForm({
     initial: { username: '', real_name: '', password: '' },
     fields: { 'name-taken': 'username', 'invalid-operator-name': 'username' },
-    submit: (values) => call(api.POST('/operators', { body: { ...values, password: values.password || undefined } })),
+    submit: (values) =>
+      call(api.POST('/operators', { body: { ...values, password: values.password || undefined } })),
     onDone: ({ password }) => (password ? setGenerated(password) : onClose()),
   });
   return (
     <Dialog title={t('operators-add')} onClose={onClose}>
       {generated ? (
         <>
-          <Secret label={t('operators-password-of', { name: form.values.username })} value={generated} />
+          <Secret
+            label={t('operators-password-of', { name: form.values.username })}
+            value={generated}
+          />
           <Row>
-            <Button variant="primary" onPress={onClose}>{t('done')}</Button>
+            <Button variant="primary" onPress={onClose}>
+              {t('done')}
+            </Button>
           </Row>
         </>
       ) : (
         <Form form={form} submit={t('create')} onCancel={onClose}>
-          <TextField {...form.field('username')} label={t('operators-username')} help={t('operators-username-help')} autoComplete="off" autoFocus required />
+          <TextField
+            {...form.field('username')}
+            label={t('operators-username')}
+            help={t('operators-username-help')}
+            autoComplete="off"
+            autoFocus
+            required
+          />
           <TextField {...form.field('real_name')} label={t('name')} />
-          <PasswordField {...form.field('password')} label={t('sign-in-password')} help={t('operators-password-help')} autoComplete="new-password" />
+          <PasswordField
+            {...form.field('password')}
+            label={t('sign-in-password')}
+            help={t('operators-password-help')}
+            autoComplete="new-password"
+          />
         </Form>
       )}
     </Dialog>
@@ -51,9 +84,12 @@ export function Operators() {
     const name = row.username;
     const body = t(row.domain ? 'operators-demote-body' : 'operators-delete-body');
     const question = { title: t('operators-remove-title', { name }), body, action: t('remove') };
-    if (!(await confirm({ ...question, danger: true, typeName: row.domain ? undefined : name }))) return;
+    if (!(await confirm({ ...question, danger: true, typeName: row.domain ? undefined : name })))
+      return;
     const params = { path: { account: name }, query: { confirm: name } };
-    await (row.domain ? change(row, { role: 'owner' }) : call(api.DELETE('/accounts/{account}', { params })));
+    await (row.domain
+      ? change(row, { role: 'owner' })
+      : call(api.DELETE('/accounts/{account}', { params })));
     toast(t('operators-removed'));
   };
   return (
@@ -61,7 +97,11 @@ export function Operators() {
       <Card
         flush
         description={t('operators-help')}
-        actions={<Button variant="primary" icon={Plus} onPress={() => setAdding(true)}>{t('operators-add')}</Button>}
+        actions={
+          <Button variant="primary" icon={Plus} onPress={() => setAdding(true)}>
+            {t('operators-add')}
+          </Button>
+        }
       >
         <DataTable<Operator>
           id="operators"
@@ -82,11 +122,29 @@ export function Operators() {
               ),
             },
             { id: 'name', header: t('name'), sortable: true, cell: (row) => row.real_name },
-            { id: 'state', header: t('state'), cell: (row) => <Badge tone={row.disabled ? 'warning' : 'success'}>{t(row.disabled ? 'disabled' : 'enabled')}</Badge> },
-            { id: 'created', header: t('tokens-created-at'), sortable: true, cell: (row) => f.date(new Date(row.created_ms)) },
+            {
+              id: 'state',
+              header: t('state'),
+              cell: (row) => (
+                <Badge tone={row.disabled ? 'warning' : 'success'}>
+                  {t(row.disabled ? 'disabled' : 'enabled')}
+                </Badge>
+              ),
+            },
+            {
+              id: 'created',
+              header: t('tokens-created-at'),
+              sortable: true,
+              cell: (row) => f.date(new Date(row.created_ms)),
+            },
           ]}
           rowActions={(row) => [
-            { label: t(row.disabled ? 'operators-enable' : 'operators-disable'), icon: row.disabled ? CircleCheck : Ban, hidden: row.username === me, onAction: () => toggle(row) },
+            {
+              label: t(row.disabled ? 'operators-enable' : 'operators-disable'),
+              icon: row.disabled ? CircleCheck : Ban,
+              hidden: row.username === me,
+              onAction: () => toggle(row),
+            },
             { label: t('remove'), icon: Trash2, danger: true, onAction: () => remove(row) },
           ]}
         />

@@ -1,15 +1,42 @@
 import { api, call, type Schemas } from '@/api';
 import { signOut } from '@/app';
 import { useT } from '@/i18n';
-import { Alert, Badge, DataTable, Empty, Muted, Row, Time, confirm, toast, type Column } from '@/ui';
+import {
+  Alert,
+  Badge,
+  DataTable,
+  Empty,
+  Muted,
+  Row,
+  Time,
+  confirm,
+  toast,
+  type Column,
+} from '@/ui';
 import { LogOut, MonitorSmartphone } from 'lucide-react';
 import { useState } from 'react';
 
 type Session = Schemas['Session'];
 
 /** Each browser also names those that it descends from, so the order matters. */
-const BROWSERS = { Edg: 'Edge', OPR: 'Opera', Firefox: 'Firefox', FxiOS: 'Firefox', CriOS: 'Chrome', Chrome: 'Chrome', Safari: 'Safari' };
-const SYSTEMS = { Android: 'Android', iPhone: 'iPhone', iPad: 'iPad', Windows: 'Windows', Macintosh: 'macOS', CrOS: 'ChromeOS', Linux: 'Linux' };
+const BROWSERS = {
+  Edg: 'Edge',
+  OPR: 'Opera',
+  Firefox: 'Firefox',
+  FxiOS: 'Firefox',
+  CriOS: 'Chrome',
+  Chrome: 'Chrome',
+  Safari: 'Safari',
+};
+const SYSTEMS = {
+  Android: 'Android',
+  iPhone: 'iPhone',
+  iPad: 'iPad',
+  Windows: 'Windows',
+  Macintosh: 'macOS',
+  CrOS: 'ChromeOS',
+  Linux: 'Linux',
+};
 
 const match = (names: Record<string, string>, agent: string) =>
   Object.entries(names).find(([word]) => agent.includes(word))?.[1];
@@ -55,11 +82,16 @@ export function SessionTable({ account }: { account?: string }) {
       ),
     },
     { id: 'client', header: t('sessions-client'), cell: (row) => row.client },
-    { id: 'start', header: t('sessions-start'), cell: (row) => <Time value={new Date(row.login_ms)} /> },
+    {
+      id: 'start',
+      header: t('sessions-start'),
+      cell: (row) => <Time value={new Date(row.login_ms)} />,
+    },
     {
       id: 'active',
       header: t('sessions-active'),
-      cell: (row) => (row.current ? t('sessions-now') : <Time relative value={new Date(row.active_ms)} />),
+      cell: (row) =>
+        row.current ? t('sessions-now') : <Time relative value={new Date(row.active_ms)} />,
     },
   ];
   return (
@@ -78,7 +110,9 @@ export function SessionTable({ account }: { account?: string }) {
           return page;
         }}
         rowKey={(row) => row.id}
-        rowName={(row) => `${account ? '' : `${row.address ?? row.username}, `}${program(row)}, ${row.client}`}
+        rowName={(row) =>
+          `${account ? '' : `${row.address ?? row.username}, `}${program(row)}, ${row.client}`
+        }
         columns={columns}
         rowActions={(row) => [
           {
@@ -94,9 +128,20 @@ export function SessionTable({ account }: { account?: string }) {
         bulk={
           account
             ? undefined
-            : [{ label: t('sessions-end'), icon: LogOut, confirm: (rows) => question(rows.length), each: (row) => row.current || end(row) }]
+            : [
+                {
+                  label: t('sessions-end'),
+                  icon: LogOut,
+                  confirm: (rows) => question(rows.length),
+                  each: (row) => row.current || end(row),
+                },
+              ]
         }
-        empty={<Empty icon={MonitorSmartphone} title={t('sessions-empty')}>{t('sessions-empty-help')}</Empty>}
+        empty={
+          <Empty icon={MonitorSmartphone} title={t('sessions-empty')}>
+            {t('sessions-empty-help')}
+          </Empty>
+        }
       />
     </>
   );

@@ -11,7 +11,8 @@ export default function SessionsPanel({ account }: { account: string }) {
   const params = { path: { account } };
   const settings = useGet('/accounts/{account}/sign-in-settings', { params });
   const endOthers = async () => {
-    if (!(await confirm({ title: label, body: t('sessions-end-body'), action: t('sessions-end') }))) return;
+    if (!(await confirm({ title: label, body: t('sessions-end-body'), action: t('sessions-end') })))
+      return;
     const query = { account, others: true };
     const result = await call(api.DELETE('/sessions', { params: { query } }));
     const count = result.unreachable_nodes.length;
@@ -20,7 +21,9 @@ export default function SessionsPanel({ account }: { account: string }) {
   };
   const setSingle = (single_session: boolean) =>
     attempt(async () => {
-      await call(api.PUT('/accounts/{account}/sign-in-settings', { params, body: { single_session } }));
+      await call(
+        api.PUT('/accounts/{account}/sign-in-settings', { params, body: { single_session } }),
+      );
       toast(t('saved'));
     });
   return (
@@ -28,11 +31,20 @@ export default function SessionsPanel({ account }: { account: string }) {
       flush
       title={t('sessions-title')}
       description={t('sessions-help')}
-      actions={<Button icon={LogOut} onPress={endOthers}>{label}</Button>}
+      actions={
+        <Button icon={LogOut} onPress={endOthers}>
+          {label}
+        </Button>
+      }
       footer={
         <Loaded query={settings}>
           {({ single_session }) => (
-            <Switch label={t('sessions-single')} help={t('sessions-single-help')} value={single_session} onChange={(on) => void setSingle(on)} />
+            <Switch
+              label={t('sessions-single')}
+              help={t('sessions-single-help')}
+              value={single_session}
+              onChange={(on) => void setSingle(on)}
+            />
           )}
         </Loaded>
       }

@@ -1,12 +1,35 @@
 import { api, call, type Schemas } from '@/api';
 import { useAccess } from '@/app';
 import { useT } from '@/i18n';
-import { Button, Checkbox, CheckboxGroup, Dialog, Form, Muted, Pre, RadioGroup, Row, Secret, Select, TextField, useForm } from '@/ui';
+import {
+  Button,
+  Checkbox,
+  CheckboxGroup,
+  Dialog,
+  Form,
+  Muted,
+  Pre,
+  RadioGroup,
+  Row,
+  Secret,
+  Select,
+  TextField,
+  useForm,
+} from '@/ui';
 import { useState } from 'react';
 
 type Area = Schemas['TokenArea'];
 
-const AREAS: Area[] = ['accounts', 'aliases', 'domains', 'filter', 'logs', 'mail', 'tickets', 'queue'];
+const AREAS: Area[] = [
+  'accounts',
+  'aliases',
+  'domains',
+  'filter',
+  'logs',
+  'mail',
+  'tickets',
+  'queue',
+];
 const OPERATOR_AREAS: Area[] = ['cluster', 'metrics'];
 const DAY_MS = 86400000;
 
@@ -15,8 +38,17 @@ export function TokenDialog({ onClose }: { onClose: () => void }) {
   const { operator } = useAccess();
   const [secret, setSecret] = useState<string>();
   const form = useForm({
-    initial: { name: '', days: '90', read_only: false, reach: 'some', areas: [] as string[], domain: '' },
-    validate: ({ reach, areas }) => ({ areas: reach === 'some' && areas.length === 0 && t('error-no-areas') }),
+    initial: {
+      name: '',
+      days: '90',
+      read_only: false,
+      reach: 'some',
+      areas: [] as string[],
+      domain: '',
+    },
+    validate: ({ reach, areas }) => ({
+      areas: reach === 'some' && areas.length === 0 && t('error-no-areas'),
+    }),
     submit: ({ name, days, read_only, reach, areas, domain }) => {
       const body = {
         name,
@@ -36,24 +68,59 @@ export function TokenDialog({ onClose }: { onClose: () => void }) {
         <Muted>{t('tokens-usage')}</Muted>
         <Pre>{`curl -H "Authorization: Bearer $TOKEN" ${location.origin}/api/v1/me`}</Pre>
         <Row>
-          <Button variant="primary" onPress={onClose}>{t('done')}</Button>
+          <Button variant="primary" onPress={onClose}>
+            {t('done')}
+          </Button>
         </Row>
       </Dialog>
     );
   }
-  const lifetimes = [7, 30, 90, 365].map((count) => ({ value: `${count}`, label: t('tokens-days', { count }) }));
+  const lifetimes = [7, 30, 90, 365].map((count) => ({
+    value: `${count}`,
+    label: t('tokens-days', { count }),
+  }));
   const areas = [...AREAS, ...(operator ? OPERATOR_AREAS : [])];
   return (
     <Dialog title={t('tokens-create')} onClose={onClose}>
       <Form form={form} submit={t('create')} onCancel={onClose}>
-        <TextField {...form.field('name')} label={t('name')} help={t('tokens-name-help')} autoFocus required />
-        <Select {...form.field('days')} label={t('tokens-expires')} options={[...lifetimes, { value: 'never', label: t('never') }]} />
-        <RadioGroup {...form.field('reach')} label={t('tokens-scope')} options={[{ value: 'all', label: t('tokens-reach-all') }, { value: 'some', label: t('tokens-reach-some') }]} />
+        <TextField
+          {...form.field('name')}
+          label={t('name')}
+          help={t('tokens-name-help')}
+          autoFocus
+          required
+        />
+        <Select
+          {...form.field('days')}
+          label={t('tokens-expires')}
+          options={[...lifetimes, { value: 'never', label: t('never') }]}
+        />
+        <RadioGroup
+          {...form.field('reach')}
+          label={t('tokens-scope')}
+          options={[
+            { value: 'all', label: t('tokens-reach-all') },
+            { value: 'some', label: t('tokens-reach-some') },
+          ]}
+        />
         {form.values.reach === 'some' && (
-          <CheckboxGroup {...form.field('areas')} label={t('tokens-areas')} options={areas.map((value) => ({ value, label: t(`tokens-area-${value}`) }))} />
+          <CheckboxGroup
+            {...form.field('areas')}
+            label={t('tokens-areas')}
+            options={areas.map((value) => ({ value, label: t(`tokens-area-${value}`) }))}
+          />
         )}
-        <Checkbox {...form.field('read_only')} label={t('tokens-read-only')} help={t('tokens-read-only-help')} />
-        <TextField {...form.field('domain')} label={t('tokens-domain')} help={t('tokens-domain-help')} autoComplete="off" />
+        <Checkbox
+          {...form.field('read_only')}
+          label={t('tokens-read-only')}
+          help={t('tokens-read-only-help')}
+        />
+        <TextField
+          {...form.field('domain')}
+          label={t('tokens-domain')}
+          help={t('tokens-domain-help')}
+          autoComplete="off"
+        />
       </Form>
     </Dialog>
   );

@@ -9,8 +9,10 @@ type Token = Schemas['ApiToken'];
 
 function TokenTable({ rows }: { rows: Token[] }) {
   const [t, f] = [useT(), useFormat()];
-  const areas = (row: Token) => (row.areas ? f.list(row.areas.map((area) => t(`tokens-area-${area}`))) : t('tokens-reach-all'));
-  const revoke = ({ id }: Token) => call(api.DELETE('/api-tokens/{id}', { params: { path: { id } } }));
+  const areas = (row: Token) =>
+    row.areas ? f.list(row.areas.map((area) => t(`tokens-area-${area}`))) : t('tokens-reach-all');
+  const revoke = ({ id }: Token) =>
+    call(api.DELETE('/api-tokens/{id}', { params: { path: { id } } }));
   const question = (tokens: Token[]) => ({
     title: t('tokens-revoke-title', { count: tokens.length }),
     body: t('tokens-revoke-body', { names: f.list(tokens.map(({ name }) => name)) }),
@@ -32,8 +34,20 @@ function TokenTable({ rows }: { rows: Token[] }) {
       rowName={(row) => row.name}
       defaultSort={{ sort: 'created', order: 'desc' }}
       columns={[
-        { id: 'name', header: t('name'), sortable: true, value: (row) => row.name, cell: (row) => row.name },
-        { id: 'account', header: t('tokens-account'), sortable: true, value: (row) => row.account, cell: (row) => row.account },
+        {
+          id: 'name',
+          header: t('name'),
+          sortable: true,
+          value: (row) => row.name,
+          cell: (row) => row.name,
+        },
+        {
+          id: 'account',
+          header: t('tokens-account'),
+          sortable: true,
+          value: (row) => row.account,
+          cell: (row) => row.account,
+        },
         {
           id: 'scope',
           header: t('tokens-scope'),
@@ -42,12 +56,26 @@ function TokenTable({ rows }: { rows: Token[] }) {
             <Row>
               {areas(row)}
               {row.read_only && <Badge>{t('tokens-read-only')}</Badge>}
-              {row.domain != null && <Badge tone="info">{row.domain || t('tokens-domain-gone')}</Badge>}
+              {row.domain != null && (
+                <Badge tone="info">{row.domain || t('tokens-domain-gone')}</Badge>
+              )}
             </Row>
           ),
         },
-        { id: 'created', header: t('tokens-created-at'), sortable: true, value: (row) => row.created_ms, cell: (row) => f.date(new Date(row.created_ms)) },
-        { id: 'expires', header: t('tokens-expires'), sortable: true, value: (row) => row.expires_ms ?? Number.MAX_SAFE_INTEGER, cell: expiry },
+        {
+          id: 'created',
+          header: t('tokens-created-at'),
+          sortable: true,
+          value: (row) => row.created_ms,
+          cell: (row) => f.date(new Date(row.created_ms)),
+        },
+        {
+          id: 'expires',
+          header: t('tokens-expires'),
+          sortable: true,
+          value: (row) => row.expires_ms ?? Number.MAX_SAFE_INTEGER,
+          cell: expiry,
+        },
       ]}
       rowActions={(row) => [
         {
@@ -61,8 +89,14 @@ function TokenTable({ rows }: { rows: Token[] }) {
           },
         },
       ]}
-      bulk={[{ label: t('tokens-revoke'), icon: Trash2, danger: true, confirm: question, each: revoke }]}
-      empty={<Empty icon={KeySquare} title={t('tokens-empty')}>{t('tokens-empty-help')}</Empty>}
+      bulk={[
+        { label: t('tokens-revoke'), icon: Trash2, danger: true, confirm: question, each: revoke },
+      ]}
+      empty={
+        <Empty icon={KeySquare} title={t('tokens-empty')}>
+          {t('tokens-empty-help')}
+        </Empty>
+      }
     />
   );
 }
@@ -77,7 +111,11 @@ export default function TokensPanel() {
       <Card
         flush
         description={t('tokens-rights')}
-        actions={<Button variant="primary" icon={Plus} onPress={() => setCreating(true)}>{t('tokens-create')}</Button>}
+        actions={
+          <Button variant="primary" icon={Plus} onPress={() => setCreating(true)}>
+            {t('tokens-create')}
+          </Button>
+        }
       >
         <Loaded query={query}>{({ items }) => <TokenTable rows={items} />}</Loaded>
       </Card>

@@ -18,7 +18,8 @@ export function LinkDialog({ account, onClose }: Props) {
         await call(api.POST('/accounts/{account}/links', { params: { path: { account } }, body }));
         return true;
       } catch (error) {
-        if (needsCode || !(error instanceof ApiError && error.code === 'code-required')) throw error;
+        if (needsCode || !(error instanceof ApiError && error.code === 'code-required'))
+          throw error;
         setNeedsCode(true);
         return false;
       }
@@ -29,10 +30,28 @@ export function LinkDialog({ account, onClose }: Props) {
     <Dialog title={t('links-add')} onClose={onClose}>
       <Muted>{t('links-add-help')}</Muted>
       <Form form={form} submit={t('links-link')} onCancel={onClose}>
-        <TextField {...form.field('username')} label={t('sign-in-username')} autoComplete="off" autoFocus required />
-        <PasswordField {...form.field('password')} label={t('links-password')} autoComplete="off" required />
+        <TextField
+          {...form.field('username')}
+          label={t('sign-in-username')}
+          autoComplete="off"
+          autoFocus
+          required
+        />
+        <PasswordField
+          {...form.field('password')}
+          label={t('links-password')}
+          autoComplete="off"
+          required
+        />
         {needsCode && (
-          <TextField {...form.field('code')} label={t('sign-in-code')} help={t('sign-in-choice-code-help')} autoComplete="one-time-code" autoFocus mono />
+          <TextField
+            {...form.field('code')}
+            label={t('sign-in-code')}
+            help={t('sign-in-choice-code-help')}
+            autoComplete="one-time-code"
+            autoFocus
+            mono
+          />
         )}
       </Form>
     </Dialog>
@@ -43,18 +62,41 @@ export function SharedPasswordDialog({ account, onClose }: Props) {
   const t = useT();
   const form = useForm({
     initial: { current_password: '', password: '', again: '' },
-    validate: (values) => ({ again: values.again !== values.password && t('links-shared-differs') }),
+    validate: (values) => ({
+      again: values.again !== values.password && t('links-shared-differs'),
+    }),
     submit: ({ current_password, password }) =>
-      call(api.PUT('/accounts/{account}/shared-sign-in', { params: { path: { account } }, body: { current_password, password } })),
+      call(
+        api.PUT('/accounts/{account}/shared-sign-in', {
+          params: { path: { account } },
+          body: { current_password, password },
+        }),
+      ),
     success: t('saved'),
     onDone: onClose,
   });
   return (
     <Dialog title={t('links-shared-title')} onClose={onClose}>
       <Form form={form} submit={t('save')} onCancel={onClose}>
-        <PasswordField {...form.field('current_password')} label={t('links-shared-current')} autoComplete="current-password" autoFocus required />
-        <PasswordField {...form.field('password')} label={t('links-shared-password')} autoComplete="new-password" required />
-        <PasswordField {...form.field('again')} label={t('links-shared-again')} autoComplete="new-password" required />
+        <PasswordField
+          {...form.field('current_password')}
+          label={t('links-shared-current')}
+          autoComplete="current-password"
+          autoFocus
+          required
+        />
+        <PasswordField
+          {...form.field('password')}
+          label={t('links-shared-password')}
+          autoComplete="new-password"
+          required
+        />
+        <PasswordField
+          {...form.field('again')}
+          label={t('links-shared-again')}
+          autoComplete="new-password"
+          required
+        />
       </Form>
     </Dialog>
   );

@@ -4,12 +4,14 @@ import { api, ApiError, call, type Schemas } from '@/api';
 import { signOut } from '@/app';
 import { useT } from '@/i18n';
 import { Button, Checkbox, Form, Link, PasswordField, RadioGroup, TextField, useForm } from '@/ui';
-import { lazy, useEffect, useState, type ReactNode } from 'react';
+import { lazy, useEffect, useState, type ComponentType, type ReactNode } from 'react';
 
 export type Status = Schemas['SignInStatus'];
 
-const RequiredPassword = lazy(() => import('@/features/creds/RequiredPassword'));
-const RequiredSecondFactor = lazy(() => import('@/features/creds/RequiredSecondFactor'));
+type Duty = ComponentType<{ account: string; password?: string; onDone: (typed?: string) => void }>;
+const duties = import.meta.glob<{ default: Duty }>('../creds/Required*.tsx');
+const RequiredPassword = lazy(() => duties['../creds/RequiredPassword.tsx']());
+const RequiredSecondFactor = lazy(() => duties['../creds/RequiredSecondFactor.tsx']());
 
 /** Nothing on the screen can be read again before the sign-in is complete. */
 const quiet = { refresh: false };
@@ -168,8 +170,8 @@ export function useSignIn(options: {
     return { name: 'password', content: <PasswordStep name={options.wanted} onStatus={advance} /> };
   }
   const duty = { account: status.username, password: status.direct ? password : undefined };
-  const changed = () => {
-    setPassword(undefined);
+  const changed = (typed?: string) => {
+    setPassword(typed);
     void reread();
   };
   const chosen = (next: Status) => {
@@ -195,5 +197,9 @@ export function useSignIn(options: {
         {t('sign-in-other')}
       </Button>
     );
-  return { name: status.state === 'active' ? 'account-choice-due' : status.state, content, abandon };
+  return {
+    name: status.state === 'active' ? 'account-choice-due' : status.state,
+    content,
+    abandon,
+  };
 }
