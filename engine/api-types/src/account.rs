@@ -95,7 +95,7 @@ pub struct Account {
     pub services: Services,
     /// Whether logins are rejected. Mail is still accepted.
     pub disabled: bool,
-    /// Whether delegates are denied access. Delegation is not implemented yet.
+    /// Whether the account is closed to the delegates whose appointment says so.
     pub locked: bool,
     /// Whether a password is set.
     pub has_password: bool,
@@ -164,7 +164,7 @@ pub struct AccountUpdate {
     pub role: Option<Role>,
     /// Whether logins are rejected.
     pub disabled: Option<bool>,
-    /// Whether delegates are denied access. Delegation is not implemented yet.
+    /// Whether the account is closed to the delegates whose appointment says so.
     pub locked: Option<bool>,
     /// The address of the account that becomes its primary address.
     pub primary: Option<String>,

@@ -20,6 +20,7 @@
 
 #![forbid(unsafe_code)]
 
+mod access;
 mod account;
 mod activity;
 mod alias;
@@ -51,6 +52,10 @@ mod user_rules;
 #[cfg(test)]
 mod tests;
 
+pub use access::{
+    Access, Delegate, DomainAccess, DomainAdministrator, NewDelegate, PermissionChoices, PermissionSettings,
+    Permissions, PermissionsUpdate, Right,
+};
 pub use account::{
     Account, AccountAddress, AccountDetails, AccountUpdate, AddressUpdate, CreatedAccount, CreatedOperator,
     Credentials, MembersUpdate, NamedQuota, NewAccount, NewOperator, NewPassword, Quota, Role, Services,

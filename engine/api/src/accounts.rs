@@ -9,7 +9,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_api_types as wire;
 use estafette_directory::{
-    Account, AccountChange, AccountInfo, Change, Directory, NewAccount, Page, Refusal, Reply,
+    Account, AccountChange, AccountInfo, Change, Directory, NewAccount, Page, Refusal, Reply, Right,
 };
 use estafette_mailbox::{AccountRef, Action};
 use estafette_mailstore::Usage;
@@ -76,17 +76,18 @@ pub(super) async fn list(
     caller: Caller,
     QueryParams(params): QueryParams<wire::ListQuery>,
 ) -> Result<Json<wire::Page<wire::AccountDetails>>, ApiError> {
-    let page = {
+    let mut page = {
         let directory = api.directory();
         let after = extract::after(&params).map(AccountId);
         match &params.domain {
             Some(name) => {
-                let domain = caller.domain(&directory, name)?.id;
+                let domain = caller.domain_for(&directory, name, Right::Accounts)?.id;
                 directory.account_list(domain, &params.search, after, extract::page_limit(&params))
             }
             None => all_accounts(&directory, caller, &params),
         }
     };
+    page.items.iter_mut().for_each(|info| caller.redact(&api.directory(), info));
     let items = with_usage(&api, page.items).await;
     let next = items.last().filter(|_| page.more).map(|last| last.account.id.to_string());
     Ok(Json(wire::Page::with_next(items, next)))
@@ -100,7 +101,7 @@ fn all_accounts(directory: &Directory, caller: Caller, params: &wire::ListQuery)
     let visible = |account: &Account| {
         operator
             || caller.own() == Some(account.id)
-            || account.domain.is_some_and(|domain| caller.administers(directory, domain))
+            || account.domain.is_some_and(|domain| caller.has_right(directory, domain, Right::Accounts))
     };
     let after = extract::after(params).map_or(0, |after| after.saturating_add(1));
     let found = directory.all_accounts().filter(|account| account.id.0 >= after);
@@ -143,8 +144,7 @@ pub(super) async fn create(
     let address = extract::address("address", &input.address)?;
     let (domain, shard) = {
         let directory = api.directory();
-        caller.require_administrator(&directory)?;
-        let domain = caller.domain(&directory, address.domain.as_str())?;
+        let domain = caller.domain_for(&directory, address.domain.as_str(), Right::Accounts)?;
         (domain, directory.emptiest_shard().ok_or(ApiError::NotReady)?)
     };
     let names = Names { username: None, prefix: Some(&domain.prefix), addresses: vec![address.to_string()] };

@@ -7,7 +7,7 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_api_types as wire;
-use estafette_directory::{AliasId, AliasOptions, Change, Directory, NewAlias, Refusal, Reply};
+use estafette_directory::{AliasId, AliasOptions, Change, Directory, NewAlias, Refusal, Reply, Right};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
@@ -34,7 +34,7 @@ pub(super) async fn list(
         return Err(ApiError::field("domain", "this parameter is required"));
     };
     let directory = api.directory();
-    let domain = caller.domain(&directory, name)?.id;
+    let domain = caller.domain_for(&directory, name, Right::Aliases)?.id;
     let page = directory.alias_list(
         domain,
         &params.search,
@@ -76,7 +76,7 @@ pub(super) async fn create(
     let new = {
         let directory = api.directory();
         NewAlias {
-            domain: caller.domain(&directory, address.domain.as_str())?.id,
+            domain: caller.domain_for(&directory, address.domain.as_str(), Right::Aliases)?.id,
             local: address.local,
             destinations: extract::destinations(&directory, &input.destinations)?,
             options: AliasOptions {

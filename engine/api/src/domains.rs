@@ -10,7 +10,7 @@ use axum::http::StatusCode;
 use estafette_api_types as wire;
 use estafette_directory::{
     Administrator, CatchAll, Change, DEFAULT_ADDRESSES, Directory, DomainChange, DomainInfo, HostedDomain,
-    NewAccount, NewDomain, PAGE_MAX, Page, PlanSource, Refusal, Reply,
+    NewAccount, NewDomain, PAGE_MAX, Page, PlanSource, Refusal, Reply, Right,
 };
 use estafette_types::{Address, Domain, DomainId, LocalPart, ShardId};
 use utoipa_axum::router::OpenApiRouter;
@@ -40,7 +40,7 @@ pub(super) async fn list(
     QueryParams(params): QueryParams<wire::ListQuery>,
 ) -> Result<Json<wire::Page<wire::Domain>>, ApiError> {
     let directory = api.directory();
-    caller.require_administrator(&directory)?;
+    caller.require_staff(&directory)?;
     let after = extract::after(&params).map(DomainId);
     let page = if caller.is_operator(&directory) {
         directory.domain_list(&params.search, after, extract::page_limit(&params))
@@ -58,11 +58,11 @@ fn own_domains(
     params: &wire::ListQuery,
     mut after: Option<DomainId>,
 ) -> Page<DomainInfo> {
-    let mut items = Vec::new();
+    let (mut items, own) = (Vec::new(), caller.domains_with(directory, None).unwrap_or_default());
     loop {
         let page = directory.domain_list(&params.search, after, PAGE_MAX);
         after = page.items.last().map(|last| DomainId(last.id));
-        items.extend(page.items.into_iter().filter(|item| caller.administers(directory, DomainId(item.id))));
+        items.extend(page.items.into_iter().filter(|item| own.contains(&DomainId(item.id))));
         if !page.more || items.len() > extract::page_limit(params) {
             let more = items.len() > extract::page_limit(params);
             items.truncate(extract::page_limit(params));
@@ -99,7 +99,7 @@ pub(super) async fn show(
     PathParams(name): PathParams<String>,
 ) -> Result<Json<wire::DomainDetails>, ApiError> {
     let directory = api.directory();
-    let domain = caller.domain(&directory, &name)?.id;
+    let domain = caller.domain_any(&directory, &name)?.id;
     details(&directory, domain).map(Json)
 }
 
@@ -127,7 +127,6 @@ async fn new_administrator(
     new: wire::NewAdministrator,
     shard: ShardId,
 ) -> Result<(Administrator, Option<String>), ApiError> {
-    caller.require_operator(&api.directory())?;
     caller.may_give_role(new.role == wire::Role::Operator)?;
     let local = extract::local_part("new_administrator.local", &new.local)?;
     if estafette_types::Address::parse(&new.local).is_ok_and(|address| address.domain != *domain) {
@@ -163,6 +162,9 @@ pub(super) async fn create(
         let directory = api.directory();
         caller.require_administrator(&directory)?;
         let plan_source = plan_source(&directory, caller, &input)?;
+        if matches!(plan_source, PlanSource::Plan(_)) {
+            caller.require_operator(&directory)?;
+        }
         (plan_source, directory.emptiest_shard().ok_or(ApiError::NotReady)?)
     };
     let (administrator, password) = match &input.administrator {
@@ -309,7 +311,7 @@ fn catch_all(
     to: &str,
 ) -> Result<CatchAll, ApiError> {
     let alias = Address::parse(to).ok().and_then(|address| directory.alias_at(&address));
-    let account = caller.account(directory, to);
+    let account = caller.account_for(directory, to, Right::Aliases);
     match (account, alias.filter(|alias| alias.domain == domain)) {
         (Ok(account), _) => Ok(CatchAll::Account(account.id)),
         (Err(_), Some(alias)) => Ok(CatchAll::Alias(alias.id)),
@@ -332,7 +334,7 @@ pub(super) async fn set_catch_all(
 ) -> Result<Json<wire::DomainDetails>, ApiError> {
     let (domain, to) = {
         let directory = api.directory();
-        let domain = caller.domain(&directory, &name)?.id;
+        let domain = caller.domain_for(&directory, &name, Right::Aliases)?.id;
         (domain, catch_all(&directory, caller, domain, &input.to)?)
     };
     api.peers.change(caller.actor, caller.origin, Change::SetCatchAll { domain, to: Some(to) }).await?;
@@ -350,7 +352,7 @@ pub(super) async fn remove_catch_all(
     caller: Caller,
     PathParams(name): PathParams<String>,
 ) -> Result<Json<wire::DomainDetails>, ApiError> {
-    let domain = caller.domain(&api.directory(), &name)?.id;
+    let domain = caller.domain_for(&api.directory(), &name, Right::Aliases)?.id;
     api.peers.change(caller.actor, caller.origin, Change::SetCatchAll { domain, to: None }).await?;
     details(&api.directory(), domain).map(Json)
 }

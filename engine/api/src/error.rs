@@ -11,8 +11,8 @@ use axum::response::{IntoResponse, Response};
 use estafette_api_types as wire;
 use estafette_api_types::batch::BatchError;
 use estafette_cluster::Error as ClusterError;
-use estafette_directory::Refusal;
 use estafette_directory::password::{HashError, PasswordProblem};
+use estafette_directory::{Denial, Refusal};
 use estafette_mailbox::{NameError, Refusal as MailRefusal};
 use estafette_mailstore::Error as StoreError;
 use estafette_peers::Error as PeersError;
@@ -282,7 +282,9 @@ fn store_status(error: &StoreError) -> (StatusCode, &'static str) {
 
 fn refusal_status(refusal: &Refusal) -> StatusCode {
     match refusal {
-        Refusal::NotAllowed => StatusCode::FORBIDDEN,
+        Refusal::NotAllowed | Refusal::Denied(Denial::Closed | Denial::NotPermitted(_)) => {
+            StatusCode::FORBIDDEN
+        }
         Refusal::UnknownAddress { .. } => StatusCode::NOT_FOUND,
         refusal if refusal.is_unknown() => StatusCode::NOT_FOUND,
         Refusal::NameTaken { .. }

@@ -9,7 +9,7 @@ use axum::body::Bytes;
 use axum::extract::State;
 use estafette_antispam::ScanInput;
 use estafette_api_types as wire;
-use estafette_directory::{Change, FilterChange, FilterPolicy, FilterScope};
+use estafette_directory::{Change, FilterChange, FilterPolicy, FilterScope, Permission, Right};
 use estafette_filter::stages;
 use estafette_filter::state::{Event, Scope};
 use estafette_filter::verdict::{DENYLIST, LEVEL, THRESHOLD, decide};
@@ -112,7 +112,7 @@ pub(super) async fn show(
     State(api): State<Api>,
     caller: Caller,
 ) -> Result<Json<wire::FilterPolicy>, ApiError> {
-    caller.require_administrator(&api.directory())?;
+    caller.require_right(&api.directory(), Right::Filter)?;
     Ok(Json(policy(&api, FilterScope::Cluster)))
 }
 
@@ -141,7 +141,7 @@ pub(super) async fn show_domain(
     caller: Caller,
     PathParams(name): PathParams<String>,
 ) -> Result<Json<wire::FilterPolicy>, ApiError> {
-    let domain = caller.domain(&api.directory(), &name)?.id;
+    let domain = caller.domain_for(&api.directory(), &name, Right::Filter)?.id;
     Ok(Json(policy(&api, FilterScope::Domain(domain))))
 }
 
@@ -158,7 +158,7 @@ pub(super) async fn change_domain(
     PathParams(name): PathParams<String>,
     JsonBody(input): JsonBody<wire::FilterPolicyUpdate>,
 ) -> Result<Json<wire::FilterPolicy>, ApiError> {
-    let domain = caller.domain(&api.directory(), &name)?.id;
+    let domain = caller.domain_for(&api.directory(), &name, Right::Filter)?.id;
     set(&api, caller, FilterScope::Domain(domain), input).await
 }
 
@@ -173,7 +173,7 @@ pub(super) async fn show_account(
     caller: Caller,
     PathParams(name): PathParams<String>,
 ) -> Result<Json<wire::FilterPolicy>, ApiError> {
-    let account = caller.account(&api.directory(), &name)?.id;
+    let account = caller.account_for(&api.directory(), &name, Right::Filter)?.id;
     Ok(Json(policy(&api, FilterScope::Account(account))))
 }
 
@@ -190,7 +190,7 @@ pub(super) async fn change_account(
     PathParams(name): PathParams<String>,
     JsonBody(input): JsonBody<wire::FilterPolicyUpdate>,
 ) -> Result<Json<wire::FilterPolicy>, ApiError> {
-    let account = caller.account(&api.directory(), &name)?.id;
+    let account = caller.account_for(&api.directory(), &name, Right::Filter)?.id;
     set(&api, caller, FilterScope::Account(account), input).await
 }
 
@@ -206,7 +206,8 @@ pub(super) async fn reset_account_training(
     caller: Caller,
     PathParams(name): PathParams<String>,
 ) -> Result<Json<wire::Empty>, ApiError> {
-    let account = caller.account(&api.directory(), &name)?.id;
+    let account = caller.account_for(&api.directory(), &name, Right::Filter)?.id;
+    caller.permit(&api.directory(), account, Permission::ChangeFilter)?;
     api.antispam.publish(Event::Reset(Scope::Account(account.0)));
     Ok(Json(wire::Empty {}))
 }
@@ -240,8 +241,12 @@ pub(super) async fn explain(
 ) -> Result<Json<wire::Explanation>, ApiError> {
     let domain = {
         let directory = api.directory();
-        caller.require_administrator(&directory)?;
-        let domain = params.domain.as_deref().map(|name| caller.domain(&directory, name)).transpose()?;
+        caller.require_right(&directory, Right::Filter)?;
+        let domain = params
+            .domain
+            .as_deref()
+            .map(|name| caller.domain_for(&directory, name, Right::Filter))
+            .transpose()?;
         domain.map(|domain| domain.id)
     };
     let arrival = ScanInput {

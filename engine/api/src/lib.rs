@@ -21,6 +21,7 @@
 
 #![forbid(unsafe_code)]
 
+mod access;
 mod accounts;
 mod activity;
 mod addresses;
@@ -178,6 +179,7 @@ pub(crate) struct Shared {
     /// Limits the rendering of CAPTCHAs.
     captcha_rendering: Semaphore,
     attempts: release::Attempts,
+    recent_activity: audit::Recent,
 }
 
 impl std::ops::Deref for Api {
@@ -213,13 +215,17 @@ pub(crate) fn router(services: Arc<Services>, access: Access) -> Router {
         import_budget: Semaphore::new(IMPORT_BUDGET_KIB),
         captcha_rendering: Semaphore::new(1),
         attempts: release::Attempts::default(),
+        recent_activity: audit::Recent::default(),
     }));
     let Routes { directory, mailbox, node, root, .. } = ROUTES.clone();
     let mailbox = mailbox
         .route_layer(middleware::from_fn_with_state(api.clone(), proxy::to_shard_host))
         .route_layer(DefaultBodyLimit::max(FILE_MAX_BYTES));
-    let consistent =
-        directory.merge(mailbox).route_layer(middleware::from_fn_with_state(api.clone(), read_barrier));
+    let audited =
+        |routes: Router<Api>| routes.route_layer(middleware::from_fn_with_state(api.clone(), audit::record));
+    let node = audited(node);
+    let consistent = audited(directory.merge(mailbox))
+        .route_layer(middleware::from_fn_with_state(api.clone(), read_barrier));
     root.nest(wire::BASE_PATH, consistent.merge(node))
         .fallback(pages::serve)
         .method_not_allowed_fallback(async || ApiError::NoSuchMethod)
@@ -261,6 +267,7 @@ static ROUTES: LazyLock<Routes> = LazyLock::new(|| {
 /// The endpoints that wait for a read barrier on the directory.
 fn directory_paths() -> OpenApiRouter<Api> {
     OpenApiRouter::new()
+        .merge(access::routes())
         .merge(accounts::routes())
         .merge(addresses::routes())
         .merge(aliases::routes())

@@ -10,6 +10,7 @@ use axum::extract::State;
 use estafette_api_types as wire;
 use estafette_auth::{Block, SITE_PREFIX_BITS, Subject};
 use estafette_directory::Directory;
+use estafette_directory::Right;
 use estafette_types::{AccountId, client_network};
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -30,7 +31,7 @@ fn conditions(
     query: &wire::LoginBlockQuery,
 ) -> Result<(Option<IpAddr>, Option<AccountId>), ApiError> {
     let directory = api.directory();
-    caller.require_administrator(&directory)?;
+    caller.require_right(&directory, Right::Accounts)?;
     let account =
         query.account.as_deref().map(|name| caller.managed_account(&directory, name)).transpose()?;
     let parse = |text: &str| {

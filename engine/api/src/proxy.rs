@@ -90,7 +90,8 @@ pub(super) async fn to_shard_host(
     next: Next,
 ) -> Result<Response, ApiError> {
     let name = names.get("account").map(String::as_str).unwrap_or_default();
-    let account = caller.account(&api.directory(), name)?.id;
+    // The handler checks for the right that it needs.
+    let account = caller.account_for(&api.directory(), name, Right::Quarantine)?.id;
     match remote_location(&api, account) {
         Some(at) => {
             let (head, body) = request.into_parts();

@@ -3,12 +3,13 @@
 
 use super::caller::Caller;
 use super::extract::PathParams;
-use super::mailboxes::locate_named;
+use super::mailboxes::locate;
 use super::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use estafette_antispam::Report;
 use estafette_api_types as wire;
+use estafette_directory::Right;
 use estafette_filter::Message;
 use estafette_mailbox::{AccountRef, Action, MailboxName, MailboxRef, MessageRow, Response, read};
 use estafette_msglog::{Event, QueueId, Record, Status};
@@ -26,6 +27,11 @@ const NEAR_MS: u64 = 3600 * 1000;
 
 pub(super) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new().routes(routes!(list)).routes(routes!(release))
+}
+
+async fn locate_quarantine(api: &Api, caller: Caller, name: &str) -> Result<AccountRef, ApiError> {
+    let account = caller.account_for(&api.directory(), name, Right::Quarantine)?.id;
+    locate(api, account).await
 }
 
 fn mailbox(api: &Api, at: AccountRef, name: &MailboxName) -> Result<Option<MailboxRef>, ApiError> {
@@ -74,7 +80,7 @@ pub(super) async fn list(
     caller: Caller,
     PathParams(name): PathParams<String>,
 ) -> Result<Json<wire::Page<wire::QuarantinedMessage>>, ApiError> {
-    let at = locate_named(&api, caller, &name).await?;
+    let at = locate_quarantine(&api, caller, &name).await?;
     let Some(quarantine) = mailbox(&api, at, &MailboxName::quarantine())? else {
         return Ok(Json(wire::Page::complete(Vec::new())));
     };
@@ -112,7 +118,7 @@ pub(super) async fn release(
     caller: Caller,
     PathParams((name, id)): PathParams<(String, u32)>,
 ) -> Result<Json<wire::Empty>, ApiError> {
-    let at = locate_named(&api, caller, &name).await?;
+    let at = locate_quarantine(&api, caller, &name).await?;
     let (inbox, released) = release_one(&api, at, Uid::new(id).ok_or(ApiError::UnknownMessage)?).await?;
     let services = std::sync::Arc::clone(&api.services);
     let learned =

@@ -266,7 +266,7 @@ pub(super) async fn show(
     let account = caller.account(&api.directory(), &name)?.id;
     let mut sender = sender(&api, account)?;
     // A hijacker has the owner's password, and could tune the spam until it passes.
-    if caller.require_administrator(&api.directory()).is_err() {
+    if caller.own() == Some(account) && caller.require_administrator(&api.directory()).is_err() {
         (sender.hour.spam_recipients, sender.day.spam_recipients, sender.busiest_day) = (0, 0, 0);
         sender.hold.iter_mut().for_each(|hold| hold.reason.clear());
     }

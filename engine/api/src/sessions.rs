@@ -14,7 +14,7 @@ use axum::extract::State;
 use bytes::Bytes;
 use estafette_api_types as wire;
 use estafette_auth::{SessionInfo, Stage, WEB_LISTENER, WebSession};
-use estafette_directory::{Directory, PAGE_MAX};
+use estafette_directory::{Directory, PAGE_MAX, Right};
 use estafette_mesh::BoxFuture;
 use estafette_peers::{RequestHandler, Service};
 use estafette_raft::{Channel, NodeId};
@@ -93,7 +93,11 @@ fn conditions(api: &Api, caller: Caller, query: &wire::EndSessionsQuery) -> Resu
     let directory = api.directory();
     let account =
         query.account.as_deref().map(|name| caller.managed_account(&directory, name)).transpose()?;
-    let domain = query.domain.as_deref().map(|name| caller.domain(&directory, name)).transpose()?;
+    let domain = query
+        .domain
+        .as_deref()
+        .map(|name| caller.domain_for(&directory, name, Right::Accounts))
+        .transpose()?;
     let client = query.client.as_deref().map(Network::parse).transpose();
     Ok(Conditions {
         account,

@@ -8,6 +8,7 @@ use axum::Json;
 use axum::extract::State;
 use estafette_api_types::{self as wire, StatisticsGrouping};
 use estafette_directory::Directory;
+use estafette_directory::Right;
 use estafette_msglog::{Counters, CountersQuery, DAY_MS, Grouping, Party, Total, Viewer, day_of};
 use estafette_storage::now_ms;
 use estafette_types::AccountId;
@@ -78,15 +79,15 @@ fn parties(
     let of_domain = |domain| Party { domain: Some(domain), account: None };
     let of_account =
         |id: AccountId| Party { domain: directory.account(id).and_then(|one| one.domain), account: Some(id) };
-    Ok(match (&params.account, &params.domain, viewer(directory, caller)) {
+    Ok(match (&params.account, &params.domain, viewer(directory, caller)?) {
         (Some(_), Some(_), _) => {
             return Err(ApiError::field("domain", "name an account or a domain, not both"));
         }
-        (Some(name), None, _) => vec![of_account(caller.account(directory, name)?.id)],
-        (None, Some(name), _) => vec![of_domain(caller.domain(directory, name)?.id)],
+        (Some(name), None, _) => vec![of_account(caller.account_for(directory, name, Right::Log)?.id)],
+        (None, Some(name), _) => vec![of_domain(caller.domain_for(directory, name, Right::Log)?.id)],
         (None, None, Viewer::Operator) => vec![Party::default()],
-        (None, None, Viewer::Account(account, domains)) if domains.is_empty() => vec![of_account(account)],
-        (None, None, Viewer::Account(_, domains)) => domains.into_iter().map(of_domain).collect(),
+        (None, None, Viewer::Account(account, domains, _)) if domains.is_empty() => vec![of_account(account)],
+        (None, None, Viewer::Account(_, domains, _)) => domains.into_iter().map(of_domain).collect(),
     })
 }
 

@@ -7,6 +7,7 @@ use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
+use estafette_directory::Right;
 use estafette_filter::stages::is_stage;
 use estafette_mailstore::{Gathered, TracePage};
 use estafette_msglog::{Filter, Position, QueueId, Scope, Search, Viewer};
@@ -77,17 +78,29 @@ fn search_of(api: &Api, caller: Caller, params: &wire::TraceQuery) -> Result<Sea
         account: params
             .account
             .as_ref()
-            .map(|name| caller.account(&directory, name))
+            .map(|name| caller.account_for(&directory, name, Right::Log))
             .transpose()?
             .map(|one| one.id),
         domain: params
             .domain
             .as_ref()
-            .map(|name| caller.domain(&directory, name))
+            .map(|name| caller.domain_for(&directory, name, Right::Log))
             .transpose()?
             .map(|one| one.id),
     };
-    let viewer = viewer(&directory, caller);
+    let viewer = viewer(&directory, caller)?;
+    // The right to open an account includes its part of the log.
+    let viewer = match (viewer, filter.account) {
+        (Viewer::Account(_, domains, _), Some(account))
+            if directory
+                .account(account)
+                .and_then(|one| one.domain)
+                .is_none_or(|home| !domains.contains(&home)) =>
+        {
+            Viewer::Account(account, Vec::new(), Vec::new())
+        }
+        (viewer, _) => viewer,
+    };
     let scopes = match (&viewer, filter.account, filter.domain) {
         (Viewer::Operator, ..) if !filter.message_id.is_empty() => {
             vec![Scope::of_message_id(&filter.message_id)]
@@ -95,7 +108,7 @@ fn search_of(api: &Api, caller: Caller, params: &wire::TraceQuery) -> Result<Sea
         (_, Some(account), _) => vec![Scope::Account(account)],
         (_, None, Some(domain)) => vec![Scope::Domain(domain)],
         (Viewer::Operator, None, None) => vec![Scope::All],
-        (Viewer::Account(account, domains), None, None) => {
+        (Viewer::Account(account, domains, _), None, None) => {
             domains.iter().copied().map(Scope::Domain).chain([Scope::Account(*account)]).collect()
         }
     };

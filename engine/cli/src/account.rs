@@ -71,10 +71,17 @@ pub enum AccountCommand {
     Disable(AccountArgument),
     /// Allow logins again
     Enable(AccountArgument),
-    /// Deny access to delegates (no effect until delegation is implemented)
+    /// Close the account to the delegates whose appointment says so
     Lock(AccountArgument),
     /// Allow access to delegates again
     Unlock(AccountArgument),
+    /// Show or change what the owner may do; omitted options are unchanged
+    Permissions {
+        #[command(flatten)]
+        account: AccountArgument,
+        #[command(flatten)]
+        options: crate::access::PermissionOptions,
+    },
     /// Manage the addresses of an account
     #[command(subcommand)]
     Address(AddressCommand),
@@ -230,7 +237,10 @@ impl AccountCommand {
                 &client.list("/accounts", wire::ListQuery { domain, search, ..Default::default() }).await?,
                 &COLUMNS,
             ),
-            AccountCommand::Show(one) => context.output.fields(&client.get(&one.path()).await?, &FIELDS),
+            AccountCommand::Show(one) => crate::access::show_account(context, client, &one).await,
+            AccountCommand::Permissions { account, options } => {
+                options.run(context, client, &account.path()).await
+            }
             AccountCommand::Change(change) => change.run(context, client).await,
             AccountCommand::Delete { account, confirm } => delete(context, client, &account, confirm).await,
             AccountCommand::Password { account, stdin, none } => {

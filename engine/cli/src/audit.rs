@@ -1,19 +1,43 @@
-//! `estafette audit`: shows the audit log.
+//! `estafette audit`: shows or exports the audit log.
 
-use crate::client::{PAGE, with_query};
-use crate::output::{Column, optional, timestamp};
+use crate::client::{PAGE, escape, with_query};
+use crate::output::{Column, timestamp};
 use crate::{CliError, Context};
 use clap::Args;
 use estafette_api_types as wire;
 
 #[derive(Args, Debug)]
 pub struct AuditArguments {
-    /// Show only the changes in this domain
+    /// Show only the entries of this domain and its subdomains
     #[arg(long)]
     domain: Option<String>,
+    /// Show what others changed or opened in this account
+    #[arg(long, conflicts_with_all = ["domain", "csv"])]
+    account: Option<String>,
+    /// Show only the entries of this author: a username, an address, console or system
+    #[arg(long)]
+    actor: Option<String>,
+    /// Show only the entries whose object contains this text, or is the account with this address
+    #[arg(long)]
+    object: Option<String>,
+    /// Show only this action, such as account.password, or a group of actions, such as account
+    #[arg(long)]
+    action: Option<String>,
+    /// Show only the entries that contain this text in a name, an address or a value
+    #[arg(long)]
+    search: Option<String>,
+    /// Omit earlier entries: a date, a time in UTC, or an age such as 2h
+    #[arg(long, value_name = "TIME", value_parser = crate::trace::time_ms)]
+    since: Option<u64>,
+    /// Omit entries from this time on
+    #[arg(long, value_name = "TIME", value_parser = crate::trace::time_ms)]
+    before: Option<u64>,
     /// The maximum number of entries, newest first
     #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
     limit: u64,
+    /// Print all matching entries as CSV
+    #[arg(long, conflicts_with = "limit")]
+    csv: bool,
 }
 
 const COLUMNS: [Column<wire::AuditEntry>; 6] = [
@@ -22,34 +46,37 @@ const COLUMNS: [Column<wire::AuditEntry>; 6] = [
     ("FROM", |v| v.origin.clone()),
     ("ACTION", |v| v.action.clone()),
     ("OBJECT", |v| v.object.clone()),
-    ("CHANGES", changes),
+    ("CHANGES", wire::AuditEntry::changes),
 ];
-
-fn changes(entry: &wire::AuditEntry) -> String {
-    let change = |field: &wire::AuditField| {
-        let (name, after) = (&field.name, optional(field.after.as_ref()));
-        match field.before.as_deref() {
-            None | Some("") => format!("{name}: {after}"),
-            Some(before) => format!("{name}: {before} → {after}"),
-        }
-    };
-    entry.fields.iter().map(change).collect::<Vec<_>>().join("; ")
-}
 
 impl AuditArguments {
     pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
         let mut client = context.client().await?;
+        let mut query = wire::AuditQuery {
+            domain: self.domain,
+            actor: self.actor.unwrap_or_default(),
+            object: self.object.unwrap_or_default(),
+            action: self.action.unwrap_or_default(),
+            search: self.search.unwrap_or_default(),
+            from_ms: self.since.unwrap_or(0),
+            before_ms: self.before,
+            ..Default::default()
+        };
+        if self.csv {
+            let csv = client.get_bytes(&with_query("/audit/export", &query)?).await?;
+            return Ok(std::io::Write::write_all(&mut std::io::stdout(), &csv)?);
+        }
+        let path = self
+            .account
+            .map_or_else(|| "/audit".to_owned(), |name| format!("/accounts/{}/history", escape(&name)));
         let limit = usize::try_from(self.limit).unwrap_or(usize::MAX);
-        let mut query = wire::AuditQuery { domain: self.domain, ..Default::default() };
         let mut items: Vec<wire::AuditEntry> = Vec::new();
         while items.len() < limit {
             query.limit = Some(PAGE.min(limit - items.len()));
-            query.before_ms = items.last().map(|last| last.time_ms);
-            query.before_sequence = items.last().map(|last| last.sequence);
-            let page: wire::Page<wire::AuditEntry> = client.get(&with_query("/audit", &query)?).await?;
-            let is_last = page.items.is_empty() || !page.more;
+            let page: wire::Page<wire::AuditEntry> = client.get(&with_query(&path, &query)?).await?;
             items.extend(page.items);
-            if is_last {
+            query.after = page.next;
+            if query.after.is_none() {
                 break;
             }
         }

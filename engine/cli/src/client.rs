@@ -111,6 +111,22 @@ impl Client {
         content_type: &str,
         body: Bytes,
     ) -> Result<T, CliError> {
+        let bytes = self.exchange(method, path, content_type, body).await?;
+        serde_json::from_slice(&bytes).map_err(|_| CliError::InvalidResponse)
+    }
+
+    /// Fetches a response that is not JSON.
+    pub(crate) async fn get_bytes(&mut self, path: &str) -> Result<Bytes, CliError> {
+        self.exchange(Method::GET, path, JSON, Bytes::new()).await
+    }
+
+    async fn exchange(
+        &mut self,
+        method: Method,
+        path: &str,
+        content_type: &str,
+        body: Bytes,
+    ) -> Result<Bytes, CliError> {
         if self.sender.is_closed() {
             self.sender = Self::open(&self.data).await?;
         }
@@ -132,7 +148,7 @@ impl Client {
         });
         let bytes = collected?.to_bytes();
         if status.is_success() {
-            return serde_json::from_slice(&bytes).map_err(|_| CliError::InvalidResponse);
+            return Ok(bytes);
         }
         let wire::ErrorBody { code, message, .. } = serde_json::from_slice(&bytes)
             .unwrap_or_else(|_| wire::ErrorBody::new(status.as_str(), status.to_string()));

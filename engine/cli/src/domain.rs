@@ -54,6 +54,19 @@ pub enum DomainCommand {
     ///
     /// The limits apply to all accounts of the domain together. Omitted options are unchanged.
     Sending(Box<crate::sending::DomainSending>),
+    /// Manage the accounts that have all rights in a domain
+    #[command(subcommand)]
+    Administrator(crate::access::AdministratorCommand),
+    /// Manage the accounts that have some rights in a domain
+    #[command(subcommand)]
+    Delegate(crate::access::DelegateCommand),
+    /// Show or change what owners may do by default; omitted options are unchanged
+    Permissions {
+        /// The name of the domain
+        name: String,
+        #[command(flatten)]
+        options: crate::access::PermissionOptions,
+    },
     /// Manage domain aliases
     #[command(subcommand)]
     Alias(DomainAliasCommand),
@@ -204,6 +217,11 @@ impl DomainCommand {
         let alias_path = |name: &str, alias: &str| format!("{}/aliases/{}", path(name), escape(alias));
         let (details, sentence): (wire::DomainDetails, String) = match self {
             DomainCommand::Create(create) => return create.run(context, &mut client).await,
+            DomainCommand::Administrator(command) => return command.run(context, &mut client).await,
+            DomainCommand::Delegate(command) => return command.run(context, &mut client).await,
+            DomainCommand::Permissions { name, options } => {
+                return options.run(context, &mut client, &format!("/domains/{}", escape(&name))).await;
+            }
             DomainCommand::Dkim(command) => return command.run(context, &mut client).await,
             DomainCommand::Sending(sending) => return sending.run(context, &mut client).await,
             DomainCommand::Dns(dns) => return dns.run(context, &mut client).await,

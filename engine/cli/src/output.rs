@@ -50,11 +50,19 @@ impl Output {
 
     /// Prints one line for each field that is not empty, or a JSON object.
     pub(crate) fn fields<T: Serialize>(self, value: &T, fields: &[Column<T>]) -> Result<(), CliError> {
+        self.cells(value, fields.iter().map(|(name, cell)| (*name, cell(value))))
+    }
+
+    /// [`Output::fields`] with the names and texts given.
+    pub(crate) fn cells(
+        self,
+        value: &impl Serialize,
+        cells: impl Iterator<Item = (&'static str, String)>,
+    ) -> Result<(), CliError> {
         if self.json {
             return print_json(value);
         }
-        let cells =
-            fields.iter().map(|(name, cell)| (*name, cell(value))).filter(|(_, text)| !text.is_empty());
+        let cells = cells.filter(|(_, text)| !text.is_empty());
         print_lines(&table(cells.map(|(name, text)| vec![name.to_owned(), sanitize(&text)])))
     }
 

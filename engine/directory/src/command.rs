@@ -4,6 +4,7 @@
 //! Changing an existing variant needs a new encoding version, and the old version must stay
 //! readable.
 
+use crate::access::AccessChange;
 use crate::certificates::CertificateChange;
 use crate::cluster::{AuthorityKey, Migration, NodeState};
 use crate::credentials::CredentialChange;
@@ -410,6 +411,8 @@ pub enum Change {
         /// The change.
         change: SignInChange,
     },
+    /// Changes administrators, delegates or permissions.
+    Access(AccessChange),
 }
 
 /// The arguments of [`Change::InitCluster`].
@@ -599,6 +602,7 @@ impl Change {
             Change::Certificate(change) => change.code(),
             Change::Credential(change) => change.code(),
             Change::Hosting(change) => change.code(),
+            Change::Access(change) => change.code(),
             Change::CreatePlan(_) => "plan.create",
             Change::ChangePlan { .. } => "plan.change",
             Change::DeletePlan { .. } => "plan.delete",

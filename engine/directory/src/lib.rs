@@ -26,8 +26,10 @@
 //! ```
 #![forbid(unsafe_code)]
 
+mod access;
 mod audit;
 mod certificates;
+mod closed;
 mod cluster;
 mod command;
 mod credentials;
@@ -59,7 +61,11 @@ mod view;
 #[cfg(test)]
 mod tests;
 
-pub use audit::{AUDIT_PAGE_MAX, AuditEntry, AuditField, AuditQuery, audit};
+pub use access::{
+    AccessChange, Activity, Delegation, Denial, OWN_ALIASES_MAX, Permission, PermissionChoices,
+    PermissionScope, Permissions, Right, STAFF_MAX,
+};
+pub use audit::{AUDIT_PAGE_MAX, AuditEntry, AuditField, AuditPage, AuditQuery, AuditScope, audit};
 pub use certificates::{
     CertificateChange, CertifiedHost, IssuanceCause, IssuanceFailure, NodeNames, SecretText,
     StoredCertificate,

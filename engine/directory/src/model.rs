@@ -230,7 +230,7 @@ pub struct Account {
     pub services: Services,
     /// Whether login is refused. Mail is still accepted.
     pub disabled: bool,
-    /// Whether delegates are denied access.
+    /// Whether the account is closed to the delegates whose appointment says so.
     pub locked: bool,
     /// The shard that holds the mailboxes.
     pub shard: Option<ShardId>,

@@ -2,6 +2,7 @@
 //!
 //! Refusals are stored as responses of log entries, so new variants go at the end.
 
+use crate::access::Denial;
 use crate::credentials::CredentialRefusal;
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -307,6 +308,9 @@ pub enum Refusal {
     /// A refusal that concerns the settings of an account's owner.
     #[error(transparent)]
     Owner(crate::owner::OwnerRefusal),
+    /// The account is closed to the actor, or lacks a permission.
+    #[error("{0}")]
+    Denied(Denial),
 }
 
 impl Refusal {
@@ -345,6 +349,7 @@ impl Refusal {
             Refusal::PasswordHash => "password-hash",
             Refusal::Credential(refusal) => refusal.code(),
             Refusal::NotAllowed => "not-allowed",
+            Refusal::Denied(denial) => denial.code(),
             Refusal::Exhausted => "exhausted",
             Refusal::IsCluster => "already-clustered",
             Refusal::NoCluster => "not-clustered",

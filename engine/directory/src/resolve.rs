@@ -268,6 +268,19 @@ impl<'a> Overlay<'a> {
         walk.node(start, Name::default()).is_ok() && !walk.targets.is_empty()
     }
 
+    /// The accounts that `start` lists, directly or through aliases, but not as "everyone". `None` if
+    /// the expansion exceeds a limit.
+    pub(crate) fn listed_accounts(&self, start: Node) -> Option<Vec<AccountId>> {
+        let mut walk = Walk { stop_at_accounts: true, without_everyone: true, ..Walk::new(self) };
+        walk.node(start, Name::default()).ok()?;
+        Some(walk.targets.mailboxes.iter().map(|target| target.account).collect())
+    }
+
+    /// Whether an account's permissions let it pass mail on to a destination.
+    fn may_pass(&self, account: &Account, to: &Destination) -> bool {
+        self.all_on || self.directory.may_forward_to(account, to)
+    }
+
     /// Refuses if mail to `node` would return to it.
     pub(crate) fn check_loop(&self, node: Node) -> Result<(), Refusal> {
         match self.path(node, &[node])? {
@@ -301,6 +314,7 @@ struct Walk<'a> {
     goal: Option<Vec<Node>>,
     /// Treats accounts as final recipients, ignoring their groups and forwards.
     stop_at_accounts: bool,
+    without_everyone: bool,
     path: Vec<Node>,
     done: HashSet<Node>,
     outside: HashSet<&'a Address>,
@@ -321,6 +335,7 @@ impl<'a> Walk<'a> {
             goals: &[],
             goal: None,
             stop_at_accounts: false,
+            without_everyone: false,
             path: Vec::new(),
             done: HashSet::new(),
             outside: HashSet::new(),
@@ -407,7 +422,7 @@ impl<'a> Walk<'a> {
         {
             self.node(Node::Account(account), name)?;
         }
-        if alias.options.everyone {
+        if alias.options.everyone && !self.without_everyone {
             self.everyone(alias.domain)?;
         }
         Ok(())
@@ -431,7 +446,9 @@ impl<'a> Walk<'a> {
         while let Some((id, local)) = self.copied.pop() {
             let bcc = self.overlay.directory.user_rules(id).and_then(|user_rules| user_rules.bcc.get(&local));
             for destination in bcc.into_iter().flatten() {
-                self.destination(destination, Via::Copy(id))?;
+                if self.overlay.account(id).is_some_and(|from| self.overlay.may_pass(from, destination)) {
+                    self.destination(destination, Via::Copy(id))?;
+                }
             }
         }
         Ok(())
@@ -463,6 +480,10 @@ impl<'a> Walk<'a> {
         let may_copy = account.services.redirect && !self.stop_at_accounts;
         if !self.stop_at_accounts {
             for (destination, pass) in account.passes_to() {
+                if !self.overlay.may_pass(account, destination) {
+                    self.dead_end(self.overlay.directory.destination_name(destination));
+                    continue;
+                }
                 passed = true;
                 let via = match pass {
                     Pass::Group => Via::Group(id),
@@ -471,10 +492,12 @@ impl<'a> Walk<'a> {
                 self.destination(destination, via)?;
             }
         }
-        if may_copy && (passed || account.keeps()) {
+        // Mail that may not be passed on to any of the destinations stays in the mailbox.
+        let keeps = account.keeps() || (account.services.mailbox && !passed);
+        if may_copy && (passed || keeps) {
             self.copied.extend(name.local.clone().map(|local| (id, local)));
         }
-        if account.keeps() || self.stop_at_accounts {
+        if keeps || self.stop_at_accounts {
             let (detail, is_bcc) = (name.detail, self.is_copying);
             self.targets.mailboxes.push(MailboxTarget { account: id, shard, detail, is_bcc });
         } else if !passed {

@@ -4,6 +4,7 @@
 //! followed by postcard. Rows are loaded in key order, so a kind must come after the kinds that it
 //! refers to.
 
+use crate::access::{DomainAccess, PermissionChoices};
 use crate::audit::AuditEntry;
 use crate::certificates::{CertificateKey, CertificateRecord};
 use crate::cluster::{Cluster, ClusterNode, FormerNode, JoinToken, Migration, Placement};
@@ -79,6 +80,9 @@ enum Kind {
     Account = 8,
     Alias = 9,
     Audit = 10,
+    AuditIndex = 44,
+    DomainAccess = 40,
+    Permissions = 41,
     Cluster = 11,
     Node = 12,
     FormerNode = 13,
@@ -126,7 +130,9 @@ impl Kind {
         ];
         let later = [Hosting, Filter, UserRules, SendAs, DomainSending, AccountSending, Dkim, Srs];
         let owner = [OwnerSettings, Disposable, SieveHistory];
+        let access = [DomainAccess, Permissions, AuditIndex];
         mail.into_iter()
+            .chain(access)
             .chain(cluster)
             .chain(later)
             .chain([SignIn, DomainEpoch])
@@ -156,6 +162,8 @@ pub(crate) enum Record {
     Account(Account),
     Alias(Alias),
     Hosting(HostingRecord),
+    DomainAccess(DomainId, DomainAccess),
+    Permissions(AccountId, PermissionChoices),
     Certificate(CertificateRecord),
     Credentials(AccountId, AccountCredentials),
     ClusterCredentials(ClusterCredentials),
@@ -205,6 +213,8 @@ pub(crate) enum RecordName {
     Account(AccountId),
     Alias(AliasId),
     Hosting(HostingKey),
+    DomainAccess(DomainId),
+    Permissions(AccountId),
     Certificate(CertificateKey),
     Credentials(AccountId),
     Node(NodeId),
@@ -235,6 +245,8 @@ impl RecordName {
             RecordName::Hosting(key) => Kind::Hosting.key(&key.bytes()),
             RecordName::SignIn(id) => Kind::SignIn.key(&id.0.to_be_bytes()),
             RecordName::DomainEpoch(id) => Kind::DomainEpoch.key(&id.0.to_be_bytes()),
+            RecordName::DomainAccess(id) => Kind::DomainAccess.key(&id.0.to_be_bytes()),
+            RecordName::Permissions(id) => Kind::Permissions.key(&id.0.to_be_bytes()),
             RecordName::Node(id) => Kind::Node.key(&id.0.to_be_bytes()),
             RecordName::JoinToken(secret_hash) => Kind::JoinToken.key(secret_hash),
             RecordName::Placement(shard) => Kind::Placement.key(&shard.0.to_be_bytes()),
@@ -296,6 +308,12 @@ impl Record {
                 (RecordName::Hosting(r.key()).key(), encode(ROW_VERSION, "a hosting record", r)?)
             }
             Record::Cluster(r) => (Kind::Cluster.key(&[]), encode(ROW_VERSION, "the row of the cluster", r)?),
+            Record::DomainAccess(id, r) => {
+                (RecordName::DomainAccess(*id).key(), encode(ROW_VERSION, "delegates", &(id, r))?)
+            }
+            Record::Permissions(id, r) => {
+                (RecordName::Permissions(*id).key(), encode(ROW_VERSION, "permissions", &(id, r))?)
+            }
             Record::Node(r) => (RecordName::Node(r.id).key(), encode(ROW_VERSION, "a node", r)?),
             Record::FormerNode(r) => {
                 (Kind::FormerNode.key(&r.id.0.to_be_bytes()), encode(ROW_VERSION, "a former node", r)?)
@@ -374,6 +392,7 @@ impl Record {
                 decode(ROW_VERSION, "an epoch", value).map(|(id, r)| Record::DomainEpoch(id, r))?
             }
             Kind::Audit => return Ok(None),
+            Kind::Audit | Kind::AuditIndex => return Ok(None),
             Kind::Certificate => Record::Certificate(decode(ROW_VERSION, "a certificate", value)?),
             Kind::Credentials => {
                 decode(ROW_VERSION, "credentials", value).map(|(id, r)| Record::Credentials(id, r))?
@@ -382,6 +401,12 @@ impl Record {
                 Record::ClusterCredentials(decode(ROW_VERSION, "credentials", value)?)
             }
             Kind::Cluster => Record::Cluster(decode(ROW_VERSION, "the row of the cluster", value)?),
+            Kind::DomainAccess => {
+                decode(ROW_VERSION, "delegates", value).map(|(id, r)| Record::DomainAccess(id, r))?
+            }
+            Kind::Permissions => {
+                decode(ROW_VERSION, "permissions", value).map(|(id, r)| Record::Permissions(id, r))?
+            }
             Kind::Node => Record::Node(decode(ROW_VERSION, "a node", value)?),
             Kind::FormerNode => Record::FormerNode(decode(ROW_VERSION, "a former node", value)?),
             Kind::JoinToken => Record::JoinToken(decode(ROW_VERSION, "a join token", value)?),
@@ -410,9 +435,15 @@ impl Record {
     }
 }
 
-/// The key ranges before and after the audit log.
-pub(crate) fn record_ranges() -> [Range<Vec<u8>>; 2] {
-    [vec![SPACE]..Kind::Audit.key(&[]), audit_end()..key_range().end]
+/// The key ranges around the audit log and its index.
+pub(crate) fn record_ranges() -> [Range<Vec<u8>>; 3] {
+    let after_index = vec![SPACE, Kind::AuditIndex as u8 + 1];
+    [vec![SPACE]..Kind::Audit.key(&[]), audit_end()..audit_index_key(&[]), after_index..key_range().end]
+}
+
+/// The key of a row of the audit log's index; see [`crate::audit`].
+pub(crate) fn audit_index_key(rest: &[u8]) -> Vec<u8> {
+    Kind::AuditIndex.key(rest)
 }
 
 fn audit_end() -> Vec<u8> {

@@ -191,8 +191,9 @@ impl Directory {
     pub fn standing(&self, account: &Account) -> Standing {
         match account.role {
             Role::Operator => Standing::Operator,
-            Role::DomainAdministrator => Standing::Administrator,
-            Role::Owner => Standing::Owner,
+            _ if self.is_administrator(account.id) => Standing::Administrator,
+            _ if self.is_delegate(account.id) => Standing::Delegate,
+            _ => Standing::Owner,
         }
     }
 

@@ -3,6 +3,7 @@
 //! Invariant: every index is a function of the records. Applying a command and loading rows update
 //! the indexes through the same functions.
 
+use crate::access::AccessTables;
 use crate::certificates::CertificateTables;
 use crate::cluster::ClusterTables;
 use crate::credentials::CredentialTables;
@@ -44,6 +45,7 @@ pub struct Directory {
     /// For each account, the records that name it as a destination.
     pub(crate) mentions: HashMap<AccountId, BTreeSet<Mention>>,
     pub(crate) shard_load: BTreeMap<ShardId, u64>,
+    pub(crate) access: AccessTables,
     pub(crate) certificates: CertificateTables,
     pub(crate) cluster: ClusterTables,
     pub(crate) hosting: HostingTables,
@@ -243,6 +245,8 @@ impl Directory {
             Record::ClusterCredentials(all) => self.credentials.cluster = all,
             Record::Hosting(record) => self.hosting.set(record),
             Record::Cluster(cluster) => self.cluster.cluster = Some(cluster),
+            Record::DomainAccess(domain, access) => self.access.set_domain(domain, Some(access)),
+            Record::Permissions(account, choices) => drop(self.access.accounts.insert(account, choices)),
             Record::Node(node) => drop(self.cluster.nodes.insert(node.id, node)),
             Record::FormerNode(node) => drop(self.cluster.former_nodes.insert(node.id, node)),
             Record::JoinToken(token) => drop(self.cluster.tokens.insert(token.secret_hash, token)),
@@ -298,6 +302,8 @@ impl Directory {
             RecordName::Certificate(key) => self.certificates.remove(key),
             RecordName::Credentials(id) => drop(self.credentials.accounts.remove(id)),
             RecordName::Hosting(key) => self.hosting.remove(*key),
+            RecordName::DomainAccess(domain) => self.access.set_domain(*domain, None),
+            RecordName::Permissions(account) => drop(self.access.accounts.remove(account)),
             RecordName::Node(id) => drop(self.cluster.nodes.remove(id)),
             RecordName::JoinToken(secret_hash) => drop(self.cluster.tokens.remove(secret_hash)),
             RecordName::Placement(shard) => drop(self.cluster.placements.remove(shard)),

@@ -9,7 +9,7 @@
 use crate::Inbound;
 use crate::pipeline::{Pipeline, Recipients};
 use estafette_delivery::Route;
-use estafette_directory::{Directory, SendingLimit, UNLIMITED, Via};
+use estafette_directory::{Directory, Right, SendingLimit, UNLIMITED, Via};
 use estafette_limits::{Admission, Counts, Exceeded};
 use estafette_raft::NewBlob;
 use estafette_smtp::Reply;
@@ -37,12 +37,13 @@ fn remote<'a>(
     sender: AccountId,
     (path, route): (&'a ForwardPath, &'a Route),
 ) -> Vec<&'a Address> {
-    let administers = |domain: Option<DomainId>| domain.is_some_and(|id| directory.administers(sender, id));
+    let may =
+        |right, domain: Option<DomainId>| domain.is_some_and(|id| directory.has_right(sender, id, right));
     let is_chosen = |via: Via| match via {
         Via::Forwarding(id) | Via::Group(id) | Via::Copy(id) => {
-            id == sender || administers(directory.account(id).and_then(|account| account.domain))
+            id == sender || may(Right::Accounts, directory.account(id).and_then(|account| account.domain))
         }
-        Via::Alias(id) => administers(directory.alias(id).map(|alias| alias.domain)),
+        Via::Alias(id) => may(Right::Aliases, directory.alias(id).map(|alias| alias.domain)),
         Via::Srs => true,
     };
     match (path, &route.targets) {

@@ -57,7 +57,7 @@ fn id(time_ms: u64) -> QueueId {
 }
 
 fn viewer(party: Party) -> Viewer {
-    Viewer::Account(party.account.unwrap(), Vec::new())
+    Viewer::Account(party.account.unwrap(), Vec::new(), Vec::new())
 }
 
 fn recipient(
@@ -177,7 +177,7 @@ fn viewers_see_only_their_part() {
     ] {
         assert!(!hidden.matches(&ann) && hidden.matches(&bench.trace(id(NOW), &viewer(BOB)).unwrap()));
     }
-    let admin = bench.trace(id(NOW), &Viewer::Account(AccountId(5), vec![DomainId(2)])).unwrap();
+    let admin = bench.trace(id(NOW), &Viewer::Account(AccountId(5), vec![DomainId(2)], Vec::new())).unwrap();
     assert!(
         admin.message.submitter.is_none() && admin.deliveries.iter().all(|one| one.recipient.owner == BOB)
     );

@@ -10,16 +10,18 @@ use std::collections::BTreeMap;
 pub enum Viewer {
     /// An operator, who sees everything.
     Operator,
-    /// An account, with the domains that it administers.
-    Account(AccountId, Vec<DomainId>),
+    /// An account, the domains whose log it may read, and the accounts there that are closed to it.
+    Account(AccountId, Vec<DomainId>, Vec<AccountId>),
 }
 
 impl Viewer {
     fn sees(&self, party: Party) -> bool {
         match self {
             Viewer::Operator => true,
-            Viewer::Account(account, domains) => {
-                party.account == Some(*account) || party.domain.is_some_and(|id| domains.contains(&id))
+            Viewer::Account(account, domains, closed) => {
+                let is_open = party.account.is_none_or(|id| !closed.contains(&id));
+                party.account == Some(*account)
+                    || (is_open && party.domain.is_some_and(|id| domains.contains(&id)))
             }
         }
     }

@@ -7,7 +7,7 @@ pub(super) mod convert;
 
 use super::Api;
 use super::caller::Caller;
-use estafette_directory::Directory;
+use estafette_directory::{Directory, Permission, Refusal, Right};
 use estafette_msglog::Viewer;
 use estafette_types::ShardId;
 use std::collections::BTreeSet;
@@ -17,15 +17,16 @@ use std::time::Duration;
 /// How long a request waits for this node's pending events.
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 
-pub(super) fn viewer(directory: &Directory, caller: Caller) -> Viewer {
-    let Some(account) = caller.own().filter(|_| !caller.is_operator(directory)) else {
-        return Viewer::Operator;
+/// The caller's part of the log: its own mail, and that of the domains in which it has the right.
+pub(super) fn viewer(directory: &Directory, caller: Caller) -> Result<Viewer, Refusal> {
+    let (Some(account), Some(domains)) = (caller.own(), caller.domains_with(directory, Some(Right::Log)))
+    else {
+        return Ok(Viewer::Operator);
     };
-    if caller.require_administrator(directory).is_err() {
-        return Viewer::Account(account, Vec::new());
-    }
-    let domains = directory.all_domains().map(|domain| domain.id);
-    Viewer::Account(account, domains.filter(|domain| caller.administers(directory, *domain)).collect())
+    directory.permit(account, Permission::Manager)?;
+    let delegated = domains.iter().filter(|domain| !caller.administers(directory, **domain));
+    let closed = delegated.flat_map(|domain| directory.closed_accounts(account, *domain)).collect();
+    Ok(Viewer::Account(account, domains.into_iter().collect(), closed))
 }
 
 /// Commits the events that this node still holds, so that the answer includes its latest

@@ -140,7 +140,7 @@ impl Evaluation<'_> {
                 continue;
             }
             if let Some(to) = responder.forward_to.as_ref().filter(|_| services.redirect) {
-                let targets = self.resolved(to);
+                let targets = self.resolved(account, to);
                 self.redirect(account, &[owner], targets, plan);
             }
             if self.may_auto_reply(account, &[]) {
@@ -202,10 +202,11 @@ impl Evaluation<'_> {
             .filter(|_| !is_at_home && !directory.may_send_as(account, written_to))
     }
 
-    /// Resolves a destination. A remote address has empty targets, and an invalid one yields
-    /// `None`.
-    fn resolved(&self, to: &Destination) -> Option<(Address, Targets)> {
+    /// Resolves a destination. A remote address has empty targets, and one that is invalid or
+    /// forbidden to the account yields `None`.
+    fn resolved(&self, by: AccountId, to: &Destination) -> Option<(Address, Targets)> {
         let directory = self.acceptor.directory().read();
+        directory.account(by).filter(|account| directory.may_forward_to(account, to))?;
         let address = match to {
             Destination::Address(address) => address.clone(),
             Destination::Account(id) => directory.primary_address(directory.account(*id)?)?,
@@ -302,7 +303,7 @@ impl Evaluation<'_> {
         // everything to each other do not lose the message.
         plan.sieve_copies.insert(account, wanted.filings.clone());
         for address in std::mem::take(&mut wanted.redirects) {
-            let targets = self.resolved(&Destination::Address(address.clone()));
+            let targets = self.resolved(account, &Destination::Address(address.clone()));
             if self.redirect(account, &owners, targets.clone(), plan) {
                 self.redirects.entry(account).or_default().extend(targets);
                 wanted.redirects.push(address);

@@ -4,6 +4,7 @@
 //! Deciding only reads the directory and writes to a [`Draft`], so a refused command has no effect.
 //! The result may depend only on the directory, the log time and the command.
 
+mod access;
 mod accounts;
 mod aliases;
 mod certificates;
@@ -25,11 +26,12 @@ mod sign_in;
 mod signing;
 mod user_rules;
 
-use crate::audit::{AuditDraft, AuditEntry};
+use crate::audit::{AuditDraft, AuditEntry, AuditScope, expired_index, index_key};
 use crate::command::{Actor, Applied, At, Change, Command, Reply};
 use crate::error::Error;
 use crate::model::{Account, Alias, AliasId, Counters, Destination, HostedDomain, PlanId, Role};
 use crate::refusal::Refusal;
+use crate::rights::account_of;
 use crate::rows::{Record, RecordName, Rows, audit_range, audit_row};
 use crate::tables::{Directory, DomainEntry, Holder};
 use estafette_types::{AccountId, DomainId, LocalPart, ShardId};
@@ -109,6 +111,10 @@ impl Directory {
         counters.audit = counters.audit.saturating_add(1);
         let (key, value) = audit_row(&entry)?;
         rows.put(key, value)?;
+        let domains = [entry.domain, audit.parent].into_iter().flatten().map(AuditScope::Domain);
+        for scope in domains.chain(audit.account.map(AuditScope::Account)) {
+            rows.put(index_key(scope, (entry.time_ms, entry.sequence)), Vec::new())?;
+        }
         self.expire_audit(at.time_ms, &mut counters, rows)?;
         self.put(Record::Counters(counters), rows)?;
         Ok(Ok(reply))
@@ -120,6 +126,7 @@ impl Directory {
         let from_ms = now_ms.saturating_sub(kept_ms);
         if from_ms >= counters.audit_from_ms.saturating_add(DAY_MS) {
             rows.delete_range(audit_range(0, Some((from_ms, 0))))?;
+            rows.delete_range(expired_index(from_ms))?;
             counters.audit_from_ms = from_ms;
         }
         Ok(())
@@ -134,17 +141,36 @@ impl Directory {
                 self.need_account(id)?.username.to_string()
             }
         };
-        let audit = AuditDraft { domain: self.domain_of(&command.change), ..AuditDraft::default() };
+        let audit = self.audit_draft(&command.change);
         let by_operator = match command.actor {
             Actor::System | Actor::Console => true,
             Actor::Account(id) => self.need_account(id)?.role == Role::Operator,
         };
         let (counters, writes) = (self.counters, Vec::new());
         let mut draft = Draft { directory: self, time_ms, actor, by_operator, counters, writes, audit };
+        draft.check_forward_outside(&command.change)?;
         let reply = draft.change(&command.change)?;
+        draft.end_powers();
+        if let Reply::Account { id, .. } = reply {
+            draft.audit.account = Some(id);
+        }
         draft.check_owner_limits(command)?;
         draft.end_sign_ins(command.actor);
         Ok((draft, reply))
+    }
+
+    /// Begins the audit entry of a change with the account or domain that it affects.
+    fn audit_draft(&self, change: &Change) -> AuditDraft {
+        let account = account_of(change).and_then(|id| self.account(id));
+        let domain = self.domain_of(change).and_then(|id| self.domain(id));
+        let object = account.map(|account| account.username.to_string());
+        AuditDraft {
+            object: object.or_else(|| domain.map(|domain| domain.name.to_string())).unwrap_or_default(),
+            account: account.map(|account| account.id),
+            domain: domain.map(|domain| domain.id),
+            parent: domain.map(|domain| self.root_of(domain)),
+            fields: Vec::new(),
+        }
     }
 
     fn need_account(&self, id: AccountId) -> Result<&Arc<Account>, Refusal> {
@@ -191,6 +217,7 @@ impl Draft<'_> {
             Change::Certificate(change) => self.change_certificate(change),
             Change::Credential(change) => self.change_credential(change),
             Change::Hosting(change) => self.change_hosting(change),
+            Change::Access(change) => self.change_access(change),
             Change::CreatePlan(fields) => self.create_plan(fields),
             Change::ChangePlan { plan, fields } => self.change_plan(*plan, fields),
             Change::DeletePlan { plan } => self.delete_plan(*plan),

@@ -120,6 +120,7 @@ impl<'a> Draft<'a> {
         if self.directory.domain_sending.contains_key(&id) {
             self.remove(RecordName::DomainSending(id));
         }
+        self.remove(RecordName::DomainAccess(id));
         self.remove(RecordName::Hosting(HostingKey::StorageFull(id)));
         self.remove(RecordName::Hosting(HostingKey::ManagerHost(id)));
     }
@@ -138,6 +139,9 @@ impl<'a> Draft<'a> {
         }
         if self.directory.user_rules(id).is_some() {
             self.remove(RecordName::UserRules(id));
+        }
+        if self.directory.access.accounts.contains_key(&id) {
+            self.remove(RecordName::Permissions(id));
         }
         if self.directory.send_as.contains_key(&id) {
             self.remove(RecordName::SendAs(id));

@@ -87,7 +87,8 @@ fn passwords_are_hashes() {
     let login = bench.directory.login("example0001").unwrap();
     assert!(hasher.verify(login.password_hash(), "kilo7 bravo"));
     assert!(!format!("{:?}", bench.directory).contains("argon2"));
-    let audit = crate::audit(&bench.rows, &crate::AuditQuery { limit: 100, ..Default::default() }).unwrap();
+    let audit =
+        crate::audit(&bench.rows, &crate::AuditQuery { limit: 100, ..Default::default() }).unwrap().entries;
     assert!(!format!("{audit:?}").contains("argon2"));
 }
 

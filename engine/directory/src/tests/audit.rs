@@ -1,12 +1,12 @@
 //! The audit log.
 
 use super::*;
-use crate::audit::{AuditEntry, AuditField, AuditQuery, audit};
+use crate::audit::{AuditEntry, AuditField, AuditQuery, AuditScope, audit};
 use crate::command::AccountChange;
 use crate::model::Settings;
 
 fn page(bench: &Bench, query: AuditQuery) -> Vec<AuditEntry> {
-    audit(&bench.rows, &query).unwrap()
+    audit(&bench.rows, &query).unwrap().entries
 }
 
 #[test]
@@ -43,7 +43,10 @@ fn entries_record_actor_action_time_and_origin() {
     assert_eq!(last.fields, [field("real-name", "", "A B")]);
     assert_eq!(all[1].actor, "console");
 
-    let mine = page(&bench, AuditQuery { limit: 100, domain: Some(domain), ..Default::default() });
+    let mine = page(
+        &bench,
+        AuditQuery { limit: 100, scope: Some(AuditScope::Domain(domain)), ..Default::default() },
+    );
     assert_eq!(mine.len(), 2);
     let first = page(&bench, AuditQuery { limit: 2, ..Default::default() });
     let before = first.last().map(|entry| (entry.time_ms, entry.sequence));

@@ -52,7 +52,8 @@ fn records_survive_a_reload_and_secrets_stay_out_of_the_audit_log() {
     }
     let expected = CertifiedHost { name: "a".to_owned(), failure: Some(failure()), ..Default::default() };
     assert_eq!(**bench.directory.certified_host("a").unwrap(), expected);
-    let entries = crate::audit(&bench.rows, &AuditQuery { limit: 4, ..AuditQuery::default() }).unwrap();
+    let entries =
+        crate::audit(&bench.rows, &AuditQuery { limit: 4, ..AuditQuery::default() }).unwrap().entries;
     let actions: Vec<_> = entries.iter().map(|entry| entry.action.as_str()).collect();
     assert_eq!(
         actions,

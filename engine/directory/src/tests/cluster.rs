@@ -105,7 +105,7 @@ fn secrets_are_shown_nowhere() {
     assert!(!shown.contains("115, 101, 99, 114, 101, 116"), "the key of the authority");
     bench.done(Change::RevokeJoinToken { secret_hash: hash(7) });
     let query = crate::AuditQuery { limit: 100, ..Default::default() };
-    let audit = crate::audit(&bench.rows, &query).unwrap();
+    let audit = crate::audit(&bench.rows, &query).unwrap().entries;
     let shown = format!("{audit:?}");
     assert!(shown.contains("02020202") && !shown.contains("0202020202"), "a token goes by its first digits");
     assert!(!shown.contains("secret"));

@@ -41,7 +41,7 @@ async fn a_group_runs_it_and_a_restart_loads_it() {
     let login = view.read().login("admin@example.org").unwrap();
     assert_eq!(login.account.id, administrator);
     let query = AuditQuery { limit: 10, ..Default::default() };
-    let audit = crate::audit(&StoreRows(&store), &query).unwrap();
+    let audit = crate::audit(&StoreRows(&store), &query).unwrap().entries;
     assert_eq!(audit.len(), 3);
     assert_eq!((audit[0].action.as_str(), audit[0].actor.as_str()), ("domain.create", "system"));
     node.shutdown().await;

@@ -1,5 +1,6 @@
 //! Tests of the directory as a whole, through commands.
 
+mod access;
 mod accounts;
 mod audit;
 mod certificates;

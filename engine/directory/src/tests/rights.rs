@@ -42,7 +42,7 @@ fn roles() {
         (
             admin,
             Change::CreateDomain(new_domain("a.example.org", PlanSource::Subdomain { of: domain })),
-            false,
+            true,
         ),
         (admin, Change::AssignShard { account: owner, shard: ShardId(2) }, false),
         (admin, Change::StartMigration { account: owner, to: ShardId(2) }, false),

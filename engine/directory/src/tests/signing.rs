@@ -104,7 +104,8 @@ fn administrators_manage_their_keys_and_only_operators_srs() {
     let srs = Change::Srs(SrsChange::AddSecrets(vec![secret("hidden")]));
     assert_eq!(bench.run(Actor::Account(administrator), srs.clone()), Err(Refusal::NotAllowed));
     bench.done(srs.clone());
-    let entries = crate::audit(&bench.rows, &AuditQuery { limit: 2, ..AuditQuery::default() }).unwrap();
+    let entries =
+        crate::audit(&bench.rows, &AuditQuery { limit: 2, ..AuditQuery::default() }).unwrap().entries;
     assert_eq!((entries[1].action.as_str(), entries[1].domain), ("domain.dkim.add", Some(domain)));
     let shown = format!("{entries:?} {srs:?} {:?}", bench.directory);
     assert!(!shown.contains("hidden") && !shown.contains("104, 105, 100"));

@@ -1,0 +1,178 @@
+//! Administrators, delegates and the permissions of owners.
+
+use crate::Role;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// A part of an administrator's work that can be delegated.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum Right {
+    /// Creating, changing, opening and deleting accounts.
+    Accounts,
+    /// Aliases and the catch-all.
+    Aliases,
+    /// The spam filter's settings.
+    Filter,
+    /// Quarantined mail.
+    Quarantine,
+    /// The message log and the statistics.
+    Log,
+    /// Support tickets.
+    Tickets,
+}
+
+impl Right {
+    /// The name of the right in JSON.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Right::Accounts => "accounts",
+            Right::Aliases => "aliases",
+            Right::Filter => "filter",
+            Right::Quarantine => "quarantine",
+            Right::Log => "log",
+            Right::Tickets => "tickets",
+        }
+    }
+}
+
+/// What an account may do.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct Access {
+    /// The login name.
+    pub username: String,
+    /// The primary address; `null` for an operator without a mailbox.
+    pub address: Option<String>,
+    /// The highest role. It is `domain-administrator` also if an operator has assigned a domain.
+    pub role: Role,
+    /// The domains and subdomains in which the account has rights, by name. An operator has all
+    /// rights everywhere, and the list is empty.
+    pub domains: Vec<DomainAccess>,
+    /// What the account may do with itself.
+    pub permissions: Permissions,
+}
+
+/// The rights of an account in one domain.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct DomainAccess {
+    /// The name of the domain.
+    pub name: String,
+    /// False for a delegate.
+    pub administrator: bool,
+    /// The rights. An administrator has all.
+    pub rights: Vec<Right>,
+}
+
+/// What the owner of an account may do.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct Permissions {
+    /// Use the web pages and the API.
+    pub manager: bool,
+    /// Change the password.
+    pub change_password: bool,
+    /// Pass mail on beyond the domain and its subdomains: by forward, group, Bcc, auto-reply or rule.
+    pub forward_outside: bool,
+    /// Switch the mailbox, forwarding, the group and auto-replies on or off.
+    pub switch_services: bool,
+    /// Change the settings of the spam filter and the virus scan.
+    pub change_filter: bool,
+    /// The number of aliases that the owner may create.
+    pub aliases: u32,
+}
+
+/// The permissions that an account or a domain sets itself. `null` inherits.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct PermissionChoices {
+    /// Use the web pages and the API.
+    pub manager: Option<bool>,
+    /// Change the password.
+    pub change_password: Option<bool>,
+    /// Pass mail on beyond the domain and its subdomains.
+    pub forward_outside: Option<bool>,
+    /// Switch services on or off.
+    pub switch_services: Option<bool>,
+    /// Change the settings of the spam filter and the virus scan.
+    pub change_filter: Option<bool>,
+    /// The number of aliases that the owner may create.
+    pub aliases: Option<u32>,
+}
+
+/// The permissions of an account, or the defaults of a domain, and where they come from.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct PermissionSettings {
+    /// The values that are set here.
+    pub own: PermissionChoices,
+    /// The values of the domain, of the parent domain, or the built-in ones.
+    pub inherited: Permissions,
+    /// The values that apply.
+    pub effective: Permissions,
+    /// Whether the account administers its own domain, and therefore has every permission.
+    pub unrestricted: bool,
+    /// Whether the caller may change the permissions.
+    pub editable: bool,
+}
+
+/// The body of `PATCH …/permissions`. Omitted fields are unchanged, and `null` inherits.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct PermissionsUpdate {
+    /// Use the web pages and the API.
+    #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
+    pub manager: Option<Option<bool>>,
+    /// Change the password.
+    #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
+    pub change_password: Option<Option<bool>>,
+    /// Pass mail on beyond the domain and its subdomains.
+    #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
+    pub forward_outside: Option<Option<bool>>,
+    /// Switch services on or off.
+    #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
+    pub switch_services: Option<Option<bool>>,
+    /// Change the settings of the spam filter and the virus scan.
+    #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
+    pub change_filter: Option<Option<bool>>,
+    /// The number of aliases that the owner may create, at most 1,000.
+    #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
+    pub aliases: Option<Option<u32>>,
+}
+
+/// An account with some of an administrator's rights in a domain and its subdomains.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct Delegate {
+    /// The login name.
+    pub username: String,
+    /// The primary address.
+    pub address: String,
+    /// The person's name.
+    pub real_name: String,
+    /// The parent domain, if the delegate was appointed there.
+    pub inherited_from: Option<String>,
+    /// The rights.
+    pub rights: Vec<Right>,
+    /// Whether locked accounts are closed to the delegate.
+    pub locked_closed: bool,
+}
+
+/// The body of `PUT /domains/{domain}/delegates/{account}`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NewDelegate {
+    /// At least one right.
+    pub rights: Vec<Right>,
+    /// Whether locked accounts are closed to the delegate. The default is true.
+    pub locked_closed: Option<bool>,
+}
+
+/// An account with all rights in a domain.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct DomainAdministrator {
+    /// The login name.
+    pub username: String,
+    /// The primary address.
+    pub address: String,
+    /// The person's name.
+    pub real_name: String,
+    /// Whether an operator has assigned the account to this domain. Otherwise it administers the
+    /// domain through its role or through the parent domain.
+    pub assigned: bool,
+}

@@ -1,0 +1,255 @@
+//! `estafette domain delegate`, `domain administrator`, and the `permissions` of accounts and domains.
+
+use crate::account::{AccountArgument, FIELDS};
+use crate::client::{Client, escape};
+use crate::output::{Column, joined, optional, set_flags, yes_no};
+use crate::{CliError, Context, units};
+use clap::{Args, Subcommand};
+use estafette_api_types as wire;
+use hyper::Method;
+use serde::Serialize;
+
+#[derive(Debug, Subcommand)]
+pub enum DelegateCommand {
+    /// List the delegates of a domain
+    List {
+        /// The name of the domain
+        name: String,
+    },
+    /// Appoint a delegate, or replace its rights
+    Set {
+        #[command(flatten)]
+        member: Member,
+        /// Any of accounts, aliases, filter, quarantine, log and tickets, separated by commas
+        #[arg(long, required = true, value_delimiter = ',', value_parser = right)]
+        rights: Vec<wire::Right>,
+        /// Let the delegate open locked accounts too
+        #[arg(long)]
+        open_locked: bool,
+    },
+    /// Remove a delegate; the account stays
+    Remove(Member),
+}
+
+#[derive(Debug, Subcommand)]
+pub enum AdministratorCommand {
+    /// List the administrators of a domain
+    List {
+        /// The name of the domain
+        name: String,
+    },
+    /// Let an account of any domain administer this domain too
+    Add(Member),
+    /// End the assignment of an administrator; the account stays
+    Remove(Member),
+}
+
+#[derive(Args, Debug)]
+pub struct Member {
+    /// The name of the domain
+    name: String,
+    /// Username or address
+    account: String,
+}
+
+/// A value, or `None` for the inherited one. The alias keeps clap from treating it as optional.
+type Choice<T> = Option<T>;
+
+#[derive(Args, Debug)]
+pub struct PermissionOptions {
+    /// Use the web pages and the API
+    #[arg(long, value_name = "yes|no|inherit", value_parser = switch)]
+    manager: Option<Choice<bool>>,
+    /// Change the password
+    #[arg(long, value_name = "yes|no|inherit", value_parser = switch)]
+    change_password: Option<Choice<bool>>,
+    /// Pass mail on beyond the domain and its subdomains, by any means
+    #[arg(long, value_name = "yes|no|inherit", value_parser = switch)]
+    forward_outside: Option<Choice<bool>>,
+    /// Switch the mailbox, forwarding, the group and auto-replies on or off
+    #[arg(long, value_name = "yes|no|inherit", value_parser = switch)]
+    switch_services: Option<Choice<bool>>,
+    /// Change the settings of the spam filter and the virus scan
+    #[arg(long, value_name = "yes|no|inherit", value_parser = switch)]
+    change_filter: Option<Choice<bool>>,
+    /// The number of aliases that an owner may create
+    #[arg(long, value_name = "NUMBER|inherit", value_parser = count)]
+    aliases: Option<Choice<u32>>,
+}
+
+fn right(text: &str) -> Result<wire::Right, &'static str> {
+    serde_json::from_value(text.into())
+        .map_err(|_| "expected accounts, aliases, filter, quarantine, log or tickets")
+}
+
+fn switch(text: &str) -> Result<Choice<bool>, &'static str> {
+    (text != "inherit").then(|| units::yes_or_no(text)).transpose().map_err(|_| "expected yes, no or inherit")
+}
+
+fn count(text: &str) -> Result<Choice<u32>, &'static str> {
+    (text != "inherit").then(|| text.parse()).transpose().map_err(|_| "expected a number or inherit")
+}
+
+fn rights(rights: &[wire::Right]) -> String {
+    joined(rights.iter().map(|right| right.as_str()))
+}
+
+fn shown<T>(value: String, own: Option<T>) -> String {
+    if own.is_some() { value } else { format!("{value} (inherited)") }
+}
+
+const DELEGATES: [Column<wire::Delegate>; 5] = [
+    ("USERNAME", |v| v.username.clone()),
+    ("ADDRESS", |v| v.address.clone()),
+    ("RIGHTS", |v| rights(&v.rights)),
+    ("LOCKED ACCOUNTS", |v| if v.locked_closed { "closed" } else { "open" }.to_owned()),
+    ("INHERITED FROM", |v| optional(v.inherited_from.as_ref())),
+];
+
+const ADMINISTRATORS: [Column<wire::DomainAdministrator>; 4] = [
+    ("USERNAME", |v| v.username.clone()),
+    ("ADDRESS", |v| v.address.clone()),
+    ("NAME", |v| v.real_name.clone()),
+    ("ASSIGNED", |v| yes_no(v.assigned)),
+];
+
+const PERMISSIONS: [Column<wire::PermissionSettings>; 7] = [
+    ("manager", |v| shown(yes_no(v.effective.manager), v.own.manager)),
+    ("change-password", |v| shown(yes_no(v.effective.change_password), v.own.change_password)),
+    ("forward-outside", |v| shown(yes_no(v.effective.forward_outside), v.own.forward_outside)),
+    ("switch-services", |v| shown(yes_no(v.effective.switch_services), v.own.switch_services)),
+    ("change-filter", |v| shown(yes_no(v.effective.change_filter), v.own.change_filter)),
+    ("aliases", |v| shown(v.effective.aliases.to_string(), v.own.aliases)),
+    ("note", |v| if v.unrestricted { "an administrator has every permission" } else { "" }.to_owned()),
+];
+
+fn list_path(domain: &str, list: &str) -> String {
+    format!("/domains/{}/{list}", escape(domain))
+}
+
+impl Member {
+    fn path(&self, list: &str) -> String {
+        format!("{}/{}", list_path(&self.name, list), escape(&self.account))
+    }
+
+    fn done(&self, context: &Context, result: &wire::Empty, state: &str) -> Result<(), CliError> {
+        context.output.done(result, &format!("{} {state} {}", self.account, self.name))
+    }
+}
+
+impl DelegateCommand {
+    pub(super) async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+        match self {
+            DelegateCommand::List { name } => {
+                let all = client.list(&list_path(&name, "delegates"), wire::ListQuery::default()).await?;
+                context.output.list(&all, &DELEGATES)
+            }
+            DelegateCommand::Set { member, rights, open_locked } => {
+                let body = wire::NewDelegate { rights, locked_closed: Some(!open_locked) };
+                member.done(context, &client.put(&member.path("delegates"), &body).await?, "is a delegate of")
+            }
+            DelegateCommand::Remove(member) => member.done(
+                context,
+                &client.delete(&member.path("delegates")).await?,
+                "is no longer a delegate of",
+            ),
+        }
+    }
+}
+
+impl AdministratorCommand {
+    pub(super) async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+        let (member, method, state) = match self {
+            AdministratorCommand::List { name } => {
+                let all =
+                    client.list(&list_path(&name, "administrators"), wire::ListQuery::default()).await?;
+                return context.output.list(&all, &ADMINISTRATORS);
+            }
+            AdministratorCommand::Add(member) => (member, Method::PUT, "administers"),
+            AdministratorCommand::Remove(member) => (member, Method::DELETE, "is no longer assigned to"),
+        };
+        member.done(context, &client.call(method, &member.path("administrators")).await?, state)
+    }
+}
+
+impl PermissionOptions {
+    /// Shows or changes the permissions of the account or domain at `path`.
+    pub(super) async fn run(
+        self,
+        context: &Context,
+        client: &mut Client,
+        path: &str,
+    ) -> Result<(), CliError> {
+        let PermissionOptions {
+            manager,
+            change_password,
+            forward_outside,
+            switch_services,
+            change_filter,
+            aliases,
+        } = self;
+        let update = wire::PermissionsUpdate {
+            manager,
+            change_password,
+            forward_outside,
+            switch_services,
+            change_filter,
+            aliases,
+        };
+        let path = format!("{path}/permissions");
+        let settings = match update == wire::PermissionsUpdate::default() {
+            true => client.get(&path).await?,
+            false => client.patch(&path, &update).await?,
+        };
+        context.output.fields(&settings, &PERMISSIONS)
+    }
+}
+
+/// An account with all that it may do.
+#[derive(Serialize)]
+struct Shown {
+    #[serde(flatten)]
+    details: wire::AccountDetails,
+    access: wire::Access,
+    send_as: Vec<wire::SendAsGrant>,
+}
+
+const ACCESS: [Column<Shown>; 5] = [
+    ("administers", |v| joined(v.access.domains.iter().filter(|d| d.administrator).map(|d| &d.name))),
+    ("delegate of", |v| {
+        let domains = v.access.domains.iter().filter(|domain| !domain.administrator);
+        joined(domains.map(|domain| format!("{} ({})", domain.name, rights(&domain.rights))))
+    }),
+    ("permissions", |v| {
+        let permissions = v.access.permissions;
+        set_flags(&[
+            (permissions.manager, "manager"),
+            (permissions.change_password, "change-password"),
+            (permissions.forward_outside, "forward-outside"),
+            (permissions.switch_services, "switch-services"),
+            (permissions.change_filter, "change-filter"),
+        ])
+    }),
+    ("own aliases", |v| format!("up to {}", v.access.permissions.aliases)),
+    ("sends as", |v| {
+        joined(
+            v.send_as
+                .iter()
+                .map(|grant| format!("{}{}", grant.sender, if grant.active { "" } else { " (lapsed)" })),
+        )
+    }),
+];
+
+/// Prints an account with its roles, permissions and "send as" grants.
+pub(super) async fn show_account(
+    context: &Context,
+    client: &mut Client,
+    one: &AccountArgument,
+) -> Result<(), CliError> {
+    let details = client.get(&one.path()).await?;
+    let access = client.get(&format!("{}/access", one.path())).await?;
+    let grants: wire::Page<wire::SendAsGrant> = client.get(&format!("{}/send-as", one.path())).await?;
+    let shown = Shown { details, access, send_as: grants.items };
+    let basic = FIELDS.iter().map(|(name, cell)| (*name, cell(&shown.details)));
+    context.output.cells(&shown, basic.chain(ACCESS.iter().map(|(name, cell)| (*name, cell(&shown)))))
+}
