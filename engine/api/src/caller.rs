@@ -67,12 +67,15 @@ impl Caller {
     }
 
     pub(super) fn administers(self, directory: &Directory, domain: DomainId) -> bool {
-        self.own().is_none_or(|id| directory.administers(id, domain) && self.credential.reaches(directory, domain))
+        self.own()
+            .is_none_or(|id| directory.administers(id, domain) && self.credential.reaches(directory, domain))
     }
 
     /// Whether the caller administers a domain, or is a delegate there with this right.
     pub(super) fn has_right(self, directory: &Directory, domain: DomainId, right: Right) -> bool {
-        self.own().is_none_or(|id| directory.has_right(id, domain, right) && self.credential.reaches(directory, domain))
+        self.own().is_none_or(|id| {
+            directory.has_right(id, domain, right) && self.credential.reaches(directory, domain)
+        })
     }
 
     /// The domains in which the caller has this right, or any right. `None` stands for all domains.

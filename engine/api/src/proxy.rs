@@ -14,6 +14,7 @@ use axum::extract::{FromRequest, OriginalUri, Request, State};
 use axum::http::{HeaderValue, Uri, header};
 use axum::middleware::Next;
 use axum::response::Response;
+use estafette_directory::Right;
 use estafette_mailbox::AccountRef;
 use estafette_mailstore::MailStore;
 use estafette_mesh::{AcceptedStream, BoxFuture};

@@ -391,7 +391,6 @@ impl Record {
             Kind::DomainEpoch => {
                 decode(ROW_VERSION, "an epoch", value).map(|(id, r)| Record::DomainEpoch(id, r))?
             }
-            Kind::Audit => return Ok(None),
             Kind::Audit | Kind::AuditIndex => return Ok(None),
             Kind::Certificate => Record::Certificate(decode(ROW_VERSION, "a certificate", value)?),
             Kind::Credentials => {
