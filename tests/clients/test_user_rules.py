@@ -201,7 +201,7 @@ def test_an_invalid_script_is_refused_with_its_line(node, people, tmp_path):
     person, = people(1)
     status, answer = rules(node, person, 'keep;\nif header "subject" { stop; }')
     assert (status, answer["code"]) == (422, "invalid-value")
-    assert "line 2: 'header' needs a key list" in answer["message"]
+    assert "line 2, column 4: 'header' needs a key list" in answer["message"]
     (tmp_path / "rules.sieve").write_text("keep;\n")
     run("--data", node.data, "account", "sieve", person["address"], tmp_path / "rules.sieve")
     assert run("--data", node.data, "account", "sieve", person["address"]).strip() == "keep;"

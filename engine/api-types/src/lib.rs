@@ -36,9 +36,11 @@ mod import;
 mod list;
 mod mailbox;
 mod message_log;
+mod own_account;
 mod plan;
 mod queue;
 mod report;
+mod rules;
 mod send_as;
 mod sending;
 mod session;
@@ -89,6 +91,11 @@ pub use message_log::{
     DeliveryStatus, MessageOrigin, Statistics, StatisticsGrouping, StatisticsQuery, StatisticsRow, Trace,
     TraceEvent, TracePage, TraceQuery, TraceRecipient,
 };
+pub use own_account::{
+    AccountDelivery, AutoReplyPreview, ClientProtocol, ClientServer, ClientSettings, DeliveryList, DisposableAlias,
+    DisposableAliasUpdate, EmptiedMailboxes, EmptyMailboxes, EmptyTarget, LargestMessages, MessageSummary,
+    NewDisposableAlias, Preferences, PreferencesUpdate, PreferredLanguage, Theme,
+};
 pub use plan::{NewPlan, Plan, PlanUpdate};
 pub use queue::{
     CancelQuery, QueueAction, QueueActionKind, QueueActionResult, QueueEntry, QueueHold, QueuePage,
@@ -98,6 +105,7 @@ pub use report::{
     DmarcAuthResult, DmarcPolicy, DmarcReason, DmarcRecord, DmarcSource, Report, ReportDetails, ReportInfo,
     ReportKind, ReportQuery, ReportSummary, ReportTotals, SentReports, TlsFailure, TlsPolicyResult,
 };
+pub use rules::{Rule, RuleActions, RuleComparison, RuleCondition, RuleField, RuleRun, RuleRunResult, Rules, RulesScriptUpdate, RulesUpdate};
 pub use send_as::SendAsGrant;
 pub use sending::{
     DomainSending, DomainSendingUpdate, LimitValue, NamedLimit, NewHold, Sender, SenderQuery,

@@ -12,6 +12,14 @@ pub struct Forward {
     /// Whether the mail is also stored.
     #[serde(default)]
     pub keep_copy: bool,
+    /// If false, nothing is forwarded, and the list is kept for later. The default is true.
+    #[serde(default = "enabled")]
+    pub enabled: bool,
+}
+
+/// The default of a field `enabled`.
+pub(crate) fn enabled() -> bool {
+    true
 }
 
 /// The body of `PUT /accounts/{account}/addresses/{address}/bcc`.

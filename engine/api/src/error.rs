@@ -297,6 +297,7 @@ fn refusal_status(refusal: &Refusal) -> StatusCode {
         | Refusal::DkimKeyPending { .. }
         | Refusal::DefaultAddress { .. }
         | Refusal::PrimaryAddress
+        | Refusal::Owner(estafette_directory::OwnerRefusal::RulesChanged)
         | Refusal::ShardInUse { .. }
         | Refusal::IsCluster
         | Refusal::NoCluster

@@ -50,6 +50,7 @@ mod monitoring;
 mod openapi;
 mod operators;
 mod pages;
+mod own_account;
 mod paging;
 mod passwords;
 mod plans;
@@ -279,6 +280,7 @@ fn directory_paths() -> OpenApiRouter<Api> {
         .merge(import::routes())
         .merge(mailboxes::routes())
         .merge(operators::routes())
+        .merge(own_account::routes())
         .merge(plans::routes())
         .merge(reports::routes())
         .merge(send_as::routes())
@@ -293,7 +295,7 @@ fn directory_paths() -> OpenApiRouter<Api> {
 
 /// The endpoints that read an account's mailboxes, and are therefore also proxied to its shard.
 fn mailbox_paths() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().merge(attachments::routes()).merge(quarantine::routes())
+    OpenApiRouter::new().merge(attachments::routes()).merge(own_account::mailbox_routes()).merge(quarantine::routes())
 }
 
 /// The endpoints without a read barrier, so that an operator can inspect a node that has no quorum.

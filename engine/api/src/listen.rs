@@ -39,12 +39,13 @@ const HEADER_MAX_BYTES: usize = 64 * 1024;
 /// The backoff after `accept` fails, for example for lack of file descriptors.
 pub(crate) const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 
-/// Serves the control socket in the data directory.
+/// Serves the control socket in the data directory, and expires disposable aliases.
 ///
 /// # Errors
 /// If the socket cannot be created.
 pub fn serve_local(services: &Arc<Services>, data: &Path, tasks: &mut JoinSet<()>) -> io::Result<()> {
     let listener = socket::listen(data)?;
+    tasks.spawn(crate::own_account::expire_disposables(Arc::clone(&services.peers)));
     let router = router(Arc::clone(services), Access::LocalSocket);
     tasks.spawn(async move {
         serve(|| async { Ok((listener.accept().await?.0, Peer::Local)) }, router).await;

@@ -6,7 +6,7 @@ use super::{Api, ApiError, accounts};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
-use estafette_directory::{Change, Forwarding, Services};
+use estafette_directory::{Change, Forwarding, OwnerChange, Services};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
@@ -45,7 +45,7 @@ pub(super) async fn change(
     accounts::details(&api, account.id).await.map(Json)
 }
 
-/// Forwards the mail of an account.
+/// Forwards the mail of an account, or switches forwarding off and keeps the list.
 #[utoipa::path(
     put, path = "/accounts/{account}/forward", operation_id = "set_forward", tag = "accounts",
     params(("account" = String, Path, description = "The username or an address of the account.")),
@@ -62,8 +62,11 @@ pub(super) async fn set_forward(
         let directory = api.directory();
         (caller.account(&directory, &name)?.id, extract::destinations(&directory, &input.to)?)
     };
-    let forwarding = Some(Forwarding { to, keep_copy: input.keep_copy });
-    let change = Change::SetForwarding { account, forwarding };
+    let forwarding = Forwarding { to, keep_copy: input.keep_copy };
+    let change = match input.enabled {
+        true => Change::SetForwarding { account, forwarding: Some(forwarding) },
+        false => Change::Owner { account, change: OwnerChange::PauseForwarding(forwarding) },
+    };
     api.peers.change(caller.actor, caller.origin, change).await?;
     accounts::details(&api, account).await.map(Json)
 }

@@ -3,13 +3,14 @@
 
 use super::addresses::find;
 use super::caller::Caller;
+use super::error::Coded;
 use super::extract::{self, JsonBody, PathParams};
 use super::{Api, ApiError, accounts};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
-use estafette_directory::{Change, Directory, Responder, UserRules};
-use estafette_sieve::Script;
+use estafette_delivery::user_rules::auto_reply;
+use estafette_directory::{Change, Directory, Refusal, Responder, UserRules};
 use estafette_types::AccountId;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
@@ -18,11 +19,15 @@ pub(super) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new()
         .routes(routes!(set_bcc))
         .routes(routes!(list_auto_replies))
+        .routes(routes!(preview_auto_reply))
         .routes(routes!(set_auto_reply, remove_auto_reply))
         .routes(routes!(show_sieve, set_sieve, remove_sieve))
 }
 
 fn from_wire(input: wire::NewAutoReply, directory: &Directory) -> Result<Responder, ApiError> {
+    if input.from_ms.zip(input.until_ms).is_some_and(|(from, until)| until <= from) {
+        return Err(Coded::invalid("until_ms", "invalid-period", "until_ms: the end must follow the start").into());
+    }
     let defaults = Responder::default();
     Ok(Responder {
         enabled: input.enabled.unwrap_or(defaults.enabled),
@@ -130,6 +135,34 @@ pub(super) async fn set_auto_reply(
     Ok(Json(auto_replies(&api, account)))
 }
 
+/// Shows what a correspondent would receive from an auto-reply. Nothing is saved or sent.
+#[utoipa::path(
+    post, path = "/accounts/{account}/auto-reply-preview", operation_id = "preview_auto_reply", tag = "user-rules",
+    params(("account" = String, Path, description = "The username or an address of the account.")),
+    request_body = wire::NewAutoReply,
+    responses((status = 200, description = "Success.", body = wire::AutoReplyPreview)),
+)]
+pub(super) async fn preview_auto_reply(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+    JsonBody(input): JsonBody<wire::NewAutoReply>,
+) -> Result<Json<wire::AutoReplyPreview>, ApiError> {
+    let (from, responder) = {
+        let directory = api.directory();
+        let account = caller.account(&directory, &name)?;
+        let address = directory.primary_address(&account).ok_or(Refusal::NoMailbox)?;
+        let from = match account.real_name.trim() {
+            "" => address.to_string(),
+            name => format!("{name} <{address}>"),
+        };
+        (from, from_wire(input, &directory)?)
+    };
+    let (subject, text) = auto_reply::preview(responder.subject.as_deref(), &responder.text, responder.is_html);
+    let reply_to = responder.reply_to.map(|address| address.to_string());
+    Ok(Json(wire::AutoReplyPreview { from, reply_to, subject, text, files: responder.files }))
+}
+
 /// Removes an auto-reply.
 #[utoipa::path(
     delete, path = "/accounts/{account}/auto-replies/{name}",
@@ -182,7 +215,7 @@ pub(super) async fn set_sieve(
     script: String,
 ) -> Result<Json<wire::SieveScript>, ApiError> {
     let account = caller.account(&api.directory(), &name)?.id;
-    script.parse::<Script>().map_err(|error| ApiError::field("script", error))?;
+    super::own_account::parse_script(&script)?;
     let change = Change::SetSieve { account, rules: Some(script.clone()) };
     api.peers.change(caller.actor, caller.origin, change).await?;
     Ok(Json(wire::SieveScript { script: Some(script) }))

@@ -112,6 +112,8 @@ pub enum AccountCommand {
     /// Manage the files that auto-replies can attach
     #[command(subcommand)]
     File(FileCommand),
+    #[command(flatten)]
+    Own(crate::own_account::OwnAccountCommand),
 }
 
 /// The account that a command acts on.
@@ -264,6 +266,7 @@ impl AccountCommand {
             AccountCommand::AutoReply(command) => command.run(context, client).await,
             AccountCommand::SendAs(command) => command.run(context, client).await,
             AccountCommand::Sieve(sieve) => sieve.run(context, client).await,
+            AccountCommand::Own(command) => command.run(context, client).await,
             AccountCommand::File(command) => command.run(context, client).await,
         }
     }

@@ -34,14 +34,20 @@ pub struct Forward {
     #[command(flatten)]
     account: AccountArgument,
     /// The destinations: usernames and addresses
-    #[arg(required_unless_present = "none")]
+    #[arg(required_unless_present_any = ["none", "on", "off"])]
     to: Vec<String>,
     /// Keep a copy in the mailbox
     #[arg(long)]
     keep_copy: bool,
-    /// Stop forwarding
+    /// Stop forwarding, and remove the list
     #[arg(long, conflicts_with_all = ["to", "keep_copy"])]
     none: bool,
+    /// Stop forwarding, and keep the list
+    #[arg(long, conflicts_with_all = ["to", "keep_copy", "none"])]
+    off: bool,
+    /// Forward to the kept list again
+    #[arg(long, conflicts_with_all = ["to", "keep_copy", "none", "off"])]
+    on: bool,
 }
 
 #[derive(Args, Debug)]
@@ -111,10 +117,18 @@ impl Forward {
                 .output
                 .done(&details, &format!("mail for {} is no longer forwarded", details.account.username));
         }
-        let body = wire::Forward { to: self.to, keep_copy: self.keep_copy };
+        let mut body = wire::Forward { to: self.to, keep_copy: self.keep_copy, enabled: !self.off };
+        if self.on || self.off {
+            let delivery: wire::AccountDelivery = client.get(&format!("{}/delivery", self.account.path())).await?;
+            (body.to, body.keep_copy) = (delivery.forward.to, delivery.forward.keep_copy);
+        }
         let details: wire::AccountDetails = client.put(&path, &body).await?;
+        if self.off {
+            let sentence = format!("forwarding of {} is off; its list is kept", details.account.username);
+            return context.output.done(&details, &sentence);
+        }
         let (username, to) = (&details.account.username, joined(&details.account.forward_to));
-        let copy = if self.keep_copy { ", and a copy is kept" } else { "" };
+        let copy = if body.keep_copy { ", and a copy is kept" } else { "" };
         context.output.done(&details, &format!("mail for {username} is forwarded to {to}{copy}"))
     }
 }

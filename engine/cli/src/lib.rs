@@ -36,6 +36,7 @@ pub mod man;
 mod migration;
 mod operator;
 pub mod output;
+mod own_account;
 pub mod paths;
 mod plan;
 mod queue;
@@ -97,7 +98,7 @@ pub enum Command {
     /// Manage TLS certificates
     #[command(subcommand)]
     Certificate(certificate::CertificateCommand),
-    /// Inspect the mailboxes of an account
+    /// Inspect and empty the mailboxes of an account
     #[command(subcommand)]
     Mailbox(mailbox::MailboxCommand),
     /// Manage the delivery queue

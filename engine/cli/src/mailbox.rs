@@ -1,8 +1,9 @@
-//! `estafette mailbox`: inspects the mailboxes of an account.
+//! `estafette mailbox`: inspects and empties the mailboxes of an account.
 
+use crate::account::AccountArgument;
 use crate::client::escape;
 use crate::output::{Column, bytes, limit, optional, print_json, yes_no};
-use crate::{CliError, Context};
+use crate::{CliError, Context, own_account};
 use clap::Subcommand;
 use estafette_api_types as wire;
 
@@ -13,6 +14,10 @@ pub enum MailboxCommand {
         /// Username or address
         account: String,
     },
+    /// List the largest messages of an account
+    Largest(AccountArgument),
+    /// Permanently delete the messages in Trash or Junk, or all messages
+    Empty(own_account::Empty),
 }
 
 const COLUMNS: [Column<wire::Mailbox>; 6] = [
@@ -27,7 +32,11 @@ const COLUMNS: [Column<wire::Mailbox>; 6] = [
 impl MailboxCommand {
     pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
         let mut client = context.client().await?;
-        let MailboxCommand::List { account } = self;
+        let account = match self {
+            MailboxCommand::List { account } => account,
+            MailboxCommand::Largest(account) => return own_account::largest(context, &mut client, &account).await,
+            MailboxCommand::Empty(empty) => return empty.run(context, &mut client).await,
+        };
         let list: wire::MailboxList =
             client.get(&format!("/accounts/{}/mailboxes", escape(&account))).await?;
         if context.output.is_json() {

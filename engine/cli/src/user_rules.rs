@@ -86,6 +86,9 @@ pub struct AutoReply {
     /// Store the auto-reply as disabled
     #[arg(long)]
     off: bool,
+    /// Show the reply as a correspondent would receive it, and store nothing
+    #[arg(long)]
+    preview: bool,
 }
 
 #[derive(Args, Debug)]
@@ -130,12 +133,20 @@ const AUTO_REPLIES: [Column<wire::AutoReply>; 5] = [
     ("TEXT", |v| v.text.lines().next().unwrap_or_default().chars().take(50).collect()),
 ];
 
+const PREVIEW: [Column<wire::AutoReplyPreview>; 5] = [
+    ("from", |v| v.from.clone()),
+    ("reply to", |v| optional(v.reply_to.as_ref())),
+    ("subject", |v| v.subject.clone()),
+    ("attachments", |v| v.files.join(", ")),
+    ("text", |v| v.text.clone()),
+];
+
 const FILES: [Column<wire::Attachment>; 3] =
     [("NAME", |v| v.name.clone()), ("TYPE", |v| v.media_type.clone()), ("SIZE", |v| bytes(v.size))];
 
 /// Parses an RFC 3339 timestamp, or a date as its midnight in UTC, into milliseconds since the
 /// epoch.
-fn time_ms(text: &str) -> Result<u64, &'static str> {
+pub(crate) fn time_ms(text: &str) -> Result<u64, &'static str> {
     let day =
         Date::parse(text, format_description!("[year]-[month]-[day]")).map(|day| day.midnight().assume_utc());
     let time = day.or_else(|_| OffsetDateTime::parse(text, &Rfc3339));
@@ -143,7 +154,7 @@ fn time_ms(text: &str) -> Result<u64, &'static str> {
     u64::try_from(time.unix_timestamp_nanos() / 1_000_000).map_err(|_| "the time is before 1970")
 }
 
-fn read(path: &Path) -> Result<Vec<u8>, CliError> {
+pub(crate) fn read(path: &Path) -> Result<Vec<u8>, CliError> {
     std::fs::read(path)
         .map_err(|error| CliError::argument("the file", format!("{}: {error}", path.display())))
 }
@@ -164,7 +175,14 @@ impl AutoReplyCommand {
             AutoReplyCommand::List(account) => {
                 client.get(&format!("{}/auto-replies", account.path())).await?
             }
-            AutoReplyCommand::Set(auto_reply) => auto_reply.set(client).await?,
+            AutoReplyCommand::Set(auto_reply) if auto_reply.preview => {
+                let path = format!("{}/auto-reply-preview", auto_reply.account.path());
+                return context.output.fields(&client.post(&path, &auto_reply.body()?).await?, &PREVIEW);
+            }
+            AutoReplyCommand::Set(auto_reply) => {
+                let path = format!("{}/auto-replies/{}", auto_reply.account.path(), escape(&auto_reply.name));
+                client.put(&path, &auto_reply.body()?).await?
+            }
             AutoReplyCommand::Remove { account, name } => {
                 let path = format!("{}/auto-replies/{}", account.path(), escape(&name));
                 client.delete(&path).await?
@@ -175,13 +193,13 @@ impl AutoReplyCommand {
 }
 
 impl AutoReply {
-    async fn set(self, client: &mut Client) -> Result<wire::Page<wire::AutoReply>, CliError> {
+    fn body(self) -> Result<wire::NewAutoReply, CliError> {
         let text = match (&self.text, &self.text_file) {
             (Some(text), _) => text.clone(),
             (None, Some(file)) => String::from_utf8_lossy(&read(file)?).into_owned(),
             (None, None) => String::new(),
         };
-        let body = wire::NewAutoReply {
+        Ok(wire::NewAutoReply {
             enabled: Some(!self.off),
             from_ms: self.from,
             until_ms: self.until,
@@ -195,9 +213,7 @@ impl AutoReply {
             interval_ms: self.interval,
             max_tracked: self.max_tracked,
             forward_to: self.forward_to,
-        };
-        let path = format!("{}/auto-replies/{}", self.account.path(), escape(&self.name));
-        client.put(&path, &body).await
+        })
     }
 }
 

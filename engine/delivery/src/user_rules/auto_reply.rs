@@ -90,6 +90,12 @@ pub fn compose(inputs: Inputs<'_>) -> (Envelope, Vec<Bytes>) {
     (envelope, vec![compose::return_path(&ReversePath::Null), text.into()])
 }
 
+/// Returns the subject and the plain text of a reply to a message whose subject is `…`.
+pub fn preview(own_subject: Option<&str>, text: &str, is_html: bool) -> (String, String) {
+    let original = Message::read("Subject: …\r\n\r\n".as_bytes(), true);
+    (subject(own_subject, &original), if is_html { visible(text) } else { text.to_owned() })
+}
+
 /// Strips all headers except Content-* (RFC 2045 §3) from a user-supplied MIME entity. Returns
 /// `None` if no header remains.
 fn entity(text: &str) -> Option<String> {

@@ -5,6 +5,7 @@
 //! - `responders` decides who may get an auto-reply.
 //! - [`auto_reply`] composes the reply when its queue entry is processed, with attachments from
 //!   [`files`].
+//! - [`stored`] tests messages that are already in a mailbox against a rule.
 //!
 //! The message is parsed only if a recipient has rules.
 
@@ -13,6 +14,7 @@ pub mod auto_reply;
 pub mod files;
 mod responders;
 mod sieve;
+pub mod stored;
 
 pub(crate) use apply::PendingReply;
 

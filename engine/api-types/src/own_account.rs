@@ -1,0 +1,232 @@
+//! What an owner manages in an account: preferences, delivery, disposable aliases, storage and the
+//! settings for mail clients.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// A language of the pages and of the mail that the server writes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum PreferredLanguage {
+    /// English.
+    En,
+    /// French.
+    Fr,
+}
+
+/// The colour scheme of the pages.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum Theme {
+    /// The scheme of the user's device.
+    System,
+    /// Dark text on a light background.
+    Light,
+    /// Light text on a dark background.
+    Dark,
+}
+
+/// The response of `/accounts/{account}/preferences`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct Preferences {
+    /// The language; `null` leaves the choice to the browser, and for mail to the domain.
+    pub language: Option<PreferredLanguage>,
+    /// An IANA time zone such as `Europe/Paris`; `null` leaves the choice to the browser.
+    pub time_zone: Option<String>,
+    /// The colour scheme.
+    pub theme: Theme,
+}
+
+/// The body of `PATCH /accounts/{account}/preferences`. Omitted fields are unchanged.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct PreferencesUpdate {
+    /// The language; `null` removes the choice.
+    #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
+    pub language: Option<Option<PreferredLanguage>>,
+    /// An IANA time zone; `null` removes the choice.
+    #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
+    pub time_zone: Option<Option<String>>,
+    /// The colour scheme.
+    pub theme: Option<Theme>,
+}
+
+/// The response of `/accounts/{account}/delivery`: where the account's mail goes.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct AccountDelivery {
+    /// The forward. It acts only while the service `forward` is enabled too.
+    pub forward: DeliveryList,
+    /// The members of the account's own group. `enabled` is the service `group`.
+    pub group: DeliveryList,
+    /// The addresses of the active groups that the account is a member of.
+    pub member_of: Vec<String>,
+}
+
+/// Recipients to which an account passes its mail.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct DeliveryList {
+    /// Whether the list is switched on.
+    pub enabled: bool,
+    /// Usernames and addresses.
+    pub to: Vec<String>,
+    /// Whether the mail is also stored.
+    pub keep_copy: bool,
+}
+
+/// An address that an account's owner hands out, and can switch off.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct DisposableAlias {
+    /// The full address.
+    pub address: String,
+    /// A reminder of who was given the address.
+    pub note: String,
+    /// When mail starts to be rejected, in milliseconds since the Unix epoch.
+    pub expires_ms: Option<u64>,
+    /// Whether the alias has expired, and rejects mail.
+    pub expired: bool,
+    /// If false, mail is rejected, but the address stays reserved.
+    pub enabled: bool,
+    /// The time of creation, in milliseconds since the Unix epoch.
+    pub created_ms: u64,
+}
+
+/// The body of `POST /accounts/{account}/disposable-aliases`.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct NewDisposableAlias {
+    /// The part before the `@`. If omitted, a random one is generated.
+    pub name: Option<String>,
+    /// A reminder of who is given the address.
+    pub note: String,
+    /// When mail starts to be rejected, in milliseconds since the Unix epoch.
+    pub expires_ms: Option<u64>,
+}
+
+/// The body of `PATCH /accounts/{account}/disposable-aliases/{alias}`. Omitted fields are unchanged.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct DisposableAliasUpdate {
+    /// A reminder of who was given the address.
+    pub note: Option<String>,
+    /// A future time in milliseconds since the Unix epoch, or `null` for never. Either revives an
+    /// expired alias.
+    #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
+    pub expires_ms: Option<Option<u64>>,
+    /// Whether mail is accepted.
+    pub enabled: Option<bool>,
+}
+
+/// The headers and the place of a stored message.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct MessageSummary {
+    /// The name of the mailbox.
+    pub mailbox: String,
+    /// The UID in that mailbox.
+    pub uid: u32,
+    /// The time of arrival, in milliseconds since the Unix epoch.
+    pub time_ms: u64,
+    /// The size in bytes.
+    pub size: u64,
+    /// The decoded `From` header.
+    pub from: Option<String>,
+    /// The decoded `Subject` header.
+    pub subject: Option<String>,
+}
+
+/// The response of `/accounts/{account}/storage/largest`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct LargestMessages {
+    /// At most 50 messages, the largest first.
+    pub items: Vec<MessageSummary>,
+    /// False if the account has too many messages to examine all of them.
+    pub complete: bool,
+}
+
+/// The mail that `POST /accounts/{account}/storage/empty` deletes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum EmptyTarget {
+    /// The messages in Trash.
+    Trash,
+    /// The messages in Junk.
+    Junk,
+    /// All messages, including the quarantine. The service `mailbox` must be disabled.
+    All,
+}
+
+/// The body of `POST /accounts/{account}/storage/empty`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct EmptyMailboxes {
+    /// The mail to delete.
+    pub target: EmptyTarget,
+    /// For the target `all`, the username of the account.
+    #[serde(default)]
+    pub confirm: String,
+}
+
+/// The result of deleting mail.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct EmptiedMailboxes {
+    /// The number of deleted messages.
+    pub deleted: u64,
+    /// Whether messages remain, so that the request must be repeated.
+    pub more: bool,
+}
+
+/// A protocol of mail clients.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum ClientProtocol {
+    /// IMAP (RFC 9051).
+    Imap,
+    /// POP3 (RFC 1939).
+    Pop3,
+    /// Message submission (RFC 6409).
+    Smtp,
+}
+
+/// A service that mail clients connect to.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct ClientServer {
+    /// The protocol.
+    pub protocol: ClientProtocol,
+    /// The host name.
+    pub host: String,
+    /// The TCP port.
+    pub port: u16,
+    /// True for STARTTLS, false for implicit TLS (RFC 8314).
+    pub starttls: bool,
+}
+
+/// The response of `/accounts/{account}/client-settings`. It never includes a password.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct ClientSettings {
+    /// The primary address, which also serves as the login name.
+    pub address: String,
+    /// The other login name.
+    pub username: String,
+    /// The announced services, the preferred one of each protocol first.
+    pub servers: Vec<ClientServer>,
+    /// The size limit of a message, in bytes.
+    pub message_max_bytes: u64,
+    /// Whether clients need an app password, because the account has a second factor.
+    pub needs_app_password: bool,
+    /// The path of the profile for Apple devices; `null` if the announced services do not suffice.
+    pub apple_profile_path: Option<String>,
+}
+
+/// What a correspondent would receive from an auto-reply.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct AutoReplyPreview {
+    /// The name and primary address of the account.
+    pub from: String,
+    /// The `Reply-To` address.
+    pub reply_to: Option<String>,
+    /// The subject. `…` stands for the subject of the incoming message.
+    pub subject: String,
+    /// The plain text, which for an HTML reply is the alternative that the server derives.
+    pub text: String,
+    /// The names of the attachments.
+    pub files: Vec<String>,
+}

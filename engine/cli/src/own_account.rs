@@ -1,0 +1,350 @@
+//! `estafette account preferences`, `delivery`, `disposable`, `rule` and `client-settings`, and
+//! `estafette mailbox largest` and `empty`.
+
+use crate::account::AccountArgument;
+use crate::client::{Client, escape};
+use crate::output::{Column, bytes, joined, optional, print_json, timestamp, yes_no};
+use crate::user_rules::{read, time_ms};
+use crate::{CliError, Context, confirm, units};
+use clap::{Args, Subcommand, ValueEnum};
+use estafette_api_types as wire;
+use std::path::PathBuf;
+
+#[derive(Debug, Subcommand)]
+pub enum OwnAccountCommand {
+    /// Show or change the language, the time zone and the theme
+    Preferences(Preferences),
+    /// Show the forward, the group, and the groups that the account is in
+    Delivery(AccountArgument),
+    /// Manage disposable aliases, which the owner can switch off
+    #[command(subcommand)]
+    Disposable(DisposableCommand),
+    /// Manage the Sieve script as a list of rules, and run a rule on stored mail
+    #[command(subcommand)]
+    Rule(RuleCommand),
+    /// Show the settings for mail clients
+    ClientSettings(AccountArgument),
+}
+
+#[derive(Args, Debug)]
+pub struct Preferences {
+    #[command(flatten)]
+    account: AccountArgument,
+    /// The language of the pages and of the server's mail
+    #[arg(long, value_parser = ["en", "fr", "auto"])]
+    language: Option<String>,
+    /// A time zone such as Europe/Paris, or 'auto'
+    #[arg(long, value_name = "ZONE")]
+    time_zone: Option<String>,
+    /// The colour scheme of the pages
+    #[arg(long, value_parser = ["system", "light", "dark"])]
+    theme: Option<String>,
+}
+
+#[derive(Debug, Subcommand)]
+pub enum DisposableCommand {
+    /// List the disposable aliases of an account
+    List(AccountArgument),
+    /// Create a disposable alias
+    Create {
+        #[command(flatten)]
+        account: AccountArgument,
+        /// The part before the @ [default: a random one]
+        name: Option<String>,
+        /// A reminder of who is given the address
+        #[arg(long, default_value = "")]
+        note: String,
+        /// When mail starts to be rejected: 2027-01-31 or 2027-01-31T08:00:00Z
+        #[arg(long, value_name = "TIME", value_parser = time_ms)]
+        expires: Option<u64>,
+    },
+    /// Change a disposable alias; omitted options are unchanged
+    Change {
+        #[command(flatten)]
+        account: AccountArgument,
+        /// The address of the alias
+        address: String,
+        /// A reminder of who was given the address
+        #[arg(long)]
+        note: Option<String>,
+        /// When mail starts to be rejected
+        #[arg(long, value_name = "TIME", value_parser = time_ms)]
+        expires: Option<u64>,
+        /// Remove the expiry time
+        #[arg(long, conflicts_with = "expires")]
+        no_expiry: bool,
+        /// Accept mail
+        #[arg(long, value_name = "yes|no", value_parser = units::yes_or_no)]
+        enabled: Option<bool>,
+    },
+    /// Delete a disposable alias, which frees its address
+    Delete {
+        #[command(flatten)]
+        account: AccountArgument,
+        /// The address of the alias
+        address: String,
+    },
+}
+
+#[derive(Debug, Subcommand)]
+pub enum RuleCommand {
+    /// List the rules in running order; with --json, in the form that 'set' reads
+    List(AccountArgument),
+    /// Replace the rules, unless they were changed since they were listed
+    Set {
+        #[command(flatten)]
+        account: AccountArgument,
+        /// The edited output of 'list --json'
+        file: PathBuf,
+    },
+    /// Show the Sieve script that was last replaced
+    Previous(AccountArgument),
+    /// List the stored messages that match a rule
+    Preview(RuleRun),
+    /// Run a rule on stored messages; nothing is forwarded, and discarded mail goes to Trash
+    Apply(RuleRun),
+}
+
+#[derive(Args, Debug)]
+pub struct RuleRun {
+    #[command(flatten)]
+    account: AccountArgument,
+    /// The name of the rule
+    name: String,
+    /// The mailbox to examine
+    #[arg(long, default_value = "INBOX")]
+    mailbox: String,
+}
+
+#[derive(Args, Debug)]
+pub struct Empty {
+    #[command(flatten)]
+    account: AccountArgument,
+    /// The mail to delete
+    #[arg(value_enum)]
+    target: EmptyTarget,
+    /// Repeat the username to skip the prompt of 'all'
+    #[arg(long, value_name = "USERNAME")]
+    confirm: Option<String>,
+}
+
+#[derive(Clone, Copy, Debug, ValueEnum)]
+enum EmptyTarget {
+    /// The messages in Trash
+    Trash,
+    /// The messages in Junk
+    Junk,
+    /// All messages of an account whose mailbox service is off
+    All,
+}
+
+const PREFERENCES: [Column<wire::Preferences>; 3] = [
+    ("language", |v| v.language.map_or_else(|| "auto".to_owned(), |it| format!("{it:?}").to_lowercase())),
+    ("time zone", |v| v.time_zone.clone().unwrap_or_else(|| "auto".to_owned())),
+    ("theme", |v| format!("{:?}", v.theme).to_lowercase()),
+];
+
+const DELIVERY: [Column<wire::AccountDelivery>; 7] = [
+    ("forward enabled", |v| yes_no(v.forward.enabled)),
+    ("forwards to", |v| joined(&v.forward.to)),
+    ("forward keeps a copy", |v| yes_no(v.forward.keep_copy)),
+    ("group enabled", |v| yes_no(v.group.enabled)),
+    ("members", |v| joined(&v.group.to)),
+    ("group keeps a copy", |v| yes_no(v.group.keep_copy)),
+    ("member of", |v| joined(&v.member_of)),
+];
+
+const CLIENT_SETTINGS: [Column<wire::ClientSettings>; 6] = [
+    ("login", |v| format!("{} or {}", v.address, v.username)),
+    ("needs an app password", |v| yes_no(v.needs_app_password)),
+    ("IMAP", |v| servers(v, wire::ClientProtocol::Imap)),
+    ("POP3", |v| servers(v, wire::ClientProtocol::Pop3)),
+    ("SMTP", |v| servers(v, wire::ClientProtocol::Smtp)),
+    ("message size limit", |v| bytes(v.message_max_bytes)),
+];
+
+const DISPOSABLES: [Column<wire::DisposableAlias>; 5] = [
+    ("ADDRESS", |v| v.address.clone()),
+    ("ENABLED", |v| yes_no(v.enabled)),
+    ("EXPIRES", |v| optional(v.expires_ms.map(timestamp))),
+    ("EXPIRED", |v| yes_no(v.expired)),
+    ("NOTE", |v| v.note.clone()),
+];
+
+const RULES: [Column<wire::Rule>; 4] = [
+    ("NAME", |v| v.name.clone()),
+    ("ENABLED", |v| yes_no(v.enabled)),
+    ("CONDITIONS", |v| v.conditions.len().to_string()),
+    ("MOVES TO", |v| optional(v.actions.move_to.as_ref())),
+];
+
+const MESSAGES: [Column<wire::MessageSummary>; 6] = [
+    ("MAILBOX", |v| v.mailbox.clone()),
+    ("UID", |v| v.uid.to_string()),
+    ("RECEIVED", |v| timestamp(v.time_ms)),
+    ("SIZE", |v| bytes(v.size)),
+    ("FROM", |v| optional(v.from.as_ref())),
+    ("SUBJECT", |v| optional(v.subject.as_ref())),
+];
+
+fn servers(settings: &wire::ClientSettings, protocol: wire::ClientProtocol) -> String {
+    joined(settings.servers.iter().filter(|server| server.protocol == protocol).map(|server| {
+        format!("{}:{} ({})", server.host, server.port, if server.starttls { "STARTTLS" } else { "TLS" })
+    }))
+}
+
+impl OwnAccountCommand {
+    pub(super) async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+        match self {
+            Self::Preferences(preferences) => preferences.run(context, client).await,
+            Self::Delivery(account) => {
+                context.output.fields(&client.get(&format!("{}/delivery", account.path())).await?, &DELIVERY)
+            }
+            Self::Disposable(command) => command.run(context, client).await,
+            Self::Rule(command) => command.run(context, client).await,
+            Self::ClientSettings(account) => {
+                let settings = client.get(&format!("{}/client-settings", account.path())).await?;
+                context.output.fields(&settings, &CLIENT_SETTINGS)
+            }
+        }
+    }
+}
+
+impl Preferences {
+    async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+        let update = wire::PreferencesUpdate {
+            language: self.language.map(|language| match language.as_str() {
+                "en" => Some(wire::PreferredLanguage::En),
+                "fr" => Some(wire::PreferredLanguage::Fr),
+                _ => None,
+            }),
+            time_zone: self.time_zone.map(|zone| Some(zone).filter(|zone| zone != "auto")),
+            theme: self.theme.map(|theme| match theme.as_str() {
+                "light" => wire::Theme::Light,
+                "dark" => wire::Theme::Dark,
+                _ => wire::Theme::System,
+            }),
+        };
+        let path = format!("{}/preferences", self.account.path());
+        context.output.fields(&client.patch(&path, &update).await?, &PREFERENCES)
+    }
+}
+
+impl DisposableCommand {
+    async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+        let path = |account: &AccountArgument| format!("{}/disposable-aliases", account.path());
+        match self {
+            Self::List(account) => {
+                context.output.list(&client.list(&path(&account), wire::ListQuery::default()).await?, &DISPOSABLES)
+            }
+            Self::Create { account, name, note, expires } => {
+                let body = wire::NewDisposableAlias { name, note, expires_ms: expires };
+                let alias: wire::DisposableAlias = client.post(&path(&account), &body).await?;
+                context.output.done(&alias, &format!("disposable alias {} created", alias.address))
+            }
+            Self::Change { account, address, note, expires, no_expiry, enabled } => {
+                let expires_ms = (no_expiry || expires.is_some()).then_some(expires);
+                let body = wire::DisposableAliasUpdate { note, expires_ms, enabled };
+                let alias: wire::DisposableAlias =
+                    client.patch(&format!("{}/{}", path(&account), escape(&address)), &body).await?;
+                context.output.done(&alias, &format!("disposable alias {} changed", alias.address))
+            }
+            Self::Delete { account, address } => {
+                let done: wire::Empty = client.delete(&format!("{}/{}", path(&account), escape(&address))).await?;
+                context.output.done(&done, &format!("disposable alias {address} deleted"))
+            }
+        }
+    }
+}
+
+/// Fetches the rules, which must be in the form of a list.
+async fn rules_of(client: &mut Client, account: &AccountArgument) -> Result<wire::RulesUpdate, CliError> {
+    let wire::Rules { revision, rules, .. } = client.get(&format!("{}/rules", account.path())).await?;
+    let hand_written = || CliError::argument("the rules", "the script is hand-written; see `account sieve`");
+    Ok(wire::RulesUpdate { revision, rules: rules.ok_or_else(hand_written)? })
+}
+
+impl RuleCommand {
+    async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+        match self {
+            Self::List(account) => {
+                let list = rules_of(client, &account).await?;
+                if context.output.is_json() { print_json(&list) } else { context.output.list(&list.rules, &RULES) }
+            }
+            Self::Set { account, file } => {
+                let body: wire::RulesUpdate =
+                    serde_json::from_slice(&read(&file)?).map_err(|error| CliError::argument("the file", error))?;
+                let rules: wire::Rules = client.put(&format!("{}/rules", account.path()), &body).await?;
+                context.output.done(&rules, &format!("rules of {} saved", account.account))
+            }
+            Self::Previous(account) => {
+                let rules: wire::Rules = client.get(&format!("{}/rules", account.path())).await?;
+                if context.output.is_json() {
+                    return print_json(&wire::SieveScript { script: rules.previous });
+                }
+                rules.previous.unwrap_or_default().lines().try_for_each(|line| context.output.line(line))
+            }
+            Self::Preview(run) => context.output.list(&run.complete(client, "preview").await?.items, &MESSAGES),
+            Self::Apply(run) => {
+                let total = run.complete(client, "apply").await?;
+                let wire::RuleRunResult { matched, examined, skipped, .. } = total;
+                let sentence = format!("rule applied to {matched} of {examined} messages; {skipped} skipped");
+                context.output.done(&total, &sentence)
+            }
+        }
+    }
+}
+
+impl RuleRun {
+    /// Follows the cursor to the oldest message, and adds up the results.
+    async fn complete(self, client: &mut Client, operation: &str) -> Result<wire::RuleRunResult, CliError> {
+        let rule = rules_of(client, &self.account).await?.rules.into_iter().find(|rule| rule.name == self.name);
+        let rule = rule.ok_or_else(|| CliError::argument("the rule", format!("none is named '{}'", self.name)))?;
+        let path = format!("{}/rules/{operation}", self.account.path());
+        let mut body = wire::RuleRun { rule, mailbox: self.mailbox, after: None };
+        let mut total = wire::RuleRunResult::default();
+        loop {
+            let part: wire::RuleRunResult = client.post(&path, &body).await?;
+            total.items.extend(part.items);
+            total.examined += part.examined;
+            total.matched += part.matched;
+            total.skipped += part.skipped;
+            body.after = part.next;
+            if body.after.is_none() {
+                return Ok(total);
+            }
+        }
+    }
+}
+
+/// Prints the largest messages of an account.
+pub(super) async fn largest(context: &Context, client: &mut Client, account: &AccountArgument) -> Result<(), CliError> {
+    let largest: wire::LargestMessages = client.get(&format!("{}/storage/largest", account.path())).await?;
+    if context.output.is_json() {
+        return print_json(&largest);
+    }
+    context.output.list(&largest.items, &MESSAGES)?;
+    if largest.complete { Ok(()) } else { context.output.line("The account has too many messages to examine all.") }
+}
+
+impl Empty {
+    pub(super) async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+        let (target, confirm) = match self.target {
+            EmptyTarget::Trash => (wire::EmptyTarget::Trash, String::new()),
+            EmptyTarget::Junk => (wire::EmptyTarget::Junk, String::new()),
+            EmptyTarget::All => {
+                let details: wire::AccountDetails = client.get(&self.account.path()).await?;
+                let username = details.account.username;
+                confirm::confirm(&username, &format!("all mail of {username}"), self.confirm)?;
+                (wire::EmptyTarget::All, username)
+            }
+        };
+        let (path, body) = (format!("{}/storage/empty", self.account.path()), wire::EmptyMailboxes { target, confirm });
+        let mut total = wire::EmptiedMailboxes { deleted: 0, more: true };
+        while total.more {
+            let part: wire::EmptiedMailboxes = client.post(&path, &body).await?;
+            total = wire::EmptiedMailboxes { deleted: total.deleted + part.deleted, more: part.more };
+        }
+        context.output.done(&total, &format!("{} messages deleted", total.deleted))
+    }
+}
