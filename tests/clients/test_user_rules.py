@@ -200,7 +200,7 @@ def test_sieve_sorts_mail(node, people):
 def test_an_invalid_script_is_refused_with_its_line(node, people, tmp_path):
     person, = people(1)
     status, answer = rules(node, person, 'keep;\nif header "subject" { stop; }')
-    assert (status, answer["code"]) == (422, "invalid-value")
+    assert (status, answer["code"]) == (422, "invalid-sieve")
     assert "line 2, column 4: 'header' needs a key list" in answer["message"]
     (tmp_path / "rules.sieve").write_text("keep;\n")
     run("--data", node.data, "account", "sieve", person["address"], tmp_path / "rules.sieve")

@@ -92,9 +92,9 @@ pub use message_log::{
     TraceEvent, TracePage, TraceQuery, TraceRecipient,
 };
 pub use own_account::{
-    AccountDelivery, AutoReplyPreview, ClientProtocol, ClientServer, ClientSettings, DeliveryList, DisposableAlias,
-    DisposableAliasUpdate, EmptiedMailboxes, EmptyMailboxes, EmptyTarget, LargestMessages, MessageSummary,
-    NewDisposableAlias, Preferences, PreferencesUpdate, PreferredLanguage, Theme,
+    AccountDelivery, AutoReplyPreview, ClientProtocol, ClientServer, ClientSettings, DeliveryList,
+    DisposableAlias, DisposableAliasUpdate, EmptiedMailboxes, EmptyMailboxes, EmptyTarget, LargestMessages,
+    MessageSummary, NewDisposableAlias, Preferences, PreferencesUpdate, PreferredLanguage, Theme,
 };
 pub use plan::{NewPlan, Plan, PlanUpdate};
 pub use queue::{
@@ -105,7 +105,10 @@ pub use report::{
     DmarcAuthResult, DmarcPolicy, DmarcReason, DmarcRecord, DmarcSource, Report, ReportDetails, ReportInfo,
     ReportKind, ReportQuery, ReportSummary, ReportTotals, SentReports, TlsFailure, TlsPolicyResult,
 };
-pub use rules::{Rule, RuleActions, RuleComparison, RuleCondition, RuleField, RuleRun, RuleRunResult, Rules, RulesScriptUpdate, RulesUpdate};
+pub use rules::{
+    Rule, RuleActions, RuleComparison, RuleCondition, RuleField, RuleRun, RuleRunResult, Rules,
+    RulesScriptUpdate, RulesUpdate,
+};
 pub use send_as::SendAsGrant;
 pub use sending::{
     DomainSending, DomainSendingUpdate, LimitValue, NamedLimit, NewHold, Sender, SenderQuery,

@@ -49,8 +49,8 @@ mod migrations;
 mod monitoring;
 mod openapi;
 mod operators;
-mod pages;
 mod own_account;
+mod pages;
 mod paging;
 mod passwords;
 mod plans;
@@ -295,7 +295,10 @@ fn directory_paths() -> OpenApiRouter<Api> {
 
 /// The endpoints that read an account's mailboxes, and are therefore also proxied to its shard.
 fn mailbox_paths() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().merge(attachments::routes()).merge(own_account::mailbox_routes()).merge(quarantine::routes())
+    OpenApiRouter::new()
+        .merge(attachments::routes())
+        .merge(own_account::mailbox_routes())
+        .merge(quarantine::routes())
 }
 
 /// The endpoints without a read barrier, so that an operator can inspect a node that has no quorum.

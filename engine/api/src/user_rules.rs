@@ -26,7 +26,9 @@ pub(super) fn routes() -> OpenApiRouter<Api> {
 
 fn from_wire(input: wire::NewAutoReply, directory: &Directory) -> Result<Responder, ApiError> {
     if input.from_ms.zip(input.until_ms).is_some_and(|(from, until)| until <= from) {
-        return Err(Coded::invalid("until_ms", "invalid-period", "until_ms: the end must follow the start").into());
+        return Err(
+            Coded::invalid("until_ms", "invalid-period", "until_ms: the end must follow the start").into()
+        );
     }
     let defaults = Responder::default();
     Ok(Responder {
@@ -158,7 +160,8 @@ pub(super) async fn preview_auto_reply(
         };
         (from, from_wire(input, &directory)?)
     };
-    let (subject, text) = auto_reply::preview(responder.subject.as_deref(), &responder.text, responder.is_html);
+    let (subject, text) =
+        auto_reply::preview(responder.subject.as_deref(), &responder.text, responder.is_html);
     let reply_to = responder.reply_to.map(|address| address.to_string());
     Ok(Json(wire::AutoReplyPreview { from, reply_to, subject, text, files: responder.files }))
 }

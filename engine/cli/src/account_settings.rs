@@ -119,7 +119,8 @@ impl Forward {
         }
         let mut body = wire::Forward { to: self.to, keep_copy: self.keep_copy, enabled: !self.off };
         if self.on || self.off {
-            let delivery: wire::AccountDelivery = client.get(&format!("{}/delivery", self.account.path())).await?;
+            let delivery: wire::AccountDelivery =
+                client.get(&format!("{}/delivery", self.account.path())).await?;
             (body.to, body.keep_copy) = (delivery.forward.to, delivery.forward.keep_copy);
         }
         let details: wire::AccountDetails = client.put(&path, &body).await?;

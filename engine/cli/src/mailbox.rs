@@ -34,7 +34,9 @@ impl MailboxCommand {
         let mut client = context.client().await?;
         let account = match self {
             MailboxCommand::List { account } => account,
-            MailboxCommand::Largest(account) => return own_account::largest(context, &mut client, &account).await,
+            MailboxCommand::Largest(account) => {
+                return own_account::largest(context, &mut client, &account).await;
+            }
             MailboxCommand::Empty(empty) => return empty.run(context, &mut client).await,
         };
         let list: wire::MailboxList =

@@ -234,9 +234,9 @@ impl DisposableCommand {
     async fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
         let path = |account: &AccountArgument| format!("{}/disposable-aliases", account.path());
         match self {
-            Self::List(account) => {
-                context.output.list(&client.list(&path(&account), wire::ListQuery::default()).await?, &DISPOSABLES)
-            }
+            Self::List(account) => context
+                .output
+                .list(&client.list(&path(&account), wire::ListQuery::default()).await?, &DISPOSABLES),
             Self::Create { account, name, note, expires } => {
                 let body = wire::NewDisposableAlias { name, note, expires_ms: expires };
                 let alias: wire::DisposableAlias = client.post(&path(&account), &body).await?;
@@ -250,7 +250,8 @@ impl DisposableCommand {
                 context.output.done(&alias, &format!("disposable alias {} changed", alias.address))
             }
             Self::Delete { account, address } => {
-                let done: wire::Empty = client.delete(&format!("{}/{}", path(&account), escape(&address))).await?;
+                let done: wire::Empty =
+                    client.delete(&format!("{}/{}", path(&account), escape(&address))).await?;
                 context.output.done(&done, &format!("disposable alias {address} deleted"))
             }
         }
@@ -269,11 +270,15 @@ impl RuleCommand {
         match self {
             Self::List(account) => {
                 let list = rules_of(client, &account).await?;
-                if context.output.is_json() { print_json(&list) } else { context.output.list(&list.rules, &RULES) }
+                if context.output.is_json() {
+                    print_json(&list)
+                } else {
+                    context.output.list(&list.rules, &RULES)
+                }
             }
             Self::Set { account, file } => {
-                let body: wire::RulesUpdate =
-                    serde_json::from_slice(&read(&file)?).map_err(|error| CliError::argument("the file", error))?;
+                let body: wire::RulesUpdate = serde_json::from_slice(&read(&file)?)
+                    .map_err(|error| CliError::argument("the file", error))?;
                 let rules: wire::Rules = client.put(&format!("{}/rules", account.path()), &body).await?;
                 context.output.done(&rules, &format!("rules of {} saved", account.account))
             }
@@ -284,7 +289,9 @@ impl RuleCommand {
                 }
                 rules.previous.unwrap_or_default().lines().try_for_each(|line| context.output.line(line))
             }
-            Self::Preview(run) => context.output.list(&run.complete(client, "preview").await?.items, &MESSAGES),
+            Self::Preview(run) => {
+                context.output.list(&run.complete(client, "preview").await?.items, &MESSAGES)
+            }
             Self::Apply(run) => {
                 let total = run.complete(client, "apply").await?;
                 let wire::RuleRunResult { matched, examined, skipped, .. } = total;
@@ -298,8 +305,10 @@ impl RuleCommand {
 impl RuleRun {
     /// Follows the cursor to the oldest message, and adds up the results.
     async fn complete(self, client: &mut Client, operation: &str) -> Result<wire::RuleRunResult, CliError> {
-        let rule = rules_of(client, &self.account).await?.rules.into_iter().find(|rule| rule.name == self.name);
-        let rule = rule.ok_or_else(|| CliError::argument("the rule", format!("none is named '{}'", self.name)))?;
+        let rule =
+            rules_of(client, &self.account).await?.rules.into_iter().find(|rule| rule.name == self.name);
+        let rule =
+            rule.ok_or_else(|| CliError::argument("the rule", format!("none is named '{}'", self.name)))?;
         let path = format!("{}/rules/{operation}", self.account.path());
         let mut body = wire::RuleRun { rule, mailbox: self.mailbox, after: None };
         let mut total = wire::RuleRunResult::default();
@@ -318,13 +327,21 @@ impl RuleRun {
 }
 
 /// Prints the largest messages of an account.
-pub(super) async fn largest(context: &Context, client: &mut Client, account: &AccountArgument) -> Result<(), CliError> {
+pub(super) async fn largest(
+    context: &Context,
+    client: &mut Client,
+    account: &AccountArgument,
+) -> Result<(), CliError> {
     let largest: wire::LargestMessages = client.get(&format!("{}/storage/largest", account.path())).await?;
     if context.output.is_json() {
         return print_json(&largest);
     }
     context.output.list(&largest.items, &MESSAGES)?;
-    if largest.complete { Ok(()) } else { context.output.line("The account has too many messages to examine all.") }
+    if largest.complete {
+        Ok(())
+    } else {
+        context.output.line("The account has too many messages to examine all.")
+    }
 }
 
 impl Empty {
@@ -339,7 +356,8 @@ impl Empty {
                 (wire::EmptyTarget::All, username)
             }
         };
-        let (path, body) = (format!("{}/storage/empty", self.account.path()), wire::EmptyMailboxes { target, confirm });
+        let (path, body) =
+            (format!("{}/storage/empty", self.account.path()), wire::EmptyMailboxes { target, confirm });
         let mut total = wire::EmptiedMailboxes { deleted: 0, more: true };
         while total.more {
             let part: wire::EmptiedMailboxes = client.post(&path, &body).await?;

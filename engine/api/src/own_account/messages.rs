@@ -68,7 +68,11 @@ pub(super) fn prefix(store: &Store, row: &MessageRow, with_body: bool) -> Result
     Ok(blob.read(0..row.size.min(READ_MAX_BYTES as u64))?.concat())
 }
 
-pub(super) fn summary(mailbox: &MailboxName, stored: &read::Message, message: &Message<'_>) -> wire::MessageSummary {
+pub(super) fn summary(
+    mailbox: &MailboxName,
+    stored: &read::Message,
+    message: &Message<'_>,
+) -> wire::MessageSummary {
     let field = |name| message.field(name).map(|text| text.chars().take(FIELD_MAX_CHARS).collect());
     wire::MessageSummary {
         mailbox: mailbox.to_string(),

@@ -29,6 +29,11 @@ pub(super) fn mailbox_routes() -> OpenApiRouter<Api> {
     rule_runs::routes().merge(storage::routes())
 }
 
-async fn commit(api: &Api, caller: Caller, account: AccountId, change: OwnerChange) -> Result<Reply, ApiError> {
+async fn commit(
+    api: &Api,
+    caller: Caller,
+    account: AccountId,
+    change: OwnerChange,
+) -> Result<Reply, ApiError> {
     Ok(api.peers.change(caller.actor, caller.origin, Change::Owner { account, change }).await?)
 }

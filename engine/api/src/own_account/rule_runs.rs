@@ -59,7 +59,8 @@ struct Found {
 
 impl Run {
     fn scan(self, store: &Store) -> Result<Found, ApiError> {
-        let (mailbox, row) = read::mailbox_by_name(store, self.at, &self.mailbox)?.ok_or(Refusal::NoMailbox)?;
+        let (mailbox, row) =
+            read::mailbox_by_name(store, self.at, &self.mailbox)?.ok_or(Refusal::NoMailbox)?;
         let validity = row.uid_validity.0.get();
         if self.cursor.is_some_and(|(of, _)| of != validity) {
             return Err(Coded::invalid("after", "invalid-cursor", "after: the mailbox was replaced").into());
@@ -106,7 +107,12 @@ impl Run {
     }
 }
 
-async fn find(api: &Api, at: AccountRef, input: wire::RuleRun, is_preview: bool) -> Result<(Rule, Found), ApiError> {
+async fn find(
+    api: &Api,
+    at: AccountRef,
+    input: wire::RuleRun,
+    is_preview: bool,
+) -> Result<(Rule, Found), ApiError> {
     let rule = parse_rule(input.rule)?;
     let run = Run {
         at,
@@ -143,7 +149,8 @@ async fn carry_out(api: &Api, actions: &Actions, from: MailboxRef, uids: UidSet)
     }
     if flags != Flags::default() {
         let (mailbox, change) = (from.mailbox, FlagChange::Add);
-        execute(api, at, Action::Store { mailbox, uids: uids.clone(), change, flags, unchanged_since: None }).await?;
+        execute(api, at, Action::Store { mailbox, uids: uids.clone(), change, flags, unchanged_since: None })
+            .await?;
     }
     let name = match &actions.move_to {
         Some(name) => MailboxName::parse(name)?,

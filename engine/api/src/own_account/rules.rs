@@ -36,9 +36,11 @@ pub(crate) fn parse_script(source: &str) -> Result<Script, Coded> {
             Fault::NotRequired(name) => ("require", (*name).to_owned()),
             Fault::Extension(name) => ("extension", name.clone()),
             Fault::Value { value, .. } => ("value", value.clone()),
-            Fault::Character(_) | Fault::Number | Fault::Expected(_) | Fault::LateRequire | Fault::NoIf(_) => {
-                ("syntax", String::new())
-            }
+            Fault::Character(_)
+            | Fault::Number
+            | Fault::Expected(_)
+            | Fault::LateRequire
+            | Fault::NoIf(_) => ("syntax", String::new()),
         };
         Coded::invalid("script", "invalid-sieve", format!("script: line {line}, column {column}: {fault}"))
             .value("line", line)
@@ -101,7 +103,8 @@ fn from_wire(input: wire::Rule) -> Result<Rule, Part> {
     move_to.as_deref().map(MailboxName::parse).transpose().map_err(|_| Part::Mailbox)?;
     labels.iter().try_for_each(|label| Flags::default().add(label)).map_err(|_| Part::Label)?;
     forward_to.iter().try_for_each(|to| Address::parse(to).map(drop)).map_err(|_| Part::Forward)?;
-    let conditions = input.conditions.into_iter().enumerate().map(|(index, one)| condition_from_wire(index, one));
+    let conditions =
+        input.conditions.into_iter().enumerate().map(|(index, one)| condition_from_wire(index, one));
     Ok(Rule {
         name: input.name.trim().to_owned(),
         enabled: input.enabled,
@@ -120,10 +123,13 @@ pub(super) fn parse_rule(input: wire::Rule) -> Result<Rule, Coded> {
 
 /// Validates the field `rules` of a request, and returns its script.
 fn script_of(input: Vec<wire::Rule>) -> Result<Option<String>, Coded> {
-    let list = input.into_iter().enumerate().map(|(rule, one)| from_wire(one).map_err(|part| Invalid { rule, part }));
-    let script = list.collect::<Result<Vec<_>, _>>().and_then(|list| {
-        if list.is_empty() { Ok(None) } else { rules::write(&list).map(Some) }
-    });
+    let list = input
+        .into_iter()
+        .enumerate()
+        .map(|(rule, one)| from_wire(one).map_err(|part| Invalid { rule, part }));
+    let script = list
+        .collect::<Result<Vec<_>, _>>()
+        .and_then(|list| if list.is_empty() { Ok(None) } else { rules::write(&list).map(Some) });
     script.map_err(|error| invalid(&format!("rules.{}", error.rule), error))
 }
 
@@ -134,7 +140,13 @@ fn condition_to_wire(condition: Condition) -> wire::RuleCondition {
         Condition::Size { over, bytes } => {
             let comparison = if over { Wire::Over } else { Wire::Under };
             let (header, value) = (String::new(), String::new());
-            return wire::RuleCondition { field: RuleField::Size, header, comparison, value, bytes: Some(bytes) };
+            return wire::RuleCondition {
+                field: RuleField::Size,
+                header,
+                comparison,
+                value,
+                bytes: Some(bytes),
+            };
         }
     };
     let (field, header) = match field {
@@ -158,18 +170,32 @@ fn condition_to_wire(condition: Condition) -> wire::RuleCondition {
 fn to_wire(Rule { name, enabled, any, conditions, actions }: Rule) -> wire::Rule {
     let Actions { move_to, labels, flag, mark_read, forward_to, discard, stop } = actions;
     let actions = wire::RuleActions { move_to, labels, flag, mark_read, forward_to, discard, stop };
-    wire::Rule { name, enabled, any, conditions: conditions.into_iter().map(condition_to_wire).collect(), actions }
+    wire::Rule {
+        name,
+        enabled,
+        any,
+        conditions: conditions.into_iter().map(condition_to_wire).collect(),
+        actions,
+    }
 }
 
 fn stored(directory: &Directory, account: AccountId) -> (Option<String>, SieveHistory) {
     let script = directory.user_rules(account).and_then(|user_rules| user_rules.rules.as_ref());
-    (script.map(|script| script.text().to_owned()), directory.sieve_history(account).cloned().unwrap_or_default())
+    (
+        script.map(|script| script.text().to_owned()),
+        directory.sieve_history(account).cloned().unwrap_or_default(),
+    )
 }
 
 fn current(api: &Api, account: AccountId) -> wire::Rules {
     let (script, SieveHistory { revision, previous }) = stored(&api.directory(), account);
     let list = rules::read(script.as_deref().unwrap_or_default());
-    wire::Rules { revision, rules: list.map(|list| list.into_iter().map(to_wire).collect()), script, previous }
+    wire::Rules {
+        revision,
+        rules: list.map(|list| list.into_iter().map(to_wire).collect()),
+        script,
+        previous,
+    }
 }
 
 /// Returns the rules of an account as a list and as source, and the previous script.
@@ -212,7 +238,11 @@ async fn replace(
         return Err(Coded::new(StatusCode::CONFLICT, "hand-written-script", message).into());
     }
     let keep_previous = before.previous.is_some_and(|previous| rules::read(&previous).is_none());
-    let change = OwnerChange::ReplaceSieve { revision: input.revision, script: script_of(input.rules)?, keep_previous };
+    let change = OwnerChange::ReplaceSieve {
+        revision: input.revision,
+        script: script_of(input.rules)?,
+        keep_previous,
+    };
     commit(&api, caller, account, change).await?;
     Ok(Json(current(&api, account)))
 }

@@ -56,11 +56,16 @@ fn to_wire(preferences: &Preferences) -> Json<wire::Preferences> {
 /// any list in the server.
 fn check_time_zone(name: &str) -> Result<(), Coded> {
     let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"/_+-".contains(&byte);
-    let has_area = name.split_once('/').is_some_and(|(area, place)| ZONE_AREAS.contains(&area) && !place.is_empty());
+    let has_area =
+        name.split_once('/').is_some_and(|(area, place)| ZONE_AREAS.contains(&area) && !place.is_empty());
     if (has_area || name == "UTC") && name.len() <= ZONE_MAX_BYTES && name.bytes().all(is_plain) {
         return Ok(());
     }
-    Err(Coded::invalid("time_zone", "invalid-time-zone", "time_zone: use a name such as Europe/Paris, or UTC"))
+    Err(Coded::invalid(
+        "time_zone",
+        "invalid-time-zone",
+        "time_zone: use a name such as Europe/Paris, or UTC",
+    ))
 }
 
 /// Returns the language, the time zone and the theme of an account.
@@ -158,7 +163,8 @@ async fn show_client_settings(
     use wire::ClientProtocol::{Imap, Pop3, Smtp};
     let directory = api.directory();
     let account = caller.account(&directory, &name)?;
-    let (domain, address) = account.domain.zip(directory.primary_address(&account)).ok_or(Refusal::NoMailbox)?;
+    let (domain, address) =
+        account.domain.zip(directory.primary_address(&account)).ok_or(Refusal::NoMailbox)?;
     let (address, ports) = (address.to_string(), api.public.ports());
     let offered = [
         (Imap, ports.imaps, false),
@@ -175,7 +181,9 @@ async fn show_client_settings(
     Ok(Json(wire::ClientSettings {
         username: account.username.to_string(),
         servers: servers.collect(),
-        message_max_bytes: limits.effective(SendingLimit::MessageSize, api.message_max_bytes).min(api.message_max_bytes),
+        message_max_bytes: limits
+            .effective(SendingLimit::MessageSize, api.message_max_bytes)
+            .min(api.message_max_bytes),
         needs_app_password: directory.has_second_factor(account.id),
         apple_profile_path: has_profile.then(|| format!("/mail/profile.mobileconfig?emailaddress={escaped}")),
         address,

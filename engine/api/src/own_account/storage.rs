@@ -97,7 +97,8 @@ async fn empty(
         wire::EmptyTarget::Junk => Some(messages::special_name(&api, at, SpecialUse::Junk)?),
         wire::EmptyTarget::All => confirm_all(&api, caller, &name, input.confirm).map(|()| None)?,
     };
-    let is_emptied = |name: &MailboxName| only.as_ref().map_or(*name != MailboxName::files(), |only| only == name);
+    let is_emptied =
+        |name: &MailboxName| only.as_ref().map_or(*name != MailboxName::files(), |only| only == name);
     let (mut result, mut commands) = (wire::EmptiedMailboxes::default(), 0);
     for listed in read::mailboxes(api.mail.store(), at)? {
         let Some((mailbox, _)) = listed.mailbox.filter(|_| is_emptied(&listed.name)) else { continue };

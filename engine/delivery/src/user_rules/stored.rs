@@ -18,7 +18,8 @@ impl Matcher {
     pub fn new(rule: &Rule) -> Option<Matcher> {
         let actions = Actions { discard: true, ..Actions::default() };
         let script = rules::write(&[Rule { enabled: true, actions, ..rule.clone() }]).ok()?.parse().ok()?;
-        let is_on_body = |condition: &Condition| matches!(condition, Condition::Compare { field: Field::Text, .. });
+        let is_on_body =
+            |condition: &Condition| matches!(condition, Condition::Compare { field: Field::Text, .. });
         Some(Matcher { script, reads_body: rule.conditions.iter().any(is_on_body) })
     }
 

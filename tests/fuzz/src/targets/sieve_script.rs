@@ -1,15 +1,29 @@
 //! Parses and runs Sieve scripts. A syntax error names a line of the script, and every valid script
-//! terminates with a deterministic result.
+//! terminates with a deterministic result. As the value of a rule, the input survives a round trip.
 
 use crate::{bounded, head};
-use estafette_sieve::{Mail, Script};
+use estafette_sieve::{Mail, Script, rules};
 
 const EXTENSIONS: &str = "require [\"body\", \"copy\", \"date\", \"encoded-character\", \"envelope\", \"fileinto\", \"imap4flags\", \
     \"mailbox\", \"relational\", \"subaddress\", \"vacation\", \"vacation-seconds\", \"variables\"];\n";
 
+fn round_trip(text: &str) {
+    let (field, comparison) = (rules::Field::Subject, rules::Comparison::StartsWith);
+    let conditions = vec![rules::Condition::Compare { field, comparison, value: text.to_owned() }];
+    let actions = rules::Actions { move_to: Some(text.to_owned()), ..rules::Actions::default() };
+    let list =
+        vec![rules::Rule { name: text.trim().to_owned(), enabled: true, any: false, conditions, actions }];
+    if let Ok(script) = rules::write(&list) {
+        assert_eq!(rules::read(&script), Some(list));
+    }
+    let script = format!("{}\n# Rule: a\n{text}", rules::write(&[]).unwrap_or_default());
+    assert!(rules::read(&script).is_none() || script.parse::<Script>().is_ok(), "{script}");
+}
+
 pub(super) fn run(data: &[u8]) {
     let (settings, _, script) = head(data);
     bounded(64 * 1024 * 1024 + 1000 * script.len(), || {
+        round_trip(&String::from_utf8_lossy(script));
         let script = EXTENSIONS.to_owned() + &String::from_utf8_lossy(script);
         match script.parse::<Script>() {
             Err(error) => assert!(error.line as usize <= script.split('\n').count(), "{error}"),
