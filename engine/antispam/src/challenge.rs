@@ -9,6 +9,7 @@ use super::stats::Run;
 use crate::Antispam;
 use bytes::Bytes;
 use estafette_delivery::{Acceptor, Incoming, Outcome, compose};
+use estafette_directory::Language;
 use estafette_filter::stages::CHALLENGE;
 use estafette_filter::state::{Challenge, Event};
 use estafette_queue::EntryId;
@@ -121,18 +122,40 @@ impl Antispam {
             settings.release_url.trim_end_matches('/'),
             settings.quarantine_retention.millis() / estafette_filter::state::DAY_MS,
         );
-        Bytes::from(format!(
-            "Date: {date}\r\nFrom: Mail Filter <postmaster@{host}>\r\nTo: <{sender}>\r\n\
-             Subject: Action required: your message was quarantined\r\nMessage-ID: <{name}@{host}>\r\n{references}\
-             Auto-Submitted: auto-replied\r\nMIME-Version: 1.0\r\nContent-Type: text/plain; charset=utf-8\r\n\
-             Content-Transfer-Encoding: 8bit\r\n\r\n\
-             Your message to <{recipient}> has not been delivered.\r\n\
+        let (link, recipient) = (format!("{url}/release/{name}"), &challenge.recipient);
+        let english = format!(
+            "Your message to <{recipient}> has not been delivered.\r\n\
              Our filter classified it as spam and placed it in quarantine.\r\n\r\n    Subject: {subject}\r\n\r\n\
              To have it delivered, open this link within {days} days and enter the\r\n\
-             five letters of the CAPTCHA:\r\n\r\n    {url}/release/{name}\r\n\r\n\
-             If you did not send this message, no action is needed.\r\n",
+             five letters of the CAPTCHA:\r\n\r\n    {link}\r\n\r\n\
+             If you did not send this message, no action is needed.\r\n"
+        );
+        let french = format!(
+            "Votre message à <{recipient}> n’a pas été distribué.\r\n\
+             Notre filtre l’a classé comme indésirable et l’a placé en quarantaine.\r\n\r\n    \
+             Objet\u{a0}: {subject}\r\n\r\n\
+             Pour qu’il soit distribué, ouvrez ce lien sous {days} jours et saisissez\r\n\
+             les cinq lettres du CAPTCHA\u{a0}:\r\n\r\n    {link}\r\n\r\n\
+             Si vous n’avez pas envoyé ce message, vous n’avez rien à faire.\r\n"
+        );
+        // The sender's language is unknown, so the mail has both, that of the recipient's domain first.
+        let (title, first, second) = match self.domain_language(AccountId(challenge.account)) {
+            Language::Fr => ("Action requise\u{a0}: votre message est en quarantaine", french, english),
+            Language::En => ("Action required: your message was quarantined", english, french),
+        };
+        Bytes::from(format!(
+            "Date: {date}\r\nFrom: Mail Filter <postmaster@{host}>\r\nTo: <{sender}>\r\n\
+             Subject: {title}\r\nMessage-ID: <{name}@{host}>\r\n{references}\
+             Auto-Submitted: auto-replied\r\nMIME-Version: 1.0\r\nContent-Type: text/plain; charset=utf-8\r\n\
+             Content-Transfer-Encoding: 8bit\r\n\r\n{first}\r\n* * *\r\n\r\n{second}",
             date = compose::date(now_ms()),
-            recipient = challenge.recipient,
+            title = compose::encoded_words(title).replace("?= =?", "?=\r\n =?"),
         ))
+    }
+
+    fn domain_language(&self, account: AccountId) -> Language {
+        let directory = self.directory.read();
+        let domain = directory.account(account).and_then(|account| account.domain);
+        domain.map(|domain| directory.domain_sending(domain).language).unwrap_or_default()
     }
 }

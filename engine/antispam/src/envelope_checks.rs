@@ -199,8 +199,8 @@ impl Antispam {
         if own.is_some_and(|own| !allows(&own.allow) && entry_of(&own.deny).is_some()) {
             return SenderStatus::None;
         }
-        for policy in owner.policies(&directory) {
-            if allows(&policy.allow) {
+        for (policy, has_allowlist) in crate::options::with_allowlists(owner.policies(&directory)) {
+            if has_allowlist && allows(&policy.allow) {
                 return SenderStatus::Allowlisted;
             }
             if let Some(entry) = entry_of(&policy.deny) {

@@ -5,7 +5,7 @@
 
 use super::HOUR_MS;
 use crate::Antispam;
-use estafette_mailbox::{AccountRef, Action, MailboxRef, SpecialUse, read};
+use estafette_mailbox::{AccountRef, Action, MailboxName, MailboxRef, SpecialUse, read};
 use estafette_mailstore::Error;
 use estafette_storage::now_ms;
 use estafette_types::{Uid, UidSet};
@@ -15,8 +15,10 @@ use std::time::Duration;
 /// The interval between clock checks. Expiry runs when the hour changes, so restarts do not delay
 /// it.
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
-/// The number of oldest messages that one run examines in each mailbox.
+/// The number of oldest messages that one proposal can expunge.
 const LOOKED_MAX: usize = 2000;
+/// The most proposals for one mailbox in a run.
+const BATCHES_MAX: usize = 100;
 
 /// Runs expiry every hour until the node stops.
 pub(crate) async fn run(antispam: Arc<Antispam>) {
@@ -48,13 +50,16 @@ impl Antispam {
         let config = self.settings();
         for (name, row) in read::names(self.mail.store(), at)? {
             let retention_ms = match row.special_use {
-                _ if name.is_hidden() => config.quarantine_retention.millis(),
-                Some(SpecialUse::Junk) => config.junk_retention.millis(),
+                _ if name == MailboxName::quarantine() => config.quarantine_retention.millis(),
+                Some(SpecialUse::Junk) => self.junk_retention_ms(at.account),
                 _ => 0,
             };
             let (Some(mailbox), 1..) = (row.mailbox, retention_ms) else { continue };
-            let old = self.older(at.mailbox(mailbox), now_ms.saturating_sub(retention_ms))?;
-            if !old.is_empty() {
+            for _ in 0..BATCHES_MAX {
+                let old = self.older(at.mailbox(mailbox), now_ms.saturating_sub(retention_ms))?;
+                if old.is_empty() {
+                    break;
+                }
                 let removed = old.len();
                 let action = Action::Expunge { mailbox, uids: old, only_deleted: false };
                 self.mail.execute(at, action, Vec::new()).await?;

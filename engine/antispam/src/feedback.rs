@@ -269,7 +269,8 @@ impl Antispam {
         let mut text = Text::split(pieces);
         if text.field("X-Spam-Flag").is_some() {
             let name = text.field("X-Queue-ID").unwrap_or_default();
-            text.remove_tags(&self.settings().tag, &name);
+            let tag = text.field(crate::TAG_HEADER).unwrap_or_else(|| self.settings().tag.clone());
+            text.remove_tags(&tag, &name);
         }
         text.into_pieces().concat()
     }

@@ -4,6 +4,7 @@
 //! reaches other people is never discarded by one account's policy.
 
 use super::antivirus::ANTIVIRUS;
+use super::options::{Marking, with_allowlists};
 use super::scan::ScanResult;
 use super::stats::Run;
 use crate::Antispam;
@@ -41,6 +42,8 @@ pub struct Group {
     pub recipients: Vec<usize>,
     /// The action taken for them.
     pub disposition: Disposition,
+    /// The tag and the warning, if the disposition is [`Disposition::Tag`].
+    pub marking: Option<Marking>,
     /// Their effective policy.
     pub policy: EffectivePolicy,
     /// The stage results that apply to them.
@@ -286,7 +289,17 @@ impl Antispam {
         };
         let wants_scan =
             policy.counts(ANTIVIRUS) && services.is_none_or(|services| services.filter || services.antivirus);
-        Group { recipients: Vec::new(), disposition, policy, results, verdict, may_forward, wants_scan }
+        let marking = (disposition == Disposition::Tag).then(|| self.marking(owner));
+        Group {
+            recipients: Vec::new(),
+            disposition,
+            marking,
+            policy,
+            results,
+            verdict,
+            may_forward,
+            wants_scan,
+        }
     }
 
     /// Returns the domain's policy, which decides whether an account may forward the message.
@@ -392,8 +405,11 @@ impl Antispam {
         let mut run = Run::default();
         // An inapplicable allowlist entry must not hide the denylists that follow it.
         let may_allow = !scan.is_forged && policy.counts("allowlist");
-        for policy in owner.policies(&directory) {
-            if may_allow && let Some(entry) = run.timed("allowlist", || entry_of(&policy.allow, credible)) {
+        for (policy, has_allowlist) in with_allowlists(owner.policies(&directory)) {
+            if may_allow
+                && has_allowlist
+                && let Some(entry) = run.timed("allowlist", || entry_of(&policy.allow, credible))
+            {
                 return Some(ListMatch::Allowed(entry));
             }
             if let Some(entry) = run.timed(DENYLIST, || entry_of(&policy.deny, &addresses)) {
@@ -423,6 +439,7 @@ impl Antispam {
             let same = groups.iter_mut().find(|group| {
                 (group.disposition, group.may_forward) == (new.disposition, new.may_forward)
                     && (&group.policy, &group.results) == (&new.policy, &new.results)
+                    && group.marking == new.marking
             });
             match same {
                 Some(group) => {

@@ -68,9 +68,10 @@ pub struct Settings {
     /// is deferred for a day.
     pub spamtraps: Vec<String>,
     /// The prefix for the subject of spam under the policy mode "tag". At most 100 ASCII
-    /// characters.
+    /// characters. A filter policy can override it.
     pub tag: String,
-    /// The warning that is added as the first part of tagged spam. If empty, none is added.
+    /// The warning that is added as the first part of tagged spam. If empty, none is added. A
+    /// filter policy can override it.
     pub tag_text: String,
     /// The name or path of the Tesseract program (Debian package tesseract-ocr), which extracts
     /// text from images. If it is empty or not installed, OCR is disabled.
@@ -94,10 +95,11 @@ pub struct Settings {
     /// set, the sender of a quarantined message receives a challenge with a link, and can release
     /// the message by solving a CAPTCHA.
     pub release_url: String,
-    /// Add a sender who releases a message to the recipient's allowlist.
+    /// Add a sender who releases a message to the recipient's allowlist. A filter policy can
+    /// override it.
     pub allowlist_on_release: bool,
     /// How long messages are kept in Junk mailboxes. 0 keeps them forever. Otherwise the minimum is
-    /// 1d.
+    /// 1d. A filter policy can override it.
     pub junk_retention: TimeSpan,
 }
 

@@ -1,4 +1,4 @@
-//! The spam filter: policies, explanations, message traces and the quarantine.
+//! The spam filter: policies, explanations, and the results in message traces.
 
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -50,8 +50,107 @@ pub struct FilterPolicy {
     pub allow: BTreeSet<String>,
     /// The denylist, in the same form.
     pub deny: BTreeSet<String>,
+    /// The prefix for the subject of tagged spam. An empty one leaves the subject unchanged.
+    pub subject_tag: Option<String>,
+    /// The text that precedes the content of tagged spam. An empty one adds nothing.
+    pub warning_text: Option<String>,
+    /// The days after which a message in Junk is deleted. 0 keeps it.
+    pub junk_days: Option<u16>,
+    /// The share of the quota at which the owner is warned. 0 sends no warning.
+    pub quota_warning_percent: Option<u8>,
+    /// Whether a sender who releases a quarantined message is allowlisted.
+    pub allowlist_on_release: Option<bool>,
+    /// Whether the senders on the allowlists of the enclosing scopes are ignored.
+    pub ignore_inherited_allowlists: bool,
     /// The settings after inheritance.
     pub effective: EffectivePolicy,
+    /// The settings that would apply if this scope set none.
+    pub inherited: EffectivePolicy,
+    /// The senders on the lists of the enclosing scopes, nearest first.
+    pub inherited_entries: Vec<InheritedEntry>,
+    /// All stages, in the order in which they apply.
+    pub checks: Vec<FilterCheck>,
+}
+
+/// Where the value of a filter setting comes from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum PolicySource {
+    /// The program's default, or the settings file.
+    Default,
+    /// The cluster's policy.
+    Cluster,
+    /// The domain's policy.
+    Domain,
+    /// The account's policy.
+    Account,
+}
+
+impl PolicySource {
+    /// The name of the source in JSON.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            PolicySource::Default => "default",
+            PolicySource::Cluster => "cluster",
+            PolicySource::Domain => "domain",
+            PolicySource::Account => "account",
+        }
+    }
+}
+
+/// The source of each setting of an [`EffectivePolicy`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct PolicySources {
+    /// The source of `mode`.
+    pub mode: PolicySource,
+    /// The source of `threshold`.
+    pub threshold: PolicySource,
+    /// The source of `bayes_sensitivity`.
+    pub bayes_sensitivity: PolicySource,
+    /// The source of `subject_tag`.
+    pub subject_tag: PolicySource,
+    /// The source of `warning_text`.
+    pub warning_text: PolicySource,
+    /// The source of `junk_days`.
+    pub junk_days: PolicySource,
+    /// The source of `quota_warning_percent`.
+    pub quota_warning_percent: PolicySource,
+    /// The source of `allowlist_on_release`.
+    pub allowlist_on_release: PolicySource,
+}
+
+/// A sender on a list of an enclosing scope.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct InheritedEntry {
+    /// The address, domain or pattern.
+    pub entry: String,
+    /// True for the allowlist, and false for the denylist.
+    pub allows: bool,
+    /// Whose list it is.
+    pub source: PolicySource,
+    /// Whether a nearer scope ignores the allowlist that holds the entry.
+    pub ignored: bool,
+}
+
+/// A stage of the filter, and its state in a scope.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct FilterCheck {
+    /// The name of the stage.
+    pub name: String,
+    /// A one-line summary, in English.
+    pub description: String,
+    /// Whether the stage is enabled after inheritance.
+    pub enabled: bool,
+    /// The source of `enabled`.
+    pub source: PolicySource,
+    /// Whether the stage would be enabled if this scope did not set it.
+    pub inherited_enabled: bool,
+    /// The source of `inherited_enabled`.
+    pub inherited_source: PolicySource,
+    /// False if the server's settings keep the stage from running, as with no virus scanner.
+    pub available: bool,
+    /// Whether no policy can disable the stage.
+    pub mandatory: bool,
 }
 
 /// The filter settings that apply after inheritance.
@@ -65,6 +164,18 @@ pub struct EffectivePolicy {
     pub bayes_sensitivity: u8,
     /// The stages that any enclosing scope, or this one, enables or disables.
     pub stages: BTreeMap<String, bool>,
+    /// The prefix for the subject of tagged spam.
+    pub subject_tag: String,
+    /// The text that precedes the content of tagged spam.
+    pub warning_text: String,
+    /// The days after which a message in Junk is deleted, or 0.
+    pub junk_days: u16,
+    /// The share of the quota at which the owner is warned, or 0.
+    pub quota_warning_percent: u8,
+    /// Whether a sender who releases a quarantined message is allowlisted.
+    pub allowlist_on_release: bool,
+    /// Where each value comes from.
+    pub sources: PolicySources,
 }
 
 /// The body of `PATCH` on a filter policy. Omitted fields are unchanged; `null` restores
@@ -89,6 +200,24 @@ pub struct FilterPolicyUpdate {
     pub deny: Vec<String>,
     /// The senders to remove from both lists.
     pub unlist: Vec<String>,
+    /// The prefix for the subject of tagged spam: one line of at most 100 bytes.
+    #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
+    pub subject_tag: Option<Option<String>>,
+    /// The text that precedes the content of tagged spam, of at most 998 bytes.
+    #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
+    pub warning_text: Option<Option<String>>,
+    /// The days after which a message in Junk is deleted, at most 3650. 0 keeps it.
+    #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
+    pub junk_days: Option<Option<u32>>,
+    /// The share of the quota at which the owner is warned, at most 100. 0 sends no warning.
+    #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
+    pub quota_warning_percent: Option<Option<u32>>,
+    /// Whether a sender who releases a quarantined message is allowlisted.
+    #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
+    pub allowlist_on_release: Option<Option<bool>>,
+    /// Whether the senders on the allowlists of the enclosing scopes are ignored.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub ignore_inherited_allowlists: Option<bool>,
 }
 
 /// The classification of a message.
@@ -226,28 +355,4 @@ pub struct WhatIf {
     pub address: String,
     /// The hypothetical verdict.
     pub verdict: Verdict,
-}
-
-/// A message in an account's quarantine.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
-pub struct QuarantinedMessage {
-    /// The identifier with which it is released.
-    pub id: u32,
-    /// The time of arrival, in milliseconds since the Unix epoch.
-    pub time_ms: u64,
-    /// The size in bytes.
-    pub size: u64,
-    /// The `From` header.
-    pub from: Option<String>,
-    /// The `Subject` header.
-    pub subject: Option<String>,
-    /// The `X-Spam-Status` header.
-    pub status: Option<String>,
-}
-
-/// The form with which a sender releases a quarantined message: `POST /release/{challenge}`.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
-pub struct ReleaseForm {
-    /// The solution of the CAPTCHA. Case and white space are ignored.
-    pub captcha: String,
 }

@@ -38,6 +38,7 @@ mod mailbox;
 mod message_log;
 mod own_account;
 mod plan;
+mod quarantine;
 mod queue;
 mod report;
 mod rules;
@@ -81,15 +82,16 @@ pub use domain::{
 };
 pub use error::{ErrorBody, ErrorValue};
 pub use filter::{
-    Advice, Class, Effect, EffectivePolicy, ExplainQuery, Explanation, FilterPolicy, FilterPolicyUpdate,
-    QuarantinedMessage, ReleaseForm, SpamAction, StageResult, StageScore, Verdict, WhatIf,
+    Advice, Class, Effect, EffectivePolicy, ExplainQuery, Explanation, FilterCheck, FilterPolicy,
+    FilterPolicyUpdate, InheritedEntry, PolicySource, PolicySources, SpamAction, StageResult, StageScore,
+    Verdict, WhatIf,
 };
 pub use import::{BatchHeader, BatchQuery, ImportQuery, ImportedBatch, ImportedMessage};
 pub use list::{ConfirmQuery, Deletion, Empty, ListQuery, Order, Page};
 pub use mailbox::{CreatedMailbox, Mailbox, MailboxList, NewMailbox};
 pub use message_log::{
-    DeliveryStatus, MessageOrigin, Statistics, StatisticsGrouping, StatisticsQuery, StatisticsRow, Trace,
-    TraceEvent, TracePage, TraceQuery, TraceRecipient,
+    DeliveryStatus, MailDirection, MessageOrigin, Statistics, StatisticsGrouping, StatisticsQuery,
+    StatisticsRow, Trace, TraceEvent, TracePage, TraceQuery, TraceRecipient,
 };
 pub use own_account::{
     AccountDelivery, AutoReplyPreview, ClientProtocol, ClientServer, ClientSettings, DeliveryList,
@@ -97,6 +99,10 @@ pub use own_account::{
     MessageSummary, NewDisposableAlias, Preferences, PreferencesUpdate, PreferredLanguage, Theme,
 };
 pub use plan::{NewPlan, Plan, PlanUpdate};
+pub use quarantine::{
+    ListedSender, QuarantineCount, QuarantineCountQuery, QuarantinePreview, QuarantineQuery,
+    QuarantineReason, QuarantinedMessage, ReleaseForm, ReleaseQuery,
+};
 pub use queue::{
     CancelQuery, QueueAction, QueueActionKind, QueueActionResult, QueueEntry, QueueHold, QueuePage,
     QueueQuery, QueueRecipient, QueueTranscript,

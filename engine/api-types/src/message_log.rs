@@ -24,6 +24,9 @@ pub struct TraceQuery {
     /// The current status of a recipient or copy.
     #[param(inline)]
     pub status: Option<DeliveryStatus>,
+    /// Whether the account or the domain, or else any user, received or sent the message.
+    #[param(inline)]
+    pub direction: Option<MailDirection>,
     /// Omits messages before this time, in milliseconds since the Unix epoch.
     pub since_ms: Option<u64>,
     /// Omits messages from this time on, in milliseconds since the Unix epoch.
@@ -34,6 +37,16 @@ pub struct TraceQuery {
     pub limit: Option<usize>,
     /// Stages, separated by commas. Adds the verdicts that would result without them.
     pub without: String,
+}
+
+/// The direction of a message, as its account or domain sees it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum MailDirection {
+    /// It was addressed to the account or the domain.
+    In,
+    /// The account, or an account of the domain, sent it.
+    Out,
 }
 
 /// One page of traces. Each request examines a bounded number of messages, so a page can be empty
@@ -200,6 +213,20 @@ pub struct StatisticsQuery {
     /// What the counters are summed by. For `address`, an operator must name a domain or an account.
     #[param(inline)]
     pub by: StatisticsGrouping,
+    /// Adds the storage in use, and the rows that have storage but no traffic.
+    pub storage: bool,
+    /// Part of the name of a row.
+    pub search: String,
+    /// The key to sort by: `name` (the default), `received`, `sent`, `spam`, `rejected`, `bounced` or
+    /// `storage`.
+    pub sort: Option<String>,
+    /// The direction of the sort.
+    #[param(inline)]
+    pub order: Option<crate::Order>,
+    /// The `next` of the previous page.
+    pub after: Option<String>,
+    /// The maximum number of rows. The default and the upper bound are 1,000.
+    pub limit: Option<usize>,
 }
 
 /// What counters are summed by.
@@ -218,9 +245,13 @@ pub enum StatisticsGrouping {
 /// Sums of daily counters.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Statistics {
-    /// The rows that have any traffic, ordered by name.
+    /// The rows that have any traffic.
     pub items: Vec<StatisticsRow>,
-    /// The sum of all rows.
+    /// The value of `after` for the next page; `null` if there is none.
+    pub next: Option<String>,
+    /// The number of matching rows on all pages.
+    pub rows: u64,
+    /// The sum of all rows, whatever the search and the page. Its storage is that of the last day.
     pub total: StatisticsRow,
     /// The shards that did not respond or have no quorum. If there are any, the sums may be too low.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -246,4 +277,9 @@ pub struct StatisticsRow {
     pub received_bytes: u64,
     /// The size of the sent messages in bytes.
     pub sent_bytes: u64,
+    /// The bytes in mailboxes at the end of the day, or of the last day of the period. For the
+    /// current day it is the present figure. It is omitted unless it was requested and is known.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub storage_bytes: Option<u64>,
 }

@@ -1,7 +1,10 @@
 //! Handlers for the filter policies of the cluster, domains and accounts, for resetting the Bayes
 //! classifier, and for `/filter/explain`.
 
+mod inheritance;
+
 use super::caller::Caller;
+use super::error::Coded;
 use super::extract::{JsonBody, PathParams, QueryParams};
 use super::{Api, ApiError, convert};
 use axum::Json;
@@ -9,10 +12,15 @@ use axum::body::Bytes;
 use axum::extract::State;
 use estafette_antispam::ScanInput;
 use estafette_api_types as wire;
-use estafette_directory::{Change, FilterChange, FilterPolicy, FilterScope, Permission, Right};
+use estafette_directory::{
+    Change, FILE_ENTRY, FilterChange, FilterOptionsChange, FilterScope, Permission, Right,
+    SUBJECT_TAG_MAX_BYTES, WARNING_TEXT_MAX_BYTES,
+};
 use estafette_filter::stages;
 use estafette_filter::state::{Event, Scope};
-use estafette_filter::verdict::{DENYLIST, LEVEL, THRESHOLD, decide};
+use estafette_filter::verdict::{DENYLIST, decide};
+use estafette_types::Network;
+use inheritance::policy;
 use std::net::{IpAddr, Ipv4Addr};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
@@ -60,36 +68,39 @@ fn policy_change(input: wire::FilterPolicyUpdate) -> Result<FilterChange, ApiErr
     })
 }
 
-/// Combines the policy of a scope with those that it inherits from, nearest first.
-fn with_inherited(own: &FilterPolicy, above: &[FilterPolicy]) -> wire::FilterPolicy {
-    let all = above.iter().fold(own.clone(), |own, above| own.over(above));
-    let score = |tenths: u16| f64::from(tenths) / 10.0;
-    wire::FilterPolicy {
-        mode: own.mode.map(convert::spam_action),
-        threshold: own.threshold_tenths.map(score),
-        bayes_sensitivity: own.level,
-        stages: own.stages.clone(),
-        allow: own.allow.clone(),
-        deny: own.deny.clone(),
-        effective: wire::EffectivePolicy {
-            mode: convert::spam_action(all.mode.unwrap_or_default()),
-            threshold: all.threshold_tenths.map_or(THRESHOLD, score),
-            bayes_sensitivity: all.level.unwrap_or(LEVEL),
-            stages: all.stages,
-        },
+/// Checks the length of a text that is written into messages.
+fn limited(field: &str, text: Option<&Option<String>>, max: usize) -> Result<Option<Option<String>>, Coded> {
+    let text = text.map(|text| text.as_ref().map(|text| text.trim().replace("\r\n", "\n")));
+    if text.iter().flatten().any(|text| text.len() > max) {
+        let message = format!("{field}: at most {max} bytes are allowed");
+        return Err(Coded::invalid(field, "filter-text-too-long", message).value("max", max));
     }
+    Ok(text)
 }
 
-fn policy(api: &Api, scope: FilterScope) -> wire::FilterPolicy {
-    let directory = api.directory();
-    let of = |scope| directory.filter_policy(scope).cloned().unwrap_or_default();
-    let domain = match scope {
-        FilterScope::Account(account) => directory.account(account).and_then(|account| account.domain),
-        FilterScope::Cluster | FilterScope::Domain(_) => None,
+/// A number that does not fit is beyond its limit too, which the directory reports.
+fn options_change(input: &wire::FilterPolicyUpdate) -> Result<FilterOptionsChange, Coded> {
+    let (days, percent) = (input.junk_days, input.quota_warning_percent);
+    Ok(FilterOptionsChange {
+        subject_tag: limited("subject_tag", input.subject_tag.as_ref(), SUBJECT_TAG_MAX_BYTES)?,
+        warning_text: limited("warning_text", input.warning_text.as_ref(), WARNING_TEXT_MAX_BYTES)?,
+        junk_days: days.map(|days| days.map(|days| u16::try_from(days).unwrap_or(u16::MAX))),
+        quota_warning_percent: percent.map(|share| share.map(|share| u8::try_from(share).unwrap_or(u8::MAX))),
+        allowlist_on_release: input.allowlist_on_release,
+        ignore_inherited_allowlists: input.ignore_inherited_allowlists,
+    })
+}
+
+/// Rejects the list entries that could never match, such as a mistyped network or a pasted name.
+fn check_entries(field: &str, entries: &[String]) -> Result<(), Coded> {
+    let is_useless = |entry: &&String| {
+        let entry = entry.trim().to_lowercase();
+        let is_network = !entry.contains('@') && entry.contains(['/', ':']) && !entry.starts_with(FILE_ENTRY);
+        entry.contains(['<', '>', ',', ';']) || (is_network && Network::parse(&entry).is_err())
     };
-    let above =
-        [domain.map(FilterScope::Domain), (scope != FilterScope::Cluster).then_some(FilterScope::Cluster)];
-    with_inherited(&of(scope), &above.into_iter().flatten().map(of).collect::<Vec<_>>())
+    let Some(entry) = entries.iter().find(is_useless) else { return Ok(()) };
+    let message = format!("{field}: '{entry}' is not an address, a domain, a pattern or a network");
+    Err(Coded::invalid(field, "invalid-list-entry", message).value("entry", entry))
 }
 
 async fn set(
@@ -98,7 +109,10 @@ async fn set(
     scope: FilterScope,
     input: wire::FilterPolicyUpdate,
 ) -> Result<Json<wire::FilterPolicy>, ApiError> {
-    let change = Change::ChangeFilter { scope, change: policy_change(input)? };
+    check_entries("allow", &input.allow)?;
+    check_entries("deny", &input.deny)?;
+    let options = Box::new(options_change(&input)?);
+    let change = Change::ChangeFilterOptions { scope, change: policy_change(input)?, options };
     api.peers.change(caller.actor, caller.origin, change).await?;
     Ok(Json(policy(api, scope)))
 }

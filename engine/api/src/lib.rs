@@ -282,6 +282,7 @@ fn directory_paths() -> OpenApiRouter<Api> {
         .merge(operators::routes())
         .merge(own_account::routes())
         .merge(plans::routes())
+        .merge(quarantine::list_routes())
         .merge(reports::routes())
         .merge(send_as::routes())
         .merge(sending::routes())

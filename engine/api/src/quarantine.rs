@@ -1,17 +1,25 @@
-//! Handlers for `/accounts/{account}/quarantine`. Releasing a message moves it to the inbox and
-//! trains the classifier with it as ham.
+//! Handlers for one quarantined message, which run on a node that hosts its account. Releasing a
+//! message moves it to the inbox and trains the classifier with it as ham.
+
+mod describe;
+mod list;
+
+pub(super) use list::routes as list_routes;
 
 use super::caller::Caller;
-use super::extract::PathParams;
+use super::error::Coded;
+use super::extract::{PathParams, QueryParams};
 use super::mailboxes::locate;
 use super::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
+use axum::http::StatusCode;
 use estafette_antispam::Report;
 use estafette_api_types as wire;
-use estafette_directory::Right;
-use estafette_filter::Message;
+use estafette_directory::{Actor, Change, FilterChange, FilterScope, Permission, Right};
+use estafette_filter::{Message, READ_MAX_BYTES};
 use estafette_mailbox::{AccountRef, Action, MailboxName, MailboxRef, MessageRow, Response, read};
+use estafette_mailstore::QuarantinePosition;
 use estafette_msglog::{Event, QueueId, Record, Status};
 use estafette_storage::now_ms;
 use estafette_types::{Uid, UidSet};
@@ -20,18 +28,13 @@ use utoipa_axum::routes;
 
 /// Only this much of a message is read to find its headers.
 const HEADER_MAX_BYTES: u64 = 64 * 1024;
-/// The maximum number of messages in a listing, which shows the newest.
+/// The number of messages that a search for a queue ID reads at once.
 const LISTED_MAX: usize = 1000;
 /// The maximum difference between the time of a challenge and the save date of its message.
 const NEAR_MS: u64 = 3600 * 1000;
 
 pub(super) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(list)).routes(routes!(release))
-}
-
-async fn locate_quarantine(api: &Api, caller: Caller, name: &str) -> Result<AccountRef, ApiError> {
-    let account = caller.account_for(&api.directory(), name, Right::Quarantine)?.id;
-    locate(api, account).await
+    OpenApiRouter::new().routes(routes!(preview, delete)).routes(routes!(release)).routes(routes!(block))
 }
 
 fn mailbox(api: &Api, at: AccountRef, name: &MailboxName) -> Result<Option<MailboxRef>, ApiError> {
@@ -68,39 +71,70 @@ pub(super) fn find_by_queue_id(
     Err(ApiError::UnknownMessage)
 }
 
-/// Lists the quarantined messages of an account, newest first.
+/// A quarantined message on this node.
+struct Found {
+    at: AccountRef,
+    quarantine: MailboxRef,
+    uid: Uid,
+    row: MessageRow,
+}
+
+async fn find(api: &Api, caller: Caller, name: &str, id: u32) -> Result<Found, ApiError> {
+    let account = caller.account_for(&api.directory(), name, Right::Quarantine)?.id;
+    let at = locate(api, account).await?;
+    let uid = Uid::new(id).ok_or(ApiError::UnknownMessage)?;
+    let quarantine = mailbox(api, at, &MailboxName::quarantine())?.ok_or(ApiError::UnknownMessage)?;
+    let row = read::message(api.mail.store(), quarantine, uid)?.ok_or(ApiError::UnknownMessage)?;
+    Ok(Found { at, quarantine, uid, row })
+}
+
+/// Returns the text of a quarantined message, without markup, images or attachments.
 #[utoipa::path(
-    get, path = "/accounts/{account}/quarantine",
-    operation_id = "list_quarantined_messages", tag = "quarantine",
-    params(("account" = String, Path, description = "The username or an address of the account.")),
-    responses((status = 200, description = "Success.", body = wire::Page<wire::QuarantinedMessage>)),
+    get, path = "/accounts/{account}/quarantine/{id}",
+    operation_id = "preview_quarantined_message", tag = "quarantine",
+    params(
+        ("account" = String, Path, description = "The username or an address of the account."),
+        ("id" = u32, Path, description = "The ID of the quarantined message."),
+    ),
+    responses((status = 200, description = "Success.", body = wire::QuarantinePreview)),
 )]
-pub(super) async fn list(
+async fn preview(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
-) -> Result<Json<wire::Page<wire::QuarantinedMessage>>, ApiError> {
-    let at = locate_quarantine(&api, caller, &name).await?;
-    let Some(quarantine) = mailbox(&api, at, &MailboxName::quarantine())? else {
-        return Ok(Json(wire::Page::complete(Vec::new())));
+    PathParams((name, id)): PathParams<(String, u32)>,
+) -> Result<Json<wire::QuarantinePreview>, ApiError> {
+    let Found { at, row, .. } = find(&api, caller, &name, id).await?;
+    let work = move || -> Result<_, ApiError> {
+        let read_bytes = row.size.min(READ_MAX_BYTES as u64);
+        let bytes = api.mail.store().blob_with_len(row.blob, row.size).read(0..read_bytes)?.concat();
+        let message = Message::read(&bytes, read_bytes == row.size);
+        let position = QuarantinePosition { time_ms: row.save_date_ms, account: at.account, uid: id };
+        Ok(Json(describe::preview(describe::summary(&api, position, row.size, &message), &message)))
     };
-    let uids: Vec<Uid> = read::uids(api.mail.store(), quarantine)?.iter().collect();
-    let newest = uids.get(uids.len().saturating_sub(LISTED_MAX)..).unwrap_or_default();
-    let messages = read::messages_of(api.mail.store(), quarantine, newest)?;
-    let mut items = Vec::with_capacity(messages.len());
-    for message in messages.into_iter().rev() {
-        let header = header(&api, &message.row)?;
-        let header = Message::read(&header, false);
-        items.push(wire::QuarantinedMessage {
-            id: message.uid.value(),
-            time_ms: message.row.save_date_ms,
-            size: message.row.size,
-            from: header.field("from"),
-            subject: header.field("subject"),
-            status: header.field("x-spam-status"),
-        });
+    tokio::task::spawn_blocking(work).await.map_err(|_| ApiError::Unexpected)?
+}
+
+/// Deletes a quarantined message for good.
+#[utoipa::path(
+    delete, path = "/accounts/{account}/quarantine/{id}",
+    operation_id = "delete_quarantined_message", tag = "quarantine",
+    params(
+        ("account" = String, Path, description = "The username or an address of the account."),
+        ("id" = u32, Path, description = "The ID of the quarantined message."),
+    ),
+    responses((status = 200, description = "Success.", body = wire::Empty)),
+)]
+async fn delete(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams((name, id)): PathParams<(String, u32)>,
+) -> Result<Json<wire::Empty>, ApiError> {
+    let Found { at, quarantine, uid, .. } = find(&api, caller, &name, id).await?;
+    let action = Action::Expunge { mailbox: quarantine.mailbox, uids: UidSet::one(uid), only_deleted: false };
+    match api.mail.execute(at, action, Vec::new()).await? {
+        (_, Response::Refused(refusal)) => Err(refusal.into()),
+        _ => Ok(Json(wire::Empty {})),
     }
-    Ok(Json(wire::Page::partial(items, newest.len() < uids.len())))
 }
 
 /// Moves a quarantined message to the inbox, and trains the classifier with it as ham.
@@ -110,23 +144,65 @@ pub(super) async fn list(
     params(
         ("account" = String, Path, description = "The username or an address of the account."),
         ("id" = u32, Path, description = "The ID of the quarantined message."),
+        wire::ReleaseQuery,
     ),
-    responses((status = 200, description = "Success.", body = wire::Empty)),
+    responses((status = 200, description = "Success.", body = wire::ListedSender)),
 )]
-pub(super) async fn release(
+async fn release(
     State(api): State<Api>,
     caller: Caller,
     PathParams((name, id)): PathParams<(String, u32)>,
-) -> Result<Json<wire::Empty>, ApiError> {
-    let at = locate_quarantine(&api, caller, &name).await?;
-    let (inbox, released) = release_one(&api, at, Uid::new(id).ok_or(ApiError::UnknownMessage)?).await?;
+    QueryParams(params): QueryParams<wire::ReleaseQuery>,
+) -> Result<Json<wire::ListedSender>, ApiError> {
+    let found = find(&api, caller, &name, id).await?;
+    // The list comes first, so that a failed request can be repeated.
+    let sender = if params.allow { Some(list_sender(&api, caller, &found, true).await?) } else { None };
+    let (inbox, released) = release_one(&api, found.at, found.uid).await?;
     let services = std::sync::Arc::clone(&api.services);
     let learned =
         tokio::task::spawn_blocking(move || services.antispam.mark(inbox, &released, Report::Ham)).await;
     if !matches!(learned, Ok(Ok(_))) {
         tracing::warn!("cannot train the classifier with a released message");
     }
-    Ok(Json(wire::Empty {}))
+    Ok(Json(wire::ListedSender { sender }))
+}
+
+/// Puts the sender of a quarantined message on the account's denylist. The message stays.
+#[utoipa::path(
+    post, path = "/accounts/{account}/quarantine/{id}/block",
+    operation_id = "block_quarantined_sender", tag = "quarantine",
+    params(
+        ("account" = String, Path, description = "The username or an address of the account."),
+        ("id" = u32, Path, description = "The ID of the quarantined message."),
+    ),
+    responses((status = 200, description = "Success.", body = wire::ListedSender)),
+)]
+async fn block(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams((name, id)): PathParams<(String, u32)>,
+) -> Result<Json<wire::ListedSender>, ApiError> {
+    let found = find(&api, caller, &name, id).await?;
+    Ok(Json(wire::ListedSender { sender: Some(list_sender(&api, caller, &found, false).await?) }))
+}
+
+/// Moves the sender of a message to one of the account's lists, and returns the address.
+async fn list_sender(api: &Api, caller: Caller, found: &Found, allows: bool) -> Result<String, ApiError> {
+    let account = found.at.account;
+    caller.permit(&api.directory(), account, Permission::ChangeFilter)?;
+    let sender = describe::sender(&Message::read(&header(api, &found.row)?, false)).ok_or_else(|| {
+        let message = "the message has no sender address that can be put on a list";
+        Coded::new(StatusCode::UNPROCESSABLE_ENTITY, "no-listable-sender", message)
+    })?;
+    let mut change = FilterChange { unlist: vec![sender.clone()], ..FilterChange::default() };
+    let list = if allows { &mut change.allow } else { &mut change.deny };
+    list.push(sender.clone());
+    let change = Change::ChangeFilter { scope: FilterScope::Account(account), change };
+    // The right to the quarantine includes this one change, but no other change of the policy.
+    let is_permitted = caller.require_permission(&api.directory(), &change).is_ok();
+    let actor = if is_permitted || caller.own() == Some(account) { caller.actor } else { Actor::System };
+    api.peers.change(actor, caller.origin, change).await?;
+    Ok(sender)
 }
 
 /// Moves a message to the inbox, and returns its new location.

@@ -5,23 +5,24 @@
 //! can verify it without storing anything. Attempts are rate-limited. A release here does not train
 //! the classifier, because a spammer could otherwise poison it.
 
+mod page;
+
 use super::proxy::{forward, remote_location};
 use super::{Api, ApiError, mailboxes, quarantine};
-use askama::Template;
 use axum::Form;
 use axum::body::Body;
 use axum::extract::{Path, State};
-use axum::http::{HeaderName, Request, StatusCode, header};
-use axum::response::{Html, IntoResponse, Response};
+use axum::http::{HeaderMap, Request, Uri, header};
+use axum::response::{IntoResponse, Response};
 use captcha::Captcha;
 use captcha::filters::{Dots, Noise, Wave};
-use estafette_antispam::link_name;
 use estafette_api_types as wire;
 use estafette_directory::{Actor, Change, FilterChange, FilterScope, Origin};
 use estafette_filter::state::{Challenge, Event};
 use estafette_mailbox::AccountRef;
 use estafette_storage::now_ms;
 use estafette_types::AccountId;
+use page::{Outcome, Texts};
 use parking_lot::Mutex;
 use std::collections::HashMap;
 use utoipa_axum::router::OpenApiRouter;
@@ -72,63 +73,6 @@ fn find(api: &Api, name: &str) -> Option<(u64, Challenge)> {
     memory.challenges().find(&id).map(|(arrival_ms, challenge)| (arrival_ms, challenge.clone()))
 }
 
-/// A page with one paragraph.
-#[derive(Template)]
-#[template(path = "message.html")]
-struct MessagePage<'a> {
-    title: &'a str,
-    text: &'a str,
-}
-
-/// The CAPTCHA form. The sender chose `subject` and `recipient`; the template escapes them.
-#[derive(Template)]
-#[template(path = "challenge.html")]
-struct ChallengePage<'a> {
-    title: &'a str,
-    link: &'a str,
-    recipient: &'a str,
-    subject: &'a str,
-    letter_count: usize,
-    was_wrong: bool,
-}
-
-fn page(status: StatusCode, template: &impl Template) -> Response {
-    const HEADERS: [(HeaderName, &str); 4] = [
-        (header::CACHE_CONTROL, "no-store"),
-        (header::REFERRER_POLICY, "no-referrer"),
-        (header::X_FRAME_OPTIONS, "DENY"),
-        (
-            header::CONTENT_SECURITY_POLICY,
-            "default-src 'none'; img-src 'self'; media-src 'self'; style-src 'unsafe-inline'; form-action 'self'",
-        ),
-    ];
-    match template.render() {
-        Ok(html) => (status, HEADERS, Html(html)).into_response(),
-        Err(_) => ApiError::Unexpected.into_response(),
-    }
-}
-
-fn message_page(status: StatusCode, title: &str, text: &str) -> Response {
-    page(status, &MessagePage { title, text })
-}
-
-fn gone() -> Response {
-    let text = "This message has already been released, or has expired from the quarantine.";
-    message_page(StatusCode::NOT_FOUND, "Nothing to release", text)
-}
-
-fn challenge_page(challenge: &Challenge, was_wrong: bool) -> Response {
-    let template = ChallengePage {
-        title: "Release your message",
-        link: &link_name(&challenge.id),
-        recipient: &challenge.recipient,
-        subject: &challenge.subject,
-        letter_count: LETTERS,
-        was_wrong,
-    };
-    page(if was_wrong { StatusCode::UNPROCESSABLE_ENTITY } else { StatusCode::OK }, &template)
-}
-
 /// Returns the HTML page on which a sender releases a quarantined message.
 #[utoipa::path(
     get, path = "/release/{challenge}", operation_id = "show_release_page", tag = "quarantine",
@@ -139,8 +83,15 @@ fn challenge_page(challenge: &Challenge, was_wrong: bool) -> Response {
     ),
     security(()),
 )]
-pub(super) async fn show(State(api): State<Api>, Path(name): Path<String>) -> Response {
-    find(&api, &name).map_or_else(gone, |(_, challenge)| challenge_page(&challenge, false))
+pub(super) async fn show(
+    State(api): State<Api>,
+    Path(name): Path<String>,
+    uri: Uri,
+    headers: HeaderMap,
+) -> Response {
+    let texts = Texts::for_request(&uri, &headers);
+    find(&api, &name)
+        .map_or_else(|| texts.outcome(Outcome::Gone), |(_, challenge)| texts.challenge(&challenge, false))
 }
 
 /// Verifies the solution of the CAPTCHA and releases the message. The response is an HTML page.
@@ -157,36 +108,34 @@ pub(super) async fn show(State(api): State<Api>, Path(name): Path<String>) -> Re
 pub(super) async fn release(
     State(api): State<Api>,
     Path(name): Path<String>,
+    uri: Uri,
+    headers: HeaderMap,
     Form(answer): Form<wire::ReleaseForm>,
 ) -> Response {
-    let Some((arrival_ms, challenge)) = find(&api, &name) else { return gone() };
+    let texts = Texts::for_request(&uri, &headers);
+    let Some((arrival_ms, challenge)) = find(&api, &name) else { return texts.outcome(Outcome::Gone) };
     let period = now_ms() / PERIOD_MS;
     if !api.attempts.may_try(&challenge.id, period) {
-        let text = "There were too many wrong answers. Please try again in ten minutes.";
-        return message_page(StatusCode::TOO_MANY_REQUESTS, "Please wait", text);
+        return texts.outcome(Outcome::TooManyAttempts);
     }
     let given: String = answer.captcha.to_lowercase().split_whitespace().collect();
     if ![period, period.saturating_sub(1)].iter().any(|period| solution(&challenge, *period) == given) {
-        return challenge_page(&challenge, true);
+        return texts.challenge(&challenge, true);
     }
     let delivered = match remote_location(&api, AccountId(challenge.account)) {
         // The backend node verifies the solution again and renders the page.
-        Some(at) => match release_remotely(&api, at, &name, &given).await {
+        Some(at) => match release_remotely(&api, at, &name, &given, texts.language).await {
             Ok(page) => return page,
             Err(failure) => Err(failure),
         },
         None => deliver(&api, arrival_ms, &challenge).await,
     };
     match delivered {
-        Ok(()) => {
-            let text = "Thank you: your message was delivered.";
-            message_page(StatusCode::OK, "Delivered", text)
-        }
-        Err(ApiError::UnknownMessage) => gone(),
+        Ok(()) => texts.outcome(Outcome::Delivered),
+        Err(ApiError::UnknownMessage) => texts.outcome(Outcome::Gone),
         Err(failure) => {
             tracing::warn!(queue_id = challenge.trace, %failure, "cannot release a quarantined message for its sender");
-            let text = "The message cannot be delivered right now. Please try again later.";
-            message_page(StatusCode::SERVICE_UNAVAILABLE, "Please try again", text)
+            texts.outcome(Outcome::Unavailable)
         }
     }
 }
@@ -197,8 +146,9 @@ async fn release_remotely(
     at: AccountRef,
     name: &str,
     solution: &str,
+    language: &str,
 ) -> Result<Response, ApiError> {
-    let request = Request::post(format!("/release/{name}"))
+    let request = Request::post(format!("/release/{name}?lang={language}"))
         .header(header::CONTENT_TYPE, "application/x-www-form-urlencoded")
         .body(Body::from(format!("captcha={solution}")));
     forward(api, None, at, request.map_err(|_| ApiError::Unexpected)?).await
@@ -217,7 +167,7 @@ async fn deliver(api: &Api, arrival_ms: u64, challenge: &Challenge) -> Result<()
         "quarantined message released by its sender"
     );
     // In an allowlist, `*` is a wildcard that would match other senders.
-    if api.antispam.settings().allowlist_on_release && !challenge.sender.contains('*') {
+    if api.antispam.allowlists_on_release(account) && !challenge.sender.contains('*') {
         let change = FilterChange { allow: vec![challenge.sender.clone()], ..FilterChange::default() };
         let change = Change::ChangeFilter { scope: FilterScope::Account(account), change };
         // The message is delivered already, so this failure is only logged.
@@ -236,6 +186,7 @@ async fn render_media(
     kind: &'static str,
     make: impl FnOnce(String) -> Option<Vec<u8>> + Send + 'static,
 ) -> Response {
+    let gone = || Texts::ENGLISH.outcome(Outcome::Gone);
     let Some((_, challenge)) = find(api, name) else { return gone() };
     let Ok(_turn) = api.captcha_rendering.acquire().await else { return gone() };
     let solution = solution(&challenge, now_ms() / PERIOD_MS);

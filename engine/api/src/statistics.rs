@@ -3,21 +3,42 @@
 use crate::caller::Caller;
 use crate::extract::QueryParams;
 use crate::message_log::{flush, numbers, viewer};
+use crate::paging::ShortList;
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types::{self as wire, StatisticsGrouping};
-use estafette_directory::Directory;
-use estafette_directory::Right;
+use estafette_directory::{Directory, Right};
+use estafette_mailbox::AccountRef;
+use estafette_mailstore::Gathered;
 use estafette_msglog::{Counters, CountersQuery, DAY_MS, Grouping, Party, Total, Viewer, day_of};
 use estafette_storage::now_ms;
-use estafette_types::AccountId;
+use estafette_types::{AccountId, Address};
 use std::collections::BTreeMap;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 /// The number of days that are summed by default, including the last.
 const DAYS_DEFAULT: u32 = 30;
+/// The default and the maximum number of rows in a response.
+const ROWS_MAX: usize = 1000;
+/// The most accounts whose present storage a request reads. Beyond it, the hourly sample is used.
+const MEASURED_MAX: usize = 10_000;
+
+const ROWS: ShortList<wire::StatisticsRow> = ShortList {
+    id: |row| row.name.as_str().into(),
+    text: |row| row.name.clone(),
+    sorts: &[
+        ("name", |row| row.name.as_str().into()),
+        ("received", |row| row.received.into()),
+        ("sent", |row| row.sent.into()),
+        ("spam", |row| row.spam.into()),
+        ("rejected", |row| row.rejected.into()),
+        ("bounced", |row| row.bounced.into()),
+        ("storage", |row| row.storage_bytes.unwrap_or(0).into()),
+    ],
+    order: wire::Order::Asc,
+};
 
 pub(super) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new().routes(routes!(show))
@@ -36,17 +57,84 @@ pub(super) async fn show(
 ) -> Result<Json<wire::Statistics>, ApiError> {
     let query = query_of(&api, caller, &params)?;
     flush(&api).await;
-    let sums = api.mail.log_counters(query).await;
-    let (mut rows, mut total) = (BTreeMap::<String, Counters>::new(), Counters::default());
+    let mut sums = api.mail.log_counters(query.clone()).await;
+    let (mut rows, mut total) = (BTreeMap::<String, (Counters, Option<u64>)>::new(), Counters::default());
     for (of, counters) in sums.value {
         total.add(&counters);
-        rows.entry(name(&api, of)).or_default().add(&counters);
+        rows.entry(name(&api, of)).or_default().0.add(&counters);
     }
+    let mut total_bytes = None;
+    if params.storage {
+        let last = day_of(now_ms()).min(*query.days.end());
+        let Gathered { value, unreachable } = storage(&api, query).await;
+        sums.unreachable.extend(unreachable);
+        for (of, bytes) in value {
+            if !matches!(of, Total::Day(day) if day != last) {
+                *total_bytes.get_or_insert(0) += bytes;
+            }
+            *rows.entry(name(&api, of)).or_default().1.get_or_insert(0) += bytes;
+        }
+    }
+    let wire::StatisticsQuery { search, sort, order, after, limit, .. } = params;
+    let limit = limit.or(Some(ROWS_MAX));
+    let rows = rows.into_iter().map(|(name, (counters, bytes))| row(name, counters, bytes));
+    let page =
+        ROWS.page(rows, &wire::ListQuery { search, sort, order, after, limit, ..Default::default() })?;
     Ok(Json(wire::Statistics {
-        items: rows.into_iter().map(|(name, counters)| row(name, counters)).collect(),
-        total: row("total".to_owned(), total),
+        items: page.items,
+        next: page.next,
+        rows: page.total.unwrap_or_default(),
+        total: row("total".to_owned(), total, total_bytes),
         unreachable_shards: numbers(sums.unreachable),
     }))
+}
+
+/// Sums the storage of each day, or that of the last day for each address or domain.
+async fn storage(api: &Api, mut query: CountersQuery) -> Gathered<BTreeMap<Total, u64>> {
+    let today = day_of(now_ms());
+    let last = today.min(*query.days.end());
+    if query.grouping != Grouping::Day {
+        query.days = last..=last;
+    }
+    let includes = |parties: &[Party], one: Party| {
+        parties.iter().any(|party| {
+            party.domain.is_none_or(|id| one.domain == Some(id))
+                && party.account.is_none_or(|id| one.account == Some(id))
+        })
+    };
+    let present: Vec<(Party, AccountRef)> = {
+        let directory = api.directory();
+        let party = |account: &estafette_directory::Account| Party {
+            domain: account.domain,
+            account: Some(account.id),
+        };
+        if let Some(address) = query.address.take() {
+            // Only an account stores mail, and only those of the caller may be asked about.
+            let account = Address::parse(&address).ok().and_then(|address| directory.account_at(&address));
+            query.parties = account
+                .map(|one| party(one))
+                .filter(|one| includes(&query.parties, *one))
+                .into_iter()
+                .collect();
+        }
+        let located = directory
+            .all_accounts()
+            .filter(|one| includes(&query.parties, party(one)))
+            .filter_map(|one| Some((party(one), AccountRef { shard: one.shard?, account: one.id })));
+        located.take(MEASURED_MAX + 1).collect()
+    };
+    let (grouping, has_today) = (query.grouping, query.days.contains(&today));
+    let mut sums = api.mail.log_storage(query).await;
+    if has_today && present.len() <= MEASURED_MAX {
+        let (parties, accounts): (Vec<Party>, Vec<AccountRef>) = present.into_iter().unzip();
+        sums.value.retain(|total, _| matches!(total, Total::Day(day) if *day != today));
+        for (party, usage) in parties.into_iter().zip(api.mail.usage(&accounts).await) {
+            if let Some((bytes, _)) = usage {
+                *sums.value.entry(grouping.storage_total(today, party)).or_default() += bytes;
+            }
+        }
+    }
+    sums
 }
 
 fn query_of(api: &Api, caller: Caller, params: &wire::StatisticsQuery) -> Result<CountersQuery, ApiError> {
@@ -99,6 +187,12 @@ fn name(api: &Api, total: Total) -> String {
             start.map(|start| start.date().to_string()).unwrap_or_default()
         }
         Total::Address(address) => address,
+        Total::Account(id) => {
+            let directory = api.directory();
+            let address = directory.account(id).and_then(|account| directory.primary_address(account));
+            address
+                .map_or_else(|| "(deleted accounts)".to_owned(), |address| address.to_string().to_lowercase())
+        }
         Total::Domain(None) => "(no domain)".to_owned(),
         Total::Domain(Some(id)) => {
             api.directory().domain(id).map_or("(deleted domains)", |domain| domain.name.as_str()).to_owned()
@@ -106,7 +200,17 @@ fn name(api: &Api, total: Total) -> String {
     }
 }
 
-fn row(name: String, counters: Counters) -> wire::StatisticsRow {
+fn row(name: String, counters: Counters, storage_bytes: Option<u64>) -> wire::StatisticsRow {
     let Counters { received, sent, spam, rejected, bounced, received_bytes, sent_bytes } = counters;
-    wire::StatisticsRow { name, received, sent, spam, rejected, bounced, received_bytes, sent_bytes }
+    wire::StatisticsRow {
+        name,
+        received,
+        sent,
+        spam,
+        rejected,
+        bounced,
+        received_bytes,
+        sent_bytes,
+        storage_bytes,
+    }
 }

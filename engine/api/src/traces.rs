@@ -75,6 +75,7 @@ fn search_of(api: &Api, caller: Caller, params: &wire::TraceQuery) -> Result<Sea
         recipient: text(params.recipient.as_ref()),
         message_id: params.message_id.clone().unwrap_or_default(),
         status: params.status.map(convert::status_from),
+        is_outgoing: params.direction.map(|direction| direction == wire::MailDirection::Out),
         account: params
             .account
             .as_ref()

@@ -27,15 +27,33 @@ pub struct StatsArguments {
     /// Omit the days that begin at or after this time
     #[arg(long, value_name = "TIME", value_parser = time_ms)]
     before: Option<u64>,
+    /// Also show the storage in use
+    #[arg(long)]
+    storage: bool,
 }
 
 impl StatsArguments {
     pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
-        let StatsArguments { account, domain, address, by, since, before } = self;
-        let query =
-            wire::StatisticsQuery { account, domain, address, since_ms: since, before_ms: before, by };
-        let mut found: wire::Statistics =
-            context.client().await?.get(&with_query("/statistics", &query)?).await?;
+        let StatsArguments { account, domain, address, by, since: since_ms, before: before_ms, storage } =
+            self;
+        let mut query = wire::StatisticsQuery {
+            account,
+            domain,
+            address,
+            since_ms,
+            before_ms,
+            by,
+            storage,
+            ..Default::default()
+        };
+        let mut client = context.client().await?;
+        let mut found: wire::Statistics = client.get(&with_query("/statistics", &query)?).await?;
+        while let Some(next) = found.next.take() {
+            query.after = Some(next);
+            let page: wire::Statistics = client.get(&with_query("/statistics", &query)?).await?;
+            found.items.extend(page.items);
+            found.next = page.next;
+        }
         if context.output.is_json() {
             return print_json(&found);
         }
@@ -44,7 +62,7 @@ impl StatsArguments {
             StatisticsGrouping::Address => "ADDRESS",
             StatisticsGrouping::Domain => "DOMAIN",
         };
-        let columns: [Column<wire::StatisticsRow>; 8] = [
+        let mut columns: Vec<Column<wire::StatisticsRow>> = vec![
             (heading, |v| v.name.clone()),
             ("RECEIVED", |v| v.received.to_string()),
             ("SPAM", |v| v.spam.to_string()),
@@ -54,6 +72,9 @@ impl StatsArguments {
             ("SIZE IN", |v| bytes(v.received_bytes)),
             ("SIZE OUT", |v| bytes(v.sent_bytes)),
         ];
+        if storage {
+            columns.push(("STORAGE", |v| v.storage_bytes.map(bytes).unwrap_or_default()));
+        }
         found.items.push(found.total);
         context.output.list(&found.items, &columns)?;
         print_unreachable(context, &found.unreachable_shards)

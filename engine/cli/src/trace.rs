@@ -35,6 +35,9 @@ pub struct TraceArguments {
     /// discarded, forwarded, queued, held, deferred, sent, bounced, cancelled, rejected or greylisted
     #[arg(long, value_parser = named::<wire::DeliveryStatus>)]
     status: Option<wire::DeliveryStatus>,
+    /// Show only mail that was received (in) or sent (out)
+    #[arg(long, value_parser = named::<wire::MailDirection>)]
+    direction: Option<wire::MailDirection>,
     /// Show only mail from this time on: an age such as 2h, or a UTC time such as "2027-01-31 09:00"
     #[arg(long, value_name = "TIME", value_parser = time_ms)]
     since: Option<u64>,
@@ -116,6 +119,7 @@ impl TraceArguments {
             sender: self.sender,
             recipient: self.recipient,
             status: self.status,
+            direction: self.direction,
             since_ms: self.since,
             before_ms: self.before,
             from: self.from,

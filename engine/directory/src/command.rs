@@ -413,6 +413,15 @@ pub enum Change {
     },
     /// Changes administrators, delegates or permissions.
     Access(AccessChange),
+    /// Updates a spam filter policy and its options. It needs the rights of [`Change::ChangeFilter`].
+    ChangeFilterOptions {
+        /// Whose policy it is.
+        scope: FilterScope,
+        /// The fields to update.
+        change: FilterChange,
+        /// The options to update.
+        options: Box<crate::FilterOptionsChange>,
+    },
 }
 
 /// The arguments of [`Change::InitCluster`].
@@ -647,7 +656,7 @@ impl Change {
             Change::AbortMigration(_) => "account.move.abandon",
             Change::RestartMigration(_) => "account.move.postpone",
             Change::SetMigrationRate { .. } => "cluster.move-rate",
-            Change::ChangeFilter { .. } => "filter.change",
+            Change::ChangeFilter { .. } | Change::ChangeFilterOptions { .. } => "filter.change",
             Change::SetBcc { .. } => "account.copies",
             Change::SetResponder { .. } => "account.responder",
             Change::SetSieve { .. } => "account.rules",

@@ -1,8 +1,9 @@
 //! Spam filter policies of the cluster, of domains and of accounts.
 //!
 //! An account inherits unset fields from its domain, and the domain from the cluster. The
-//! allowlists and denylists of all three levels apply.
+//! allowlists and denylists of all three levels apply, unless a policy ignores the allowlists above it.
 
+use crate::filter_options::FilterOptions;
 use estafette_types::{AccountId, DomainId};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -57,6 +58,9 @@ pub struct FilterPolicy {
     pub allow: BTreeSet<String>,
     /// The denylist, in the same form.
     pub deny: BTreeSet<String>,
+    /// The further settings, which the row stores after the other fields.
+    #[serde(skip)]
+    pub options: FilterOptions,
 }
 
 /// The fields of a policy to update. `None` leaves a field unchanged.
@@ -83,23 +87,6 @@ pub struct FilterChange {
 pub(crate) struct FilterRecord {
     pub(crate) scope: FilterScope,
     pub(crate) policy: FilterPolicy,
-}
-
-impl FilterPolicy {
-    /// Returns this policy with its unset fields taken from `above`. The lists are not merged.
-    #[must_use]
-    pub fn over(&self, above: &FilterPolicy) -> FilterPolicy {
-        let mut stages = above.stages.clone();
-        stages.extend(self.stages.iter().map(|(stage, on)| (stage.clone(), *on)));
-        FilterPolicy {
-            mode: self.mode.or(above.mode),
-            threshold_tenths: self.threshold_tenths.or(above.threshold_tenths),
-            level: self.level.or(above.level),
-            stages,
-            allow: self.allow.clone(),
-            deny: self.deny.clone(),
-        }
-    }
 }
 
 /// Whether a list entry matches an address. An entry is an address, a domain (`example.org` or

@@ -38,6 +38,7 @@ mod dkim;
 mod encoding;
 mod error;
 mod filter;
+mod filter_options;
 mod hosting;
 mod info;
 mod lookup;
@@ -84,6 +85,10 @@ pub use credentials::{
 pub use dkim::{DkimAlgorithm, DkimChange, DkimKey, DkimState, NewDkimKey, SigningSecret};
 pub use error::Error;
 pub use filter::{FILE_ENTRY, FilterChange, FilterPolicy, FilterScope, SpamMode, matches_entry};
+pub use filter_options::{
+    FilterOptions, FilterOptionsChange, JUNK_DAYS_MAX, QUOTA_WARNING_PERCENT, SUBJECT_TAG_MAX_BYTES,
+    WARNING_TEXT_MAX_BYTES,
+};
 pub use hosting::{DeletedAccount, DeletedDomain, DeletionNote, HostingChange};
 pub use info::{
     AccountInfo, AddressInfo, AliasInfo, DomainInfo, DomainSummary, PAGE_MAX, Page, PlanInfo, UsageInfo,

@@ -334,9 +334,7 @@ impl Record {
             Record::LastMigration(r) => {
                 (Kind::LastMigration.key(&[]), encode(ROW_VERSION, "the last migration", r)?)
             }
-            Record::Filter(r) => {
-                (RecordName::Filter(r.scope).key(), encode(ROW_VERSION, "a filter policy", r)?)
-            }
+            Record::Filter(r) => (RecordName::Filter(r.scope).key(), r.encode()?),
             Record::UserRules(r) => (
                 RecordName::UserRules(r.account).key(),
                 encode(ROW_VERSION, "the user rules of an account", r)?,
@@ -414,7 +412,7 @@ impl Record {
             Kind::LastShard => Record::LastShard(decode(ROW_VERSION, "the last shard", value)?),
             Kind::MigrationRate => Record::MigrationRate(decode(ROW_VERSION, "the migration rate", value)?),
             Kind::LastMigration => Record::LastMigration(decode(ROW_VERSION, "the last migration", value)?),
-            Kind::Filter => Record::Filter(decode(ROW_VERSION, "a filter policy", value)?),
+            Kind::Filter => Record::Filter(FilterRecord::decode(value)?),
             Kind::UserRules => Record::UserRules(decode(ROW_VERSION, "the user rules of an account", value)?),
             Kind::OwnerSettings => {
                 decode(ROW_VERSION, "preferences", value).map(|(id, r)| Record::OwnerSettings(id, r))?

@@ -5,17 +5,18 @@
 use crate::deliver::Variant;
 use crate::pipeline::{Content, Pipeline};
 use bytes::Bytes;
-use estafette_antispam::{AUTHENTICATED_DOMAIN_HEADER, Disposition, Group, ScanResult, Unscanned};
+use estafette_antispam::{AUTHENTICATED_DOMAIN_HEADER, Group, ScanResult, TAG_HEADER, Unscanned};
 use estafette_delivery::compose::{self, Text, Trace};
 use estafette_filter::explain::tag_notice;
 use estafette_filter::network::has_authserv_id;
-use estafette_filter::verdict::{Class, status_header};
+use estafette_filter::verdict::{Class, DENYLIST, status_header};
 use estafette_raft::NewBlob;
 use estafette_smtp::Reply;
 use estafette_storage::now_ms;
 
 /// The headers that only this server may add.
-const OWN_FIELDS: [&str; 11] = [
+const OWN_FIELDS: [&str; 13] = [
+    TAG_HEADER,
     AUTHENTICATED_DOMAIN_HEADER,
     "X-Spam-Status",
     "X-Spam-Flag",
@@ -25,6 +26,7 @@ const OWN_FIELDS: [&str; 11] = [
     "X-Client-Address",
     "X-Client-HELO",
     "X-Allowlist-Reason",
+    "X-Denylist-Reason",
     "X-Queue-ID",
     "Return-Path",
 ];
@@ -57,17 +59,19 @@ impl Pipeline<'_> {
     }
 
     fn with_results(&self, mut text: Text, scan: &ScanResult, group: &Group) -> NewBlob {
-        if group.disposition == Disposition::Tag {
-            let filter = self.inbound.antispam.settings();
-            text.tag_subject(&filter.tag);
-            if !filter.tag_text.is_empty() {
-                let notice = tag_notice(&group.verdict, &group.results);
-                text.prepend_warning(&format!("{}\r\n\r\n{notice}", filter.tag_text), self.queue_id);
+        let tag = group.marking.as_ref().map(|marking| marking.tag.as_str());
+        if let Some(marking) = &group.marking {
+            text.tag_subject(&marking.tag);
+            let mut warning = marking.warning.clone();
+            if !warning.is_empty() {
+                if marking.adds_reason {
+                    warning = format!("{warning}\r\n\r\n{}", tag_notice(&group.verdict, &group.results));
+                }
+                text.prepend_warning(&warning, self.queue_id);
             }
         }
-        NewBlob::of(
-            text.under(self.trace_headers().into_iter().chain([self.result_headers(scan, group, true)])),
-        )
+        let results = self.result_headers(scan, group, tag, true);
+        NewBlob::of(text.under(self.trace_headers().into_iter().chain([results])))
     }
 
     /// Return-Path and Received (RFC 5321 §4.4).
@@ -100,8 +104,14 @@ impl Pipeline<'_> {
     }
 
     /// Builds the filter's result headers. `is_private` means that only this group gets them, so
-    /// they may reveal its allowlist.
-    pub(crate) fn result_headers(&self, scan: &ScanResult, group: &Group, is_private: bool) -> Bytes {
+    /// they may reveal its lists. `tag` is the prefix that the subject got.
+    pub(crate) fn result_headers(
+        &self,
+        scan: &ScanResult,
+        group: &Group,
+        tag: Option<&str>,
+        is_private: bool,
+    ) -> Bytes {
         let mut fields = Vec::with_capacity(FIELDS_USUAL_BYTES);
         let mut add = |name, text: &str| compose::add_field(&mut fields, name, text);
         if let Some(results) = &scan.auth_results {
@@ -110,6 +120,9 @@ impl Pipeline<'_> {
         add("X-Spam-Status", &status_header(&group.results, &group.policy, &group.verdict));
         if group.verdict.class != Class::Ham {
             add("X-Spam-Flag", "YES");
+        }
+        if let Some(tag) = tag {
+            add(TAG_HEADER, tag);
         }
         match scan.unscanned {
             Some(Unscanned::NoAnswer) => {
@@ -125,6 +138,9 @@ impl Pipeline<'_> {
         }
         if is_private && group.verdict.class == Class::Ham && group.verdict.decided_by.is_some() {
             add("X-Allowlist-Reason", &group.verdict.reason);
+        }
+        if is_private && group.verdict.decided_by.as_deref() == Some(DENYLIST) {
+            add("X-Denylist-Reason", &group.verdict.reason);
         }
         add("X-Envelope-From", &format!("<{}>", self.envelope.reverse_path));
         // With several recipients, the header would disclose them to each other.

@@ -130,11 +130,17 @@ impl Pipeline<'_> {
     /// The header for `group` and for the groups that share its blob.
     fn header_for(&self, group: &Group, all: &[Group], prefix: &Prefix, scan: &ScanResult) -> Bytes {
         let is_private = all.iter().filter(|other| share_blob(other, group)).count() == 1;
-        let results = self.result_headers(scan, group, is_private);
+        // A copy for each tag would be unbounded, so recipients with different tags get the default one.
+        let tag = group.marking.as_ref().map(|own| {
+            let mut sharing = all.iter().filter(|other| share_blob(other, group));
+            match sharing.all(|other| other.marking.as_ref().is_some_and(|other| other.tag == own.tag)) {
+                true => own.tag.clone(),
+                false => self.inbound.antispam.settings().tag.clone(),
+            }
+        });
+        let results = self.result_headers(scan, group, tag.as_deref(), is_private);
         let mut received = prefix.received.clone();
-        if group.disposition == Disposition::Tag {
-            received.tag_subject(&self.inbound.antispam.settings().tag);
-        }
+        received.tag_subject(tag.as_deref().unwrap_or_default());
         prefix
             .trace_headers
             .iter()

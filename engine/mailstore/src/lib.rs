@@ -31,6 +31,7 @@ mod locator;
 mod maildrop;
 mod message_log;
 mod proxy;
+mod quarantine;
 mod queue_client;
 mod remote_query;
 mod session;
@@ -47,6 +48,7 @@ pub use locator::{AccountLocator, locate, migration_id};
 pub use maildrop::MaildropSession;
 pub use message_log::{Gathered, Recorder, TracePage};
 pub use proxy::PROXY_TIMEOUT;
+pub use quarantine::{QuarantineCount, QuarantineEntry, QuarantinePosition};
 pub use queue_client::{NewQueueEntry, NewRecipient, PAGE_MAX, QueueClient, RECIPIENTS_MAX};
 pub use remote_query::{MailboxInfo, Usage};
 pub use session::{

@@ -3,7 +3,7 @@
 //! Each query concerns one shard. The wire format is a version byte followed by postcard. Writes go
 //! through the shard's Raft group instead, and sessions use the session proxy.
 
-use crate::{Error, MailStore};
+use crate::{Error, MailStore, quarantine};
 use bytes::Bytes;
 use estafette_mailbox::read::{self as mailboxes, Listed};
 use estafette_mailbox::{AccountRef, SignInHistory};
@@ -90,6 +90,7 @@ enum Query {
     QueueTranscripts(EntryId),
     MessageLog(estafette_msglog::Query),
     SignIns(AccountId),
+    Quarantine(quarantine::Query),
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -112,6 +113,7 @@ enum Response {
     /// The answer, and whether the rows were known to be current.
     MessageLog(estafette_msglog::Answer, bool),
     SignIns(SignInHistory),
+    Quarantine(quarantine::Answer),
 }
 
 impl MailStore {
@@ -238,6 +240,17 @@ impl MailStore {
         }
     }
 
+    pub(crate) async fn query_quarantine(
+        &self,
+        shard: ShardId,
+        query: quarantine::Query,
+    ) -> Result<quarantine::Answer, Error> {
+        match self.query(shard, Query::Quarantine(query)).await? {
+            Response::Quarantine(answer) => Ok(answer),
+            _ => Err(Error::NoShard(shard)),
+        }
+    }
+
     /// Runs a query locally, or on the first replica that responds.
     async fn query(&self, shard: ShardId, query: Query) -> Result<Response, Error> {
         let request = Request { shard, query };
@@ -274,6 +287,8 @@ impl MailStore {
             }
         }
         let view = self.store.view();
+        let (store, index, directory) =
+            (self.store.clone(), Arc::clone(&self.quarantines), self.directory().clone());
         let work = move || -> Result<Response, Error> {
             let at = |account| AccountRef { shard, account };
             Ok(match query {
@@ -288,6 +303,9 @@ impl MailStore {
                 }
                 Query::MessageLog(query) => Response::MessageLog(query.run(&view, shard)?, is_current),
                 Query::SignIns(account) => Response::SignIns(mailboxes::sign_ins(&view, at(account))?),
+                Query::Quarantine(query) => {
+                    Response::Quarantine(query.run(&store, &index, &directory, shard)?)
+                }
                 Query::QueueCount => Response::QueueCount(read::counters(&view, shard)?),
                 Query::QueuePage { after, limit } => {
                     let items =

@@ -42,6 +42,7 @@ pub struct ShardMachine {
     shard: ShardId,
     watchers: Arc<Watchers>,
     wakeup: Arc<queue::Wakeup>,
+    quarantines: Arc<crate::quarantine::Index>,
     notifications: Vec<Notification>,
     queue_notices: Vec<queue::Notice>,
 }
@@ -50,7 +51,19 @@ impl ShardMachine {
     /// Creates the state machine of `shard`. It reports mailbox changes to `watchers` and queue
     /// changes to `wakeup`.
     pub fn new(shard: ShardId, watchers: Arc<Watchers>, wakeup: Arc<queue::Wakeup>) -> ShardMachine {
-        ShardMachine { shard, watchers, wakeup, notifications: Vec::new(), queue_notices: Vec::new() }
+        ShardMachine {
+            shard,
+            watchers,
+            wakeup,
+            quarantines: Arc::default(),
+            notifications: Vec::new(),
+            queue_notices: Vec::new(),
+        }
+    }
+
+    /// Also reports mailbox changes to the node's index of quarantines.
+    pub(crate) fn with_quarantines(self, quarantines: Arc<crate::quarantine::Index>) -> ShardMachine {
+        ShardMachine { quarantines, ..self }
     }
 
     fn mailbox(
@@ -170,6 +183,7 @@ impl Machine for ShardMachine {
     }
 
     fn written(&mut self) {
+        self.quarantines.note(self.shard, &self.notifications);
         self.watchers.wake(&mut self.notifications);
         self.wakeup.publish(self.shard, &self.queue_notices);
         self.queue_notices.clear();
@@ -200,6 +214,7 @@ impl Machine for ShardMachine {
                  start that version and let it empty the queue before you upgrade",
             ));
         }
+        self.quarantines.forget(self.shard);
         self.wakeup.wake(self.shard);
         Ok(())
     }

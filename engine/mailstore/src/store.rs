@@ -23,6 +23,7 @@ pub struct MailStore {
     pub(crate) uid_maps: UidMaps,
     pub(crate) maildrops: Maildrops,
     pub(crate) structures: Structures,
+    pub(crate) quarantines: Arc<crate::quarantine::Index>,
     locator: AccountLocator,
     wakeup: Arc<Wakeup>,
     feedback: OnceLock<Weak<dyn FeedbackObserver>>,
@@ -84,6 +85,7 @@ impl MailStore {
             uid_maps: UidMaps::new(settings.uid_cache_size.bytes()),
             maildrops: Maildrops::new(settings.maildrop_cache_size.bytes()),
             structures: Structures::new(settings.structure_cache_size.bytes()),
+            quarantines: Arc::default(),
             wakeup: Arc::default(),
             feedback: OnceLock::new(),
         });
@@ -124,6 +126,7 @@ impl MailStore {
     /// A state machine for `shard` that notifies this node's sessions and sender.
     pub fn shard_machine(&self, shard: ShardId) -> ShardMachine {
         ShardMachine::new(shard, Arc::clone(&self.watchers), Arc::clone(&self.wakeup))
+            .with_quarantines(Arc::clone(&self.quarantines))
     }
 
     /// Sets the observer of user actions, which is held weakly. Only the first call has an effect.

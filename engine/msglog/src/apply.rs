@@ -20,10 +20,12 @@ pub enum Command {
     Record(Vec<Record>),
     /// Deletes the records of all days before this one.
     ExpireRecords(u32),
-    /// Deletes the counters of all days before this one.
+    /// Deletes the counters and storage figures of all days before this one.
     ExpireCounters(u32),
     /// Removes a deleted account from some messages, and at last removes its counters.
     Forget(AccountId),
+    /// Sets the bytes that accounts and domains store on a day. 0 removes the figure.
+    Storage(u32, Vec<(Party, u64)>),
 }
 
 impl Command {
@@ -61,7 +63,11 @@ impl<'a> Writer<'a> {
         match command {
             Command::Record(records) => records.iter().try_for_each(|record| self.record(record))?,
             Command::ExpireRecords(day) => self.expire(Section::Log, *day),
-            Command::ExpireCounters(day) => self.expire(Section::Counters, *day),
+            Command::ExpireCounters(day) => {
+                self.expire(Section::Counters, *day);
+                self.expire(Section::Storage, *day);
+            }
+            Command::Storage(day, figures) => self.set_storage(*day, figures)?,
             Command::Forget(account) => return self.forget(*account),
         }
         Ok(false)
@@ -90,6 +96,19 @@ impl<'a> Writer<'a> {
         }
         key::parties(record).into_iter().try_for_each(|party| self.mark(party))?;
         if is_counted { self.count(record) } else { Ok(()) }
+    }
+
+    fn set_storage(&mut self, day: u32, figures: &[(Party, u64)]) -> Result<(), Error> {
+        for (party, bytes) in figures {
+            let row = key::storage(self.shard, day, *party).build();
+            if *bytes == 0 {
+                self.tx.delete(FAMILY, row);
+            } else {
+                self.tx.put(FAMILY, row, crate::encode(bytes));
+                self.mark(*party)?;
+            }
+        }
+        Ok(())
     }
 
     fn mark(&mut self, party: Party) -> Result<(), Error> {
@@ -183,6 +202,10 @@ impl<'a> Writer<'a> {
             let range = key::counters_of(shard, day, Party { domain, account: Some(account) }).range();
             let rows = self.tx.scan(FAMILY, range, Direction::Forward)?.collect::<Result<Vec<_>, _>>()?;
             rows.iter().for_each(|row| self.tx.delete(FAMILY, &row.key));
+        }
+        for day in read::days(&*self.tx, shard, Section::Storage)? {
+            self.tx
+                .delete(FAMILY, key::storage(shard, day, Party { domain, account: Some(account) }).build());
         }
         self.tx.delete(FAMILY, marker);
         Ok(false)

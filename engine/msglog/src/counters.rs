@@ -4,7 +4,7 @@
 use crate::key::{self, Section};
 use crate::{Error, FAMILY, Party, read};
 use estafette_storage::{Direction, Read};
-use estafette_types::{DomainId, ShardId};
+use estafette_types::{AccountId, DomainId, ShardId};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -61,6 +61,8 @@ pub enum Total {
     Address(String),
     /// A domain; `None` for accounts without one.
     Domain(Option<DomainId>),
+    /// An account. Storage is summed by account instead of by address.
+    Account(AccountId),
 }
 
 /// Selects and groups counters.

@@ -6,6 +6,8 @@
 //! | `1 ‖ day ‖ scope ‖ time ‖ queue ID` | empty: an index entry |
 //! | `2 ‖ day ‖ domain ‖ account ‖ address` | counters |
 //! | `3 ‖ account` | the account's domain; marks an account that has rows |
+//! | `4 ‖ day ‖ 0 ‖ domain` | the bytes that the domain stores in this shard |
+//! | `4 ‖ day ‖ 1 ‖ domain ‖ account` | the bytes that the account stores |
 
 use crate::{Body, DAY_MS, Party, Position, QueueId, Record};
 use estafette_storage::{Key, prefix_range};
@@ -19,6 +21,7 @@ pub(crate) enum Section {
     Log = 1,
     Counters = 2,
     Accounts = 3,
+    Storage = 4,
 }
 
 /// The length of shard and section.
@@ -135,4 +138,22 @@ pub(crate) fn counter_in(key: &[u8]) -> Option<(Option<DomainId>, &str)> {
 
 pub(crate) fn account(shard: ShardId, account: AccountId) -> Vec<u8> {
     section(shard, Section::Accounts).u64(account.0).build()
+}
+
+/// The prefix of a day's storage rows, either those of accounts or those of domains.
+pub(crate) fn storage_of_day(shard: ShardId, day: u32, of_accounts: bool) -> Key {
+    section(shard, Section::Storage).u32(day).u8(of_accounts.into())
+}
+
+pub(crate) fn storage(shard: ShardId, day: u32, party: Party) -> Key {
+    let start = storage_of_day(shard, day, party.account.is_some());
+    let of_domain = start.u64(party.domain.map_or(NOBODY, |id| id.0));
+    party.account.into_iter().fold(of_domain, |key, account| key.u64(account.0))
+}
+
+/// Returns the owner in the key of a storage row.
+pub(crate) fn storage_in(key: &[u8]) -> Option<Party> {
+    let (domain, rest) = key.get(HEAD + size_of::<u32>() + 1..)?.split_first_chunk()?;
+    let domain = Some(u64::from_be_bytes(*domain)).filter(|domain| *domain != NOBODY).map(DomainId);
+    Some(Party { domain, account: rest.first_chunk().map(|id| AccountId(u64::from_be_bytes(*id))) })
 }

@@ -30,6 +30,7 @@ mod limit;
 mod read;
 mod record;
 mod settings;
+mod storage;
 #[cfg(test)]
 mod tests;
 mod trace;
@@ -44,6 +45,7 @@ pub use record::{
     Body, Destination, Event, Message, Origin, Party, Recipient, Record, Reply, Status, Submitter,
 };
 pub use settings::Settings;
+pub use storage::storage_sample;
 pub use trace::{Delivery, Filter, Trace, Viewer};
 
 use estafette_storage::Family;

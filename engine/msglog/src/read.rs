@@ -101,6 +101,8 @@ pub enum Query {
     Message(QueueId),
     /// Returns [`Answer::Counters`].
     Counters(CountersQuery),
+    /// Returns [`Answer::Storage`].
+    Storage(CountersQuery),
 }
 
 /// The response to a [`Query`].
@@ -112,6 +114,8 @@ pub enum Answer {
     Records(Vec<Record>),
     /// Sums of counters.
     Counters(BTreeMap<Total, Counters>),
+    /// Sums of stored bytes.
+    Storage(BTreeMap<Total, u64>),
 }
 
 impl Query {
@@ -128,6 +132,7 @@ impl Query {
                 return Ok(Answer::Hits(Hits::merge(all.collect::<Result<_, _>>()?, search.limit)));
             }
             Query::Counters(query) => return counters::sum(rows, shard, query).map(Answer::Counters),
+            Query::Storage(query) => return crate::storage::sum(rows, shard, query).map(Answer::Storage),
             Query::Records(positions) => {
                 for at in positions {
                     found.extend(records_near(rows, shard, *at)?);
@@ -236,6 +241,7 @@ pub fn due_expiry(
         Ok(first_day(rows, shard, section, 0)?.filter(|day| *day < kept_from).map(|day| day + 1))
     };
     let records = expired(Section::Log, day_of(settings.oldest_ms(now_ms)))?.map(Command::ExpireRecords);
-    let counters = expired(Section::Counters, settings.oldest_counters_day(now_ms))?;
+    let oldest = settings.oldest_counters_day(now_ms);
+    let counters = expired(Section::Counters, oldest)?.or(expired(Section::Storage, oldest)?);
     Ok(records.or(counters.map(Command::ExpireCounters)))
 }

@@ -154,6 +154,8 @@ pub struct Filter {
     pub account: Option<AccountId>,
     /// A domain that sent or received the message.
     pub domain: Option<DomainId>,
+    /// Whether the account or the domain, or else any user, sent the message rather than received it.
+    pub is_outgoing: Option<bool>,
 }
 
 impl Filter {
@@ -173,7 +175,15 @@ impl Filter {
         let is_wanted = |delivery: &Delivery| {
             names(delivery, &self.recipient)
                 && self.status.is_none_or(|status| delivery.latest().status == status)
-                && (is_party(delivery.recipient.owner) || submitter.is_some_and(is_party))
+                && match (self.is_outgoing, delivery.recipient.owner) {
+                    (None, owner) => is_party(owner) || submitter.is_some_and(is_party),
+                    (Some(true), _) => submitter.is_some_and(is_party),
+                    // The sender owns the recipients on other servers.
+                    (Some(false), owner) => {
+                        let is_remote = matches!(delivery.recipient.destination, Destination::Remote(_));
+                        is_party(owner) && !(is_remote && submitter == Some(owner))
+                    }
+                }
         };
         let has_text = || {
             [&message.sender, &message.subject, &message.message_id].iter().any(|text| has(text, &self.text))

@@ -57,7 +57,7 @@ impl Notifier {
     fn limits(&self, account: AccountId) -> Option<(u64, u64)> {
         let directory = self.mail.directory().read();
         let quota = directory.account(account)?.quota_bytes.filter(|quota| *quota > 0)?;
-        let percent = u128::from(90u8); // PERCENT
+        let percent = u128::from(directory.quota_warning_percent(account));
         let threshold = u64::try_from(u128::from(quota) * percent / 100).ok()?;
         (percent > 0).then_some((threshold, quota))
     }

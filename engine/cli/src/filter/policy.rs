@@ -41,16 +41,66 @@ pub struct PolicyArguments {
     /// Remove a sender from both lists; can be repeated
     #[arg(long, value_name = "SENDER")]
     unlist: Vec<String>,
+    /// The prefix for the subject of tagged spam, '' for none, or inherit
+    #[arg(long, value_name = "TEXT")]
+    subject_tag: Option<String>,
+    /// The text that precedes the content of tagged spam, '' for none, or inherit
+    #[arg(long, value_name = "TEXT")]
+    warning_text: Option<String>,
+    /// The days after which a message in Junk is deleted, 0 for never, or inherit
+    #[arg(long, value_name = "DAYS")]
+    junk_days: Option<String>,
+    /// The percentage of the quota at which the owner is warned, 0 for never, or inherit
+    #[arg(long, value_name = "PERCENT")]
+    quota_warning: Option<String>,
+    /// Allowlist a sender who releases a quarantined message: true, false or inherit
+    #[arg(long, value_name = "BOOL")]
+    allowlist_on_release: Option<String>,
+    /// Ignore the senders on the allowlists of the domain and the server
+    #[arg(long, value_name = "BOOL")]
+    ignore_inherited_allowlists: Option<bool>,
+    /// List the stages in running order with their states, instead of the settings
+    #[arg(long)]
+    checks: bool,
 }
 
-const FIELDS: [Column<wire::FilterPolicy>; 6] = [
-    ("mode", |v| optional(v.mode.map(wire::SpamAction::as_str))),
-    ("threshold", |v| optional(v.threshold.map(|score| format!("{score:.1}")))),
-    ("Bayes sensitivity", |v| optional(v.bayes_sensitivity)),
+const FIELDS: [Column<wire::FilterPolicy>; 14] = [
+    ("mode", |v| from(v.effective.mode.as_str(), v.effective.sources.mode)),
+    ("threshold", |v| from(format!("{:.1}", v.effective.threshold), v.effective.sources.threshold)),
+    ("Bayes sensitivity", |v| from(v.effective.bayes_sensitivity, v.effective.sources.bayes_sensitivity)),
+    ("subject tag", |v| from(&v.effective.subject_tag, v.effective.sources.subject_tag)),
+    ("warning text", |v| from(v.effective.warning_text.replace('\n', " "), v.effective.sources.warning_text)),
+    ("days in Junk", |v| from(v.effective.junk_days, v.effective.sources.junk_days)),
+    ("quota warning %", |v| {
+        from(v.effective.quota_warning_percent, v.effective.sources.quota_warning_percent)
+    }),
+    ("allowlist on release", |v| {
+        from(v.effective.allowlist_on_release, v.effective.sources.allowlist_on_release)
+    }),
     ("stages", |v| optional(serde_json::to_string(&v.stages).ok())),
     ("allowlist", |v| joined(&v.allow)),
     ("denylist", |v| joined(&v.deny)),
+    ("ignore inherited allowlists", |v| v.ignore_inherited_allowlists.to_string()),
+    ("inherited allowlist", |v| inherited(v, true)),
+    ("inherited denylist", |v| inherited(v, false)),
 ];
+
+const CHECKS: [Column<wire::FilterCheck>; 4] = [
+    ("STAGE", |v| v.name.clone()),
+    ("STATE", |v| from(if v.enabled { "on" } else { "off" }, v.source)),
+    ("AVAILABLE", |v| if v.available { "yes" } else { "no" }.to_owned()),
+    ("DESCRIPTION", |v| v.description.clone()),
+];
+
+/// Shows a value with the scope that it comes from.
+fn from(value: impl std::fmt::Display, source: wire::PolicySource) -> String {
+    format!("{value} ({})", source.as_str())
+}
+
+fn inherited(policy: &wire::FilterPolicy, allows: bool) -> String {
+    let entries = policy.inherited_entries.iter().filter(|one| one.allows == allows && !one.ignored);
+    entries.map(|one| from(&one.entry, one.source)).collect::<Vec<_>>().join(", ")
+}
 
 /// Parses a setting for which `inherit` stands for `null`. `expected` is the error text.
 fn setting<T>(
@@ -79,6 +129,7 @@ impl PolicyArguments {
     fn into_update(self) -> Result<wire::FilterPolicyUpdate, CliError> {
         let action = |text: &str| wire::SpamAction::ALL.into_iter().find(|action| action.as_str() == text);
         let number = |text: &str| text.parse::<f64>().ok();
+        let (text, whole) = (|text: &str| Some(text.to_owned()), |text: &str| text.parse::<u32>().ok());
         let stages = [(self.on, Some(true)), (self.off, Some(false)), (self.inherit, None)];
         let stages =
             stages.into_iter().flat_map(|(names, state)| names.into_iter().map(move |name| (name, state)));
@@ -94,17 +145,34 @@ impl PolicyArguments {
             allow: self.allow,
             deny: self.deny,
             unlist: self.unlist,
+            subject_tag: setting(self.subject_tag.as_deref(), text, "--subject-tag must be a text")?,
+            warning_text: setting(self.warning_text.as_deref(), text, "--warning-text must be a text")?,
+            junk_days: setting(self.junk_days.as_deref(), whole, "--junk-days must be a whole number")?,
+            quota_warning_percent: setting(
+                self.quota_warning.as_deref(),
+                whole,
+                "--quota-warning must be a whole number",
+            )?,
+            allowlist_on_release: setting(
+                self.allowlist_on_release.as_deref(),
+                |text| text.parse().ok(),
+                "--allowlist-on-release must be true, false",
+            )?,
+            ignore_inherited_allowlists: self.ignore_inherited_allowlists,
         })
     }
 
     pub(super) async fn run(self, context: &Context) -> Result<(), CliError> {
         let mut client = context.client().await?;
-        let (path, update) = (self.path(), self.into_update()?);
-        let policy = if update == wire::FilterPolicyUpdate::default() {
+        let (path, checks, update) = (self.path(), self.checks, self.into_update()?);
+        let policy: wire::FilterPolicy = if update == wire::FilterPolicyUpdate::default() {
             client.get(&path).await?
         } else {
             client.patch(&path, &update).await?
         };
+        if checks {
+            return context.output.list(&policy.checks, &CHECKS);
+        }
         context.output.fields(&policy, &FIELDS)
     }
 }

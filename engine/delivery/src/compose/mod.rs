@@ -5,6 +5,7 @@
 mod tags;
 mod text;
 
+pub use tags::encoded_words;
 pub use text::{HEADER_MAX_BYTES, Text};
 
 use bytes::Bytes;

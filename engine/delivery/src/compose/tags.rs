@@ -11,11 +11,37 @@ use estafette_mime::{Field, fields};
 const BOUNDARY: &str = "=_notice_";
 /// The number of hexadecimal digits of the hash in the boundary.
 const HASH_DIGITS: usize = 24;
+/// A space as an encoded word. Plain white space between two encoded words is not displayed.
+const ENCODED_SPACE: &str = "=?utf-8?q?_?= ";
+/// The length after which an encoded word is ended, so that it stays within 75 characters.
+const WORD_BYTES: usize = 48;
+
+/// Returns `text` for an unstructured header: unchanged if it is printable ASCII, and otherwise as
+/// encoded words (RFC 2047).
+pub fn encoded_words(text: &str) -> String {
+    if text.bytes().all(|byte| matches!(byte, b' '..=b'~')) {
+        return text.to_owned();
+    }
+    let (mut words, mut word) = (Vec::new(), String::new());
+    for next in text.chars() {
+        if word.len() > WORD_BYTES {
+            words.push(std::mem::take(&mut word));
+        }
+        match next {
+            ' ' => word.push('_'),
+            _ if next.is_ascii_alphanumeric() => word.push(next),
+            _ => word.extend(next.to_string().bytes().map(|byte| format!("={byte:02X}"))),
+        }
+    }
+    words.push(word);
+    words.iter().map(|word| format!("=?utf-8?q?{word}?=")).collect::<Vec<_>>().join(" ")
+}
 
 impl Text {
-    /// Prefixes the subject with `tag`. A message without a subject gets `tag` as its subject.
+    /// Prefixes the subject with `tag`, which is the output of [`encoded_words`]. A message without
+    /// a subject gets `tag` as its subject. An empty tag changes nothing.
     pub fn tag_subject(&mut self, tag: &str) {
-        if !self.whole {
+        if !self.whole || tag.is_empty() {
             return;
         }
         let mut header = BytesMut::with_capacity(self.header.len() + tag.len() + 16);
@@ -27,7 +53,11 @@ impl Text {
             }
             is_tagged = true;
             header.extend_from_slice(format!("Subject: {tag} ").as_bytes());
-            header.extend_from_slice(field.value().trim_ascii_start());
+            let subject = field.value().trim_ascii_start();
+            if tag.ends_with("?=") && subject.starts_with(b"=?") {
+                header.extend_from_slice(ENCODED_SPACE.as_bytes());
+            }
+            header.extend_from_slice(subject);
             header.extend_from_slice(b"\r\n");
         }
         if !is_tagged {
@@ -87,7 +117,8 @@ impl Text {
                 && let Some(subject) = value.strip_prefix(tag.as_bytes())
             {
                 header.extend_from_slice(b"Subject: ");
-                header.extend_from_slice(subject.trim_ascii_start());
+                let subject = subject.trim_ascii_start();
+                header.extend_from_slice(subject.strip_prefix(ENCODED_SPACE.as_bytes()).unwrap_or(subject));
                 header.extend_from_slice(b"\r\n");
             } else if inner.is_none() || !(is_of_content(&field) || field.is("MIME-Version")) {
                 header.extend_from_slice(field.raw());
@@ -132,6 +163,18 @@ mod tests {
         let mut bare = Text::split(pieces("To: a\r\n\r\nbody", 5));
         bare.tag_subject("SPAM:");
         assert_eq!(text(bare.under([])), "To: a\r\nSubject: SPAM:\r\n\r\nbody");
+    }
+
+    #[test]
+    fn a_tag_outside_ascii_is_encoded_and_can_be_removed() {
+        let (given, tag) = ("Subject: =?utf-8?q?a?=\r\n\r\nbody", encoded_words("[é x]"));
+        let mut split = Text::split(pieces(given, 5));
+        split.tag_subject(&tag);
+        let expected = "=?utf-8?q?=5B=C3=A9_x=5D?= =?utf-8?q?_?= =?utf-8?q?a?=";
+        assert_eq!(split.field("Subject").as_deref(), Some(expected));
+        split.remove_tags(&tag, "1");
+        assert_eq!(text(split.under([])), given);
+        assert!(encoded_words(&"a😀".repeat(20)).split(' ').all(|word| word.len() <= 75));
     }
 
     #[test]

@@ -6,6 +6,9 @@ use crate::filter::{
     ENTRY_MAX_BYTES, FILE_ENTRY, FilterChange, FilterPolicy, FilterRecord, FilterScope, LIST_MAX, STAGES_MAX,
     SpamMode,
 };
+use crate::filter_options::{
+    FilterOptions, FilterOptionsChange, JUNK_DAYS_MAX, SUBJECT_TAG_MAX_BYTES, WARNING_TEXT_MAX_BYTES,
+};
 use crate::refusal::Refusal;
 use crate::rows::{Record, RecordName};
 
@@ -14,6 +17,7 @@ impl Draft<'_> {
         &mut self,
         scope: FilterScope,
         change: &FilterChange,
+        options: Option<&FilterOptionsChange>,
     ) -> Result<Reply, Refusal> {
         match scope {
             FilterScope::Cluster => {}
@@ -50,13 +54,28 @@ impl Draft<'_> {
             return Err(Refusal::InvalidText { field: "deny".to_owned() });
         }
         change_lists(&mut policy, change)?;
+        if let Some(options) = options {
+            change_options(&mut policy.options, options)?;
+        }
         self.note_policy(&before, &policy);
+        self.note_options(&before.options, &policy.options);
         if policy == FilterPolicy::default() {
             self.remove(RecordName::Filter(scope));
         } else {
             self.put(Record::Filter(FilterRecord { scope, policy }));
         }
         Ok(Reply::Done)
+    }
+
+    fn note_options(&mut self, before: &FilterOptions, after: &FilterOptions) {
+        let audit = &mut self.audit;
+        audit.changed("subject-tag", before.subject_tag.clone(), after.subject_tag.clone());
+        audit.changed("warning-text", before.warning_text.clone(), after.warning_text.clone());
+        audit.changed("junk-days", before.junk_days, after.junk_days);
+        audit.changed("quota-warning-percent", before.quota_warning_percent, after.quota_warning_percent);
+        audit.changed("allowlist-on-release", before.allowlist_on_release, after.allowlist_on_release);
+        let ignores = |options: &FilterOptions| Some(options.ignore_inherited_allowlists);
+        audit.changed("ignore-inherited-allowlists", ignores(before), ignores(after));
     }
 
     fn note_policy(&mut self, before: &FilterPolicy, after: &FilterPolicy) {
@@ -87,6 +106,37 @@ impl Draft<'_> {
             );
         }
     }
+}
+
+fn change_options(options: &mut FilterOptions, change: &FilterOptionsChange) -> Result<(), Refusal> {
+    // Both texts are written into messages, where a control character could end a header.
+    let checked = |field: &str, text: &Option<String>, max: usize, has_lines: bool| {
+        let is_bad = |c: char| c.is_control() && !(has_lines && c == '\n');
+        match text {
+            Some(text) if text.len() > max || text.contains(is_bad) => {
+                Err(Refusal::InvalidText { field: field.to_owned() })
+            }
+            _ => Ok(text.as_ref().map(|text| text.trim().to_owned())),
+        }
+    };
+    if let Some(tag) = &change.subject_tag {
+        options.subject_tag = checked("subject_tag", tag, SUBJECT_TAG_MAX_BYTES, false)?;
+    }
+    if let Some(text) = &change.warning_text {
+        options.warning_text = checked("warning_text", text, WARNING_TEXT_MAX_BYTES, true)?;
+    }
+    if let Some(days) = change.junk_days {
+        check_range("junk_days", days.unwrap_or(0).into(), 0, JUNK_DAYS_MAX.into())?;
+        options.junk_days = days;
+    }
+    if let Some(percent) = change.quota_warning_percent {
+        check_range("quota_warning_percent", percent.unwrap_or(0).into(), 0, 100)?;
+        options.quota_warning_percent = percent;
+    }
+    options.allowlist_on_release = change.allowlist_on_release.unwrap_or(options.allowlist_on_release);
+    options.ignore_inherited_allowlists =
+        change.ignore_inherited_allowlists.unwrap_or(options.ignore_inherited_allowlists);
+    Ok(())
 }
 
 /// An attachment entry needs a complete SHA-256 hash, and is allowed only in the cluster's policy.

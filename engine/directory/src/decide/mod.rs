@@ -279,7 +279,10 @@ impl Draft<'_> {
             Change::AbortMigration(migration) => self.abort_migration(*migration),
             Change::RestartMigration(migration) => self.restart_migration(*migration),
             Change::SetMigrationRate { kib_per_second } => self.set_migration_rate(*kib_per_second),
-            Change::ChangeFilter { scope, change } => self.change_filter(*scope, change),
+            Change::ChangeFilter { scope, change } => self.change_filter(*scope, change, None),
+            Change::ChangeFilterOptions { scope, change, options } => {
+                self.change_filter(*scope, change, Some(options))
+            }
             Change::SetBcc { account, local, to } => self.set_bcc(*account, local, to),
             Change::SetResponder { account, name, responder } => {
                 self.set_responder(*account, name, responder.as_deref())

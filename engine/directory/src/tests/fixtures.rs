@@ -301,6 +301,7 @@ fn filter_policy() -> FilterPolicy {
         stages: [("bulk".to_owned(), false)].into(),
         allow: ["a@example.org".to_owned()].into(),
         deny: ["*.example".to_owned()].into(),
+        ..FilterPolicy::default()
     }
 }
 

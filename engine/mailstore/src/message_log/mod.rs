@@ -8,6 +8,7 @@ mod maintenance;
 pub(crate) mod queue_events;
 mod recorder;
 mod search;
+mod storage;
 
 pub use recorder::Recorder;
 pub use search::{Gathered, TracePage};
@@ -22,6 +23,7 @@ impl MailStore {
     pub fn start_message_log(self: &Arc<Self>, settings: &Settings, tasks: &mut JoinSet<()>) {
         self.shards.recorder().reload(settings.clone());
         tasks.spawn(recorder::run(self.shards.clone()));
+        tasks.spawn(storage::run(Arc::clone(self)));
         tasks.spawn(maintenance::run(Arc::clone(self)));
     }
 }

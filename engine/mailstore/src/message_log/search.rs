@@ -93,7 +93,7 @@ impl MailStore {
         self.ask_all(query, unreachable).await.into_iter().flat_map(of).collect()
     }
 
-    async fn ask_all(&self, query: Query, unreachable: &mut BTreeSet<ShardId>) -> Vec<Answer> {
+    pub(super) async fn ask_all(&self, query: Query, unreachable: &mut BTreeSet<ShardId>) -> Vec<Answer> {
         let shards = self.directory().read().shards().to_vec();
         let responses = join_all(shards.iter().map(|shard| self.query_log(*shard, query.clone()))).await;
         let mut answers = Vec::new();

@@ -1,0 +1,248 @@
+//! Lists the quarantines of many accounts as one, newest first, wherever their shards are.
+//!
+//! A listing has two steps. The [`index`] tells which accounts hold messages, and how recent these
+//! are. Each shard then merges the quarantines of its accounts, and opens one only when its newest
+//! message could be next.
+
+mod index;
+
+pub(crate) use index::Index;
+
+use crate::{Error, Gathered, MailStore};
+use estafette_mailbox::{AccountRef, MailboxName, MailboxRef, MessageRow, read};
+use estafette_storage::{Store, View};
+use estafette_types::{AccountId, DomainId, ShardId, UidSet};
+use futures_util::future::join_all;
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet, BinaryHeap, HashMap};
+
+/// Only this much of a message is searched for its headers.
+const HEADER_MAX_BYTES: u64 = 64 * 1024;
+/// A longer header field is truncated.
+const FIELD_MAX_BYTES: usize = 2048;
+/// The header fields that a listing carries.
+const LISTED_FIELDS: [&str; 6] =
+    ["From", "Subject", "X-Spam-Status", "X-Denylist-Reason", "X-Envelope-From", "X-Queue-ID"];
+
+/// The content of one account's quarantine.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct QuarantineCount {
+    /// The account.
+    pub account: AccountId,
+    /// The number of messages.
+    pub messages: u32,
+    /// Their total size.
+    pub bytes: u64,
+    /// When the latest was quarantined, in ms since 1970.
+    pub newest_ms: u64,
+}
+
+/// The place of a message in a listing. It serves as the cursor.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct QuarantinePosition {
+    /// When the message was quarantined, in ms since 1970.
+    pub time_ms: u64,
+    /// The recipient.
+    pub account: AccountId,
+    /// The UID in the recipient's quarantine.
+    pub uid: u32,
+}
+
+/// A quarantined message in a listing.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct QuarantineEntry {
+    /// Its place.
+    pub position: QuarantinePosition,
+    /// Its size in bytes.
+    pub size: u64,
+    /// A header section with the sender, the subject and the filter's results, not yet decoded. It
+    /// is empty if the message cannot be read.
+    pub header: Vec<u8>,
+}
+
+/// A question to one shard.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) enum Query {
+    Counts(DomainId),
+    /// `accounts` pairs each account with a time that none of its messages exceeds.
+    Entries {
+        accounts: Vec<(AccountId, u64)>,
+        before: Option<QuarantinePosition>,
+        limit: usize,
+    },
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) enum Answer {
+    Counts(Vec<QuarantineCount>),
+    Entries(Vec<QuarantineEntry>),
+}
+
+impl Query {
+    /// Answers the query from the local rows. Blocks.
+    pub(crate) fn run(
+        self,
+        store: &Store,
+        index: &Index,
+        directory: &estafette_directory::View,
+        shard: ShardId,
+    ) -> Result<Answer, Error> {
+        match self {
+            Query::Counts(domain) => {
+                let mut counts = index.counts(store, shard)?;
+                let directory = directory.read();
+                let home = |id| directory.account(id).and_then(|account| account.domain.zip(account.shard));
+                counts.retain(|count| home(count.account) == Some((domain, shard)));
+                Ok(Answer::Counts(counts))
+            }
+            Query::Entries { accounts, before, limit } => {
+                merge(&store.view(), shard, accounts, before, limit).map(Answer::Entries)
+            }
+        }
+    }
+}
+
+/// An open quarantine, which is read from its end.
+struct Reader {
+    mailbox: MailboxRef,
+    uids: UidSet,
+    /// The sequence number of the next message; 0 after the oldest.
+    next: u32,
+}
+
+impl Reader {
+    /// Opens a quarantine at its newest message before `before`.
+    fn open(
+        view: &View,
+        at: AccountRef,
+        before: Option<QuarantinePosition>,
+    ) -> Result<Option<Reader>, Error> {
+        let Some((mailbox, _)) = read::mailbox_by_name(view, at, &MailboxName::quarantine())? else {
+            return Ok(None);
+        };
+        let uids = read::uids(view, mailbox)?;
+        let mut reader = Reader { mailbox, next: uids.len(), uids };
+        let Some(before) = before else { return Ok(Some(reader)) };
+        // Save dates are log times, which grow with the UID.
+        let mut low = 0;
+        while low < reader.next {
+            let middle = low + (reader.next - low).div_ceil(2);
+            match reader.message(view, middle)? {
+                Some((position, _)) if position < before => low = middle,
+                _ => reader.next = middle - 1,
+            }
+        }
+        Ok(Some(reader))
+    }
+
+    fn message(&self, view: &View, sequence: u32) -> Result<Option<(QuarantinePosition, MessageRow)>, Error> {
+        let Some(uid) = self.uids.uid_at(sequence) else { return Ok(None) };
+        let (account, row) = (self.mailbox.account, read::message(view, self.mailbox, uid)?);
+        Ok(row.map(|row| (QuarantinePosition { time_ms: row.save_date_ms, account, uid: uid.value() }, row)))
+    }
+}
+
+fn merge(
+    view: &View,
+    shard: ShardId,
+    accounts: Vec<(AccountId, u64)>,
+    before: Option<QuarantinePosition>,
+    limit: usize,
+) -> Result<Vec<QuarantineEntry>, Error> {
+    // The next message of each open quarantine, and an upper bound for each of the others.
+    let bound = |(account, time_ms)| QuarantinePosition { time_ms, account, uid: u32::MAX };
+    let mut heads: BinaryHeap<QuarantinePosition> = accounts.into_iter().map(bound).collect();
+    let (mut readers, mut entries) = (HashMap::<AccountId, Reader>::new(), Vec::new());
+    while let Some(QuarantinePosition { account, .. }) = heads.pop().filter(|_| entries.len() < limit) {
+        let reader = match readers.remove(&account) {
+            Some(reader) => {
+                if let Some((position, row)) = reader.message(view, reader.next)? {
+                    entries.push(QuarantineEntry { position, size: row.size, header: header(view, &row) });
+                }
+                Some(Reader { next: reader.next.saturating_sub(1), ..reader })
+            }
+            None => Reader::open(view, AccountRef { shard, account }, before)?,
+        };
+        if let Some(reader) = reader
+            && let Some((position, _)) = reader.message(view, reader.next)?
+        {
+            heads.push(position);
+            readers.insert(account, reader);
+        }
+    }
+    Ok(entries)
+}
+
+/// Collects the first of each listed field. One unreadable message must not hide the others.
+fn header(view: &View, row: &MessageRow) -> Vec<u8> {
+    let start = view.blob_with_len(row.blob, row.size).read(0..HEADER_MAX_BYTES.min(row.size));
+    let start = start.map(|pieces| pieces.concat()).unwrap_or_default();
+    let mut header = Vec::new();
+    for name in LISTED_FIELDS {
+        if let Some(field) = estafette_mime::fields(&start).find(|field| field.is(name)) {
+            let raw = field.raw();
+            header.extend_from_slice(raw.get(..FIELD_MAX_BYTES).unwrap_or(raw).trim_ascii_end());
+            header.extend_from_slice(b"\r\n");
+        }
+    }
+    header.extend_from_slice(b"\r\n");
+    header
+}
+
+impl MailStore {
+    /// Returns the quarantines of a domain's accounts that are not empty, in no particular order.
+    pub async fn quarantine_counts(&self, domain: DomainId) -> Gathered<Vec<QuarantineCount>> {
+        let shards = self.directory().read().shards().to_vec();
+        let queries = shards.into_iter().map(|shard| (shard, Query::Counts(domain))).collect();
+        let Gathered { value, unreachable } = self.ask_quarantines(queries).await;
+        let counts = value.into_iter().flat_map(|answer| match answer {
+            Answer::Counts(counts) => counts,
+            Answer::Entries(_) => Vec::new(),
+        });
+        Gathered { value: counts.collect(), unreachable }
+    }
+
+    /// Lists the newest `limit` messages before `before` in the quarantines of `accounts`. Each
+    /// account comes with a time that none of its messages exceeds, in ms since 1970.
+    pub async fn quarantine_entries(
+        &self,
+        accounts: &[(AccountId, u64)],
+        before: Option<QuarantinePosition>,
+        limit: usize,
+    ) -> Gathered<Vec<QuarantineEntry>> {
+        let mut by_shard = BTreeMap::<ShardId, Vec<_>>::new();
+        for (account, newest_ms) in accounts {
+            if let Some(at) = self.account_ref(*account) {
+                by_shard.entry(at.shard).or_default().push((*account, *newest_ms));
+            }
+        }
+        let query = |(shard, accounts)| (shard, Query::Entries { accounts, before, limit });
+        let queries: Vec<_> = by_shard.into_iter().map(query).collect();
+        let Gathered { value, unreachable } = self.ask_quarantines(queries).await;
+        let mut entries = Vec::new();
+        for answer in value {
+            if let Answer::Entries(some) = answer {
+                entries.extend(some);
+            }
+        }
+        entries.sort_unstable_by_key(|entry| std::cmp::Reverse(entry.position));
+        entries.truncate(limit);
+        Gathered { value: entries, unreachable }
+    }
+
+    async fn ask_quarantines(&self, queries: Vec<(ShardId, Query)>) -> Gathered<Vec<Answer>> {
+        let shards: Vec<ShardId> = queries.iter().map(|(shard, _)| *shard).collect();
+        let asked = queries.into_iter().map(|(shard, query)| self.query_quarantine(shard, query));
+        let (mut value, mut unreachable) = (Vec::new(), BTreeSet::new());
+        for (shard, response) in shards.into_iter().zip(join_all(asked).await) {
+            match response {
+                Ok(answer) => value.push(answer),
+                Err(error) => {
+                    tracing::warn!(%shard, %error, "cannot read the quarantine");
+                    unreachable.insert(shard);
+                }
+            }
+        }
+        Gathered { value, unreachable }
+    }
+}
