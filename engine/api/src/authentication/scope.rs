@@ -96,6 +96,10 @@ impl Route {
         if self.template.starts_with("/domains/{domain}/aliases") {
             return Some(TokenArea::Domains);
         }
+        // Running a rule reads and changes stored mail.
+        if self.template.ends_with("/rules/preview") || self.template.ends_with("/rules/apply") {
+            return Some(TokenArea::Mail);
+        }
         let of =
             |segment| AREAS.iter().find(|(_, segments)| segments.contains(&segment)).map(|(area, _)| *area);
         self.segments().rev().find_map(of)

@@ -20,7 +20,7 @@ static SCANS: Semaphore = Semaphore::const_new(SCANS_MAX);
 
 /// Locates the mailboxes of an account that the caller manages, after a read barrier.
 pub(super) async fn locate(api: &Api, caller: Caller, name: &str) -> Result<AccountRef, ApiError> {
-    let account = caller.managed_account(&api.directory(), name)?;
+    let account = caller.account(&api.directory(), name)?.id;
     let at = api.mail.account_ref(account).ok_or(Refusal::NoMailbox)?;
     Ok(api.mail.read_barrier(at).await?)
 }

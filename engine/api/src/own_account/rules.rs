@@ -12,7 +12,7 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_api_types as wire;
-use estafette_directory::{Directory, OwnerChange, OwnerRefusal, Refusal, SieveHistory};
+use estafette_directory::{Denial, Destination, Directory, OwnerChange, OwnerRefusal, Refusal, SieveHistory};
 use estafette_mailbox::{Flags, MailboxName};
 use estafette_sieve::rules::{self, Actions, Comparison, Condition, Field, Invalid, Part, Rule};
 use estafette_sieve::{Fault, Script};
@@ -187,6 +187,25 @@ fn stored(directory: &Directory, account: AccountId) -> (Option<String>, SieveHi
     )
 }
 
+/// Refuses a new forward that the account's permissions forbid. Delivery would skip it silently.
+fn check_forwards(
+    api: &Api,
+    id: AccountId,
+    before: &[wire::Rule],
+    after: &[wire::Rule],
+) -> Result<(), Refusal> {
+    let directory = api.directory();
+    let account = directory.account(id).ok_or(Refusal::UnknownAccount)?;
+    let is_new = |to: &&String| !before.iter().any(|rule| rule.actions.forward_to.contains(to));
+    let is_forbidden = |to: &&String| {
+        Address::parse(to).is_ok_and(|to| !directory.may_forward_to(account, &Destination::Address(to)))
+    };
+    match after.iter().flat_map(|rule| &rule.actions.forward_to).filter(is_forbidden).find(is_new) {
+        Some(to) => Err(Denial::ForwardOutside(to.clone()).into()),
+        None => Ok(()),
+    }
+}
+
 fn current(api: &Api, account: AccountId) -> wire::Rules {
     let (script, SieveHistory { revision, previous }) = stored(&api.directory(), account);
     let list = rules::read(script.as_deref().unwrap_or_default());
@@ -233,10 +252,11 @@ async fn replace(
     if before.revision != input.revision {
         return Err(Refusal::from(OwnerRefusal::RulesChanged).into());
     }
-    if before.rules.is_none() {
+    let Some(old) = &before.rules else {
         let message = "the account has a hand-written Sieve script; edit or remove that script first";
         return Err(Coded::new(StatusCode::CONFLICT, "hand-written-script", message).into());
-    }
+    };
+    check_forwards(&api, account, old, &input.rules)?;
     let keep_previous = before.previous.is_some_and(|previous| rules::read(&previous).is_none());
     let change = OwnerChange::ReplaceSieve {
         revision: input.revision,

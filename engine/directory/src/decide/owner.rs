@@ -84,12 +84,17 @@ impl Draft<'_> {
     /// Makes the checks that depend on who asks. The console may create an account that receives no
     /// mail, such as a login for a script.
     pub(super) fn check_owner_limits(&self, command: &Command) -> Result<(), Refusal> {
-        let Actor::Account(_) = command.actor else { return Ok(()) };
+        let Actor::Account(actor) = command.actor else { return Ok(()) };
         match &command.change {
             Change::SetServices { .. }
             | Change::SetForwarding { .. }
             | Change::ChangeMembers { .. }
             | Change::Owner { change: OwnerChange::PauseForwarding(_), .. } => self.check_deliverable(),
+            Change::Owner { account, change: OwnerChange::CreateDisposable { .. } } if *account == actor => {
+                let max = self.directory.permissions(actor).aliases;
+                let is_full = self.directory.disposables_of(actor).count() >= max as usize;
+                if is_full { Err(OwnerRefusal::DisposableLimit { max }.into()) } else { Ok(()) }
+            }
             _ => Ok(()),
         }
     }
