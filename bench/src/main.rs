@@ -13,6 +13,7 @@ mod corpus;
 mod disk;
 mod error;
 mod filter;
+mod lists;
 mod load;
 mod message;
 mod micro;
@@ -68,6 +69,8 @@ enum What {
     Relay(relay::Relay),
     /// Measure outgoing mail beside a large backlog for a dead destination.
     Backlog(relay::Backlog),
+    /// Compare the time for lists and searches in a small and a large directory.
+    Lists(lists::Lists),
     /// Compare a three-node cluster with a single node.
     Cluster(cluster::Cluster),
     /// Measure the accuracy and speed of the spam filter on a corpus of real mail.
@@ -110,6 +113,7 @@ async fn run(what: What) -> Result<(), BenchError> {
         What::Compare(compare) => compare.run().await,
         What::Relay(relay) => relay.run().await,
         What::Backlog(backlog) => backlog.run().await,
+        What::Lists(lists) => lists.run(),
         What::Cluster(cluster) => cluster.run().await,
         What::Filter(filter) => filter.run(),
         What::Micro(micro) => micro.run(),

@@ -337,8 +337,8 @@ def test_one_message_through_the_api(server, run, account):
     _, data = client.fetch("1", "(FLAGS)")
     assert b"work" in data[0] and b"\\Seen" in data[0]
     base = f"/api/v1/accounts/{account['username']}/messages"
-    for query, code in [("?id=zz", "invalid-value"), (f"?id={'0b' * 16}&mailbox=a%01", "invalid-mailbox-name"),
-                        (f"?id={'0b' * 16}&flags=a(b", "invalid-value"), ("", "invalid-query"), ("?id=x&y=z", "invalid-query")]:
+    for query, code in [("?id=zz", "invalid-import-id"), (f"?id={'0b' * 16}&mailbox=a%01", "invalid-mailbox-name"),
+                        (f"?id={'0b' * 16}&flags=a(b", "invalid-flag"), ("", "invalid-query"), ("?id=x&y=z", "invalid-query")]:
         assert local(server, "POST", base + query, body, headers)[1]["code"] == code
     assert local(server, "POST", base + f"?id={'0b' * 16}", body, {"content-type": "text/plain"})[0] == 415
     limit = run("status") and local(server, "GET", "/api/v1/limits")[1]["message_max_bytes"]
@@ -347,7 +347,7 @@ def test_one_message_through_the_api(server, run, account):
     batch = {"content-type": "application/x-estafette-messages"}
     for body in (b"{", b"{}\n", b'{"id":"%s","size":9}\nshort' % (b"0c" * 16), b"x" * 100_000):
         status, answer = local(server, "POST", base + "/batch", body, batch)
-        assert (status, answer["code"]) == (422, "invalid-value"), answer
+        assert (status, answer["code"]) == (422, "invalid-batch"), answer
 
 
 def test_api_permissions_over_the_network(server, run, domain):
@@ -400,9 +400,9 @@ def test_bad_requests(server):
         ("POST", "/api/v1/plans", '{"name":"%s"}' % ("x" * 2_000_000), json_type, 413, "invalid-json"),
         ("GET", "/api/v1/accounts?limit=x", None, None, 400, "invalid-query"),
         ("GET", "/api/v1/accounts/%ff", None, None, 400, "invalid-path"),
-        ("GET", "/api/v1/aliases", None, None, 422, "invalid-value"),
+        ("GET", "/api/v1/aliases?sort=colour", None, None, 422, "invalid-choice"),
         ("DELETE", "/api/v1/domains/" + server.domain, None, None, 422, "confirmation-required"),
-        ("POST", "/api/v1/accounts", '{"address":"no address"}', json_type, 422, "invalid-value"),
+        ("POST", "/api/v1/accounts", '{"address":"no address"}', json_type, 422, "invalid-address"),
     ]:
         found, answer = local(server, method, path, body, headers)
         assert (found, answer["code"]) == (status, code), (method, path, found, answer)

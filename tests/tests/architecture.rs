@@ -45,6 +45,7 @@ const EDGES: &[(&str, &str)] = &[
     ("peers", "directory mesh raft storage types"),
     ("web", "directory types"),
     ("dnscheck", "api-types net"),
+    ("lists", "directory types"),
     // Layer 3.
     ("mailstore", "directory mailbox mesh mime peers queue msglog raft storage types"),
     ("acme", "api-types directory net peers raft reactor types"),
@@ -81,7 +82,7 @@ const EDGES: &[(&str, &str)] = &[
     (
         "api",
         "acme proxy reactor web \
-        antispam api-types auth cluster delivery directory dnscheck filter limits mailbox \
+        antispam api-types auth cluster delivery directory dnscheck filter limits lists mailbox \
         mailstore mesh net notify outbound peers queue msglog raft reports sieve signing smtp storage types",
     ),
     // The program.

@@ -113,7 +113,7 @@ pub struct Account {
     pub password_ms: u64,
 }
 
-/// An account with its storage use. The counts are `null` if its shard is unreachable.
+/// An account with its storage use and activity, which are `null` if its shard is unreachable.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct AccountDetails {
     /// The account.
@@ -123,6 +123,10 @@ pub struct AccountDetails {
     pub used_bytes: Option<u64>,
     /// The number of its messages.
     pub messages: Option<u64>,
+    /// The time of its last successful sign-in, in milliseconds since the Unix epoch.
+    pub last_sign_in_ms: Option<u64>,
+    /// The time when it last received mail, in milliseconds since the Unix epoch.
+    pub last_received_ms: Option<u64>,
 }
 
 /// The body of `POST /accounts`.

@@ -42,6 +42,7 @@ mod quarantine;
 mod queue;
 mod report;
 mod rules;
+mod search;
 mod send_as;
 mod sending;
 mod session;
@@ -114,6 +115,9 @@ pub use report::{
 pub use rules::{
     Rule, RuleActions, RuleComparison, RuleCondition, RuleField, RuleRun, RuleRunResult, Rules,
     RulesScriptUpdate, RulesUpdate,
+};
+pub use search::{
+    AccountListState, AccountQuery, DomainOverview, DomainQuery, DomainUsage, SearchQuery, SearchResults,
 };
 pub use send_as::SendAsGrant;
 pub use sending::{

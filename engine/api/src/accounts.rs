@@ -8,11 +8,9 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_api_types as wire;
-use estafette_directory::{
-    Account, AccountChange, AccountInfo, Change, Directory, NewAccount, Page, Refusal, Reply, Right,
-};
+use estafette_directory::{AccountChange, AccountInfo, Change, NewAccount, Refusal, Reply, Right};
 use estafette_mailbox::{AccountRef, Action};
-use estafette_mailstore::Usage;
+use estafette_mailstore::AccountActivity;
 use estafette_types::AccountId;
 use std::collections::BTreeMap;
 use utoipa_axum::router::OpenApiRouter;
@@ -21,7 +19,7 @@ use utoipa_axum::routes;
 pub(super) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new()
         .routes(routes!(me))
-        .routes(routes!(list, create))
+        .routes(routes!(create))
         .routes(routes!(show, change, delete))
         .routes(routes!(set_password, remove_password))
 }
@@ -36,17 +34,19 @@ pub(super) async fn details(api: &Api, id: AccountId) -> Result<wire::AccountDet
 }
 
 /// Adds the storage use of each account, which is unknown if its shard is unreachable.
-async fn with_usage(api: &Api, infos: Vec<AccountInfo>) -> Vec<wire::AccountDetails> {
+pub(super) async fn with_usage(api: &Api, infos: Vec<AccountInfo>) -> Vec<wire::AccountDetails> {
     let at: Vec<AccountRef> =
         infos.iter().filter_map(|info| api.mail.account_ref(AccountId(info.id))).collect();
-    let known: BTreeMap<AccountId, Option<Usage>> =
-        at.iter().map(|at| at.account).zip(api.mail.usage(&at).await).collect();
+    let known: BTreeMap<AccountId, Option<AccountActivity>> =
+        at.iter().map(|at| at.account).zip(api.mail.activity(&at).await).collect();
     let with_usage = |info: AccountInfo| {
-        let usage = known.get(&AccountId(info.id)).copied().unwrap_or(Some((0, 0)));
+        let activity = known.get(&AccountId(info.id)).copied().unwrap_or(Some(AccountActivity::default()));
         wire::AccountDetails {
             account: convert::account(info),
-            used_bytes: usage.map(|(bytes, _)| bytes),
-            messages: usage.map(|(_, messages)| messages),
+            used_bytes: activity.map(|activity| activity.bytes),
+            messages: activity.map(|activity| activity.messages),
+            last_sign_in_ms: activity.and_then(|activity| activity.last_sign_in_ms),
+            last_received_ms: activity.and_then(|activity| activity.last_received_ms),
         }
     };
     infos.into_iter().map(with_usage).collect()
@@ -63,55 +63,6 @@ pub(super) async fn me(
 ) -> Result<Json<wire::AccountDetails>, ApiError> {
     let id = caller.own().ok_or(Refusal::UnknownAccount)?;
     details(&api, id).await.map(Json)
-}
-
-/// Lists the accounts that the caller may see.
-#[utoipa::path(
-    get, path = "/accounts", operation_id = "list_accounts", tag = "accounts",
-    params(wire::ListQuery),
-    responses((status = 200, description = "Success.", body = wire::Page<wire::AccountDetails>)),
-)]
-pub(super) async fn list(
-    State(api): State<Api>,
-    caller: Caller,
-    QueryParams(params): QueryParams<wire::ListQuery>,
-) -> Result<Json<wire::Page<wire::AccountDetails>>, ApiError> {
-    let mut page = {
-        let directory = api.directory();
-        let after = extract::after(&params).map(AccountId);
-        match &params.domain {
-            Some(name) => {
-                let domain = caller.domain_for(&directory, name, Right::Accounts)?.id;
-                directory.account_list(domain, &params.search, after, extract::page_limit(&params))
-            }
-            None => all_accounts(&directory, caller, &params),
-        }
-    };
-    page.items.iter_mut().for_each(|info| caller.redact(&api.directory(), info));
-    let items = with_usage(&api, page.items).await;
-    let next = items.last().filter(|_| page.more).map(|last| last.account.id.to_string());
-    Ok(Json(wire::Page::with_next(items, next)))
-}
-
-/// Lists the accounts that the caller may see, over all domains.
-fn all_accounts(directory: &Directory, caller: Caller, params: &wire::ListQuery) -> Page<AccountInfo> {
-    let search = params.search.to_lowercase();
-    let matches = |account: &Account| directory.account_matches(account, &search);
-    let operator = caller.is_operator(directory);
-    let visible = |account: &Account| {
-        operator
-            || caller.own() == Some(account.id)
-            || account.domain.is_some_and(|domain| caller.has_right(directory, domain, Right::Accounts))
-    };
-    let after = extract::after(params).map_or(0, |after| after.saturating_add(1));
-    let found = directory.all_accounts().filter(|account| account.id.0 >= after);
-    let mut ids: Vec<AccountId> =
-        found.filter(|account| matches(account) && visible(account)).map(|account| account.id).collect();
-    ids.sort_unstable();
-    let more = ids.len() > extract::page_limit(params);
-    ids.truncate(extract::page_limit(params));
-    let accounts = ids.into_iter().filter_map(|id| directory.account(id));
-    Page { items: accounts.map(|account| directory.account_info(account)).collect(), more }
 }
 
 /// Returns an account with its storage use.

@@ -1,7 +1,7 @@
 //! Handlers for `/aliases`.
 
 use super::caller::Caller;
-use super::extract::{self, JsonBody, PathParams, QueryParams};
+use super::extract::{self, JsonBody, PathParams};
 use super::{Api, ApiError, convert};
 use axum::Json;
 use axum::extract::State;
@@ -12,37 +12,11 @@ use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 pub(super) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(list, create)).routes(routes!(show, change, delete))
+    OpenApiRouter::new().routes(routes!(create)).routes(routes!(show, change, delete))
 }
 
 fn info(directory: &Directory, id: AliasId) -> Result<wire::Alias, ApiError> {
     Ok(convert::alias(directory.alias_info(directory.alias(id).ok_or(Refusal::UnknownAlias)?)))
-}
-
-/// Lists the aliases of a domain, including its default addresses.
-#[utoipa::path(
-    get, path = "/aliases", operation_id = "list_aliases", tag = "aliases",
-    params(wire::ListQuery),
-    responses((status = 200, description = "Success.", body = wire::Page<wire::Alias>)),
-)]
-pub(super) async fn list(
-    State(api): State<Api>,
-    caller: Caller,
-    QueryParams(params): QueryParams<wire::ListQuery>,
-) -> Result<Json<wire::Page<wire::Alias>>, ApiError> {
-    let Some(name) = &params.domain else {
-        return Err(ApiError::field("domain", "this parameter is required"));
-    };
-    let directory = api.directory();
-    let domain = caller.domain_for(&directory, name, Right::Aliases)?.id;
-    let page = directory.alias_list(
-        domain,
-        &params.search,
-        extract::after(&params).map(AliasId),
-        extract::page_limit(&params),
-    );
-    let next = page.items.last().filter(|_| page.more).map(|last| last.id.to_string());
-    Ok(Json(wire::Page { next, ..convert::page(page, convert::alias) }))
 }
 
 /// Returns an alias.

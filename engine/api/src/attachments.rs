@@ -73,7 +73,7 @@ pub(super) async fn put(
     // The name is stored in a header, which loses extra spaces and decodes `=?` as an encoded word.
     let is_odd = name.trim() != name || name.contains("=?") || name.contains("  ");
     if name.is_empty() || is_odd || name.chars().count() > NAME_MAX_CHARS || name.chars().any(is_bad) {
-        return Err(ApiError::field("name", "invalid file name"));
+        return Err(ApiError::invalid("name", "invalid-file-name", "invalid file name"));
     }
     let media_type = headers.get(header::CONTENT_TYPE).and_then(|value| value.to_str().ok());
     let media_type = media_type.filter(|kind| kind.contains('/')).unwrap_or("application/octet-stream");

@@ -23,7 +23,7 @@ impl From<Error> for ApiError {
     fn from(error: Error) -> ApiError {
         match error {
             Error::Peers(error) => ApiError::Peers(error),
-            Error::Invalid(_) => ApiError::field("certificate", error),
+            Error::Invalid(_) => ApiError::invalid("certificate", "invalid-certificate", error),
             Error::Disabled => ApiError::Certificate(error, StatusCode::CONFLICT, "acme-disabled"),
             Error::NotManaged(_) | Error::NotStored(_) => {
                 ApiError::Certificate(error, StatusCode::NOT_FOUND, "unknown-certificate")
@@ -91,7 +91,8 @@ pub(super) async fn request(
     } else if !is_operator {
         caller.domain(&api.directory(), &input.name)?;
     }
-    let name = Domain::parse(&input.name).map_err(|error| ApiError::field("name", error))?;
+    let name =
+        Domain::parse(&input.name).map_err(|error| ApiError::invalid("name", "invalid-domain", error))?;
     let items =
         api.certificates.request((caller.actor, caller.origin), &name, is_operator, input.renew).await?;
     Ok((StatusCode::ACCEPTED, Json(wire::Page::complete(items))))

@@ -4,14 +4,10 @@
 
 use estafette_api_types as wire;
 use estafette_directory::{
-    AccountInfo, AliasInfo, DomainInfo, DomainSummary, Page, PlanInfo, QuotaChoice, Role, SpamMode, UsageInfo,
+    AccountInfo, AliasInfo, DomainInfo, DomainSummary, PlanInfo, QuotaChoice, Role, SpamMode, UsageInfo,
 };
 use estafette_filter::explain;
 use estafette_filter::verdict::{Class, Effect, EffectivePolicy, StageResult, Verdict, score_of};
-
-pub(super) fn page<T, U>(page: Page<T>, convert: fn(T) -> U) -> wire::Page<U> {
-    wire::Page::partial(page.items, page.more).map(convert)
-}
 
 pub(super) fn plan(plan: PlanInfo) -> wire::Plan {
     wire::Plan {

@@ -9,8 +9,8 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_api_types as wire;
 use estafette_directory::{
-    Administrator, CatchAll, Change, DEFAULT_ADDRESSES, Directory, DomainChange, DomainInfo, HostedDomain,
-    NewAccount, NewDomain, PAGE_MAX, Page, PlanSource, Refusal, Reply, Right,
+    Administrator, CatchAll, Change, DEFAULT_ADDRESSES, Directory, DomainChange, HostedDomain, NewAccount,
+    NewDomain, PlanSource, Refusal, Reply, Right,
 };
 use estafette_types::{Address, Domain, DomainId, LocalPart, ShardId};
 use utoipa_axum::router::OpenApiRouter;
@@ -18,57 +18,15 @@ use utoipa_axum::routes;
 
 pub(super) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new()
-        .routes(routes!(list, create))
+        .routes(routes!(create))
         .routes(routes!(show, change, delete))
         .routes(routes!(add_alias, remove_alias))
         .routes(routes!(set_catch_all, remove_catch_all))
 }
 
 fn domain_name(text: &str) -> Result<Domain, ApiError> {
-    Domain::parse(text).map_err(|error| ApiError::field("name", format!("'{text}': {error}")))
-}
-
-/// Lists the domains that the caller manages.
-#[utoipa::path(
-    get, path = "/domains", operation_id = "list_domains", tag = "domains",
-    params(wire::ListQuery),
-    responses((status = 200, description = "Success.", body = wire::Page<wire::Domain>)),
-)]
-pub(super) async fn list(
-    State(api): State<Api>,
-    caller: Caller,
-    QueryParams(params): QueryParams<wire::ListQuery>,
-) -> Result<Json<wire::Page<wire::Domain>>, ApiError> {
-    let directory = api.directory();
-    caller.require_staff(&directory)?;
-    let after = extract::after(&params).map(DomainId);
-    let page = if caller.is_operator(&directory) {
-        directory.domain_list(&params.search, after, extract::page_limit(&params))
-    } else {
-        own_domains(&directory, caller, &params, after)
-    };
-    let next = page.items.last().filter(|_| page.more).map(|last| last.id.to_string());
-    Ok(Json(wire::Page { next, ..convert::page(page, convert::domain) }))
-}
-
-/// Lists the domains that a domain administrator manages.
-fn own_domains(
-    directory: &Directory,
-    caller: Caller,
-    params: &wire::ListQuery,
-    mut after: Option<DomainId>,
-) -> Page<DomainInfo> {
-    let (mut items, own) = (Vec::new(), caller.domains_with(directory, None).unwrap_or_default());
-    loop {
-        let page = directory.domain_list(&params.search, after, PAGE_MAX);
-        after = page.items.last().map(|last| DomainId(last.id));
-        items.extend(page.items.into_iter().filter(|item| own.contains(&DomainId(item.id))));
-        if !page.more || items.len() > extract::page_limit(params) {
-            let more = items.len() > extract::page_limit(params);
-            items.truncate(extract::page_limit(params));
-            return Page { items, more };
-        }
-    }
+    Domain::parse(text)
+        .map_err(|error| ApiError::invalid("name", "invalid-domain", format!("'{text}': {error}")))
 }
 
 /// Returns a domain with its use of the plan and its default addresses.
@@ -111,10 +69,14 @@ fn plan_source(
     match (&input.plan, &input.subdomain_of) {
         (Some(plan), None) => Ok(PlanSource::Plan(caller.plan(directory, plan)?.id)),
         (None, Some(of)) => Ok(PlanSource::Subdomain { of: caller.domain(directory, of)?.id }),
-        (None, None) => Err(ApiError::field("plan", "either 'plan' or 'subdomain_of' is required")),
-        (Some(_), Some(_)) => {
-            Err(ApiError::field("plan", "a subdomain shares the plan of its parent; omit 'plan'"))
+        (None, None) => {
+            Err(ApiError::invalid("plan", "value-required", "either 'plan' or 'subdomain_of' is required"))
         }
+        (Some(_), Some(_)) => Err(ApiError::invalid(
+            "plan",
+            "subdomain-plan",
+            "a subdomain shares the plan of its parent; omit 'plan'",
+        )),
     }
 }
 

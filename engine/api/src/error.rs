@@ -1,8 +1,10 @@
 //! The error type of API handlers, and its mapping to an HTTP status and an error code.
 
 mod coded;
+mod details;
 
 pub(crate) use coded::Coded;
+pub(crate) use details::{ReceivedBody, locate_field};
 
 use axum::Json;
 use axum::extract::rejection::{JsonRejection, PathRejection, QueryRejection};
@@ -174,7 +176,7 @@ impl From<BatchError> for ApiError {
     fn from(error: BatchError) -> ApiError {
         match error {
             BatchError::MessageTooLarge { limit } => ApiError::TooLarge { limit },
-            error => ApiError::field("batch", error),
+            error => ApiError::invalid("batch", "invalid-batch", error),
         }
     }
 }
@@ -188,6 +190,16 @@ impl From<tokio::task::JoinError> for ApiError {
 impl ApiError {
     pub(super) fn field(field: &'static str, reason: impl ToString) -> ApiError {
         ApiError::Field { field, reason: reason.to_string() }
+    }
+
+    /// An invalid value of a field, with a code that says what is wrong with it.
+    pub(super) fn invalid(field: &str, code: &'static str, reason: impl std::fmt::Display) -> ApiError {
+        Coded::invalid(field, code, format!("{field}: {reason}")).into()
+    }
+
+    /// Adds a value for the translation, as [`Coded::value`] does.
+    pub(super) fn with(self, name: &str, value: impl serde::Serialize) -> ApiError {
+        self.into_coded().value(name, value).into()
     }
 
     fn status_and_code(&self) -> (StatusCode, &'static str) {
@@ -328,20 +340,12 @@ fn mail_status(refusal: MailRefusal) -> (StatusCode, &'static str) {
 
 impl IntoResponse for ApiError {
     fn into_response(self) -> Response {
-        let (status, code) = self.status_and_code();
-        let message = if status == StatusCode::INTERNAL_SERVER_ERROR {
-            tracing::error!(error = %self, "API request failed");
-            "internal server error; see the server log".to_owned()
-        } else {
-            self.to_string()
-        };
-        let mut body = wire::ErrorBody::new(code, message);
-        match self {
-            ApiError::Coded(error) => (body.field, body.values) = (error.field, error.values),
-            ApiError::Field { field, .. } => body.field = Some(field.to_owned()),
-            _ => {}
+        let Coded { status, code, message, field, values } = self.into_coded();
+        let body = wire::ErrorBody { code: code.to_owned(), message, field, values };
+        let mut response = (status, Json(&body)).into_response();
+        if body.field.is_none() {
+            response.extensions_mut().insert(body);
         }
-        let mut response = (status, Json(body)).into_response();
         if status == StatusCode::UNAUTHORIZED {
             let challenge = HeaderValue::from_static("Basic realm=\"Estafette\", charset=\"UTF-8\"");
             response.headers_mut().insert(header::WWW_AUTHENTICATE, challenge);

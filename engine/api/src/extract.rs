@@ -3,6 +3,7 @@
 
 use super::ApiError;
 use super::authentication::VerifiedLogin;
+use super::error::ReceivedBody;
 use axum::Json;
 use axum::body::Bytes;
 use axum::extract::rejection::{BytesRejection, JsonRejection, PathRejection, QueryRejection};
@@ -24,13 +25,23 @@ pub(super) struct JsonBody<T>(pub(super) T);
 
 impl<S: Send + Sync, T: DeserializeOwned> FromRequest<S> for JsonBody<T> {
     type Rejection = ApiError;
-    async fn from_request(request: Request, state: &S) -> Result<JsonBody<T>, ApiError> {
+    async fn from_request(request: Request, _: &S) -> Result<JsonBody<T>, ApiError> {
         let login = request.extensions().get::<VerifiedLogin>().cloned();
-        let reading = tokio::time::timeout(BODY_TIMEOUT, Json::from_request(request, state));
+        let reading = tokio::time::timeout(BODY_TIMEOUT, read_json(request));
         let body: Result<Json<T>, JsonRejection> = reading.await.map_err(|_| ApiError::IncompleteBody)?;
         login.iter().try_for_each(VerifiedLogin::confirm)?;
         Ok(JsonBody(body?.0))
     }
+}
+
+/// Parses a JSON body, and keeps its text so that an error can name its field.
+async fn read_json<T: DeserializeOwned>(request: Request) -> Result<Json<T>, JsonRejection> {
+    let (parts, body) = request.into_parts();
+    let text = Bytes::from_request(Request::from_parts(parts.clone(), body), &()).await?;
+    if let Some(received) = parts.extensions.get::<ReceivedBody>() {
+        received.set(text.clone());
+    }
+    Json::from_request(Request::from_parts(parts, text.into()), &()).await
 }
 
 /// An uninterpreted request body, such as an uploaded file.
@@ -77,11 +88,6 @@ pub(super) fn page_limit(query: &wire::ListQuery) -> usize {
     query.limit.unwrap_or(PAGE_MAX).clamp(1, PAGE_MAX)
 }
 
-/// Returns the ID after which a page begins.
-pub(super) fn after(query: &wire::ListQuery) -> Option<u64> {
-    query.after.as_ref()?.parse().ok()
-}
-
 /// Checks that the request repeats the name of the object to delete.
 pub(super) fn confirm(query: &wire::ConfirmQuery, name: &str) -> Result<(), ApiError> {
     if query.confirm.eq_ignore_ascii_case(name) {
@@ -94,7 +100,9 @@ pub(super) fn confirm(query: &wire::ConfirmQuery, name: &str) -> Result<(), ApiE
 /// Parses an address whose local part is short enough for an address that is created here.
 pub(super) fn address(field: &'static str, text: &str) -> Result<Address, ApiError> {
     let short = |address: Address| LocalPart::parse(address.local.as_str()).map(|_| address);
-    Address::parse(text).and_then(short).map_err(|error| ApiError::field(field, format!("'{text}': {error}")))
+    Address::parse(text).and_then(short).map_err(|error| {
+        ApiError::invalid(field, "invalid-address", format!("'{text}': {error}")).with("text", text)
+    })
 }
 
 /// Parses a local part, or a full address whose domain is then discarded.
@@ -102,7 +110,9 @@ pub(super) fn local_part(field: &'static str, text: &str) -> Result<LocalPart, A
     if text.contains('@') {
         return address(field, text).map(|address| address.local);
     }
-    LocalPart::parse(text).map_err(|error| ApiError::field(field, format!("'{text}': {error}")))
+    LocalPart::parse(text).map_err(|error| {
+        ApiError::invalid(field, "invalid-local-part", format!("'{text}': {error}")).with("text", text)
+    })
 }
 
 pub(super) fn destinations(directory: &Directory, texts: &[String]) -> Result<Vec<Destination>, Refusal> {

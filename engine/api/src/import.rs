@@ -159,8 +159,8 @@ pub(super) fn parse_batch(body: Bytes, message_max: u64) -> Result<Vec<ImportedM
 }
 
 pub(super) fn import_id(text: &str) -> Result<DeliveryId, ApiError> {
-    let message =
-        hex::FromHex::from_hex(text).map_err(|_| ApiError::field("id", "must be 32 hexadecimal digits"))?;
+    let message = hex::FromHex::from_hex(text)
+        .map_err(|_| ApiError::invalid("id", "invalid-import-id", "must be 32 hexadecimal digits"))?;
     Ok(DeliveryId { message, recipient: 0 })
 }
 
@@ -168,7 +168,9 @@ pub(super) fn import_id(text: &str) -> Result<DeliveryId, ApiError> {
 pub(super) fn flags<'a>(names: impl Iterator<Item = &'a str>) -> Result<Flags, ApiError> {
     let mut flags = Flags::default();
     for name in names.take(FLAGS_MAX).filter(|name| !name.eq_ignore_ascii_case("\\Recent")) {
-        flags.add(name).map_err(|error| ApiError::field("flags", format!("'{name}': {error}")))?;
+        flags
+            .add(name)
+            .map_err(|error| ApiError::invalid("flags", "invalid-flag", format!("'{name}': {error}")))?;
     }
     Ok(flags)
 }

@@ -42,6 +42,7 @@ mod filter;
 mod health;
 mod import;
 mod listen;
+mod lists;
 mod login_blocks;
 mod mailboxes;
 mod message_log;
@@ -79,6 +80,7 @@ mod tests;
 
 pub use convert::explanation;
 pub use listen::{serve_local, serve_network};
+pub use lists::{Lists, refresh_lists};
 pub use monitoring::{recorder, sample_metrics};
 pub use openapi::openapi_document;
 pub use proxy::serve_proxied;
@@ -116,6 +118,8 @@ const IMPORT_BUDGET_KIB: usize = 256 * 1024;
 pub struct Services {
     /// The directory and the other nodes.
     pub peers: Arc<Peers>,
+    /// The index of domains, accounts and aliases.
+    pub lists: Lists,
     /// The mailboxes and queues.
     pub mail: Arc<MailStore>,
     /// The DNS resolver and guarded connections to the internet.
@@ -227,7 +231,7 @@ pub(crate) fn router(services: Arc<Services>, access: Access) -> Router {
     let node = audited(node);
     let consistent = audited(directory.merge(mailbox))
         .route_layer(middleware::from_fn_with_state(api.clone(), read_barrier));
-    root.nest(wire::BASE_PATH, consistent.merge(node))
+    root.nest(wire::BASE_PATH, consistent.merge(node).route_layer(middleware::from_fn(error::locate_field)))
         .fallback(pages::serve)
         .method_not_allowed_fallback(async || ApiError::NoSuchMethod)
         .layer(DefaultBodyLimit::max(JSON_MAX_BYTES))
@@ -278,6 +282,7 @@ fn directory_paths() -> OpenApiRouter<Api> {
         .merge(domains::routes())
         .merge(filter::routes())
         .merge(import::routes())
+        .merge(lists::routes())
         .merge(mailboxes::routes())
         .merge(operators::routes())
         .merge(own_account::routes())

@@ -35,7 +35,9 @@ fn conditions(
     let account =
         query.account.as_deref().map(|name| caller.managed_account(&directory, name)).transpose()?;
     let parse = |text: &str| {
-        text.parse().map_err(|_| ApiError::field("client", format!("'{text}' is not an IP address")))
+        text.parse().map_err(|_| {
+            ApiError::invalid("client", "invalid-ip-address", format!("'{text}' is not an IP address"))
+        })
     };
     Ok((query.client.as_deref().map(parse).transpose()?.map(client_network), account))
 }
@@ -105,7 +107,13 @@ pub(super) async fn lift(
 ) -> Result<Json<wire::LiftedBlocks>, ApiError> {
     let (client, account) = conditions(&api, caller, &params)?;
     match (client, account) {
-        (None, None) => return Err(ApiError::field("client", "either 'client' or 'account' is required")),
+        (None, None) => {
+            return Err(ApiError::invalid(
+                "client",
+                "selection-required",
+                "either 'client' or 'account' is required",
+            ));
+        }
         (Some(_), None) => caller.require_operator(&api.directory())?,
         (_, Some(_)) => {}
     }

@@ -36,7 +36,7 @@ pub(super) async fn start(
         let account = caller.account(&directory, &input.account)?;
         let from = account.shard.ok_or(Refusal::NoMailbox)?;
         let to = input.to.map(ShardId).or_else(|| emptiest_other(&directory, account.id, from));
-        let to = to.ok_or_else(|| ApiError::field("to", "there is no other shard"))?;
+        let to = to.ok_or_else(|| ApiError::invalid("to", "no-other-shard", "there is no other shard"))?;
         (account.id, from, to)
     };
     let change = Change::StartMigration { account, to };
@@ -98,8 +98,8 @@ pub(super) async fn rebalance(
             return Err(Refusal::UnknownShard { shard: unknown.0 }.into());
         }
         if directory.shards().iter().all(|shard| without.contains(shard)) {
-            let reason = "at least one shard must remain".to_owned();
-            return Err(ApiError::Field { field: "without", reason });
+            let reason = "at least one shard must remain";
+            return Err(ApiError::invalid("without", "no-other-shard", reason));
         }
     }
     let planned = plan_rebalance(&api.mail, without).await;

@@ -1,7 +1,8 @@
 //! Handlers for `/operators`, the accounts that may manage everything.
 
 use super::caller::Caller;
-use super::extract::JsonBody;
+use super::extract::{JsonBody, QueryParams};
+use super::paging::ShortList;
 use super::passwords::Names;
 use super::{Api, ApiError, convert};
 use axum::Json;
@@ -17,18 +18,34 @@ pub(super) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new().routes(routes!(list, create))
 }
 
-/// Lists the operators.
+const OPERATORS: ShortList<wire::Account> = ShortList {
+    id: |account| account.id.into(),
+    text: |account| {
+        let addresses = account.addresses.iter().map(|address| address.address.as_str());
+        addresses.chain([account.username.as_str(), &account.real_name]).collect::<Vec<_>>().join(" ")
+    },
+    sorts: &[
+        ("created", |account| account.id.into()),
+        ("username", |account| account.username.as_str().into()),
+        ("name", |account| account.real_name.as_str().into()),
+    ],
+    order: wire::Order::Asc,
+};
+
+/// Lists the operators. The sort keys are `created` (the default), `username` and `name`.
 #[utoipa::path(
     get, path = "/operators", operation_id = "list_operators", tag = "operators",
+    params(wire::ListQuery),
     responses((status = 200, description = "Success.", body = wire::Page<wire::Account>)),
 )]
 pub(super) async fn list(
     State(api): State<Api>,
     caller: Caller,
+    QueryParams(params): QueryParams<wire::ListQuery>,
 ) -> Result<Json<wire::Page<wire::Account>>, ApiError> {
     let directory = api.directory();
     caller.require_operator(&directory)?;
-    Ok(Json(wire::Page::complete(directory.operator_list().into_iter().map(convert::account).collect())))
+    OPERATORS.page(directory.operator_list().into_iter().map(convert::account), &params).map(Json)
 }
 
 /// Creates an operator without a mailbox.
@@ -43,7 +60,8 @@ pub(super) async fn create(
     JsonBody(input): JsonBody<wire::NewOperator>,
 ) -> Result<(StatusCode, Json<wire::CreatedOperator>), ApiError> {
     caller.require_operator(&api.directory())?;
-    let username = Username::parse(&input.username).map_err(|error| ApiError::field("username", error))?;
+    let username = Username::parse(&input.username)
+        .map_err(|error| ApiError::invalid("username", "invalid-username", error))?;
     let names = Names { username: Some(&username), prefix: None, addresses: Vec::new() };
     let password = api.password(input.password, names).await?;
     let change =

@@ -8,13 +8,14 @@ use super::error::Coded;
 use super::extract::page_limit;
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine as _};
 use estafette_api_types as wire;
+use estafette_lists::fold;
 use serde::{Deserialize, Serialize};
 
 /// A value to sort by.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) enum Key {
     Number(u64),
-    /// A text in lower case.
+    /// A text in lower case and without accents.
     Text(String),
 }
 
@@ -26,7 +27,7 @@ impl From<u64> for Key {
 
 impl From<&str> for Key {
     fn from(text: &str) -> Key {
-        Key::Text(text.to_lowercase())
+        Key::Text(fold(text))
     }
 }
 
@@ -59,10 +60,10 @@ impl<T> ShortList<T> {
         let default = if query.sort.is_some() { wire::Order::Asc } else { self.order };
         let descending = query.order.unwrap_or(default) == wire::Order::Desc;
         let compare = |a: &(Key, Key), b: &(Key, Key)| if descending { b.cmp(a) } else { a.cmp(b) };
-        let search = query.search.trim().to_lowercase();
+        let search = fold(query.search.trim());
         let mut found: Vec<((Key, Key), T)> = items
             .into_iter()
-            .filter(|item| search.is_empty() || (self.text)(item).to_lowercase().contains(&search))
+            .filter(|item| search.is_empty() || fold(&(self.text)(item)).contains(&search))
             .map(|item| ((key_of(&item), (self.id)(&item)), item))
             .collect();
         let total = Some(found.len() as u64);

@@ -8,7 +8,7 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_api_types as wire;
-use estafette_directory::{Change, Directory, PlanFields, PlanId, PlanInfo, Reply};
+use estafette_directory::{Change, Directory, PlanFields, PlanId, PlanInfo, PlanSource, Reply};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
@@ -18,8 +18,10 @@ pub(super) fn routes() -> OpenApiRouter<Api> {
 
 /// Converts a plan, counting only the domains that the caller may see.
 fn visible(directory: &Directory, caller: Caller, plan: PlanInfo) -> wire::Plan {
-    let domains = directory.domains_with_plan(PlanId(plan.id));
-    let domains = domains.filter(|domain| caller.administers(directory, *domain)).count();
+    let Some(own) = caller.domains_with(directory, None) else { return convert::plan(plan) };
+    let own = own.into_iter().filter(|id| caller.administers(directory, *id));
+    let source = PlanSource::Plan(PlanId(plan.id));
+    let domains = own.filter_map(|id| directory.domain(id)).filter(|own| own.plan_source == source).count();
     convert::plan(PlanInfo { domains, ..plan })
 }
 

@@ -51,15 +51,19 @@ struct Walk<'a> {
 }
 
 fn parse<T: std::str::FromStr<Err = EntryKeyError>>(field: &'static str, text: &str) -> Result<T, ApiError> {
-    text.parse().map_err(|error| ApiError::field(field, format!("{error}, or the 32 digits of a queue ID")))
+    text.parse().map_err(|error| {
+        ApiError::invalid(field, "invalid-queue-id", format!("{error}, or the 32 digits of a queue ID"))
+    })
 }
 
 /// Checks that `text` is an address or a domain.
 fn pattern(field: &'static str, text: &str) -> Result<String, ApiError> {
     match (Address::parse(text), Domain::parse(text.trim_start_matches('@'))) {
-        (Err(_), Err(_)) => {
-            Err(ApiError::field(field, format!("'{text}' is neither an address nor a domain")))
-        }
+        (Err(_), Err(_)) => Err(ApiError::invalid(
+            field,
+            "invalid-address-or-domain",
+            format!("'{text}' is neither an address nor a domain"),
+        )),
         _ => Ok(text.to_owned()),
     }
 }
@@ -269,8 +273,9 @@ fn next_hop(text: &str) -> Result<String, ApiError> {
     if is_host && port.parse::<u16>().is_ok_and(|port| port > 0) {
         return Ok(full);
     }
-    Err(ApiError::field(
+    Err(ApiError::invalid(
         "host",
+        "invalid-host",
         format!("'{text}' is not a host name or an IP address with an optional port"),
     ))
 }
@@ -280,18 +285,19 @@ impl Action {
         use wire::QueueActionKind::{Bounce, Delete, Hold, Reroute};
         let conditions = [&input.id, &input.sender, &input.account, &input.destination];
         if !input.all && input.held.is_none() && conditions.iter().all(|condition| condition.is_none()) {
-            return Err(ApiError::field(
+            return Err(ApiError::invalid(
                 "all",
+                "selection-required",
                 "select by id, sender, account, destination or held, or set all",
             ));
         }
         if input.host.is_some() && input.action != Reroute {
-            return Err(ApiError::field("host", "only a reroute takes a host"));
+            return Err(ApiError::invalid("host", "host-without-reroute", "only a reroute takes a host"));
         }
         let is_printable = input.reason.bytes().all(|byte| byte == b' ' || byte.is_ascii_graphic());
         if !is_printable || input.reason.len() > REASON_MAX_BYTES {
             let reason = format!("use at most {REASON_MAX_BYTES} printable ASCII characters");
-            return Err(ApiError::field("reason", reason));
+            return Err(ApiError::invalid("reason", "invalid-reason", reason).with("max", REASON_MAX_BYTES));
         }
         let destination =
             input.destination.as_ref().filter(|_| matches!(input.action, Reroute | Bounce | Delete));
@@ -303,7 +309,9 @@ impl Action {
         };
         Ok(Action {
             kind: input.action,
-            domain: domain.map_err(|_| ApiError::field("destination", "this action needs a domain"))?,
+            domain: domain.map_err(|_| {
+                ApiError::invalid("destination", "invalid-domain", "this action needs a domain")
+            })?,
             host: input.host.as_deref().map(next_hop).transpose()?,
             reason: reason.to_owned(),
         })

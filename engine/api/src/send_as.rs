@@ -73,8 +73,9 @@ async fn set(
     granted: bool,
 ) -> Result<wire::Page<wire::SendAsGrant>, ApiError> {
     let account = caller.account(&api.directory(), account)?.id;
-    let sender = SenderPattern::parse(sender)
-        .map_err(|error| ApiError::field("sender", format!("'{sender}': {error}")))?;
+    let sender = SenderPattern::parse(sender).map_err(|error| {
+        ApiError::invalid("sender", "invalid-sender-pattern", format!("'{sender}': {error}"))
+    })?;
     api.peers.change(caller.actor, caller.origin, Change::SetSendAs { account, sender, granted }).await?;
     Ok(grants(api, account))
 }

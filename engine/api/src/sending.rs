@@ -83,22 +83,29 @@ fn limit_changes(
     let is_operator = caller.is_operator(&api.directory());
     let parse = |(name, value): (&String, &wire::LimitValue)| {
         let &(limit, default) = choose("limits", name, &defaults, |(limit, _)| limit.as_str())?;
-        let invalid = |reason: &str| Err(ApiError::field(limit.as_str(), reason));
+        let invalid = |code, reason: &str| ApiError::invalid(limit.as_str(), code, reason);
         let value = match *value {
             wire::LimitValue::Named(wire::NamedLimit::Default) => return Ok((limit, None)),
             wire::LimitValue::Named(wire::NamedLimit::Unlimited) => UNLIMITED,
-            wire::LimitValue::Number(0) => return invalid("use a positive number, 'unlimited' or 'default'"),
+            wire::LimitValue::Number(0) => {
+                return Err(invalid("limit-zero", "use a positive number, 'unlimited' or 'default'"));
+            }
             wire::LimitValue::Number(number) => number,
         };
         if limit == SendingLimit::MessageSize && value > default {
-            return invalid(&format!(
-                "the server accepts at most {}; raise smtp.max_message_size",
-                Size::from_bytes(default)
-            ));
+            return Err(invalid(
+                "above-server-limit",
+                &format!(
+                    "the server accepts at most {}; raise smtp.max_message_size",
+                    Size::from_bytes(default)
+                ),
+            )
+            .with("max_bytes", default));
         }
         let ceiling = own.ceiling(limit, default);
         if !is_operator && value > ceiling {
-            return invalid(&format!("only an operator can raise this limit above {ceiling}"));
+            let reason = format!("only an operator can raise this limit above {ceiling}");
+            return Err(invalid("above-ceiling", &reason).with("max", ceiling));
         }
         Ok((limit, Some(value)))
     };
@@ -114,7 +121,8 @@ fn choose<'a, T>(
 ) -> Result<&'a T, ApiError> {
     choices.iter().find(|choice| name(choice) == text).ok_or_else(|| {
         let names: Vec<&str> = choices.iter().map(&name).collect();
-        ApiError::field(field, format!("'{text}' is not one of {}", names.join(", ")))
+        ApiError::invalid(field, "invalid-choice", format!("'{text}' is not one of {}", names.join(", ")))
+            .with("choices", &names)
     })
 }
 
@@ -172,8 +180,9 @@ pub(super) async fn change_domain(
         && caller.is_operator(&api.directory())
         && !api.shaper.has_pool(pool)
     {
-        return Err(ApiError::field(
+        return Err(ApiError::invalid(
             "pool",
+            "unknown-pool",
             "this node has no such pool; define it in [[shaping.pools]] first",
         ));
     }
@@ -352,14 +361,20 @@ pub(super) async fn purge(
     caller.require_operator(&api.directory())?;
     let account = caller.account(&api.directory(), &name)?;
     if api.directory().sending_hold(account.id).is_none() {
-        return Err(ApiError::field(
+        return Err(ApiError::invalid(
             "account",
+            "not-held",
             "only the mail of a held account can be purged; hold it first",
         ));
     }
     let username = account.username.as_str();
-    extract::confirm(&query, username)
-        .map_err(|_| ApiError::field("confirm", "repeat the username to delete the account's queued mail"))?;
+    extract::confirm(&query, username).map_err(|_| {
+        ApiError::invalid(
+            "confirm",
+            "confirmation-required",
+            "repeat the username to delete the account's queued mail",
+        )
+    })?;
     let swept = api.limiter.purge(account.id).await?;
     let by = caller.name(&api.directory());
     tracing::info!(account = username, entries = swept.entries, by, "queued mail of a held account purged");

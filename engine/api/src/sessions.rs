@@ -86,7 +86,7 @@ fn parse_id(field: &'static str, text: &str) -> Result<Id, ApiError> {
         None => text.split_once(".s").and_then(|(node, number)| Some((node.parse().ok()?, number))),
     };
     let parsed = parts.and_then(|(node, number)| Some((node, u64::from_str_radix(number, 16).ok()?)));
-    parsed.ok_or_else(|| ApiError::field(field, format!("'{text}' is not a session ID such as 1.s2f")))
+    parsed.ok_or_else(|| ApiError::invalid(field, "invalid-session-id", format!("'{text}' is not a session ID such as 1.s2f")))
 }
 
 fn conditions(api: &Api, caller: Caller, query: &wire::EndSessionsQuery) -> Result<Conditions, ApiError> {
@@ -102,7 +102,7 @@ fn conditions(api: &Api, caller: Caller, query: &wire::EndSessionsQuery) -> Resu
     Ok(Conditions {
         account,
         domain: domain.map(|domain| domain.id),
-        client: client.map_err(|error| ApiError::field("client", error))?,
+        client: client.map_err(|error| ApiError::invalid("client", "invalid-ip-address", error))?,
         id: None,
     })
 }
@@ -294,8 +294,9 @@ pub(super) async fn end(
 ) -> Result<Json<wire::EndedSessions>, ApiError> {
     let conditions = conditions(&api, caller, &params)?;
     if conditions == Conditions::default() {
-        return Err(ApiError::field(
+        return Err(ApiError::invalid(
             "account",
+            "selection-required",
             "at least one of 'account', 'domain' and 'client' is required",
         ));
     }

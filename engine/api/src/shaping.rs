@@ -69,8 +69,9 @@ pub(super) async fn resume(
     caller.require_operator(&api.directory())?;
     match api.shaper.resume(&name).await {
         true => Ok(Json(wire::Empty {})),
-        false => Err(ApiError::field(
+        false => Err(ApiError::invalid(
             "name",
+            "not-slowed-down",
             "no destination with this name is slowed down; see `estafette queue destinations`",
         )),
     }

@@ -108,7 +108,7 @@ pub(super) async fn import(
     let name = visible(&api, caller, &name)?;
     let key = (input.selector, input.private_key);
     match api.keyring.import((caller.actor, caller.origin), &name, key, input.activate).await {
-        Err(Error::Key(reason)) => return Err(ApiError::field("private_key", reason)),
+        Err(Error::Key(reason)) => return Err(ApiError::invalid("private_key", "invalid-dkim-key", reason)),
         imported => imported?,
     }
     let is_pending =
@@ -222,7 +222,9 @@ pub(super) async fn change_srs(
     caller: Caller,
     JsonBody(input): JsonBody<wire::SrsUpdate>,
 ) -> Result<Json<wire::Srs>, ApiError> {
-    let parse = |name: String| Domain::parse(&name).map_err(|error| ApiError::field("domain", error));
+    let parse = |name: String| {
+        Domain::parse(&name).map_err(|error| ApiError::invalid("domain", "invalid-domain", error))
+    };
     let domain = input.domain.map(|name| name.map(parse).transpose()).transpose()?;
     apply_srs(&api, caller, SrsChange::Update { enabled: input.enabled, domain }).await
 }
@@ -239,7 +241,9 @@ pub(super) async fn add_secrets(
     JsonBody(input): JsonBody<wire::NewSrsSecrets>,
 ) -> Result<Json<wire::Srs>, ApiError> {
     let secrets = match input.secrets {
-        Some(given) if given.is_empty() => return Err(ApiError::field("secrets", "no secret was given")),
+        Some(given) if given.is_empty() => {
+            return Err(ApiError::invalid("secrets", "value-required", "no secret was given"));
+        }
         Some(given) => given.into_iter().map(|secret| SigningSecret::new(secret.into_bytes())).collect(),
         None => vec![Keyring::new_srs_secret()?],
     };

@@ -2,6 +2,7 @@
 
 use crate::account_settings::{AddressCommand, Forward, Members, Services};
 use crate::client::{Client, escape, with_query};
+use crate::lists::{AccountState, ListOptions, accounts_path};
 use crate::output::{Column, bytes, joined, limit, optional, set_flags, timestamp, yes_no};
 use crate::send_as::SendAsCommand;
 use crate::user_rules::{AutoReplyCommand, Bcc, FileCommand, Sieve};
@@ -36,13 +37,18 @@ pub enum AccountCommand {
     /// Create an account; a password is generated and shown once
     Create(Create),
     /// List accounts
+    ///
+    /// A search examines usernames, addresses and names. The sort keys are address, username, name,
+    /// quota, state, used, usage (the share of the quota), last_sign_in and last_received.
     List {
         /// List only the accounts of this domain
         #[arg(long)]
         domain: Option<String>,
-        /// List only accounts whose username, addresses or name contain this text
-        #[arg(long, default_value = "")]
-        search: String,
+        /// List only the accounts in this state
+        #[arg(long, value_enum)]
+        state: Option<AccountState>,
+        #[command(flatten)]
+        options: ListOptions,
     },
     /// Show an account
     Show(AccountArgument),
@@ -169,13 +175,15 @@ const COLUMNS: [Column<wire::AccountDetails>; 7] = [
     ("STATE", state),
 ];
 
-pub(super) const FIELDS: [Column<wire::AccountDetails>; 16] = [
+pub(super) const FIELDS: [Column<wire::AccountDetails>; 18] = [
     ("username", |v| v.account.username.clone()),
     ("domain", |v| optional(v.account.domain.as_ref())),
     ("addresses", addresses),
     ("name", |v| v.account.real_name.clone()),
     ("role", |v| v.account.role.as_str().to_owned()),
     ("state", state),
+    ("last sign-in", |v| optional(v.last_sign_in_ms.map(timestamp))),
+    ("last mail received", |v| optional(v.last_received_ms.map(timestamp))),
     ("used", |v| optional(v.used_bytes.map(bytes))),
     ("quota", |v| limit(v.account.quota_bytes.map(bytes))),
     ("messages", |v| optional(v.messages)),
@@ -235,10 +243,9 @@ impl AccountCommand {
         let locked = |value| wire::AccountUpdate { locked: Some(value), ..Default::default() };
         match self {
             AccountCommand::Create(create) => create.run(context, client).await,
-            AccountCommand::List { domain, search } => context.output.list(
-                &client.list("/accounts", wire::ListQuery { domain, search, ..Default::default() }).await?,
-                &COLUMNS,
-            ),
+            AccountCommand::List { domain, state, options } => context
+                .output
+                .list(&client.list(&accounts_path(state), options.query(domain)).await?, &COLUMNS),
             AccountCommand::Show(one) => crate::access::show_account(context, client, &one).await,
             AccountCommand::Permissions { account, options } => {
                 options.run(context, client, &account.path()).await

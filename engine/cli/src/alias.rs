@@ -1,6 +1,7 @@
 //! `estafette alias`: manages aliases.
 
 use crate::client::escape;
+use crate::lists::ListOptions;
 use crate::output::{Column, joined, set_flags, yes_no};
 use crate::units::yes_or_no;
 use crate::{CliError, Context};
@@ -19,13 +20,14 @@ pub enum AliasCommand {
         options: Options,
     },
     /// List the aliases of one domain or of all domains
+    ///
+    /// A search examines addresses and destinations. The sort key is address.
     List {
         /// The domain
         #[arg(long)]
         domain: Option<String>,
-        /// List only aliases whose address or destinations contain this text
-        #[arg(long, default_value = "")]
-        search: String,
+        #[command(flatten)]
+        options: ListOptions,
     },
     /// Change an alias; omitted options are unchanged
     Change {
@@ -92,29 +94,8 @@ impl AliasCommand {
                 let body = wire::NewAlias { address, destinations, options };
                 print(&body.address, client.post("/aliases", &body).await?)
             }
-            AliasCommand::List { domain, search } => {
-                let domains = match domain {
-                    Some(domain) => vec![domain],
-                    None => {
-                        let all = client.list::<wire::Domain>("/domains", wire::ListQuery::default()).await?;
-                        all.into_iter().map(|domain| domain.name).collect()
-                    }
-                };
-                let mut items = Vec::new();
-                for domain in domains {
-                    items.extend(
-                        client
-                            .list::<wire::Alias>(
-                                "/aliases",
-                                wire::ListQuery {
-                                    domain: Some(domain),
-                                    search: search.clone(),
-                                    ..Default::default()
-                                },
-                            )
-                            .await?,
-                    );
-                }
+            AliasCommand::List { domain, options } => {
+                let items = client.list("/aliases", options.query(domain)).await?;
                 context.output.list(&items, &COLUMNS)
             }
             AliasCommand::Change { address, to, add, remove, options } => {

@@ -166,7 +166,7 @@ fn to_json(body: &impl Serialize) -> Result<Bytes, CliError> {
 pub(crate) fn with_query(path: &str, query: &impl Serialize) -> Result<String, CliError> {
     let query = serde_urlencoded::to_string(query)
         .map_err(|error| CliError::argument("cannot build the request", error))?;
-    Ok(format!("{path}?{query}"))
+    Ok(format!("{path}{}{query}", if path.contains('?') { '&' } else { '?' }))
 }
 
 /// Percent-encodes a path segment, leaving only the unreserved characters (RFC 3986 §2.3).

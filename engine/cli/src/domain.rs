@@ -1,6 +1,7 @@
 //! `estafette domain`: manages domains.
 
 use crate::client::{Client, escape, with_query};
+use crate::lists::ListOptions;
 use crate::output::{Column, bytes, joined, optional, timestamp, yes_no};
 use crate::{CliError, Context, confirm, password_from_stdin, units, with_password};
 use clap::{Args, Subcommand};
@@ -15,10 +16,14 @@ pub enum DomainCommand {
     /// administrator.
     Create(Box<Create>),
     /// List domains
+    ///
+    /// A search examines names and descriptions. The sort keys are name, plan, accounts and used.
     List {
-        /// List only domains whose names or description contain this text
-        #[arg(long, default_value = "")]
-        search: String,
+        /// List only the domains on this plan
+        #[arg(long)]
+        plan: Option<String>,
+        #[command(flatten)]
+        options: ListOptions,
     },
     /// Show a domain, its use of the plan, and its default addresses
     Show {
@@ -164,14 +169,16 @@ pub enum DomainAliasCommand {
     },
 }
 
-const COLUMNS: [Column<wire::Domain>; 7] = [
-    ("NAME", |v| v.name.clone()),
-    ("PREFIX", |v| v.prefix.clone()),
-    ("PLAN", |v| v.plan.clone()),
-    ("SUBDOMAIN OF", |v| optional(v.subdomain_of.as_ref())),
-    ("ADMINISTRATOR", |v| v.administrator.clone()),
-    ("SUSPENDED", |v| yes_no(v.suspended)),
-    ("DESCRIPTION", |v| v.description.clone()),
+const COLUMNS: [Column<wire::DomainOverview>; 9] = [
+    ("NAME", |v| v.domain.name.clone()),
+    ("PREFIX", |v| v.domain.prefix.clone()),
+    ("PLAN", |v| v.domain.plan.clone()),
+    ("SUBDOMAIN OF", |v| optional(v.domain.subdomain_of.as_ref())),
+    ("ADMINISTRATOR", |v| v.domain.administrator.clone()),
+    ("ACCOUNTS", |v| v.accounts.to_string()),
+    ("USED", |v| bytes(v.usage.used_bytes)),
+    ("SUSPENDED", |v| yes_no(v.domain.suspended)),
+    ("DESCRIPTION", |v| v.domain.description.clone()),
 ];
 
 const FIELDS: [Column<wire::DomainDetails>; 16] = [
@@ -225,8 +232,10 @@ impl DomainCommand {
             DomainCommand::Dkim(command) => return command.run(context, &mut client).await,
             DomainCommand::Sending(sending) => return sending.run(context, &mut client).await,
             DomainCommand::Dns(dns) => return dns.run(context, &mut client).await,
-            DomainCommand::List { search } => {
-                let items = client.list("/domains", wire::ListQuery { search, ..Default::default() }).await?;
+            DomainCommand::List { plan, options } => {
+                let path =
+                    plan.map_or("/domains".to_owned(), |plan| format!("/domains?plan={}", escape(&plan)));
+                let items = client.list(&path, options.query(None)).await?;
                 return context.output.list(&items, &COLUMNS);
             }
             DomainCommand::Show { name } => {

@@ -30,6 +30,7 @@ mod domain_dns;
 mod error;
 mod filter;
 mod import;
+mod lists;
 mod login_block;
 mod mailbox;
 pub mod man;
@@ -92,6 +93,8 @@ pub enum Command {
     /// Manage aliases, which expand to other recipients
     #[command(subcommand)]
     Alias(alias::AliasCommand),
+    /// Search domains, accounts and aliases
+    Search(lists::Search),
     /// Manage operators, who have all permissions
     #[command(subcommand)]
     Operator(operator::OperatorCommand),
@@ -158,6 +161,7 @@ impl Command {
                 Command::Domain(command) => command.run(context).await,
                 Command::Account(command) => command.run(context).await,
                 Command::Alias(command) => command.run(context).await,
+                Command::Search(arguments) => arguments.run(context).await,
                 Command::Operator(command) => command.run(context).await,
                 Command::Certificate(command) => command.run(context).await,
                 Command::Mailbox(command) => command.run(context).await,

@@ -1,5 +1,6 @@
 //! `estafette operator`: manages operators.
 
+use crate::lists::ListOptions;
 use crate::output::{Column, optional, yes_no};
 use crate::{CliError, Context, password_from_stdin, with_password};
 use clap::Subcommand;
@@ -19,7 +20,9 @@ pub enum OperatorCommand {
         password_stdin: bool,
     },
     /// List all operators
-    List,
+    ///
+    /// The sort keys are username and name.
+    List(ListOptions),
 }
 
 const COLUMNS: [Column<wire::Account>; 4] = [
@@ -42,9 +45,8 @@ impl OperatorCommand {
                     .output
                     .done(&created, &format!("operator {} created{password}", created.account.username))
             }
-            OperatorCommand::List => {
-                let page: wire::Page<wire::Account> = client.get("/operators").await?;
-                context.output.list(&page.items, &COLUMNS)
+            OperatorCommand::List(options) => {
+                context.output.list(&client.list("/operators", options.query(None)).await?, &COLUMNS)
             }
         }
     }

@@ -1,6 +1,7 @@
 //! `estafette plan`: manages plans.
 
 use crate::client::escape;
+use crate::lists::ListOptions;
 use crate::output::{Column, bytes, limit};
 use crate::units::{self, Limit};
 use crate::{CliError, Context};
@@ -17,7 +18,9 @@ pub enum PlanCommand {
         limits: Limits,
     },
     /// List the plans
-    List,
+    ///
+    /// The sort keys are name, storage, mailboxes, subdomains, aliases and domains.
+    List(ListOptions),
     /// Change a plan; omitted options are unchanged
     Change {
         /// The name of the plan
@@ -76,8 +79,8 @@ impl PlanCommand {
                 let plan: wire::Plan = client.post("/plans", &body).await?;
                 context.output.done(&plan, &format!("plan {} created", body.name))
             }
-            PlanCommand::List => {
-                let plans = client.list("/plans", wire::ListQuery::default()).await?;
+            PlanCommand::List(options) => {
+                let plans = client.list("/plans", options.query(None)).await?;
                 context.output.list(&plans, &COLUMNS)
             }
             PlanCommand::Change { name, rename, limits } => {

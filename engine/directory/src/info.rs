@@ -1,23 +1,13 @@
 //! Read-only summaries of directory records, for the API. They contain no secrets.
-//!
-//! Lists are paginated: `after` is the ID of the last entry of the previous page.
 
 use crate::model::{Account, Alias, AliasOptions, CatchAll, HostedDomain, Plan, PlanSource, Role, Services};
-use crate::tables::{Directory, DomainEntry, Usage};
+use crate::tables::{Directory, Usage};
 use estafette_types::{AccountId, DomainId};
 use serde::Serialize;
+use std::collections::BTreeSet;
 
 /// The most entries in one page.
 pub const PAGE_MAX: usize = 1_000;
-
-/// One page of a list.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Page<T> {
-    /// The entries, ordered by ID.
-    pub items: Vec<T>,
-    /// Whether another page follows.
-    pub more: bool,
-}
 
 /// A hosting plan. A limit that is `None` is unlimited.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -188,8 +178,7 @@ impl Directory {
 
     /// The domains that use a plan, without their subdomains.
     pub fn domains_with_plan(&self, plan: crate::PlanId) -> impl Iterator<Item = DomainId> {
-        let records = self.domains.values().map(|entry| &entry.record);
-        records.filter(move |domain| domain.plan_source == PlanSource::Plan(plan)).map(|domain| domain.id)
+        self.plan_domains.get(&plan).into_iter().flatten().copied()
     }
 
     /// Summarizes a plan.
@@ -202,7 +191,7 @@ impl Directory {
             subdomains: plan.fields.subdomains,
             aliases: plan.fields.aliases,
             overcommit: self.is_overcommitted(plan.id),
-            domains: self.domains_with_plan(plan.id).count(),
+            domains: self.plan_domains.get(&plan.id).map_or(0, BTreeSet::len),
         }
     }
 
@@ -238,17 +227,10 @@ impl Directory {
         }
     }
 
-    /// Lists the domains whose name, aliases or description contain `search`, ignoring case.
-    pub fn domain_list(&self, search: &str, after: Option<DomainId>, limit: usize) -> Page<DomainInfo> {
-        let search = search.to_lowercase();
-        let has = |entry: &&DomainEntry| {
-            entry.record.name.as_str().contains(&search)
-                || entry.domain_aliases.iter().any(|name| name.as_str().contains(&search))
-                || entry.record.description.to_lowercase().contains(&search)
-        };
-        let from = after.map_or(0, |id| id.0.saturating_add(1));
-        let found = self.domains.range(DomainId(from)..).map(|(_, entry)| entry).filter(has);
-        page(found.map(|entry| self.domain_info(&entry.record)), limit)
+    /// The domains that share a plan with this one: its parent or itself, and the subdomains of that.
+    pub fn plan_family(&self, id: DomainId) -> impl Iterator<Item = DomainId> {
+        let root = self.domain(id).map(|domain| self.root_of(domain));
+        root.into_iter().flat_map(|root| self.family(root)).map(|entry| entry.record.id)
     }
 
     /// Reports the plan usage of a domain; `None` if the domain does not exist.
@@ -306,43 +288,6 @@ impl Directory {
         }
     }
 
-    /// Lists a domain's accounts whose username, addresses or full name contain `search`, ignoring
-    /// case.
-    pub fn account_list(
-        &self,
-        domain: DomainId,
-        search: &str,
-        after: Option<AccountId>,
-        limit: usize,
-    ) -> Page<AccountInfo> {
-        let search = search.to_lowercase();
-        let has = |account: &&Account| self.account_matches(account, &search);
-        let from = AccountId(after.map_or(0, |id| id.0.saturating_add(1)));
-        let ids = self.domains.get(&domain).into_iter().flat_map(|entry| entry.accounts.range(from..));
-        let found = ids.filter_map(|id| self.account(*id)).map(AsRef::as_ref).filter(has);
-        page(found.map(|account| self.account_info(account)), limit)
-    }
-
-    /// Whether the username, the full name or an address of an account contains `search`, which is
-    /// in lower case. Addresses are matched with the domain's name and with each of its aliases.
-    pub fn account_matches(&self, account: &Account, search: &str) -> bool {
-        let domain = account.domain.and_then(|id| self.domains.get(&id));
-        let names = || {
-            domain
-                .into_iter()
-                .flat_map(|entry| std::iter::once(&entry.record.name).chain(&entry.domain_aliases))
-        };
-        let address_matches = |local: &str| match search.rsplit_once('@') {
-            Some((left, right)) => {
-                local.ends_with(left) && names().any(|name| name.as_str().starts_with(right))
-            }
-            None => local.contains(search),
-        };
-        account.username.as_str().contains(search)
-            || account.real_name.to_lowercase().contains(search)
-            || account.addresses.iter().any(|address| address_matches(&address.local.folded()))
-    }
-
     /// Lists all operators, with or without a mailbox.
     pub fn operator_list(&self) -> Vec<AccountInfo> {
         let operators = self.operators.iter().filter_map(|id| self.account(*id));
@@ -361,33 +306,10 @@ impl Directory {
         }
     }
 
-    /// Lists a domain's aliases whose address or destinations contain `search`, ignoring case.
-    pub fn alias_list(
-        &self,
-        domain: DomainId,
-        search: &str,
-        after: Option<crate::AliasId>,
-        limit: usize,
-    ) -> Page<AliasInfo> {
-        let search = search.to_lowercase();
-        let has = |info: &AliasInfo| {
-            info.address.to_lowercase().contains(&search)
-                || info.destinations.iter().any(|d| d.to_lowercase().contains(&search))
-        };
-        let from = crate::AliasId(after.map_or(0, |id| id.0.saturating_add(1)));
-        let ids = self.domains.get(&domain).into_iter().flat_map(|entry| entry.aliases.range(from..));
-        page(ids.filter_map(|id| self.alias(*id)).map(|alias| self.alias_info(alias)).filter(has), limit)
-    }
-
     fn alias_address(&self, alias: &Alias) -> String {
         match self.domain(alias.domain) {
             Some(domain) => format!("{}@{}", alias.local, domain.name),
             None => alias.local.to_string(),
         }
     }
-}
-
-fn page<T>(mut found: impl Iterator<Item = T>, limit: usize) -> Page<T> {
-    let items: Vec<T> = found.by_ref().take(limit.min(PAGE_MAX)).collect();
-    Page { more: found.next().is_some(), items }
 }

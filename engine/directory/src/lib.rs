@@ -41,6 +41,7 @@ mod filter;
 mod filter_options;
 mod hosting;
 mod info;
+mod journal;
 mod lookup;
 mod machine;
 mod model;
@@ -91,8 +92,9 @@ pub use filter_options::{
 };
 pub use hosting::{DeletedAccount, DeletedDomain, DeletionNote, HostingChange};
 pub use info::{
-    AccountInfo, AddressInfo, AliasInfo, DomainInfo, DomainSummary, PAGE_MAX, Page, PlanInfo, UsageInfo,
+    AccountInfo, AddressInfo, AliasInfo, DomainInfo, DomainSummary, PAGE_MAX, PlanInfo, UsageInfo,
 };
+pub use journal::{JOURNAL_MAX, Touched};
 pub use lookup::{Login, LoginBlock};
 pub use machine::{DirectoryMachine, Observer, StoreRows};
 pub use model::{

@@ -220,6 +220,11 @@ impl Directory {
         self.accounts.values()
     }
 
+    /// All aliases, in arbitrary order.
+    pub fn all_aliases(&self) -> impl Iterator<Item = &Arc<Alias>> {
+        self.aliases.values()
+    }
+
     /// The domain that holds the plan: the domain itself or its parent.
     pub(crate) fn root_of(&self, domain: &HostedDomain) -> DomainId {
         match domain.plan_source {

@@ -11,6 +11,7 @@ use crate::dkim::{DkimKey, DkimRecord};
 use crate::error::Error;
 use crate::filter::{FilterPolicy, FilterRecord, FilterScope};
 use crate::hosting::HostingTables;
+use crate::journal::Journal;
 use crate::model::{
     Account, Alias, AliasId, Counters, Destination, HostedDomain, Plan, PlanId, PlanSource, Prefix, Role,
     Settings,
@@ -33,6 +34,9 @@ pub struct Directory {
     pub(crate) settings: Settings,
     pub(crate) shards: Vec<ShardId>,
     pub(crate) plans: BTreeMap<PlanId, Plan>,
+    /// The domains of each plan, without their subdomains.
+    pub(crate) plan_domains: BTreeMap<PlanId, BTreeSet<DomainId>>,
+    pub(crate) journal: Journal,
     pub(crate) prefixes: BTreeMap<String, PrefixEntry>,
     pub(crate) domains: BTreeMap<DomainId, DomainEntry>,
     pub(crate) accounts: HashMap<AccountId, Arc<Account>>,
@@ -205,6 +209,7 @@ impl Directory {
     }
 
     fn set(&mut self, record: Record) -> Result<(), Error> {
+        self.note_set(&record);
         match record {
             Record::Counters(counters) => self.counters = counters,
             Record::Settings(settings) => self.settings = settings,
@@ -278,6 +283,7 @@ impl Directory {
     /// Deletes a record from its row and from memory.
     pub(crate) fn remove(&mut self, name: &RecordName, rows: &mut impl Rows) -> Result<(), Error> {
         rows.delete(name.key())?;
+        self.note_removal(name);
         match name {
             RecordName::Plan(id) => drop(self.plans.remove(id)),
             RecordName::Domain(id) => self.remove_domain(*id),

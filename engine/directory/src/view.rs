@@ -58,7 +58,9 @@ impl View {
     }
 
     /// Replaces the directory after a load or a snapshot.
-    pub(crate) fn replace(&self, directory: Directory) {
-        *self.write() = directory;
+    pub(crate) fn replace(&self, mut directory: Directory) {
+        let mut current = self.write();
+        directory.journal = current.journal.successor();
+        *current = directory;
     }
 }

@@ -133,6 +133,37 @@ pub fn usage<R: Read + ?Sized>(rows: &R, at: AccountRef) -> Result<(u64, u64), E
     Ok(account(rows, at)?.map_or((0, 0), |row| (row.bytes, row.messages)))
 }
 
+/// Reads the time when this server accepted the message that was last delivered to an account, in ms
+/// since 1970. Imports do not count, and it does not matter whether the message still exists.
+///
+/// The time is part of the ID in the deduplication record. The ID of a message that the server
+/// generated has none, so after only such messages the result is the start of their period.
+///
+/// # Errors
+/// [`Error`] if the store fails or a row is corrupt.
+pub fn last_received<R: Read + ?Sized>(
+    rows: &R,
+    at: AccountRef,
+    row: &AccountRow,
+) -> Result<Option<u64>, Error> {
+    const WINDOW_MS: u64 = crate::command::DELIVERY_DEDUP_WINDOW_MS;
+    let key = |period: u32, time_ms: u64| {
+        let [_, _, time @ ..] = time_ms.to_be_bytes();
+        at.key(Kind::Delivery, &[&period.to_be_bytes()[..], &time].concat())
+    };
+    let period = row.delivery_period;
+    let start_ms = u64::from(period) * WINDOW_MS;
+    // Other IDs are hashes, which rarely look like a time so near to the period.
+    let plausible = key(period, start_ms.saturating_sub(WINDOW_MS))..key(period, start_ms + 2 * WINDOW_MS);
+    let time_at = plausible.start.len() - 6;
+    if let Some(found) = rows.scan(Family::Row, plausible, Direction::Backward)?.next().transpose()? {
+        let time = found.key.iter().skip(time_at).take(6);
+        return Ok(Some(time.fold(0, |time, byte| time << 8 | u64::from(*byte))));
+    }
+    let any = scan(rows, key(period, 0)..key(period.saturating_add(1), 0))?.next().transpose()?;
+    Ok(any.map(|_| start_ms.max(row.created_ms)))
+}
+
 /// Looks up a mailbox name.
 ///
 /// # Errors

@@ -50,7 +50,7 @@ pub use message_log::{Gathered, Recorder, TracePage};
 pub use proxy::PROXY_TIMEOUT;
 pub use quarantine::{QuarantineCount, QuarantineEntry, QuarantinePosition};
 pub use queue_client::{NewQueueEntry, NewRecipient, PAGE_MAX, QueueClient, RECIPIENTS_MAX};
-pub use remote_query::{MailboxInfo, Usage};
+pub use remote_query::{AccountActivity, MailboxInfo, Usage};
 pub use session::{
     AccountSession, BATCH_MESSAGES, Candidate, Changes, Copied, CopyOptions, Counts, Depth, Detail, Expunged,
     FetchOptions, Fetched, FetchedMessage, Folder, Matches, Query, Quota, Selection, Snapshot, Stored,

@@ -70,6 +70,19 @@ impl From<Listed> for MailboxInfo {
 /// The total size in bytes and the number of an account's messages.
 pub type Usage = (u64, u64);
 
+/// The storage use and the latest use of an account. Times are in ms since 1970.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AccountActivity {
+    /// The total size of its messages, in bytes.
+    pub bytes: u64,
+    /// The number of its messages.
+    pub messages: u64,
+    /// The time of its last successful sign-in.
+    pub last_sign_in_ms: Option<u64>,
+    /// The time when it last received mail.
+    pub last_received_ms: Option<u64>,
+}
+
 #[derive(Clone, Debug, Serialize, Deserialize)]
 enum Query {
     /// The usage of each account.
@@ -91,6 +104,7 @@ enum Query {
     MessageLog(estafette_msglog::Query),
     SignIns(AccountId),
     Quarantine(quarantine::Query),
+    Activity(Vec<AccountId>),
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -114,11 +128,29 @@ enum Response {
     MessageLog(estafette_msglog::Answer, bool),
     SignIns(SignInHistory),
     Quarantine(quarantine::Answer),
+    Activity(Vec<AccountActivity>),
 }
 
 impl MailStore {
     /// Returns the usage of each account, in order; `None` where no replica responds.
     pub async fn usage(&self, accounts: &[AccountRef]) -> Vec<Option<Usage>> {
+        let unpack = |response| if let Response::Usage(all) = response { all } else { Vec::new() };
+        self.query_accounts(accounts, Query::Usage, unpack).await
+    }
+
+    /// Returns the activity of each account, in order; `None` where no replica responds.
+    pub async fn activity(&self, accounts: &[AccountRef]) -> Vec<Option<AccountActivity>> {
+        let unpack = |response| if let Response::Activity(all) = response { all } else { Vec::new() };
+        self.query_accounts(accounts, Query::Activity, unpack).await
+    }
+
+    /// Asks all shards at once about their accounts.
+    async fn query_accounts<T: Copy>(
+        &self,
+        accounts: &[AccountRef],
+        query: fn(Vec<AccountId>) -> Query,
+        unpack: fn(Response) -> Vec<T>,
+    ) -> Vec<Option<T>> {
         let mut of_shard: BTreeMap<ShardId, Vec<AccountId>> = BTreeMap::new();
         for at in accounts {
             of_shard.entry(at.shard).or_default().push(at.account);
@@ -126,15 +158,14 @@ impl MailStore {
         let parts =
             of_shard.iter().flat_map(|(shard, all)| all.chunks(ACCOUNTS_MAX).map(|some| (*shard, some)));
         let responses =
-            parts.map(async |(shard, some)| match self.query(shard, Query::Usage(some.to_vec())).await {
-                Ok(Response::Usage(usage)) => some.iter().copied().zip(usage).collect(),
-                Ok(_) => Vec::new(),
+            parts.map(async |(shard, some)| match self.query(shard, query(some.to_vec())).await {
+                Ok(response) => some.iter().copied().zip(unpack(response)).collect(),
                 Err(error) => {
                     tracing::warn!(%shard, %error, "cannot read account usage");
                     Vec::new()
                 }
             });
-        let known: BTreeMap<AccountId, Usage> = join_all(responses).await.into_iter().flatten().collect();
+        let known: BTreeMap<AccountId, T> = join_all(responses).await.into_iter().flatten().collect();
         accounts.iter().map(|at| known.get(&at.account).copied()).collect()
     }
 
@@ -296,6 +327,10 @@ impl MailStore {
                     let usage = accounts.into_iter().map(|account| mailboxes::usage(&view, at(account)));
                     Response::Usage(usage.collect::<Result<_, _>>()?)
                 }
+                Query::Activity(accounts) => {
+                    let all = accounts.into_iter().map(|account| activity(&view, at(account)));
+                    Response::Activity(all.collect::<Result<_, _>>()?)
+                }
                 Query::Mailboxes(account) => {
                     let listed = mailboxes::mailboxes(&view, at(account))?;
                     let usage = mailboxes::usage(&view, at(account))?;
@@ -330,6 +365,16 @@ impl MailStore {
         // The task fails only by a panic, which has been logged.
         tokio::task::spawn_blocking(work).await.unwrap_or(Ok(Response::Unavailable))
     }
+}
+
+fn activity(rows: &impl estafette_storage::Read, at: AccountRef) -> Result<AccountActivity, Error> {
+    let Some(row) = mailboxes::account(rows, at)? else { return Ok(AccountActivity::default()) };
+    Ok(AccountActivity {
+        bytes: row.bytes,
+        messages: row.messages,
+        last_sign_in_ms: mailboxes::last_sign_in(rows, at)?,
+        last_received_ms: mailboxes::last_received(rows, at, &row)?,
+    })
 }
 
 impl RequestHandler for MailStore {

@@ -55,6 +55,7 @@ pub(crate) fn start(
     tasks.spawn(Arc::clone(&services.notifier).run());
     tasks.spawn(collect_garbage(mail.store().clone()));
     estafette_api::sample_metrics(services, tasks);
+    estafette_api::refresh_lists(services, tasks);
     tasks.spawn(reload(certificates, config.tls.reload_interval.get().max(Duration::from_secs(1))));
     Ok(sender)
 }

@@ -141,7 +141,7 @@ async fn create(
         Some(name) => caller.managed_account(&api.directory(), name)?,
         None => caller
             .own()
-            .ok_or_else(|| ApiError::field("account", "name the account as which the token acts"))?,
+            .ok_or_else(|| ApiError::invalid("account", "value-required", "name the account as which the token acts"))?,
     };
     let scope = scope(&api.directory(), caller, &input)?;
     let (id, secret) = token::generate(account)?;

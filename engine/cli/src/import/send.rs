@@ -10,7 +10,8 @@ use serde::Serialize;
 use std::collections::BTreeMap;
 
 /// The error codes that concern only one message, after which the import continues.
-const PER_MESSAGE_ERRORS: [&str; 3] = ["too-large", "invalid-value", "mailbox-full"];
+const PER_MESSAGE_ERRORS: [&str; 5] =
+    ["too-large", "invalid-batch", "invalid-flag", "invalid-import-id", "mailbox-full"];
 
 /// The result of an import, which is also its JSON output.
 #[derive(Debug, Default, Serialize)]

@@ -143,26 +143,19 @@ fn shards() {
 }
 
 #[test]
-fn lists_come_in_pages() {
+fn the_journal_names_changed_records_until_the_directory_is_replaced() {
     let mut bench = Bench::new();
     let (domain, _) = bench.domain("example.org");
-    for number in 0..5 {
-        bench.account(domain, &format!("user{number}"));
-    }
-    let first = bench.directory.account_list(domain, "user", None, 2);
-    assert_eq!(
-        first.items.iter().map(|a| a.username.as_str()).collect::<Vec<_>>(),
-        ["example0002", "example0003"]
-    );
-    assert!(first.more);
-    let after = first.items.last().map(|a| AccountId(a.id));
-    let rest = bench.directory.account_list(domain, "USER", after, 3);
-    assert_eq!((rest.items.len(), rest.more), (3, false));
-    assert_eq!(bench.directory.account_list(domain, "example0005", None, 9).items.len(), 1);
-    assert_eq!(bench.directory.alias_list(domain, "", None, 3).items.len(), 3);
-    assert_eq!(bench.directory.alias_list(domain, "abu", None, 9).items[0].destinations, ["example0001"]);
-    assert_eq!(bench.directory.domain_list("exam", None, 9).items.len(), 1);
-    assert_eq!(bench.directory.domain_list("net", None, 9).items.len(), 0);
+    let position = bench.directory.journal_position();
+    let account = bench.account(domain, "user");
+    let touched: Vec<_> = bench.directory.touched_since(position).unwrap().collect();
+    assert_eq!(touched, [crate::Touched::Account(account)]);
+
+    let (view, loaded) = (crate::View::new(bench.reloaded()), bench.reloaded());
+    let position = view.read().journal_position();
+    assert_eq!(view.read().touched_since(position).unwrap().count(), 0);
+    view.replace(loaded);
+    assert!(view.read().touched_since(position).is_none());
 }
 
 #[test]

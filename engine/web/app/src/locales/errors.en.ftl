@@ -13,21 +13,33 @@ error-account-disabled = This account is disabled. Ask your administrator.
 error-too-many-failures = Too many attempts. Wait a few minutes, then try again.
 error-cross-site-request = The request came from another site and was refused.
 error-invalid-value = This value is not valid ({ $message }).
-error-invalid-json = The server did not accept the input ({ $message }).
-error-invalid-query = The search or a filter is not valid ({ $message }).
+error-invalid-json =
+    { $problem ->
+        [missing] A value is required. Fill it in.
+        [unknown] The server does not know a part of the request. Reload the page.
+        [syntax] The server could not read the request. Shorten the input, or reload the page.
+       *[invalid] This value has the wrong form or is out of range. Correct it.
+    }
+error-invalid-query =
+    { $problem ->
+        [missing] A value is required. Fill it in.
+        [unknown] The server does not know a part of the request. Reload the page.
+        [syntax] The server could not read the request. Shorten the input, or reload the page.
+       *[invalid] This value has the wrong form or is out of range. Correct it.
+    }
 error-invalid-path = This name is not valid. Check its spelling.
-error-invalid-text = This text is too long or contains control characters.
+error-invalid-text = This value is empty, too long, or contains characters that are not allowed. Correct it.
 error-invalid-domain = Enter a domain name such as example.org.
-error-invalid-prefix = Use a few lower-case letters for the prefix.
-error-invalid-operator-name = This name cannot be used for an operator. Use lower-case letters.
-error-invalid-mailbox = This folder cannot be used.
-error-invalid-mailbox-name = This folder name is not valid.
+error-invalid-prefix = Use up to 32 lower-case letters and digits, with a letter at the start and at the end.
+error-invalid-operator-name = The name of an operator must not end with a digit. Choose another.
+error-invalid-mailbox = This folder cannot be used. Choose another.
+error-invalid-mailbox-name = This folder name is not valid. Use a shorter name without special characters.
 error-invalid-selector = Use letters, digits and hyphens for the selector.
 error-invalid-node-address = Enter a host and a port, such as mx2.example.org:7400.
 error-invalid-advertise-address = Other nodes cannot reach this node’s address. Correct it in the settings file.
-error-out-of-range = This value is out of range ({ $message }).
+error-out-of-range = Enter a number from { $min } to { $max }.
 error-incomplete-body = The upload was interrupted. Try again.
-error-too-large = This is larger than the server allows.
+error-too-large = This is larger than the server allows. Send something smaller.
 error-too-many = There are too many entries. Remove some.
 error-too-many-targets = This address would have too many destinations. Remove some.
 error-too-many-mailboxes = The account has too many folders. Delete some.
@@ -35,13 +47,13 @@ error-unsupported-media-type = The server does not accept this type of content.
 error-confirmation-required = Type the name to confirm.
 error-no-such-path = The server does not know this request. Reload the page.
 error-method-not-allowed = The server does not know this request. Reload the page.
-error-unknown-plan = This plan does not exist.
-error-unknown-domain = This domain is not hosted here.
-error-unknown-account = This account does not exist.
-error-unknown-alias = This alias does not exist.
-error-unknown-address = This address does not exist.
-error-unknown-destination = A destination in a hosted domain does not exist. Check its spelling.
-error-unknown-shard = This shard does not exist.
+error-unknown-plan = This plan does not exist. Choose one from the list.
+error-unknown-domain = This domain is not hosted here. Check its spelling.
+error-unknown-account = This account does not exist. Check the username or the address.
+error-unknown-alias = This alias does not exist. Check its address.
+error-unknown-address = The account does not have the address { $address }. Add it first.
+error-unknown-destination = “{ $text }” is neither an address nor a username. Check its spelling.
+error-unknown-shard = Shard { $shard } does not exist. Choose another.
 error-unknown-node = This node does not exist.
 error-unknown-token = This token does not exist.
 error-unknown-message = This message no longer exists.
@@ -52,39 +64,75 @@ error-unknown-file = This file does not exist.
 error-unknown-auto-reply = This auto-reply does not exist.
 error-unknown-grant = This permission does not exist.
 error-unknown-dkim-key = This DKIM key does not exist.
-error-name-taken = This name is already in use. Choose another.
-error-prefix-taken = Another domain has this prefix. Choose another.
-error-plan-limit = The plan does not allow more. Free some of it, or ask for a larger plan.
+error-name-taken = { $name } is already in use. Choose another name.
+error-prefix-taken = Another domain has the prefix { $prefix }. Choose another.
+error-plan-limit =
+    { $limit ->
+        [storage] The storage of the plan is not enough. Lower a quota, or ask for a larger plan.
+        [subdomains] The plan’s limit on subdomains is { $allowed }. Delete one, or ask for a larger plan.
+        [aliases] The plan’s limit on aliases is { $allowed }. Delete one, or ask for a larger plan.
+       *[mailboxes] The plan’s limit on mailboxes is { $allowed }. Delete one, or ask for a larger plan.
+    }
 error-plan-in-use = Domains use this plan. Give them another plan first.
 error-has-subdomains = This domain has subdomains. Delete them first.
-error-not-a-subdomain = The name must end in the name of the parent domain.
-error-subdomain-plan = A subdomain shares the plan of its parent.
-error-alias-loop = Mail would go round in a loop. Remove the destination that leads back.
+error-not-a-subdomain = The name must end in .{ $parent }, which must not be a subdomain itself.
+error-subdomain-plan = A subdomain shares the plan of its parent. Change the parent’s plan instead.
+error-alias-loop = Mail would go round in a loop: { $path }. Remove the destination that leads back.
 error-no-destinations = Mail would have nowhere to go. Add a destination.
-error-primary-address = The main address of an account cannot be removed or switched off.
+error-primary-address = The main address cannot be removed or switched off. Make another the main address first.
 error-default-address = Every domain needs this address. Change its destinations instead.
-error-administrator-needed = The domain needs an administrator. Appoint another first.
+error-administrator-needed = This account administers { $domain }. Appoint another administrator first.
 error-last-operator = The last operator cannot be removed. Add another first.
-error-other-domain = This belongs to another domain.
-error-no-mailbox = This account has no mailbox.
+error-other-domain = This belongs to another domain. Choose an account or alias of this domain.
+error-no-mailbox = This account has no mailbox. Choose an account of a domain.
 error-over-quota = The mailbox is full. Delete mail or raise the quota.
-error-mailbox-full = This folder holds too many messages.
-error-mailbox-exists = A folder of this name exists.
+error-mailbox-full = This folder holds too many messages. Move or delete some.
+error-mailbox-exists = A folder of this name exists. Choose another name.
 error-password-hash = This password hash is not supported.
 error-exhausted = No more identifiers are available.
-error-shard-in-use = This shard still holds accounts.
+error-shard-in-use = Shard { $shard } still holds accounts. Move them first.
 error-already-clustered = This server is already part of a cluster.
-error-not-clustered = This server is not part of a cluster yet.
+error-not-clustered = This server is not part of a cluster yet. Create the cluster first.
 error-node-removed = This node has been removed.
 error-node-in-use = This node still holds replicas. Drain it first.
-error-node-dead = This node has been declared dead.
+error-node-dead = Node { $node } has been declared dead. Choose another.
 error-node-twice = A node is named twice.
-error-last-node = The cluster needs at least one active node.
+error-last-node = The cluster needs at least one active node. Add another first.
 error-no-replicas = A shard needs at least one replica.
 error-token-used = This token has been used. Create another.
 error-token-expired = This token has expired. Create another.
 error-migration-in-progress = This account is being moved. Try again when that is over.
 error-no-migration = This account is not being moved.
 error-dkim-key-active = This key signs mail. Activate another first.
-error-dkim-key-pending = A new key is already waiting for its DNS record.
+error-dkim-key-pending = The key { $selector } is still waiting for its DNS record. Publish the record, or remove the key.
 error-reports-disabled = Reports are switched off in the settings.
+error-invalid-address = “{ $text }” is not an address. Enter one such as name@example.org.
+error-invalid-local-part = “{ $text }” cannot be the first part of an address. Use letters, digits, dots and hyphens.
+error-invalid-address-or-domain = Enter an address or a domain name.
+error-invalid-username = Use lower-case letters and digits for the username, starting with a letter.
+error-invalid-ip-address = Enter an IP address such as 192.0.2.1.
+error-invalid-host = Enter a host name or an IP address, with an optional port.
+error-host-without-reroute = A host is needed only to reroute mail. Leave it empty.
+error-invalid-session-id = This is not the identifier of a session. Choose one from the list.
+error-invalid-queue-id = This is not the identifier of a queued message. Copy it from the queue or the message log.
+error-invalid-reason = Use at most { $max } characters, without accents.
+error-invalid-sender-pattern = Enter an address, @ followed by a domain, or *.
+error-invalid-file-name = This file name is not valid. Use a shorter name without slashes or special characters.
+error-invalid-dkim-key = This key cannot sign mail. Paste an unencrypted RSA or Ed25519 private key in PEM format.
+error-invalid-choice = Choose one of these: { $choices }.
+error-invalid-cursor = This page of the list is no longer known. Go back to the first page.
+error-invalid-import-id = The identifier of an imported message must have 32 hexadecimal digits.
+error-invalid-flag = A flag of the message is not valid in IMAP. Remove it.
+error-invalid-batch = The batch of messages is malformed. Send it again.
+error-value-required = A value is required. Fill it in.
+error-selection-required = Say first what this applies to.
+error-no-other-shard = No other shard is left for the accounts. Keep or add one.
+error-not-slowed-down = This destination is no longer slowed down. Reload the list.
+error-not-held = Stop the account’s outgoing mail before you delete it.
+error-limit-zero = Enter a number above zero, or choose no limit.
+error-above-server-limit = The server does not accept messages of this size. Enter a smaller one, or raise smtp.max_message_size.
+error-above-ceiling = Only an operator can raise this limit above { $max }. Enter a lower value.
+error-unknown-pool = The server has no such address pool. Define it in the settings file first.
+error-unknown-stage = The filter has no such check. Choose one from the list.
+error-stage-required = The block list cannot be switched off. Remove its entries instead.
+error-invalid-certificate = This certificate cannot be used. Give a valid chain and its unencrypted key, both in PEM format.

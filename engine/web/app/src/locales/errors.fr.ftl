@@ -13,21 +13,33 @@ error-account-disabled = Ce compte est désactivé. Contactez votre administrate
 error-too-many-failures = Trop de tentatives. Patientez quelques minutes, puis réessayez.
 error-cross-site-request = La requête provenait d’un autre site et a été refusée.
 error-invalid-value = Cette valeur est incorrecte ({ $message }).
-error-invalid-json = Le serveur n’a pas accepté la saisie ({ $message }).
-error-invalid-query = La recherche ou un filtre est incorrect ({ $message }).
+error-invalid-json =
+    { $problem ->
+        [missing] Une valeur est obligatoire. Saisissez-la.
+        [unknown] Le serveur ne connaît pas une partie de la requête. Rechargez la page.
+        [syntax] Le serveur n’a pas pu lire la requête. Raccourcissez la saisie ou rechargez la page.
+       *[invalid] Cette valeur est mal formée ou hors limites. Corrigez-la.
+    }
+error-invalid-query =
+    { $problem ->
+        [missing] Une valeur est obligatoire. Saisissez-la.
+        [unknown] Le serveur ne connaît pas une partie de la requête. Rechargez la page.
+        [syntax] Le serveur n’a pas pu lire la requête. Raccourcissez la saisie ou rechargez la page.
+       *[invalid] Cette valeur est mal formée ou hors limites. Corrigez-la.
+    }
 error-invalid-path = Ce nom est incorrect. Vérifiez son orthographe.
-error-invalid-text = Ce texte est trop long ou contient des caractères de contrôle.
+error-invalid-text = Cette valeur est vide, trop longue ou contient des caractères interdits. Corrigez-la.
 error-invalid-domain = Saisissez un nom de domaine tel que example.org.
-error-invalid-prefix = Utilisez quelques lettres minuscules pour le préfixe.
-error-invalid-operator-name = Ce nom ne convient pas à un opérateur. Utilisez des lettres minuscules.
-error-invalid-mailbox = Ce dossier ne peut pas être utilisé.
-error-invalid-mailbox-name = Ce nom de dossier est incorrect.
+error-invalid-prefix = Utilisez au plus 32 lettres minuscules et chiffres, avec une lettre au début et à la fin.
+error-invalid-operator-name = Le nom d’un opérateur ne doit pas se terminer par un chiffre. Choisissez-en un autre.
+error-invalid-mailbox = Ce dossier ne peut pas être utilisé. Choisissez-en un autre.
+error-invalid-mailbox-name = Ce nom de dossier est incorrect. Utilisez un nom plus court, sans caractères spéciaux.
 error-invalid-selector = Utilisez des lettres, des chiffres et des tirets pour le sélecteur.
 error-invalid-node-address = Saisissez un hôte et un port, par exemple mx2.example.org:7400.
 error-invalid-advertise-address = Les autres nœuds ne peuvent pas joindre l’adresse de ce nœud. Corrigez-la dans le fichier de configuration.
-error-out-of-range = Cette valeur est hors limites ({ $message }).
+error-out-of-range = Saisissez un nombre compris entre { $min } et { $max }.
 error-incomplete-body = L’envoi a été interrompu. Réessayez.
-error-too-large = La taille dépasse ce que le serveur autorise.
+error-too-large = La taille dépasse ce que le serveur autorise. Envoyez un contenu plus petit.
 error-too-many = Il y a trop d’entrées. Retirez-en quelques-unes.
 error-too-many-targets = Cette adresse aurait trop de destinations. Retirez-en quelques-unes.
 error-too-many-mailboxes = Le compte a trop de dossiers. Supprimez-en quelques-uns.
@@ -35,13 +47,13 @@ error-unsupported-media-type = Le serveur n’accepte pas ce type de contenu.
 error-confirmation-required = Saisissez le nom pour confirmer.
 error-no-such-path = Le serveur ne connaît pas cette requête. Rechargez la page.
 error-method-not-allowed = Le serveur ne connaît pas cette requête. Rechargez la page.
-error-unknown-plan = Cette offre n’existe pas.
-error-unknown-domain = Ce domaine n’est pas hébergé ici.
-error-unknown-account = Ce compte n’existe pas.
-error-unknown-alias = Cet alias n’existe pas.
-error-unknown-address = Cette adresse n’existe pas.
-error-unknown-destination = Une destination d’un domaine hébergé n’existe pas. Vérifiez son orthographe.
-error-unknown-shard = Cette partition n’existe pas.
+error-unknown-plan = Cette offre n’existe pas. Choisissez-en une dans la liste.
+error-unknown-domain = Ce domaine n’est pas hébergé ici. Vérifiez son orthographe.
+error-unknown-account = Ce compte n’existe pas. Vérifiez l’identifiant ou l’adresse.
+error-unknown-alias = Cet alias n’existe pas. Vérifiez son adresse.
+error-unknown-address = Le compte n’a pas l’adresse { $address }. Ajoutez-la d’abord.
+error-unknown-destination = « { $text } » n’est ni une adresse ni un identifiant. Vérifiez son orthographe.
+error-unknown-shard = La partition { $shard } n’existe pas. Choisissez-en une autre.
 error-unknown-node = Ce nœud n’existe pas.
 error-unknown-token = Ce jeton n’existe pas.
 error-unknown-message = Ce message n’existe plus.
@@ -52,39 +64,75 @@ error-unknown-file = Ce fichier n’existe pas.
 error-unknown-auto-reply = Cette réponse automatique n’existe pas.
 error-unknown-grant = Cette autorisation n’existe pas.
 error-unknown-dkim-key = Cette clé DKIM n’existe pas.
-error-name-taken = Ce nom est déjà utilisé. Choisissez-en un autre.
-error-prefix-taken = Un autre domaine utilise ce préfixe. Choisissez-en un autre.
-error-plan-limit = L’offre ne permet pas davantage. Libérez de la place ou demandez une offre supérieure.
+error-name-taken = { $name } est déjà utilisé. Choisissez un autre nom.
+error-prefix-taken = Un autre domaine utilise le préfixe { $prefix }. Choisissez-en un autre.
+error-plan-limit =
+    { $limit ->
+        [storage] Le stockage de l’offre ne suffit pas. Réduisez un quota ou demandez une offre supérieure.
+        [subdomains] L’offre limite le nombre de sous-domaines à { $allowed }. Supprimez-en un ou demandez une offre supérieure.
+        [aliases] L’offre limite le nombre d’alias à { $allowed }. Supprimez-en un ou demandez une offre supérieure.
+       *[mailboxes] L’offre limite le nombre de boîtes aux lettres à { $allowed }. Supprimez-en une ou demandez une offre supérieure.
+    }
 error-plan-in-use = Des domaines utilisent cette offre. Attribuez-leur d’abord une autre offre.
 error-has-subdomains = Ce domaine a des sous-domaines. Supprimez-les d’abord.
-error-not-a-subdomain = Le nom doit se terminer par celui du domaine parent.
-error-subdomain-plan = Un sous-domaine partage l’offre de son domaine parent.
-error-alias-loop = Le courrier tournerait en boucle. Retirez la destination qui ramène au départ.
+error-not-a-subdomain = Le nom doit se terminer par .{ $parent }, qui ne doit pas être lui-même un sous-domaine.
+error-subdomain-plan = Un sous-domaine partage l’offre de son domaine parent. Modifiez plutôt l’offre de celui-ci.
+error-alias-loop = Le courrier tournerait en boucle : { $path }. Retirez la destination qui ramène au départ.
 error-no-destinations = Le courrier n’aurait aucune destination. Ajoutez-en une.
-error-primary-address = L’adresse principale d’un compte ne peut être ni retirée ni désactivée.
+error-primary-address = L’adresse principale ne peut être ni retirée ni désactivée. Choisissez d’abord une autre adresse principale.
 error-default-address = Chaque domaine a besoin de cette adresse. Modifiez plutôt ses destinations.
-error-administrator-needed = Le domaine a besoin d’un administrateur. Désignez-en d’abord un autre.
+error-administrator-needed = Ce compte administre { $domain }. Désignez d’abord un autre administrateur.
 error-last-operator = Le dernier opérateur ne peut pas être retiré. Ajoutez-en d’abord un autre.
-error-other-domain = Cet élément appartient à un autre domaine.
-error-no-mailbox = Ce compte n’a pas de boîte aux lettres.
+error-other-domain = Cet élément appartient à un autre domaine. Choisissez un compte ou un alias de ce domaine.
+error-no-mailbox = Ce compte n’a pas de boîte aux lettres. Choisissez un compte d’un domaine.
 error-over-quota = La boîte est pleine. Supprimez du courrier ou augmentez le quota.
-error-mailbox-full = Ce dossier contient trop de messages.
-error-mailbox-exists = Un dossier de ce nom existe déjà.
+error-mailbox-full = Ce dossier contient trop de messages. Déplacez-en ou supprimez-en quelques-uns.
+error-mailbox-exists = Un dossier de ce nom existe déjà. Choisissez un autre nom.
 error-password-hash = Cette empreinte de mot de passe n’est pas prise en charge.
 error-exhausted = Il ne reste plus d’identifiants disponibles.
-error-shard-in-use = Cette partition contient encore des comptes.
+error-shard-in-use = La partition { $shard } contient encore des comptes. Déplacez-les d’abord.
 error-already-clustered = Ce serveur fait déjà partie d’un cluster.
-error-not-clustered = Ce serveur ne fait pas encore partie d’un cluster.
+error-not-clustered = Ce serveur ne fait pas encore partie d’un cluster. Créez d’abord le cluster.
 error-node-removed = Ce nœud a été retiré.
 error-node-in-use = Ce nœud héberge encore des répliques. Videz-le d’abord.
-error-node-dead = Ce nœud a été déclaré hors service.
+error-node-dead = Le nœud { $node } a été déclaré hors service. Choisissez-en un autre.
 error-node-twice = Un nœud est indiqué deux fois.
-error-last-node = Le cluster a besoin d’au moins un nœud actif.
+error-last-node = Le cluster a besoin d’au moins un nœud actif. Ajoutez-en d’abord un autre.
 error-no-replicas = Une partition a besoin d’au moins une réplique.
 error-token-used = Ce jeton a déjà servi. Créez-en un autre.
 error-token-expired = Ce jeton a expiré. Créez-en un autre.
 error-migration-in-progress = Ce compte est en cours de déplacement. Réessayez ensuite.
 error-no-migration = Ce compte n’est pas en cours de déplacement.
 error-dkim-key-active = Cette clé signe le courrier. Activez-en d’abord une autre.
-error-dkim-key-pending = Une nouvelle clé attend déjà son enregistrement DNS.
+error-dkim-key-pending = La clé { $selector } attend encore son enregistrement DNS. Publiez-le ou retirez la clé.
 error-reports-disabled = Les rapports sont désactivés dans la configuration.
+error-invalid-address = « { $text } » n’est pas une adresse. Saisissez par exemple nom@example.org.
+error-invalid-local-part = « { $text } » ne peut pas être le début d’une adresse. Utilisez des lettres, des chiffres, des points et des tirets.
+error-invalid-address-or-domain = Saisissez une adresse ou un nom de domaine.
+error-invalid-username = Utilisez des lettres minuscules et des chiffres pour l’identifiant, en commençant par une lettre.
+error-invalid-ip-address = Saisissez une adresse IP telle que 192.0.2.1.
+error-invalid-host = Saisissez un nom d’hôte ou une adresse IP, avec un port facultatif.
+error-host-without-reroute = Un hôte ne sert qu’à réacheminer le courrier. Laissez ce champ vide.
+error-invalid-session-id = Ce n’est pas l’identifiant d’une session. Choisissez-en une dans la liste.
+error-invalid-queue-id = Ce n’est pas l’identifiant d’un message en attente. Copiez-le depuis la file d’attente ou le journal des messages.
+error-invalid-reason = Utilisez au plus { $max } caractères, sans accents.
+error-invalid-sender-pattern = Saisissez une adresse, @ suivi d’un domaine, ou *.
+error-invalid-file-name = Ce nom de fichier est incorrect. Utilisez un nom plus court, sans barre oblique ni caractères spéciaux.
+error-invalid-dkim-key = Cette clé ne peut pas signer le courrier. Collez une clé privée RSA ou Ed25519 non chiffrée, au format PEM.
+error-invalid-choice = Choisissez parmi ces valeurs : { $choices }.
+error-invalid-cursor = Cette page de la liste n’est plus connue. Revenez à la première page.
+error-invalid-import-id = L’identifiant d’un message importé doit compter 32 chiffres hexadécimaux.
+error-invalid-flag = Un indicateur du message n’est pas valable en IMAP. Retirez-le.
+error-invalid-batch = Le lot de messages est mal formé. Envoyez-le de nouveau.
+error-value-required = Une valeur est obligatoire. Saisissez-la.
+error-selection-required = Indiquez d’abord à quoi cette action s’applique.
+error-no-other-shard = Il ne reste aucune autre partition pour les comptes. Conservez-en ou ajoutez-en une.
+error-not-slowed-down = Cette destination n’est plus ralentie. Actualisez la liste.
+error-not-held = Bloquez le courrier sortant du compte avant de le supprimer.
+error-limit-zero = Saisissez un nombre supérieur à zéro, ou choisissez de ne pas limiter.
+error-above-server-limit = Le serveur n’accepte pas les messages de cette taille. Saisissez une taille inférieure ou augmentez smtp.max_message_size.
+error-above-ceiling = Seul un opérateur peut porter cette limite au-delà de { $max }. Saisissez une valeur inférieure.
+error-unknown-pool = Le serveur n’a pas ce groupe d’adresses. Définissez-le d’abord dans le fichier de configuration.
+error-unknown-stage = Le filtre n’a pas ce contrôle. Choisissez-en un dans la liste.
+error-stage-required = La liste de blocage ne peut pas être désactivée. Retirez plutôt ses entrées.
+error-invalid-certificate = Ce certificat est inutilisable. Fournissez une chaîne valide et sa clé non chiffrée, toutes deux au format PEM.

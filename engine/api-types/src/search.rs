@@ -1,0 +1,118 @@
+//! The lists of accounts and domains, and the search over both and aliases: `/search`.
+
+use crate::{Account, Alias, Domain, Order, Page, PlanUsage};
+use serde::{Deserialize, Serialize};
+use utoipa::{IntoParams, ToSchema};
+
+/// A state of accounts. `nearly-full` means that the mailbox holds at least 90% of its quota.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum AccountListState {
+    /// Logins are allowed.
+    Enabled,
+    /// Logins are rejected.
+    Disabled,
+    /// The account is locked.
+    Locked,
+    /// The mailbox is nearly full.
+    NearlyFull,
+}
+
+/// Selects a page of accounts.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, IntoParams)]
+#[serde(default, deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub struct AccountQuery {
+    /// Restricts the list to this domain.
+    pub domain: Option<String>,
+    /// Restricts the list to accounts in this state.
+    #[param(inline)]
+    pub state: Option<AccountListState>,
+    /// A text that the username, the name or a local part must contain, ignoring case and accents.
+    /// With `@`, it is the end of a local part and the beginning of a domain.
+    pub search: String,
+    /// `created` (the default), `address`, `username`, `name`, `quota`, `state`, `used`, `usage` (the
+    /// share of the quota), `last_sign_in` or `last_received`.
+    pub sort: Option<String>,
+    /// The direction of the sort.
+    #[param(inline)]
+    pub order: Option<Order>,
+    /// The `next` of the previous page, which must have had the same `sort` and `order`.
+    pub after: Option<String>,
+    /// The maximum number of entries. The default and upper bound is 1,000.
+    pub limit: Option<usize>,
+}
+
+/// Selects a page of domains.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, IntoParams)]
+#[serde(default, deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub struct DomainQuery {
+    /// Restricts the list to the domains on this plan, and their subdomains.
+    pub plan: Option<String>,
+    /// A text that a name or the description must contain, ignoring case and accents.
+    pub search: String,
+    /// `created` (the default), `name`, `plan`, `accounts` or `used`.
+    pub sort: Option<String>,
+    /// The direction of the sort.
+    #[param(inline)]
+    pub order: Option<Order>,
+    /// The `next` of the previous page, which must have had the same `sort` and `order`.
+    pub after: Option<String>,
+    /// The maximum number of entries. The default and upper bound is 1,000.
+    pub limit: Option<usize>,
+}
+
+/// The storage that the mail of a domain occupies. The figures can be some minutes old.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct DomainUsage {
+    /// The total size of the messages in this domain, in bytes.
+    pub used_bytes: u64,
+    /// The same for all domains that share its plan: a parent and its subdomains.
+    pub plan_used_bytes: u64,
+    /// The number of mailboxes in this domain that hold at least 90% of their quota.
+    pub nearly_full: u64,
+}
+
+/// A domain with its use of the plan and of storage.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct DomainOverview {
+    /// The domain.
+    #[serde(flatten)]
+    pub domain: Domain,
+    /// The storage that its mail occupies.
+    #[serde(flatten)]
+    pub usage: DomainUsage,
+    /// The number of accounts in this domain, with or without a mailbox.
+    pub accounts: usize,
+    /// The mailboxes under the plan.
+    pub mailboxes: PlanUsage,
+    /// The sum of the quotas under the plan, in bytes.
+    pub storage_bytes: PlanUsage,
+    /// The subdomains under the plan.
+    pub subdomains: PlanUsage,
+    /// The aliases under the plan, not counting the default addresses.
+    pub plan_aliases: PlanUsage,
+}
+
+/// A search over domains, accounts and aliases.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, IntoParams)]
+#[serde(default, deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub struct SearchQuery {
+    /// The text to look for, as in the three lists.
+    pub search: String,
+    /// The maximum number of entries of each kind. The default is 10, and the upper bound 1,000.
+    pub limit: Option<usize>,
+}
+
+/// The first matches of each kind. Each `next` continues in the list of that kind.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct SearchResults {
+    /// The domains, sorted by `name`.
+    pub domains: Page<Domain>,
+    /// The accounts, sorted by `address`.
+    pub accounts: Page<Account>,
+    /// The aliases, sorted by `address`.
+    pub aliases: Page<Alias>,
+}
