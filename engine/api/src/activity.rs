@@ -127,7 +127,9 @@ async fn show(
     caller.require_operator(&api.directory())?;
     let hours = query.hours.unwrap_or(HOURS_MAX);
     if !(1..=HOURS_MAX).contains(&hours) {
-        return Err(ApiError::invalid("hours", "out-of-range", format!("must be from 1 to {HOURS_MAX}")).with("min", 1).with("max", HOURS_MAX));
+        return Err(ApiError::invalid("hours", "out-of-range", format!("must be from 1 to {HOURS_MAX}"))
+            .with("min", 1)
+            .with("max", HOURS_MAX));
     }
     let length_ms = u64::from(hours) * HOUR_MS;
     let step_ms = (length_ms / POINTS).next_multiple_of(SAMPLE_INTERVAL_MS);

@@ -39,7 +39,9 @@ pub(super) fn routes() -> OpenApiRouter<Api> {
 fn scaled(field: &'static str, number: f64, factor: f64) -> Result<u16, ApiError> {
     let scaled = (number * factor).round();
     if !(0.0..=60_000.0).contains(&scaled) {
-        return Err(ApiError::invalid(field, "out-of-range", "out of range").with("min", 0).with("max", 60_000.0 / factor));
+        return Err(ApiError::invalid(field, "out-of-range", "out of range")
+            .with("min", 0)
+            .with("max", 60_000.0 / factor));
     }
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "within the range")]
     Ok(scaled as u16)
@@ -47,7 +49,11 @@ fn scaled(field: &'static str, number: f64, factor: f64) -> Result<u16, ApiError
 
 fn policy_change(input: wire::FilterPolicyUpdate) -> Result<FilterChange, ApiError> {
     if let Some(unknown) = input.stages.keys().find(|stage| !stages::is_stage(stage)) {
-        return Err(ApiError::invalid("stages", "unknown-stage", format!("unknown filter stage '{unknown}'")));
+        return Err(ApiError::invalid(
+            "stages",
+            "unknown-stage",
+            format!("unknown filter stage '{unknown}'"),
+        ));
     }
     if input.stages.get(DENYLIST) == Some(&Some(false)) {
         return Err(ApiError::invalid("stages", "stage-required", "the denylist cannot be disabled"));

@@ -86,7 +86,9 @@ fn parse_id(field: &'static str, text: &str) -> Result<Id, ApiError> {
         None => text.split_once(".s").and_then(|(node, number)| Some((node.parse().ok()?, number))),
     };
     let parsed = parts.and_then(|(node, number)| Some((node, u64::from_str_radix(number, 16).ok()?)));
-    parsed.ok_or_else(|| ApiError::invalid(field, "invalid-session-id", format!("'{text}' is not a session ID such as 1.s2f")))
+    parsed.ok_or_else(|| {
+        ApiError::invalid(field, "invalid-session-id", format!("'{text}' is not a session ID such as 1.s2f"))
+    })
 }
 
 fn conditions(api: &Api, caller: Caller, query: &wire::EndSessionsQuery) -> Result<Conditions, ApiError> {

@@ -140,7 +140,11 @@ async fn storage(api: &Api, mut query: CountersQuery) -> Gathered<BTreeMap<Total
 fn query_of(api: &Api, caller: Caller, params: &wire::StatisticsQuery) -> Result<CountersQuery, ApiError> {
     let parties = parties(&api.directory(), caller, params)?;
     if params.by == StatisticsGrouping::Address && params.address.is_none() && parties == [Party::default()] {
-        return Err(ApiError::invalid("by", "selection-required", "name a domain or an account to list its addresses"));
+        return Err(ApiError::invalid(
+            "by",
+            "selection-required",
+            "name a domain or an account to list its addresses",
+        ));
     }
     let now_ms = now_ms();
     let last = day_of(params.before_ms.map_or(now_ms, |before_ms| before_ms.saturating_sub(1)));

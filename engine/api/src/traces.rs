@@ -38,7 +38,11 @@ pub(super) async fn list(
     let without: Vec<String> =
         params.without.split(',').filter(|stage| !stage.is_empty()).map(str::to_owned).collect();
     if let Some(unknown) = without.iter().find(|stage| !is_stage(stage)) {
-        return Err(ApiError::invalid("without", "unknown-stage", format!("unknown filter stage '{unknown}'")));
+        return Err(ApiError::invalid(
+            "without",
+            "unknown-stage",
+            format!("unknown filter stage '{unknown}'"),
+        ));
     }
     let search = search_of(&api, caller, &params)?;
     flush(&api).await;
@@ -113,7 +117,13 @@ fn search_of(api: &Api, caller: Caller, params: &wire::TraceQuery) -> Result<Sea
             domains.iter().copied().map(Scope::Domain).chain([Scope::Account(*account)]).collect()
         }
     };
-    let invalid = || ApiError::invalid("from", "invalid-cursor", "invalid cursor; pass the 'next' value of the previous page");
+    let invalid = || {
+        ApiError::invalid(
+            "from",
+            "invalid-cursor",
+            "invalid cursor; pass the 'next' value of the previous page",
+        )
+    };
     let cursor = params.from.as_deref().map(|from| Position::parse(from).ok_or_else(invalid)).transpose()?;
     let before = Position::at(params.before_ms.unwrap_or(u64::MAX));
     let oldest_ms = api.mail.shards().recorder().settings().oldest_ms(now_ms());

@@ -57,7 +57,8 @@ pub(super) fn routes() -> OpenApiRouter<Api> {
 
 /// Translates a request for the index. A cursor without a sort key is written as the plain ID.
 fn query<S: Copy>(sorts: &[(&str, S)], list: wire::ListQuery) -> Result<Query<S>, ApiError> {
-    let cursor = |text: &String| text.parse().map(|id| (0, String::new(), id)).or_else(|_| decode_cursor(text));
+    let cursor =
+        |text: &String| text.parse().map(|id| (0, String::new(), id)).or_else(|_| decode_cursor(text));
     Ok(Query {
         sort: sort_key(sorts, &list)?,
         descending: list.order == Some(wire::Order::Desc),
@@ -73,7 +74,8 @@ fn page<T>(found: Found, read: impl FnMut(u64) -> Option<T>) -> wire::Page<T> {
         (0, text, id) if text.is_empty() => id.to_string(),
         _ => encode_cursor(&cursor),
     };
-    let page = wire::Page::with_next(found.ids.into_iter().filter_map(read).collect(), found.next.map(cursor));
+    let page =
+        wire::Page::with_next(found.ids.into_iter().filter_map(read).collect(), found.next.map(cursor));
     wire::Page { total: found.total.map(|total| total as u64), ..page }
 }
 
@@ -200,7 +202,10 @@ pub(super) async fn list_domains(
     let found = index.domains(&query, domains.as_ref(), plan);
     let directory = api.directory();
     Ok(Json(page(found, |id| {
-        Some(overview(directory.domain_summary(DomainId(id))?, domain_usage(&directory, &index, DomainId(id))))
+        Some(overview(
+            directory.domain_summary(DomainId(id))?,
+            domain_usage(&directory, &index, DomainId(id)),
+        ))
     })))
 }
 
@@ -238,14 +243,16 @@ pub(super) async fn search(
     let list = wire::ListQuery { search: params.search, limit, ..wire::ListQuery::default() };
     let index = api.lists.read().await;
     let directory = api.directory();
-    let [with_any, with_accounts, with_aliases] =
-        [None, Some(Right::Accounts), Some(Right::Aliases)].map(|right| caller.domains_with(&directory, right));
+    let [with_any, with_accounts, with_aliases] = [None, Some(Right::Accounts), Some(Right::Aliases)]
+        .map(|right| caller.domains_with(&directory, right));
     let domains = index.domains(&query(&[("", DomainSort::Name)], list.clone())?, with_any.as_ref(), None);
     let by_address = query(&[("", AccountSort::Address)], list.clone())?;
     let accounts = index.accounts(&by_address, with_accounts.as_ref(), caller.own(), None);
     let aliases = index.aliases(&query(&[("", AliasSort::Address)], list)?, with_aliases.as_ref());
     Ok(Json(wire::SearchResults {
-        domains: page(domains, |id| Some(convert::domain(directory.domain_info(directory.domain(DomainId(id))?)))),
+        domains: page(domains, |id| {
+            Some(convert::domain(directory.domain_info(directory.domain(DomainId(id))?)))
+        }),
         accounts: account_page(&directory, caller, accounts).map(convert::account),
         aliases: alias_page(&directory, aliases),
     }))

@@ -139,9 +139,9 @@ async fn create(
     caller.require_direct()?;
     let account = match &input.account {
         Some(name) => caller.managed_account(&api.directory(), name)?,
-        None => caller
-            .own()
-            .ok_or_else(|| ApiError::invalid("account", "value-required", "name the account as which the token acts"))?,
+        None => caller.own().ok_or_else(|| {
+            ApiError::invalid("account", "value-required", "name the account as which the token acts")
+        })?,
     };
     let scope = scope(&api.directory(), caller, &input)?;
     let (id, secret) = token::generate(account)?;
