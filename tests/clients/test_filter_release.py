@@ -99,6 +99,7 @@ allowlist_on_release = {str(allows).lower()}
 
         status, page = fetch(url)
         assert status == 200 and b"an &#60;b&#62;offer&#60;/b&#62;" in page
+        assert "Objet" in text and "Libérez votre message".encode() in fetch(url + "?lang=fr")[1]
         assert fetch(url + "/captcha")[1].startswith(b"\x89PNG")
         assert fetch(url, "aaaaa")[0] == 422
         assert fetch(url[:-4] + "0000")[0] == 404

@@ -63,6 +63,8 @@ TESTS = {
     "test_filter_policies.py": "default five_nodes any_driver",
     "test_filter_release.py": "default five_nodes any_driver",
     "test_filter_senders.py": "default any_driver",
+    "test_filter_settings.py": "default three_nodes any_driver",
+    "test_filter_settings.py::test_junk_is_cleaned_by_policy_and_storage_is_kept_by_day": "full any_driver",
     "test_filter_stages.py": "default any_driver",
     "test_filter_stages.py::test_a_hostile_message_is_scored_by_the_scanned_part": "default serial any_driver",
     "test_going_live.py": "full any_driver",

@@ -1,0 +1,42 @@
+import { useFormat, useT } from '@/i18n';
+import { Muted, Table } from '@/ui';
+import { useCheckName } from './scope';
+
+export interface Result {
+  stage: string;
+  effect: string;
+  score?: number;
+  /** What the check observed. The server records it in English. */
+  description: string;
+}
+
+/** The checks that reported on a message, with their scores. */
+export function Results({ label, results }: { label: string; results: Result[] }) {
+  const [t, f, nameOf] = [useT(), useFormat(), useCheckName()];
+  const effect = ({ effect, score = 0 }: Result) =>
+    effect === 'score'
+      ? `${score > 0 ? '+' : ''}${f.number(Math.round(score * 100) / 100)}`
+      : t(`filter-effect-${effect}`);
+  return (
+    <Table<Result>
+      label={label}
+      rows={results}
+      rowKey={(row) => row.stage}
+      columns={[
+        {
+          id: 'check',
+          header: t('filter-check'),
+          cell: (row) => (
+            <div className="mail-summary">
+              <span>{nameOf(row.stage)}</span>
+              <Muted>
+                <bdi lang="en">{row.description}</bdi>
+              </Muted>
+            </div>
+          ),
+        },
+        { id: 'score', header: t('filter-score'), align: 'end', cell: effect },
+      ]}
+    />
+  );
+}

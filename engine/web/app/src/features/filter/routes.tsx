@@ -1,0 +1,86 @@
+import { administers, isOperator, mayInAccount, mayInDomain, type Screen } from '@/app';
+import { ChartColumn, MailSearch, ShieldAlert, ShieldCheck } from 'lucide-react';
+
+const policy = () => import('./Policy');
+const quarantine = () => import('./Quarantine');
+const log = () => import('./Log');
+const statistics = () => import('./Statistics');
+
+/** The right to the accounts includes their own screens. */
+const inAccount =
+  (right: 'filter' | 'quarantine'): Screen['allow'] =>
+  (access, params) =>
+    mayInAccount()(access, params) || mayInAccount(right)(access, params);
+
+export default [
+  {
+    path: '/domains/$domain/filter',
+    title: 'filter-title',
+    load: policy,
+    allow: mayInDomain('filter'),
+    nav: { icon: ShieldCheck, order: 80 },
+  },
+  {
+    path: '/domains/$domain/quarantine',
+    title: 'quarantine-title',
+    load: quarantine,
+    allow: mayInDomain('quarantine'),
+    nav: { icon: ShieldAlert, order: 90 },
+  },
+  {
+    path: '/domains/$domain/log',
+    title: 'log-title',
+    load: log,
+    allow: mayInDomain('log'),
+    nav: { icon: MailSearch, order: 100 },
+  },
+  {
+    path: '/domains/$domain/statistics',
+    title: 'statistics-title',
+    load: statistics,
+    allow: administers,
+    nav: { icon: ChartColumn, order: 110 },
+  },
+  {
+    path: '/accounts/$account/spam',
+    title: 'filter-account-title',
+    load: policy,
+    allow: inAccount('filter'),
+    nav: { icon: ShieldCheck, order: 240 },
+  },
+  {
+    path: '/accounts/$account/quarantine',
+    title: 'quarantine-title',
+    load: quarantine,
+    allow: inAccount('quarantine'),
+    nav: { icon: ShieldAlert, order: 250 },
+  },
+  {
+    path: '/accounts/$account/log',
+    title: 'log-account-title',
+    load: log,
+    allow: mayInAccount(),
+    nav: { icon: MailSearch, order: 255 },
+  },
+  {
+    path: '/operator/log',
+    title: 'log-title',
+    load: log,
+    allow: isOperator,
+    nav: { icon: MailSearch, order: 43 },
+  },
+  {
+    path: '/operator/statistics',
+    title: 'statistics-title',
+    load: statistics,
+    allow: isOperator,
+    nav: { icon: ChartColumn, order: 46 },
+  },
+  {
+    path: '/operator/filter',
+    title: 'filter-title',
+    load: policy,
+    allow: isOperator,
+    nav: { icon: ShieldCheck, order: 50 },
+  },
+] satisfies Screen[];
